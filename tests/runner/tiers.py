@@ -27,13 +27,14 @@ PATHS = {
     "web": ("src/services/", "src/client/", "src/data/"),
     "sql": ("src/services/sql/", "src/client/", "src/data/"),
     "connect": ("src/services/connect/", "src/services/collect/", "src/client/"),
+    "collect": ("src/services/collect/", "src/cli/collect/", "src/client/", "src/base/io/"),
     "cli": ("src/cli/", "src/client/"),
     "sim": ("src/sim/", *NODE),
     "nodes": ("src/sim/", *NODE),
     "": (*NODE, "spec/", "gen/"),
 }
 ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts")
-ALWAYS_SLOW = ("packages", "connect/faults", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
+ALWAYS_SLOW = ("collect/slow", "packages", "connect/faults", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
 ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
     "http/a-server-that-is-away", "objects/s3-that-is-away", "objects/kills-around-the-upload", "objects/kills-under-load", "objects/seaweedfs",
     "postgres_copy", "postgres_sink/database-changes-or-is-away",

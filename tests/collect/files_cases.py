@@ -1,0 +1,351 @@
+"""What the agent makes of files: their lines, their rotations, and what has gone wrong for the users of other agents."""
+
+import gzip
+import json
+import os
+import shutil
+import socket
+import subprocess
+import time
+
+from lib.case import Skip, case, check, equal, frozen, main
+from lib.collect import Host, numbered
+from rotation import BANNER, MODES, MODES_FOR_A_RUNNING_AGENT, Log, Writers, rotate
+
+
+def compress(host, name):
+    with open(host.path(name), "rb") as source:
+        host.write(name + ".gz", gzip.compress(source.read()), "wb")
+    shutil.copystat(host.path(name), host.path(name + ".gz"))
+    os.remove(host.path(name))
+
+
+def copy_and_truncate(host, name, to):
+    time.sleep(0.02)  # a file's time of birth is coarse
+    shutil.copyfile(host.path(name), host.path(to))
+    os.truncate(host.path(name), 0)
+
+
+def make_old(host, name):
+    os.utime(host.path(name), (time.time() - 3600,) * 2)
+
+
+def joined_parts(records):
+    """The values, with the parts of each joined."""
+    values, parts = [], []
+    for record in records:
+        parts.append(record.value)
+        equal(record.headers.get("part", b"1"), b"%d" % len(parts), "the number of a part")
+        if "part" not in record.headers or record.headers.get("parts") == record.headers["part"]:
+            values.append(b"".join(parts))
+            parts = []
+    equal(parts, [], "parts without a last one")
+    return values
+
+
+@case(seconds=200, needs=())
+def lines():
+    """Bytes stay as they are, but for a line's end. A line that the topic would not take goes in parts, also across runs."""
+    with Host() as host:
+        odd = os.fsdecode(b"caf\xe9 [1].log")
+        host.write("a.log", b"\xef\xbb\xbfone\r\n\n\xff\x00\tbytes\r\r\nunfini")
+        host.write(odd, b"\0x\n")
+        os.mkfifo(host.path("pipe.log"))
+        check("unfinished line" in host.once("*.log"), "it says what it leaves")
+        wanted = {"a.log": [b"one", b"", b"\xff\x00\tbytes\r"], odd: [b"\0x"]}
+        host.expect(wanted)
+        first = next(r for r in host.records() if r.value == b"one")
+        name = socket.gethostname().encode()
+        equal((first.key, first.headers), (name + b":" + host.path("a.log").encode(), {"host": name, "path": b"a.log"}), "key and headers")
+
+        host.write("a.log", b"shed\nfor a minute")
+        make_old(host, "a.log")
+        host.once("*.log")
+        host.write("a.log", b"\nafter\n")
+        host.once("*.log")
+        wanted["a.log"] += [b"unfinished", b"for a minute", b"after"]
+        host.expect(wanted)
+
+        host.begin_anew()
+        long = [b"before", b"w" * 1_000_000, bytes(range(32, 127)) * 40_000, b"after"]
+        host.write("a.log", long[:2])
+        host.write("a.log", long[2][:2_500_000])
+        host.once("a.log")
+        host.write("a.log", [long[2][2_500_000:], long[3]])
+        host.once("a.log")
+        equal(joined_parts(host.records()), long, "long lines")
+        equal(len(host.records()), 7, "records")
+
+        host.begin_anew("-c", "max.message.bytes=2000")
+        host.write("a.log", [b"a" * 1200])
+        host.start("a.log")
+        host.expect({"a.log": [b"a" * 1200]})
+        host.ottla("config", "set", "topic", host.topic, "max.message.bytes=1000")
+        host.write("a.log", [b"b" * 1200, b"c"])
+        host.wait(lambda: host.records()[-1].value == b"c", "the lines after the topic's limit was lowered")
+        equal(joined_parts(host.records()), [b"a" * 1200, b"b" * 1200, b"c"], "lines")
+
+
+@case(seconds=200, needs=())
+def multiline_and_containers():
+    with Host() as host:
+        host.write("a.log", b"no first line\n2026 error\r\n  at a\n\n  at b\n2026 next\n")
+        host.start("--multiline", r"^\d{4} ", "a.log")
+        wanted = {"a.log": [b"no first line", b"2026 error\n  at a\n\n  at b", b"2026 next"]}
+        host.expect(wanted)
+        host.kill()
+        trace = b"2026 long" + b"\n  at a frame" * 200_000
+        host.write("a.log", [trace, b"2026 last"])
+        make_old(host, "a.log")
+        host.once("--multiline", r"^\d{4} ", "a.log")
+        equal(joined_parts(host.records()), [*wanted["a.log"], trace, b"2026 last"], "records")
+
+        # The first run ends while stdout is in the middle of a line, and stderr has gone on.
+        host.begin_anew()
+        stamp = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(second := int(time.time()) - 60))
+        cri = [f"{stamp}.123456789Z {rest}".encode() for rest in ("stdout F one", "stdout P t", "stderr P err", "stderr F or", "stdout P w",
+                                                                  "stdout F o", "stderr F", "stdout P the last stays partial")]
+        host.write("0.log", cri[:5])
+        host.once("--format", "cri", "0.log")
+        host.expect({"0.log": [b"one", b"error"]})
+        host.write("0.log", [*cri[5:7], b"not wrapped", cri[7]])
+        host.rename("0.log", "0.log.20260131-120000")
+        host.write("0.log", cri[:1])
+        host.once("--format", "cri", "0.log")
+        host.expect({"0.log": [b"one", b"error", b"two", b"", b"not wrapped", b"the last stays partial", b"one"]})
+        equal([r.headers.get("stream") for r in host.records()[:5]], [b"stdout", b"stderr", b"stdout", b"stderr", None], "streams")
+        equal(host.records()[0].timestamp, second * 1000 + 123, "the time of a line")
+
+        host.begin_anew()
+        docker = [("E \"é\"", "stdout"), ("E other\n", "stderr"), (" cut\r\n", "stdout"), ("  at x\n", "stdout"), ("E end\n", "stdout")]
+        host.write("d.log", [json.dumps({"log": log, "stream": stream, "time": "2099-01-01T01:00:00+01:00"}).encode() for log, stream in docker])
+        make_old(host, "d.log")
+        host.once("--format", "docker", "--multiline", "^E", "d.log")
+        host.expect({"d.log": ['E "é" cut\n  at x'.encode(), b"E other", b"E end"]})
+
+
+@case(seconds=200, needs=())
+def content_decides():
+    """Between two runs: reused inodes (elastic/beats 1341), copytruncate (elastic/beats 39731), equal beginnings and tiny files
+    (vectordotdev/vector 5833, 2701), links, renames, and what a first start leaves alone."""
+    with Host() as host:
+        wanted = {}
+
+        def write(name, lines, log=None):
+            host.write(name, lines)
+            wanted.setdefault(log or name, []).extend(lines)
+
+        for name in ("history.log.1", "history.log.2", "history.log.3"):
+            host.write(name, [name.encode()])
+            make_old(host, name)
+        compress(host, "history.log.3")
+        for name in ("equal-a", "equal-b", "reused", "regrown", "copied", "short", "replaced", "history", "linked", "renamed", "thrice"):
+            write(f"{name}.log", BANNER)
+        write("tiny.log", [b""])
+        write("short.log", [b"in the copy"])
+        write("reused.log", [b"old"])
+        os.link(host.path("linked.log"), host.path("hard-link.txt"))
+        os.symlink("linked.log", host.path("soft-link.txt"))
+        write("server.1", [b"a log of its own"])
+        host.write("server.2", [b"not asked for"])
+
+        shutil.copyfile(host.path("short.log"), host.path("short.copy"))
+        write("short.log", [b"between the copy and the cut"])
+        write("cut-later.log", BANNER)
+        host.write("cut-later.log", b"only in the copy")
+        time.sleep(0.02)
+        shutil.copyfile(host.path("cut-later.log"), host.path("cut-later.log.1"))
+        patterns = ("*.log", "l*", "server.1")
+        host.once(*patterns)
+        host.expect(wanted)
+
+        os.remove(host.path("reused.log"))
+        write("reused.log", [*BANNER, b"new", b"and longer"])
+        os.truncate(host.path("regrown.log"), 0)
+        write("regrown.log", numbered("longer than before, and with the same inode", 1, 40))
+
+        write("copied.log", [b"unread before the copy"])
+        copy_and_truncate(host, "copied.log", "copied.log.1")
+        write("copied.log", [*BANNER, b"after the cut"])
+        os.truncate(host.path("cut-later.log"), 0)
+        wanted["cut-later.log"] += [b"only in the copy"]
+        write("cut-later.log", [*BANNER, b"after the cut"])
+        host.rename("short.copy", "short.log.1")
+        os.truncate(host.path("short.log"), 0)
+        write("short.log", [b"after the cut"])
+
+        shutil.copyfile(host.path("replaced.log"), host.path("replaced.new"))
+        host.rename("replaced.new", "replaced.log")
+        write("replaced.log", [b"by an editor"])
+        host.rename("renamed.log", "other-name.log")
+        write("other-name.log", [b"goes on"])
+        write("linked.log", [b"once"])
+
+        for number in (3, 2, 1):
+            write("thrice.log", [b"generation %d" % number])
+            host.rename("thrice.log", f"thrice.log.{number}")
+            write("thrice.log", BANNER)
+        compress(host, "thrice.log.3")
+        compress(host, "history.log.2")
+        host.write("thrice.log.2.gz", gzip.compress(b"in the making\n")[:-9])
+        write("born.log.1", [b"created and rotated meanwhile"], "born.log")
+        write("born.log", [b"now"])
+
+        patterns += ("*-link.txt",)
+        said = host.once(*patterns[:3])
+        host.expect(wanted)
+        check("regrown.log was truncated" in said and "copied.log" not in said and "short.log" not in said, said)
+
+        # Other patterns in between, a disk with other inodes, and a file that somebody has unpacked change nothing.
+        host.once("tiny.log")
+        host.once(*patterns)
+        os.remove(host.path("thrice.log.2.gz"))
+        os.remove(host.path("hard-link.txt"))
+        with gzip.open(host.path("thrice.log.3.gz")) as packed:
+            host.write("thrice.log.3", packed.read())
+        shutil.copystat(host.path("thrice.log.3.gz"), host.path("thrice.log.3"))
+        os.remove(host.path("thrice.log.3.gz"))
+        os.rename(host.logs, host.logs + ".old")
+        shutil.copytree(host.logs + ".old", host.logs, symlinks=True)
+        write("thrice.log", [b"on the new disk"])
+        host.once(*patterns)
+        host.expect(wanted)
+
+
+@case(seconds=300, needs=())
+def files_that_go_away():
+    """Unread lines have no deadline (fluent/fluent-bit 10414), a deleted file is closed (fluent/fluent-bit 7709), and a hole takes no
+    memory (papertrail/remote_syslog2 192)."""
+    with Host() as host:
+        wanted = {f"{name}.log": [b"first"] for name in ("rotated", "deleted", "hole", "unfinished")}
+        for name in wanted:
+            host.write(name, [b"first"])
+        writers = {name: open(host.path(name), "r+b", buffering=0) for name in wanted}
+        for writer in writers.values():
+            writer.seek(0, os.SEEK_END)
+        host.write("empty.log", b"")
+        host.write("copied.log", wanted.setdefault("copied.log", [b"first"]))
+        time.sleep(0.02)
+        host.write("copied.log.1", b"")
+        host.start("**/*.log")
+        host.expect(wanted)
+
+        with frozen(host.agent):
+            writers["deleted.log"].write(b"unread\n")
+            os.remove(host.path("deleted.log"))
+            host.rename("rotated.log", "rotated.log.1")
+            host.write("rotated.log", [b"new file"])
+            writers["unfinished.log"].write(b"without an end")
+            host.rename("unfinished.log", "unfinished.log.1")
+            host.write("unfinished.log", [b"new file"])
+            copy_and_truncate(host, "hole.log", "hole.log.1")
+            writers["hole.log"].seek(8 << 30)
+            writers["hole.log"].write(b"after the hole\n")
+            host.write("empty.log", [b"written, rotated and compressed"])
+            host.rename("empty.log", "empty.log.1")
+            compress(host, "empty.log.1")
+            host.write("copied.log.1", [b"first"])
+            compress(host, "copied.log.1")
+            host.write("new/folders/a.log", [b"found"])
+        wanted["deleted.log"] += [b"unread"]
+        wanted["rotated.log"] += [b"new file"]
+        wanted["unfinished.log"] += [b"without an end", b"new file"]
+        wanted["hole.log"] += [b"after the hole"]
+        wanted["empty.log"] = [b"written, rotated and compressed"]
+        wanted["new/folders/a.log"] = [b"found"]
+        host.expect(wanted)
+
+        # Ten seconds have passed, for the line without an end.
+        writers["rotated.log"].write(b"its writer was not told\n")
+        wanted["rotated.log"] += [b"its writer was not told"]
+        host.expect(wanted)
+        host.wait(lambda: not any("deleted" in path for path in host.open_files()), "the deleted file to be closed")
+        with open(f"/proc/{host.agent.pid}/io", encoding="ascii") as io:
+            check(int(io.readline().split()[1]) < 100 << 20, "it has read the hole")
+        host.stop()
+        host.expect(wanted)
+        check("WARN" not in host.said(), host.said())
+
+
+@case(seconds=300, needs=())
+def more_files_than_descriptors():
+    with Host() as host:
+        wanted = {f"{n % 7}/{n}.log": [b"the same line"] for n in range(2000)}
+        for name, first in wanted.items():
+            host.write(name, first)
+        host.start("*/*.log", prefix=["prlimit", "--nofile=256"])
+        host.expect(wanted)
+
+        for name in list(wanted)[::5]:
+            host.write(name, [b"before"])
+            host.rename(name, name + ".1")
+            host.write(name, [b"after"])
+            wanted[name] += [b"before", b"after"]
+        host.expect(wanted)
+        host.stop()
+        host.expect(wanted)
+        check("WARN" not in host.said() and "ERROR" not in host.said(), host.said())
+
+
+@case(seconds=200, needs=())
+def without_inotify_or_permission():
+    """In a user namespace of its own, which has no inotify and no capabilities."""
+    script = 'echo 0 > /proc/sys/user/max_inotify_instances && exec setpriv --bounding-set=-all --inh-caps=-all "$@"'
+    confined = ["unshare", "--user", "--map-root-user", "sh", "-c", script, "sh"]
+    if subprocess.run([*confined, "true"], capture_output=True, check=False).returncode:
+        raise Skip("user namespaces are not allowed here")
+
+    with Host() as host:
+        host.write("a.log", [b"one"])
+        host.write("closed.log", [b"secret"])
+        os.chmod(host.path("closed.log"), 0)
+        got = subprocess.run([*confined, *host.command("--once", "*.log")], capture_output=True, check=False, cwd=host.logs, text=True)
+        check(got.returncode == 1 and "not everything was sent" in got.stderr and "Permission denied" in got.stderr, got.stderr)
+        host.expect({"a.log": [b"one"]})
+
+        host.start("*.log", prefix=confined)
+        host.wait_until_said("is polled")
+        host.write("a.log", [b"two"])
+        host.rename("a.log", "a.log.1")
+        host.write("a.log", [b"three"])
+        os.chmod(host.path("closed.log"), 0o644)
+        host.expect({"a.log": [b"one", b"two", b"three"], "closed.log": [b"secret"]})
+        host.wait(lambda: not any(log["problem"] for log in host.status()["logs"]), "the problem to be over")
+
+
+@case(seconds=400, needs=())
+def logrotate():
+    """In all its modes, while writers run, and while the agent or the broker is dead."""
+    with Host() as host:
+        logs = [Log(host, mode) for mode in MODES]
+        others = [Log(host, mode) for mode in MODES_FOR_A_RUNNING_AGENT]
+        names = [log.name for log in logs + others]
+
+        def wanted():
+            return {log.name: log.lines for log in logs + others}
+
+        host.start(*names)
+        host.expect(wanted())
+        with Writers(logs + others, 0.02):
+            rotate(logs + others)
+        for log in logs + others:
+            log.write(1)
+        host.expect(wanted())
+
+        with Writers(logs, 0.02):
+            host.kill()
+            rotate(logs)
+            rotate(logs)
+            host.start(*names)
+            host.broker.kill()
+            rotate(logs)
+            host.broker.start()
+            rotate(logs)
+        host.expect(wanted())
+        host.stop()
+        host.once(*names)
+        host.expect(wanted())
+        check("lost" not in host.said(), host.said())
+
+
+main()

@@ -1,0 +1,86 @@
+"""The agent under random trouble, and with Apache Kafka. SEED=n repeats a run's choices, though not its timing; LENGTH is in seconds."""
+
+import os
+import random
+import time
+import types
+
+from lib.case import case, check, equal, frozen, main
+from lib.collect import Host
+from rotation import BANNER, MODES, Log, Writers, rotate
+
+
+def play(host, seconds, may_kill_broker):
+    seed = int(os.environ.get("SEED") or random.randrange(1 << 32))
+    print(f"SEED={seed}")
+    chance = random.Random(seed)
+    exact = [Log(host, mode) for mode in MODES]
+    racing = [Log(host, mode, races=True) for mode in ("copytruncate", "copytruncate-compress")]
+    logs = exact + racing
+    pattern = chance.choice(["*.log", "*.log", "*.log*"])
+
+    def rotate_some():
+        rotate(chance.sample(logs, 4))
+
+    def rotate_unseen():
+        with frozen(host.agent):
+            rotate(logs)
+
+    def kill_agent():
+        host.kill()
+        for _ in range(chance.randrange(3)):
+            rotate_some()
+        host.start(pattern)
+
+    def kill_broker():
+        host.broker.kill()
+        chance.choice([rotate_some, kill_agent])()
+        host.broker.start()
+
+    if pattern == "*.log*":  # it would match the temporary name of this mode, which is another log's
+        logs.remove(unsuited := next(log for log in logs if log.mode == "renamecopy"))
+        exact.remove(unsuited)
+        os.remove(unsuited.path)
+    host.start(pattern)
+    host.wait(host.status, "the first start")
+
+    troubles = [rotate_some] * 6 + [rotate_unseen, kill_agent, kill_agent] + [kill_broker] * may_kill_broker
+    end = time.monotonic() + seconds
+    with Writers(exact, chance.choice([0.02, 0.1, 0.5])), Writers(racing, 0.002):
+        while time.monotonic() < end:
+            chance.choice(troubles)()
+            time.sleep(chance.random() * 0.4)
+            check(host.agent.poll() is None, lambda: f"the agent has ended: {host.said()}")
+    host.kill()
+    host.once(pattern)
+
+    got = {}
+    for record in host.records():
+        got.setdefault(os.path.basename(record.key.decode()), []).append(record.value)
+    for log in exact:
+        ours = got[log.name]
+        at = next((i for i, (a, b) in enumerate(zip(ours, log.lines)) if a != b), min(len(ours), len(log.lines)))
+        numbers = [int(line.split()[1]) for line in ours if line not in BANNER]
+        jumps = [(a, b) for a, b in zip(numbers, numbers[1:]) if b - a not in (1, 1 + len(BANNER))]
+        equal(ours[at:at + 2], log.lines[at:at + 2],
+              f"the agent said:\n{host.said()[-1500:]}\n{log.name} has {len(ours)} lines of {len(log.lines)}, and jumps {jumps}; from {at} on")
+    for log in racing:
+        sent = set(got[log.name])
+        equal(got[log.name], [line for line in log.lines if line in sent], f"{log.name}: each line at most once, in order")
+        equal(log.lines_on_disk() - sent, set(), f"{log.name}: lines that a file has, and the topic has not")
+    print(f"{sum(log.rotations for log in logs)} rotations, {len(host.records())} lines")
+
+
+@case(seconds=600, needs=())
+def random_trouble():
+    with Host() as host:
+        play(host, float(os.environ.get("LENGTH", 40)), True)
+
+
+@case(seconds=600, needs=("reference",))
+def with_apache_kafka():
+    with Host(types.SimpleNamespace(bootstrap=os.environ["REFERENCE"])) as host:
+        play(host, 10, False)
+
+
+main()
