@@ -1,7 +1,7 @@
 /* In a buffer, each message is its struct syslog_arrival, unaligned, and then its text. */
 #include "services/collect/syslog/queue.h"
 
-enum { BUFFER_BYTES = 4 << 20 };
+enum { BUFFER_BYTES = 2 << 20 };
 
 int syslog_queue_init(struct syslog_queue *queue) {
     *queue = (struct syslog_queue){0};
