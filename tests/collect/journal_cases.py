@@ -67,7 +67,8 @@ def entries_become_json():
                      "facility": "authpriv", "severity": "err", "message": "two\nlines", "unit": "ssh.service",
                      "data": {"_BOOT_ID": journal.boot, "_COMM": "sshd-session", "TAG": ["a", "b"]}}, "an entry")  # fmt: skip
         equal(odd, {"timestamp": "2024-03-10T12:00:00.000002Z", "hostname": None, "appname": "app", "facility": "user", "severity": "info",
-                    "message": "caf\ufffd", "data": {"_BOOT_ID": journal.boot, "MESSAGE": list(b"caf\xe9"), "PRIORITY": "9"}}, "an odd one")  # fmt: skip
+                    "message": "caf\ufffd", "data": {"_BOOT_ID": journal.boot, "MESSAGE": list(b"caf\xe9"), "PRIORITY": "9"}},
+              "an odd one")  # fmt: skip
         equal((large["message"], len(large["data"]["COREDUMP"]), large["truncated"]), ("m" * 100_000, 2**20 - 9, True), "a large one")
 
 

@@ -48,8 +48,8 @@ static int bind_at(const char *host, int port, const char **why) {
     }
 
     const struct addrinfo *first = found;
-    while (first && first->ai_family != AF_INET) first = first->ai_next;
-    if (!first) first = found;
+    while (first->ai_family != AF_INET && first->ai_next) first = first->ai_next;
+    if (first->ai_family != AF_INET) first = found;
 
     int fd = bind_to(first->ai_addr, first->ai_addrlen);
     if (fd < 0) *why = strerror(errno);

@@ -169,19 +169,18 @@ static void on_accept_timer(struct timer *timer) {
     loop_change(receiver->loop, &receiver->socket, LOOP_READ);
 }
 
-/* The senders take what the kernel has acknowledged for delivered, also on connections in the backlog. */
+static void drain_open_connections(struct syslog_receiver *receiver) {
+    for (int i = receiver->connections.n - 1; i >= 0; i--) {
+        struct connection *connection = receiver->connections.at[i];
+        for (int reads = 0; reads < LAST_TCP_READS && !connection_read(connection);) reads++;
+        connection_close(connection);
+    }
+}
+
+/* A sender counts as delivered what the kernel has acknowledged, also on a connection in the backlog. */
 static void drain_connections(struct syslog_receiver *receiver) {
-    int accepted = 0;
-
-    do {
-        while (receiver->connections.n) {
-            struct connection *connection = receiver->connections.at[receiver->connections.n - 1];
-            for (int i = 0; i < LAST_TCP_READS && !connection_read(connection);) i++;
-            connection_close(connection);
-        }
-    } while (accepted++ <= BACKLOG && !accept_connection(receiver));
-
-    while (receiver->connections.n) connection_close(receiver->connections.at[0]);
+    drain_open_connections(receiver);
+    for (int i = 0; i <= BACKLOG && !accept_connection(receiver); i++) drain_open_connections(receiver);
 }
 
 /* ---- the thread ---- */

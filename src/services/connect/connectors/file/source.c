@@ -73,7 +73,7 @@ static int read_offset(struct kstr offset, struct arena *arena, struct saved_off
 
     struct kstr state = jvalue_kstr(jvalue_get(&json, STATE_MEMBER));
     int len = snprintf(prefix, sizeof prefix, "%" PRId64 " ", saved->position);
-    if (state.len > len && !memcmp(state.s, prefix, (size_t)len))
+    if (state.s && state.len > len && !memcmp(state.s, prefix, (size_t)len))
         saved->state = (struct kstr){state.s + len, state.len - len};
     return 0;
 }
@@ -84,7 +84,7 @@ static int file_source_check_offset(const struct connect_config *config, const s
     struct kstr filename;
     struct arena arena;
 
-    /* Any partition may be deleted, so that a wrong one does not stay for ever. */
+    /* Any partition may be deleted, so that a wrong one does not stay forever. */
     if (offset->offset.len <= 0 || kstr_is(offset->offset, "null")) return 0;
 
     arena_init(&arena, OFFSET_MAX);
