@@ -100,6 +100,7 @@ def topics_of_a_source():
 
         # A topic that is deleted is created again, and the batch that has met the gap is stored once.
         node.change("in", {"topic": "u", "topic.creation.default.cleanup.policy": None})
+        node.wait_running("in")
         append(node.path("a"), "three")
         equal(values(node.wait_records("u", 1)), ["three"], "the next line")
         equal(node.web.v3("topics/u", "DELETE")[0], 204, "deleting the topic")

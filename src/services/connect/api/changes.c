@@ -13,7 +13,7 @@
 #include "services/connect/api/show.h"
 #include "services/connect/plugins/masks.h"
 
-enum { ATTEMPTS_MAX = 5, MESSAGE_MAX = 512 << 10, NOTE_MAX = 1000 };
+enum { ATTEMPTS_MAX = 10, MESSAGE_MAX = 512 << 10, NOTE_MAX = 1000 };
 
 enum change_kind { CHANGE_CREATE, CHANGE_PUT, CHANGE_PATCH };
 
