@@ -28,6 +28,7 @@ fuzz_targets = {
   'sql_text': files(),
   'sql_compiler': files(),
   'sql_members': files(),
+  'pgoutput': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets

@@ -39,7 +39,7 @@ ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
     "http/a-server-that-is-away", "objects/s3-that-is-away", "objects/kills-around-the-upload", "objects/kills-under-load", "objects/seaweedfs",
     "postgres_copy", "postgres_sink/database-changes-or-is-away",
 ))  # fmt: skip
-ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing",)
+ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing", "connect/postgres_source_slow")
 IN_EVERY_SHARE = ("nodes/commit",)
 BY_HAND = ("apps", "cluster/coordinators", "cluster/migration", "cluster/secured", "sql/engine/declarations-are-those-of-the-header")
 

@@ -26,7 +26,7 @@ struct cdc_snapshot {
     VEC(struct step) steps;
     int current;   /* the step whose COPY runs, or is next */
     int destroyed; /* the tables of so many steps */
-    bool is_copying;
+    enum { COPY_NONE, COPY_ASKED, COPY_RUNNING } copy;
 
     struct kstr held; /* a line of COPY; empty: none */
     int held_step;
@@ -148,12 +148,23 @@ static int start_copy(struct cdc_snapshot *snapshot, struct connect_error *error
     if (*listed->row_filter) strbuf_addf(&sql, " WHERE %s", listed->row_filter);
     strbuf_adds(&sql, ") TO STDOUT");
 
-    /* The server may hold back its answer until it has rows, which a WHERE clause can delay for long. */
-    db->patience_ms = *listed->row_filter ? 0 : settings->patience_ms;
-    snapshot->is_copying = true;
-    rc = cdc_query_buffer(db, &sql, NULL, error);
-    db->patience_ms = settings->patience_ms;
+    if (!strbuf_ok(&sql))
+        rc = connect_fail(error, OE_INVALID, "The query for %s is too long", table->qualified_name);
+    else
+        rc = db->pq.sendQuery(db->conn, sql.s) ? postgres_flush(db, error) : postgres_fail(db, NULL, error);
+    strbuf_free(&sql);
+    snapshot->copy = COPY_ASKED;
     return rc;
+}
+
+/* The server holds its answer back until it has found rows, which may take any time. */
+static int accept_copy(struct cdc_snapshot *snapshot, bool *must_wait, struct connect_error *error) {
+    struct postgres *db = &snapshot->server->replication;
+    *must_wait = db->pq.isBusy(db->conn);
+    if (*must_wait) return 0;
+
+    snapshot->copy = COPY_RUNNING;
+    return postgres_finish(db, NULL, error);
 }
 
 static const char *place_of_held(const struct cdc_snapshot *snapshot) {
@@ -194,12 +205,13 @@ static int replace_held(struct cdc_snapshot *snapshot, struct kstr line, struct 
 /* Reads a row, or begins or ends a table. *must_wait: the server has sent nothing. */
 static int advance(struct cdc_snapshot *snapshot, struct source_batch *batch, bool *must_wait,
                    struct connect_error *error) {
-    if (!snapshot->is_copying) return start_copy(snapshot, error);
+    if (snapshot->copy == COPY_NONE) return start_copy(snapshot, error);
+    if (snapshot->copy == COPY_ASKED) return accept_copy(snapshot, must_wait, error);
 
     struct kstr line;
     int rc = cdc_server_read_data(snapshot->server, &line, error);
     if (rc == OE_SHORT) {
-        snapshot->is_copying = false;
+        snapshot->copy = COPY_NONE;
         snapshot->current++;
         return 0;
     }

@@ -5,7 +5,7 @@
  *   offset         slot     it
  *   none           missing  creates the slot, reads the tables as of the slot's point, and streams from there
  *   none, or one   exists   reads the tables as they are now, and streams from the slot's older point. Some
- *   of a snapshot           changes repeat, but a row that was sent and has since been deleted gets its delete
+ *   of a snapshot           changes repeat, but a row that was sent and is deleted by now gets its delete
  *   of the stream  exists   streams from the offset
  *   any            missing  fails, because the changes since the offset are lost
  *
@@ -23,7 +23,6 @@
 #include "services/connect/connectors/postgres/source/publication.h"
 #include "services/connect/connectors/postgres/source/snapshot.h"
 #include "services/connect/connectors/postgres/source/stream.h"
-#include "services/connect/plugins/lists.h"
 
 #define START_AGAIN "For a new snapshot, stop the connector, delete its offsets and resume it."
 
@@ -246,7 +245,7 @@ static int watch_slot(struct source *source, struct connect_error *error) {
     task->slot_bytes = slot.wal_end_lsn > slot.restart_lsn ? slot.wal_end_lsn - slot.restart_lsn : 0;
     task->behind_bytes = slot.wal_end_lsn > position->done_lsn ? slot.wal_end_lsn - position->done_lsn : 0;
 
-    /* While the server decodes a large transaction it may not answer, and would begin anew with each try. */
+    /* While the server decodes a large transaction it may not answer, and would start over with each try. */
     int patience_ms = source->settings.patience_ms;
     bool is_working = slot.user_pid && !slot.is_user_idle;
     if (patience_ms && !is_working && cdc_stream_silence_ms(&source->stream) >= patience_ms)

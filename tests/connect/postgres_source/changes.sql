@@ -1,0 +1,21 @@
+-- What happens after the snapshots. Each line is a transaction.
+select fill(10);
+delete from required;
+update two_keys set v = 'changed' where a = 1;
+update two_keys set a = 3 where a = 2;
+delete from two_keys where a = 1;
+update whole set v = 'changed'; update whole set secret = 't'; update whole set id = 2; delete from whole;
+insert into keyless values (2, 'second'); update keyless set v = 'changed' where a = 1; delete from keyless where a = 2;
+update indexed set v = 'changed'; update indexed set b = 11; delete from indexed;
+insert into defaults (v) values (null); delete from defaults where id = 1;
+insert into computed values (2);
+insert into "other schema"."Odd $name-é" values (2, 'second');
+insert into parts values (2, 'low'); update parts set id = 102 where id = 1;
+update large set v = 1;
+update large_whole set v = 1;
+alter table changing add b int; insert into changing values (2, 'added', 1);
+alter table changing drop a; insert into changing values (3, 2);
+alter table changing alter b type text; insert into changing values (4, 'retyped');
+create table later (id int primary key, v text); insert into later values (1, 'first');
+truncate two_keys, keyless;
+insert into zz_end values (3);

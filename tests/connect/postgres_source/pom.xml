@@ -1,0 +1,11 @@
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <!-- Debezium's source for PostgreSQL, with which the tests compare ours. -->
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>ottla.tests</groupId>
+  <artifactId>debezium</artifactId>
+  <version>3.7.1</version>
+  <packaging>pom</packaging>
+  <dependencies>
+    <dependency><groupId>io.debezium</groupId><artifactId>debezium-connector-postgres</artifactId><version>3.7.1.Final</version></dependency>
+  </dependencies>
+</project>
