@@ -8,4 +8,4 @@ subdir('registry')
 subdir('rest')
 subdir('sql')
 
-sources += files('openapi.c', 'routes.c', 'web_process.c')
+sources += files('connector_alerts.c', 'openapi.c', 'routes.c', 'web_process.c')

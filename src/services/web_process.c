@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "services/alerts/watch.h"
 #include "services/connect/runtime/service.h"
+#include "services/connector_alerts.h"
 #include "services/console/files.h"
 #include "services/registry/service.h"
 #include "services/rest/v2/instance.h"
@@ -62,6 +63,7 @@ static int open_connectors(struct web_process *web, const struct web_process_opt
                                               .worker_id = worker_id,
                                               .is_supervised = o->supervised};
     int err = connect_service_open(&options, &web->services.connect, error);
+    if (!err) watch_follow_connectors(web->services.alerts, connector_alerts_list, web->services.connect);
     free(worker_id);
     return err;
 }
@@ -144,10 +146,10 @@ void web_process_close(struct web_process *web) {
     sql_server_close(web->sql);
     sql_supervisor_close(web->queries);
 
+    watch_close(web->services.alerts);
     connect_service_free(web->services.connect);
     instances_free(web->services.instances);
     web_peers_free(web->peers);
-    watch_close(web->services.alerts);
     service_host_free(&web->host);
     web_registry_free(web->services.registry);
     free(web->announced_host);

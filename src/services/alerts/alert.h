@@ -14,6 +14,7 @@ enum label {
     LABEL_GROUP,
     LABEL_PARTITION,
     LABEL_OFFSETS, /* the first and the last: "10-19" */
+    LABEL_CONNECTOR,
     LABELS
 };
 extern const char *const label_names[]; /* "node", … */

@@ -58,6 +58,14 @@ static const struct trend *follow(struct look *l, const struct subject *s, int64
     return t->n == MARKS ? t : NULL;
 }
 
+/* Such a value rises and falls with each commit. So it must rise at every mark to fire, then fall to clear. */
+static bool keeps_rising(struct look *l, const struct subject *s, const struct trend *t, int64_t value) {
+    bool rises = t && value > t->marks[0].value;
+    for (int i = 1; rises && i < MARKS && !look_is_firing(l, s); i++)
+        rises = t->marks[i].value > t->marks[i - 1].value;
+    return rises;
+}
+
 /* ---- nodes ---- */
 
 void check_unreachable(struct look *l) {
@@ -390,13 +398,9 @@ static void judge_age(struct look *l, const struct seen_reader *r, const struct 
                  "it reads more slowly than records arrive");
 }
 
-/* Lag rises and falls with every commit. So it must rise at every mark to fire, and then fall to clear. */
 static void judge_growth(struct look *l, const struct seen_reader *r, const struct subject *s) {
     const struct trend *t = follow(l, s, r->lag);
-    bool rises = t && r->lag >= l->values->threshold && r->lag > t->marks[0].value;
-    for (int i = 1; rises && i < MARKS && !look_is_firing(l, s); i++)
-        rises = t->marks[i].value > t->marks[i - 1].value;
-    if (!rises) return;
+    if (r->lag < l->values->threshold || !keeps_rising(l, s, t, r->lag)) return;
     found_reader(l, r, s,
                  look_text(l, "falls behind in %s: from %lld to %s in %s", r->topic,
                            (long long)t->marks[0].value, counted(l, r->lag, "record"),
@@ -433,3 +437,76 @@ static void judge_commits(struct look *l, const struct seen_reader *r, const str
 void check_behind(struct look *l) { each_reader(l, judge_age); }
 void check_lag_growing(struct look *l) { each_reader(l, judge_growth); }
 void check_stuck(struct look *l) { each_reader(l, judge_commits); }
+
+/* ---- connectors ---- */
+
+static void each_connector(struct look *l, void (*check)(struct look *l, const struct seen_connector *c,
+                                                         const struct subject *s)) {
+    for (int i = 0; i < l->connectors->n; i++) {
+        const struct seen_connector *c = &l->connectors->at[i];
+        if (*c->name && strlen(c->name) <= LABEL_MAX)
+            check(l, c, &(struct subject){.labels[LABEL_CONNECTOR] = c->name});
+    }
+}
+
+/* The reason is left to `ottla connector describe`, because it may quote a record. */
+static void judge_failed_connector(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (!c->has_failed) return;
+
+    const char *cause = "it cannot run here, or not as it is configured";
+    if (c->failed_tasks)
+        cause = look_text(l, "%d of its %s met an error that does not pass by itself, and will not try again",
+                          c->failed_tasks, counted(l, c->tasks, "task"));
+    if (c->has_slot)
+        cause = look_text(l, "%s; meanwhile PostgreSQL keeps all new WAL for its replication slot", cause);
+    look_found(l, s, look_text(l, "connector %.200s has failed", c->name), cause, NULL);
+}
+
+static void judge_waiting(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (c->waits_for)
+        look_found(l, s, look_text(l, "connector %.200s is waiting", c->name), c->waits_for, NULL);
+}
+
+static void judge_slot_size(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (c->has_slot && c->slot_bytes < 0) look_blind(l, LABEL_CONNECTOR, c->name);
+    if (c->slot_bytes < 0) return;
+
+    const struct trend *t = follow(l, s, c->slot_bytes);
+    if (c->slot_bytes < l->values->threshold << 20 || !keeps_rising(l, s, t, c->slot_bytes)) return;
+
+    const char *cause = "it reads more slowly than the database writes, or is still in its snapshot; "
+                        "PostgreSQL's disk holds all that it has not read";
+    if (c->behind_bytes < c->slot_bytes / 2)
+        cause =
+            "it keeps up, so an open transaction holds the WAL; end the oldest of: SELECT pid, xact_start "
+            "FROM pg_stat_activity WHERE backend_xid IS NOT NULL";
+    look_found(l, s,
+               look_text(l, "the replication slot of connector %.200s has grown from %s to %s in %s", c->name,
+                         sized(l, (double)t->marks[0].value), sized(l, (double)c->slot_bytes),
+                         lasting(l, l->now.mono_ms - t->marks[0].at_ms)),
+               cause, NULL);
+}
+
+/* Only a running task measures its slot, but the slot grows fastest while none runs. */
+static void judge_slot_use(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (!c->has_slot) return;
+
+    struct pause {
+        bool has_begun;
+        int64_t since_ms;
+    } *p = look_past(l, s, sizeof *p, true);
+    if (c->is_started || !p->has_begun) *p = (struct pause){!c->is_started, l->now.mono_ms};
+    if (l->now.mono_ms - p->since_ms < l->values->window_ms) return;
+
+    look_found(
+        l, s,
+        look_text(l, "connector %.200s has not read its replication slot for %s", c->name,
+                  lasting(l, l->now.mono_ms - p->since_ms)),
+        "it is paused or stopped, and PostgreSQL keeps all new WAL for the slot until its disk is full",
+        NULL);
+}
+
+void check_connector_failed(struct look *l) { each_connector(l, judge_failed_connector); }
+void check_connector_waiting(struct look *l) { each_connector(l, judge_waiting); }
+void check_slot_growing(struct look *l) { each_connector(l, judge_slot_size); }
+void check_slot_unread(struct look *l) { each_connector(l, judge_slot_use); }

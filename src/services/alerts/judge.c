@@ -224,6 +224,10 @@ void judge_survey(struct judge *j, const struct survey *s, struct moment now) {
     run_rules(j, FROM_SURVEY, (struct look){.survey = s, .now = now});
 }
 
+void judge_connectors(struct judge *j, const struct seen_connectors *c, struct moment now) {
+    run_rules(j, FROM_CONNECTORS, (struct look){.connectors = c, .now = now});
+}
+
 /* ---- for the owner ---- */
 
 struct judged *judge_next(const struct judge *j, struct judge_cursor *c) {

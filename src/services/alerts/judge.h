@@ -48,6 +48,7 @@ void judge_free(struct judge *j);
 /* Runs the rules of that source. now: when the look began. Borrows nothing. */
 void judge_probe(struct judge *j, const struct probe_result *p, struct moment now);
 void judge_survey(struct judge *j, const struct survey *s, struct moment now);
+void judge_connectors(struct judge *j, const struct seen_connectors *c, struct moment now);
 /* The earliest time (monotonic) at which another look of that source may change an alert that is on its way
  * to firing or to clearing; INT64_MAX: there is none. */
 int64_t judge_due(const struct judge *j, enum rule_source source);
@@ -70,6 +71,7 @@ bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_m
 struct look {
     const struct probe_result *probe; /* by the rule's source */
     const struct survey *survey;
+    const struct seen_connectors *connectors;
     const struct rule_values *values;
     struct moment now;
     bool is_blind; /* the function sets it if it cannot judge any subject that it has not found */

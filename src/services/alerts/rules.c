@@ -83,6 +83,22 @@ const struct rule alert_rules[] = {
      "the certificate of broker {node} expires soon",
      "ottla secure  # or replace the file in ssl.keystore.location",
      RULE_PUBLIC, DAYS_MOST},
+    {"ConnectorFailed", FROM_CONNECTORS, check_connector_failed, {SEVERITY_CRITICAL},
+     "a connector or one of its tasks has failed",
+     "connector {connector} has failed",
+     "ottla connector describe {connector}  # says why; then: ottla connector restart {connector}"},
+    {"ConnectorWaiting", FROM_CONNECTORS, check_connector_waiting, {SEVERITY_WARNING, 5 * MINUTE},
+     "a task waits for its target, for the cluster, or for a worker",
+     "connector {connector} is waiting",
+     "ottla connector describe {connector}  # it goes on by itself when the cause is gone"},
+    {"SlotGrowing", FROM_CONNECTORS, check_slot_growing, {SEVERITY_WARNING, 0, 15 * MINUTE, 1024},
+     "a connector's replication slot has grown throughout the window, to at least threshold MiB",
+     "the replication slot of connector {connector} grows", "ottla connector describe {connector}",
+     0, INT32_MAX},
+    {"SlotUnread", FROM_CONNECTORS, check_slot_unread, {SEVERITY_WARNING, 0, HOUR},
+     "a connector with a replication slot has been paused or stopped throughout the window",
+     "connector {connector} does not read its replication slot",
+     "ottla connector resume {connector}  # or delete it, which says how to drop the slot"},
 };
 /* clang-format on */
 

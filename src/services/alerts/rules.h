@@ -5,9 +5,9 @@
 
 #include "services/alerts/alert.h"
 
-enum { RULES = 21, SETTING_TEXT = 24 };
+enum { RULES = 25, SETTING_TEXT = 24 };
 
-enum rule_source { FROM_PROBE, FROM_SURVEY };
+enum rule_source { FROM_PROBE, FROM_SURVEY, FROM_CONNECTORS };
 
 struct rule_values {
     enum severity severity;

@@ -114,4 +114,23 @@ struct survey {
     int damage_n;
 };
 
+/* ---- the connectors ---- */
+
+struct seen_connector {
+    const char *name;
+    bool has_failed; /* itself, or a task */
+    int tasks, failed_tasks;
+    bool is_started;       /* it is neither paused nor stopped */
+    const char *waits_for; /* why a task that should run moves nothing; NULL: none does */
+
+    bool has_slot;        /* it reads a replication slot of PostgreSQL */
+    int64_t slot_bytes;   /* that the database keeps for it; -1: unknown, as whenever it does not read */
+    int64_t behind_bytes; /* of those, what it has not read */
+};
+
+struct seen_connectors {
+    struct seen_connector *at;
+    int n;
+};
+
 #endif

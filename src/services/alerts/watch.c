@@ -122,6 +122,13 @@ void watch_close(struct watch *w) {
     free(w);
 }
 
+void watch_follow_connectors(struct watch *w, connector_lister *list, void *ctx) {
+    mutex_lock(&w->lock);
+    w->list_connectors = list;
+    w->connectors = ctx;
+    mutex_unlock(&w->lock);
+}
+
 /* ---- for the routes ---- */
 
 static const char *notice_of(const struct watch *w) {

@@ -6,6 +6,7 @@
 
 #include "kafka/config/config.h"
 #include "services/alerts/board.h"
+#include "services/alerts/seen.h"
 #include "services/host/users.h"
 
 struct watch;
@@ -17,6 +18,11 @@ int watch_open(const struct web_cluster *c, const struct config_layer *all, bool
                bool supervised, const char *console, struct watch **out, struct strbuf *error);
 /* Waits for requests and deliveries that are under way. NULL is allowed. */
 void watch_close(struct watch *w);
+
+/* The result is in the arena. It may block. false: they cannot be listed now. */
+typedef bool connector_lister(void *ctx, struct arena *arena, struct seen_connectors *out);
+/* From now on it is called after each survey, on that thread. ctx outlives the watch. */
+void watch_follow_connectors(struct watch *w, connector_lister *list, void *ctx);
 
 /* Fills the board with everything; board_finish comes next. false: the arena is full. */
 bool watch_board(struct watch *w, struct board *b);

@@ -128,10 +128,27 @@ static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch
     arena_reset(&a->arena);
 }
 
+/* After the survey is judged, because the connectors' topics may keep it waiting. */
+static void look_at_connectors(struct watch *w, struct arena *arena) {
+    connector_lister *list = w->list_connectors;
+    void *ctx = w->connectors;
+    if (!list || w->survey_failure || w->closing) return;
+
+    struct moment began = moment_now();
+    struct seen_connectors seen;
+    mutex_unlock(&w->lock);
+    bool is_listed = list(ctx, arena, &seen);
+    mutex_lock(&w->lock);
+
+    if (is_listed && !w->closing) judge_connectors(&w->judge, &seen, began);
+    arena_reset(arena);
+}
+
 static void wait_for_next_survey(struct watch *w) {
     int64_t now = clock_mono_ms(), interval = w->options.interval_ms;
     int64_t earliest = now + SURVEY_SOON_INTERVALS * interval;
     int64_t due = sooner(now + SURVEY_INTERVALS * interval, judge_due(&w->judge, FROM_SURVEY));
+    due = sooner(due, judge_due(&w->judge, FROM_CONNECTORS));
 
     /* The probe may set `unsettled` during the wait. */
     while (watch_wait_until(w, &w->survey_due, w->unsettled || due < earliest ? earliest : due)) {}
@@ -153,6 +170,7 @@ void *watch_run_surveys(void *arg) {
         }
         if (w->unsettled) w->unsettled--;
         survey_once(w, &surveyor, &client);
+        look_at_connectors(w, &client.admin.arena);
         wait_for_next_survey(w);
     }
     mutex_unlock(&w->lock);

@@ -1,8 +1,8 @@
 /* What the threads of the watch share. Each blocks on something else, so that none delays the others:
  *
  *   probe    the nodes, once an interval                                             watch_cluster.c
- *   survey   partitions, disks and groups: every 15 intervals, and sooner after a
- *            node has come or gone                                                   watch_cluster.c
+ *   survey   partitions, disks, groups and connectors: every 15 intervals, and
+ *            sooner after a node has come or gone                                    watch_cluster.c
  *   topic    reads the topic, updates the ledgers, writes leases and notes           watch_topic.c
  *   sender   one for each receiver                                                   watch_sender.c
  *
@@ -17,6 +17,7 @@
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "services/alerts/options.h"
+#include "services/alerts/watch.h"
 
 enum { WATCH_WHY_MAX = 1000, WATCH_THREADS = 3 + RECEIVERS_MAX };
 
@@ -41,6 +42,9 @@ struct watch {
     struct book book;
     struct sender senders[RECEIVERS_MAX];
     int senders_n;
+
+    connector_lister *list_connectors; /* NULL: not yet */
+    void *connectors;
 
     /* from the probe */
     bool has_probe;

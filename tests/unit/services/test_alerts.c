@@ -32,6 +32,7 @@ static struct {
     struct seen_topic topics[TOPICS];
     struct seen_position position;
     struct seen_reader reader;
+    struct seen_connector connector;
     struct probe_result probe;
     struct survey survey;
     void (*each_second)(void);
@@ -66,6 +67,7 @@ static void be_well(void) {
     w.topics[0] = (struct seen_topic){"orders", .partitions = 1, .offline_replicas = "", .refusing_lack = ""};
     w.position = (struct seen_position){0, 10, 10};
     w.reader = (struct seen_reader){"billing", "orders", .positions = &w.position, .positions_n = 1};
+    w.connector = (struct seen_connector){"shop", .tasks = 1, .is_started = true, .has_slot = true};
     w.probe = (struct probe_result){true, "refused", QUORUM_ANSWERS, 1, w.nodes, 2};
     w.survey = (struct survey){&w.broker, &w.disk, w.topics, &w.reader, 1, 1, 1, 1, true};
     w.each_second = NULL;
@@ -160,6 +162,7 @@ static void look(struct web *d) {
     judge_probe(&d->judge, &w.probe, (struct moment){w.now, w.now});
     if (w.now < d->survey_ms || !w.probe.reached) return;
     judge_survey(&d->judge, &w.survey, (struct moment){w.now, w.now});
+    judge_connectors(&d->judge, &(struct seen_connectors){&w.connector, 1}, (struct moment){w.now, w.now});
     d->survey_ms = w.now + 30 * SECOND;
 }
 
@@ -206,6 +209,9 @@ static void fault(int which) {
     case 10: w.broker.displaced = 11; break;
     case 11: w.disk.failure = "KAFKA_STORAGE_ERROR"; break;
     case 12: w.disk.free = 149 * GIB; break;
+    case 13: w.connector.has_failed = true, w.connector.failed_tasks = 1; break;
+    case 14: w.connector.waits_for = "its target is away"; break;
+    case 15: w.connector.is_started = false; break;
     default: w.reader.lag = 1, w.reader.lag_ms = 301 * SECOND; break;
     }
 }
@@ -228,6 +234,9 @@ static void test_states(void **state) {
                  {"LeadersUnbalanced", 15 * MINUTE},
                  {"LogDirectoryFailed", 0},
                  {"DiskLow", MINUTE},
+                 {"ConnectorFailed", 0},
+                 {"ConnectorWaiting", 5 * MINUTE},
+                 {"SlotUnread", HOUR},
                  {"GroupBehind", MINUTE}};
     AFTER(MINUTE, "");
     assert_int_equal(w.records_n, 0);
@@ -319,6 +328,21 @@ static void test_groups(void **state) {
     AFTER(20 * MINUTE, "");
     append(setting_record(&w.arena, rule_find("GroupStuck"), "all", "true"));
     AFTER(8 * MINUTE, "+GroupStuck ");
+}
+
+static void grow_slot(void) { w.connector.slot_bytes += GIB / 3600; }
+
+static void test_a_slot_that_grows(void **state) {
+    w.each_second = grow_slot;
+    AFTER(59 * MINUTE, "");
+    AFTER(2 * MINUTE, "+SlotGrowing ");
+    w.each_second = NULL;
+    w.connector.slot_bytes = -1; /* its task no longer measures it */
+    AFTER(HOUR, "");
+    w.connector.slot_bytes = 0;
+    AFTER(2 * MINUTE, "-SlotGrowing ");
+    w.connector.slot_bytes = 5 * GIB; /* one burst */
+    AFTER(HOUR, "");
 }
 
 static void produce(void) { w.topics[0].written += 2; }
@@ -493,7 +517,8 @@ static void test_no_text_comes_from_the_topic(void **state) {
 }
 
 static void test_every_rule_has_advice(void **state) {
-    static const char *const values[LABELS] = {"1", "/my data", "orders", "it's $(mine)", "3", "10-19"};
+    static const char *const values[LABELS] = {"1", "/my data", "orders", "it's $(mine)",
+                                               "3", "10-19",    "my shop"};
     for (int rule = 0; rule < RULES; rule++) {
         struct subject s = {0};
         for (int i = 0; i < LABELS; i++)
@@ -517,6 +542,7 @@ int main(void) {
         TEST(test_events),
         TEST(test_a_disk_that_fills),
         TEST(test_groups),
+        TEST(test_a_slot_that_grows),
         TEST(test_a_topic_that_falls_silent),
         TEST(test_what_cannot_be_seen_stays),
         TEST(test_a_storm_is_bounded),

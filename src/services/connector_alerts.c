@@ -1,0 +1,43 @@
+#include "services/connector_alerts.h"
+
+#include "services/connect/runtime/service.h"
+
+static const char *cause_of_waiting(const struct connect_status *task) {
+    if (task->state == CONNECT_FAILED || task->state == CONNECT_PAUSED) return NULL;
+    if (task->trace && *task->trace) return task->trace;
+    return task->state == CONNECT_RUNNING ? NULL : "no worker has started its task";
+}
+
+static struct seen_connector see_connector(const struct connect_stored *stored) {
+    bool is_started = stored->target == CONNECT_TARGET_STARTED;
+    struct seen_connector seen = {.name = stored->name,
+                                  .has_failed = stored->status.state == CONNECT_FAILED,
+                                  .tasks = stored->task_statuses_n,
+                                  .is_started = is_started,
+                                  .has_slot =
+                                      stored->plugin && connect_key_find(stored->plugin->keys, "slot.name"),
+                                  .slot_bytes = -1};
+
+    for (int i = 0; i < stored->task_statuses_n; i++) {
+        const struct connect_status *task = &stored->task_statuses[i];
+        seen.failed_tasks += task->state == CONNECT_FAILED;
+        if (is_started && !seen.waits_for) seen.waits_for = cause_of_waiting(task);
+
+        /* A source has one task, whose figures stand still unless it reads. */
+        if (task->state != CONNECT_RUNNING || seen.waits_for) continue;
+        seen.slot_bytes = task->progress.slot_bytes;
+        seen.behind_bytes = task->progress.behind_bytes;
+    }
+    seen.has_failed |= seen.failed_tasks > 0;
+    return seen;
+}
+
+bool connector_alerts_list(void *service, struct arena *arena, struct seen_connectors *out) {
+    struct connect_stored *all;
+    struct connect_error error;
+    if (connect_service_list(service, CONNECT_WITH_STATUS, arena, &all, &out->n, &error)) return false;
+
+    out->at = arena_calloc(arena, (size_t)out->n + 1, sizeof *out->at);
+    for (int i = 0; out->at && i < out->n; i++) out->at[i] = see_connector(&all[i]);
+    return out->at != NULL;
+}
