@@ -23,6 +23,18 @@ int confirm_warning(const struct cli *c, const char *warning) {
     return changes_nothing || cli_has(c, "force") || !has_terminal() ? 0 : ask_to_go_on();
 }
 
+int confirm_action(const struct cli *c, const char *format, ...) {
+    if (cli_has(c, "force") || !has_terminal()) return 0;
+
+    va_list args;
+    va_start(args, format);
+    fputs("warning: ", stderr);
+    vfprint_escaped(stderr, format, args);
+    fputs("\n", stderr);
+    va_end(args);
+    return ask_to_go_on();
+}
+
 int confirm_internal_topic(const struct cli *c, const char *topic, const char *action) {
     int32_t len = (int32_t)strlen(topic);
     const char *holds = internal_topic_holds(topic, len);

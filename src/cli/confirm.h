@@ -10,6 +10,8 @@
 
 /* Prints the warning, and asks whether to go on. A script goes on. 0, or CLI_FAILED after a line. */
 int confirm_warning(const struct cli *c, const char *warning);
+/* The same, but a script gets no warning: for what the command's name says already. */
+int confirm_action(const struct cli *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Call it before `action` ("deleting it") is done to a topic; it asks if that is an internal one. A script is
  * refused for ottla's own topics, which brokers do not protect. 0, or CLI_FAILED after a line. */
 int confirm_internal_topic(const struct cli *c, const char *topic, const char *action);

@@ -3,6 +3,7 @@ sources += files(
   'manual.c', 'output.c', 'outside.c', 'suggest.c', 'tables.c', 'terminal.c', 'text.c', 'values.c',
 )
 subdir('collect')
+subdir('connector')
 subdir('disk')
 subdir('kafka_tools')
 subdir('manage')

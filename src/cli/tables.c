@@ -4,6 +4,7 @@
 #include "cli/cli.h"
 #include "cli/collect/collect.h"
 #include "cli/command.h"
+#include "cli/connector/connector.h"
 #include "cli/suggest.h"
 
 const struct cli_command *const cli_tables[] = {
@@ -13,6 +14,7 @@ const struct cli_command *const cli_tables[] = {
     &cli_consume_command,
     &cli_find_command,
     &cli_collect_command,
+    &cli_connector_command,
     &cli_sql_command,
     &cli_schema_command,
     &cli_group_command,

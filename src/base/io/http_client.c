@@ -71,7 +71,8 @@ struct http_call {
     int wait_fds[SOCKETS_MAX];
 
     size_t header_bytes;
-    const char *length_header;
+    const char *length_header, *kept_header;
+    struct strbuf *kept_value;
     int64_t announced_len; /* by that header; -1: it has not come */
 };
 
@@ -267,6 +268,15 @@ static CURLcode on_new_tls_context(CURL *easy, void *context, void *arg) {
 }
 
 /* The line has its line end, but no NUL. */
+static void keep_header(const struct http_call *call, const char *line, size_t n) {
+    size_t at = strlen(call->kept_header);
+    if (n <= at || line[at] != ':' || strncasecmp(line, call->kept_header, at) != 0) return;
+
+    for (at++; at < n && line[at] == ' '; at++) {}
+    while (n > at && (line[n - 1] == '\r' || line[n - 1] == '\n')) n--;
+    strbuf_add(call->kept_value, line + at, n - at);
+}
+
 static size_t on_header(char *line, size_t one, size_t n, void *arg) {
     struct http_call *call = arg;
     size_t name_len = call->length_header ? strlen(call->length_header) : 0;
@@ -277,6 +287,8 @@ static size_t on_header(char *line, size_t one, size_t n, void *arg) {
         call->announced_len = strtoll(value, NULL, 10);
         free(value);
     }
+
+    if (call->kept_header) keep_header(call, line, n);
 
     call->header_bytes += n;
     return call->header_bytes <= HEADERS_MAX ? n : 0;
@@ -452,6 +464,8 @@ struct http_call *http_call_begin(struct http_client *client, const struct http_
                                .connect_ms = request->connect_ms ?: request->timeout_ms,
                                .deadline_ms = clock_mono_ms() + request->timeout_ms,
                                .length_header = request->length_header,
+                               .kept_header = request->kept_header,
+                               .kept_value = request->kept_value,
                                .announced_len = -1};
     response_init(response, request);
     call->refusal = start_transfer(call, request);

@@ -53,6 +53,9 @@ struct http_request {
     /* A header that may give the body's length in the place of Content-Length. The response is then complete
      * after so many bytes, while the server waits for http_call_acknowledge. Or NULL. */
     const char *length_header;
+    /* A header of the response whose value is appended to *kept_value. Or NULL. Both outlive the request. */
+    const char *kept_header;
+    struct strbuf *kept_value;
 };
 
 /* After an error it has what came before that. */

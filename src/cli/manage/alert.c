@@ -7,6 +7,7 @@
 #include "base/io/clock.h"
 #include "base/io/date.h"
 #include "cli/admin.h"
+#include "cli/connector/connector.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/security.h"
@@ -97,6 +98,7 @@ static int judge_cluster(struct cli *c, struct session *s, struct judge *j, cons
     bool failed = p->reached && survey_take(&surveyor, &s->admin, p->nodes, p->nodes_n, &groups, &seen);
     s->admin.fail = tell;
     if (p->reached && !failed) judge_survey(j, &seen, now);
+    if (p->reached && !failed) connector_judge_all(c, &s->admin, j, now);
     *notice = surveyor_notice(&surveyor);
     surveyor_free(&surveyor);
     prober_free(prober);
@@ -276,8 +278,8 @@ static int alert_unsilence(struct cli *c) {
 }
 
 static int alert_silences(struct cli *c) {
-    static const char *const headings[] = {"RULE",      "NODE",    "DIRECTORY", "TOPIC", "GROUP",
-                                           "PARTITION", "OFFSETS", "UNTIL",     "BY",    "REASON"};
+    static const char *const headings[] = {"RULE",    "NODE",      "DIRECTORY", "TOPIC", "GROUP", "PARTITION",
+                                           "OFFSETS", "CONNECTOR", "UNTIL",     "BY",    "REASON"};
     struct session s;
     struct board b = {&s.admin, .is_own = true};
     struct table t;
@@ -317,7 +319,8 @@ static int alert_silences(struct cli *c) {
     {0, "topic", "TOPIC", "only alerts about this topic; a final * makes it a prefix", NULL, HINT_TOPIC}, \
     {0, "group", "GROUP", "only alerts about this group; likewise", NULL, HINT_GROUP}, \
     {0, "partition", "N", "only alerts about damage in this partition"}, \
-    {0, "offsets", "FIRST-LAST", "only alerts about damage at exactly these offsets"}
+    {0, "offsets", "FIRST-LAST", "only alerts about damage at exactly these offsets"}, \
+    {0, "connector", "NAME", "only alerts about this connector; a final * makes it a prefix"}
 /* clang-format on */
 
 static const struct cli_option silence_options[] = {

@@ -1,0 +1,213 @@
+/* The commands that change a connector. The API answers when a change is stored, which says nothing about the
+ * tasks. So each command then watches the status, and exits with 0 only if the change has taken effect. */
+#include <stdio.h>
+
+#include "base/io/clock.h"
+#include "cli/confirm.h"
+#include "cli/connector/commands.h"
+#include "cli/connector/settings.h"
+#include "cli/connector/status.h"
+#include "cli/output.h"
+#include "cli/terminal.h"
+
+enum {
+    POLL_MS = 200,
+    STEADY_MS = 1500,   /* a task that cannot convert or write its first record fails soon after its start */
+    WAITING_MS = 10000, /* a task may wait so long for what passes by itself, such as a new topic's leader */
+};
+
+/* ---- waiting for the effect ---- */
+
+/* goal NULL: whichever state the connector is meant to be in. */
+static bool has_reached(const struct jvalue *status, const char *goal) {
+    const struct jvalue *tasks = jvalue_get(status, "tasks");
+    const char *state = connector_text(jvalue_get(status, "connector"), "state");
+    if (goal && strcmp(state, goal) != 0) return false;
+    if (!strcmp(state, "STOPPED")) return !jvalue_count(tasks);
+    if (strcmp(state, "RUNNING") != 0 && strcmp(state, "PAUSED") != 0) return false;
+
+    for (uint32_t i = 0; i < jvalue_count(tasks); i++)
+        if (strcmp(connector_summarize_task(jvalue_item(tasks, i)).state, state) != 0) return false;
+    return jvalue_count(tasks) > 0;
+}
+
+/* Returns the last status. NULL: see link->why. */
+static const struct jvalue *watch_status(struct connector_link *link, const char *name, const char *goal) {
+    bool is_stopping = goal && !strcmp(goal, "STOPPED");
+    int64_t began_ms = clock_mono_ms(), changed_ms = began_ms;
+    const char *before = "";
+
+    for (;; clock_sleep_ms(POLL_MS)) {
+        const struct jvalue *status =
+            connector_link_ask_about(link, "GET", name, CONNECTOR_WITH_PROGRESS, NULL);
+        if (!status) return NULL;
+
+        struct connector_summary summary = connector_summarize(status);
+        int64_t now_ms = clock_mono_ms();
+        if (!connector_is(&summary, before)) changed_ms = now_ms;
+        before = summary.state;
+
+        bool is_steady = !connector_is(&summary, "RUNNING") || now_ms - changed_ms >= STEADY_MS;
+        bool is_stuck = (connector_is(&summary, "FAILED") && !is_stopping) ||
+                        (connector_is(&summary, "WAITING") && now_ms - changed_ms >= WAITING_MS);
+        if ((has_reached(status, goal) && is_steady) || is_stuck) return status;
+        if (now_ms - began_ms >= link->timeout_ms) return status;
+    }
+}
+
+/* done: what has been stored, as in "created". */
+static int report_effect(struct connector_link *link, const char *name, const char *done, const char *goal) {
+    const struct cli *c = link->c;
+    bool waits = !cli_has(c, "no-wait");
+    if (!c->json) print_escaped("%s %s\n", done, name);
+    if (!waits && !c->json) return 0;
+    fflush(stdout);
+
+    const struct jvalue *status =
+        waits ? watch_status(link, name, goal)
+              : connector_link_ask_about(link, "GET", name, CONNECTOR_WITH_PROGRESS, NULL);
+    if (!status) return connector_link_fail(link);
+    connector_print_json(link, status);
+    if (!waits) return 0;
+
+    struct connector_summary summary = connector_summarize(status);
+    if (connector_is(&summary, "FAILED")) return connector_tell_failure(link, name, summary.cause);
+    if (!has_reached(status, goal))
+        return cli_fail(
+            "%s is still %s%s%s; it keeps trying, and `ottla connector describe %s` shows how far", name,
+            summary.state, *summary.cause ? ": " : "", summary.cause,
+            format_shell_word(&link->arena, kstr_of(name)));
+    if (c->json || !connector_is(&summary, "RUNNING")) return 0;
+
+    const char *host = connector_text(jvalue_get(status, "connector"), "pinned_host");
+    print_escaped("%d %s%s%s\n", summary.tasks, summary.tasks == 1 ? "task is running" : "tasks are running",
+                  *host ? ", with the files of the host " : "", host);
+    return 0;
+}
+
+/* ---- configurations ---- */
+
+int connector_create(struct connector_link *link) {
+    struct connector_settings settings;
+    int status = connector_settings_read(link, false, &settings);
+    if (status) return status;
+    if (!settings.name) return cli_wrong_usage("the connector has no name: write it first, or set name=NAME");
+
+    struct arena *arena = &link->arena;
+    struct jvalue name = jvalue_string(settings.name);
+    const struct jvalue *config = jvalue_with(settings.config, "name", name, arena);
+    const struct jvalue *body = config ? jvalue_with(settings.request, "name", name, arena) : NULL;
+    if (body) body = jvalue_with(body, "config", *config, arena);
+    if (body && cli_has(link->c, "stopped"))
+        body = jvalue_with(body, "initial_state", jvalue_string("STOPPED"), arena);
+    if (!body) return cli_fail("out of memory");
+
+    const struct jvalue *created = connector_link_ask(link, "POST", "/connectors", body);
+    if (!created) return connector_link_fail(link);
+    return report_effect(link, connector_text(created, "name"), "created", NULL);
+}
+
+int connector_update(struct connector_link *link) {
+    const struct cli *c = link->c;
+    struct connector_settings settings;
+    int status = connector_settings_read(link, true, &settings);
+    if (status) return status;
+    if (c->args_n == 1 && !cli_has(c, "unset")) return cli_wrong_usage("give a file, KEY=VALUE or --unset");
+    if (settings.file && cli_has(c, "unset"))
+        return cli_wrong_usage("--unset: a file replaces all keys, so remove the key there");
+
+    const struct jvalue *body = settings.config;
+    const char *key;
+    for (int at = 0; body && (key = cli_next(c, "unset", &at));)
+        body = jvalue_with(body, key, (struct jvalue){J_NULL}, &link->arena);
+    if (!body) return cli_fail("out of memory");
+
+    /* A PUT would create a connector whose name is mistyped. */
+    if (!connector_link_ask_about(link, "GET", settings.name, "", NULL) ||
+        !connector_link_ask_about(link, settings.file ? "PUT" : "PATCH", settings.name, "/config", body))
+        return connector_link_fail(link);
+    return report_effect(link, settings.name, "updated", NULL);
+}
+
+/* ---- states ---- */
+
+static int change_state(struct connector_link *link, const char *route, const char *done, const char *goal) {
+    const char *name = link->c->args[0];
+    if (!connector_link_ask_about(link, "PUT", name, route, NULL)) return connector_link_fail(link);
+    return report_effect(link, name, done, goal);
+}
+
+int connector_pause(struct connector_link *link) { return change_state(link, "/pause", "paused", "PAUSED"); }
+
+int connector_resume(struct connector_link *link) {
+    return change_state(link, "/resume", "resumed", "RUNNING");
+}
+
+int connector_stop(struct connector_link *link) { return change_state(link, "/stop", "stopped", "STOPPED"); }
+
+int connector_restart(struct connector_link *link) {
+    struct cli *c = link->c;
+    int task = (int)cli_number(c, "task", 0, INT32_MAX, -1);
+    if (c->failed) return c->failed;
+    if (task >= 0 && cli_has(c, "only-failed")) return cli_wrong_usage("give --task or --only-failed");
+
+    char route[64];
+    if (task >= 0)
+        snprintf(route, sizeof route, "/tasks/%d/restart", task);
+    else
+        snprintf(route, sizeof route, "/restart?includeTasks=true%s",
+                 cli_has(c, "only-failed") ? "&onlyFailed=true" : "");
+
+    if (!connector_link_ask_about(link, "POST", c->args[0], route, NULL)) return connector_link_fail(link);
+    return report_effect(link, c->args[0], "restarted", NULL);
+}
+
+/* ---- what cannot be undone ---- */
+
+int connector_delete(struct connector_link *link) {
+    const struct cli *c = link->c;
+    const char *name = c->args[0];
+    if (!connector_link_ask_about(link, "GET", name, "", NULL)) return connector_link_fail(link);
+
+    int status = confirm_action(c, "deleting %s loses its configuration; its offsets and topics stay", name);
+    if (status) return status;
+    if (!connector_link_ask_about(link, "DELETE", name, "", NULL)) return connector_link_fail(link);
+
+    const char *note = link->note.len ? strbuf_str(&link->note) : NULL;
+    struct json j;
+    json_init(&j);
+    json_open(&j, '{');
+    json_text(&j, "deleted", name);
+    json_text(&j, "note", note);
+    json_close(&j, '}');
+    json_print_if(c->json, &j);
+
+    if (!c->json) print_escaped("deleted %s\n", name);
+    fflush(stdout);
+    if (note) fprint_escaped(stderr, "warning: %s\n", note);
+    return 0;
+}
+
+int connector_offsets(struct connector_link *link) {
+    const struct cli *c = link->c;
+    const char *name = c->args[0], *file = cli_get(c, "set");
+    if (!file && !cli_has(c, "reset")) return connector_show_offsets(link);
+    if (file && cli_has(c, "reset")) return cli_wrong_usage("give --set or --reset");
+
+    const struct jvalue *status = connector_link_ask_about(link, "GET", name, "/status", NULL);
+    if (!status) return connector_link_fail(link);
+
+    const char *state = connector_text(jvalue_get(status, "connector"), "state");
+    if (!strcmp(state, "RUNNING") || !strcmp(state, "PAUSED"))
+        return cli_fail("%s must be stopped first: `ottla connector stop %s`", name,
+                        format_shell_word(&link->arena, kstr_of(name)));
+
+    const struct jvalue *body = NULL;
+    int failed = file ? connector_read_json(link, file, &body)
+                      : confirm_action(c, "without its offsets, %s moves all records again", name);
+    if (failed) return failed;
+
+    if (!connector_link_ask_about(link, file ? "PATCH" : "DELETE", name, "/offsets", body))
+        return connector_link_fail(link);
+    return connector_show_offsets(link);
+}

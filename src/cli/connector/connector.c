@@ -1,0 +1,170 @@
+/* ottla connector: its table, and the choice of a web process. */
+#include "cli/connector/connector.h"
+
+#include <stdlib.h>
+
+#include "base/io/http_client.h"
+#include "cli/connector/commands.h"
+
+/* ---- running a command ---- */
+
+static const char *named_web(const struct cli *c) {
+    if (cli_has(c, "web") || cli_has(c, "bootstrap-server")) return cli_get(c, "web");
+
+    const char *url = getenv("OTTLA_WEB");
+    return url && *url ? url : NULL;
+}
+
+static int choose_web(struct connector_link *link) {
+    const char *url = named_web(link->c);
+    if (!url) return connector_link_locate(link) ? connector_link_fail(link) : 0;
+    if (strchr(url, '@'))
+        return cli_wrong_usage("--web: give USER:PASSWORD in $OTTLA_WEB_LOGIN, not in the address");
+
+    int port;
+    char *host = strpbrk(url, "?#") ? NULL : url_host(url, &port);
+    if (!host) return cli_wrong_usage("--web: write http://HOST:PORT or https://HOST:PORT");
+    free(host);
+
+    size_t len = strlen(url);
+    link->url = arena_strndup(&link->arena, url, len - (url[len - 1] == '/'));
+    return link->url ? 0 : cli_fail("out of memory");
+}
+
+static int run_command(struct cli *c, connector_command *command) {
+    if (c->args_n && !*c->args[0]) return cli_wrong_usage("the name is empty");
+
+    struct admin admin;
+    int status = admin_begin(c, &admin);
+    if (!status) {
+        struct connector_link link;
+        connector_link_init(&link, c, &admin);
+        status = choose_web(&link);
+        if (!status) status = command(&link);
+        connector_link_free(&link);
+    }
+    admin_end(&admin);
+    return status;
+}
+
+static int run_list(struct cli *c) { return run_command(c, connector_list); }
+static int run_create(struct cli *c) { return run_command(c, connector_create); }
+static int run_describe(struct cli *c) { return run_command(c, connector_describe); }
+static int run_update(struct cli *c) { return run_command(c, connector_update); }
+static int run_pause(struct cli *c) { return run_command(c, connector_pause); }
+static int run_resume(struct cli *c) { return run_command(c, connector_resume); }
+static int run_stop(struct cli *c) { return run_command(c, connector_stop); }
+static int run_restart(struct cli *c) { return run_command(c, connector_restart); }
+static int run_delete(struct cli *c) { return run_command(c, connector_delete); }
+static int run_offsets(struct cli *c) { return run_command(c, connector_offsets); }
+static int run_plugins(struct cli *c) { return run_command(c, connector_plugins); }
+
+/* ---- the table ---- */
+
+/* clang-format off */
+#define WEB_OPTION {0, "web", "URL", "ask this web process, not one that a broker has started ($OTTLA_WEB)"}
+#define NO_WAIT_OPTION {0, "no-wait", NULL, "end when the change is stored, without watching the tasks"}
+#define FORCE_OPTION {0, "force", NULL, "ask no question"}
+/* clang-format on */
+
+static const struct cli_option read_options[] = {WEB_OPTION, {0}};
+static const struct cli_option state_options[] = {NO_WAIT_OPTION, WEB_OPTION, {0}};
+static const struct cli_option create_options[] = {
+    {0, "stopped", NULL, "do not start it, so that its offsets can be set first"},
+    NO_WAIT_OPTION,
+    WEB_OPTION,
+    {0},
+};
+static const struct cli_option update_options[] = {
+    {0, "unset", "KEY", "remove this key; may be repeated"},
+    NO_WAIT_OPTION,
+    WEB_OPTION,
+    {0},
+};
+static const struct cli_option restart_options[] = {
+    {0, "only-failed", NULL, "leave the tasks alone that have not failed"},
+    {0, "task", "N", "only this task"},
+    NO_WAIT_OPTION,
+    WEB_OPTION,
+    {0},
+};
+static const struct cli_option delete_options[] = {FORCE_OPTION, WEB_OPTION, {0}};
+static const struct cli_option offsets_options[] = {
+    {0, "set", "FILE", "change those that the file has, in the form that --json prints", NULL, HINT_FILE},
+    {0, "reset", NULL, "forget them all, so that it begins anew"},
+    FORCE_OPTION,
+    WEB_OPTION,
+    {0},
+};
+static const struct cli_option plugins_options[] = {
+    {0, "all", NULL, "also converters and transformations; of a class, also keys that have no effect"},
+    WEB_OPTION,
+    {0},
+};
+
+static const struct cli_example list_examples[] = {
+    {"ottla connector list", "state, rate, lag, and why one has failed or waits"}, {0}};
+static const struct cli_example create_examples[] = {
+    {"ottla connector create shop.json", "from a file for Kafka Connect, which has the name"},
+    {"ottla connector create shop2 shop.properties slot.name=shop2", "with another name, and one more key"},
+    {"ottla connector create out connector.class=FileStreamSink topics=orders file=/srv/out/orders",
+     "without a file"},
+    {0}};
+static const struct cli_example describe_examples[] = {
+    {"ottla connector describe shop", "exit status 1 if it or a task has failed"}, {0}};
+static const struct cli_example update_examples[] = {
+    {"ottla connector update out tasks.max=4 --unset transforms", "some keys"},
+    {"ottla connector update shop shop.json", "all keys"},
+    {0}};
+static const struct cli_example pause_examples[] = {{"ottla connector pause out", "until it is resumed"},
+                                                    {0}};
+static const struct cli_example resume_examples[] = {
+    {"ottla connector resume out", "it goes on at its offsets"}, {0}};
+static const struct cli_example stop_examples[] = {
+    {"ottla connector stop out", "before its offsets are changed"}, {0}};
+static const struct cli_example restart_examples[] = {
+    {"ottla connector restart out --only-failed", "when the cause of a failure is mended"}, {0}};
+static const struct cli_example delete_examples[] = {
+    {"ottla connector delete shop", "it says what stays behind, such as a replication slot"}, {0}};
+static const struct cli_example offsets_examples[] = {
+    {"ottla connector offsets out --json", "how far it has come"},
+    {"ottla connector offsets out --set offsets.json", "go back, or skip a record"},
+    {0}};
+static const struct cli_example plugins_examples[] = {
+    {"ottla connector plugins", "the classes of connectors"},
+    {"ottla connector plugins PostgresConnector", "the keys of one"},
+    {0}};
+
+static const char create_details[] =
+    "FILE is JSON or properties, as for Kafka Connect. Without a NAME before it, it must be - for standard\n"
+    "input, have a /, or end in .json or .properties. The exit status is 1 if a task fails or has to wait;\n"
+    "the connector exists then.";
+
+enum { FLAGS = CLI_CLIENT | CLI_JSON };
+
+static const struct cli_command commands[] = {
+    {"list", "", "show the connectors", run_list, NULL, read_options, list_examples, NULL, FLAGS},
+    {"create", "[NAME] [FILE] [KEY=VALUE]...", "create one, and see that it runs", run_create, NULL,
+     create_options, create_examples, create_details, FLAGS, HINT_FILE, 1, -1},
+    {"describe", "NAME", "show its tasks, topics and configuration", run_describe, NULL, read_options,
+     describe_examples, NULL, FLAGS, .least = 1, .most = 1},
+    {"update", "NAME [FILE] [KEY=VALUE]...", "change its configuration", run_update, NULL, update_options,
+     update_examples, "A file replaces the whole configuration. The tasks restart.", FLAGS, HINT_FILE, 1, -1},
+    {"pause", "NAME", "pause its tasks", run_pause, NULL, state_options, pause_examples, NULL, FLAGS,
+     .least = 1, .most = 1},
+    {"resume", "NAME", "run it after a pause or a stop", run_resume, NULL, state_options, resume_examples,
+     NULL, FLAGS, .least = 1, .most = 1},
+    {"stop", "NAME", "end its tasks", run_stop, NULL, state_options, stop_examples, NULL, FLAGS, .least = 1,
+     .most = 1},
+    {"restart", "NAME", "restart it with its tasks", run_restart, NULL, restart_options, restart_examples,
+     NULL, FLAGS, .least = 1, .most = 1},
+    {"delete", "NAME", "delete it; its offsets stay", run_delete, NULL, delete_options, delete_examples, NULL,
+     FLAGS, .least = 1, .most = 1},
+    {"offsets", "NAME", "show or change its offsets", run_offsets, NULL, offsets_options, offsets_examples,
+     "To change them, stop the connector first.", FLAGS, .least = 1, .most = 1},
+    {"plugins", "[CLASS]", "show the classes, or the keys of one", run_plugins, NULL, plugins_options,
+     plugins_examples, NULL, FLAGS, .most = 1},
+    {0},
+};
+const struct cli_command cli_connector_command = {
+    "connector", .summary = "list, create, describe, pause, resume, delete connectors", .commands = commands};

@@ -1,0 +1,14 @@
+/* `ottla connector`, and what `ottla alert list` needs of it. */
+#ifndef OTTLA_CLI_CONNECTOR_CONNECTOR_H
+#define OTTLA_CLI_CONNECTOR_CONNECTOR_H
+
+#include "cli/admin.h"
+#include "services/alerts/judge.h"
+
+extern const struct cli_command cli_connector_command;
+
+/* Shows the connectors to the judge, if a broker has a web process. If that cannot be asked, a line on stderr
+ * says so. */
+void connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge, struct moment now);
+
+#endif

@@ -1,0 +1,276 @@
+/* The commands that only read: list, describe, offsets and plugins. */
+#include <stdio.h>
+
+#include "cli/connector/commands.h"
+#include "cli/connector/status.h"
+#include "cli/output.h"
+#include "cli/terminal.h"
+
+enum { CAUSE_IN_LIST = 300 }; /* bytes */
+
+bool connector_print_json(const struct connector_link *link, const struct jvalue *value) {
+    if (!link->c->json) return false;
+
+    struct json j;
+    json_init(&j);
+    json_value(&j, NULL, value);
+    json_print(&j);
+    return true;
+}
+
+int connector_tell_failure(struct connector_link *link, const char *name, const char *cause) {
+    fflush(stdout);
+    return cli_fail("%s has failed: %s; when that is mended: `ottla connector restart %s`", name, cause,
+                    format_shell_word(&link->arena, kstr_of(name)));
+}
+
+/* ---- cells ---- */
+
+static void add_bytes(struct table *t, int64_t bytes) {
+    char text[24];
+    table_add(t, "%s", bytes < 0 ? "-" : format_bytes(text, (double)bytes));
+}
+
+/* A sink is behind by records, a source by bytes. */
+static void add_lag(struct table *t, const struct connector_summary *summary) {
+    if (summary->lag >= 0)
+        table_add_known(t, summary->lag);
+    else
+        add_bytes(t, summary->behind_bytes);
+}
+
+static void add_short_cause(struct table *t, const char *cause) {
+    size_t len = strcspn(cause, "\n");
+    if (len > CAUSE_IN_LIST) len = CAUSE_IN_LIST;
+    while (len && (cause[len] & 0xc0) == 0x80) len--;
+
+    if (*cause)
+        table_add(t, "%.*s%s", (int)len, cause, cause[len] ? "…" : "");
+    else
+        table_add(t, "-");
+}
+
+static void add_compact(struct table *t, const struct jvalue *value) {
+    struct json j;
+    json_init(&j);
+    json_value(&j, NULL, value);
+    table_add(t, "%s", strbuf_str(&j.out));
+    strbuf_free(&j.out);
+}
+
+static void write_known(struct json *j, const char *key, int64_t number) {
+    if (number < 0)
+        json_nil(j, key);
+    else
+        json_int(j, key, number);
+}
+
+static void write_summary(struct json *j, const struct connector_summary *summary) {
+    json_text(j, "state", summary->state);
+    json_text(j, "cause", *summary->cause ? summary->cause : NULL);
+    write_known(j, "records", summary->records);
+    write_known(j, "skipped", summary->skipped);
+    write_known(j, "records_per_second", summary->records_per_s);
+    write_known(j, "lag", summary->lag);
+    write_known(j, "behind_bytes", summary->behind_bytes);
+    write_known(j, "slot_bytes", summary->slot_bytes);
+}
+
+static const char *without_package(const char *class_name) {
+    const char *dot = strrchr(class_name, '.');
+    return dot ? dot + 1 : class_name;
+}
+
+/* ---- list ---- */
+
+int connector_list(struct connector_link *link) {
+    static const char *const headings[] = {"CONNECTOR", "TYPE",       "CLASS", "STATE",
+                                           "-TASKS",    "-RECORDS/S", "-LAG",  "CAUSE"};
+    const struct jvalue *all = connector_link_ask(link, "GET", CONNECTORS_WITH_PROGRESS "&expand=info", NULL);
+    if (!all) return connector_link_fail(link);
+
+    struct listing list;
+    const struct jmember *one;
+    listing_init(&list, headings, sizeof headings / sizeof *headings);
+    for (size_t i = 0; (one = jvalue_member_at(all, i)); i++) {
+        const struct jvalue *status = jvalue_get(&one->value, "status");
+        const struct jvalue *config = jvalue_get(jvalue_get(&one->value, "info"), "config");
+        const char *class_name = connector_text(config, "connector.class");
+        struct connector_summary summary = connector_summarize(status);
+
+        listing_begin_row(&list);
+        listing_str(&list, "name", jvalue_kstr(&one->name));
+        listing_text(&list, "type", connector_text(status, "type"));
+
+        table_add(&list.table, "%s", without_package(class_name));
+        table_add(&list.table, "%s", summary.state);
+        table_add(&list.table, "%d/%d", summary.tasks_running, summary.tasks);
+        table_add_known(&list.table, summary.records_per_s);
+        add_lag(&list.table, &summary);
+        add_short_cause(&list.table, summary.cause);
+
+        json_text(&list.json, "class", class_name);
+        json_int(&list.json, "tasks", summary.tasks);
+        json_int(&list.json, "tasks_running", summary.tasks_running);
+        write_summary(&list.json, &summary);
+    }
+    listing_print(&list, link->c->json);
+    return 0;
+}
+
+/* ---- describe ---- */
+
+static void print_tasks(const struct jvalue *tasks) {
+    static const char *const headings[] = {"-TASK",    "STATE",      "WORKER", "-RECORDS",
+                                           "-SKIPPED", "-RECORDS/S", "-LAG",   "-SLOT"};
+    struct table t;
+    table_init(&t, headings, sizeof headings / sizeof *headings);
+    for (uint32_t i = 0; i < jvalue_count(tasks); i++) {
+        const struct jvalue *task = jvalue_item(tasks, i);
+        struct connector_summary summary = connector_summarize_task(task);
+        const char *worker = connector_text(task, "worker_id");
+
+        add_compact(&t, jvalue_get(task, "id"));
+        table_add(&t, "%s", summary.state);
+        table_add(&t, "%s", *worker ? worker : "-");
+        table_add_known(&t, summary.records);
+        table_add_known(&t, summary.skipped);
+        table_add_known(&t, summary.records_per_s);
+        add_lag(&t, &summary);
+        add_bytes(&t, summary.slot_bytes);
+    }
+    putchar('\n');
+    table_print(&t);
+
+    for (uint32_t i = 0; i < jvalue_count(tasks); i++) {
+        const char *cause = connector_text(jvalue_item(tasks, i), "trace");
+        if (*cause) print_escaped("task %u: %s\n", i, cause);
+    }
+}
+
+static void print_config(const struct jvalue *config) {
+    static const char *const headings[] = {"KEY", "VALUE"};
+    struct table t;
+    const struct jmember *setting;
+    table_init(&t, headings, 2);
+    for (size_t i = 0; (setting = jvalue_member_at(config, i)); i++) {
+        table_adds(&t, jvalue_kstr(&setting->name));
+        table_adds(&t, jvalue_kstr(&setting->value));
+    }
+    putchar('\n');
+    table_print(&t);
+}
+
+static void print_description(const struct jvalue *status, const struct jvalue *config,
+                              const struct jvalue *topics) {
+    const struct jvalue *own = jvalue_get(status, "connector"), *tasks = jvalue_get(status, "tasks");
+    const char *host = connector_text(own, "pinned_host"), *cause = connector_text(own, "trace");
+
+    print_escaped("%s: %s, %s\n", connector_text(status, "name"), connector_text(status, "type"),
+                  connector_summarize(status).state);
+    if (*cause) print_escaped("%s\n", cause);
+    if (*host) print_escaped("uses the files of the host %s\n", host);
+    for (uint32_t i = 0; i < jvalue_count(topics); i++)
+        print_escaped("%s%s", i ? ", " : "topics: ", jvalue_text(jvalue_item(topics, i)) ?: "");
+    if (jvalue_count(topics)) putchar('\n');
+
+    if (jvalue_count(tasks)) print_tasks(tasks);
+    print_config(config);
+}
+
+int connector_describe(struct connector_link *link) {
+    const char *name = link->c->args[0];
+    const struct jvalue *status = connector_link_ask_about(link, "GET", name, CONNECTOR_WITH_PROGRESS, NULL);
+    const struct jvalue *config =
+        status ? connector_link_ask_about(link, "GET", name, "/config", NULL) : NULL;
+    const struct jvalue *used = config ? connector_link_ask_about(link, "GET", name, "/topics", NULL) : NULL;
+    if (!used) return connector_link_fail(link);
+
+    const struct jvalue *topics = jvalue_get(jvalue_get(used, name), "topics");
+    struct connector_summary summary = connector_summarize(status);
+    if (link->c->json) {
+        struct json j;
+        json_init(&j);
+        json_open(&j, '{');
+        json_text(&j, "name", name);
+        write_summary(&j, &summary);
+        json_value(&j, "status", status);
+        json_value(&j, "topics", topics);
+        json_value(&j, "config", config);
+        json_close(&j, '}');
+        json_print(&j);
+    } else {
+        print_description(status, config, topics);
+    }
+    return connector_is(&summary, "FAILED") ? connector_tell_failure(link, name, summary.cause) : 0;
+}
+
+/* ---- offsets ---- */
+
+int connector_show_offsets(struct connector_link *link) {
+    static const char *const headings[] = {"PARTITION", "OFFSET"};
+    const struct jvalue *answer = connector_link_ask_about(link, "GET", link->c->args[0], "/offsets", NULL);
+    if (!answer) return connector_link_fail(link);
+    if (connector_print_json(link, answer)) return 0;
+
+    const struct jvalue *offsets = jvalue_get(answer, "offsets");
+    struct table t;
+    table_init(&t, headings, 2);
+    for (uint32_t i = 0; i < jvalue_count(offsets); i++) {
+        add_compact(&t, jvalue_get(jvalue_item(offsets, i), "partition"));
+        add_compact(&t, jvalue_get(jvalue_item(offsets, i), "offset"));
+    }
+    table_print(&t);
+    return 0;
+}
+
+/* ---- plugins ---- */
+
+static void print_classes(const struct jvalue *plugins) {
+    static const char *const headings[] = {"TYPE", "CLASS"};
+    struct table t;
+    table_init(&t, headings, 2);
+    for (uint32_t i = 0; i < jvalue_count(plugins); i++) {
+        table_add(&t, "%s", connector_text(jvalue_item(plugins, i), "type"));
+        table_add(&t, "%s", connector_text(jvalue_item(plugins, i), "class"));
+    }
+    table_print(&t);
+}
+
+/* The keys of low importance are those that have no effect here. */
+static void print_keys(const struct jvalue *keys, bool wants_all) {
+    static const char *const headings[] = {"KEY", "DEFAULT", "MEANING"};
+    struct table t;
+    table_init(&t, headings, 3);
+    for (uint32_t i = 0; i < jvalue_count(keys); i++) {
+        const struct jvalue *key = jvalue_item(keys, i);
+        const char *standard = connector_text(key, "default_value");
+        if (!wants_all && !strcmp(connector_text(key, "importance"), "LOW")) continue;
+        if (jvalue_is(jvalue_get(key, "required"), J_TRUE)) standard = "(required)";
+
+        table_add(&t, "%s", connector_text(key, "name"));
+        table_add(&t, "%s", *standard ? standard : "-");
+        table_add(&t, "%s", connector_text(key, "documentation"));
+    }
+    table_print(&t);
+}
+
+int connector_plugins(struct connector_link *link) {
+    const struct cli *c = link->c;
+    bool wants_all = cli_has(c, "all");
+    const char *path = wants_all ? "/connector-plugins?connectorsOnly=false" : "/connector-plugins";
+    if (c->args_n)
+        path = arena_printf(&link->arena, "/connector-plugins/%s/config",
+                            connector_link_encode(link, c->args[0]));
+    if (!path) return cli_fail("out of memory");
+
+    const struct jvalue *answer = connector_link_ask(link, "GET", path, NULL);
+    if (!answer) return connector_link_fail(link);
+    if (connector_print_json(link, answer)) return 0;
+
+    if (c->args_n)
+        print_keys(answer, wants_all);
+    else
+        print_classes(answer);
+    return 0;
+}

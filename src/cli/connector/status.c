@@ -1,0 +1,62 @@
+#include "cli/connector/status.h"
+
+/* A higher one hides a lower one. A connector is not paused or stopped while a task still runs. */
+static int rank_of(const char *state) {
+    static const char *const states[] = {"STOPPED",    "PAUSED",  "RUNNING", "RESTARTING",
+                                         "UNASSIGNED", "WAITING", "FAILED"};
+    for (int i = 0; i < (int)(sizeof states / sizeof *states); i++)
+        if (!strcmp(states[i], state)) return i;
+    return -1;
+}
+
+static int64_t figure_of(const struct jvalue *task, const char *name) {
+    int64_t figure = -1;
+    jvalue_integer(jvalue_get(jvalue_get(task, "progress"), name), 0, INT64_MAX, &figure);
+    return figure;
+}
+
+struct connector_summary connector_summarize_task(const struct jvalue *task) {
+    struct connector_summary summary = {.state = connector_text(task, "state"),
+                                        .cause = connector_text(task, "trace"),
+                                        .tasks = 1,
+                                        .records = figure_of(task, "records"),
+                                        .skipped = figure_of(task, "skipped"),
+                                        .records_per_s = figure_of(task, "records_per_second"),
+                                        .lag = figure_of(task, "lag"),
+                                        .behind_bytes = figure_of(task, "behind_bytes"),
+                                        .slot_bytes = figure_of(task, "slot_bytes")};
+
+    if (connector_is(&summary, "RUNNING") && *summary.cause) summary.state = "WAITING";
+    summary.tasks_running = connector_is(&summary, "RUNNING");
+    return summary;
+}
+
+static void add_figure(int64_t *sum, int64_t figure) {
+    if (figure < 0) return;
+    if (*sum < 0) *sum = 0;
+    if (__builtin_add_overflow(*sum, figure, sum)) *sum = INT64_MAX;
+}
+
+struct connector_summary connector_summarize(const struct jvalue *status) {
+    const struct jvalue *tasks = jvalue_get(status, "tasks");
+    struct connector_summary whole = connector_summarize_task(jvalue_get(status, "connector"));
+    whole.tasks = (int)jvalue_count(tasks);
+    whole.tasks_running = 0;
+
+    for (int i = 0; i < whole.tasks; i++) {
+        struct connector_summary task = connector_summarize_task(jvalue_item(tasks, (size_t)i));
+        if (rank_of(task.state) > rank_of(whole.state)) {
+            whole.state = task.state;
+            whole.cause = task.cause;
+        }
+
+        whole.tasks_running += task.tasks_running;
+        add_figure(&whole.records, task.records);
+        add_figure(&whole.skipped, task.skipped);
+        add_figure(&whole.records_per_s, task.records_per_s);
+        add_figure(&whole.lag, task.lag);
+        add_figure(&whole.behind_bytes, task.behind_bytes);
+        add_figure(&whole.slot_bytes, task.slot_bytes);
+    }
+    return whole;
+}
