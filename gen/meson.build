@@ -39,6 +39,8 @@ foreach name : [
     'app.js',
     'charts.js',
     'configuration.js',
+    'connector_form.js',
+    'connectors.js',
     'csv.js',
     'decode.js',
     'diff.js',

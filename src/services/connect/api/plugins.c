@@ -280,7 +280,8 @@ void kc_validate(struct web_request *q) {
         web_refuse(q, 400, 0, "Included connector type %s does not match request type %.600s", class_name,
                    q->args[0].s);
     } else if (kc_may_use_topics(q, &check)) {
-        connect_check_target(&check);
+        /* A form leaves this out while its user types, lest half a password go to half a host. */
+        if (kc_query_bool(q, "target", true)) connect_check_target(&check);
         show_validation(&q->json, class_name, &check);
     }
     connect_check_free(&check);

@@ -57,8 +57,8 @@ export const parse = (text) => JSON.parse(text, (_, v, c) => (typeof v === "numb
 /** With the first the web process leaves the login to the console. */
 const headers = { "X-Requested-With": "console", "Content-Type": "application/json" };
 
-/** Asks the web process; gives the answer's JSON, or throws Refused with the reason. */
-export async function ask(path, method = "GET", body = undefined, signal = undefined) {
+/** Asks the web process; gives the answer, or throws Refused with the reason. */
+export async function request(path, method = "GET", body = undefined, signal = undefined) {
   let answer;
   try {
     answer = await fetch(path, { method, signal, headers, body: body === undefined ? undefined : JSON.stringify(body) });
@@ -67,7 +67,12 @@ export async function ask(path, method = "GET", body = undefined, signal = undef
     throw new Refused(0, "The server does not answer. Is ottla web running?");
   }
   if (!answer.ok) throw new Refused(answer.status, await reason(answer));
-  const text = await answer.text();
+  return answer;
+}
+
+/** The same, but gives the answer's JSON. */
+export async function ask(...words) {
+  const text = await (await request(...words)).text();
   return text ? parse(text) : null;
 }
 
@@ -295,7 +300,7 @@ export function table(caption, columns, rows, empty) {
 export function dialog(title, button, fields, act, danger = false) {
   const go = h("button", { class: danger ? "main danger" : "main" }, button);
   const trouble = h("div", { class: "note error", role: "alert", hidden: true });
-  const form = h("form", { method: "dialog" }, h("h1", {}, title), fields, trouble, h("div", { class: "bar" }, h("button", { type: "button", onclick: () => box.close() }, button.startsWith("Cancel") ? "Back" : "Cancel"), go));
+  const form = h("form", { method: "dialog" }, h("h1", {}, title), fields, trouble, h("div", { class: "bar" }, button !== "Close" && h("button", { type: "button", onclick: () => box.close() }, button.startsWith("Cancel") ? "Back" : "Cancel"), go));
   const box = h("dialog", { "aria-label": title, onclose: () => box.remove() }, form);
   form.onsubmit = async (event) => {
     event.preventDefault();

@@ -1,0 +1,142 @@
+// A connector's form. Its fields are the keys that validation lists, so a transformation's keys appear once it is named.
+//
+// The last step of validation logs in at the target. While the reader types, a host or a password may be half of one, so that step is left
+// out (target=false) for every class that has a secret. Only the two buttons take it.
+import { changed } from "./live.js";
+import { ask, count, field, h, redraw, url } from "./ui.js";
+
+const PAUSE = 400; // ms without typing before a validation
+
+/** One key. input(text) is called as the reader types. */
+function keyField(id, { definition: key, value: { name, recommended_values: choices } }, text, input) {
+  const offered = key?.type === "BOOLEAN" ? ["true", "false"] : choices, isSecret = key?.type === "PASSWORD";
+  const hasLines = !isSecret && (name.endsWith(".certificates") || text.includes("\n"));
+  const control = h(hasLines ? "textarea" : "input", { value: text, class: "mono", type: isSecret && "password", autocomplete: isSecret ? "new-password" : "off", spellcheck: "false",
+    placeholder: key?.default_value, list: offered.length > 0 && `${id}-list`, "aria-describedby": `${id}-errors ${id}-about`, "aria-required": key?.required && "true" });
+  control.oninput = () => input(control.value);
+  if (isSecret) control.onfocus = () => control.select(); // typing replaces the mask of the stored one
+  const errors = h("div", { id: `${id}-errors`, class: "bad" });
+  const element = h("div", {}, h("label", {}, h("span", { class: "caption" }, name, key?.required && h("small", {}, " required")), control), errors,
+    h("div", { id: `${id}-about`, class: "about" }, key?.documentation), h("datalist", { id: `${id}-list` }, offered.map((value) => h("option", { value }))));
+  return { element, control, errors };
+}
+
+/** stored: the name of the connector that is edited; none: a new one. */
+export async function connectorForm(config, left, stored) {
+  const values = new Map(Object.entries(config)), fields = new Map(), groups = new Map(), touched = new Set(values.keys());
+  const first = h("div", { class: "fields" }), more = h("div", { class: "fields" }), verdict = h("div", { role: "status" });
+  const className = config["connector.class"];
+  let timer, made = 0, turn = 0, hasSecrets = true, isBusy = false;
+
+  const say = (kind, text) => redraw(verdict, text ? h("p", { class: `note ${kind}` }, text) : null);
+  const failed = (e) => (e.status === 401 ? document.dispatchEvent(new Event("logged-out")) : left.aborted || say("error", e.message));
+
+  function typed(name, text) {
+    if (text) values.set(name, text);
+    else values.delete(name);
+    touched.add(name);
+    turn++;
+    say();
+    clearTimeout(timer);
+    timer = setTimeout(() => validate(!hasSecrets).catch(failed), PAUSE);
+  }
+
+  /** What matters, is set, or has appeared since comes first; the other keys are folded away by their groups. */
+  function placeOf({ definition: key, value: { name } }, isLate) {
+    if (!key || key.importance === "HIGH" || values.has(name)) return first;
+    if (!groups.has(key.group)) {
+      groups.set(key.group, h("div", { class: "fields" }));
+      more.append(h("details", { open: isLate }, h("summary", {}, `More: ${key.group}`), groups.get(key.group)));
+    }
+    return groups.get(key.group);
+  }
+
+  /** Fields stay as they are, with the reader's caret. A key that is merely missing is not blamed until showsAll. */
+  function draw(configs, showsAll) {
+    const isLate = fields.size > 0, shown = configs.filter(({ value }) => (value.visible && value.name !== "connector.class") || value.errors.length);
+    const listed = new Set(shown.map((c) => c.value.name));
+    for (const [name, f] of fields) {
+      f.errors.textContent = "";
+      f.control.ariaInvalid = null;
+      if (listed.has(name) || f.control === document.activeElement) continue;
+      f.element.remove();
+      fields.delete(name);
+    }
+    for (const c of shown) {
+      const { name, errors } = c.value;
+      if (!fields.has(name)) {
+        fields.set(name, keyField(`key-${++made}`, c, values.get(name) ?? "", (text) => typed(name, text)));
+        fields.get(name).control.readOnly = Boolean(stored) && name === "name";
+        placeOf(c, isLate).append(fields.get(name).element);
+      }
+      if (showsAll && errors.length) touched.add(name);
+      if (!errors.length || !touched.has(name)) continue;
+      const f = fields.get(name);
+      f.errors.textContent = errors.join(" ");
+      f.control.ariaInvalid = "true";
+      f.element.closest("details")?.setAttribute("open", "");
+    }
+    for (const group of groups.values()) group.parentNode.hidden = !group.childElementCount;
+  }
+
+  /** Gives the number of errors, or null if the reader has typed on meanwhile. */
+  async function validate(withTarget, showsAll = false) {
+    const mine = ++turn;
+    const answer = await ask(`/connector-plugins/${url(className)}/config/validate?target=${withTarget}`, "PUT", Object.fromEntries(values), left);
+    if (mine !== turn) return null;
+    hasSecrets = answer.configs.some((c) => c.definition?.type === "PASSWORD");
+    draw(answer.configs, showsAll);
+    return answer.error_count;
+  }
+
+  async function check() {
+    const errors = await validate(true, true);
+    if (errors !== null) say(errors ? "error" : "good", errors ? `The configuration has ${count(errors, "error")}.` : "Nothing is wrong with it.");
+    document.querySelector("main [aria-invalid]")?.focus();
+    return errors;
+  }
+
+  async function save() {
+    const body = Object.fromEntries(values);
+    try {
+      const saved = await (stored ? ask(`/connectors/${url(stored)}/config`, "PUT", body) : ask("/connectors", "POST", { name: body.name, config: body }));
+      location.hash = `#/connectors/${url(saved.name)}`;
+      changed(`Saved ${saved.name}`);
+    } catch (e) {
+      if (e.status !== 400 || !(await check())) throw e;
+    }
+  }
+
+  const pressed = (action) => async (event) => {
+    event.preventDefault();
+    if (isBusy) return;
+    clearTimeout(timer);
+    isBusy = true;
+    say("busy", "Checking…");
+    await action().catch(failed);
+    isBusy = false;
+  };
+
+  /** For keys that no list has, such as those of overrides. */
+  async function addKey() {
+    const name = other.control.value.trim();
+    say();
+    if (!name) return;
+    if (!values.has(name)) values.set(name, "");
+    await validate(!hasSecrets);
+    if (!values.get(name)) values.delete(name);
+    other.control.value = "";
+    fields.get(name)?.element.closest("details")?.setAttribute("open", "");
+    fields.get(name)?.control.focus();
+  }
+
+  const other = field("Another key", { class: "mono", autocomplete: "off", onkeydown: (event) => void (event.key === "Enter" && pressed(addKey)(event)) });
+  left.addEventListener("abort", () => clearTimeout(timer));
+  await validate(false);
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, stored ? `Edit ${stored}` : "New connector", " ", h("small", {}, className))),
+    h("form", { class: "card connector", onsubmit: pressed(save) }, first, more,
+      h("div", { class: "item" }, other, h("button", { type: "button", class: "plain", onclick: pressed(addKey) }, "Add the key")), verdict,
+      h("div", { class: "bar" }, h("button", { class: "main" }, stored ? "Save and restart" : "Create"),
+        h("button", { type: "button", onclick: pressed(check) }, hasSecrets ? "Check, with the target" : "Check"),
+        h("a", { class: "button", href: stored ? `#/connectors/${url(stored)}` : "#/connectors" }, "Cancel"))));
+}

@@ -1,0 +1,118 @@
+// The connectors, by Kafka Connect's REST API: their list, and one of them with its tasks, offsets and topics.
+import { connectorForm } from "./connector_form.js";
+import { changed, live, panel } from "./live.js";
+import { ask, attempt, bytes, choice, dialog, h, number, redraw, request, search, table, url } from "./ui.js";
+
+// A later state hides an earlier one. WAITING is ours: Connect calls a task RUNNING that has a cause for moving nothing.
+const STATES = { STOPPED: "", PAUSED: "", RUNNING: "good", RESTARTING: "warn", UNASSIGNED: "warn", WAITING: "warn", FAILED: "bad" };
+const CAUSE_IN_LIST = 300; // characters
+
+const route = (name, rest = "") => `/connectors/${url(name)}${rest}`;
+const short = (name = "") => name.slice(name.lastIndexOf(".") + 1);
+const stateOf = (part) => (part.state === "RUNNING" && part.trace ? "WAITING" : part.state);
+const rank = (part) => Object.keys(STATES).indexOf(stateOf(part));
+const tag = (part) => h("span", { class: `tag ${STATES[stateOf(part)]}` }, stateOf(part).toLowerCase());
+
+/** A whole connector in the shape of a task: the state of the part that is worst off, and the sums of the figures. */
+function summary(status) {
+  const progress = {};
+  for (const [name, n] of status.tasks.flatMap((t) => Object.entries(t.progress ?? {}))) progress[name] = (progress[name] ?? 0) + Number(n);
+  return { ...status.tasks.reduce((worst, t) => (rank(t) > rank(worst) ? t : worst), status.connector), progress };
+}
+
+const figure = (name, key, format = number) => ({ name, number: true, sort: (r) => r.progress[key] ?? -1, cell: (r) => (key in r.progress ? format(r.progress[key]) : "–") });
+const rate = figure("Records/s", "records_per_second");
+// A sink is behind by records, a source by bytes.
+const lag = { name: "Lag", number: true, cell: (r) => ("lag" in r.progress ? number(r.progress.lag) : bytes(r.progress.behind_bytes ?? -1)) };
+
+// ---- the list ----
+
+async function chooseClass() {
+  const plugins = await ask("/connector-plugins");
+  dialog("New connector", "Go on", choice("Class", "class", plugins.map((p) => [p.class, `${short(p.class)} (${p.type})`])), (form) => {
+    location.hash = `#/connectors?new=${url(form.get("class"))}`;
+  });
+}
+
+export async function connectors(query, left) {
+  if (query.new) return connectorForm({ "connector.class": query.new }, left);
+  let all = [];
+  const shown = () => all.filter((c) => words.fits(`${c.name} ${c.class} ${stateOf(c)}`));
+  const words = search("Search the connectors", () => list.show(shown()));
+  const list = table("Connectors", [
+    { name: "Connector", class: "name", sort: (c) => c.name, cell: (c) => h("a", { href: `#${route(c.name)}` }, c.name) },
+    { name: "Class", class: "wide", sort: (c) => c.class, cell: (c) => c.class },
+    { name: "State", sort: rank, cell: tag },
+    { name: "Tasks running", number: true, class: "wide", cell: (c) => `${c.tasks.filter((t) => stateOf(t) === "RUNNING").length} of ${c.tasks.length}` },
+    rate, lag,
+    { name: "Cause", class: "name", cell: (c) => (c.trace?.length > CAUSE_IN_LIST ? `${c.trace.slice(0, CAUSE_IN_LIST)}…` : c.trace ?? "–") },
+  ], [], () => (all.length ? "No connector fits the search." : "There are no connectors yet. They move records between topics and files, PostgreSQL, HTTP or object stores."));
+  await live(left, async () => {
+    const answer = await ask("/connectors?expand=status&expand=progress&expand=info", "GET", undefined, left);
+    all = Object.entries(answer).map(([name, { status, info }]) => ({ ...summary(status), name, tasks: status.tasks, class: short(info.config["connector.class"]) }));
+    list.update(shown());
+  });
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Connectors"), words.input, h("button", { class: "main", onclick: () => attempt(chooseClass) }, "New connector")), list.box);
+}
+
+// ---- one connector ----
+
+/** What the connector leaves behind, such as a slot that fills a disk, stays on the screen until it is read. */
+function remove(name) {
+  dialog(`Delete ${name}`, "Delete", h("p", {}, "Its configuration is lost. Its topics and offsets stay, so a new connector of this name goes on where this one ends."), async () => {
+    const rest = (await request(route(name), "DELETE")).headers.get("Ottla-Note");
+    if (rest) addEventListener("hashchange", () => dialog(`${name} has left something behind`, "Close", h("p", { class: "note warning" }, rest), () => true), { once: true });
+    location.hash = "#/connectors";
+    changed(`Deleted ${name}`);
+  }, true);
+}
+
+function resetOffsets(name) {
+  dialog(`Reset the offsets of ${name}`, "Reset", h("p", {}, "When it is resumed, it moves all records again."), async () => {
+    await ask(route(name, "/offsets"), "DELETE");
+    changed(`Reset the offsets of ${name}`);
+  }, true);
+}
+
+async function details(name, left) {
+  const action = (rest, method, done) => () => attempt(async () => {
+    await ask(route(name, rest), method);
+    changed(done);
+  });
+  const head = h("div", { class: "bar" }), causes = h("div"), used = h("p");
+  const reset = h("button", { class: "plain danger", onclick: () => resetOffsets(name) }, "Reset");
+  const tasks = table("Tasks", [
+    { name: "Task", cell: (t) => t.id },
+    { name: "State", cell: tag },
+    { name: "Worker", class: "wide", cell: (t) => t.worker_id || "–" },
+    figure("Records", "records"), figure("Skipped", "skipped"), rate, lag, figure("Slot", "slot_bytes", bytes),
+    { name: "", class: "fit", cell: (t) => h("button", { class: "plain", "aria-label": `Restart task ${t.id}`, onclick: action(`/tasks/${t.id}/restart`, "POST", `Restarting task ${t.id}`) }, "Restart") },
+  ], [], "It has no tasks.");
+  const pairs = (caption, names, empty) => table(caption, names.map((title, i) => ({ name: title, class: "name mono", cell: (pair) => pair[i] })), [], empty);
+  const offsets = pairs("Offsets", ["Partition", "Offset"], "It has stored none."), keys = pairs("Configuration", ["Key", "Value"], "");
+
+  await live(left, async () => {
+    const [status, config, topics] = await Promise.all(["/status?expand=progress", "/config", "/topics"].map((rest) => ask(route(name, rest), "GET", undefined, left)));
+    const { state, pinned_host: host } = status.connector, isIdle = state === "PAUSED" || state === "STOPPED";
+    redraw(head, h("h1", {}, name, " ", h("small", {}, `${status.type}, ${short(config["connector.class"])}${host ? `, with the files of ${host}` : ""}`), tag(summary(status))),
+      h("button", { onclick: isIdle ? action("/resume", "PUT", `Resuming ${name}`) : action("/pause", "PUT", `Pausing ${name}`) }, isIdle ? "Resume" : "Pause"),
+      h("button", { onclick: action("/stop", "PUT", `Stopping ${name}`), disabled: state === "STOPPED" }, "Stop"),
+      h("button", { onclick: action("/restart?includeTasks=true", "POST", `Restarting ${name}`) }, "Restart"),
+      h("a", { class: "button", href: `#${route(name, "/edit")}` }, "Edit"),
+      h("button", { class: "danger", onclick: () => remove(name) }, "Delete"));
+    redraw(causes, [status.connector, ...status.tasks].filter((part) => part.trace).map((part) => h("p", { class: part.state === "FAILED" ? "note error" : "note warning" },
+      h("b", {}, `${"id" in part ? `Task ${part.id}` : "The connector"} ${part.state === "FAILED" ? "has failed" : "is waiting"}: `), part.trace)));
+    const names = topics[name].topics;
+    redraw(used, names.length ? names.map((topic, i) => [i ? ", " : "", h("a", { href: `#/topics/${url(topic)}` }, topic)]) : "It has used none yet.");
+    tasks.update(status.tasks);
+    keys.update(Object.entries(config));
+    reset.hidden = state !== "STOPPED";
+  });
+  const showOffsets = async () => offsets.update((await ask(route(name, "/offsets"), "GET", undefined, left)).offsets.map((o) => [o.partition, o.offset].map((x) => JSON.stringify(x))));
+  return h("section", {}, head, causes, h("h2", {}, "Tasks"), tasks.box, h("h2", {}, "Topics"), used,
+    h("div", { class: "halves" }, h("div", {}, h("div", { class: "bar" }, h("h2", {}, "Offsets"), reset), panel(left, offsets.box, showOffsets)), h("div", {}, h("h2", {}, "Configuration"), keys.box)));
+}
+
+export async function connector([name, part], left) {
+  return part === "edit" ? connectorForm(await ask(route(name, "/config")), left, name) : details(name, left);
+}

@@ -1,0 +1,86 @@
+// Stories of an operator who sets up connectors (reader.js).
+"use strict";
+const { HOSTILE, check, go, judge, meanwhile, tell } = require("./reader.js");
+
+const key = (page, name) => page.getByLabel(new RegExp(`^${name.replaceAll(".", "\\.")}( required)?$`));
+const button = (page, name) => page.getByRole("button", { name, exact: true });
+const state = (page, name) => page.locator("h1 .tag", { hasText: name }).waitFor();
+
+async function begin(page, label) {
+  await go(page, "#/connectors", "Connectors");
+  await button(page, "New connector").click();
+  await page.getByLabel("Class").selectOption({ label });
+  await button(page, "Go on").click();
+  await page.getByRole("heading", { name: /^New connector \w/ }).waitFor();
+}
+
+/** The form blames a key as it is typed, and grows with a transformation. The connector then runs, fails, and is deleted. */
+async function aConnectorsLife(page, file) {
+  await begin(page, "FileStreamSinkConnector (sink)");
+  check(!(await page.locator("[aria-invalid]").count()), "an untouched field is blamed");
+  await key(page, "name").fill(HOSTILE);
+  await key(page, "topics").fill("lines");
+  await key(page, "file").fill("/not/allowed");
+  await page.locator(".bad", { hasText: "allowed.paths" }).waitFor();
+  await key(page, "file").fill(file);
+  await page.locator("[aria-invalid]").waitFor({ state: "detached" });
+  for (const [name, value] of [["value.converter", "StringConverter"], ["transforms", "route"]]) {
+    await page.getByLabel("Another key").fill(name);
+    await page.keyboard.press("Enter");
+    await key(page, name).and(page.locator(":focus")).fill(value);
+  }
+  await key(page, "transforms.route.type").waitFor();
+  await button(page, "Create").click();
+  await page.getByText("The configuration has 1 error.").waitFor();
+  await judge(page, "connectors, the form");
+  await key(page, "transforms").fill("");
+  await button(page, "Create").click();
+
+  await state(page, "running");
+  await page.getByRole("link", { name: "lines" }).waitFor();
+  await page.getByText('{"kafka_offset":2}').waitFor();
+  await button(page, "Stop").click();
+  await state(page, "stopped");
+  await button(page, "Reset").click();
+  await page.getByRole("dialog").getByRole("button", { name: "Reset" }).click();
+  await page.getByText("It has stored none.").waitFor();
+
+  await page.getByRole("link", { name: "Edit" }).click();
+  await key(page, "value.converter").fill("JsonConverter");
+  await button(page, "Save and restart").click();
+  await button(page, "Resume").click();
+  await page.getByText("Task 0 has failed").waitFor();
+  await judge(page, "connectors, one that has failed");
+  await page.keyboard.press("0");
+  await page.getByRole("cell", { name: /errors.tolerance is none/ }).waitFor();
+  await judge(page, "connectors, the list");
+
+  await page.getByRole("link", { name: HOSTILE }).click();
+  await button(page, "Delete").click();
+  await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+  await page.getByText("There are no connectors yet").waitFor();
+}
+
+/** A whole configuration is validated as it is typed, and only the button reaches the database. */
+async function typingLogsInNowhere(page, port) {
+  await begin(page, "PostgresConnector (source)");
+  const keys = { name: "shop", "database.hostname": "127.0.0.1", "database.port": port, "database.user": "u", "database.dbname": "d", "topic.prefix": "shop" };
+  for (const [name, value] of Object.entries(keys)) await key(page, name).fill(value);
+  const validated = page.waitForResponse((answer) => answer.request().postData()?.includes("half"));
+  await key(page, "database.password").fill("half");
+  check((await (await validated).json()).error_count === 0, "the keys are not complete");
+  check((await key(page, "database.password").getAttribute("type")) === "password", "the password is shown");
+  await meanwhile("nobody_has_called");
+  await button(page, "Check, with the target").click();
+  await page.getByText(/The configuration has \d/).waitFor();
+  await page.setViewportSize({ width: 390, height: 900 });
+  await page.emulateMedia({ colorScheme: "dark" });
+  await judge(page, "connectors, the form on a phone");
+}
+
+tell({
+  async connectors(page, file, port) {
+    await aConnectorsLife(page, file);
+    await typingLogsInNowhere(page, port);
+  },
+});
