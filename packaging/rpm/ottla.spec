@@ -7,6 +7,9 @@ License: Apache-2.0 AND MIT AND BSD-3-Clause AND PostgreSQL
 Requires(pre): /usr/sbin/useradd
 Requires(post): /usr/bin/setpriv
 Requires: (tzdata or timezone)
+# Loaded on demand, by the connectors for PostgreSQL and by `ottla collect --journal`. The names of their packages differ by distribution.
+Requires: libpq.so.5()(64bit)
+Recommends: libsystemd.so.0()(64bit)
 # The libraries of SQL are not for other programs.
 %global __provides_exclude_from ^/usr/lib/ottla/
 %global debug_package %{nil}

@@ -48,7 +48,7 @@ def needed(*names: str) -> set[str]:
 
 def system(root: str) -> str:
     """A minimal Debian or Ubuntu: the essential packages of this machine and apt, copied. debootstrap would take minutes."""
-    names = needed("apt", "adduser", "tzdata")
+    names = needed("apt", "adduser", "tzdata", "libpq5")
     for name in ("bin", "sbin", "lib", "lib32", "lib64", "libx32"):
         if os.path.islink(f"/{name}"):
             os.makedirs(f"{root}/usr/{name}", exist_ok=True)
@@ -154,6 +154,8 @@ def life() -> None:
         one = build(folder, VERSION="1.0")
         two = build(folder, VERSION="1.1")
         machine.install(*one)
+        depends, recommends = machine.do("dpkg-query", "-W", "-f", "${Depends}\t${Recommends}", "ottla").split("\t")
+        check("libpq5" in depends and "libsystemd0" in recommends, f"it depends on {depends}, and recommends {recommends}")
         check_licences(machine.path("/usr/lib/ottla"))
         machine.switch_sql_on()
         with machine.node():

@@ -233,7 +233,7 @@ def without_settings() -> None:
         assert one.process
         equal(one.process.wait(20), 0, "status")
         check("server: stopped" in one.text(), one.text)
-        check(os.path.getsize(image()) < 105e6, "the image is larger than 105 MB")
+        check(os.path.getsize(image()) < 120e6, "the image is larger than 120 MB")
 
 
 @case(needs=())
@@ -246,6 +246,15 @@ def sql() -> None:
         job(9092)
         sql_job(5432)
         sql_command(one.command(["ottla"], {}), "localhost:9092")
+
+
+@case(needs=())
+def libpq_can_be_loaded() -> None:
+    """The image's own dynamic linker finds all that it needs."""
+    with container() as one:
+        linker, library = (glob.glob(f"{one.root}/**/{name}", recursive=True)[0].removeprefix(one.root) for name in ("ld-linux*", "libpq.so.5"))
+        found = one.inside(linker, "--list", library)
+        check("libssl" in found and "not found" not in found, found)
 
 
 @case(needs=())

@@ -25,6 +25,8 @@ def life() -> None:
         check(max(int(minor) for minor in re.findall(r"GLIBC_2\.(\d+)", requires)) <= 28, f"it needs a newer glibc than 2.28: {requires}")
         rpm = ["rpm", "--root", machine.root, "--dbpath", "/var/lib/rpm", "--nodeps"]
         run([*rpm, "-i", *one])
+        check("libpq.so.5" in run([*rpm[:-1], "-q", "--requires", "ottla"]), "it does not require libpq")
+        check("libsystemd.so.0" in run([*rpm[:-1], "-q", "--recommends", "ottla"]), "it does not recommend libsystemd")
         check_licences(machine.path("/usr/lib/ottla"))
         machine.switch_sql_on()
         with machine.node():
