@@ -91,7 +91,7 @@ static const struct cli_option restart_options[] = {
 static const struct cli_option delete_options[] = {FORCE_OPTION, WEB_OPTION, {0}};
 static const struct cli_option offsets_options[] = {
     {0, "set", "FILE", "change those that the file has, in the form that --json prints", NULL, HINT_FILE},
-    {0, "reset", NULL, "forget them all, so that it begins anew"},
+    {0, "reset", NULL, "forget them all, so that it starts over"},
     FORCE_OPTION,
     WEB_OPTION,
     {0},

@@ -124,7 +124,7 @@ const struct jvalue *connector_link_ask(struct connector_link *link, const char 
     strbuf_reset(&link->note);
     if (url_is_https(link->url) && !link->has_tls && !enable_tls(link)) return NULL;
 
-    /* The search for a web process goes from one address to the next, so each is judged anew. */
+    /* The search for a web process goes from one address to the next, so this is decided for each. */
     const char *login = getenv("OTTLA_WEB_LOGIN");
     if (!is_confidential(link->url)) forget_login(link);
     if (login && *login && !link->authorization) set_login(link, login);

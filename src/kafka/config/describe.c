@@ -78,7 +78,7 @@ static void add_broker_synonyms(const struct maker *m, struct config_row *row, c
 
 /* A name's type, if need be that of the key it is for one listener. */
 static enum config_type broker_type(const char *name) {
-    /* Keys that Kafka does not know are hidden like passwords. `ottla connector` finds its way by this one. */
+    /* Keys that Kafka does not know are hidden like passwords, but `ottla connector` needs this one. */
     if (!strcmp(name, "ottla.web.listeners")) return CONFIG_TYPE_STRING;
 
     const char *names[4];

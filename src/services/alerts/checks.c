@@ -58,7 +58,7 @@ static const struct trend *follow(struct look *l, const struct subject *s, int64
     return t->n == MARKS ? t : NULL;
 }
 
-/* Such a value rises and falls with each commit. So it must rise at every mark to fire, then fall to clear. */
+/* A backlog rises and falls with each commit. So it must rise at every mark to fire, then fall to clear. */
 static bool keeps_rising(struct look *l, const struct subject *s, const struct trend *t, int64_t value) {
     bool rises = t && value > t->marks[0].value;
     for (int i = 1; rises && i < MARKS && !look_is_firing(l, s); i++)
