@@ -35,7 +35,7 @@ static struct seen_connector see_connector(const struct connect_stored *stored) 
 bool connector_alerts_list(void *service, struct arena *arena, struct seen_connectors *out) {
     struct connect_stored *all;
     struct connect_error error;
-    if (connect_service_list(service, CONNECT_WITH_STATUS, arena, &all, &out->n, &error)) return false;
+    if (connect_service_list_once(service, arena, &all, &out->n, &error)) return false;
 
     out->at = arena_calloc(arena, (size_t)out->n + 1, sizeof *out->at);
     for (int i = 0; out->at && i < out->n; i++) out->at[i] = see_connector(&all[i]);

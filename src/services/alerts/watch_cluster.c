@@ -128,7 +128,7 @@ static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch
     arena_reset(&a->arena);
 }
 
-/* After the survey is judged, because the connectors' topics may keep it waiting. */
+/* After the survey is judged, because a broker that hangs may keep it waiting. */
 static void look_at_connectors(struct watch *w, struct arena *arena) {
     connector_lister *list = w->list_connectors;
     void *ctx = w->connectors;

@@ -6,7 +6,8 @@ enum { RETRY_MS = 200 };
 
 int connect_call_begin(struct connect_call *call, struct connect_service *service,
                        struct connect_error *error) {
-    *call = (struct connect_call){.worker = &service->worker, .error = error};
+    *call =
+        (struct connect_call){.worker = &service->worker, .error = error, .patience_ms = CONNECT_PATIENCE_MS};
     int err = connect_worker_log_in(call->worker, error);
     if (!err) connect_cluster_borrow(&call->worker->cluster, &call->admin);
     return err;
@@ -18,7 +19,7 @@ int connect_call_end(struct connect_call *call, int err) {
 }
 
 int connect_call_lock(struct connect_call *call, struct connect_table *table) {
-    return connect_table_lock(table, &call->admin, CONNECT_PATIENCE_MS, call->error);
+    return connect_table_lock(table, &call->admin, call->patience_ms, call->error);
 }
 
 int connect_call_find(struct connect_call *call, const char *name, struct arena *arena,
@@ -33,7 +34,7 @@ int connect_call_find(struct connect_call *call, const char *name, struct arena 
 }
 
 int connect_call_ask_roster(struct connect_call *call, struct connect_roster *out) {
-    for (int64_t until_ms = clock_mono_ms() + CONNECT_PATIENCE_MS;; clock_sleep_ms(RETRY_MS)) {
+    for (int64_t until_ms = clock_mono_ms() + call->patience_ms;; clock_sleep_ms(RETRY_MS)) {
         int err = connect_roster_ask(call->worker, &call->admin, &call->admin.arena, out, call->error);
         bool is_refused = connect_cluster_is_refusal(client_refusal(call->admin.client));
         if (!err || is_refused || clock_mono_ms() >= until_ms) return err;

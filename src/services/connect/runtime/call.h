@@ -15,6 +15,7 @@ struct connect_call {
     struct connect_worker *worker;
     struct admin admin; /* client NULL: the call has not begun */
     struct connect_error *error;
+    int patience_ms; /* for reading a table or the roster; it begins as CONNECT_PATIENCE_MS */
 };
 
 /* It must be ended whatever the result. */

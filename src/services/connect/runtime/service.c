@@ -68,6 +68,15 @@ int connect_service_list(struct connect_service *service, enum connect_detail de
     return connect_call_end(&call, err);
 }
 
+int connect_service_list_once(struct connect_service *service, struct arena *arena,
+                              struct connect_stored **all, int *n, struct connect_error *error) {
+    struct connect_call call;
+    int err = connect_call_begin(&call, service, error);
+    call.patience_ms = 0;
+    if (!err) err = list_connectors(&call, CONNECT_WITH_STATUS, arena, all, n);
+    return connect_call_end(&call, err);
+}
+
 int connect_service_get(struct connect_service *service, const char *name, enum connect_detail detail,
                         struct arena *arena, struct connect_stored *out, struct connect_error *error) {
     struct connect_call call;

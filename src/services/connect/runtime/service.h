@@ -76,6 +76,9 @@ enum connect_detail { CONNECT_WITHOUT_STATUS, CONNECT_WITH_STATUS };
 /* Sorted by name. */
 int connect_service_list(struct connect_service *service, enum connect_detail detail, struct arena *arena,
                          struct connect_stored **all, int *n, struct connect_error *error);
+/* The same with statuses, but it tries only once: for a caller that has other things to watch. */
+int connect_service_list_once(struct connect_service *service, struct arena *arena,
+                              struct connect_stored **all, int *n, struct connect_error *error);
 int connect_service_get(struct connect_service *service, const char *name, enum connect_detail detail,
                         struct arena *arena, struct connect_stored *out, struct connect_error *error);
 
