@@ -165,4 +165,5 @@ def compare(rows: int, rounds: int) -> None:
             for name, figures in (("ottla", ours), ("Debezium", theirs)):
                 print(f"  {name:<10}{figures.seconds:8.2f} s of a processor{figures.mebibytes:8.0f} MiB")
             seconds, memory = ours.seconds / theirs.seconds, ours.mebibytes / theirs.mebibytes
-            print(f"  ottla takes {seconds:.1%} of the time (goal: {SECONDS_GOAL:.0%}) and {memory:.1%} of the memory (goal: {MEMORY_GOAL:.0%})", flush=True)
+            print(f"  ottla takes {seconds:.1%} of the time (goal: {SECONDS_GOAL:.0%})",
+                  f"and {memory:.1%} of the memory (goal: {MEMORY_GOAL:.0%})", flush=True)  # fmt: skip

@@ -157,14 +157,16 @@ FROM_THE_TABLE = [
     ("jsonb", '{"a":1}', '{"a": 1}'), ("jsonb", {"a": [None]}, '{"a": [null]}'), ("json", [1], "[1]"),
     ("hstore", '{"q\\"":"\\\\","n":null}', '"n"=>NULL, "q\\""=>"\\\\"'), ("hstore", {"a": 1}, '"a"=>"1"'),
     ("int[]", [[1, 2], [3, None]], "{{1,2},{3,NULL}}"), ("int[]", "{1}", "{1}"), ("mood[]", ["ok"], "{ok}"), ("price[]", [unscaled(1)], "{0.001}"),
-    ("bytea[]", [b64(b"\1")], '{"\\\\x01"}'), ("jsonb[]", [[1], '"a"'], '{[1],"\\"a\\""}'), ("box[]", ["(1,1),(0,0)"] * 2, "{(1,1),(0,0);(1,1),(0,0)}"),
+    ("bytea[]", [b64(b"\1")], '{"\\\\x01"}'), ("jsonb[]", [[1], '"a"'], '{[1],"\\"a\\""}'),
+    ("box[]", ["(1,1),(0,0)"] * 2, "{(1,1),(0,0);(1,1),(0,0)}"),
 ]  # fmt: skip
 
 
 def check_types_from_the_table(node, database):
     columns = ", ".join(f"c{i} {kind}" for i, (kind, _, _) in enumerate(FROM_THE_TABLE))
     database.rows(f"""create extension hstore; create type mood as enum ('ok'); create domain price as numeric(7, 3);
-                      create table typed (id int generated always as identity primary key, twice int generated always as (id * 2) stored, {columns})""")
+                      create table typed (id int generated always as identity primary key,
+                                          twice int generated always as (id * 2) stored, {columns})""")
     sink = Sink(node, database, "typed", UPSERT)
     sink.write(changed(5, twice=0, **{f"c{i}": value for i, (_, value, _) in enumerate(FROM_THE_TABLE)}))
     sink.check_dead_letters({})
@@ -356,7 +358,8 @@ def check_deadlocks(node, database):
     with pgwire.Connection(database.port) as other:
         other.rows("select pg_advisory_lock(1)")
         for partition, (first, second) in enumerate([(1, 2), (2, 1)]):
-            produce(node.bootstrap, "crossed", [row(first, v=0, waits=False), row(second, v=0, waits=True), row(3 + partition, v=0, waits=False)], partition)
+            rows = [row(first, v=0, waits=False), row(second, v=0, waits=True), row(3 + partition, v=0, waits=False)]
+            produce(node.bootstrap, "crossed", rows, partition)
         wait_for(lambda: other.rows("select count(*) from pg_locks where locktype = 'advisory' and not granted") == [["2"]], "both tasks", PATIENCE)
 
     wait_for(lambda: [entry["offset"]["kafka_offset"] for entry in node.offsets("crossed")] == [3, 3], "both to commit", PATIENCE)

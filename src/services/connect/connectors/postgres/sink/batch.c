@@ -65,8 +65,8 @@ static int begin(struct pgsink_batch *batch, struct connect_error *error) {
     return postgres_run(batch->db, "BEGIN ISOLATION LEVEL READ COMMITTED", error);
 }
 
-/* Moves the rows into groups, in the order in which their shapes first appear. Plain inserts keep their order,
- * which a serial column shows: a row joins only its table's latest group. false: the arena is full. */
+/* Moves the rows into groups, in the order in which their shapes first appear. Plain inserts keep their
+ * order, which a serial column shows: a row joins only its table's latest group. false: there is no room. */
 static bool group_rows(struct pgsink_batch *batch, struct group **groups) {
     struct hashmap by_shape;
     hashmap_init(&by_shape, batch->rows_by_key.seed);

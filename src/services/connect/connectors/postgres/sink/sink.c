@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/sink/batch.h"
 #include "services/connect/connectors/postgres/sink/evolution.h"
-#include "services/connect/plugins/lists.h"
+#include "services/connect/plugin/sink.h"
 
 enum {
     TABLES_KEPT_MAX = 4096,
@@ -39,8 +39,8 @@ struct progress {
 /* ---- the connection ---- */
 
 static int open_connection(struct sink *sink, struct connect_error *error) {
-    /* A wait for a lock becomes an error, so that the status shows it. Offsets are committed after the rows, so
-     * those must be on disk by then. */
+    /* A wait for a lock becomes an error, so that the status shows it. Offsets are committed after the rows,
+     * so those must be on disk by then. */
     static const char setup[] = "SET lock_timeout = '10s'; SET jit = off; "
                                 "SELECT set_config('synchronous_commit', 'local', false) "
                                 "WHERE current_setting('synchronous_commit') = 'off'";
@@ -64,8 +64,8 @@ static const struct pgsink_field *find_new_field(const struct sink *sink, const 
     return NULL;
 }
 
-/* Finds the table of sink->change. OE_NOTFOUND: it has to be created or extended first. With 0, *table is NULL
- * if there is nothing to do. */
+/* Finds the table of sink->change. OE_NOTFOUND: it has to be created or extended first. With 0, *table is
+ * NULL if there is nothing to do. */
 static int find_table(struct sink *sink, struct pgsink_table **table, struct connect_error *error) {
     const char *name = strbuf_str(&sink->change.table);
     int rc = pgsink_tables_find(&sink->tables, &sink->db, name, table, error);
