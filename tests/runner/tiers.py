@@ -37,7 +37,7 @@ ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts")
 ALWAYS_SLOW = ("collect/slow", "packages", "connect/faults", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
 ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
     "http/a-server-that-is-away", "objects/s3-that-is-away", "objects/kills-around-the-upload", "objects/kills-under-load", "objects/seaweedfs",
-    "postgres_copy", "postgres_sink/database-changes-or-is-away",
+    "people/alerts-for-a-slot", "postgres_copy", "postgres_sink/database-changes-or-is-away",
 ))  # fmt: skip
 ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing", "connect/postgres_source_slow")
 IN_EVERY_SHARE = ("nodes/commit",)
