@@ -1,5 +1,6 @@
-/* JSON with schemas, through transformations and out again. Input: a pipeline (tests/connect/conversions), and
- * after each NUL a value, which is also its record's key and header. What JsonConverter writes must be JSON. */
+/* JSON with schemas, through transformations and out again. Input: a pipeline (tests/connect/conversions),
+ * and after each NUL a value, which is also its record's key and header. What JsonConverter writes must be
+ * JSON. */
 #include <string.h>
 
 #include "base/assert.h"

@@ -6,7 +6,7 @@
 #include "services/connect/data/json.h"
 #include "services/connect/data/typed_json.h"
 
-enum { NO_INDEX = -1 };
+enum { NO_INDEX = -1, PROPERTIES_MAX = 10000 /* of one struct */ };
 
 static const struct keywords {
     char type[8], connect_type[8];
@@ -151,7 +151,7 @@ static bool describe_fields(const struct mapping *mapping, const struct node *no
     const struct jvalue *properties = jvalue_get(node->source, "properties");
     uint32_t n = node->many[PROPERTIES].n;
     struct connect_field *fields = arena_calloc(mapping->arena, n, sizeof *fields);
-    if (!fields) return false;
+    if (!fields || n > PROPERTIES_MAX) return false;
 
     for (uint32_t i = 0; i < n; i++) {
         const struct jmember *member = jvalue_member_at(properties, i);

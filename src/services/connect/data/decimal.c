@@ -9,6 +9,8 @@
 #include "base/number.h"
 
 enum { LIMBS_ON_STACK = 16, BILLION = 1000000000, BYTES_MAX = CONNECT_DECIMAL_DIGITS_MAX / 12 * 5 };
+/* Else a few bytes, such as 1e100000, would cost as much as the longest number. */
+enum { ADDED_ZEROS_MAX = 2000 };
 
 static void negate(uint32_t *limbs, size_t n) {
     bool carry = true;
@@ -86,6 +88,7 @@ static int make_unscaled(const struct written_number *number, int64_t scale, str
                          struct kstr *out) {
     int64_t wanted = number->count + scale - number->scale; /* digits: zeros are added, or dropped */
     if (number->count > CONNECT_DECIMAL_DIGITS_MAX || wanted > CONNECT_DECIMAL_DIGITS_MAX) return OE_LIMIT;
+    if (wanted - number->count > ADDED_ZEROS_MAX) return OE_LIMIT;
 
     uint32_t on_stack[LIMBS_ON_STACK], *limbs = on_stack;
     if (wanted / 9 + 2 > LIMBS_ON_STACK) limbs = arena_alloc(arena, (size_t)(wanted / 9 + 2) * sizeof *limbs);
