@@ -1,5 +1,6 @@
-"""The converters for Avro, Protobuf and JSON Schema, with a node's registry. Confluent's own converters are not to be
-had, so its Python client and `ottla consume` read what ours write, and ours read what that client writes."""
+"""The converters for Avro, Protobuf and JSON Schema, with a node's registry. Confluent's own converters are not in Maven's
+central repository, so its Python client and `ottla consume` read what ours write, and ours read what that
+client writes."""
 
 import datetime
 import decimal as exact
@@ -19,6 +20,7 @@ from google.protobuf import descriptor_pb2, json_format, message_factory
 from grpc_tools import protoc
 from lib.case import case, check, equal, main, wait_for
 from lib.connect import PATIENCE, STRING, ConnectNode
+from lib.postgres import Postgres
 
 from conversions import (
     BOOLEAN, BYTES, DATE, DOUBLE, FLOAT, INT8, INT16, INT32, INT64, PLAIN, TEXT, TIME, TIMESTAMP, WITH_SCHEMAS,
@@ -297,6 +299,53 @@ def through_connectors():
             return text.count("\n") == 2 and [json.loads(line) for line in text.splitlines()]
 
         equal(wait_for(written, "two lines", PATIENCE), [{"line": line, "from": "raw-lines"} for line in ("one", "caf\ufffd")], "the file")
+
+
+COLUMNS = {
+    "smallint": "-3", "bigint": "2^40", "boolean": "true", "real": "0.1", "float8": "-1e300", "numeric(12, 2)": "-123.45",
+    "numeric": "1 / 7.0", "text": "'žába'", "bytea": "'\\x00ff'", "uuid": "md5('')", "jsonb": "'[1]'", "int[]": "'{0,1}'",
+    "date": "'2024-02-29'", "time(3)": "'13:04:15.123'", "timestamp(3)": "'1969-12-31 23:59:59.999'", "timestamptz": "now()",
+}  # fmt: skip
+
+
+@case(needs=(), seconds=400)
+def from_postgresql_to_postgresql():
+    """A row of values, one of nulls and a delete, by each format. The sinks take the rows out of their envelopes first."""
+    formats = {"avro": AVRO, "protobuf": {**PROTOBUF, "enhanced.protobuf.schema.support": "true"}, "json": JSON_SCHEMA}
+    with Postgres(wal_level="logical", fsync="off") as database, ConnectNode() as node:
+        values = ", ".join(f"({value})::{kind}" for kind, value in COLUMNS.items())
+        database.rows(f"create table t (id int primary key, {', '.join(f'c{i} {kind}' for i, kind in enumerate(COLUMNS))});"
+                      f"insert into t values (1, {values}), (2, {values}); create publication dbz_publication for table t")  # fmt: skip
+
+        for name, converter in formats.items():
+            database.rows(f"create table by_{name} (like t including all)")
+            common = {f"{part}.converter{'' if key == 'class' else '.' + key}": value
+                      for part in ("key", "value") for key, value in converter.items()}  # fmt: skip
+            node.create(f"{name}-in", {
+                "connector.class": "PostgresConnector", "topic.prefix": name, "slot.name": name, "plugin.name": "pgoutput",
+                "database.hostname": "127.0.0.1", "database.port": str(database.port), "database.user": "ottla",
+                "database.dbname": "ottla", "table.include.list": "public.t", "time.precision.mode": "connect", **common})  # fmt: skip
+            node.wait_running(f"{name}-in")
+            node.wait_records(f"{name}.public.t", 2)
+            node.create(f"{name}-out", {
+                "connector.class": "JdbcSinkConnector", "topics": f"{name}.public.t", "collection.name.format": f"by_{name}",
+                "connection.url": f"jdbc:postgresql://127.0.0.1:{database.port}/ottla", "connection.username": "ottla",
+                "insert.mode": "upsert", "primary.key.mode": "record_key", "delete.enabled": "true", **common,
+                "transforms": "row", "transforms.row.type": "ExtractNewRecordState"})  # fmt: skip
+
+        database.rows("insert into t values (3); delete from t where id = 2; insert into t values (4)")
+        wanted = database.rows("select * from t order by id")
+        for name in formats:
+
+            def has_last_row(name=name):
+                node.wait_running(f"{name}-in")
+                node.wait_running(f"{name}-out")
+                return database.rows(f"select 1 from by_{name} where id = 4")
+
+            wait_for(has_last_row, f"the last row by {name}", PATIENCE, 0.3)
+            if name == "protobuf":  # it cannot tell a null array from an empty one
+                database.rows("update by_protobuf set c11 = null where c11 = '{}'")
+            equal(database.rows(f"select * from by_{name} order by id"), wanted, f"the copy by {name}")
 
 
 main()

@@ -52,7 +52,7 @@ static bool cast_to_integer(struct transform *transform, const struct connect_da
     } else if (connect_type_is_integer(value->type)) {
         *out = value->integer;
     } else if (connect_type_is_real(value->type)) {
-        if (!(value->real >= -0x1p63 && value->real < 0x1p63)) return false;
+        if (!(value->real >= (double)INT64_MIN && value->real < -(double)INT64_MIN)) return false;
         *out = (int64_t)value->real;
     } else {
         if (!print_digits(transform, data, &digits)) return false;

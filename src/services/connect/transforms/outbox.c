@@ -257,7 +257,7 @@ static int set_value(struct outbox *outbox, const struct connect_data *row, stru
 
 static int make_event(struct outbox *outbox, const struct connect_data *row, struct connect_record *record) {
     struct transform *transform = &outbox->base;
-    struct connect_data id, route;
+    struct connect_data id = {0}, route;
 
     int err = find_column(outbox, row, outbox->route, CONNECT_STRING, &route);
     if (err) return err;
