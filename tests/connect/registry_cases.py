@@ -4,20 +4,11 @@ client writes."""
 
 import datetime
 import decimal as exact
+import importlib
 import json
 import os
-import pathlib
-import tempfile
+import sys
 
-import confluent_kafka
-import grpc_tools
-from confluent_kafka.schema_registry import Schema, SchemaRegistryClient
-from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
-from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
-from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
-from confluent_kafka.serialization import MessageField, SerializationContext
-from google.protobuf import descriptor_pb2, json_format, message_factory
-from grpc_tools import protoc
 from lib.case import case, check, equal, main, wait_for
 from lib.connect import PATIENCE, STRING, ConnectNode
 from lib.postgres import Postgres
@@ -58,49 +49,16 @@ def says(result, kind, words):
     check(isinstance(result, dict) and words in result.get(kind, ""), f"wanted the {kind} {words!r}, got {result}")
 
 
-def registry_of(node):
-    return SchemaRegistryClient({"url": node.address})
-
-
 def registered(node, topic):
-    return registry_of(node).get_latest_version(f"{topic}-value").schema.schema_str
+    return node.expect(200, "GET", f"/subjects/{topic}-value/versions/latest")["schema"]
 
 
-def context(topic):
-    return SerializationContext(topic, MessageField.VALUE)
-
-
-def consumed(node, topic, values):
-    """As `ottla consume` shows them."""
-    node.web.create(topic)
-    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
-    for value in values:
-        producer.produce(topic, value, partition=0)
-    equal(producer.flush(PATIENCE), 0, "records that were not sent")
-    return [r["value"] for r in node.records(topic)]
-
-
-CONFLUENT_PROTOS = {
-    "confluent/type/decimal.proto": """syntax = "proto3"; package confluent.type;
-        message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }""",
-    "confluent/meta.proto": """syntax = "proto3"; package confluent; import "google/protobuf/descriptor.proto";
-        message Meta { map<string, string> params = 2; }
-        extend google.protobuf.FieldOptions { Meta field_meta = 1088; }""",
-}
-
-
-def compile_proto(text):
-    """The classes of a file's messages by their full names, as protoc reads it."""
-    packages = os.path.dirname(os.path.dirname(grpc_tools.__file__))
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
-        (folder / "confluent/type").mkdir(parents=True)
-        for path, content in {"own.proto": text, **CONFLUENT_PROTOS}.items():
-            (folder / path).write_text(content)
-
-        includes = [f"-I{path}" for path in (folder, f"{packages}/grpc_tools/_proto", packages)]
-        equal(protoc.main(["protoc", *includes, "--include_imports", f"-o{folder}/set", "own.proto"]), 0, "protoc")
-        return message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString((folder / "set").read_bytes()).file)
+def python_clients():
+    """Gives conversions/clients.py. The case starts again in the Python that has its packages."""
+    python = os.environ.get("TEST_PYTHON", sys.executable)
+    if python != sys.executable:
+        os.execv(python, [python, *sys.argv])
+    return importlib.import_module("conversions.clients")
 
 
 def write_orders(node, topic, converter):
@@ -120,16 +78,17 @@ def write_orders(node, topic, converter):
     return values[:2]
 
 
-@case(needs=(), seconds=240)
+@case(needs=("python",), seconds=240)
 def avro():
+    clients = python_clients()
     with ConnectNode() as node:
         values = write_orders(node, "orders", AVRO)
-        full, empty = (AvroDeserializer(registry_of(node))(value, context("orders")) for value in values)
+        full, empty = (clients.AvroDeserializer(clients.registry_of(node))(value, clients.context("orders")) for value in values)
         equal(full, {**FULL, "blob": b"\0\1\xff", "price": exact.Decimal("-123.45"), "day": datetime.date(2024, 2, 29),
                      "at": datetime.time(13, 4, 15, 123000), "by_number": [{"key": 0, "value": "zero"}],
                      "stamp": datetime.datetime(1969, 12, 31, 23, 59, 59, 999000, datetime.timezone.utc)}, "by Python")  # fmt: skip
         equal([empty[name] for name in ("note", "count", "work", "sizes")], [None, None, None, []], "nulls by Python")
-        shown = consumed(node, "orders", values)[0]
+        shown = clients.consumed(node, "orders", values)[0]
         equal([shown[name] for name in ("price", "day", "work")], [-123.45, "2024-02-29", {"city": ""}], "by ottla consume")
 
         row = struct("db.my-table.Value", **{"1st id": INT16, "state": scalar("string", optional=True, default="new")})
@@ -146,7 +105,7 @@ def avro():
 
         def from_python(topic, fields, value):
             schema = json.dumps({"type": "record", "name": "R", "fields": [{"name": n, "type": t} for n, t in fields.items()]})
-            return AvroSerializer(registry_of(node), schema)(value, context(topic))
+            return clients.AvroSerializer(clients.registry_of(node), schema)(value, clients.context(topic))
 
         fields = {"color": {"type": "enum", "name": "Color", "symbols": ["RED", "BLUE"]}, "either": ["int", "null", "string"],
                   "hash": {"type": "fixed", "name": "Hash", "size": 2}, "maybe": ["long", "null"]}  # fmt: skip
@@ -175,16 +134,18 @@ message Event {
 }"""
 
 
-@case(needs=(), seconds=240)
+@case(needs=("python",), seconds=240)
 def protobuf():
+    clients = python_clients()
     with ConnectNode() as node:
         values = write_orders(node, "orders", PROTOBUF)
-        shown = consumed(node, "orders", values)
+        shown = clients.consumed(node, "orders", values)
         equal([shown[0]["price"], shown[0]["count"], "count" in shown[1]], [{"value": "z8c=", "precision": 5, "scale": 2}, 0, False],
               "by ottla consume")  # fmt: skip
 
-        order = compile_proto(registered(node, "orders"))["shop.Order"]
-        full = json_format.MessageToDict(ProtobufDeserializer(order, {})(values[0], context("orders")), preserving_proto_field_name=True)
+        order = clients.compile_proto(registered(node, "orders"))["shop.Order"]
+        message = clients.ProtobufDeserializer(order, {})(values[0], clients.context("orders"))
+        full = clients.json_format.MessageToDict(message, preserving_proto_field_name=True)
         equal(full, {**FULL, "big": str(FULL["big"]), "price": {"value": "z8c=", "precision": 5, "scale": 2}, "work": {},
                      "day": {"year": 2024, "month": 2, "day": 29}, "at": {"hours": 13, "minutes": 4, "seconds": 15, "nanos": 123000000},
                      "stamp": "1969-12-31T23:59:59.999Z", "stops": [{}, {"n": "5"}], "labels": [{"key": "a"}],
@@ -195,11 +156,11 @@ def protobuf():
         says(convert(node, [typed(struct(a=array(optional(TEXT))), {"a": [None]})], "nulls", write=PROTOBUF)[0], "error", "null")
         says(convert(node, [typed(struct(**{"a = 1; b": TEXT}), {"a = 1; b": ""})], "names", write=PROTOBUF)[0], "failure", "scrub")
 
-        classes = compile_proto(FOREIGN_PROTO)
+        classes = clients.compile_proto(FOREIGN_PROTO)
         event, chain = classes["shop.Event"], classes["shop.Chain"]
 
         def from_python(message):
-            return ProtobufSerializer(type(message), registry_of(node), {})(message, context("foreign"))
+            return clients.ProtobufSerializer(type(message), clients.registry_of(node), {})(message, clients.context("foreign"))
 
         events = [from_python(event(color=1, number=-3, counts={"a": 2**32 - 1}, nick={"value": "x"}, part=0)),
                   from_python(event()), from_python(event(large=2**63))]  # fmt: skip
@@ -216,20 +177,21 @@ def protobuf():
               "a recursive type")  # fmt: skip
 
 
-@case(needs=(), seconds=240)
+@case(needs=("python",), seconds=240)
 def json_schema():
+    clients = python_clients()
     with ConnectNode() as node:
         values = write_orders(node, "orders", JSON_SCHEMA)
         wanted = [{**FULL, "by_number": [{"key": 0, "value": "zero"}]}, EMPTY]
-        read = JSONDeserializer(None, schema_registry_client=registry_of(node))
-        equal([read(value, context("orders")) for value in values], wanted, "by Python, which validates")
-        equal(consumed(node, "orders", values), wanted, "by ottla consume")
+        read = clients.JSONDeserializer(None, schema_registry_client=clients.registry_of(node))
+        equal([read(value, clients.context("orders")) for value in values], wanted, "by Python, which validates")
+        equal(clients.consumed(node, "orders", values), wanted, "by ottla consume")
         write_orders(node, "numeric", {**JSON_SCHEMA, "decimal.format": "NUMERIC", "object.additional.properties": "false"})
 
         schema = {"title": "T", "type": "object", "required": ["id"], "definitions": {"tag": {"enum": ["a", "b"]}},
                   "properties": {"id": {"type": "integer", "minimum": 1}, "tags": {"type": "array", "items": {"$ref": "#/definitions/tag"}},
                                  "part": {"type": ["number", "null"]}}}  # fmt: skip
-        value = JSONSerializer(json.dumps(schema), registry_of(node))({"id": 1, "tags": ["a"]}, context("foreign"))
+        value = clients.JSONSerializer(json.dumps(schema), clients.registry_of(node))({"id": 1, "tags": ["a"]}, clients.context("foreign"))
         more = [value[:5] + text for text in (b'{"id":1,"extra":2}', b'{"id":"1"}', b'{"id":0}')]
         known, unknown, wrong, small = read_plainly(node, [value, *more], "foreign", JSON_SCHEMA, WITH_SCHEMAS)
         equal(known, typed(struct("T", id=INT64, tags=optional(array(TEXT)), part=optional(DOUBLE)), {"id": 1, "tags": ["a"], "part": None}),
@@ -243,7 +205,6 @@ def json_schema():
 @case(needs=(), seconds=240)
 def subjects_and_ids():
     with ConnectNode() as node:
-        registry = registry_of(node)
         given = [typed(struct("shop.Item", id=INT32), {"id": 1})]
         manual = {**AVRO, "auto.register.schemas": "false"}
 
@@ -255,10 +216,11 @@ def subjects_and_ids():
         for strategy in ("RecordNameStrategy", "TopicRecordNameStrategy"):
             convert(node, given, "b", write={**AVRO, "value.subject.name.strategy": f"io.confluent.kafka.serializers.subject.{strategy}"})
         run_ours([pipeline([record(None, given[0], "c")], write=AVRO)], node.bootstrap)
-        equal(sorted(registry.get_subjects()), ["a-value", "b-shop.Item", "c-key", "shop.Item"], "subjects")
+        equal(sorted(node.expect(200, "GET", "/subjects")), ["a-value", "b-shop.Item", "c-key", "shop.Item"], "subjects")
 
         fields = [{"name": "more", "type": "string", "default": "x"}, {"name": "id", "type": "long"}]
-        later = registry.register_schema("a-value", Schema(json.dumps({"type": "record", "name": "shop.Item", "fields": fields})))
+        schema = json.dumps({"type": "record", "name": "shop.Item", "fields": fields})
+        later = node.expect(200, "POST", "/subjects/a-value/versions", {"schema": schema})["id"]
         for choice in ({"use.latest.version": "true"}, {"use.schema.id": str(later)}):
             good, bad = convert(node, [*given, typed(struct(other=INT32), {"other": 1})], "a", write={**manual, **choice})
             equal(read_plainly(node, [good], "a", AVRO), [{"more": "x", "id": 1}], f"with {choice}")
