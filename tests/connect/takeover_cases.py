@@ -80,7 +80,8 @@ def take_over_and_hand_back():
             with ConnectWeb(broker.bootstrap, {**SETTINGS, "ottla.connect.allowed.paths": files}) as web:
 
                 def foreign_records():
-                    return [r for kind in ("config", "offset", "status") for r in web.records(f"{GROUP}-{kind}") if "beats" in r["key"]]
+                    records = [r for kind in ("config", "offset", "status") for r in web.records(f"{GROUP}-{kind}") if "beats" in r["key"]]
+                    return sorted(records, key=lambda r: (r["topic"], r["partition"], r["offset"]))
 
                 follow_connect(web, lines)
                 worker.stop()
