@@ -138,7 +138,7 @@ def losses_of_state():
             damage(os.path.join(host.state, name))
         check("is damaged. Remove that folder" in host.once("a.log", status=1), "it refuses a damaged state")
         shutil.rmtree(host.state)
-        check("has no state yet" in send(b"six", again=[b"one", b"two", b"three", b"four", b"five"]), "it says that it begins anew")
+        check("has no state yet" in send(b"six", again=[b"one", b"two", b"three", b"four", b"five"]), "it says that it starts over")
 
         # A running agent waits for its topic, and does not send again what was deleted with it.
         host.start("a.log")

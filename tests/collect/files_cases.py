@@ -10,14 +10,7 @@ import time
 
 from lib.case import Skip, case, check, equal, frozen, main
 from lib.collect import Host, numbered
-from rotation import BANNER, MODES, MODES_FOR_A_RUNNING_AGENT, Log, Writers, rotate
-
-
-def compress(host, name):
-    with open(host.path(name), "rb") as source:
-        host.write(name + ".gz", gzip.compress(source.read()), "wb")
-    shutil.copystat(host.path(name), host.path(name + ".gz"))
-    os.remove(host.path(name))
+from rotation import BANNER, MODES, MODES_FOR_A_RUNNING_AGENT, Log, Writers, compress, rotate
 
 
 def copy_and_truncate(host, name, to):
@@ -66,7 +59,7 @@ def lines():
         wanted["a.log"] += [b"unfinished", b"for a minute", b"after"]
         host.expect(wanted)
 
-        host.begin_anew()
+        host.start_over()
         long = [b"before", b"w" * 1_000_000, bytes(range(32, 127)) * 40_000, b"after"]
         host.write("a.log", long[:2])
         host.write("a.log", long[2][:2_500_000])
@@ -76,7 +69,7 @@ def lines():
         equal(joined_parts(host.records()), long, "long lines")
         equal(len(host.records()), 7, "records")
 
-        host.begin_anew("-c", "max.message.bytes=2000")
+        host.start_over("-c", "max.message.bytes=2000")
         host.write("a.log", [b"a" * 1200])
         host.start("a.log")
         host.expect({"a.log": [b"a" * 1200]})
@@ -101,7 +94,7 @@ def multiline_and_containers():
         equal(joined_parts(host.records()), [*wanted["a.log"], trace, b"2026 last"], "records")
 
         # The first run ends while stdout is in the middle of a line, and stderr has gone on.
-        host.begin_anew()
+        host.start_over()
         stamp = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(second := int(time.time()) - 60))
         cri = [f"{stamp}.123456789Z {rest}".encode() for rest in ("stdout F one", "stdout P t", "stderr P err", "stderr F or", "stdout P w",
                                                                   "stdout F o", "stderr F", "stdout P the last stays partial")]
@@ -116,7 +109,7 @@ def multiline_and_containers():
         equal([r.headers.get("stream") for r in host.records()[:5]], [b"stdout", b"stderr", b"stdout", b"stderr", None], "streams")
         equal(host.records()[0].timestamp, second * 1000 + 123, "the time of a line")
 
-        host.begin_anew()
+        host.start_over()
         docker = [("E \"é\"", "stdout"), ("E other\n", "stderr"), (" cut\r\n", "stdout"), ("  at x\n", "stdout"), ("E end\n", "stdout")]
         host.write("d.log", [json.dumps({"log": log, "stream": stream, "time": "2099-01-01T01:00:00+01:00"}).encode() for log, stream in docker])
         make_old(host, "d.log")
@@ -265,26 +258,6 @@ def files_that_go_away():
         host.stop()
         host.expect(wanted)
         check("WARN" not in host.said(), host.said())
-
-
-@case(seconds=300, needs=())
-def more_files_than_descriptors():
-    with Host() as host:
-        wanted = {f"{n % 7}/{n}.log": [b"the same line"] for n in range(2000)}
-        for name, first in wanted.items():
-            host.write(name, first)
-        host.start("*/*.log", prefix=["prlimit", "--nofile=256"])
-        host.expect(wanted)
-
-        for name in list(wanted)[::5]:
-            host.write(name, [b"before"])
-            host.rename(name, name + ".1")
-            host.write(name, [b"after"])
-            wanted[name] += [b"before", b"after"]
-        host.expect(wanted)
-        host.stop()
-        host.expect(wanted)
-        check("WARN" not in host.said() and "ERROR" not in host.said(), host.said())
 
 
 @case(seconds=200, needs=())

@@ -81,6 +81,14 @@ class Log:
         return lines
 
 
+def compress(host, name):
+    """As gzip does it."""
+    with open(host.path(name), "rb") as source:
+        host.write(name + ".gz", gzip.compress(source.read()), "wb")
+    shutil.copystat(host.path(name), host.path(name + ".gz"))
+    os.remove(host.path(name))
+
+
 def rotate(logs):
     logs = [log for log in logs if log.may_rotate()]
     paused = [os.open(log.lock, os.O_RDWR) for log in logs if log.mode.startswith("copytruncate") and not log.races]

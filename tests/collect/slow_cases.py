@@ -1,4 +1,5 @@
-"""The agent under random trouble, and with Apache Kafka. SEED=n repeats a run's choices, though not its timing; LENGTH is in seconds."""
+"""The agent with many or large files, under random trouble, and with Apache Kafka.
+SEED=n repeats a run's choices, though not its timing; LENGTH is in seconds."""
 
 import os
 import random
@@ -7,7 +8,7 @@ import types
 
 from lib.case import case, check, equal, frozen, main
 from lib.collect import Host
-from rotation import BANNER, MODES, Log, Writers, rotate
+from rotation import BANNER, MODES, Log, Writers, compress, rotate
 
 
 def play(host, seconds, may_kill_broker):
@@ -69,6 +70,60 @@ def play(host, seconds, may_kill_broker):
         equal(got[log.name], [line for line in log.lines if line in sent], f"{log.name}: each line at most once, in order")
         equal(log.lines_on_disk() - sent, set(), f"{log.name}: lines that a file has, and the topic has not")
     print(f"{sum(log.rotations for log in logs)} rotations, {len(host.records())} lines")
+
+
+@case(seconds=300, needs=())
+def more_files_than_descriptors():
+    with Host() as host:
+        wanted = {f"{n % 7}/{n}.log": [b"the same line"] for n in range(2000)}
+        for name, first in wanted.items():
+            host.write(name, first)
+        host.start("*/*.log", prefix=["prlimit", "--nofile=256"])
+        host.expect(wanted)
+
+        for name in list(wanted)[::5]:
+            host.write(name, [b"before"])
+            host.rename(name, name + ".1")
+            host.write(name, [b"after"])
+            wanted[name] += [b"before", b"after"]
+        host.expect(wanted)
+        host.stop()
+        host.expect(wanted)
+        check("WARN" not in host.said() and "ERROR" not in host.said(), host.said())
+
+
+@case(seconds=300, needs=())
+def large_gzips():
+    """One that was read to its end is known by its trailer. Others take several batches, and wait for each other."""
+    with Host() as host:
+        wanted = {}
+
+        def write(name, count):
+            lines = wanted.setdefault(name, [])
+            new = [(b"%d " % (len(lines) + n)).ljust(100_000, b"x") for n in range(count)]
+            host.write(name, new)
+            lines += new
+
+        write("finished.log", 180)
+        write("behind.log", 180)
+        write("far-behind.log", 1)
+        host.once("*.log")
+        write("behind.log", 50)
+        write("far-behind.log", 100)
+        for name in wanted:
+            host.rename(name, name + ".1")
+            compress(host, name + ".1")
+            write(name, 1)
+        equal(host.once("*.log"), "", "what it says")
+        host.expect(wanted)
+
+        write("behind.log", 3)
+        host.rename("behind.log.1.gz", "behind.log.2.gz")
+        host.rename("behind.log", "behind.log.1")
+        compress(host, "behind.log.1")
+        os.truncate(host.path("behind.log.1.gz"), os.path.getsize(host.path("behind.log.1.gz")) - 8)
+        check("is damaged" in host.once("*.log"), "it says that a gzip lacks its end")
+        host.expect(wanted)
 
 
 @case(seconds=600, needs=())

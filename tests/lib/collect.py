@@ -66,9 +66,9 @@ class Host:
         self.broker = broker or self.own_broker
         self.address = self.broker.bootstrap  # as the agent has it
         self.partitions, self.agent = partitions, None
-        self.begin_anew()
+        self.start_over()
 
-    def begin_anew(self, *topic_options):
+    def start_over(self, *topic_options):
         """With another topic, and folders for the logs and the state that are empty."""
         self.kill()
         self.topic = unique("logs")

@@ -126,7 +126,7 @@ static int print_status(const char *folder, const char *text, size_t len, bool a
     if (running < 0) {
         cli_fail("it cannot be told whether the agent runs: %s cannot be locked", folder);
     } else if (!jvalue_is(status, J_OBJECT)) {
-        cli_fail("the status in %s is damaged; the agent writes it anew when it starts", folder);
+        cli_fail("the status in %s is damaged; the agent writes it again when it starts", folder);
     } else if (as_json) {
         struct json j;
         json_init(&j);

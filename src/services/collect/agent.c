@@ -171,7 +171,7 @@ static int try_commit(struct agent *a) {
         if (committed.number >= before->number && !state_tag_equal(&committed, before)) {
             strbuf_addf(&a->why,
                         "another agent commits as %s: it runs on a copy of %s, or this one does. Remove the "
-                        "copy, so that its agent begins anew",
+                        "copy, so that its agent starts over",
                         agent_store_id(a->store), a->options->state_folder);
             return OE_CORRUPT;
         }

@@ -170,7 +170,7 @@ static int fail_file(const char *path, int err, struct strbuf *error) {
 }
 
 static int fail_damaged(const struct agent_store *s, const char *what, struct strbuf *error) {
-    strbuf_addf(error, "the state in %s %s. Remove that folder to begin anew, which sends all lines again",
+    strbuf_addf(error, "the state in %s %s. Remove that folder to start over, which sends all lines again",
                 s->folder, what);
     return OE_CORRUPT;
 }

@@ -89,7 +89,7 @@ static void make_log(struct random *random, bool is_cri, bool is_multiline, stru
         if (wanted[i].len > 0) strbuf_adds(&wanted[i], "|");
 }
 
-/* The file grows by random pieces, and batches are full at random. Only the position and the marks are kept. */
+/* The file grows by random pieces, and batches fill at random. Only position and marks are kept. */
 static void split_in_pieces(struct random *random, struct splitter *splitter, const struct strbuf *log,
                             struct joining_batch *b) {
     struct stream_mark marks[STREAMS] = {0};

@@ -1,5 +1,5 @@
 /* Follows log files, as an input (services/collect/input.h): for the agent, and for FileStreamSource.
- * services/collect/README.md has the rules. One owner, one thread; not for a simulation.
+ * src/services/collect/README.md has the rules. One owner, one thread; not for a simulation.
  *
  * Its state is JSON, in UTF-8 and without a NUL, so it can be a string in one of Kafka Connect's offsets,
  * which must be flat. The input's `read` fails only if the judge refuses a file. A file that is missing is

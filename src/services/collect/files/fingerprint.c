@@ -8,7 +8,8 @@
 enum {
     HOLE_MIN = 4, /* NULs; text in UTF-32 may begin with three */
     HOLE_VIEW = 64 << 10,
-    NOISE_VALUES = 232, /* a random KiB has about 251 different bytes */
+    NOISE_BYTES_MIN = 32,
+    NOISE_VALUES = 140, /* 300 random bytes have about 177 different ones */
 };
 
 /* Returns where the NULs at the beginning end, or an error. */
@@ -104,10 +105,16 @@ int fingerprint_is_noise(const struct fingerprint *f, struct content *content) {
     if (n < 0) return (int)n;
 
     bool seen[256] = {0};
-    int values = 0;
+    int64_t values = 0, high = 0, controls = 0;
     for (int64_t i = 0; i < n; i++) {
-        values += !seen[(uint8_t)bytes[i]];
-        seen[(uint8_t)bytes[i]] = true;
+        uint8_t byte = (uint8_t)bytes[i];
+        values += !seen[byte];
+        seen[byte] = true;
+        high += byte >= 0x80;
+        controls += byte < ' ' && !strchr("\t\n\r\033", byte);
     }
-    return values >= NOISE_VALUES;
+
+    /* Of random bytes, half are beyond ASCII, and a tenth are control characters that no text has. */
+    if (n < NOISE_BYTES_MIN || high < n / 4 || controls <= n / 64) return 0;
+    return values >= NOISE_VALUES || values >= n / 2;
 }

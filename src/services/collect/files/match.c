@@ -20,7 +20,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 
-enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000 };
+enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, SHREDDING_MS = 10000 };
 
 static bool is_gzip(const struct member *member) { return member->parsed.compression == NAME_GZIP; }
 
@@ -438,6 +438,12 @@ static bool is_noise(struct plan *plan, struct member *member) {
            close_content(member, &content, fingerprint_is_noise(&member->print, &content));
 }
 
+/* Its gzip is hidden until it is deleted, and may have lines that come before all newer ones. */
+static bool is_being_shredded(struct plan *plan, const struct member *member) {
+    if (plan->follower->wall_ms - member->stat.mtime_ns / NS_PER_MS > SHREDDING_MS) return false;
+    return member > plan->members.at && is_gzip(member - 1) && member[-1].role == MEMBER_HIDDEN;
+}
+
 static void classify_base(struct plan *plan, struct member *base) {
     const struct family *family = plan->family;
     int64_t position =
@@ -464,7 +470,9 @@ static void classify_rotated(struct plan *plan, struct member *member) {
     if (is_copy_of_base(plan, member)) {
         member->role = MEMBER_COPY;
     } else if (is_noise(plan, member)) {
-        LOG_LIMITED(LOG_WARN, "collect", "%s is left out: it has random bytes, not lines", member->path);
+        plan->is_stale |= is_being_shredded(plan, member);
+        if (!plan->is_stale)
+            LOG_LIMITED(LOG_WARN, "collect", "%s is left out: it has random bytes, not lines", member->path);
         member->role = MEMBER_HIDDEN;
     } else if (!family->is_new || !is_history) {
         bool has_position = family->is_new && is_matched && family->first_position <= member->stat.size;
@@ -478,10 +486,12 @@ static void classify_rotated(struct plan *plan, struct member *member) {
     if (member->reason) member->role = MEMBER_UNDECIDED;
 }
 
-/* An editor, or rsync, replaces the file by one that has all of its content. */
+/* An editor, or rsync, replaces the file by one that has all of its content. If the name was seen to be
+ * missing in between, the file is new. */
 static void follow_replacement(struct plan *plan, struct member *base) {
     vec_each (fate, &plan->fates) {
-        if (!fate->is_held || fate->stray_path || !has_flag(fate, IS_LIVE)) continue;
+        if (!fate->is_held || fate->stray_path || !has_flag(fate, IS_LIVE) || !fate->generation->path)
+            continue;
         if (fate->has_new_copy || fingerprint_is_empty(&fate->generation->print)) continue;
 
         struct content content;

@@ -4,7 +4,7 @@
  *      A difference means that the file was truncated, however much it has grown since.
  *   2. Sizes are measured newest first, and files are read oldest first up to those sizes. So what a writer
  *      wrote before it turned to a new file is sent before anything from that file.
- *   3. Newer generations wait while a rotated one ends with an unfinished line, but not for ever. */
+ *   3. Newer generations wait while a rotated one ends with an unfinished line, but not forever. */
 #include <errno.h>
 
 #include "base/err.h"
