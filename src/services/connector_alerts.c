@@ -16,15 +16,14 @@ static struct seen_connector see_connector(const struct connect_stored *stored) 
                                   .is_started = is_started,
                                   .has_slot =
                                       stored->plugin && connect_key_find(stored->plugin->keys, "slot.name"),
-                                  .slot_bytes = -1};
+                                  .slot_bytes = stored->status.progress.slot_bytes};
 
     for (int i = 0; i < stored->task_statuses_n; i++) {
         const struct connect_status *task = &stored->task_statuses[i];
         seen.failed_tasks += task->state == CONNECT_FAILED;
         if (is_started && !seen.waits_for) seen.waits_for = cause_of_waiting(task);
 
-        /* A source has one task, whose figures stand still unless it reads. */
-        if (task->state != CONNECT_RUNNING || seen.waits_for) continue;
+        /* A source has one task. */
         seen.slot_bytes = task->progress.slot_bytes;
         seen.behind_bytes = task->progress.behind_bytes;
     }

@@ -11,11 +11,12 @@ import threading
 import time
 
 from lib import pgwire
-from lib.broker import Broker
-from lib.case import case, check, equal, main, wait_for
+from lib.broker import Broker, ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
 from lib.certificates import Authority
 from lib.connect import PATIENCE, ConnectNode, ConnectWeb, route
 from lib.postgres import AS_NOBODY
+from lib.receiver import Receiver
 from postgres_source.tools import (
     NO_STOPPER,
     STOPPER,
@@ -177,6 +178,55 @@ def idle_slot_and_large_transaction():
             wait_for(is_lost, "the slot to be lost", PATIENCE)
             node.resume("one")
             check("max_slot_wal_keep_size" in node.wait_failed("one"), "the cause")
+
+
+@case(seconds=900, needs=())
+def slot_that_nobody_reads():
+    with logical_postgres() as database, Receiver() as receiver:
+        alerts = {"ottla.alerts.alertmanagers": receiver.url, "ottla.alerts.start.delay.ms": "0", "ottla.alerts.interval.ms": "1000"}
+        with ConnectNode(alerts) as node:
+            database.rows(ITEMS)
+            start(node, database, "one", STOPPER)
+
+            def ottla(*words):
+                return run([ottla_binary(), *words, "-b", node.bootstrap])
+
+            def held():
+                return json.loads(ottla("connector", "list", "--json"))[0]["slot_bytes"]
+
+            def write():
+                database.rows("select pg_logical_emit_message(true, 'filler', repeat('x', 100000))")
+
+            def check_measured(what):
+                write()
+                exact = int(database.rows("select pg_current_wal_lsn() - restart_lsn from pg_replication_slots")[0][0])
+                wait_for(lambda: exact <= (held() or 0) < exact + 50000, f"the slot of a {what} connector", PATIENCE, 2)
+
+            node.pause("one")
+            node.wait_tasks("one", "PAUSED")
+            check_measured("paused")
+
+            database.rows("insert into stopper values (1)")
+            node.resume("one")
+            node.wait_failed("one")
+            check_measured("failed")
+
+            stop(node, database, "one")
+            check_measured("stopped")
+            check("its replication slot holds" in ottla("connector", "describe", "one"), "the description")
+
+            def has_alert():
+                write()
+                return [a for a in receiver.posted if a["labels"]["alertname"] == "SlotGrowing"]
+
+            ottla("alert", "set", "SlotGrowing", "window=60s", "threshold=0")
+            alert = wait_for(has_alert, "SlotGrowing", 400, 2)[0]
+            check("paused, stopped" in alert["annotations"]["description"], f"the cause: {alert}")
+
+            database.rows("select pg_drop_replication_slot('one')")
+            wait_for(lambda: held() == 0, "no bytes without a slot", PATIENCE, 2)
+            database.kill()
+            wait_for(lambda: held() is None, "no figure without a server", PATIENCE, 2)
 
 
 def check_changes_behind_the_catalog(node, database):

@@ -170,6 +170,12 @@ static void print_description(const struct jvalue *status, const struct jvalue *
                   connector_summarize(status).state);
     if (*cause) print_escaped("%s\n", cause);
     if (*host) print_escaped("uses the files of the host %s\n", host);
+
+    /* A stopped connector has no task to show it. */
+    char size[24];
+    int64_t slot_bytes = connector_summarize_task(own).slot_bytes;
+    if (slot_bytes >= 0) printf("its replication slot holds %s\n", format_bytes(size, (double)slot_bytes));
+
     for (uint32_t i = 0; i < jvalue_count(topics); i++)
         print_escaped("%s%s", i ? ", " : "topics: ", jvalue_text(jvalue_item(topics, i)) ?: "");
     if (jvalue_count(topics)) putchar('\n');

@@ -476,7 +476,9 @@ static void judge_slot_size(struct look *l, const struct seen_connector *c, cons
 
     const char *cause = "it reads more slowly than the database writes, or is still in its snapshot; "
                         "PostgreSQL's disk holds all that it has not read";
-    if (c->behind_bytes < c->slot_bytes / 2)
+    if (!c->is_started || c->has_failed || c->waits_for)
+        cause = "it is paused, stopped, failed or waiting, and PostgreSQL keeps all new WAL for the slot";
+    else if (c->behind_bytes < c->slot_bytes / 2)
         cause =
             "it keeps up, so an open transaction holds the WAL; end the oldest of: SELECT pid, xact_start "
             "FROM pg_stat_activity WHERE backend_xid IS NOT NULL";
@@ -487,7 +489,7 @@ static void judge_slot_size(struct look *l, const struct seen_connector *c, cons
                cause, NULL);
 }
 
-/* Only a running task measures its slot, but the slot grows fastest while none runs. */
+/* This needs no figure, so it also tells of a slot whose database cannot be asked. */
 static void judge_slot_use(struct look *l, const struct seen_connector *c, const struct subject *s) {
     if (!c->has_slot) return;
 

@@ -124,7 +124,7 @@ struct seen_connector {
     const char *waits_for; /* why a task that should run moves nothing; NULL: none does */
 
     bool has_slot;        /* it reads a replication slot of PostgreSQL */
-    int64_t slot_bytes;   /* that the database keeps for it; -1: unknown, as whenever it does not read */
+    int64_t slot_bytes;   /* that the database keeps for it; -1: unknown */
     int64_t behind_bytes; /* of those, what it has not read */
 };
 

@@ -108,6 +108,8 @@ void kc_show_status(struct web_request *q, const struct connect_stored *connecto
     add_state(j, &connector->status);
     if (connector->pinned_host && kc_expands(q, "progress"))
         json_text(j, "pinned_host", connector->pinned_host);
+    if (connector->status.progress.slot_bytes >= 0 && kc_expands(q, "progress"))
+        add_progress(j, &connector->status.progress);
     json_close(j, '}');
 
     json_open_member(j, "tasks", '[');

@@ -33,6 +33,8 @@ struct connect_source {
     /* May a user store this offset? Any thread; may be NULL. */
     int (*check_offset)(const struct connect_config *config, const struct source_offset *offset,
                         struct connect_error *error);
+    /* Sets task->slot_bytes, while no instance does. The task has no schemas. May be NULL. */
+    int (*measure_slot)(struct connect_task *task, const struct connect_config *config);
 
     /* The offsets are those committed for the connector, and live until it returns. After OE_AGAIN from start
      * or poll, the runtime stops the instance, shows the cause, waits, and starts another. */

@@ -6,10 +6,13 @@
 #include "services/connect/runtime/pin.h"
 #include "services/connect/runtime/sink_task.h"
 #include "services/connect/runtime/source_task.h"
+#include "services/connect/store/statuses.h"
 
 enum {
     STACK_BYTES = 2 << 20,
     MEASURE_MS = 2000, /* so a busy task writes its status this often, and an idle one never */
+    GAUGE_MS = 10000,
+    GAUGE_REFUSED_MS = 300000, /* a wrong password is not to be tried often */
 };
 
 /* ---- the thread ---- */
@@ -31,12 +34,27 @@ static int run_task(struct connect_run *run, struct connect_error *error) {
     return connect_sink_task_run(run, error);
 }
 
+/* It has no status of its own, so it never fails: the figure is unknown instead. */
+static int run_gauge(struct connect_run *run, struct connect_error *error) {
+    for (;;) {
+        struct connect_connector *connector;
+        int err =
+            connect_connector_open(run->worker->policy, run->settings, run->settings_n, &connector, error);
+        if (!err) err = connector->source->measure_slot(&run->offered.task, &connector->config);
+        connect_connector_close(connector);
+
+        if (err) run->offered.task.slot_bytes = -1;
+        if (!connect_run_sleep(run, err == OE_INVALID ? GAUGE_REFUSED_MS : GAUGE_MS)) return OE_CLOSED;
+    }
+}
+
 static void *run_thread(void *arg) {
     struct connect_run *run = arg;
     struct connect_error error = {"The task has ended without giving a reason"};
     connect_cluster_borrow(&run->worker->cluster, &run->admin);
 
-    if (run_task(run, &error) != OE_CLOSED) connect_run_fail(run, &error);
+    int err = run->offered.task.number == CONNECT_NO_TASK ? run_gauge(run, &error) : run_task(run, &error);
+    if (err != OE_CLOSED) connect_run_fail(run, &error);
 
     connect_connector_close(run->connector);
     run->connector = NULL;
@@ -122,7 +140,8 @@ static void reset_progress(struct connect_slot *slot) {
 
 static void start_run(struct connect_slot *slot, struct connect_worker *worker,
                       const struct connect_definition *definition) {
-    LOG_INFO("connect", "task %d of %s starts", slot->number, slot->connector);
+    if (slot->number != CONNECT_NO_TASK)
+        LOG_INFO("connect", "task %d of %s starts", slot->number, slot->connector);
     set_state(slot, CONNECT_UNASSIGNED, NULL);
     reset_progress(slot);
     slot->run = connect_run_create(worker, definition, slot->number);
@@ -136,7 +155,7 @@ static void start_run(struct connect_slot *slot, struct connect_worker *worker,
 void connect_slot_follow(struct connect_slot *slot, struct connect_worker *worker,
                          const struct connect_definition *definition) {
     int64_t revision = connect_definition_task_revision(definition, slot->number);
-    bool is_paused = definition->target == CONNECT_TARGET_PAUSED;
+    bool is_paused = definition->target == CONNECT_TARGET_PAUSED && slot->number != CONNECT_NO_TASK;
     if (slot->run) {
         if (is_paused || revision != slot->revision) connect_run_stop(slot->run);
         return;

@@ -1,12 +1,15 @@
 /* A task that this worker has, or is giving up: its run, if it has one, and what there is to report. One
- * owner, the supervisor's thread. */
+ * owner, the supervisor's thread.
+ *
+ * A gauge is one with the number CONNECT_NO_TASK. Its run only calls its source's measure_slot: a database's
+ * replication slot grows fastest while the task is paused, stopped, failed or waiting. */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_SLOT_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_SLOT_H
 
 #include "services/connect/runtime/run.h"
 
 struct connect_slot {
-    char *key; /* "CONNECTOR-NUMBER" */
+    char *key; /* "NUMBER-CONNECTOR" */
     char *connector;
     int number;
     int64_t revision;

@@ -200,7 +200,7 @@ static bool owns_task(const struct connect_supervisor *supervisor, const char *c
 
 static struct connect_slot *find_slot(struct connect_supervisor *supervisor, const char *connector,
                                       int number, bool creates) {
-    char *key = xasprintf("%s-%d", connector, number);
+    char *key = xasprintf("%d-%s", number, connector);
     struct connect_slot *slot = hashmap_get(&supervisor->slots, key, strlen(key));
     if (slot || !creates) {
         free(key);
@@ -212,10 +212,23 @@ static struct connect_slot *find_slot(struct connect_supervisor *supervisor, con
     return slot;
 }
 
+/* See slot.h. */
+static bool needs_gauge(struct connect_supervisor *supervisor, int i) {
+    const struct connect_plugin *plugin = supervisor->plugins[i];
+    if (!plugin || plugin->kind != CONNECT_SOURCE || !((const struct connect_source *)plugin)->measure_slot)
+        return false;
+
+    const struct connect_definition *definition = &supervisor->definitions[i];
+    const struct connect_slot *task = find_slot(supervisor, definition->name, 0, false);
+    return definition->target != CONNECT_TARGET_STARTED || (task && task->trace);
+}
+
 static void follow_definition(struct connect_supervisor *supervisor, int i, bool is_current) {
     const struct connect_definition *definition = &supervisor->definitions[i];
-    for (int task = 0, n = count_tasks(supervisor, i); task < n; task++) {
-        if (!owns_task(supervisor, definition->name, task, definition->pinned_host)) continue;
+    int first = needs_gauge(supervisor, i) ? CONNECT_NO_TASK : 0;
+    for (int task = first, n = count_tasks(supervisor, i); task < n; task++) {
+        int like = task == CONNECT_NO_TASK ? 0 : task; /* a gauge is where the first task is */
+        if (!owns_task(supervisor, definition->name, like, definition->pinned_host)) continue;
 
         struct connect_slot *slot = find_slot(supervisor, definition->name, task, is_current);
         if (!slot) continue;
@@ -233,7 +246,8 @@ static void release_unwanted_slots(struct connect_supervisor *supervisor) {
             continue;
         }
 
-        LOG_INFO("connect", "task %d of %s has ended here", slot->number, slot->connector);
+        if (slot->number != CONNECT_NO_TASK)
+            LOG_INFO("connect", "task %d of %s has ended here", slot->number, slot->connector);
         hashmap_del(&supervisor->slots, slot->key, strlen(slot->key));
         connect_slot_free(slot);
         at--;
@@ -257,6 +271,12 @@ static struct connect_report begin_report(const struct connect_supervisor *super
     return (struct connect_report){status, revision, supervisor->generation, supervisor->member_id};
 }
 
+static void add_gauge(struct connect_supervisor *supervisor, const char *connector,
+                      struct connect_report *report) {
+    const struct connect_slot *gauge = find_slot(supervisor, connector, CONNECT_NO_TASK, false);
+    if (gauge) report->status.progress.slot_bytes = gauge->progress.slot_bytes;
+}
+
 /* A connector has no thread. The owner of its first task speaks for it, and follows that task in stopping. */
 static void report_connector(struct connect_supervisor *supervisor, int i, const struct connect_table *table,
                              struct connect_records *records) {
@@ -270,12 +290,13 @@ static void report_connector(struct connect_supervisor *supervisor, int i, const
     static const enum connect_state states[] = {CONNECT_RUNNING, CONNECT_PAUSED, CONNECT_STOPPED};
     enum connect_state state = supervisor->is_stopping ? CONNECT_UNASSIGNED : states[definition->target];
     struct connect_report report = begin_report(supervisor, state, definition->revision);
+    if (state == CONNECT_STOPPED) add_gauge(supervisor, definition->name, &report);
     connect_statuses_add(records, table, definition->name, CONNECT_NO_TASK, &report);
 }
 
-static void report_task(const struct connect_supervisor *supervisor, struct connect_slot *slot,
+static void report_task(struct connect_supervisor *supervisor, struct connect_slot *slot,
                         const struct connect_table *table, struct connect_records *records) {
-    if (!slot->is_wanted) return;
+    if (!slot->is_wanted || slot->number == CONNECT_NO_TASK) return;
     vec_each (topic, &slot->topics)
         connect_statuses_add_topic(records, table, slot->connector, slot->number, *topic);
 
@@ -285,6 +306,7 @@ static void report_task(const struct connect_supervisor *supervisor, struct conn
         report.status.state = slot->state;
         report.status.trace = slot->trace;
         report.status.progress = slot->progress;
+        add_gauge(supervisor, slot->connector, &report);
     }
     connect_statuses_add(records, table, slot->connector, slot->number, &report);
 }

@@ -33,7 +33,7 @@ struct connect_status {
     const char *version;   /* of the plug-in; NULL: not known */
     /* Why it has failed; or else what it is waiting for, if it is. NULL: neither. */
     const char *trace;
-    struct connect_progress progress; /* of a task */
+    struct connect_progress progress; /* of a task; a stopped connector may have slot_bytes */
 };
 
 #endif

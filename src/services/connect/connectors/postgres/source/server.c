@@ -76,8 +76,12 @@ void cdc_server_close(struct cdc_server *server) {
 
 /* ---- the slot ---- */
 
+#define WAL_END_SQL                                                                                          \
+    "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END"
+#define HELD_SQL "greatest(" WAL_END_SQL " - restart_lsn, 0)"
+
 int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struct connect_error *error) {
-    enum { EXISTS, IS_OURS, IS_LOST, PID, IS_IDLE, CONFIRMED, RESTART, WAL_END, IS_STANDBY, HAS_FREE };
+    enum { EXISTS, IS_OURS, IS_LOST, PID, IS_IDLE, CONFIRMED, HELD, WAL_END, IS_STANDBY, HAS_FREE };
     struct postgres *db = &server->catalog;
     const char *name = server->settings->slot;
 
@@ -89,8 +93,7 @@ int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struc
         " to_jsonb(s) ->> 'wal_status' = 'lost', active_pid, "
         " (SELECT wait_event_type IN ('Client', 'Activity') FROM pg_stat_get_activity(active_pid) "
         "  WHERE pid = active_pid), "
-        " confirmed_flush_lsn - '0/0', restart_lsn - '0/0', "
-        " CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0', "
+        " confirmed_flush_lsn - '0/0', " HELD_SQL ", " WAL_END_SQL " - '0/0', "
         " pg_is_in_recovery(), "
         " (SELECT count(*) FROM pg_replication_slots) < current_setting('max_replication_slots')::int "
         "FROM (SELECT) AS one LEFT JOIN pg_replication_slots s ON slot_name = $1",
@@ -102,7 +105,7 @@ int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struc
         .user_pid = (int)postgres_number(db, result, 0, PID),
         .is_user_idle = postgres_bool(db, result, 0, IS_IDLE),
         .confirmed_lsn = postgres_number(db, result, 0, CONFIRMED),
-        .restart_lsn = postgres_number(db, result, 0, RESTART),
+        .held_bytes = postgres_number(db, result, 0, HELD),
         .wal_end_lsn = postgres_number(db, result, 0, WAL_END),
         .is_standby = postgres_bool(db, result, 0, IS_STANDBY),
         .has_free_slot = postgres_bool(db, result, 0, HAS_FREE),
@@ -120,6 +123,26 @@ int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struc
                           "its offsets and resume it.",
                           name);
     db->pq.clear(result);
+    return rc;
+}
+
+int cdc_slot_measure(const struct cdc_settings *settings, const struct connect_guards *guards,
+                     const atomic_bool *is_stopping, int64_t *held_bytes, struct connect_error *error) {
+    struct cdc_server server = {settings};
+    struct postgres *db = &server.catalog;
+    struct pg_result *result;
+
+    int rc = open_connection(&server, db, guards, is_stopping, error);
+    if (!rc)
+        rc = postgres_query(
+            db, "SELECT coalesce(max(" HELD_SQL "), 0) FROM pg_replication_slots WHERE slot_name = $1",
+            &settings->slot, 1, &result, error);
+    if (!rc) {
+        *held_bytes = postgres_number(db, result, 0, 0);
+        db->pq.clear(result);
+    }
+
+    cdc_server_close(&server);
     return rc;
 }
 

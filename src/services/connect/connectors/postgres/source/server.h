@@ -22,7 +22,7 @@ struct cdc_slot {
     int user_pid;      /* of the server's process that has it; 0: it is free */
     bool is_user_idle; /* that process waits for WAL or for its client */
     int64_t confirmed_lsn;
-    int64_t restart_lsn; /* the server keeps the WAL from here on */
+    int64_t held_bytes; /* of WAL that the server keeps for it */
 
     /* Of the server. */
     int64_t wal_end_lsn;
@@ -32,6 +32,9 @@ struct cdc_slot {
 
 /* OE_INVALID: a slot has the name, and is of no use. */
 int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struct connect_error *error);
+/* Logs in only to ask for the slot's held_bytes, which are 0 if it is gone or has lost its WAL. */
+int cdc_slot_measure(const struct cdc_settings *settings, const struct connect_guards *guards,
+                     const atomic_bool *is_stopping, int64_t *held_bytes, struct connect_error *error);
 /* Of a slot that does not exist yet: OE_INVALID if the server has no room for it. */
 int cdc_slot_check_room(const struct cdc_slot *slot, struct connect_error *error);
 

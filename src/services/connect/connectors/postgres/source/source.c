@@ -242,7 +242,7 @@ static int watch_slot(struct source *source, struct connect_error *error) {
 
     const struct cdc_position *position =
         source->is_streaming ? &source->stream.changes.position : &source->position;
-    task->slot_bytes = slot.wal_end_lsn > slot.restart_lsn ? slot.wal_end_lsn - slot.restart_lsn : 0;
+    task->slot_bytes = slot.held_bytes;
     task->behind_bytes = slot.wal_end_lsn > position->done_lsn ? slot.wal_end_lsn - position->done_lsn : 0;
 
     /* While the server decodes a large transaction it may not answer, and would start over with each try. */
@@ -320,7 +320,7 @@ static void confirm_batch(void *instance) {
     if (source->is_streaming) cdc_stream_confirm(&source->stream);
 }
 
-/* ---- for the API ---- */
+/* ---- without an instance ---- */
 
 /* A slot that is in use is no problem: the connector may be running. */
 static int try_server(struct cdc_server *server, const struct cdc_settings *settings,
@@ -355,6 +355,20 @@ static void validate(const struct connect_config *config, const struct connect_g
     cdc_settings_free(&settings);
 }
 
+static int measure_slot(struct connect_task *task, const struct connect_config *config) {
+    struct cdc_settings settings;
+    struct cdc_problem problem = {0};
+    int64_t held_bytes = -1;
+
+    int rc = cdc_settings_read(config, &settings, &problem);
+    settings.patience_ms = VALIDATION_MS;
+    if (!rc) rc = cdc_slot_measure(&settings, task->guards, &task->is_stopping, &held_bytes, &problem.error);
+    task->slot_bytes = held_bytes;
+
+    cdc_settings_free(&settings);
+    return as_source_error(rc);
+}
+
 static const char *parting_note(const struct connect_config *config, struct arena *arena) {
     const char *slot = connect_config_text(config, "slot.name");
     return arena_printf(arena,
@@ -384,6 +398,7 @@ const struct connect_source postgres_source = {
     .task_class = "io.debezium.connector.postgresql.PostgresConnectorTask",
     .parting_note = parting_note,
     .check_offset = check_offset,
+    .measure_slot = measure_slot,
     .start = start_source,
     .poll = poll_source,
     .committed = confirm_batch,
