@@ -9,6 +9,7 @@ import select
 import socket
 import tempfile
 
+from lib import s3
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.connect import PATIENCE, STRINGS, Connect, ConnectNode, ConnectWeb, route
@@ -98,13 +99,38 @@ def grant_one_by_one(admin, bob, files):
 
     refused(bob, by_pattern("lines.*"), None, "all topics that begin with lines", 403)
     grant("READ", "shop-", lambda: validates(by_pattern("shop-.*")), pattern_type="PREFIXED")
-    for pattern in ("shop-?.*", "shop-.*|lines", "sho.*", ".*"):
+    for pattern in ("shop-?.*", "shop-.*|lines", "sho.*", ".*", r"shop-\Q\E?.*"):
         refused(bob, by_pattern(pattern), None, "READ on all topics", 403)
 
     grant("WRITE", "lines", lambda: validates(source))
     routed = {**source, "transforms": "r", "transforms.r.type": "RegexRouter", "transforms.r.regex": "(.*)"}
     refused(bob, {**routed, "transforms.r.replacement": "other"}, None, "WRITE on the topic other", 403)
     refused(bob, {**routed, "transforms.r.replacement": "x-$1"}, None, "WRITE on all topics that begin with x-", 403)
+    for pattern in (".*?", "l|lines", "l?(lines)?"):  # these leave the name's end after the replacement
+        refused(bob, {**routed, "transforms.r.regex": pattern, "transforms.r.replacement": "lines"}, None, "topics that begin with lines", 403)
+    check(validates({**routed, "transforms.r.regex": "li(.*)", "transforms.r.replacement": "lines"}), "a router to one topic")
+
+    # Rows can choose their topic.
+    unwrap = {**source, "transforms": "t", "transforms.t.type": "ExtractNewRecordState"}
+    outbox = {**source, "transforms": "t", "transforms.t.type": "EventRouter"}
+    check(validates(unwrap), "without route.by.field")
+    refused(bob, {**unwrap, "transforms.t.route.by.field": "kind"}, None, "WRITE on all topics", 403)
+    refused(bob, outbox, None, "WRITE on all topics that begin with outbox.event.", 403)
+    grant("WRITE", "outbox.", lambda: validates(outbox), pattern_type="PREFIXED")
+    refused(bob, {**outbox, "transforms.t.route.topic.regex": "x(?<routedByValue>.*)"}, None, "WRITE on all topics", 403)
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        changes = {"connector.class": "PostgresConnector", "database.hostname": "127.0.0.1", "database.port": server.getsockname()[1],
+                   "database.user": "u", "database.dbname": "d", "topic.prefix": "lines"}  # fmt: skip
+        refused(bob, changes, None, "WRITE on all topics that begin with lines.", 403)
+        equal(select.select([server], [], [], 0)[0], [], "connections of a user without the rights")
+        bob.expect(200, "PUT", "/connector-plugins/PostgresConnector/config/validate?target=false", {**changes, "topic.prefix": "outbox"})
+
+    # A prefix does not cover what is denied within it.
+    grant("READ", "shop-cards", lambda: not validates(by_pattern("shop-.*")), permission="DENY")
+    refused(bob, by_pattern("shop-.*"), None, "READ on the topic shop-cards", 403)
+    check(validates(by_pattern("shop-orders.*")), "a pattern beside the denied topic")
+    grant("ALL", "outbox.event.pay", lambda: not validates(outbox), permission="DENY", pattern_type="PREFIXED")
 
     bob.create("bobs", sink, initial_state="STOPPED")
     equal(admin.ask("GET", "/connectors"), (200, ["bobs", "kept"]), "connectors")
@@ -140,6 +166,7 @@ def configure_paths(connect, allowed, outside):
         refused(connect, file_sink(allowed / path), "file", "in a log directory")
     for path in (allowed / "new", f"{allowed}//./new", f"{outside}/../allowed/new"):
         equal(connect.problems(file_source(path)), {}, f"problems of {path}")
+    refused(connect, file_source(allowed / "new", topic="a b"), "topic", "A topic's name")
     equal(connect.ask("GET", "/connectors"), (200, []), "connectors")
 
 
@@ -273,6 +300,11 @@ def keep_a_password(connect, mock, second):
                  {"http.api.url": mock.url.replace("//", "//user:s3cr3t@")}):  # fmt: skip
         equal(list(connect.problems({**config, **more})), list(more), "wrong keys")
         connect.expect(400, "PUT", route("b", "/config"), {**config, **more})
+
+    # Nor does validation tell which characters it has.
+    connect.change("a", {"headers": "X-Key: s3cr3t-typed"})
+    shown = connect.expect(200, "GET", route("a", "/config"))
+    equal(connect.problems({**shown, "header.separator": "3t-"}), connect.problems({**shown, "header.separator": "3t+"}), "two guesses")
     connect.delete("a")
 
 
@@ -297,6 +329,18 @@ def use_variables(connect, mock, vault):
     url = f"jdbc:postgresql://127.0.0.1:{mock.port}/d?{number}=1"
     database = {"connector.class": "JdbcSinkConnector", "topics": "lines", "connection.username": "u", "connection.url": url}
     refused(connect, database, "connection.url", f"parameter {number} is not supported")
+
+    # One that would quote only its beginning is not shown.
+    folder = {"connector.class": "ObjectSink", "topics": "lines", "directory": "x" * 490 + number}
+    refused(connect, folder, "directory", "The cause is not shown")
+
+    # The API has not seen this value.
+    (vault / "bucket").write_text("lake")
+    bucket = {**folder, **s3.settings(mock.url), "directory": "", "s3.bucket.name": f"${{dir:{vault}:bucket}}"}
+    connect.create("emptied", bucket, initial_state="STOPPED")
+    (vault / "bucket").write_text("")
+    connect.resume("emptied")
+    check("Give either directory" in connect.wait_failed("emptied"), "the check at a task's start")
 
 
 def refuse_variables(connect, mock, vault):

@@ -371,6 +371,7 @@ static void set_message(struct http_call *call, const struct http_request *reque
     curl_easy_setopt(easy, CURLOPT_CURLU, call->parsed_url);
     curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method);
+    if (request->method && !strcmp(request->method, "HEAD")) curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
     if (request->body) {
         curl_easy_setopt(easy, CURLOPT_POSTFIELDS, request->body);
         curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body_len);
@@ -510,7 +511,9 @@ static void explain_no_connection(const struct http_call *call, struct strbuf *e
 
 /* Appends what follows the URL in a line about the failure. */
 static void explain_failure(const struct http_call *call, CURLcode code, struct strbuf *error) {
-    const char *text = *call->curl_error ? call->curl_error : curl_easy_strerror(code);
+    /* libcurl's own text may quote the answer, which is not for whoever has chosen a guarded client's URL. */
+    bool may_quote = !call->client->guard || code == CURLE_SSL_CONNECT_ERROR;
+    const char *text = may_quote && *call->curl_error ? call->curl_error : curl_easy_strerror(code);
     long proxy_status = number_of(call, CURLINFO_HTTP_CONNECTCODE);
     if (proxy_status >= 300) {
         strbuf_addf(error, ": the proxy answers %ld", proxy_status);

@@ -3,15 +3,19 @@
  *
  * Often only the beginning of a connector's topics is known: a pattern's, or what a router keeps of a name.
  * Then the user must have the right on all topics with that beginning. To find that out, we ask about one
- * such topic with a random name, which only a prefixed or wildcard ACL can cover. */
+ * such topic with a random name, which only a prefixed or wildcard ACL can cover. An ACL may deny some
+ * of them all the same, so we also ask about each name within the prefix that any such ACL has. */
 #include "services/connect/api/rights.h"
 
 #include <inttypes.h>
 
+#include "api/describe_acls.h"
 #include "api/describe_cluster.h"
 #include "base/io/clock.h"
 #include "kafka/config/text.h"
 #include "kafka/wire/acl.h"
+#include "kafka/wire/kerr.h"
+#include "services/connect/plugins/lists.h"
 
 #define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
@@ -82,7 +86,9 @@ static const char *literal_beginning(const char *pattern, struct arena *arena) {
         at += *at == '\\';
         literal[len++] = *at++;
     }
-    if (len && *at && strchr("?*{", *at)) len--; /* the last one may be missing */
+
+    /* The last one may be missing. The quantifier that says so can also follow an empty \Q\E. */
+    if (len && *at && (strchr("?*{", *at) || !strncmp(at, "\\Q", 2) || !strncmp(at, "\\E", 2))) len--;
     literal[len] = 0;
     return literal;
 }
@@ -104,9 +110,47 @@ static void find_sink_needs(struct needs *needs, const struct connect_layout *la
     need_topic(needs, ACL_WRITE, text_in(common, "errors.deadletterqueue.topic.name"));
 }
 
+static bool matches_every_name(const char *pattern) {
+    return !strcmp(pattern, "(?<routedByValue>.*)") || !strcmp(pattern, "(.*)") || !strcmp(pattern, ".*");
+}
+
+/* A router replaces the first match, which for ".*?" or "a|ab" is not the whole name: the rest stays after
+ * the replacement. false: that cannot be ruled out. */
+static bool replaces_whole_name(const char *pattern) {
+    if (matches_every_name(pattern)) return true;
+    if (strchr(pattern, '|') || strstr(pattern, "(?") || strstr(pattern, "\\Q")) return false;
+    if (!strpbrk(pattern, "*+?{")) return true;
+
+    size_t len = strlen(pattern);
+    while (len && pattern[len - 1] == ')') len--;
+    if (len < 2 || (len > 2 && pattern[len - 3] == '\\')) return false;
+    return !strncmp(pattern + len - 2, ".*", 2) || !strncmp(pattern + len - 2, ".+", 2);
+}
+
+/* name: it may have variables, such as $1. */
+static void need_new_name(struct needs *needs, const char *name, bool is_whole) {
+    if (is_whole && !name[strspn(name, TOPIC_CHARACTERS ".")])
+        need_topic(needs, ACL_WRITE, name);
+    else
+        need_prefix(needs, ACL_WRITE, name);
+}
+
+static void find_transform_needs(struct needs *needs, const struct connect_section *section) {
+    if (section->plugin == &regex_router_transform.plugin) {
+        need_new_name(needs, text_in(section, "replacement"), replaces_whole_name(text_in(section, "regex")));
+    } else if (section->plugin == &timestamp_router_transform.plugin) {
+        need_new_name(needs, text_in(section, "topic.format"), true);
+    } else if (section->plugin == &outbox_transform.plugin) {
+        /* A row's text that the pattern does not match is the topic. */
+        bool is_routed = matches_every_name(text_in(section, "route.topic.regex"));
+        need_new_name(needs, is_routed ? text_in(section, "route.topic.replacement") : "", is_routed);
+    } else if (*text_in(section, "route.by.field")) {
+        need_prefix(needs, ACL_WRITE, "");
+    }
+}
+
 /* Records that a router does not match keep their topic, so each name on the way counts. */
 static void find_source_needs(struct needs *needs, const struct connect_layout *layout) {
-    static const char *const new_names[] = {"replacement", "topic.format", "route.topic.replacement"};
     const struct connect_section *own = connect_layout_section(layout, SECTION_CONNECTOR, NULL);
     const char *prefix = text_in(own, "topic.prefix");
 
@@ -115,25 +159,44 @@ static void find_source_needs(struct needs *needs, const struct connect_layout *
 
     for (int i = 0; i < layout->sections.n; i++) {
         const struct connect_section *section = &layout->sections.at[i];
-        if (section->role != SECTION_TRANSFORM || !section->plugin) continue;
-        if (!strstr(section->plugin->class_name, "Router")) {
-            /* ExtractNewRecordState can take the topic from a row. */
-            if (*text_in(section, "route.by.field")) need_prefix(needs, ACL_WRITE, "");
-            continue;
-        }
-
-        for (size_t k = 0; k < sizeof new_names / sizeof *new_names; k++) {
-            const char *name = text_in(section, new_names[k]);
-            bool is_fixed = !name[strspn(name, TOPIC_CHARACTERS ".")];
-            if (is_fixed)
-                need_topic(needs, ACL_WRITE, name);
-            else
-                need_prefix(needs, ACL_WRITE, name);
-        }
+        if (section->role == SECTION_TRANSFORM && section->plugin) find_transform_needs(needs, section);
     }
 }
 
 /* ---- asking ---- */
+
+static void need_denied_name(struct needs *needs, struct need whole,
+                             const struct describe_acls_response_describe_acls_resource *denied) {
+    if (denied->resource_name.len <= 0) return;
+    const char *name = text_copy_n(&needs->arena, denied->resource_name.s, (size_t)denied->resource_name.len);
+    if (!connect_name_after(name, whole.prefix)) return;
+
+    /* A prefixed ACL covers the topic that has just its name. */
+    need_topic(needs, whole.operation, name);
+}
+
+/* Whoever has ALTER on the cluster may read its ACLs. */
+static bool add_denied_names(struct web_request *q, struct needs *needs) {
+    struct describe_acls_request request = {ACL_TOPIC, KSTR_NULL, ACL_ANY, KSTR_NULL,
+                                            KSTR_NULL, ACL_ANY,   ACL_DENY};
+    struct describe_acls_response response;
+
+    bool has_prefix = false;
+    vec_each (need, needs) has_prefix |= need->prefix != NULL;
+    if (!has_prefix) return true;
+
+    if (!web_call_any(q, API_DESCRIBE_ACLS, &request, &response)) return false;
+    if (response.error_code == KERR_SECURITY_DISABLED) return true;
+    if (response.error_code) {
+        web_refuse(q, 403, 0, "The ACLs that deny topics cannot be read: %s", kerr_name(response.error_code));
+        return false;
+    }
+
+    for (int i = 0, n = needs->n; i < n; i++)
+        for (int32_t k = 0; needs->at[i].prefix && k < response.resources_n; k++)
+            need_denied_name(needs, needs->at[i], &response.resources[k]);
+    return true;
+}
 
 static void refuse_need(struct web_request *q, const struct need *need) {
     const char *right = need->operation == ACL_READ ? "READ" : "WRITE";
@@ -190,7 +253,7 @@ bool kc_may_use_topics(struct web_request *q, const struct connect_check *check)
     else
         find_source_needs(&needs, &check->layout);
 
-    bool may = ask_about_topics(q, &needs);
+    bool may = add_denied_names(q, &needs) && ask_about_topics(q, &needs);
     vec_free(&needs);
     arena_free(&needs.arena);
     return may;

@@ -30,7 +30,10 @@ struct host_rule {
 static const struct network forbidden[] = {
     IPV4(169, 254, 0, 0, 16),     /* link-local, where most clouds hand out the machine's credentials */
     IPV4(100, 100, 100, 200, 32), /* Alibaba Cloud does it here */
-    {{0xfd, 0x00, 0x0e, 0xc2}, 32}, /* and AWS also here */
+    IPV4(168, 63, 129, 16, 32),   /* Azure also here */
+    IPV4(192, 0, 0, 192, 32),     /* Oracle also here */
+    {{0xfd, 0x00, 0x0e, 0xc2}, 32}, /* AWS also here */
+    {{0xfd, 0x20, 0x00, 0xce, [14] = 0x02, 0x54}, 128}, /* and Google also here */
     IPV4(0, 0, 0, 0, 8),          /* "this host" */
     IPV4(224, 0, 0, 0, 3),        /* multicast, reserved, broadcast */
     {{0}, 128},                   /* unspecified */

@@ -23,6 +23,22 @@ void connect_problem_add(struct connect_problems *problems, const char *name, co
                                                       text_copy(problems->arena, text)});
 }
 
+int connect_plugin_check(void (*validate)(const struct connect_config *, const struct connect_guards *,
+                                          struct connect_problems *),
+                         const struct connect_config *config, const struct connect_guards *guards,
+                         struct connect_error *error) {
+    struct arena arena;
+    struct connect_problems problems = {.arena = &arena};
+    arena_init(&arena, SIZE_MAX);
+    validate(config, guards, &problems);
+
+    const struct connect_problem *first = problems.all.at;
+    int err = problems.all.n ? connect_fail(error, OE_INVALID, "%s: %s", first->name, first->text) : 0;
+    vec_free(&problems.all);
+    arena_free(&arena);
+    return err;
+}
+
 const char *connect_key_type_name(enum connect_key_type type) {
     static const char *const names[] = {
         [CONNECT_KEY_STRING] = "STRING",   [CONNECT_KEY_PASSWORD] = "PASSWORD",

@@ -4,6 +4,7 @@
 #define OTTLA_SERVICES_CONNECT_CONFIG_PROBLEMS_H
 
 #include "base/vec.h"
+#include "services/connect/config/guards.h"
 #include "services/connect/config/key.h"
 
 enum { CONNECT_PROBLEMS_MAX = 200 }; /* further ones are left out */
@@ -22,6 +23,13 @@ struct connect_problems {
 /* Checks one value of a key. shown: what a message quotes in its place. */
 void connect_key_check(const struct connect_key *key, const struct connect_setting *setting,
                        const char *shown, struct connect_problems *problems);
+/* For the start of a task, whose configuration the API may never have seen: it can come from Kafka Connect,
+ * or from a provider's file that has changed. validate: the plug-in's own. 0, or OE_INVALID with the first
+ * problem. */
+int connect_plugin_check(void (*validate)(const struct connect_config *, const struct connect_guards *,
+                                          struct connect_problems *),
+                         const struct connect_config *config, const struct connect_guards *guards,
+                         struct connect_error *error);
 /* As the API says it: "STRING". */
 const char *connect_key_type_name(enum connect_key_type type);
 

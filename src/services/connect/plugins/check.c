@@ -54,6 +54,16 @@ void connect_check_redact(const struct connect_check *check, const char *message
     }
 }
 
+/* A plug-in may quote a value that it has cut short, or split at a separator. */
+static bool has_part_of_variable(const struct connect_check *check, const char *message) {
+    for (int i = 0; i < check->secrets.n; i++) {
+        const struct connect_secret *secret = &check->secrets.at[i];
+        bool is_variable = strcmp(secret->shown, CONNECT_MASK) != 0;
+        if (is_variable && memmem(message, strlen(message), secret->value, SHORTEST_VARIABLE)) return true;
+    }
+    return false;
+}
+
 static void keep_secret(struct connect_check *check, const char *value, const char *shown, size_t shortest) {
     const char *trimmed = text_trim(&check->arena, value);
     if (strlen(trimmed) >= shortest) vec_push(&check->secrets, (struct connect_secret){trimmed, shown});
@@ -275,7 +285,10 @@ static void ask_plugin(struct connect_check *check, const struct connect_section
     for (int i = first; i < check->problems.all.n; i++) {
         strbuf_reset(&text);
         connect_check_redact(check, check->problems.all.at[i].text, &text);
-        check->problems.all.at[i].text = text_copy(&check->arena, strbuf_str(&text));
+        check->problems.all.at[i].text = has_part_of_variable(check, strbuf_str(&text))
+                                             ? "The value is not accepted. The cause is not shown, because "
+                                               "it may quote a provider's secret."
+                                             : text_copy(&check->arena, strbuf_str(&text));
     }
     strbuf_free(&text);
 }

@@ -18,7 +18,7 @@ static bool sounds_secret(const char *name) {
                                         "auth",        "user.info",  "api.key",
                                         "apikey",      "api_key",    "access.key",
                                         "private.key", "keyfile",    "keystore.key",
-                                        ".headers",    "keytab",     "account.key",
+                                        "headers",     "keytab",     "account.key",
                                         "sslkey",      "license",    "connection.string",
                                         NULL};
     return has_any(name, words);

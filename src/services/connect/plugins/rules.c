@@ -160,6 +160,13 @@ static void check_sink_topics(struct connect_check *check, const struct connect_
     regex_free(regex);
 }
 
+/* Under errors.tolerance=all, such a name would make every record a bad one. */
+static void check_source_topic(struct connect_check *check) {
+    const struct connect_section *own = connect_layout_section(&check->layout, SECTION_CONNECTOR, NULL);
+    const char *topic = value_in(own, "topic");
+    if (topic) check_topic_names(check, own, "topic", (struct config_list){&topic, 1});
+}
+
 static void check_not_zero(struct connect_check *check, const struct connect_section *section,
                            const char *name) {
     struct connect_config config = connect_section_config(section);
@@ -209,6 +216,8 @@ void connect_check_rules(struct connect_check *check) {
     if (layout->plugin->kind == CONNECT_SINK) {
         check_sink_topics(check, common);
         check_not_zero(check, common, "errors.deadletterqueue.topic.replication.factor");
+    } else {
+        check_source_topic(check);
     }
 
     for (int i = 0; i < layout->sections.n; i++) {

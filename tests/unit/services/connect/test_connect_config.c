@@ -66,9 +66,23 @@ static void hosts_are_judged_by_the_list(void **state) {
 
 static void no_list_allows_special_addresses(void **state) {
     static const char *const addresses[] = {
-        "169.254.0.1", "169.254.255.255", "::ffff:169.254.0.1", "64:ff9b::a9fe:1", "fe80::1", "febf::1",
-        "fe80::1%lo",  "fd00:ec2::1",     "100.100.100.200",    "0.0.0.0",         "::",      "224.0.0.1",
-        "ff02::1",     "255.255.255.255",
+        "169.254.0.1",
+        "169.254.255.255",
+        "::ffff:169.254.0.1",
+        "64:ff9b::a9fe:1",
+        "fe80::1",
+        "febf::1",
+        "fe80::1%lo",
+        "fd00:ec2::1",
+        "100.100.100.200",
+        "0.0.0.0",
+        "::",
+        "224.0.0.1",
+        "ff02::1",
+        "255.255.255.255",
+        "168.63.129.16",
+        "192.0.0.192",
+        "fd20:ce::254",
     };
 
     for (int i = 0; i < COUNT(addresses); i++)
@@ -99,6 +113,7 @@ static void a_foreign_connectors_secrets_are_known_by_their_names(void **state) 
         {"value.converter.basic.auth.user.info", "x"},
         {"first.uri", "mongodb://user:x@db.example/shop"},
         {"second.url", "jdbc:sqlserver://db.example;Password=x"},
+        {"headers", "X-Api-Key: x"},
         {"third.password", "x${env:PASSWORD}"},
     };
 

@@ -34,7 +34,8 @@ const struct connect_key http_sink_keys[] = {
      "false: a batch of JSON has a line for each record."},
     {"headers", CONNECT_KEY_PASSWORD, CONNECT_IMPORTANT, NULL,
      "More headers, as in 'X-Api-Key: 123|Accept: text/plain'. They are kept secret, like a password."},
-    {"header.separator", CONNECT_KEY_STRING, 0, "|", "What stands between two of the headers."},
+    /* Whether the stored headers are valid with another separator would tell which characters they have. */
+    {"header.separator", CONNECT_KEY_STRING, CONNECT_TARGET, "|", "What stands between two of the headers."},
     {"auth.type", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "NONE", "How to log in.", "NONE,BASIC,BEARER"},
     {"connection.user", CONNECT_KEY_STRING, 0, NULL, "The user, for BASIC."},
     {"connection.password", CONNECT_KEY_PASSWORD, 0, NULL, "The password, for BASIC."},

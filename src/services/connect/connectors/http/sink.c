@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/vec.h"
+#include "services/connect/config/problems.h"
 #include "services/connect/connectors/http/bulk.h"
 #include "services/connect/connectors/http/progress.h"
 #include "services/connect/connectors/http/settings.h"
@@ -296,6 +297,9 @@ static void http_sink_stop(void *instance) {
 
 static int http_sink_start(struct sink_task *task, const struct connect_config *config, void **instance,
                            struct connect_error *error) {
+    int err = connect_plugin_check(http_sink_validate, config, task->task.guards, error);
+    if (err) return err;
+
     struct http_sink *sink = xcalloc(1, sizeof *sink);
     sink->task = sink->progress.task = task;
     strbuf_init(&sink->url, URL_MAX);
@@ -305,8 +309,7 @@ static int http_sink_start(struct sink_task *task, const struct connect_config *
     strbuf_init(&sink->body, SIZE_MAX);
 
     const char *key;
-    int err = http_sink_settings_read(&sink->settings, config, &key, error);
-    if (err) connect_fail(error, err, "%s: %s", key, error->message);
+    err = http_sink_settings_read(&sink->settings, config, &key, error);
     if (!err) err = outbound_open(&sink->outbound, &task->task, config, sink->settings.url, error);
     if (err) {
         http_sink_stop(sink);
