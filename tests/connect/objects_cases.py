@@ -14,7 +14,7 @@ import threading
 from lib import s3, wire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import JSON, PATIENCE, PLAIN_JSON, STRING, STRINGS, ConnectNode, ConnectWeb
+from lib.connect import JSON, PATIENCE, PLAIN_JSON, STRING, STRINGS, ConnectNode, ConnectWeb, route
 from lib.http_mock import HttpMock, response
 
 DAY, NOON = 86400000, 1709208000000  # 2024-02-29T12:00Z
@@ -181,8 +181,9 @@ def s3_that_is_away():
         wait_committed(node, "out", 3)
 
         equal(texts(mock.objects), {"a b/ü/" + name_at(0): lines(range(3))}, "the bucket")
-        equal(len({(r.target, r.body) for r in mock.requests}), 1, "different requests")
-        check(mock.requests[1].time - mock.requests[0].time >= 2, "Retry-After was not obeyed")
+        puts = [r for r in mock.requests if r.method == "PUT"]
+        equal(len({(r.target, r.body) for r in puts}), 1, "different uploads")
+        check(puts[1].time - puts[0].time >= 2, "Retry-After was not obeyed")
         equal((read_commit(node.bootstrap, "out"), node.records("dead")), ((3, ""), []), "the commit, and dead letters")
 
 
@@ -213,6 +214,57 @@ def an_interrupted_range_outlives_changes():
             wait_committed(node, "out", first + 3)
             expected[name_at(first, "t", "jsonl")] = lines(range(first, first + 3))
             equal(texts(mock.objects), expected, f"without the records before {deleted_before}")
+
+
+@case(seconds=300, needs=())
+def no_object_is_replaced():
+    with ConnectNode(KEEP) as node, s3.S3Mock() as obeys, s3.S3Mock(conditions="ignored") as ignores, s3.S3Mock(conditions="refused") as refuses:
+        mocks = {"obeys": obeys, "ignores": ignores, "refuses": refuses}
+        targets = {"folder": node.path("out"), **{name: mock.settings for name, mock in mocks.items()}}
+
+        def objects(name):
+            return texts(mocks[name].objects if name in mocks else read_folder(node.path("out")))
+
+        produce(node, "t", range(3))
+        for name, target in targets.items():
+            node.create(name, sink("t", target, {**NEVER, "flush.size": 3}))
+        for name in targets:
+            wait_committed(node, name, 3)
+            node.stop(name)
+        for name in targets:
+            node.expect(200, "DELETE", route(name, "/offsets"))
+            node.change(name, {"flush.size": 1})
+            node.resume(name)
+
+        for name in targets:
+            check("never replaced" in node.wait_failed(name), f"the cause of {name}")
+            equal(read_commit(node.bootstrap, name), (0, ""), f"the commit of {name}")
+            equal(objects(name), {name_at(0): lines(range(3))}, f"the objects of {name}")
+
+        # The advice works.
+        node.change("folder", {"topics.dir": "again", "flush.size": 3})
+        wait_for(lambda: "again/" + name_at(0) in objects("folder"), "the object under the new prefix", PATIENCE, 0.2)
+
+        # Another writer takes the name between the check and the upload.
+        taken = "raced/" + name_at(0)
+        obeys.faults = [lambda store: obeys.objects.update({taken: b"another's"}) or store()]
+        node.create("raced", sink("t", obeys.settings, {"topics.dir": "raced"}))
+        check("never replaced" in node.wait_failed("raced"), "the cause after a race")
+        equal((obeys.objects[taken], read_commit(node.bootstrap, "raced")), (b"another's", (0, "")), "the object and the commit")
+
+
+@case(seconds=300, needs=())
+def a_topic_that_is_created_again():
+    with ConnectNode(KEEP) as node:
+        produce(node, "t", range(3))
+        node.create("out", sink("t", node.path("out"), {**NEVER, "flush.size": 2}))
+        wait_committed(node, "out", 2)
+
+        equal(node.web.v3("topics/t", "DELETE")[0], 204, "deleting the topic")
+        wait_for(lambda: node.web.v3("topics/t")[0] == 404, "the topic to be gone", PATIENCE)
+        produce(node, "t", "78")
+        check("never replaced" in node.wait_failed("out"), "the cause")
+        equal(texts(read_folder(node.path("out"))), {name_at(0): lines(range(2))}, "the objects")
 
 
 def typed(schema, payload):
@@ -289,9 +341,48 @@ def parquet():
             equal((str(first.schema.field(name).type), first[name].to_pylist()), (kind, [value, None]), f"the column {name}")
         equal(tables[name_at(5, "t", "parquet")].to_pylist(), [{"value": "another schema"}], "after the schema has changed")
         equal(tables["plain/plain+0+0000000000.parquet"].to_pylist(),
-              [{"topic": "plain", "partition": 0, "offset": 0, "timestamp": UTC_NOON, "key": "k", "value": '{"n": 1e400}',
+              [{"topic": "plain", "partition": 0, "offset": 0, "timestamp": UTC_NOON, "key": "k", "value": {"n": "1e400"},
                 "headers": [{"key": "h", "value": "v"}, {"key": "n", "value": None}]}], "an envelope")  # fmt: skip
         equal(len(node.records("dead")), 3, "dead letters: 39 digits, the year 10183, and the fields a and A")
+
+
+# A member's values in three records, and Arrow's type and values.
+INFERRED = [
+    ("id", ("1", "-9223372036854775808", "3"), "int64", [1, -(2**63), 3]),
+    ("price", ("19.90", "2", "1e-3"), "double", [19.9, 2.0, 0.001]),
+    ("ok", ("true", "null", "false"), "bool", [True, None, False]),
+    ("it's \"ü\"", ('"2024-01-01"', '"\\u0000\\n\\ud83d\\ude00"', '""'), "string", ["2024-01-01", "\0\n😀", ""]),
+    ("mixed", ("1", '"1"', "true"), "string", ["1", '"1"', "true"]),
+    ("rounded", ("9007199254740993", "0.5", "null"), "string", ["9007199254740993", "0.5", None]),
+    ("long", ("0.12345678901234567890", "1", "18446744073709551616"), "string", ["0.12345678901234567890", "1", "18446744073709551616"]),
+    ("nested", ('{"b": [1.0], "a": null}', "[]", "null"), "string", ['{"b":[1.0],"a":null}', "[]", None]),
+    ("half", ('"\\ud800"', '"a"', "null"), "string", ['"\\uD800"', '"a"', None]),
+    ("value", ("null", "null", "null"), "string", [None] * 3),
+]
+WHOLE = ["[1]", '"text"', '{"ID":4}', '{"id":1,"id":2}', '{"":1}', '{"_json":1}']
+
+
+@case(seconds=300, needs=["python"])
+def parquet_of_json_without_a_schema():
+    from pyarrow.parquet import ParquetFile  # pylint: disable=import-outside-toplevel
+
+    with ConnectNode(KEEP) as node:
+        values = ["{" + ",".join(f"{json.dumps(column[0])}:{column[1][row]}" for column in INFERRED) + "}" for row in range(3)]
+        node.produce("t", [json.dumps({"value": value}) for value in (*values, *WHOLE, None)], "-f", "json")
+        common = {**NEVER, "format.output.type": "parquet", "path.period": "none", "flush.size": 4 + len(WHOLE)}
+        node.create("columns", sink("t", node.path("columns"), common))
+        node.create("text", sink("t", node.path("text"), {**common, "parquet.infer.columns": False}))
+
+        def read(name):
+            wait_committed(node, name, common["flush.size"])
+            return ParquetFile(node.path(f"{name}/{name_at(0, 't', 'parquet')}")).read()
+
+        table = read("columns")
+        equal(table.column_names, [*(column[0] for column in INFERRED), "_json"], "the columns")
+        for name, _, kind, expected in INFERRED:
+            equal((str(table.schema.field(name).type), table[name].to_pylist()), (kind, expected + [None] * (len(WHOLE) + 1)), name)
+        equal(table["_json"].to_pylist(), [None] * 3 + WHOLE + [None], "values that are kept whole")
+        equal(read("text").to_pydict(), {"value": [*values, *WHOLE, None]}, "without inference")
 
 
 def kill(node):
@@ -366,6 +457,9 @@ def seaweedfs():
         for first in (0, 500):
             equal(gzip.decompress(s3.ask(url, "GET", "a b/ü+&/" + name_at(first))).decode(), lines(range(first, first + 500)), "an object")
         check("answers 403" in node.wait_failed("wrong-key"), "the cause")
+
+        node.create("again", sink("t", s3.settings(url), {"topics.dir": "a b/ü+&"}))
+        check("never replaced" in node.wait_failed("again"), "the cause, for a name that is taken")
 
 
 if __name__ == "__main__":

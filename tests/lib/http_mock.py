@@ -43,7 +43,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(mock.answer(self.note()))
         self.close_connection |= mock.closes
 
-    do_GET = do_POST = do_PUT = do_DELETE = answer
+    do_GET = do_HEAD = do_POST = do_PUT = do_DELETE = answer
 
     def do_CONNECT(self):
         self.note()

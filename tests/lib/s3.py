@@ -42,12 +42,12 @@ def settings(url):
 
 
 class S3Mock(HttpMock):
-    """objects: by name. faults: each of the next valid requests takes one. It gets the function that does the
-    request's work and gives the usual response, and returns the bytes to send."""
+    """objects: by name. faults: each of the next valid PUTs takes one. It gets the function that does the
+    request's work and gives the usual response, and returns the bytes to send. conditions: "obeyed", "ignored" or "refused"."""
 
-    def __init__(self, token=None):
-        super().__init__(self.put, closes=True)
-        self.token, self.objects, self.faults = token, {}, []
+    def __init__(self, token=None, conditions="obeyed"):
+        super().__init__(self.serve, closes=True)
+        self.token, self.conditions, self.objects, self.faults = token, conditions, {}, []
         self.settings = {**settings(self.url), **({"aws.session.token": token} if token else {})}
 
     def is_signed(self, request):
@@ -65,15 +65,23 @@ class S3Mock(HttpMock):
             and given == signature(request.method, unquote(request.target.replace("+", " ")), signed, scope)
         )
 
-    def put(self, request):
+    def serve(self, request):
         if not self.is_signed(request):
             return response(403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
         bucket, name = unquote(request.target)[1:].split("/", 1)
-        if (request.method, bucket) != ("PUT", BUCKET):
+        if bucket != BUCKET:
             return response(404, b"<Error><Code>NoSuchBucket</Code></Error>")
+        if request.method != "PUT":
+            body = self.objects.get(name, b"<Error/>")
+            whole = response(200 if name in self.objects else 404, body, Connection="close")
+            return whole if request.method == "GET" else whole.removesuffix(body)
+
+        is_conditional = request.headers.get("If-None-Match") == "*"
+        if is_conditional and self.conditions == "refused":
+            return response(501, Connection="close")
 
         def store():
-            if request.headers.get("If-None-Match") == "*" and name in self.objects:
+            if is_conditional and self.conditions == "obeyed" and name in self.objects:
                 return response(412, Connection="close")
             self.objects[name] = request.body
             return response(200, Connection="close")

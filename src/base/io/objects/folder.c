@@ -2,7 +2,7 @@
  * next attempt finds and removes what a killed writer has left. RANDOM keeps two writers of one name out of
  * each other's file. No object's name begins with a dot, and readers such as Spark skip such names.
  *
- * OBJECT_ONLY_IF_ABSENT looks just before the rename, so two writers at the same moment may both succeed. */
+ * A put looks for the name just before the rename, so two writers at the same moment may both succeed. */
 #include "base/io/objects/folder.h"
 
 #include <inttypes.h>
@@ -130,23 +130,53 @@ static int write_file(struct folder_store *folder, const char *path, const struc
     return err;
 }
 
-static int publish_file(struct folder_store *folder, const char *partial, const char *path,
-                        enum object_put_mode mode, struct strbuf *error) {
+/* Makes its folders. OE_EXISTS: the file is there, and is synced, since its writer may have been killed. */
+static int check_path_free(struct folder_store *folder, const char *path, struct strbuf *error) {
     int err = make_folders(folder, path, error);
     if (err) return err;
 
     struct fs_stat status;
-    bool is_kept = mode == OBJECT_ONLY_IF_ABSENT && !fs_stat(folder->fs, path, &status);
-    if (!is_kept && (err = fs_rename(folder->fs, partial, path))) return fail_path(err, path, error);
+    err = fs_stat(folder->fs, path, &status);
+    if (err) return err == OE_NOTFOUND ? 0 : fail_path(err, path, error);
 
     err = sync_parent(folder, path, error);
-    if (err || !is_kept) return err;
+    if (err) return err;
     strbuf_addf(error, "%s exists", path);
     return OE_EXISTS;
 }
 
-static int folder_put(struct object_store *store, const struct object *object, enum object_put_mode mode,
-                      int *wait_ms, struct strbuf *error) {
+static bool has_bytes(struct folder_store *folder, const char *path, const struct object *object) {
+    uint8_t *bytes;
+    size_t len;
+    if (fs_read_all(folder->fs, path, object->len, &bytes, &len)) return false;
+
+    bool is_same = len == object->len && !memcmp(bytes, object->bytes, len);
+    free(bytes);
+    return is_same;
+}
+
+static int publish_file(struct folder_store *folder, const char *partial, const char *path,
+                        struct strbuf *error) {
+    int err = check_path_free(folder, path, error);
+    if (err) return err;
+
+    err = fs_rename(folder->fs, partial, path);
+    return err ? fail_path(err, path, error) : sync_parent(folder, path, error);
+}
+
+/* ---- the store ---- */
+
+static int folder_check_free(struct object_store *store, const struct object *object, int *wait_ms,
+                             struct strbuf *error) {
+    struct folder_store *folder = container_of(store, struct folder_store, store);
+    char *path = xasprintf("%s/%s", folder->path, object->name);
+    int err = check_path_free(folder, path, error);
+    free(path);
+    return err;
+}
+
+static int folder_put(struct object_store *store, const struct object *object, int *wait_ms,
+                      struct strbuf *error) {
     struct folder_store *folder = container_of(store, struct folder_store, store);
     struct leftovers leftovers = {folder};
     snprintf(leftovers.hash, sizeof leftovers.hash, "%016" PRIx64,
@@ -159,8 +189,9 @@ static int folder_put(struct object_store *store, const struct object *object, e
     fs_list(folder->fs, folder->partial_path, remove_leftover, &leftovers);
 
     err = write_file(folder, partial, object, error);
-    if (!err) err = publish_file(folder, partial, path, mode, error);
+    if (!err) err = publish_file(folder, partial, path, error);
     if (err) fs_unlink(folder->fs, partial);
+    if (err == OE_EXISTS && has_bytes(folder, path, object)) err = 0;
 out:
     free(path);
     free(partial);
@@ -174,7 +205,7 @@ static void folder_close(struct object_store *store) {
     free(folder);
 }
 
-static const struct object_store_ops folder_ops = {folder_put, folder_close};
+static const struct object_store_ops folder_ops = {folder_check_free, folder_put, folder_close};
 
 int folder_store_open(struct fs *fs, const char *path, struct folder_guard *guard, struct object_retry *retry,
                       struct object_store **out, struct strbuf *error) {

@@ -1,5 +1,7 @@
 /* An object is one signed PUT. The signature covers the hash of the body, so the server finds any damage on
- * the way. Messages have an answer's status and nothing of its body, which a user may not be meant to see. */
+ * the way. If-None-Match keeps it from replacing an object; some servers ignore that header, or refuse it.
+ *
+ * Messages have an answer's status and nothing of its body, which a user may not be meant to see. */
 #include "base/io/objects/s3.h"
 
 #include <stdlib.h>
@@ -22,6 +24,7 @@ struct s3_store {
     char *url;       /* of the bucket */
     char *authority; /* its host and port */
     size_t path_at;  /* where the path begins in it */
+    bool refuses_conditions;
 };
 
 /* ---- addresses ---- */
@@ -56,27 +59,28 @@ char *s3_bucket_url(const struct s3_settings *settings) {
 
 /* ---- requests ---- */
 
-static int send_put(struct s3_store *s3, const char *url, const struct object *object,
-                    enum object_put_mode mode, struct http_response *response, struct strbuf *error) {
+static int send_signed(struct s3_store *s3, const char *method, const char *url, const struct object *object,
+                       struct http_response *response, struct strbuf *error) {
     const struct s3_settings *settings = &s3->settings;
+    bool is_put = !strcmp(method, "PUT");
     char body_hash[SIGNATURE_HASH_TEXT], time[SIGNATURE_TIME_TEXT];
-    signature_hash(object->bytes, object->len, body_hash);
+    signature_hash(is_put ? object->bytes : "", is_put ? object->len : 0, body_hash);
     signature_time(clock_wall_ms(), time);
 
     struct http_request request = {
         .url = url,
-        .method = "PUT",
-        .headers = {{"content-type", object->content_type},
+        .method = method,
+        .headers = {{"content-type", is_put ? object->content_type : NULL},
                     {"host", s3->authority},
-                    {"if-none-match", mode == OBJECT_ONLY_IF_ABSENT ? "*" : NULL},
+                    {"if-none-match", is_put && !s3->refuses_conditions ? "*" : NULL},
                     {"x-amz-content-sha256", body_hash},
                     {"x-amz-date", time},
                     {"x-amz-security-token", settings->session_token}},
-        .body = object->bytes,
-        .body_len = object->len,
+        .body = is_put ? object->bytes : NULL,
+        .body_len = is_put ? object->len : 0,
         .timeout_ms = settings->timeout_ms + (int)(object->len / SLOWEST_BYTES_PER_MS),
         .connect_ms = settings->timeout_ms,
-        .response_max = ANSWER_MAX,
+        .response_max = ANSWER_MAX + (is_put ? 0 : object->len),
     };
     struct signed_request to_sign = {request.method, url + s3->path_at, request.headers, body_hash,
                                      time,           settings->region};
@@ -104,46 +108,87 @@ static const char *advice_for(int status) {
     case 307: return "the bucket is in another region";
     case 400: return "check the region, and whether the session token has expired";
     case 401:
-    case 403: return "check the keys, their right to s3:PutObject, and this machine's clock";
+    case 403:
+        return "check the keys, their rights to s3:PutObject, s3:GetObject and s3:ListBucket, and this "
+               "machine's clock";
     case 404: return "create the bucket";
     default: return "check that this is the address of S3";
     }
 }
 
-static int judge_answer(const struct http_response *response, const char *url, enum object_put_mode mode,
-                        struct strbuf *error) {
-    if (response->status == 200) return 0;
-
-    strbuf_addf(error, "%s answers %d", url, response->status);
-    if (response->status == 412 && mode == OBJECT_ONLY_IF_ABSENT) return OE_EXISTS;
-    if (is_passing(response)) return OE_AGAIN;
-    strbuf_addf(error, ": %s", advice_for(response->status));
-    return OE_INVALID;
-}
-
-static int s3_put(struct object_store *store, const struct object *object, enum object_put_mode mode,
-                  int *wait_ms, struct strbuf *error) {
-    struct s3_store *s3 = container_of(store, struct s3_store, store);
+/* 0: the server has answered 200. Otherwise *error has a line, and the result is that for a status that the
+ * caller does not expect. The caller frees *response. */
+static int ask(struct s3_store *s3, const char *method, const struct object *object,
+               struct http_response *response, struct strbuf *error) {
     struct strbuf url;
     strbuf_init(&url, SIZE_MAX);
     strbuf_addf(&url, "%s/", s3->url);
     url_add_encoded(&url, object->name, strlen(object->name), "/");
     if (!strbuf_ok(&url)) abort();
 
-    /* A server may refuse a request before it has read all of it, and then break the connection. */
-    struct http_response response;
-    int err = send_put(s3, url.s, object, mode, &response, error);
-    if (response.status) {
-        strbuf_reset(error);
-        err = judge_answer(&response, url.s, mode, error);
-    } else if (err != OE_INVALID) {
-        err = OE_AGAIN;
-    }
+    strbuf_reset(error);
+    int err = send_signed(s3, method, url.s, object, response, error);
+    if (err && err != OE_INVALID) err = OE_AGAIN;
 
-    *wait_ms = response.retry_after_ms;
-    http_response_free(&response);
+    /* A server may refuse a request before it has read all of it, and then break the connection. */
+    if (response->status && response->status != 200) {
+        err = is_passing(response) ? OE_AGAIN : OE_INVALID;
+        strbuf_reset(error);
+        strbuf_addf(error, "%s answers %d", url.s, response->status);
+        if (err == OE_INVALID) strbuf_addf(error, ": %s", advice_for(response->status));
+    }
     strbuf_free(&url);
     return err;
+}
+
+static int fail_exists(const struct s3_store *s3, const struct object *object, struct strbuf *error) {
+    strbuf_reset(error);
+    strbuf_addf(error, "%s/%s exists", s3->url, object->name);
+    return OE_EXISTS;
+}
+
+/* ---- the store ---- */
+
+static int s3_check_free(struct object_store *store, const struct object *object, int *wait_ms,
+                         struct strbuf *error) {
+    struct s3_store *s3 = container_of(store, struct s3_store, store);
+    struct http_response response;
+    int err = ask(s3, "HEAD", object, &response, error);
+
+    if (response.status == 200) err = fail_exists(s3, object, error);
+    if (response.status == 404) err = 0;
+    *wait_ms = response.retry_after_ms;
+    http_response_free(&response);
+    return err;
+}
+
+/* The object that is there may be this very one, if the answer to an earlier attempt was lost. */
+static int compare_stored(struct s3_store *s3, const struct object *object, struct strbuf *error) {
+    struct http_response response;
+    int err = ask(s3, "GET", object, &response, error);
+    const struct strbuf *body = &response.body;
+
+    bool is_other = body->len != object->len || memcmp(strbuf_str(body), object->bytes, body->len) != 0;
+    bool is_too_long = response.status == 200 && !strbuf_ok(body);
+    if (is_too_long || (!err && is_other)) err = fail_exists(s3, object, error);
+    if (response.status == 404) err = OE_AGAIN;
+    http_response_free(&response);
+    return err;
+}
+
+static int s3_put(struct object_store *store, const struct object *object, int *wait_ms,
+                  struct strbuf *error) {
+    struct s3_store *s3 = container_of(store, struct s3_store, store);
+    struct http_response response;
+    int err = ask(s3, "PUT", object, &response, error), status = response.status;
+    *wait_ms = response.retry_after_ms;
+    http_response_free(&response);
+
+    if (status == 501 && !s3->refuses_conditions) {
+        s3->refuses_conditions = true;
+        return OE_AGAIN;
+    }
+    return status == 412 ? compare_stored(s3, object, error) : err;
 }
 
 static void s3_close(struct object_store *store) {
@@ -153,7 +198,7 @@ static void s3_close(struct object_store *store) {
     free(s3);
 }
 
-static const struct object_store_ops s3_ops = {s3_put, s3_close};
+static const struct object_store_ops s3_ops = {s3_check_free, s3_put, s3_close};
 
 struct object_store *s3_store_open(const struct s3_settings *settings, struct http_client *http,
                                    struct object_retry *retry) {

@@ -21,8 +21,8 @@ bool object_name_is_valid(const char *name) {
     return true;
 }
 
-int object_store_put(struct object_store *store, const struct object *object, enum object_put_mode mode,
-                     struct strbuf *error) {
+static int repeat(struct object_store *store, object_attempt *attempt, const struct object *object,
+                  struct strbuf *error) {
     if (!object_name_is_valid(object->name)) {
         strbuf_adds(error, "the name of an object is too long, or not valid");
         return OE_INVALID;
@@ -34,12 +34,20 @@ int object_store_put(struct object_store *store, const struct object *object, en
 
     for (;;) {
         int wait_ms = 0;
-        int err = store->ops->put(store, object, mode, &wait_ms, error);
+        int err = attempt(store, object, &wait_ms, error);
         if (err != OE_AGAIN) return err;
 
         if (!store->retry->wait(store->retry, strbuf_str(error), wait_ms)) return OE_CLOSED;
         strbuf_reset(error);
     }
+}
+
+int object_store_check_free(struct object_store *store, const char *name, struct strbuf *error) {
+    return repeat(store, store->ops->check_free, &(struct object){name}, error);
+}
+
+int object_store_put(struct object_store *store, const struct object *object, struct strbuf *error) {
+    return repeat(store, store->ops->put, object, error);
 }
 
 void object_store_close(struct object_store *store) {

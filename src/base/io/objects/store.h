@@ -1,5 +1,5 @@
-/* A place for objects: named bytes that appear whole or not at all. It is a folder (folder.h) or a bucket of
- * S3 (s3.h). A store has one thread, and its calls block. */
+/* A place for objects: named bytes that appear whole or not at all, and are never replaced. It is a folder
+ * (folder.h) or a bucket of S3 (s3.h). A store has one thread, and its calls block. */
 #ifndef OTTLA_BASE_IO_OBJECTS_STORE_H
 #define OTTLA_BASE_IO_OBJECTS_STORE_H
 
@@ -17,8 +17,6 @@ struct object {
     size_t len;
 };
 
-enum object_put_mode { OBJECT_REPLACE, OBJECT_ONLY_IF_ABSENT };
-
 /* Embedded in the user of a store, which outlives it. */
 struct object_retry {
     /* The store is away or full. Pauses for at least least_ms. true: try again; false: give up. */
@@ -30,10 +28,12 @@ struct object_store {
     struct object_retry *retry;
 };
 
+/* One attempt. OE_AGAIN: another may succeed, at the earliest after *wait_ms. */
+typedef int object_attempt(struct object_store *store, const struct object *object, int *wait_ms,
+                           struct strbuf *error);
+
 struct object_store_ops {
-    /* One attempt. OE_AGAIN: another may succeed, at the earliest after *wait_ms. */
-    int (*put)(struct object_store *store, const struct object *object, enum object_put_mode mode,
-               int *wait_ms, struct strbuf *error);
+    object_attempt *check_free, *put;
     void (*close)(struct object_store *store);
 };
 
@@ -41,13 +41,17 @@ struct object_store_ops {
  * empty, and do not begin with a dot. */
 bool object_name_is_valid(const char *name);
 
-/* When it returns 0, the object is durable. Otherwise *error has one line:
+/* These two return 0, or else have one line in *error:
  *
- *   OE_EXISTS   With OBJECT_ONLY_IF_ABSENT. It may be this very object, if an answer was lost.
- *   OE_INVALID  The store refuses it, or its name.
- *   OE_CLOSED   The retry has given up. The object may be there or not. */
-int object_store_put(struct object_store *store, const struct object *object, enum object_put_mode mode,
-                     struct strbuf *error);
+ *   OE_EXISTS   See each. The object that is there is durable.
+ *   OE_INVALID  The store refuses the request, or the name.
+ *   OE_CLOSED   The retry has given up. After a put, the object may be there or not. */
+
+/* OE_EXISTS: there is an object of this name. */
+int object_store_check_free(struct object_store *store, const char *name, struct strbuf *error);
+/* When it returns 0, these bytes are durable under the name. OE_EXISTS: the name has other bytes, which stay.
+ * Not every store can promise that, so check that the name is free first. */
+int object_store_put(struct object_store *store, const struct object *object, struct strbuf *error);
 /* NULL is allowed. */
 void object_store_close(struct object_store *store);
 

@@ -1,1 +1,1 @@
-sources += files('parquet_columns.c', 'parquet_process.c', 'parquet_rows.c', 'range.c', 'settings.c', 'sink.c')
+sources += files('parquet_columns.c', 'parquet_infer.c', 'parquet_process.c', 'parquet_rows.c', 'range.c', 'settings.c', 'sink.c')

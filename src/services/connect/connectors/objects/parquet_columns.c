@@ -10,7 +10,6 @@
 enum {
     MICROSECOND_DIGITS = 6,
     DEPTH_MAX = 32,
-    FIELDS_MAX = 2000,          /* of a schema, with those inside it */
     READER_LINE_MAX = 16 << 20, /* DuckDB's default */
 };
 
@@ -86,9 +85,9 @@ static int check_field_name(const struct connect_schema *schema, int index, stru
 static int check_schema(const struct connect_schema *schema, int depth, int *fields,
                         struct connect_error *error) {
     if (!schema) return 0;
-    if (depth > DEPTH_MAX || ++*fields > FIELDS_MAX)
+    if (depth > DEPTH_MAX || ++*fields > PARQUET_FIELDS_MAX)
         return connect_fail(error, OE_MALFORMED, "For Parquet, a schema may have %d fields and %d levels.",
-                            FIELDS_MAX, DEPTH_MAX);
+                            PARQUET_FIELDS_MAX, DEPTH_MAX);
 
     int err = check_schema(schema->keys, depth + 1, fields, error);
     if (!err) err = check_schema(schema->items, depth + 1, fields, error);

@@ -5,7 +5,7 @@
 
 #include "services/connect/connectors/output/format.h"
 
-enum { PARQUET_DECIMAL_DIGITS = 38 };
+enum { PARQUET_DECIMAL_DIGITS = 38, PARQUET_FIELDS_MAX = 2000 /* of a schema, with those inside it */ };
 
 enum parquet_kind {
     PARQUET_PLAIN, /* a number, a boolean or a string */

@@ -12,6 +12,7 @@
 #include "base/io/private_dir.h"
 #include "base/io/process.h"
 #include "base/io/socket.h"
+#include "services/connect/connectors/objects/parquet_infer.h"
 #include "services/sql/engine/engine.h"
 #include "services/sql/libraries/libraries.h"
 
@@ -82,11 +83,11 @@ static int fail_files(int err, struct connect_error *error) {
 }
 
 static int write_input(const struct private_dir *dir, const struct paths *paths,
-                       const struct range_object *object, const struct output_format *format,
-                       struct connect_error *error) {
+                       const struct range_object *object, const struct parquet_shape *shape,
+                       const struct output_format *format, struct connect_error *error) {
     struct strbuf query;
     strbuf_init(&query, QUERY_MAX);
-    parquet_write_query(format, &object->shape, paths->rows, object->longest_line, &query);
+    parquet_write_query(format, shape, paths->rows, object->longest_line, &query);
 
     int err = strbuf_ok(&query) ? fs_mkdir(fs_real(), dir->path) : OE_LIMIT;
     if (!err) err = fs_replace(fs_real(), paths->query, query.s, query.len);
@@ -147,17 +148,33 @@ static int read_result(const char *path, struct strbuf *content, struct connect_
     return 0;
 }
 
-int parquet_process_convert(struct range_object *object, const struct output_format *format,
-                            const atomic_bool *is_stopping, struct connect_error *error) {
+static int convert_object(struct range_object *object, const struct parquet_shape *shape,
+                          const struct output_format *format, const atomic_bool *is_stopping,
+                          struct connect_error *error) {
     struct private_dir dir;
     struct paths paths;
     int err = private_dir_reserve(&dir, "ottla-parquet");
     if (err) return fail_files(err, error);
     name_files(dir.path, &paths);
 
-    err = write_input(&dir, &paths, object, format, error);
+    err = write_input(&dir, &paths, object, shape, format, error);
     if (!err) err = run_child(dir.path, is_stopping, error);
     if (!err) err = read_result(paths.result, &object->content, error);
     private_dir_release(&dir);
+    return err;
+}
+
+int parquet_process_convert(struct range_object *object, const struct output_format *format,
+                            bool infers_columns, const atomic_bool *is_stopping,
+                            struct connect_error *error) {
+    struct parquet_shape shape = object->shape;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+
+    int err = 0;
+    if (infers_columns && shape.value.is_known && !shape.value.schema)
+        err = parquet_infer_columns(object, format, is_stopping, &arena, &shape.value.schema, error);
+    if (!err) err = convert_object(object, &shape, format, is_stopping, error);
+    arena_free(&arena);
     return err;
 }

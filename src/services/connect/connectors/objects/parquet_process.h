@@ -13,9 +13,9 @@
 /* Is DuckDB installed? It is not loaded. 0 or OE_INVALID. Any thread. */
 int parquet_process_check(struct connect_error *error);
 
-/* Replaces the object's rows with the file. Blocks. */
+/* Replaces the object's rows with the file. infers_columns: see parquet_infer.h. Blocks. */
 int parquet_process_convert(struct range_object *object, const struct output_format *format,
-                            const atomic_bool *is_stopping, struct connect_error *error);
+                            bool infers_columns, const atomic_bool *is_stopping, struct connect_error *error);
 
 /* The whole life of that process. 0, or an error that it has sent to its parent. */
 int parquet_process_run(void);

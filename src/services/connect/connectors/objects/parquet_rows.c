@@ -6,6 +6,7 @@
 #include "services/connect/data/calendar.h"
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/json.h"
+#include "services/connect/data/value.h"
 
 enum { FIRST_DAY = -719162 /* 0001-01-01 */, LAST_DAY = 2932896 /* 9999-12-31 */ };
 
@@ -98,8 +99,7 @@ static int write_plain(const struct connect_data *data, struct strbuf *out, stru
         connect_json_write_real(type == CONNECT_FLOAT32 ? (double)(float)value->real : value->real, false,
                                 out);
     } else {
-        int64_t largest = INT64_MAX >> (64 - (8 << (type - CONNECT_INT8)));
-        if (value->integer > largest || value->integer < -largest - 1)
+        if (!connect_integer_fits(type, value->integer))
             return connect_fail(error, OE_MALFORMED, "The number is too large for %s.",
                                 connect_type_name(type));
         strbuf_add_int(out, value->integer);

@@ -36,6 +36,8 @@ const struct connect_key object_sink_keys[] = {
      "jsonl,text,parquet"},
     {"file.compression.type", CONNECT_KEY_STRING, 0, NULL,
      "Of jsonl and text; the default is gzip. Parquet has Snappy inside.", "none,gzip"},
+    {"parquet.infer.columns", CONNECT_KEY_BOOLEAN, 0, "true",
+     "JSON without a schema gets a column for each member. false: it is one column of text."},
     OUTPUT_FORMAT_KEYS,
 
     {"rotate.schedule.interval.ms", CONNECT_KEY_LONG, CONNECT_IMPORTANT, "60000",
@@ -90,6 +92,7 @@ void object_sink_settings_read(struct object_sink_settings *settings, const stru
                .timeout_ms = (int)connect_config_number(config, "s3.request.timeout.ms")},
         .prefix = kstr_of(connect_config_text(config, "topics.dir")),
         .layout = {read_type(config), (enum object_period)connect_config_choice(config, "path.period")},
+        .infers_columns = connect_config_bool(config, "parquet.infer.columns"),
         .records_max = connect_config_number(config, "flush.size") ?: INT64_MAX,
         .age_ms = connect_config_number(config, "rotate.schedule.interval.ms"),
         .bytes_max = (size_t)connect_config_number(config, "file.max.bytes"),

@@ -14,6 +14,7 @@ struct object_sink_settings {
 
     struct object_layout layout;
     struct output_format format;
+    bool infers_columns; /* parquet_infer.h */
 
     /* A range is closed at any of these. */
     int64_t records_max, age_ms;

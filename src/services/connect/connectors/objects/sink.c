@@ -1,16 +1,19 @@
-/* ObjectSink. Each partition has one open range (range.h) in memory. It is closed in three steps:
+/* ObjectSink. Each partition has one open range (range.h) in memory. It is closed in four steps:
  *
- *   1. Commit its first offset, with the intent as the metadata: where it ends, and how it is named.
- *   2. Upload its objects.
- *   3. Commit the offset after its last record, without metadata.
+ *   1. Check that the names of its objects are free.
+ *   2. Commit its first offset, with the intent as the metadata: where it ends, and how it is named.
+ *   3. Upload its objects.
+ *   4. Commit the offset after its last record, without metadata.
  *
- * Whoever gets a partition with an intent reads exactly that range again, and does 2 and 3. So each record is
+ * Whoever gets a partition with an intent reads exactly that range again, and does 3 and 4. So each record is
  * in exactly one object, although size and clock decide where a range ends:
  *
- *   - A task that has lost the partition fails at step 1. If it has passed that step, it writes what its
+ *   - A task that has lost the partition fails at step 2. If it has passed that step, it writes what its
  *     successor writes too.
- *   - Retention or compaction may have removed records of the range since. The objects that are there already
- *     are then the better ones, and are kept. */
+ *   - The objects that a successor finds are the range's own, because of step 1, and it keeps them. Retention
+ *     or compaction may have removed some of their records since.
+ *   - A name that is taken at step 1 belongs to other records: the offsets have been reset, or the topic has
+ *     been created again. The task fails, and no object is replaced. */
 #include <inttypes.h>
 
 #include "base/container_of.h"
@@ -18,6 +21,7 @@
 #include "base/io/objects/folder.h"
 #include "base/mem.h"
 #include "kafka/record/compress.h"
+#include "services/connect/config/problems.h"
 #include "services/connect/connectors/objects/parquet_process.h"
 #include "services/connect/connectors/objects/parquet_rows.h"
 #include "services/connect/connectors/objects/settings.h"
@@ -67,7 +71,8 @@ static int commit(struct object_sink *sink, struct partition *partition, int64_t
 static int encode_object(struct object_sink *sink, struct range_object *object, enum object_type type,
                          struct connect_error *error) {
     if (type == OBJECT_PARQUET)
-        return parquet_process_convert(object, &sink->settings.format, &sink->task->task.is_stopping, error);
+        return parquet_process_convert(object, &sink->settings.format, sink->settings.infers_columns,
+                                       &sink->task->task.is_stopping, error);
     if (type != OBJECT_JSONL_GZIP && type != OBJECT_TEXT_GZIP) return 0;
 
     struct strbuf lines = object->content;
@@ -78,27 +83,56 @@ static int encode_object(struct object_sink *sink, struct range_object *object, 
     return err ? connect_fail(error, OE_AGAIN, "There is no memory to compress an object.") : 0;
 }
 
-static int upload_object(struct object_sink *sink, const struct partition *partition,
-                         const struct range_object *object, struct connect_error *error) {
+/* The commit takes back an intent, under which a successor would take the other object for its own. It also
+ * fails if the partition has gone to another task, which may then have written that object. */
+static int fail_name_taken(struct object_sink *sink, struct partition *partition, const char *why,
+                           struct connect_error *error) {
+    int err = commit(sink, partition, partition->range.held.first, "", error);
+    if (err) return err;
+    return connect_fail(error, OE_INVALID,
+                        "An object is never replaced. After a reset of the offsets, or for a topic that was "
+                        "created again, set another topics.dir or move the earlier objects away: %s",
+                        why);
+}
+
+enum store_step { CHECK_NAME, UPLOAD };
+
+static int ask_store(struct object_sink *sink, struct partition *partition, const struct range_object *object,
+                     enum store_step step, struct connect_error *error) {
     const struct range *range = &partition->range;
-    bool has_changed = partition->has_intent && range->held.records != partition->intent.records;
     char *name = range_name_object(range, object, sink->settings.prefix, partition->topic, partition->number);
     struct object upload = {name, object_content_type(range->held.layout.type), object->content.s,
                             object->content.len};
-
     struct strbuf why;
     strbuf_init(&why, SENTENCE_MAX);
-    int err =
-        object_store_put(sink->store, &upload, has_changed ? OBJECT_ONLY_IF_ABSENT : OBJECT_REPLACE, &why);
-    if (err == OE_EXISTS) err = 0;
-    if (err)
+
+    bool checks = step == CHECK_NAME || partition->has_intent;
+    int err = checks ? object_store_check_free(sink->store, name, &why) : 0;
+    if (!err) strbuf_reset(&why);
+    if (!err && step == UPLOAD) err = object_store_put(sink->store, &upload, &why);
+
+    if (err == OE_EXISTS)
+        err = partition->has_intent ? 0 : fail_name_taken(sink, partition, strbuf_str(&why), error);
+    else if (err)
         connect_fail(error, err, "%s", strbuf_str(&why));
-    else
-        sink->task->task.resume(&sink->task->task);
+    if (!err) sink->task->task.resume(&sink->task->task);
 
     strbuf_free(&why);
     free(name);
     return err;
+}
+
+/* Steps 1 and 2. */
+static int commit_intent(struct object_sink *sink, struct partition *partition, struct connect_error *error) {
+    struct range *range = &partition->range;
+    vec_each (object, &range->objects) {
+        int err = ask_store(sink, partition, object, CHECK_NAME, error);
+        if (err) return err;
+    }
+
+    char intent[RANGE_INTENT_TEXT];
+    range_intent_print(&range->held, intent);
+    return commit(sink, partition, range->held.first, intent, error);
 }
 
 static int close_range(struct object_sink *sink, struct partition *partition, struct connect_error *error) {
@@ -109,13 +143,9 @@ static int close_range(struct object_sink *sink, struct partition *partition, st
     for (int i = 0; !err && i < range->objects.n; i++)
         err = encode_object(sink, &range->objects.at[i], range->held.layout.type, error);
 
-    if (!err && !partition->has_intent) {
-        char intent[RANGE_INTENT_TEXT];
-        range_intent_print(&range->held, intent);
-        err = commit(sink, partition, range->held.first, intent, error);
-    }
+    if (!err && !partition->has_intent) err = commit_intent(sink, partition, error);
     for (int i = 0; !err && i < range->objects.n; i++)
-        err = upload_object(sink, partition, &range->objects.at[i], error);
+        err = ask_store(sink, partition, &range->objects.at[i], UPLOAD, error);
 
     int64_t last = partition->has_intent ? partition->intent.last : range->held.last;
     if (!err) err = commit(sink, partition, last + 1, "", error);
@@ -253,6 +283,11 @@ static int put_record(struct object_sink *sink, const struct connect_record *rec
     struct partition *partition = find_partition(sink, &record->origin);
     int64_t offset = record->origin.offset;
 
+    /* The range has records that the log no longer has. A new instance reads what it has now. */
+    if (partition->range.held.records && offset <= partition->range.held.last)
+        return connect_fail(error, OE_AGAIN, "%s-%d has been truncated, or created again.", partition->topic,
+                            partition->number);
+
     int err =
         partition->has_intent && offset > partition->intent.last ? close_range(sink, partition, error) : 0;
     if (!err) err = add_record(sink, partition, record, error);
@@ -355,8 +390,6 @@ static bool allows_file(struct folder_guard *guard, int fd, struct strbuf *why) 
 
 static int open_folder(struct object_sink *sink, struct connect_error *error) {
     const char *path = sink->settings.directory;
-    if (connect_guard_path(sink->task->task.guards, path, error)) return OE_INVALID;
-
     struct strbuf why;
     strbuf_init(&why, SENTENCE_MAX);
     int err = folder_store_open(fs_real(), path, &sink->folder_guard, &sink->retry, &sink->store, &why);
@@ -386,14 +419,16 @@ static void object_sink_stop(void *instance) {
 
 static int object_sink_start(struct sink_task *task, const struct connect_config *config, void **instance,
                              struct connect_error *error) {
+    int err = connect_plugin_check(object_sink_validate, config, task->task.guards, error);
+    if (err) return err;
+
     struct object_sink *sink = xmalloc(sizeof *sink);
     *sink = (struct object_sink){
         .task = task, .retry = {wait_for_store}, .folder_guard = {allows_file}, .codec = codec_create()};
     strbuf_init(&sink->line, OUTPUT_RECORD_MAX);
     object_sink_settings_read(&sink->settings, config);
 
-    int err = sink->settings.layout.type == OBJECT_PARQUET ? parquet_process_check(error) : 0;
-    if (!err) err = sink->settings.directory ? open_folder(sink, error) : open_bucket(sink, config, error);
+    err = sink->settings.directory ? open_folder(sink, error) : open_bucket(sink, config, error);
     if (err) {
         object_sink_stop(sink);
         return err;

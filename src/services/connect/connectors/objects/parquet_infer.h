@@ -1,0 +1,20 @@
+/* Columns for JSON without a schema. All rows of a file are looked at, and each member of their objects gets
+ * the narrowest type that changes none of its values: boolean, int64, double, string, or else JSON as text.
+ *
+ * A value whose members cannot all be columns is kept whole in the column _json, so no record is a bad one.
+ * The same rows always give the same columns. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_OBJECTS_PARQUET_INFER_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_OBJECTS_PARQUET_INFER_H
+
+#include <stdatomic.h>
+
+#include "services/connect/connectors/objects/range.h"
+
+/* The object's rows (parquet_rows.h) have their values as JSON text. They are rewritten as if the values were
+ * structs of *schema, which is in the arena and serves only for parquet_write_query. If no value has a
+ * member, nothing changes. Any thread. 0, OE_AGAIN (no memory) or OE_CLOSED. */
+int parquet_infer_columns(struct range_object *object, const struct output_format *format,
+                          const atomic_bool *is_stopping, struct arena *arena,
+                          const struct connect_schema **schema, struct connect_error *error);
+
+#endif
