@@ -7,6 +7,7 @@ import os
 import random
 import shutil
 import signal
+import tempfile
 import threading
 import time
 
@@ -242,6 +243,8 @@ def check_changes_behind_the_catalog(node, database):
     database.rows("insert into gone values (1, 2); drop table gone")
     database.rows("insert into indexed values (1, 2); delete from indexed")
     database.rows("insert into renamed values (1); alter table renamed rename id to other")
+    database.rows("create table filled (id int primary key, v int); alter table filled replica identity full; insert into filled values (1)")
+    database.rows("update filled set v = 7; alter table filled alter v set not null")
     database.rows("insert into odd values (3, 1, '{}', 't', 'new')")
     node.change("one", {"value.converter.schemas.enable": "true"})
     node.resume("one")
@@ -252,6 +255,8 @@ def check_changes_behind_the_catalog(node, database):
     odd = values_of(node.wait_records("one.public.odd", 4))
     equal(shape(odd[0]), [("bytes", True, None), ("string", True, "{{1},{2}}"), ("string", True, None)], "values that fit no column")
     equal(shape(odd[1]), [("bytes", False, "Cg=="), ("array", True, [1]), ("string", False, "t")], "the next row")
+
+    equal(values_of(node.records("one.public.filled"))[1]["payload"]["before"], {"id": 1, "v": None}, "a null from before NOT NULL")
 
     def keys(table):
         return [json.loads(r["key"]) for r in node.records(f"one.public.{table}")]
@@ -281,7 +286,7 @@ def resuming():
         ids = copy_around_stopper(database, 1, 11000)
         node.wait_failed("one")
         offset = offset_of(node, "one")
-        check(0 < offset["ottla_changes"] < len(ids), f"an offset within the transaction: {offset}")
+        check(offset["messageType"] == "INSERT", f"an offset within the transaction: {offset}")
         node.change("one", NO_STOPPER)
 
         end = values_of(node.wait_records("one.transaction", 2))
@@ -308,6 +313,118 @@ def resuming():
         equal(database.rows("select slot_name from pg_replication_slots"), [], "the slots")
 
 
+def ids_of(records):
+    return [value["after"]["id"] for value in values_of(records)]
+
+
+@case(seconds=900, needs=())
+def restored_database():
+    """The copy of the folder has the slot, and the restored server writes past the offset before the connector sees it."""
+    with logical_postgres() as database, ConnectNode() as node, tempfile.TemporaryDirectory() as backups:
+        database.rows(ITEMS)
+        start(node, database, "one", {"provide.transaction.metadata": "true"})
+
+        def copy_folder(source, target):
+            stop(node, database, "one")
+            database.rows("checkpoint")
+            database.kill()
+            shutil.rmtree(target, ignore_errors=True)
+            run(["cp", "-a", source, target])
+            database.start()
+
+        def pass_time():
+            return int(database.rows("select pg_logical_emit_message(true, 'filler', repeat('x', 100000)) - '0/0'")[0][0])
+
+        def back_up():
+            copy_folder(database.folder, f"{backups}/copy")
+            node.resume("one")
+
+        def restore(sql):
+            copy_folder(f"{backups}/copy", database.folder)
+            database.rows(sql)
+            while pass_time() <= offset_of(node, "one")["lsn_commit"]:
+                pass
+            node.resume("one")
+
+        # The database loses nothing that was sent: before the connector's first transaction, and after one.
+        for row in (1, 2):
+            back_up()
+            passed = pass_time()
+            wait_for(lambda passed=passed: offset_of(node, "one")["lsn_commit"] >= passed, "an offset from a keep-alive", PATIENCE, 0.5)
+            restore(f"insert into items values ({row})")
+            equal(ids_of(node.wait_records(TOPIC, row)), list(range(1, row + 1)), "the rows")
+
+        # Its slot is from before the last transaction, which the database has.
+        stop(node, database, "one")
+        database.rows("insert into items values (3)")
+        back_up()
+        node.wait_records(TOPIC, 3)
+        restore("insert into items values (4)")
+        equal(ids_of(node.wait_records(TOPIC, 4)), [1, 2, 3, 4], "the rows")
+        equal([value["status"] for value in values_of(node.records("one.transaction"))], ["BEGIN", "END"] * 4, "the transactions")
+
+        # It has lost that of row 4, and has another transaction in its place, or none.
+        for sql in ("insert into items values (5)", "select"):
+            restore(sql)
+            equal(node.wait_trace("one", "does not have the last transaction")["state"], "FAILED", sql)
+        equal(ids_of(node.records(TOPIC)), [1, 2, 3, 4], "the rows")
+
+
+@case(seconds=600, needs=())
+def changing_the_tables():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f"{ITEMS}; create table early (id int primary key); create publication narrow for table items")
+
+        # Two connectors share a publication.
+        shared = {"publication.autocreate.mode": "filtered", "publication.name": "shared"}
+        start(node, database, "one", {**shared, **STOPPER, "table.include.list": "public.items,public.stopper"})
+        node.create("two", config_of(database, "two", {**shared, "table.include.list": "public.early"}))
+        wait_streaming(database, 2)
+        node.delete("two")
+
+        # The rest of a transaction comes by a publication that lacks its beginning.
+        database.rows("""insert into early select generate_series(1, 500); insert into items select generate_series(1, 12000);
+            insert into stopper values (1); insert into items values (12001)""")
+        node.wait_failed("one")
+        equal(offset_of(node, "one")["messageType"], "INSERT", "an offset within the transaction")
+        node.change("one", {"publication.autocreate.mode": "disabled", "publication.name": "narrow"})
+        wait_for(lambda: offset_of(node, "one")["messageType"] == "COMMIT", "the transaction's end", PATIENCE, 0.2)
+        check(ids_of(node.records(TOPIC)) == list(range(1, 12002)), "each row once")
+
+        # The manual's ways to pass over changes, and to get the rows of a table that is added.
+        stop(node, database, "one")
+        database.rows("insert into items values (-1)")
+        set_offset(node, "one", {"lsn_commit": int(database.rows("select pg_current_wal_lsn() - '0/0'")[0][0])})
+        database.rows("insert into items values (-2)")
+        node.resume("one")
+        node.wait_records(TOPIC, 12002)
+
+        stop(node, database, "one")
+        database.rows("insert into items values (-3)")
+        node.expect(200, "DELETE", route("one", "/offsets"))
+        node.change("one", {"publication.autocreate.mode": "filtered", "table.include.list": "public.items,public.early",
+                            "snapshot.include.collection.list": "public.early"})  # fmt: skip
+        node.resume("one")
+        equal(ids_of(node.wait_records(TOPIC, 12003))[12001:], [-2, -3], "the later rows")
+        equal(len(node.records("one.public.early")), 500, "the rows of the added table")
+
+        # Without our own fields, an offset within a transaction is like Debezium's.
+        stop(node, database, "one")
+        node.change("one", {"table.include.list": "public.items,public.stopper"})
+        node.resume("one")
+        wait_streaming(database)
+        ids = copy_around_stopper(database, 20000, 12000)
+        node.wait_failed("one")
+        stop(node, database, "one")
+        offset = offset_of(node, "one")
+        equal(offset["messageType"], "INSERT", "an offset within the transaction")
+        set_offset(node, "one", {name: value for name, value in offset.items() if not name.startswith("ottla_")})
+        node.change("one", NO_STOPPER)
+        node.resume("one")
+        node.wait_records("one.public.stopper", 1)
+        check(ids_of(node.records(TOPIC))[12003:] == ids, "each row once")
+
+
 @contextlib.contextmanager
 def stopped(pid):
     os.kill(pid, signal.SIGSTOP)
@@ -315,6 +432,24 @@ def stopped(pid):
         yield
     finally:
         os.kill(pid, signal.SIGCONT)
+
+
+@case(seconds=900, needs=())
+def frozen_worker():
+    """It wakes up with changes in hand that its successor has sent."""
+    with logical_postgres(wal_sender_timeout="5s") as database, Broker("ottla", extra=BROKER) as broker:
+        broker.start()
+        database.rows(ITEMS)
+        with ConnectWeb(broker.bootstrap, WORKER) as first, contextlib.ExitStack() as stack:
+            start(first, database, "one")
+            with writers(database, 50):
+                wait_for_progress(first)
+                with stopped(first.web.process.pid):
+                    second = stack.enter_context(ConnectWeb(broker.bootstrap, WORKER))
+                    wait_for_progress(second)
+                wait_for_progress(first)
+            check_replay(all_changes(second, database), database)
+            second.wait_running("one")
 
 
 @case(seconds=900, needs=())
@@ -430,7 +565,7 @@ def taking_over_and_handing_back():
 
         with ConnectWeb(broker.bootstrap, taken) as node:
             with writers(database, 100):
-                wait_for(lambda: "ottla_changes" in offset_of(node, "one"), "our offset", PATIENCE, 0.2)
+                wait_for(lambda: "ottla_commit_lsn" in offset_of(node, "one"), "our offset", PATIENCE, 0.2)
             check_replay(all_changes(node, database), database)
 
             node.change("one", STOPPER)
@@ -438,7 +573,7 @@ def taking_over_and_handing_back():
             copy_around_stopper(database, 10000, 12000)
             node.resume("one")
             node.wait_failed("one")
-            check(offset_of(node, "one")["ottla_changes"] > 0, "an offset within the transaction")
+            check(offset_of(node, "one")["messageType"] == "INSERT", "an offset within the transaction")
             stop(node, database, "one")
             node.change("one", NO_STOPPER)
 

@@ -54,7 +54,7 @@ static void check_offset(struct kstr text, struct arena *arena) {
     ASSERT(written);
     int rc = cdc_position_read(kstr_of(written), &second, &error);
     ASSERT(!rc && !second.is_foreign && first.done_lsn == second.done_lsn);
-    ASSERT(first.commit_lsn == second.commit_lsn && first.changes == second.changes);
+    ASSERT(first.commit_lsn == second.commit_lsn && first.foreign_lsn == second.foreign_lsn);
 }
 
 static void check_fits(const struct connect_data *data) {

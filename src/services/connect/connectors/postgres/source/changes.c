@@ -15,15 +15,25 @@ struct relation {
     int64_t described_at; /* the commit_lsn of the transaction in which the catalog was read */
 };
 
-void cdc_changes_init(struct cdc_changes *changes, struct postgres *catalog, struct cdc_events *events,
-                      const struct cdc_position *stored) {
-    *changes = (struct cdc_changes){
-        .catalog = catalog,
-        .events = events,
-        .position = {.done_lsn = stored->done_lsn, .xid = stored->xid, .time_us = stored->time_us},
-        .resumed = *stored,
-    };
+int64_t cdc_changes_init(struct cdc_changes *changes, struct postgres *catalog, struct cdc_events *events,
+                         const struct cdc_position *stored, int64_t slot_lsn) {
+    struct cdc_position *now = &changes->position;
+    *changes = (struct cdc_changes){.catalog = catalog, .events = events};
     hashmap_init(&changes->relations, clock_entropy());
+    now->foreign_lsn = stored->is_foreign ? stored->done_lsn : stored->foreign_lsn;
+    now->xid = stored->xid;
+    now->time_us = stored->time_us;
+
+    if (stored->commit_lsn >= slot_lsn) {
+        changes->resumed = *stored;
+        now->done_lsn = cdc_position_is_in_transaction(stored) ? stored->done_lsn : stored->commit_lsn;
+        return stored->commit_lsn;
+    }
+
+    if (stored->is_foreign) changes->resumed = *stored;
+    now->commit_lsn = stored->commit_lsn;
+    now->done_lsn = now->foreign_lsn > slot_lsn ? now->foreign_lsn : slot_lsn;
+    return now->done_lsn;
 }
 
 void cdc_changes_begin_batch(struct cdc_changes *changes) {
@@ -130,7 +140,22 @@ static int refresh_labels(struct cdc_changes *changes, const struct relation *re
 static bool is_resumed_transaction(const struct cdc_changes *changes) {
     const struct cdc_position *now = &changes->position, *resumed = &changes->resumed;
     if (resumed->is_foreign) return resumed->change_kind && resumed->xid == now->xid;
-    return resumed->commit_lsn == now->commit_lsn;
+    return resumed->commit_lsn == now->commit_lsn && resumed->xid == now->xid &&
+           resumed->time_us == now->time_us;
+}
+
+/* Has the current transaction been sent to its end before? */
+static bool was_sent_whole(const struct cdc_changes *changes) {
+    return changes->resumed.commit_lsn && !cdc_position_is_in_transaction(&changes->resumed);
+}
+
+static int fail_history(const struct cdc_position *resumed, struct connect_error *error) {
+    return connect_fail(
+        error, OE_INVALID,
+        "PostgreSQL does not have the last transaction that the connector has sent (%u, at " CDC_LSN
+        "): the database was restored, or has failed over to a standby that was behind. " CDC_START_AGAIN
+        " If only publication.name has changed, remove the fields ottla_* from the offset.",
+        resumed->xid, CDC_LSN_PARTS(resumed->commit_lsn));
 }
 
 /* Counts a change, and says whether it has been sent before. */
@@ -138,29 +163,32 @@ static bool count_change(struct cdc_changes *changes, enum pgoutput_kind kind, i
     struct cdc_position *now = &changes->position;
     const struct cdc_position *resumed = &changes->resumed;
 
-    now->changes++;
     now->changes_at_lsn = now->change_kind && now->change_lsn == lsn ? now->changes_at_lsn + 1 : 1;
     now->change_lsn = lsn;
     now->change_kind = (char)kind;
 
-    /* Debezium stores one offset for all records of a change, so only of an insert is it sure that the last
-     * change was sent in full. Within a transaction the LSNs do not fall. */
-    bool was_sent = now->changes <= resumed->changes;
-    if (resumed->is_foreign)
-        was_sent = lsn < resumed->change_lsn || (lsn == resumed->change_lsn && kind == PGOUTPUT_INSERT &&
-                                                 now->changes_at_lsn <= resumed->changes_at_lsn);
+    if (was_sent_whole(changes)) return true;
+
+    /* Within a transaction the LSNs do not fall. Unlike a count from its beginning, they also hold for
+     * another publication. Debezium stores one offset for all records of a change, so only of an insert is
+     * it sure that its last change was sent in full. */
+    bool was_sent = resumed->change_kind && lsn < resumed->change_lsn;
+    if (resumed->change_kind && lsn == resumed->change_lsn)
+        was_sent = now->changes_at_lsn <= resumed->changes_at_lsn &&
+                   (!resumed->is_foreign || kind == PGOUTPUT_INSERT);
 
     if (!was_sent) changes->resumed = (struct cdc_position){0};
     return was_sent;
 }
 
-static void add_keepalive(struct cdc_changes *changes, int64_t lsn) {
+static int add_keepalive(struct cdc_changes *changes, int64_t lsn, struct connect_error *error) {
     struct cdc_position *now = &changes->position;
-    if (now->commit_lsn || lsn <= now->done_lsn) return;
+    if (cdc_position_is_in_transaction(now) || lsn <= now->done_lsn) return 0;
+    if (cdc_changes_is_catching_up(changes) && lsn > changes->resumed.commit_lsn)
+        return fail_history(&changes->resumed, error);
 
     now->done_lsn = lsn;
-    if (changes->resumed.commit_lsn && lsn > changes->resumed.commit_lsn)
-        changes->resumed = (struct cdc_position){0};
+    return 0;
 }
 
 /* ---- messages ---- */
@@ -179,19 +207,19 @@ static struct cdc_moment moment_at(const struct cdc_changes *changes, int64_t ls
 static int add_begin(struct cdc_changes *changes, const struct pgoutput_message *message, int64_t lsn,
                      struct source_batch *batch, struct connect_error *error) {
     struct cdc_position *now = &changes->position;
-    if (now->commit_lsn || !message->commit_lsn || message->commit_lsn < now->done_lsn)
+    if (cdc_position_is_in_transaction(now) || !message->commit_lsn || message->commit_lsn < now->done_lsn)
         return fail_protocol("a transaction out of order", error);
 
-    *now = (struct cdc_position){.done_lsn = now->done_lsn,
-                                 .commit_lsn = message->commit_lsn,
-                                 .xid = message->xid,
-                                 .time_us = message->time_us};
+    now->commit_lsn = message->commit_lsn;
+    now->xid = message->xid;
+    now->time_us = message->time_us;
     changes->is_commit_visible = false;
     free(changes->origin);
     changes->origin = NULL;
 
     /* Its record has been sent then, and there are no counts to forget. */
     if (is_resumed_transaction(changes)) return 0;
+    if (cdc_changes_is_catching_up(changes)) return fail_history(&changes->resumed, error);
 
     changes->resumed = (struct cdc_position){0};
     struct cdc_moment moment = moment_at(changes, lsn);
@@ -204,8 +232,11 @@ static int add_commit(struct cdc_changes *changes, const struct pgoutput_message
     if (message->commit_lsn != now->commit_lsn || message->end_lsn <= now->commit_lsn)
         return fail_protocol("a commit of another transaction", error);
 
-    *now = (struct cdc_position){.done_lsn = message->end_lsn, .xid = now->xid, .time_us = now->time_us};
+    bool was_sent = was_sent_whole(changes);
+    now->done_lsn = message->end_lsn;
+    now->change_kind = 0;
     changes->resumed = (struct cdc_position){0};
+    if (was_sent) return 0;
 
     struct cdc_moment moment = moment_at(changes, message->end_lsn);
     return cdc_events_add_boundary(changes->events, false, &moment, batch, error);
@@ -264,10 +295,7 @@ static int add_change(struct cdc_changes *changes, const struct pgoutput_message
 
 int cdc_changes_add(struct cdc_changes *changes, const struct pgoutput_frame *frame,
                     struct source_batch *batch, struct connect_error *error) {
-    if (frame->is_keepalive) {
-        add_keepalive(changes, frame->lsn);
-        return 0;
-    }
+    if (frame->is_keepalive) return add_keepalive(changes, frame->lsn, error);
 
     /* Records borrow their texts from this copy. */
     struct kstr bytes = frame->message;
@@ -278,7 +306,8 @@ int cdc_changes_add(struct cdc_changes *changes, const struct pgoutput_frame *fr
     if (rc) return fail_protocol("a malformed message", error);
 
     if (message.kind == PGOUTPUT_BEGIN) return add_begin(changes, &message, frame->lsn, batch, error);
-    if (!changes->position.commit_lsn) return fail_protocol("a message outside a transaction", error);
+    if (!cdc_position_is_in_transaction(&changes->position))
+        return fail_protocol("a message outside a transaction", error);
 
     switch (message.kind) {
     case PGOUTPUT_COMMIT: return add_commit(changes, &message, batch, error);

@@ -1,7 +1,13 @@
 /* Turns pgoutput's messages into records, and moves the position with them. Errors are as for a source.
  *
- * The server starts with the first transaction that committed at or after the position's done_lsn, and sends
- * it whole. If that is the one which was sent in part before, so many of its changes are skipped. */
+ * A database that was restored, or has failed over, gives the LSNs of the transactions that it lost to new
+ * ones. So a stream does not simply start at the stored done_lsn, which would pass over those in silence:
+ *
+ * 1. If the slot still has the position's last transaction, the stream starts with that, and fails if it does
+ *    not come. What has been sent of it is skipped.
+ * 2. Otherwise it starts at the slot. Between there and done_lsn the connector has seen only keep-alives, so
+ *    whatever comes is new.
+ * 3. A foreign offset is trusted. What it has sent of the first transaction is skipped. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_CHANGES_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_CHANGES_H
 
@@ -12,8 +18,7 @@
 struct cdc_changes {
     struct postgres *catalog;
     struct cdc_events *events;
-    /* After the last message. Outside a transaction its commit_lsn is 0. */
-    struct cdc_position position;
+    struct cdc_position position; /* after the last message */
 
     /* private */
     struct cdc_position resumed; /* as stored; zeroed once the stream has passed it */
@@ -24,8 +29,9 @@ struct cdc_changes {
     bool is_commit_visible;
 };
 
-void cdc_changes_init(struct cdc_changes *changes, struct postgres *catalog, struct cdc_events *events,
-                      const struct cdc_position *stored);
+/* slot_lsn is the slot's confirmed position. Returns the LSN at which the server is to start. */
+int64_t cdc_changes_init(struct cdc_changes *changes, struct postgres *catalog, struct cdc_events *events,
+                         const struct cdc_position *stored, int64_t slot_lsn);
 void cdc_changes_free(struct cdc_changes *changes); /* also if it is zeroed */
 
 /* The last batch is gone. */

@@ -116,9 +116,10 @@ static int read_both_values(const struct work *w, int i) {
     int rc = w->new_values ? read_value(w, i, new_text(w->change, i), &w->new_values[i]) : 0;
     if (rc || !w->old_values) return rc;
 
-    /* A zero in a key would name another row. */
+    /* A zero stands only for what the old row lacks: a null that it has was there before the column got its
+     * NOT NULL. In a key a zero would name another row. */
     struct kstr old = w->change->old_row.values[i];
-    bool is_zero_harmful = column->is_in_key && !w->new_values;
+    bool is_zero_harmful = column->is_identity || (column->is_in_key && !w->new_values);
     if (old.len == PGOUTPUT_NULL && !column->is_optional && !is_zero_harmful)
         return cdc_value_zero(&column->type, &w->events->settings->modes, w->batch->arena, &w->old_values[i]);
     return read_value(w, i, old, &w->old_values[i]);

@@ -49,7 +49,7 @@ const struct connect_key cdc_keys[] = {
     {"publication.name", CONNECT_KEY_STRING, 0, "dbz_publication",
      "The publication that says which tables the server sends."},
     {"publication.autocreate.mode", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "all_tables",
-     "What a missing publication is created for. 'filtered' also keeps it in line with the lists of tables.",
+     "What a missing publication is created for. 'filtered' also adds the listed tables at each start.",
      "all_tables,disabled,filtered,no_tables"},
     {"publish.via.partition.root", CONNECT_KEY_BOOLEAN, 0, "false",
      "A new publication sends the changes of partitions as those of their partitioned table."},

@@ -7,7 +7,7 @@
 #include "services/connect/connectors/postgres/source/pgoutput.h"
 
 #define OWN_COMMIT "ottla_commit_lsn"
-#define OWN_CHANGES "ottla_changes"
+#define OWN_FOREIGN "ottla_foreign_lsn"
 
 enum { OFFSET_MEMORY = 4 << 20 };
 
@@ -45,7 +45,7 @@ static int read_fields(const struct jvalue *json, struct cdc_position *position,
         {"txId", &xid},
         {"ts_usec", &position->time_us},
         {OWN_COMMIT, &position->commit_lsn},
-        {OWN_CHANGES, &position->changes},
+        {OWN_FOREIGN, &position->foreign_lsn},
     };
 
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
@@ -63,7 +63,8 @@ static int read_fields(const struct jvalue *json, struct cdc_position *position,
 
     position->xid = (uint32_t)xid;
     position->is_in_snapshot = is_in_snapshot(json);
-    position->is_foreign = !jvalue_get(json, OWN_CHANGES);
+    position->is_foreign = !jvalue_get(json, OWN_COMMIT);
+    if (position->is_in_snapshot && !position->is_foreign) position->done_lsn = lsn;
     return 0;
 }
 
@@ -88,7 +89,7 @@ const char *cdc_position_write(const struct cdc_position *position, struct arena
     if (position->is_in_snapshot)
         return arena_printf(arena,
                             "{\"last_snapshot_record\":false,\"lsn\":%" PRId64 ",\"ts_usec\":%" PRId64
-                            ",\"snapshot\":\"INITIAL\",\"snapshot_completed\":false,\"" OWN_CHANGES "\":0}",
+                            ",\"snapshot\":\"INITIAL\",\"snapshot_completed\":false,\"" OWN_COMMIT "\":0}",
                             position->done_lsn, position->time_us);
 
     /* Debezium goes on after the message at lsn_proc. Between transactions that is the last commit. */
@@ -105,7 +106,7 @@ const char *cdc_position_write(const struct cdc_position *position, struct arena
                         "{\"lsn_proc\":%" PRId64 ",\"lsn_events_processed\":%" PRId64
                         ",\"messageType\":\"%s\",\"lsn_commit\":%" PRId64 ",\"lsn\":%" PRId64
                         ",\"txId\":%" PRIu32 ",\"ts_usec\":%" PRId64 ",\"" OWN_COMMIT "\":%" PRId64
-                        ",\"" OWN_CHANGES "\":%" PRId64 "}",
+                        ",\"" OWN_FOREIGN "\":%" PRId64 "}",
                         lsn, at_lsn, operation, position->done_lsn, lsn, position->xid, position->time_us,
-                        position->commit_lsn, position->changes);
+                        position->commit_lsn, position->foreign_lsn);
 }

@@ -70,17 +70,17 @@ static int create_publication(struct postgres *db, const struct cdc_settings *se
     return cdc_query_buffer(db, &sql, NULL, error);
 }
 
-/* Adds the wanted tables, or drops the others. SET TABLE would lose the lists of columns and WHERE clauses of
- * those that stay. */
-static int alter_members(struct postgres *db, const struct cdc_settings *settings, struct cdc_list *list,
-                         bool adds, struct connect_error *error) {
+/* The other tables stay. Another connector may read them by the same publication, as it does by default, and
+ * would lose their changes in silence. */
+static int add_wanted_tables(struct postgres *db, const struct cdc_settings *settings, struct cdc_list *list,
+                             struct connect_error *error) {
     struct strbuf sql;
     int n = 0;
     begin_statement(&sql, "ALTER", settings);
-    strbuf_adds(&sql, adds ? " ADD TABLE " : " DROP TABLE ");
+    strbuf_adds(&sql, " ADD TABLE ");
 
     vec_each (table, list) {
-        if (table->is_wanted != adds || table->is_member == adds) continue;
+        if (!table->is_wanted || table->is_member) continue;
         if (n++) strbuf_adds(&sql, ", ");
         cdc_listed_add_name(table, &sql);
     }
@@ -111,8 +111,7 @@ static int change_publication(struct postgres *db, const struct cdc_settings *se
 
     db->state[0] = 0;
     if (!rc && !exists) rc = create_publication(db, settings, error);
-    if (!rc && is_filtered) rc = alter_members(db, settings, &list, true, error);
-    if (!rc && is_filtered) rc = alter_members(db, settings, &list, false, error);
+    if (!rc && is_filtered) rc = add_wanted_tables(db, settings, &list, error);
     cdc_list_free(db, &list);
 
     if (rc != OE_INVALID || strcmp(db->state, "42501")) return rc;

@@ -6,7 +6,7 @@
  *   none           missing  creates the slot, reads the tables as of the slot's point, and streams from there
  *   none, or one   exists   reads the tables as they are now, and streams from the slot's older point. Some
  *   of a snapshot           changes repeat, but a row that was sent and is deleted by now gets its delete
- *   of the stream  exists   streams from the offset
+ *   of the stream  exists   streams from the offset, as changes.h says
  *   any            missing  fails, because the changes since the offset are lost
  *
  * The other files of the folder, from the bottom up: pgoutput (parsing), times, types and values (columns),
@@ -23,8 +23,6 @@
 #include "services/connect/connectors/postgres/source/publication.h"
 #include "services/connect/connectors/postgres/source/snapshot.h"
 #include "services/connect/connectors/postgres/source/stream.h"
-
-#define START_AGAIN "For a new snapshot, stop the connector, delete its offsets and resume it."
 
 enum {
     WATCH_MS = 2000,       /* between two looks at the slot */
@@ -45,6 +43,7 @@ struct source {
     bool is_streaming;
     struct cdc_stream stream;
     int64_t watched_ms;
+    int64_t slot_lsn; /* confirmed, as of then */
 };
 
 /* The prefix has no character that JSON would escape. */
@@ -101,12 +100,12 @@ static int check_position(const struct source *source, const struct cdc_slot *sl
     if (!slot->exists)
         return connect_fail(error, OE_INVALID,
                             "The replication slot %s is gone, and with it the changes since the connector's "
-                            "offset. " START_AGAIN,
+                            "offset. " CDC_START_AGAIN,
                             name);
     if (stored->done_lsn > slot->wal_end_lsn && !slot->is_standby)
         return connect_fail(error, OE_INVALID,
                             "The connector's offset (" CDC_LSN ") is beyond the end of the WAL (" CDC_LSN
-                            "): this is another database, or it was restored. " START_AGAIN,
+                            "): this is another database, or it was restored. " CDC_START_AGAIN,
                             CDC_LSN_PARTS(stored->done_lsn), CDC_LSN_PARTS(slot->wal_end_lsn));
 
     /* Debezium's driver may confirm keep-alives without storing them. */
@@ -114,7 +113,7 @@ static int check_position(const struct source *source, const struct cdc_slot *sl
         return connect_fail(error, OE_INVALID,
                             "The slot %s (" CDC_LSN ") is beyond the connector's offset (" CDC_LSN
                             "): another program has read it, or it was created again. The changes between "
-                            "them are lost. " START_AGAIN,
+                            "them are lost. " CDC_START_AGAIN,
                             name, CDC_LSN_PARTS(slot->confirmed_lsn), CDC_LSN_PARTS(stored->done_lsn));
     return 0;
 }
@@ -168,6 +167,12 @@ static int prepare(struct source *source, bool has_offset, struct cdc_problem *p
     if (rc) return rc;
 
     if (!position->is_in_snapshot) {
+        if (position->done_lsn && position->done_lsn < slot.confirmed_lsn)
+            LOG_WARN("connect",
+                     "%s: the offset (" CDC_LSN ") is behind the slot (" CDC_LSN
+                     "), where the task starts. Changes between them are not sent.",
+                     source->task->connector, CDC_LSN_PARTS(position->done_lsn),
+                     CDC_LSN_PARTS(slot.confirmed_lsn));
         if (position->done_lsn < slot.confirmed_lsn) position->done_lsn = slot.confirmed_lsn;
         return 0;
     }
@@ -242,6 +247,7 @@ static int watch_slot(struct source *source, struct connect_error *error) {
 
     const struct cdc_position *position =
         source->is_streaming ? &source->stream.changes.position : &source->position;
+    source->slot_lsn = slot.confirmed_lsn;
     task->slot_bytes = slot.held_bytes;
     task->behind_bytes = slot.wal_end_lsn > position->done_lsn ? slot.wal_end_lsn - position->done_lsn : 0;
 
@@ -285,7 +291,8 @@ static int poll_stream(struct source *source, struct source_batch *batch, int wa
         cdc_snapshot_destroy(source->snapshot);
         source->snapshot = NULL;
         source->is_streaming = true;
-        int rc = cdc_stream_start(stream, &source->server, &source->events, &source->position, error);
+        int rc = cdc_stream_start(stream, &source->server, &source->events, &source->position,
+                                  source->slot_lsn, error);
         if (rc) return rc;
     }
 
@@ -296,7 +303,7 @@ static int poll_stream(struct source *source, struct source_batch *batch, int wa
     /* The two clocks may differ. */
     const struct cdc_position *position = &stream->changes.position;
     int64_t age_ms = clock_wall_ms() - position->time_us / 1000;
-    bool is_busy = batch->records.n || position->commit_lsn;
+    bool is_busy = batch->records.n || cdc_position_is_in_transaction(position);
     source->task->behind_ms = is_busy && age_ms > 0 ? age_ms : 0;
 
     return is_to_store ? add_offset(source, position, batch, error) : 0;

@@ -16,14 +16,14 @@ enum {
 };
 
 int cdc_stream_start(struct cdc_stream *stream, struct cdc_server *server, struct cdc_events *events,
-                     const struct cdc_position *stored, struct connect_error *error) {
+                     const struct cdc_position *stored, int64_t slot_lsn, struct connect_error *error) {
     *stream = (struct cdc_stream){
         .server = server,
-        .stored_lsn = stored->done_lsn,
-        .confirmed_lsn = stored->done_lsn,
+        .stored_lsn = slot_lsn,
+        .confirmed_lsn = slot_lsn,
         .stored_ms = clock_mono_ms(),
     };
-    cdc_changes_init(&stream->changes, &server->catalog, events, stored);
+    int64_t start_lsn = cdc_changes_init(&stream->changes, &server->catalog, events, stored, slot_lsn);
 
     /* The option is a text with a list of names in it. */
     struct strbuf name, sql;
@@ -32,7 +32,7 @@ int cdc_stream_start(struct cdc_stream *stream, struct cdc_server *server, struc
 
     strbuf_init(&sql, CDC_SQL_MAX);
     strbuf_addf(&sql, "START_REPLICATION SLOT \"%s\" LOGICAL " CDC_LSN, server->settings->slot,
-                CDC_LSN_PARTS(stored->done_lsn));
+                CDC_LSN_PARTS(start_lsn));
     strbuf_adds(&sql, " (proto_version '1', publication_names ");
     postgres_add_text(&sql, kstr_of(strbuf_str(&name)));
     strbuf_adds(&sql, ")");
@@ -122,7 +122,7 @@ static int fill_batch(struct cdc_stream *stream, struct source_batch *batch, int
         int64_t now_ms = clock_mono_ms();
         if (batch->records.n) {
             if (!first_record_ms) first_record_ms = now_ms;
-            bool is_in_transaction = stream->changes.position.commit_lsn;
+            bool is_in_transaction = cdc_position_is_in_transaction(&stream->changes.position);
             deadline_ms = first_record_ms + (is_in_transaction ? LINGER_IN_TRANSACTION_MS : LINGER_MS);
         }
         if (now_ms >= deadline_ms) return 0;

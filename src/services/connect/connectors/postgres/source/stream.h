@@ -23,9 +23,9 @@ struct cdc_stream {
     bool is_reply_wanted;
 };
 
-/* `stored` is committed, or is the slot's position. Free the stream after an error too. */
+/* `stored` is committed; slot_lsn is the slot's confirmed position. Free the stream after an error too. */
 int cdc_stream_start(struct cdc_stream *stream, struct cdc_server *server, struct cdc_events *events,
-                     const struct cdc_position *stored, struct connect_error *error);
+                     const struct cdc_position *stored, int64_t slot_lsn, struct connect_error *error);
 void cdc_stream_free(struct cdc_stream *stream);
 
 /* Fills an empty batch with records. *is_to_store: the batch must also get changes.position as its offset. */
