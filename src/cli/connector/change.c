@@ -77,7 +77,13 @@ static int report_effect(struct connector_link *link, const char *name, const ch
             "%s is still %s%s%s; it keeps trying, and `ottla connector describe %s` shows how far", name,
             summary.state, *summary.cause ? ": " : "", summary.cause,
             format_shell_word(&link->arena, kstr_of(name)));
-    if (c->json || !connector_is(&summary, "RUNNING")) return 0;
+    if (c->json) return 0;
+    if (!connector_is(&summary, "RUNNING")) {
+        if (!goal)
+            print_escaped("it is %s until `ottla connector resume %s`\n", summary.state,
+                          format_shell_word(&link->arena, kstr_of(name)));
+        return 0;
+    }
 
     const char *host = connector_text(jvalue_get(status, "connector"), "pinned_host");
     print_escaped("%d %s%s%s\n", summary.tasks, summary.tasks == 1 ? "task is running" : "tasks are running",
@@ -116,15 +122,23 @@ int connector_update(struct connector_link *link) {
     if (settings.file && cli_has(c, "unset"))
         return cli_wrong_usage("--unset: a file replaces all keys, so remove the key there");
 
+    /* A PUT would create a connector whose name is mistyped, and a PATCH ignore a mistyped key to remove. */
+    const struct jvalue *stored = connector_link_ask_about(link, "GET", settings.name, "/config", NULL);
+    if (!stored) return connector_link_fail(link);
+
     const struct jvalue *body = settings.config;
     const char *key;
-    for (int at = 0; body && (key = cli_next(c, "unset", &at));)
+    for (int at = 0; body && (key = cli_next(c, "unset", &at));) {
+        if (jvalue_get(settings.config, key))
+            return cli_wrong_usage("--unset %s: it is given a value too", key);
+        if (!strcmp(key, "name")) return cli_wrong_usage("--unset name: a connector keeps its name");
+        if (!jvalue_get(stored, key))
+            return cli_fail("%s has no key %s; nothing was changed", settings.name, key);
         body = jvalue_with(body, key, (struct jvalue){J_NULL}, &link->arena);
+    }
     if (!body) return cli_fail("out of memory");
 
-    /* A PUT would create a connector whose name is mistyped. */
-    if (!connector_link_ask_about(link, "GET", settings.name, "", NULL) ||
-        !connector_link_ask_about(link, settings.file ? "PUT" : "PATCH", settings.name, "/config", body))
+    if (!connector_link_ask_about(link, settings.file ? "PUT" : "PATCH", settings.name, "/config", body))
         return connector_link_fail(link);
     return report_effect(link, settings.name, "updated", NULL);
 }
@@ -145,11 +159,24 @@ int connector_resume(struct connector_link *link) {
 
 int connector_stop(struct connector_link *link) { return change_state(link, "/stop", "stopped", "STOPPED"); }
 
+/* The connector's own state, whatever its tasks do. NULL: see link->why. */
+static const char *ask_state(struct connector_link *link, const char *name) {
+    const struct jvalue *status = connector_link_ask_about(link, "GET", name, "/status", NULL);
+    return status ? connector_text(jvalue_get(status, "connector"), "state") : NULL;
+}
+
 int connector_restart(struct connector_link *link) {
     struct cli *c = link->c;
     int task = (int)cli_number(c, "task", 0, INT32_MAX, -1);
     if (c->failed) return c->failed;
     if (task >= 0 && cli_has(c, "only-failed")) return cli_wrong_usage("give --task or --only-failed");
+
+    /* The API would agree, and start nothing. */
+    const char *state = ask_state(link, c->args[0]);
+    if (!state) return connector_link_fail(link);
+    if (!strcmp(state, "STOPPED"))
+        return cli_fail("%s is stopped, so it has no tasks to restart: `ottla connector resume %s`",
+                        c->args[0], format_shell_word(&link->arena, kstr_of(c->args[0])));
 
     char route[64];
     if (task >= 0)
@@ -194,10 +221,8 @@ int connector_offsets(struct connector_link *link) {
     if (!file && !cli_has(c, "reset")) return connector_show_offsets(link);
     if (file && cli_has(c, "reset")) return cli_wrong_usage("give --set or --reset");
 
-    const struct jvalue *status = connector_link_ask_about(link, "GET", name, "/status", NULL);
-    if (!status) return connector_link_fail(link);
-
-    const char *state = connector_text(jvalue_get(status, "connector"), "state");
+    const char *state = ask_state(link, name);
+    if (!state) return connector_link_fail(link);
     if (!strcmp(state, "RUNNING") || !strcmp(state, "PAUSED"))
         return cli_fail("%s must be stopped first: `ottla connector stop %s`", name,
                         format_shell_word(&link->arena, kstr_of(name)));

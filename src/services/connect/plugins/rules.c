@@ -42,6 +42,8 @@ static void check_name(struct connect_check *check, const struct connect_section
 
     if (has_control(name))
         connect_problem_add(&check->problems, "name", "The name may not contain control characters");
+    else if (!strcmp(name, ".") || !strcmp(name, "..")) /* in a path, browsers would resolve it */
+        connect_problem_add(&check->problems, "name", "The name may not be . or ..");
     else if (strlen(name) > CONNECT_NAME_BYTES)
         connect_problem_add(&check->problems, "name", "The name has more than %d bytes", CONNECT_NAME_BYTES);
 }

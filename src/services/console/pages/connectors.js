@@ -97,7 +97,7 @@ async function details(name, left) {
     redraw(head, h("h1", {}, name, " ", h("small", {}, `${status.type}, ${short(config["connector.class"])}${host ? `, with the files of ${host}` : ""}`), tag(summary(status))),
       h("button", { onclick: isIdle ? action("/resume", "PUT", `Resuming ${name}`) : action("/pause", "PUT", `Pausing ${name}`) }, isIdle ? "Resume" : "Pause"),
       h("button", { onclick: action("/stop", "PUT", `Stopping ${name}`), disabled: state === "STOPPED" }, "Stop"),
-      h("button", { onclick: action("/restart?includeTasks=true", "POST", `Restarting ${name}`) }, "Restart"),
+      h("button", { onclick: action("/restart?includeTasks=true", "POST", `Restarting ${name}`), disabled: state === "STOPPED" }, "Restart"),
       h("a", { class: "button", href: `#${route(name, "/edit")}` }, "Edit"),
       h("button", { class: "danger", onclick: () => remove(name) }, "Delete"));
     redraw(causes, [status.connector, ...status.tasks].filter((part) => part.trace).map((part) => h("p", { class: part.state === "FAILED" ? "note error" : "note warning" },
