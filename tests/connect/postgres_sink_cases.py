@@ -2,10 +2,12 @@
 
 RECORD=1 makes like-debezium ask Debezium's sink instead, and write the tables that it makes to postgres_sink/debezium.json."""
 
+import hashlib
 import json
 import os
 import pathlib
 import tempfile
+import uuid
 
 from lib import pgwire
 from lib.case import case, check, equal, main, wait_for
@@ -105,7 +107,8 @@ class Sink:
         def is_committed():
             failed = [task["trace"] for task in self.node.status(self.name)["tasks"] if task["state"] == "FAILED"]
             check(not failed, f"{self.name} has failed: {failed}")
-            return [entry["offset"]["kafka_offset"] for entry in self.node.offsets(self.name)] == [self.sent]
+            offsets = {entry["partition"]["kafka_topic"]: entry["offset"]["kafka_offset"] for entry in self.node.offsets(self.name)}
+            return offsets.get(self.name) == self.sent
 
         wait_for(is_committed, f"{self.name} to commit {self.sent}", PATIENCE)
 
@@ -149,6 +152,7 @@ FROM_THE_TABLE = [
     ("date", 19782, "2024-02-29"), ("date", "2024-02-29", "2024-02-29"), ("date", -735160, "0044-03-15 BC"), ("date", 2146033979, "infinity"),
     ("time", 86400000000, "24:00:00"), ("time(3)", 1500, "00:00:01.5"), ("timetz", "11:14:15.5Z", "11:14:15.5+00"),
     ("timestamp", -1, "1969-12-31 23:59:59.999999"), ("timestamp(0)", 1000, "1970-01-01 00:00:01"), ("timestamp", -(2**63), "-infinity"),
+    ("timestamp", "2024-02-29T01:14:15+02:00", "2024-02-28 23:14:15"), ("interval", 1e6, "00:00:01"),
     ("timestamptz", 1000, "1970-01-01 00:00:01+00"), ("timestamptz", "+12000-01-01T00:00:00Z", "12000-01-01 00:00:00+00"),
     ("timestamptz", "-0043-03-15T12:00:00.000000Z", "0044-03-15 12:00:00+00 BC"),
     ("interval", -90000001, "-00:01:30.000001"), ("interval", "P1Y2M3DT4H5M6.5S", "1 year 2 mons 3 days 04:05:06.5"),
@@ -177,7 +181,7 @@ def check_types_from_the_table(node, database):
 
 def check_kept_values(node, database):
     """Columns that a record lacks, or has the placeholder for, keep their values: from the table, and from the same batch."""
-    database.rows("""create table kept (id int primary key, n int default 7, t text not null check (t not like '\\_%' or id = 9),
+    database.rows("""create table kept (id int primary key, n int default 7, t text not null check (t not like '\\_%'),
                                         b bytea, j jsonb, a int[], u uuid[], h hstore)""")
     large = {"t": "large", "b": b64(b"b"), "j": "[1]", "a": [1], "u": [], "h": '{"k":"v"}'}
     unchanged = {"t": PLACEHOLDER, "b": b64(PLACEHOLDER.encode()), "j": PLACEHOLDER, "a": list(PLACEHOLDER.encode()),
@@ -186,24 +190,62 @@ def check_kept_values(node, database):
     sink.write(*[changed(key, n=0, **large) for key in (1, 2, 3, 4)])
     sink.write(
         changed(1, n=1, **unchanged), row(2, n=None), changed(3, n=3, t="new"), changed(3, **unchanged),
-        deleted(4), row(4, t="again"), changed(5, n=0, **large), changed(5, n=5, **unchanged), changed(9, t=PLACEHOLDER, j=PLACEHOLDER),
+        deleted(4), row(4, t="again"), changed(5, n=0, **large), changed(5, n=5, **unchanged),
     )  # fmt: skip
     sink.check_dead_letters({})
 
     rest = ["\\x62", "[1]", "{1}", "{}", '"k"=>"v"']
     wanted = [["1", "1", "large", *rest], ["2", None, "large", *rest], ["3", "3", "new", *rest], ["4", "7", "again", *[None] * 5],
-              ["5", "5", "large", *rest], ["9", "7", PLACEHOLDER, None, f'"{PLACEHOLDER}"', None, None, None]]  # fmt: skip
-    equal(database.rows("table kept order by id"), wanted, "rows; null is null, and a row that was not there shows the gap")
+              ["5", "5", "large", *rest]]  # fmt: skip
+    equal(database.rows("table kept order by id"), wanted, "rows; null is null")
+
+
+def check_placeholder_is_never_stored(node, database):
+    """With a placeholder of the user's own, which has another UUID too."""
+    database.rows("create table moved (id int primary key, n int, t text, u uuid[]); create table history (id int, t text)")
+    own = {"unavailable.value.placeholder": "same"}
+    same_uuids = [str(uuid.UUID(bytes=hashlib.md5(b"same").digest(), version=3))]
+    old_key = [("__debezium.oldkey", b'{"id":1}')]
+
+    sink = Sink(node, database, "moved", UPSERT, own)
+    sink.write(*[row(key, n=0, t="large", u=[]) for key in (1, 2, 3)])
+    sink.write(
+        changed(2, n=2, t="same", u=same_uuids), deleted(1), ({"id": 4}, event("c", {"id": 4, "t": "same"}), old_key),
+        (*row(5, t="same"), old_key), changed(6, n=6, t="same"), row("same"), changed(3, n=3, t="same"),
+    )  # fmt: skip
+    sink.check_dead_letters(dict.fromkeys([5, 6, 7, 8], "REPLICA IDENTITY FULL"))
+    equal(database.rows("table moved order by id"), [["2", "2", "large", "{}"], ["3", "3", "large", "{}"]], "rows")
+
+    # Updates of a row that is gone come again after a crash. A new key is another matter.
+    node.stop("moved")
+    wait_for(lambda: not node.status("moved")["tasks"], "the task to stop", PATIENCE)
+    node.change("moved", {"errors.tolerance": "none"})
+    sink.send(changed(7, t="same"), row(8, t="same"), row(9), ({"id": 10}, event("c", {"id": 10, "t": "same"})))
+    node.resume("moved")
+    trace = node.wait_failed("moved")
+    check("offset 13" in trace and "column t" in trace, trace)
+    equal(database.rows("select id from moved where id > 3"), [["9"]], "new rows")
+
+    # Without deletes, the row 2 may be another one, which the source has deleted.
+    undeleted = Sink(node, database, "undeleted", UPSERT, own, {"delete.enabled": "false", "collection.name.format": "moved"})
+    undeleted.write(({"id": 2}, event("c", {"id": 2, "t": "same"})), changed(3, t="same"))
+    undeleted.check_dead_letters({0: "placeholder"})
+
+    history = Sink(node, database, "history", own)
+    history.write(changed(1, t="same"), changed(2, t=PLACEHOLDER))
+    history.check_dead_letters({0: "placeholder"})
+    equal(database.rows("table history"), [["2", PLACEHOLDER]], "inserts")
 
 
 def check_refused_rows(node, database):
     database.rows("""create domain code as varchar(3);
-                     create table strict (id int primary key, v varchar(5) check (v <> 'bad'), c code, n numeric(6), w tsvector)""")
+                     create table strict (id int primary key, v varchar(5) check (v <> 'bad'), c code, n numeric(6), w tsvector, i interval)""")
     bad = {
         3: (row(3, v="bad"), "check constraint"), 4: (row(4, v="too long"), "too long"), 5: (row(5, c="long"), "too long"),
         20: (row(20, v="a\0b"), "NUL"), 21: (row(21, other=1), "no column other"), 22: ((None, {"id": 22}), "no key"),
         23: (({"id": 23}, "text"), "neither a struct"), 24: (row("x"), "invalid input syntax"), 25: (row(25, n="1234"), "decimal.handling.mode"),
         26: (row(26, v="a", V="b"), "two fields"), 27: (row(27, **{"x" * 64: 1}), "63 bytes"), 28: (row(28, w="'open"), "tsvector"),
+        29: (row(29, i=1.5), "must be an integer"), 30: (({"id": 30, "ID": 31}, {}), "two fields"),
         150: (row(1, v="bad"), "check constraint"), 199: (row(199, n=10**7), "overflow"),
     }  # fmt: skip
     sink = Sink(node, database, "strict", UPSERT)
@@ -240,10 +282,51 @@ def check_reduction(node, database):
     tree.check_dead_letters({})
     equal(database.rows("table tree order by id"), [["b", None, "4"], ["child", "b", "2"], ["grandchild", "child", "5"]], "the tree")
 
+    database.rows("create table amounts (id numeric primary key, n numeric)")
+    amounts = Sink(node, database, "amounts", UPSERT, {"decimal.handling.mode": "precise"})
+    amounts.write(row("10"), deleted("10.0"), row("1.50"), deleted("1.5"), row("1"), row("2", n="1234"))
+    amounts.check_dead_letters({5: "scale"})
+    equal(database.rows("select id from amounts"), [["1"]], "numbers as keys")
+
     log = Sink(node, database, "log", UPSERT, {"insert.mode": "insert"})
     log.write(row(1, v="a"), row(2), row(3, v=None), deleted(1), row(1, v="b"), row(2, v="twice"))
     log.check_dead_letters({5: "duplicate key"})
     equal(database.rows("select id, v from log order by number"), [["2", "none"], ["3", None], ["1", "b"]], "inserts, in their order")
+
+
+def check_topics_into_one_table(node, database):
+    """Also truncates among other changes, and a foreign key that is added while the sink runs."""
+    database.rows("create table joined (id int primary key, up int)")
+    node.web.create("joined-too")
+    settings = {"topics": "joined,joined-too", "collection.name.format": "joined", "truncate.enabled": "true"}
+    sink = Sink(node, database, "joined", UPSERT, settings)
+    sink.write(row(1), row(9), (None, event("t")), deleted(1), row(1), row(2), row(3, up=1), row(4, up=3))
+    equal(database.rows("select id from joined order by id"), [["1"], ["2"], ["3"], ["4"]], "rows after the truncate")
+
+    database.rows("alter table joined add foreign key (up) references joined on delete cascade")
+    produce(node.bootstrap, "joined-too", [row(3, up=2), deleted(1), row(5)])
+    wait_for(lambda: database.rows("select 1 from joined where id = 5"), "the second topic", PATIENCE)
+    equal(database.rows("select id from joined order by id"), [["2"], ["3"], ["4"], ["5"]], "rows that the delete must not reach")
+
+
+def check_password(node, database):
+    password = "it's \\ secret é"
+    database.rows(f"create user writer password $${password}$$; create table guarded (v int); grant insert on guarded to writer")
+    rules = pathlib.Path(database.folder, "pg_hba.conf")
+    rules.write_text("host all writer 127.0.0.1/32 scram-sha-256\n" + rules.read_text(encoding="utf-8"), encoding="utf-8")
+    database.rows("select pg_reload_conf()")
+
+    def problems(more):
+        return node.problems(sink_config(database.port, "t", {"connection.username": "writer"}, more))
+
+    wrong = wait_for(lambda: problems({"connection.password": "mistaken"}), "PostgreSQL to ask for the password", PATIENCE)
+    check(list(wrong) == ["connection.password"] and "mistaken" not in str(wrong), str(wrong))
+    equal(list(problems({})), ["connection.password"], "without a password")
+
+    sink = Sink(node, database, "guarded", {"connection.username": "writer", "connection.password": password})
+    sink.write((None, {"v": 1}))
+    equal(database.rows("table guarded"), [["1"]], "rows")
+    check("secret" not in str(node.expect(200, "GET", "/connectors?expand=info&expand=status")), "the password is shown")
 
 
 def check_names_stay_names(node, database):
@@ -273,6 +356,7 @@ def check_validation(node, database):
         ("delete.enabled", "true", "record_key"),
         ("collection.name.format", "${table}", "${topic}"),
         ("collection.name.format", "a..b", "SCHEMA.TABLE"),
+        ("unavailable.value.placeholder", "hex:00", "hex:"),
         ("use.time.zone", "Europe/Zurich", ""),
     ]
     for key, value, words in wrong:
@@ -289,9 +373,12 @@ def plain_json_and_bad_records():
         check_validation(node, database)
         check_types_from_the_table(node, database)
         check_kept_values(node, database)
+        check_placeholder_is_never_stored(node, database)
         check_refused_rows(node, database)
         check_reduction(node, database)
+        check_topics_into_one_table(node, database)
         check_names_stay_names(node, database)
+        check_password(node, database)
 
 
 # ---- a database that changes, or is away ----

@@ -18,6 +18,9 @@ struct sink_task {
      * task go on without it, and its dead letter is stored. Otherwise return the result from put. *error has
      * the cause when it is called. */
     int (*refuse)(struct sink_task *task, const struct connect_record *record, struct connect_error *error);
+    /* The same whatever errors.tolerance says, for a record that cannot take effect and may well be a repeat.
+     * The cause is logged, so it must not quote the record. */
+    int (*skip)(struct sink_task *task, const struct connect_record *record, struct connect_error *error);
     /* Only for a sink that commits by itself. It fails if the partition has gone to another task: return the
      * result from put. */
     int (*commit)(struct sink_task *task, const struct sink_position *position, struct connect_error *error);

@@ -5,6 +5,7 @@
 
 #include "base/container_of.h"
 #include "base/io/clock.h"
+#include "base/log.h"
 #include "services/connect/runtime/dead_letters.h"
 #include "services/connect/runtime/sink_reader.h"
 
@@ -79,6 +80,24 @@ static int refuse_record(struct sink_task *task, const struct connect_record *re
     struct connect_fault fault = {"TASK_PUT", state->sink->plugin.class_name, *error};
     int err = leave_out(state, input, &fault, error);
     state->refused_n += !err;
+    return err ? err : connect_dead_letters_flush(&state->letters, error);
+}
+
+static int skip_record(struct sink_task *task, const struct connect_record *record,
+                       struct connect_error *error) {
+    struct sink_state *state = state_of(task);
+    const struct connect_input *input = find_input(state, &record->origin);
+    ASSERT(input);
+
+    struct connect_fault fault = {"TASK_PUT", state->sink->plugin.class_name, *error};
+    connect_connector_redact(state->run->connector, &fault.error);
+    LOG_LIMITED(LOG_WARN, "connect", "%s skips offset %" PRId64 " of %s, partition %" PRId32 ": %s",
+                task->task.connector, input->record.offset, input->topic, input->partition,
+                fault.error.message);
+    state->run->skipped++;
+    state->refused_n++;
+
+    int err = connect_dead_letters_add(&state->letters, input, &fault, error);
     return err ? err : connect_dead_letters_flush(&state->letters, error);
 }
 
@@ -284,6 +303,7 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
     run->context = &state;
     run->after_pause = look_after_pause;
     run->offered.refuse = refuse_record;
+    run->offered.skip = skip_record;
     run->offered.commit = commit_position;
     run->offered.next_offset = find_next_offset;
 

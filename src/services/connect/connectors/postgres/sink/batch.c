@@ -127,26 +127,42 @@ static struct kstr keep_text(struct pgsink_batch *batch) {
     return text && strbuf_ok(&batch->text) ? (struct kstr){text, (int32_t)batch->text.len} : KSTR_NULL;
 }
 
+/* If the table has a row with the change's key, is that the row whose values a placeholder stands for?
+ * Without deletes, a new key may find what is left of another row. */
+static bool may_keep_values(const struct pgsink_settings *settings, const struct pgsink_change *change) {
+    if (settings->mode == PGSINK_INSERT || settings->key_mode == PGSINK_KEY_KAFKA) return false;
+    return settings->applies_deletes || pgsink_record_may_be_update(change->record);
+}
+
 static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const struct pgsink_column *column,
-                     const struct pgsink_field *field, bool is_envelope, struct connect_error *error) {
+                     const struct pgsink_change *change, const struct pgsink_field *field,
+                     struct connect_error *error) {
     ptrdiff_t i = column - row->shape->table->columns;
     uint8_t *cell = &row->shape->cells[i];
-    if (*cell == PGSINK_CELL_KEY || (column->is_generated && !field->is_key)) return 0;
+    if (!field->is_key && (*cell == PGSINK_CELL_KEY || column->is_generated)) return 0;
     if (*cell != PGSINK_CELL_ABSENT) return connect_fail(error, OE_MALFORMED, "two fields have its name");
+
+    const struct pgsink_encoding *encoding = &batch->settings->encoding;
+    if (pgsink_is_placeholder(encoding, &field->data.value)) {
+        *cell = PGSINK_CELL_PLACEHOLDER;
+        if (!field->is_key && may_keep_values(batch->settings, change)) return 0;
+        return connect_fail(error, OE_MALFORMED,
+                            "the record has the placeholder for a large value that has not changed. Give the "
+                            "source's table REPLICA IDENTITY FULL");
+    }
 
     *cell = field->is_key ? PGSINK_CELL_KEY : PGSINK_CELL_VALUE;
     if (field->data.value.type == CONNECT_NULL) return 0;
 
-    const struct pgsink_encoding *encoding = &batch->settings->encoding;
-    struct pgsink_printer printer = {encoding, is_envelope, column->type, &batch->text, &batch->arena, error};
+    struct pgsink_printer printer = {.encoding = encoding,
+                                     .is_envelope = change->is_envelope,
+                                     .type = column->type,
+                                     .out = &batch->text,
+                                     .scratch = &batch->arena,
+                                     .error = error};
     strbuf_reset(&batch->text);
-    if (!field->is_key && pgsink_is_placeholder(encoding, &field->data.value)) {
-        *cell = PGSINK_CELL_PLACEHOLDER;
-        pgsink_print_placeholder(&printer, &field->data.value);
-    } else {
-        int rc = pgsink_print(&printer, &field->data);
-        if (rc) return rc;
-    }
+    int rc = pgsink_print(&printer, &field->data);
+    if (rc) return rc;
 
     row->texts[i] = keep_text(batch);
     return row->texts[i].s ? 0 : connect_fail_size(error);
@@ -154,10 +170,9 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
 
 /* An insert has no old value to keep. So that more rows have one shape, it names all columns that it can. */
 static void complete_insert(struct pgsink_shape *shape) {
-    for (int i = 0; i < shape->table->columns_n; i++) {
-        bool means_null = shape->cells[i] == PGSINK_CELL_ABSENT && !shape->table->columns[i].has_default;
-        if (means_null || shape->cells[i] == PGSINK_CELL_PLACEHOLDER) shape->cells[i] = PGSINK_CELL_VALUE;
-    }
+    for (int i = 0; i < shape->table->columns_n; i++)
+        if (shape->cells[i] == PGSINK_CELL_ABSENT && !shape->table->columns[i].has_default)
+            shape->cells[i] = PGSINK_CELL_VALUE;
 }
 
 /* NULL: the change is bad. */
@@ -179,7 +194,7 @@ static struct pgsink_row *make_row(struct pgsink_batch *batch, struct pgsink_tab
         const struct pgsink_field *field = &change->fields.at[i];
         const struct pgsink_column *column = pgsink_table_column(table, pgsink_name_text(&field->column));
         struct connect_error cause;
-        if (!column || !fill_cell(batch, row, column, field, change->is_envelope, &cause)) continue;
+        if (!column || !fill_cell(batch, row, column, change, field, &cause)) continue;
 
         connect_fail(error, OE_MALFORMED, "The column %s of %s cannot be written: %s.", column->name,
                      table->name, cause.message);
@@ -195,8 +210,11 @@ static struct pgsink_row *make_row(struct pgsink_batch *batch, struct pgsink_tab
 /* Appends what two texts have in common if a type may take them for equal: it leaves out the case of letters
  * (uuid, citext), blanks at the end (char) and zeros at the end of a fraction (numeric). */
 static void add_folded(struct strbuf *out, struct kstr text) {
-    const char *padding = memchr(text.s, '.', (size_t)text.len) ? "0. " : " ";
-    while (text.len > 0 && strchr(padding, text.s[text.len - 1])) text.len--;
+    while (text.len > 0 && text.s[text.len - 1] == ' ') text.len--;
+    if (memchr(text.s, '.', (size_t)text.len)) {
+        while (text.s[text.len - 1] == '0') text.len--;
+        if (text.s[text.len - 1] == '.') text.len--;
+    }
 
     size_t begin_at = out->len;
     strbuf_add(out, text.s, (size_t)text.len);

@@ -24,7 +24,8 @@ void pgsink_batch_init(struct pgsink_batch *batch, struct postgres *db,
 void pgsink_batch_free(struct pgsink_batch *batch);
 
 /* Adds a write or a delete. A field without a column is left out. An error from the database ends the batch.
- * But if *is_intact is true after OE_MALFORMED, only this change is bad, and the batch is as it was. */
+ * But if *is_intact is true after OE_MALFORMED, only this change is bad, and the batch is as it was.
+ * Whatever sends rows has the errors of statement.h. */
 int pgsink_batch_add(struct pgsink_batch *batch, struct pgsink_table *table,
                      const struct pgsink_change *change, bool *is_intact, struct connect_error *error);
 int pgsink_batch_truncate(struct pgsink_batch *batch, const struct pgsink_table *table,

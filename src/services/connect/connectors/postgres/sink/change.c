@@ -151,15 +151,11 @@ static int add_fields(const struct reading *reading, const struct connect_data *
 
     for (int32_t i = 0; i < row->value.n; i += row->value.type == CONNECT_MAP ? 2 : 1) {
         struct kstr name = KSTR_NULL;
-        struct connect_data data;
-        if (row->value.type == CONNECT_STRUCT) {
+        if (row->value.type == CONNECT_STRUCT)
             name = kstr_of(row->schema->fields[i].name);
-            data = (struct connect_data){row->schema->fields[i].schema, row->value.items[i]};
-        } else {
-            const struct connect_value *pair = row->value.items + i;
-            if (pair[0].type == CONNECT_STRING) name = pair[0].text;
-            data = (struct connect_data){row->schema ? row->schema->items : NULL, pair[1]};
-        }
+        else if (row->value.items[i].type == CONNECT_STRING)
+            name = row->value.items[i].text;
+        struct connect_data data = connect_data_item(row, row->value.type == CONNECT_MAP ? i + 1 : i);
 
         bool is_wanted =
             is_key && key_fields->n ? is_among(key_fields, name) : is_field_wanted(reading, name);
@@ -267,6 +263,22 @@ static bool is_envelope(const struct connect_data *value, struct kstr op) {
            (op.s[0] == 't' && has_member(value, "source"));
 }
 
+/* Null: it has none. */
+static struct kstr find_op(const struct connect_data *value) {
+    struct connect_data member;
+    bool has_op = connect_data_member(value, KSTR("op"), &member) && member.value.type == CONNECT_STRING;
+    return has_op ? member.value.text : KSTR_NULL;
+}
+
+bool pgsink_record_may_be_update(const struct connect_record *record) {
+    struct kstr op = find_op(&record->value);
+    if (is_envelope(&record->value, op)) return kstr_is(op, "u");
+
+    for (int i = 0; i < record->headers_n; i++)
+        if (kstr_is(record->headers[i].name, "__debezium.oldkey")) return false;
+    return true;
+}
+
 /* Sets the action, and for a write the row. */
 static int read_action(const struct reading *reading, struct connect_data *row) {
     struct pgsink_change *change = reading->change;
@@ -280,9 +292,7 @@ static int read_action(const struct reading *reading, struct connect_data *row) 
             reading->error, OE_MALFORMED,
             "The record's value is neither a struct nor a JSON object. Is value.converter right?");
 
-    struct connect_data member;
-    bool has_op = connect_data_member(value, KSTR("op"), &member) && member.value.type == CONNECT_STRING;
-    struct kstr op = has_op ? member.value.text : KSTR_NULL;
+    struct kstr op = find_op(value);
     change->is_envelope = is_envelope(value, op);
     change->action = PGSINK_WRITE;
 
@@ -317,6 +327,7 @@ static bool is_action_wanted(const struct reading *reading) {
 int pgsink_change_read(struct pgsink_change *change, const struct pgsink_settings *settings,
                        const struct connect_record *record, struct connect_error *error) {
     const struct reading reading = {change, settings, record, error};
+    change->record = record;
     change->action = PGSINK_NOTHING;
     change->is_envelope = false;
     change->fields.n = 0;

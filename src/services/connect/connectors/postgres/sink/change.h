@@ -24,6 +24,7 @@ struct pgsink_field {
 
 /* It borrows from its record, and is used again for the next one. */
 struct pgsink_change {
+    const struct connect_record *record;
     enum pgsink_action action;
     bool is_envelope;    /* the record is Debezium's change event */
     struct strbuf table; /* quoted for SQL, perhaps with a schema */
@@ -36,6 +37,9 @@ void pgsink_change_free(struct pgsink_change *change);
 /* 0 or OE_MALFORMED. */
 int pgsink_change_read(struct pgsink_change *change, const struct pgsink_settings *settings,
                        const struct connect_record *record, struct connect_error *error);
+
+/* Of a write. false: at its source the row is new, or has a new key. */
+bool pgsink_record_may_be_update(const struct connect_record *record);
 
 static inline struct kstr pgsink_name_text(const struct pgsink_name *name) {
     return (struct kstr){name->text, name->len};

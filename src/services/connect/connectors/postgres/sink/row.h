@@ -8,7 +8,7 @@
 /* What a row has for a column. */
 enum pgsink_cell {
     PGSINK_CELL_ABSENT,      /* an existing row keeps its value, and a new one gets the default */
-    PGSINK_CELL_PLACEHOLDER, /* an existing row keeps its value, and a new one gets the placeholder */
+    PGSINK_CELL_PLACEHOLDER, /* an existing row keeps its value, and a new one cannot be made */
     PGSINK_CELL_VALUE,
     PGSINK_CELL_KEY,
 };
@@ -24,7 +24,7 @@ struct pgsink_row {
     struct pgsink_row *next;
     struct pgsink_shape *shape;
     bool is_superseded;
-    struct kstr texts[]; /* for each column; null for SQL's NULL */
+    struct kstr texts[]; /* for each column that has a value or is a key; null for SQL's NULL */
 };
 
 #endif

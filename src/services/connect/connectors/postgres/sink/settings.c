@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "base/json/json.h"
 #include "base/number.h"
+#include "services/connect/connectors/postgres/placeholder.h"
 
 #define URL_FORM "jdbc:postgresql://HOST[:PORT]/DATABASE[?sslmode=MODE]"
 #define TUNING(name, type)                                                                                   \
@@ -54,8 +55,7 @@ const struct connect_key pgsink_keys[] = {
      "Whether a string for a bytea column is base64 or hex.", "bytes,base64,base64-url-safe,hex"},
     {"time.precision.mode", CONNECT_KEY_STRING, 0, "adaptive",
      "A plain number for a time or timestamp column counts microseconds, or milliseconds if the column has "
-     "up "
-     "to three decimals. With connect it always counts milliseconds.",
+     "up to three decimals. With connect it always counts milliseconds.",
      "adaptive,connect"},
     {"unavailable.value.placeholder", CONNECT_KEY_STRING, 0, "__debezium_unavailable_value",
      "What the source sends for a large value that has not changed. The column then keeps its value."},
@@ -281,6 +281,7 @@ static void read_encoding(struct pgsink_settings *settings, const struct connect
     struct strbuf text;
     strbuf_init(&text, SETTINGS_BYTES_MAX);
     encoding->placeholder = placeholder;
+    encoding->placeholder_uuid = postgres_placeholder_uuid(placeholder, &settings->arena);
 
     base64_add(&text, placeholder.s, (size_t)placeholder.len);
     encoding->placeholder_base64 = keep_text(&settings->arena, &text);
@@ -308,14 +309,15 @@ int pgsink_settings_read(struct pgsink_settings *settings, const struct connect_
     int rc = read_url(settings, connect_config_text(config, *key), error);
     if (rc) return rc;
 
-    bool has_format = strcmp(connect_config_text(config, "collection.name.format"), "${topic}") != 0;
-    *key =
-        !has_format && is_set(config, "table.name.format") ? "table.name.format" : "collection.name.format";
+    *key = "collection.name.format";
+    bool is_default = !strcmp(connect_config_text(config, *key), "${topic}");
+    if (is_default && is_set(config, "table.name.format")) *key = "table.name.format";
     rc = read_table_format(settings, connect_config_text(config, *key), error);
     if (rc) return rc;
 
     *key = "unavailable.value.placeholder";
-    if (!is_set(config, *key)) return connect_fail(error, OE_INVALID, "The placeholder cannot be empty.");
+    if (!is_set(config, *key) || !strncmp(connect_config_text(config, *key), "hex:", strlen("hex:")))
+        return connect_fail(error, OE_INVALID, "The placeholder must be a text, and not begin with hex:.");
     read_encoding(settings, config);
 
     return read_modes(settings, config, key, error);

@@ -21,7 +21,7 @@ struct pgsink_encoding {
     bool has_hex_bytes;
     bool has_times_in_ms;
     /* What stands for a large value that has not changed. */
-    struct kstr placeholder, placeholder_base64, placeholder_hex, placeholder_hstore;
+    struct kstr placeholder, placeholder_base64, placeholder_hex, placeholder_hstore, placeholder_uuid;
 };
 
 struct pgsink_names {

@@ -7,7 +7,14 @@
  *   one record fails, or the     read the tables again and try once more, because they may have been altered.
  *   error is not about data      Then refuse the record, or fail the task.
  *
- * So records take effect in their order, and a record is only refused when all before it are committed. */
+ * So records take effect in their order, and a record is only refused when all before it are committed.
+ *
+ * A placeholder is never stored, so a record that has one needs its row to exist. If that is missing:
+ *
+ * 1. An update is skipped. After a crash, or a snapshot that has started over, updates come again for rows
+ *    that have been deleted since, and that must not fail the task.
+ * 2. A row that has changed its key is refused. The old key's row cannot give the value: its changes may be
+ *    in another partition, and when records come again, that key may belong to another row already. */
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/sink/batch.h"
@@ -109,7 +116,7 @@ static int add_record(struct sink *sink, const struct connect_record *record, bo
     rc = find_table(sink, &table, error);
     if (rc == OE_NOTFOUND && is_first) rc = evolve_table(sink, &table, error);
     if (rc || !table) {
-        /* Any other error may come from a query, which then has ended the transaction. */
+        /* Any other error may come from a query, which then has aborted the transaction. */
         *is_intact = rc == OE_NOTFOUND;
         return rc;
     }
@@ -170,7 +177,9 @@ static int recover(struct sink *sink, struct progress *progress, const struct co
         pgsink_tables_forget(&sink->tables);
         return task->wait(task, error, 0) ? 0 : OE_CLOSED;
     }
-    if (rc == OE_MALFORMED && taken > 1) {
+
+    bool is_about_data = rc == OE_MALFORMED || rc == OE_NOTFOUND;
+    if (is_about_data && taken > 1) {
         progress->suspects_end = progress->done + taken;
         progress->window = half_of(taken);
         return 0;
@@ -180,10 +189,12 @@ static int recover(struct sink *sink, struct progress *progress, const struct co
         pgsink_tables_forget(&sink->tables);
         return 0;
     }
-    if (rc != OE_MALFORMED) return rc;
+    if (!is_about_data) return rc;
 
     task->resume(task);
     *progress = (struct progress){.done = progress->done + 1, .window = 1};
+    if (rc == OE_NOTFOUND && pgsink_record_may_be_update(first))
+        return sink->task->skip(sink->task, first, error);
     return sink->task->refuse(sink->task, first, error);
 }
 
@@ -254,7 +265,9 @@ static void sink_validate(const struct connect_config *config, const struct conn
     if (!rc) {
         struct postgres db = {0};
         rc = postgres_connect(&db, &settings.target, guards, NULL, &error);
-        key = strcmp(db.state, "28P01") ? "connection.url" : "connection.password";
+        /* libpq itself finds that there is no password, so that has no SQLSTATE. */
+        bool lacks_password = rc == OE_INVALID && strstr(error.message, "no password supplied");
+        key = lacks_password || !strcmp(db.state, "28P01") ? "connection.password" : "connection.url";
         postgres_close(&db);
     }
     if (rc == OE_INVALID) connect_problem_add(problems, key, "%s", error.message);

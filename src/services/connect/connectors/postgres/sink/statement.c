@@ -6,8 +6,8 @@
  *     ON CONFLICT ("id") DO UPDATE SET "name" = excluded."name"
  *
  * ON CONFLICT checks the new row's constraints before it looks for an old one. A row that lacks a NOT NULL
- * column, or has a placeholder in it, could be refused although the old one has a value. So such rows update
- * first, and only those that do not exist are inserted. */
+ * column could be refused although the old one has a value. So such rows update first, and only those that do
+ * not exist are inserted. Rows with a placeholder only update, and the statement tells if one is missing. */
 #include "services/connect/connectors/postgres/sink/statement.h"
 
 #include "base/bytes.h"
@@ -15,6 +15,16 @@
 enum { TEXT_OID = 25, TEXT_ARRAY_OID = 1009, BINARY_FORMAT = 1, STATEMENT_BYTES_MAX = 16 << 20 };
 
 /* ---- the statement ---- */
+
+static bool is_sent(const struct pgsink_shape *shape, int i) {
+    return shape->cells[i] == PGSINK_CELL_VALUE || shape->cells[i] == PGSINK_CELL_KEY;
+}
+
+/* The first column for which the rows have a placeholder, or NULL. */
+static const struct pgsink_column *find_placeholder(const struct pgsink_shape *shape) {
+    const uint8_t *cell = memchr(shape->cells, PGSINK_CELL_PLACEHOLDER, (size_t)shape->table->columns_n);
+    return cell ? &shape->table->columns[cell - shape->cells] : NULL;
+}
 
 static void add_column_name(struct strbuf *sql, const struct pgsink_shape *shape, int i) {
     postgres_add_name(sql, kstr_of(shape->table->columns[i].name));
@@ -28,7 +38,7 @@ static void add_relation(struct strbuf *sql, const struct pgsink_shape *shape, i
     strbuf_adds(sql, "WITH r AS (SELECT ");
     int parameters = 0;
     for (int i = 0; i < shape->table->columns_n; i++) {
-        if (shape->cells[i] == PGSINK_CELL_ABSENT) continue;
+        if (!is_sent(shape, i)) continue;
         if (parameters++) strbuf_adds(sql, ", ");
         strbuf_addf(sql, "unnest($%d) c%d", parameters, i);
     }
@@ -84,7 +94,7 @@ static void add_insert(struct strbuf *sql, const struct pgsink_shape *shape) {
     strbuf_addf(sql, " INSERT INTO %s AS target", shape->table->name);
     int columns = 0;
     for (int i = 0; i < shape->table->columns_n; i++) {
-        if (shape->cells[i] == PGSINK_CELL_ABSENT) continue;
+        if (!is_sent(shape, i)) continue;
         strbuf_adds(sql, columns++ ? ", " : " (");
         add_column_name(sql, shape, i);
     }
@@ -92,7 +102,7 @@ static void add_insert(struct strbuf *sql, const struct pgsink_shape *shape) {
     strbuf_adds(sql, columns ? ") OVERRIDING SYSTEM VALUE SELECT " : " SELECT ");
     columns = 0;
     for (int i = 0; i < shape->table->columns_n; i++) {
-        if (shape->cells[i] == PGSINK_CELL_ABSENT) continue;
+        if (!is_sent(shape, i)) continue;
         if (columns++) strbuf_adds(sql, ", ");
         add_value(sql, shape, i);
     }
@@ -114,7 +124,6 @@ static void add_on_conflict(struct strbuf *sql, const struct pgsink_shape *shape
 static bool is_incomplete(const struct pgsink_shape *shape) {
     for (int i = 0; i < shape->table->columns_n; i++) {
         const struct pgsink_column *column = &shape->table->columns[i];
-        if (shape->cells[i] == PGSINK_CELL_PLACEHOLDER) return true;
         if (shape->cells[i] == PGSINK_CELL_ABSENT && column->needs_value && !column->is_generated)
             return true;
     }
@@ -122,20 +131,24 @@ static bool is_incomplete(const struct pgsink_shape *shape) {
 }
 
 static void add_upsert(struct strbuf *sql, const struct pgsink_shape *shape) {
-    bool updates = has_assignments(shape), updates_first = is_incomplete(shape);
+    bool updates = has_assignments(shape), only_updates = find_placeholder(shape);
+    bool updates_first = only_updates || is_incomplete(shape);
     if (updates && updates_first) {
         strbuf_adds(sql, ", updated AS (");
         add_update(sql, shape);
         strbuf_adds(sql, ")");
     }
 
-    add_insert(sql, shape);
+    if (only_updates)
+        strbuf_adds(sql, " SELECT FROM r");
+    else
+        add_insert(sql, shape);
     if (updates_first) {
         strbuf_addf(sql, " WHERE NOT EXISTS (SELECT FROM %s t", shape->table->name);
         add_key_condition(sql, shape);
         strbuf_adds(sql, ")");
     }
-    add_on_conflict(sql, shape, updates);
+    if (!only_updates) add_on_conflict(sql, shape, updates);
 }
 
 static bool has_primary_key(const struct pgsink_shape *shape) {
@@ -192,6 +205,7 @@ static struct kstr encode_column(const struct pgsink_row *rows, int rows_n, int 
     return (struct kstr){(const char *)array, (int32_t)size};
 }
 
+/* OE_NOTFOUND has no message yet. */
 static int send_statement(struct postgres *db, const char *sql, const struct pgsink_row *rows, int rows_n,
                           struct arena *arena, struct connect_error *error) {
     const struct pgsink_shape *shape = rows->shape;
@@ -204,7 +218,7 @@ static int send_statement(struct postgres *db, const char *sql, const struct pgs
 
     int n = 0;
     for (int i = 0; i < shape->table->columns_n; i++) {
-        if (shape->cells[i] == PGSINK_CELL_ABSENT) continue;
+        if (!is_sent(shape, i)) continue;
         struct kstr array = encode_column(rows, rows_n, i, arena);
         if (!array.s) return connect_fail_size(error);
 
@@ -216,7 +230,12 @@ static int send_statement(struct postgres *db, const char *sql, const struct pgs
 
     if (!db->pq.sendQueryParams(db->conn, sql, n, types, values, lengths, formats, 0))
         return postgres_fail(db, NULL, error);
-    return postgres_finish(db, NULL, error);
+
+    struct pg_result *result;
+    int rc = postgres_finish(db, &result, error);
+    if (!rc && find_placeholder(shape) && db->pq.ntuples(result) > 0) rc = OE_NOTFOUND;
+    db->pq.clear(result);
+    return rc;
 }
 
 /* The readers of tsvector, ltree, hstore and json do not report bad text as an error of data. */
@@ -238,6 +257,13 @@ int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings
     strbuf_free(&sql);
     if (!rc || rc == OE_CLOSED) return rc;
 
+    if (rc == OE_NOTFOUND)
+        return connect_fail(
+            error, rc,
+            "The table %s has no row with this key, and the record has only the placeholder for "
+            "the large value of the column %s. Give the source's table REPLICA IDENTITY FULL, "
+            "and update the row there.",
+            shape->table->name, find_placeholder(shape)->name);
     if (rc == OE_INVALID && is_bad_text(db->state)) rc = OE_MALFORMED;
     return connect_fail(error, rc, "Writing to %s failed. %s", shape->table->name, cause.message);
 }

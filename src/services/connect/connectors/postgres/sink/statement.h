@@ -5,7 +5,7 @@
 #include "services/connect/connectors/postgres/sink/row.h"
 
 /* rows: a list of n, in which no key comes twice. The arena holds the parameters. Errors are those of
- * connection.h. */
+ * connection.h, and OE_NOTFOUND: an upsert has a placeholder for a missing row. Roll back then. */
 int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings,
                      const struct pgsink_row *rows, int n, struct arena *arena, struct connect_error *error);
 

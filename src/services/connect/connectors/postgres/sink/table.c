@@ -8,10 +8,12 @@
 
 enum { TABLE_BYTES_MAX = 4 << 20 };
 
-/* Altering a column rewrites its row of pg_attribute, and so gives that another xmin. */
+/* Altering a column rewrites its row of pg_attribute, and so gives that another xmin. A foreign key to the
+ * table adds triggers, which unlike constraints have an index by that table. */
 #define VERSION_QUERY                                                                                        \
-    "SELECT min(attrelid::bigint) || ':' || sum(xmin::text::bigint) FROM pg_attribute "                      \
-    "WHERE attrelid = to_regclass($1) AND attnum > 0"
+    "SELECT concat_ws(':', min(attrelid::bigint), sum(xmin::text::bigint),"                                  \
+    " (SELECT sum(oid::bigint) FROM pg_trigger WHERE tgrelid = to_regclass($1))) "                           \
+    "FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0"
 
 /* The columns of its result. */
 enum {
@@ -43,8 +45,8 @@ static const char describe_query[] =
     " WHERE typtype = 'd' OR (typinput = 'array_in'::regproc AND NOT is_array)) "
     "SELECT DISTINCT ON (number) format('%I.%I', nspname, relname), (" VERSION_QUERY "),"
     " nspname IN ('pg_catalog', 'information_schema'),"
-    " EXISTS (SELECT FROM pg_constraint WHERE confrelid = to_regclass($1) AND confdeltype IN ('c', 'n', "
-    "'d')),"
+    " EXISTS (SELECT FROM pg_constraint"
+    "  WHERE confrelid = to_regclass($1) AND confdeltype IN ('c', 'n', 'd')),"
     " attname, typname, format_type(type, -1), modifier, is_array, typdelim,"
     " attgenerated <> '', attidentity = 'a',"
     " atthasdef OR attidentity <> '' OR is_domain OR relkind NOT IN ('r', 'p'),"
@@ -86,10 +88,13 @@ static bool read_column(struct pgsink_table *table, const struct postgres *db, c
         .is_in_primary_key = postgres_bool(db, result, row, ABOUT_IS_IN_PRIMARY_KEY),
     };
 
-    /* The text of money depends on the server's locale, and that of numeric does not. */
+    /* The text of money depends on the server's locale, and that of numeric does not. A timestamp would
+     * ignore the offset in a text; by way of timestamptz it becomes the time in the session's zone, UTC. */
     const char *brackets = column->type.is_array ? "[]" : "";
     if (column->type.kind == PGSINK_MONEY)
         column->cast = arena_printf(&table->arena, "numeric%s::money%s", brackets, brackets);
+    else if (column->type.kind == PGSINK_TIMESTAMP)
+        column->cast = arena_printf(&table->arena, "timestamptz%s::timestamp%s", brackets, brackets);
     else
         column->cast =
             arena_printf(&table->arena, "%s%s", postgres_text(db, result, row, ABOUT_CAST), brackets);

@@ -25,7 +25,7 @@ struct pgsink_column {
 struct pgsink_table {
     struct arena arena;
     const char *asked_name, *name; /* quoted for SQL; the second has the schema */
-    const char *version;           /* changes when the table is replaced, or a column is altered */
+    const char *version;           /* changes with the table, its columns and the foreign keys to it */
     bool has_cascading_deletes;    /* deleting a row may change other rows */
 
     struct pgsink_column *columns;

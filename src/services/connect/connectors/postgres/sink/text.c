@@ -19,8 +19,6 @@
 
 /* From here on a timestamp is infinite. Java's driver and Debezium have their own numbers near the ends. */
 #define TIMESTAMP_INFINITY INT64_C(9223372036825200000)
-/* Debezium's item of an array of UUIDs that has not changed: the UUID of version 3 for its placeholder. */
-#define PLACEHOLDER_UUID "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
 
 enum {
     DAY_SECONDS = 86400,
@@ -41,10 +39,6 @@ static bool consists_of(struct kstr text, const char *characters) {
     for (int32_t i = 0; i < text.len; i++)
         if (!text.s[i] || !strchr(characters, text.s[i])) return false;
     return true;
-}
-
-static bool is_integer(const struct connect_value *value) {
-    return value->type >= CONNECT_INT8 && value->type <= CONNECT_INT64;
 }
 
 /* Puts what was appended since `begin` into double quotes, as arrays and hstore want their parts. */
@@ -258,10 +252,30 @@ static void add_real(const struct pgsink_printer *printer, const struct connect_
         strbuf_adds(printer->out, "NaN");
     else if (isinf(real))
         strbuf_adds(printer->out, real > 0 ? "Infinity" : "-Infinity");
-    else if (printer->type.kind == PGSINK_INTEGER && fabs(real) <= 0x1p53 && real == (double)(int64_t)real)
-        strbuf_add_int(printer->out, (int64_t)real);
     else
         connect_json_write_real(real, value->type == CONNECT_FLOAT32, printer->out);
+}
+
+static bool is_temporal(enum pgsink_kind kind) {
+    return kind == PGSINK_DATE || kind == PGSINK_TIME || kind == PGSINK_TIMESTAMP ||
+           kind == PGSINK_TIMESTAMPTZ || kind == PGSINK_INTERVAL;
+}
+
+/* A float, or JSON's digits. 5.0 must mean what 5 means, but PostgreSQL would read it as seconds. */
+static int print_fraction(const struct pgsink_printer *printer, const struct connect_value *value) {
+    enum pgsink_kind kind = printer->type.kind;
+    bool is_real = connect_type_is_real(value->type);
+    bool is_whole = is_real && fabs(value->real) <= 0x1p53 && value->real == (double)(int64_t)value->real;
+
+    if (is_whole && (kind == PGSINK_INTEGER || is_temporal(kind)))
+        return print_integer(printer, NULL, (int64_t)value->real);
+    if (is_temporal(kind)) return refuse(printer, "a number for a date or a time must be an integer");
+
+    if (is_real)
+        add_real(printer, value);
+    else
+        add_text(printer->out, value->text);
+    return 0;
 }
 
 static int print_decimal(const struct pgsink_printer *printer, struct kstr unscaled, int32_t scale) {
@@ -279,7 +293,7 @@ static int print_base64_decimal(const struct pgsink_printer *printer, struct kst
 /* Debezium's {scale, value}. */
 static int print_variable_decimal(const struct pgsink_printer *printer, const struct connect_data *data) {
     struct connect_data scale, unscaled;
-    if (!connect_data_member(data, KSTR("scale"), &scale) || !is_integer(&scale.value) ||
+    if (!connect_data_member(data, KSTR("scale"), &scale) || !connect_type_is_integer(scale.value.type) ||
         scale.value.integer != (int32_t)scale.value.integer ||
         !connect_data_member(data, KSTR("value"), &unscaled) ||
         (unscaled.value.type != CONNECT_BYTES && unscaled.value.type != CONNECT_STRING))
@@ -321,10 +335,12 @@ static int print_numeric_string(const struct pgsink_printer *printer, const stru
     /* A schema would have called base64 a decimal. And without a scale, base64 means nothing. */
     enum pgsink_decimals decimals = data->schema ? PGSINK_DECIMALS_TEXT : printer->encoding->decimals;
     bool has_scale = type->kind == PGSINK_MONEY || type->modifier >= 0;
-    if (special || decimals == PGSINK_DECIMALS_TEXT || !has_scale || !may_be_base64(text)) {
+    bool is_text = decimals == PGSINK_DECIMALS_TEXT || (decimals == PGSINK_DECIMALS_UNKNOWN && !has_scale);
+    if (special || is_text || !may_be_base64(text)) {
         add_text(printer->out, special ? kstr_of(special) : text);
         return 0;
     }
+    if (!has_scale) return refuse(printer, "base64 needs a column with the source's scale, numeric(P,S)");
 
     /* The modifier, less 4, has the scale in its low 11 bits, with a sign. */
     int32_t scale =
@@ -381,13 +397,13 @@ static int print_hstore(const struct pgsink_printer *printer, const struct conne
 
     int rc = 0;
     for (int32_t i = 0; !rc && i < map->value.n; i += 2) {
-        const struct connect_value *pair = map->value.items + i;
+        struct connect_data key = connect_data_item(map, i), value = connect_data_item(map, i + 1);
+        if (key.value.type == CONNECT_NULL) return refuse(printer, "a key of hstore cannot be null");
+
         if (i) strbuf_adds(printer->out, ",");
-        rc = print_quoted(&parts, &(struct connect_data){map->schema ? map->schema->keys : NULL, pair[0]});
+        rc = print_quoted(&parts, &key);
         strbuf_adds(printer->out, "=>");
-        if (!rc)
-            rc = print_quoted(&parts,
-                              &(struct connect_data){map->schema ? map->schema->items : NULL, pair[1]});
+        if (!rc) rc = print_quoted(&parts, &value);
     }
     return rc;
 }
@@ -463,12 +479,13 @@ static int print_item(const struct pgsink_printer *printer, const struct connect
     enum pgsink_kind kind = printer->type.kind;
     if (value->type == CONNECT_STRING) return print_string(printer, data);
     if (kind == PGSINK_JSON) return print_json(printer, data);
-    if (is_integer(value)) return print_integer(printer, pgsink_logical_of(data->schema), value->integer);
+    if (connect_type_is_integer(value->type))
+        return print_integer(printer, pgsink_logical_of(data->schema), value->integer);
 
     switch (value->type) {
     case CONNECT_FLOAT32:
-    case CONNECT_FLOAT64: add_real(printer, value); return 0;
-    case CONNECT_NUMBER: add_text(printer->out, value->text); return 0;
+    case CONNECT_FLOAT64:
+    case CONNECT_NUMBER: return print_fraction(printer, value);
     case CONNECT_BYTES: return print_bytes(printer, data);
     case CONNECT_MAP:
     case CONNECT_STRUCT: return print_object(printer, data);
@@ -486,7 +503,7 @@ static int print_array(const struct pgsink_printer *printer, const struct connec
     int rc = 0;
     strbuf_adds(printer->out, "{");
     for (int32_t i = 0; !rc && i < array->value.n; i++) {
-        struct connect_data item = {array->schema ? array->schema->items : NULL, array->value.items[i]};
+        struct connect_data item = connect_data_item(array, i);
         if (i) strbuf_add(printer->out, &printer->type.delimiter, 1);
         if (item.value.type == CONNECT_ARRAY && printer->type.kind != PGSINK_JSON)
             rc = print_array(printer, &item);
@@ -528,8 +545,8 @@ static bool is_placeholder_text(const struct pgsink_encoding *encoding, const st
 }
 
 static bool is_number(const struct connect_value *value, int number) {
-    if (value->type == CONNECT_FLOAT32 || value->type == CONNECT_FLOAT64) return value->real == number;
-    return is_integer(value) && value->integer == number;
+    if (connect_type_is_real(value->type)) return value->real == number;
+    return connect_type_is_integer(value->type) && value->integer == number;
 }
 
 bool pgsink_is_placeholder(const struct pgsink_encoding *encoding, const struct connect_value *value) {
@@ -538,7 +555,8 @@ bool pgsink_is_placeholder(const struct pgsink_encoding *encoding, const struct 
 
     const struct connect_value *items = value->items;
     if (value->type == CONNECT_MAP) return value->n == 2 && is_placeholder_text(encoding, &items[0]);
-    if (value->n == 1 && items[0].type == CONNECT_STRING && kstr_is(items[0].text, PLACEHOLDER_UUID))
+    if (value->n == 1 && items[0].type == CONNECT_STRING &&
+        kstr_equal(items[0].text, encoding->placeholder_uuid))
         return true;
     if (value->n == 1 && pgsink_is_placeholder(encoding, &items[0])) return true;
 
@@ -547,15 +565,4 @@ bool pgsink_is_placeholder(const struct pgsink_encoding *encoding, const struct 
     for (int32_t i = 0; i < value->n; i++)
         if (!is_number(&items[i], (int8_t)encoding->placeholder.s[i])) return false;
     return true;
-}
-
-void pgsink_print_placeholder(const struct pgsink_printer *printer, const struct connect_value *value) {
-    /* As plain JSON in a flat record, it gets the quotes that a column of JSON needs. */
-    struct pgsink_printer plain = *printer;
-    plain.is_envelope = false;
-
-    size_t begin = printer->out->len;
-    if (!pgsink_print(&plain, &(struct connect_data){NULL, *value})) return;
-    printer->out->len = begin;
-    add_text(printer->out, printer->encoding->placeholder);
 }

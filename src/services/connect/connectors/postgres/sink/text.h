@@ -19,7 +19,5 @@ int pgsink_print(const struct pgsink_printer *printer, const struct connect_data
 
 /* Does it stand for a large value that has not changed, and that the source has therefore not seen? */
 bool pgsink_is_placeholder(const struct pgsink_encoding *encoding, const struct connect_value *value);
-/* Appends such a one in a form that the column's type takes, if there is any. */
-void pgsink_print_placeholder(const struct pgsink_printer *printer, const struct connect_value *value);
 
 #endif

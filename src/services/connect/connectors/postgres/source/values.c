@@ -1,12 +1,12 @@
 /* PostgreSQL's texts as values of the schemas that types.c makes (types.h). */
 #include <math.h>
-#include <openssl/evp.h>
 #include <stdlib.h>
 
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/json/json.h"
 #include "base/number.h"
+#include "services/connect/connectors/postgres/placeholder.h"
 #include "services/connect/connectors/postgres/source/times.h"
 #include "services/connect/connectors/postgres/source/types.h"
 #include "services/connect/data/decimal.h"
@@ -445,26 +445,13 @@ int cdc_value_zero(const struct cdc_type *type, const struct cdc_modes *modes, s
     return read_scalar(&r, KSTR("0"), value);
 }
 
-/* Java's UUID.nameUUIDFromBytes of the placeholder. */
-static int set_placeholder_uuid(const struct reading *r, struct connect_value *value) {
-    uint8_t md5[EVP_MAX_MD_SIZE];
-    struct kstr placeholder = r->modes->placeholder;
-    if (!EVP_Digest(placeholder.s, (size_t)placeholder.len, md5, NULL, EVP_md5(), NULL)) return OE_RANGE;
-    md5[6] = (md5[6] & 0x0f) | 0x30;
-    md5[8] = (md5[8] & 0x3f) | 0x80;
-
-    char text[36], *at = text;
-    for (int i = 0; i < 16; i++, at += 2) {
-        if (i == 4 || i == 6 || i == 8 || i == 10) *at++ = '-';
-        put_hex(at, &md5[i], 1);
-    }
-    return set_copy(r, value, text, sizeof text);
-}
-
 static int set_scalar_placeholder(const struct reading *r, struct connect_value *value) {
     const struct cdc_modes *modes = r->modes;
     enum cdc_kind kind = r->type->kind;
-    if (kind == CDC_UUID) return set_placeholder_uuid(r, value);
+    if (kind == CDC_UUID) {
+        struct kstr uuid = postgres_placeholder_uuid(modes->placeholder, r->arena);
+        return uuid.s ? set_text(value, CONNECT_STRING, uuid) : OE_RANGE;
+    }
 
     if (kind == CDC_HSTORE) {
         struct connect_value *pair = set_items(r, value, CONNECT_MAP, 2);

@@ -1,0 +1,12 @@
+/* What Debezium sends for a large value that an update has left unchanged, and PostgreSQL has not logged. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_PLACEHOLDER_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_PLACEHOLDER_H
+
+#include "base/arena.h"
+#include "base/kstr.h"
+
+/* The only item of such an array of UUIDs: Java's UUID.nameUUIDFromBytes of the placeholder, as text in the
+ * arena. Null: the arena is full, or OpenSSL has no MD5. */
+struct kstr postgres_placeholder_uuid(struct kstr placeholder, struct arena *arena);
+
+#endif
