@@ -10,7 +10,7 @@ import time
 
 from lib.case import Skip, case, check, equal, frozen, main
 from lib.collect import Host, numbered
-from rotation import BANNER, MODES, MODES_FOR_A_RUNNING_AGENT, Log, Writers, compress, rotate
+from rotation import BANNER, MODES, Log, Writers, compress, rotate
 
 
 def copy_and_truncate(host, name, to):
@@ -205,6 +205,74 @@ def content_decides():
         host.expect(wanted)
 
 
+@case(seconds=200, needs=())
+def other_names_and_folders():
+    """They are learned from rotations between two runs. Logs that only look like rotated files stay apart, and no loss is silent."""
+    with Host() as host:
+        wanted = {}
+
+        def write(name, lines):
+            host.write(name, lines)
+            wanted.setdefault(name, []).extend(lines)
+
+        def by_key():
+            got = {}
+            for record in host.records():
+                got.setdefault(os.path.basename(record.key.decode()), []).append(record.value)
+            return got
+
+        rotated = {"renamed.log": "renamed.{}.log", "cut.log": "cut.{}.log", "log4j.log": "log4j-2026-01-31-{1}.log",
+                   "within.log": "old/within.log.{}", "beside.log": "../old/beside.{}.log", "empty.log": "old/empty.log.{}",
+                   "cut-empty.log": "old/cut-empty.log.{}"}
+        for name in rotated:
+            write(name, [] if "empty" in name else [*BANNER, name.encode()])
+        for name in ("renamed.9.log.gz", "old/within.log.9", "../old/beside.9.log"):
+            host.write(name, gzip.compress(b"history\n") if name.endswith(".gz") else b"history\n")
+            make_old(host, name)
+        for name in ("worker.log", "worker.1.log", "worker-2.log", "odd.log", "far.log", "far-empty.log", "short.log"):
+            write(name, [] if "empty" in name else BANNER)
+        write("short.log", numbered("longer than the next", 1, 3))
+        make_old(host, "short.log")
+        write("cut.1.log", [b"history that a pattern matches"])
+        host.once("*.log")
+        host.rename("cut.1.log", "cut.9.log")
+        compress(host, "cut.9.log")
+
+        for numbers in ((2, 1), (1, 2)):
+            for name, form in rotated.items():
+                to = form.format(*numbers)
+                write(name, [f"before {to}".encode()])
+                if name.startswith("cut"):
+                    copy_and_truncate(host, name, to)
+                else:
+                    host.rename(name, to)
+                if name == "log4j.log" or (numbers[0] == 2 and name != "cut.log"):
+                    compress(host, to)
+                write(name, BANNER)
+        write("worker.1.log", [b"goes on"])
+        write("worker-3.log", BANNER)
+        equal(host.once("*.log"), "", "what it says")
+        equal(by_key(), {name: lines for name, lines in wanted.items() if lines}, "the lines of each log")
+
+        # What it cannot find.
+        host.rename("odd.log", "odd.old")
+        os.makedirs(host.path("far/away"))
+        for name in ("far.log", "far-empty.log"):
+            host.write(name, [b"lost"])
+            host.rename(name, f"far/away/{name}.1")
+            write(name, [b"new"])
+
+        # The copy of a later generation is not a short copy of the one that was being read.
+        os.truncate(host.path("short.log"), 0)
+        write("short.log", [*BANNER, b"the next"])
+        copy_and_truncate(host, "short.log", "short.log.1")
+
+        said = host.once("*.log")
+        equal(by_key(), wanted, "the lines of each log")
+        for text in ("odd.log was renamed", "far.log was truncated or replaced", "far-empty.log was truncated", "short.log was truncated"):
+            check(text in said, said)
+
+
 @case(seconds=300, needs=())
 def files_that_go_away():
     """Unread lines have no deadline (fluent/fluent-bit 10414), a deleted file is closed (fluent/fluent-bit 7709), and a hole takes no
@@ -291,17 +359,16 @@ def logrotate():
     """In all its modes, while writers run, and while the agent or the broker is dead."""
     with Host() as host:
         logs = [Log(host, mode) for mode in MODES]
-        others = [Log(host, mode) for mode in MODES_FOR_A_RUNNING_AGENT]
-        names = [log.name for log in logs + others]
+        names = [log.name for log in logs]
 
         def wanted():
-            return {log.name: log.lines for log in logs + others}
+            return {log.name: log.lines for log in logs}
 
         host.start(*names)
         host.expect(wanted())
-        with Writers(logs + others, 0.02):
-            rotate(logs + others)
-        for log in logs + others:
+        with Writers(logs, 0.02):
+            rotate(logs)
+        for log in logs:
             log.write(1)
         host.expect(wanted())
 

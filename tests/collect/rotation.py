@@ -24,9 +24,11 @@ MODES = {
     "copytruncate": "copytruncate",
     "copytruncate-compress": "copytruncate; compress",
     "copytruncate-hole": "copytruncate; compress; delaycompress",  # its writer has no O_APPEND
+    "olddir": "create; compress; olddir old; createolddir",
+    "copytruncate-olddir": "copytruncate; compress; delaycompress; olddir ../old; createolddir",
+    "extension": "create; compress; delaycompress; extension .log",
+    "copytruncate-extension": "copytruncate; extension .log",
 }
-# These move a file out of its family, where it is found only while it is open.
-MODES_FOR_A_RUNNING_AGENT = {"olddir": "create; compress; olddir old; createolddir", "extension": "create; extension .log"}
 KEPT = 60  # rotations
 BANNER = [b"the same beginning".ljust(63, b".")] * 20  # of each file that a writer finds empty
 
@@ -45,7 +47,7 @@ class Log:
         self.lock_fd = os.open(self.lock, os.O_CREAT | os.O_RDWR)
         self.fd, self.lines, self.rotations, self.rotated_at = None, [], 0, 0
 
-        directives = {**MODES, **MODES_FOR_A_RUNNING_AGENT}[mode].split("; ") + [f"rotate {KEPT}", "missingok"]
+        directives = MODES[mode].split("; ") + [f"rotate {KEPT}", "missingok"]
         if not mode.startswith("copy"):
             directives += ["postrotate", f"flock {self.lock} touch {self.told}", "endscript"]
         with open(self.config, "w", encoding="utf-8") as config:

@@ -41,6 +41,23 @@ static void rotated_names_have_a_base_and_an_age(void **state) {
     }
 }
 
+static void a_stamp_may_stand_before_the_ending(void **state) {
+    static const char *const inner[] = {"app.1.log", "app-12.log.gz", "app_2026-01-31.log",
+                                        "app-2026-01-31-1.log.gz"};
+    static const char *const others[] = {"app.log", "app.log.1", "app.1.log.1", "app1.log",
+                                         ".1.log",  "1.log",     "app"};
+    struct rotated_name name;
+    char base[NAME_BYTES];
+
+    for (size_t i = 0; i < sizeof inner / sizeof *inner; i++) {
+        assert_true(name_parse_inner(inner[i], &name, base));
+        assert_string_equal(base, "app.log");
+        assert_false(name_is_base(&name));
+    }
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        assert_false(name_parse_inner(others[i], &name, base));
+}
+
 enum { TEXT_MAX = 1 << 20, VALUE_MAX = 24 };
 
 /* Each stream's records with their parts joined, and a | after each. */
@@ -148,6 +165,7 @@ static void records_do_not_depend_on_where_reads_end(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rotated_names_have_a_base_and_an_age),
+        cmocka_unit_test(a_stamp_may_stand_before_the_ending),
         cmocka_unit_test(records_do_not_depend_on_where_reads_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "services/collect/files/match.h"
+#include "services/collect/files/layout.h"
 
 enum {
     NS_PER_MS = 1000000,
@@ -129,6 +129,7 @@ static void set_member(struct follower *f, struct generation *g, struct member *
     set_file(f, g, member->path, &member->stat);
     g->is_gzip = member->parsed.compression == NAME_GZIP;
     g->is_dated = member->parsed.suffix == NAME_DATED;
+    g->is_in_olddir = member->is_in_olddir;
     g->is_stray = false;
     if (g->is_gzip) g->end = member->end > 0 ? member->end : end;
 
@@ -157,6 +158,7 @@ void family_free(struct follower *f, struct family *family) {
     vec_free(&family->matches);
     free(family->name);
     free(family->path);
+    free(family->olddir);
     free(family->problem);
     free(family->saved);
     free(family);
@@ -218,6 +220,18 @@ static bool has_unknown_files(struct plan *plan) {
     return plan->members.n == 0;
 }
 
+/* While the follower runs, it sees each file that leaves. Otherwise it finds only the one that it knew. */
+static void tell_of_unknown_name(const struct generation *g, const char *path) {
+    const struct family *family = g->family;
+    if (g->moved_ms || !(g->flags & IS_LIVE) || layout_find_family(family->folder, strrchr(path, '/') + 1))
+        return;
+
+    LOG_WARN("collect",
+             "%s was renamed to %s, which is read to its end. If it was rotated again to such a name, those "
+             "lines are lost; a pattern that matches these names prevents that",
+             family->path, path);
+}
+
 static void move_to_copy(struct follower *f, const struct fate *fate) {
     struct generation *g = fate->generation;
     generation_close(f, g);
@@ -237,6 +251,7 @@ static void apply_fate(struct follower *f, struct plan *plan, const struct fate 
         return;
     }
 
+    if (fate->stray_path) tell_of_unknown_name(g, fate->stray_path);
     g->is_stray = fate->stray_path != NULL;
     if (fate->is_held || fate->stray_path) {
         g->print = fate->print;
@@ -254,6 +269,10 @@ static void apply_fate(struct follower *f, struct plan *plan, const struct fate 
     }
     if (!g->missing_since) g->missing_since = f->wall_ms;
     if (!has_unknown_files(plan) || fingerprint_is_empty(&g->print)) g->flags |= IS_GONE;
+
+    /* An empty file may have got lines while the follower did not run. */
+    if (fingerprint_is_empty(&g->print) && (g->moved_ms || plan_has_new_rotated_file(plan)))
+        g->flags |= IS_TOLD;
 }
 
 /* Takes a generation out of the family that its file was renamed from. */
@@ -267,6 +286,21 @@ static void adopt(struct follower *f, struct family *family, struct generation *
     if (former->plan) former->plan->is_stale = true;
     g->family = family;
     g->flags &= ~(unsigned)WAS_LIVE;
+}
+
+void family_absorb(struct follower *f, struct family *family, struct family *other) {
+    while (other->generations.n > 0) {
+        struct generation *g = other->generations.at[0];
+        adopt(f, family, g);
+        g->flags &= ~(unsigned)IS_LIVE;
+
+        int at = 0;
+        for (; at < family->generations.n; at++) {
+            const struct generation *next = family->generations.at[at];
+            if (next->flags & IS_LIVE || next->stat.mtime_ns > g->stat.mtime_ns) break;
+        }
+        vec_insert(&family->generations, at, g);
+    }
 }
 
 /* The generation of another family that has this very file; or NULL. */
@@ -353,9 +387,8 @@ static void tell_of_loss(struct follower *f, struct family *family, struct gener
     int64_t unread = g->flags & IS_CLOSED ? 0 : g->end - g->print.position;
     g->flags |= IS_TOLD;
     family_note_change(f, family);
-    if (fingerprint_is_empty(&g->print)) return;
 
-    if (unread > 0) {
+    if (unread > 0 && !fingerprint_is_empty(&g->print)) {
         family->lost += unread;
         LOG_WARN("collect",
                  "%s: %lld bytes are lost: their file was truncated or deleted before they were read",

@@ -14,7 +14,7 @@
 #include "base/io/folder_watch.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "services/collect/files/match.h"
+#include "services/collect/files/layout.h"
 #include "services/collect/files/patterns.h"
 
 enum {
@@ -27,8 +27,8 @@ enum {
     COARSE_TIME_MS = 2000, /* a folder may change again without getting a new time */
 };
 
-static char *join_path(const char *folder, const char *name, size_t len) {
-    return xasprintf("%s/%.*s", strcmp(folder, "/") ? folder : "", (int)len, name);
+char *path_join(const char *folder, const char *name) {
+    return xasprintf("%s/%s", strcmp(folder, "/") ? folder : "", name);
 }
 
 /* ---- folders and their watches ---- */
@@ -110,10 +110,6 @@ void follower_free_folders(struct follower *f) {
 
 /* ---- families ---- */
 
-static struct family *find_family(const struct folder *folder, const char *name) {
-    return folder->families.count ? hashmap_get(&folder->families, name, name_parse(name).base_len) : NULL;
-}
-
 static struct family *find_or_add_family(struct follower *f, struct folder *folder, const char *base,
                                          size_t len) {
     struct family *family = hashmap_get(&folder->families, base, len);
@@ -121,8 +117,10 @@ static struct family *find_or_add_family(struct follower *f, struct folder *fold
 
     family = xcalloc(1, sizeof *family);
     family->folder = folder;
-    family->name = join_path(folder->path, base, len);
-    family->base = family->name + strlen(family->name) - len;
+    family->name = path_join(folder->path, base);
+    char *end = strrchr(family->name, '/') + 1;
+    end[len] = '\0';
+    family->base = end;
     family->is_new = true;
     hashmap_put(&folder->families, family->base, len, family);
     family_make_dirty(f, family);
@@ -156,7 +154,7 @@ static void on_event(void *context, int watch, enum folder_event event, const ch
         return;
     }
 
-    struct family *family = find_family(folder, name);
+    struct family *family = layout_find_family(folder, name);
     if (family && event == FOLDER_WRITTEN) family_wake(f, family);
     if (family && event == FOLDER_CHANGED) family_make_dirty(f, family);
 }
@@ -226,20 +224,21 @@ static void forget_matches(struct family *family) {
 
 /* path: as the pattern spells it; name: in the folder, which a link may have led to. */
 static void add_match(struct follower *f, struct folder *folder, const char *path, const char *name) {
-    struct rotated_name parsed = name_parse(name);
-    struct family *family = find_or_add_family(f, folder, name, parsed.base_len);
+    struct family *family = layout_find_family(folder, name);
+    if (!family) family = find_or_add_family(f, folder, name, name_parse(name).base_len);
+    bool is_base = !strcmp(name, family->base);
     if (!folder->watches_writes) check_folder(f, folder);
 
     if (family->walk != f->walks) forget_matches(family);
     family->walk = f->walks;
     family->matches_hash += hash_bytes(name, strlen(name), 0);
     if (family->is_new && f->walks == 1) family->first_position = f->options.first_position;
-    if (!name_is_base(&parsed)) vec_push(&family->matches, (struct match){xstrdup(name), xstrdup(path)});
+    if (!is_base) vec_push(&family->matches, (struct match){xstrdup(name), xstrdup(path)});
 
-    if (family->path && !family->is_dormant && (family->has_base || !name_is_base(&parsed))) return;
+    if (family->path && !family->is_dormant && (family->has_base || !is_base)) return;
     free(family->path);
     family->path = xstrdup(path);
-    family->has_base = name_is_base(&parsed);
+    family->has_base = is_base;
     family->is_dormant = false;
     family_note_change(f, family);
     family_make_dirty(f, family);
@@ -330,25 +329,38 @@ static void walk_patterns(struct follower *f) {
 
 /* ---- listings ---- */
 
+void listed_files_add(struct listed_files *files, const char *folder, const char *name, uint64_t inode,
+                      struct family *family) {
+    char *path = path_join(folder, name);
+    vec_push(files, (struct listed_file){path, strrchr(path, '/') + 1, inode, family});
+}
+
+void listed_files_free(struct listed_files *files) {
+    vec_each (file, files) free(file->path);
+    vec_free(files);
+}
+
+bool listed_file_is_in(const struct listed_file *file, const struct folder *folder) {
+    size_t len = strcmp(folder->path, "/") ? strlen(folder->path) : 0;
+    return file->name == file->path + len + 1 && !memcmp(file->path, folder->path, len);
+}
+
 struct lister {
     struct folder *folder;
-    struct listed_files *files; /* NULL: only the signatures are wanted */
+    struct listed_files *files;
 };
 
 static void on_listed(void *context, const char *name, uint64_t inode, enum foreign_kind kind) {
     struct lister *lister = context;
     if (kind != FOREIGN_REGULAR) return;
 
-    struct family *family = find_family(lister->folder, name);
-    if (family) family->listed_signature += hash_bytes(name, strlen(name), inode) | 1;
-    if (lister->files) vec_push(lister->files, (struct listed_file){xstrdup(name), inode, family});
+    struct family *family = layout_find_family(lister->folder, name);
+    listed_files_add(lister->files, lister->folder->path, name, inode, family);
 }
 
-/* Sets the families' listed_signature. 0, or an errno. */
-static int list_files(struct folder *folder, struct listed_files *files) {
+/* 0, or an errno. */
+static int list_own_files(struct folder *folder, struct listed_files *files) {
     struct lister lister = {folder, files};
-    hashmap_each (struct family, family, &folder->families) family->listed_signature = 0;
-
     if (foreign_list(folder->path, on_listed, &lister) != OE_IO) return 0;
     if (errno != EACCES) return errno;
 
@@ -361,6 +373,20 @@ static int list_files(struct folder *folder, struct listed_files *files) {
     return 0;
 }
 
+/* Sets the families' listed_signature. 0, or an errno. A file that is moved to an olddir meanwhile is listed
+ * twice, which makes the plan stale; in the other order it would be missed. */
+static int list_files(struct follower *f, struct folder *folder, struct listed_files *files) {
+    int reason = list_own_files(folder, files);
+    if (!reason) reason = layout_list_olddirs(f, folder, files);
+
+    hashmap_each (struct family, family, &folder->families) family->listed_signature = 0;
+    vec_each (file, files) {
+        if (file->family)
+            file->family->listed_signature += hash_bytes(file->path, strlen(file->path), file->inode) | 1;
+    }
+    return reason;
+}
+
 /* Returns how many plans it has made. */
 static int make_plans(struct follower *f, struct folder *folder, struct listed_files *files) {
     int plans = 0;
@@ -370,21 +396,23 @@ static int make_plans(struct follower *f, struct folder *folder, struct listed_f
         if (family->is_dormant) family->is_dirty = false;
         if (!family->is_dirty) continue;
 
-        family->plan = plan_make(f, family, files);
+        family->plan = plan_make(f, family, files, NULL);
         plans++;
     }
     return plans;
 }
 
-static void apply_plans(struct follower *f, struct folder *folder) {
-    bool is_listed = list_files(folder, NULL) == 0;
+static void apply_plans(struct follower *f, struct folder *folder, struct listed_files *files) {
+    struct listed_files again = {0};
+    bool may_apply = !layout_learn(f, folder, files) && list_files(f, folder, &again) == 0;
+    listed_files_free(&again);
 
     hashmap_each (struct family, family, &folder->families) {
         struct plan *plan = family->plan;
         if (!plan) continue;
 
         family->plan = NULL;
-        if (is_listed && !plan->is_stale && family->listed_signature == family->signature)
+        if (may_apply && !plan->is_stale && family->listed_signature == family->signature)
             family_apply(f, family, plan);
         else
             family_make_dirty(f, family);
@@ -396,18 +424,16 @@ static void list_folder(struct follower *f, struct folder *folder) {
     struct listed_files files = {0};
     folder->needs_listing = false;
 
-    int reason = list_files(folder, &files);
+    int reason = list_files(f, folder, &files);
     if (reason) {
         /* The dirty families stay so until the next scan. */
         hashmap_each (struct family, family, &folder->families) {
             if (!family->is_dormant) family_set_problem(family, folder->path, reason);
         }
     } else if (make_plans(f, folder, &files) > 0) {
-        apply_plans(f, folder);
+        apply_plans(f, folder, &files);
     }
-
-    vec_each (file, &files) free(file->name);
-    vec_free(&files);
+    listed_files_free(&files);
 }
 
 /* ---- scans ---- */

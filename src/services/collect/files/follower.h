@@ -2,12 +2,13 @@
  *
  *   follower -> folders -> families -> generations
  *
- * A family is one log: all files of a folder whose names have one base (names.h). A generation is the content
+ * A family is one log: all files whose names have one base (names.h, layout.h). A generation is the content
  * that the log had between two rotations. It keeps its position while its file is renamed, copied or
  * compressed.
  *
  *   files.c     the input: when to look, and whose turn it is
  *   folders.c   finds the families that the patterns match, and notices changes in their folders
+ *   layout.c    learns where else rotation puts a family's files
  *   match.c     decides which file has which generation
  *   family.c    applies that, and holds descriptors
  *   read.c      reads a family's generations
@@ -53,7 +54,8 @@ struct generation {
     /* not saved */
     int fd; /* -1: it is opened for each read */
     bool is_gzip;
-    bool is_dated;                /* its name has a date */
+    bool is_dated; /* its name has a date */
+    bool is_in_olddir;
     bool is_stray;                /* it was renamed out of its family, to a name that is not followed */
     int64_t written_ms, moved_ms; /* monotonic: when it last grew; when it last grew or was renamed */
     int64_t blocking_ms; /* monotonic: since when newer ones wait for its last line; 0: they do not */
@@ -72,6 +74,11 @@ struct family {
     bool has_base;    /* a pattern has matched the base itself, so all of the family's files are wanted */
     bool is_dormant;  /* only the patterns of an earlier run have matched it */
     VEC(struct generation *) generations; /* oldest first */
+
+    /* its layout (layout.h) */
+    bool has_inner_stamps;
+    char *olddir;       /* absolute, without links; NULL: it has none */
+    int64_t history_ms; /* since 1970: such files that were last written by then are not wanted */
 
     /* not saved */
     VEC(struct match) matches;
@@ -150,6 +157,8 @@ struct follower {
 
 /* ---- folders.c ---- */
 
+/* The caller frees it. */
+char *path_join(const char *folder, const char *name);
 /* Finds or adds the family of the file with this absolute path. */
 struct family *follower_family_of(struct follower *f, const char *path);
 /* Takes the events, and does the scans, walks and listings that are due. Returns when to call it again. */
@@ -177,6 +186,8 @@ void family_note_change(struct follower *f, struct family *family);
 const char *family_match_of(struct family *family, const char *name);
 /* A file cannot be read; reason: an errno. */
 void family_set_problem(struct family *family, const char *path, int reason);
+/* Takes all generations of another family, whose files have turned out to be its rotated ones. */
+void family_absorb(struct follower *f, struct family *family, struct family *other);
 /* Makes the family's generations what the plan says. */
 void family_apply(struct follower *f, struct family *family, struct plan *plan);
 /* Closes quiet files, says what was lost, and forgets generations that are gone. */

@@ -115,17 +115,24 @@ static bool repeats_file(struct plan *plan, struct member *member, const char *p
 static int compare_members(const void *a, const void *b) {
     const struct member *x = a, *y = b;
     int order = name_compare_age(&x->parsed, &y->parsed);
-    return order ? order : strcmp(x->name, y->name);
+    return order ? order : strcmp(x->path, y->path);
 }
 
-static void add_member(struct plan *plan, const char *name) {
+static void add_members(struct plan *plan, struct listed_files *files, bool are_guesses) {
     const struct family *family = plan->family;
-    size_t folder_len = (size_t)(family->base - family->name);
-    struct member member = {.path = xasprintf("%.*s%s", (int)folder_len, family->name, name),
-                            .parsed = name_parse(name)};
-    member.name = member.path + folder_len;
 
-    vec_push(&plan->members, member);
+    vec_each (file, files) {
+        if (file->family != family) continue;
+
+        struct member member = {xstrdup(file->path), .parsed = name_parse(file->name),
+                                .is_guess = are_guesses};
+        char base[NAME_BYTES];
+        member.name = member.path + (file->name - file->path);
+        member.is_in_olddir = !listed_file_is_in(file, family->folder);
+        member.has_inner_stamp = member.parsed.base_len != strlen(family->base) &&
+                                 name_parse_inner(file->name, &member.parsed, base);
+        vec_push(&plan->members, member);
+    }
 }
 
 /* Sizes are measured newest first, as for any turn at reading. */
@@ -141,9 +148,9 @@ static void measure_members(struct plan *plan) {
 
 /* A compressor deletes its source when it is done. A younger file with that name is not its source. */
 static bool is_being_compressed(struct plan *plan, const struct member *gzip) {
-    size_t len = strlen(gzip->name) - strlen(".gz");
+    size_t len = strlen(gzip->path) - strlen(".gz");
     vec_each (source, &plan->members) {
-        if (strlen(source->name) != len || memcmp(source->name, gzip->name, len) != 0) continue;
+        if (strlen(source->path) != len || memcmp(source->path, gzip->path, len) != 0) continue;
         return source->stat.identity.birth_ns <= gzip->stat.identity.birth_ns;
     }
     return false;
@@ -243,7 +250,6 @@ static void try_stray_path(struct plan *plan, struct fate *fate, const char *pat
 
 static void find_stray(struct plan *plan, struct fate *fate, struct listed_files *files) {
     const struct generation *g = fate->generation;
-    const struct family *family = plan->family;
     if (!is_lost(fate) || fate->is_overwritten || has_flag(fate, IS_CLOSED | IS_GONE)) return;
 
     /* An empty file that no writer is known to have had may have been the start of a copy. */
@@ -262,11 +268,8 @@ static void find_stray(struct plan *plan, struct fate *fate, struct listed_files
     if (g->path) try_stray_path(plan, fate, g->path);
     vec_each (file, files) {
         if (fate->stray_path) return;
-        if (file->inode != g->stat.identity.inode || file->family == family) continue;
-
-        char *path = xasprintf("%.*s%s", (int)(family->base - family->name), family->name, file->name);
-        try_stray_path(plan, fate, path);
-        free(path);
+        if (file->inode == g->stat.identity.inode && file->family != plan->family)
+            try_stray_path(plan, fate, file->path);
     }
 }
 
@@ -310,6 +313,11 @@ static bool is_shorter_copy(struct plan *plan, struct fate *fate, struct member 
     /* The beginning alone says little, so there must be a sign that a copy was made. */
     bool was_compressed_earlier = is_gzip(member) && member->stat.mtime_ns <= g->stat.mtime_ns;
     if (!fate->was_cut && !has_flag(fate, WAS_COPIED) && !was_compressed_earlier) return false;
+
+    /* It was made before the lines that it lacks. A later one is of a later generation that begins alike. */
+    int64_t made_ns = member->stat.mtime_ns, birth_ns = member->stat.identity.birth_ns;
+    if (birth_ns && birth_ns < made_ns) made_ns = birth_ns;
+    if (made_ns / NS_PER_SECOND > g->stat.mtime_ns / NS_PER_SECOND + 1) return false;
 
     struct content content;
     struct fingerprint print = {0};
@@ -452,10 +460,17 @@ static void classify_base(struct plan *plan, struct member *base) {
     if (family->has_base && take_print(plan, base, position, &base->print)) base->role = MEMBER_NEW;
 }
 
+/* Was it last written before the first start, or before the family has taken on its layout? */
+static bool is_from_before(const struct plan *plan, const struct member *member) {
+    int64_t written_ms = member->stat.mtime_ns / NS_PER_MS;
+    if (member->has_inner_stamp || member->is_in_olddir) return written_ms <= plan->family->history_ms;
+    return plan->family->is_new && written_ms <= plan->follower->since_ms;
+}
+
 static void classify_rotated(struct plan *plan, struct member *member) {
     struct family *family = plan->family;
     bool is_matched = family_match_of(family, member->name);
-    bool is_history = !is_matched && member->stat.mtime_ns / NS_PER_MS <= plan->follower->since_ms;
+    bool is_history = !is_matched && is_from_before(plan, member);
     if (!is_matched && !family->has_base) return;
 
     if (member->parsed.compression == NAME_OTHER_COMPRESSION) {
@@ -463,7 +478,8 @@ static void classify_rotated(struct plan *plan, struct member *member) {
         return;
     }
     if (!take_print(plan, member, 0, &member->print)) {
-        if (is_history) member->reason = 0; /* nobody has asked for it */
+        bool is_old = member->stat.mtime_ns / NS_PER_MS <= plan->follower->since_ms;
+        if (is_history || (is_old && !is_matched)) member->reason = 0; /* nobody has asked for it */
         return;
     }
 
@@ -471,10 +487,10 @@ static void classify_rotated(struct plan *plan, struct member *member) {
         member->role = MEMBER_COPY;
     } else if (is_noise(plan, member)) {
         plan->is_stale |= is_being_shredded(plan, member);
-        if (!plan->is_stale)
+        if (!plan->is_stale && !member->is_guess)
             LOG_LIMITED(LOG_WARN, "collect", "%s is left out: it has random bytes, not lines", member->path);
         member->role = MEMBER_HIDDEN;
-    } else if (!family->is_new || !is_history) {
+    } else if (!is_history) {
         bool has_position = family->is_new && is_matched && family->first_position <= member->stat.size;
         if (has_position) take_print(plan, member, family->first_position, &member->print);
         member->role = MEMBER_NEW;
@@ -527,14 +543,14 @@ static void classify_free_members(struct plan *plan) {
 
 /* ---- plans ---- */
 
-struct plan *plan_make(struct follower *f, struct family *family, struct listed_files *files) {
+struct plan *plan_make(struct follower *f, struct family *family, struct listed_files *files,
+                       struct listed_files *guesses) {
     struct plan *plan = xcalloc(1, sizeof *plan);
     plan->follower = f;
     plan->family = family;
 
-    vec_each (file, files) {
-        if (file->family == family) add_member(plan, file->name);
-    }
+    add_members(plan, files, false);
+    if (guesses) add_members(plan, guesses, true);
     if (plan->members.n > 1)
         qsort(plan->members.at, (size_t)plan->members.n, sizeof *plan->members.at, compare_members);
     measure_members(plan);
@@ -557,6 +573,13 @@ struct plan *plan_make(struct follower *f, struct family *family, struct listed_
     follow_diverging_copy(plan);
     classify_free_members(plan);
     return plan;
+}
+
+bool plan_has_new_rotated_file(struct plan *plan) {
+    vec_each (member, &plan->members) {
+        if (member->role == MEMBER_NEW && !member->is_guess && !name_is_base(&member->parsed)) return true;
+    }
+    return false;
 }
 
 void plan_free(struct plan *plan) {

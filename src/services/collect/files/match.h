@@ -7,9 +7,10 @@
 #include "services/collect/files/follower.h"
 #include "services/collect/files/names.h"
 
-/* The regular files of a folder. */
+/* The regular files of a folder, and those of its families in other folders. */
 struct listed_file {
-    char *name;
+    char *path;
+    const char *name; /* the end of that */
     uint64_t inode;
     struct family *family; /* NULL: none that is followed */
 };
@@ -17,6 +18,12 @@ struct listed_file {
 struct listed_files {
     VEC_OF(struct listed_file);
 };
+
+/* These three are in folders.c. */
+void listed_files_add(struct listed_files *files, const char *folder, const char *name, uint64_t inode,
+                      struct family *family);
+void listed_files_free(struct listed_files *files);
+bool listed_file_is_in(const struct listed_file *file, const struct folder *folder);
 
 enum member_role {
     MEMBER_UNDECIDED, /* at the end: it gets no generation */
@@ -32,6 +39,8 @@ struct member {
     char *path;
     const char *name; /* the end of that */
     struct rotated_name parsed;
+    bool has_inner_stamp, is_in_olddir;
+    bool is_guess; /* it may not be the family's (layout.c) */
     struct foreign_stat stat;
     int reason; /* an errno: it cannot be read */
 
@@ -68,9 +77,12 @@ struct plan {
     bool is_stale;              /* something has changed meanwhile, so it must not be applied */
 };
 
-/* Blocks, while it reads the files that have changed. */
-struct plan *plan_make(struct follower *f, struct family *family, struct listed_files *files);
+/* Blocks, while it reads the files that have changed. guesses: more members, for a trial; or NULL. */
+struct plan *plan_make(struct follower *f, struct family *family, struct listed_files *files,
+                       struct listed_files *guesses);
 void plan_free(struct plan *plan);
+/* Is there a new generation beside the base? Guesses do not count. */
+bool plan_has_new_rotated_file(struct plan *plan);
 /* Does the member's content match this fingerprint? */
 bool plan_member_matches(struct plan *plan, struct member *member, const struct fingerprint *print);
 

@@ -1,5 +1,6 @@
 #include "services/collect/files/names.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { NUMBER_DIGITS_MAX = 5, DATE_DIGITS_MIN = 6, SECONDS_DIGITS = 10 };
@@ -42,27 +43,45 @@ static size_t find_date(const char *name, size_t len) {
     return 0;
 }
 
-static size_t find_number(const char *name, size_t len) {
+static size_t find_number(const char *name, size_t len, const char *separators) {
     size_t digits = 0;
     while (digits < len && is_digit(name[len - 1 - digits])) digits++;
 
     if (digits == 0 || digits > NUMBER_DIGITS_MAX || digits == len) return 0;
-    return name[len - 1 - digits] == '.' ? len - 1 - digits : 0;
+    return strchr(separators, name[len - 1 - digits]) ? len - 1 - digits : 0;
+}
+
+/* Takes the stamp with which the first `len` bytes end. separators: what may stand before a number. */
+static bool take_stamp(const char *name, size_t len, const char *separators, struct rotated_name *parsed) {
+    if (len == 0 || (!is_digit(name[len - 1]) && name[len - 1] != 'Z')) return false;
+
+    size_t date = find_date(name, len), at = date ? date : find_number(name, len, separators);
+    if (!at) return false;
+
+    parsed->suffix = date ? NAME_DATED : NAME_NUMBERED;
+    parsed->base_len = at;
+    memcpy(parsed->stamp, name + at + 1, len - at - 1);
+    return true;
 }
 
 struct rotated_name name_parse(const char *name) {
     size_t len = strlen(name);
     struct rotated_name parsed = {.suffix = NAME_BARE, .compression = strip_compression(name, &len)};
-    parsed.base_len = len;
-    if (len == 0 || (!is_digit(name[len - 1]) && name[len - 1] != 'Z')) return parsed;
 
-    size_t date = find_date(name, len), at = date ? date : find_number(name, len);
-    if (!at) return parsed;
-
-    parsed.suffix = date ? NAME_DATED : NAME_NUMBERED;
-    parsed.base_len = at;
-    memcpy(parsed.stamp, name + at + 1, len - at - 1);
+    if (!take_stamp(name, len, ".", &parsed)) parsed.base_len = len;
     return parsed;
+}
+
+bool name_parse_inner(const char *name, struct rotated_name *parsed, char base[NAME_BYTES]) {
+    *parsed = name_parse(name);
+    size_t len = parsed->base_len;
+    const char *ending = memrchr(name, '.', len);
+    if (parsed->suffix != NAME_BARE || !ending || len >= NAME_BYTES) return false;
+
+    size_t stem_len = (size_t)(ending - name);
+    if (!take_stamp(name, stem_len, ".-_", parsed)) return false;
+    snprintf(base, NAME_BYTES, "%.*s%.*s", (int)parsed->base_len, name, (int)(len - stem_len), ending);
+    return true;
 }
 
 int name_compare_age(const struct rotated_name *a, const struct rotated_name *b) {

@@ -13,10 +13,10 @@
 enum name_suffix { NAME_NUMBERED, NAME_DATED, NAME_BARE };
 enum name_compression { NAME_GZIP, NAME_OTHER_COMPRESSION, NAME_UNCOMPRESSED };
 
-enum { NAME_STAMP_MAX = 40 };
+enum { NAME_STAMP_MAX = 40, NAME_BYTES = 256 };
 
 struct rotated_name {
-    size_t base_len;
+    size_t base_len; /* of an inner stamp: the bytes before its separator */
     enum name_suffix suffix;
     enum name_compression compression;
     char stamp[NAME_STAMP_MAX]; /* the number or the date */
@@ -24,6 +24,9 @@ struct rotated_name {
 
 /* name: without its folder. */
 struct rotated_name name_parse(const char *name);
+/* For a name whose stamp stands before its ending: app.1.log, app-1.log, app-2026-01-31.log.gz. `base` gets
+ * "app.log". false: it is not such a name. */
+bool name_parse_inner(const char *name, struct rotated_name *parsed, char base[NAME_BYTES]);
 /* Of two names with one base; negative: a is older. */
 int name_compare_age(const struct rotated_name *a, const struct rotated_name *b);
 

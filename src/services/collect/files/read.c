@@ -272,11 +272,11 @@ static bool wait_for_rest(struct reading *r) {
     return is_blocking;
 }
 
-/* Events name only the files of followed families. Any other is polled while it is open. */
+/* Events name only the files in the folders of followed families. Any other is polled while it is open. */
 static void watch_without_events(struct reading *r) {
     struct follower *f = r->follower;
     struct generation *g = r->generation;
-    if (g->fd < 0 || (g->path && !g->is_stray && g->stat.links == 1)) return;
+    if (g->fd < 0 || (g->path && !g->is_stray && !g->is_in_olddir && g->stat.links == 1)) return;
 
     int64_t quiet_ms = g->stat.links == 0 ? DELETED_QUIET_MS : HOLD_MS;
     if (g->path || generation_unread(g) > 0 || f->now_ms - g->moved_ms < quiet_ms) {

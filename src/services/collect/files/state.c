@@ -4,6 +4,8 @@
  *       {"name":"/var/log/app.log","path":"app.log","base":true,"dormant":false,"generations":[
  *           ["CHECKSUMS",PATH OR null,NUMBER,...],...]},...]}
  *
+ * A family that has taken on a layout also has "inner":true or "olddir":PATH, and "history":MS.
+ *
  * It is written after each batch, so a family's text is kept until the family changes. The checksums are hex
  * digits of a fixed width, so that a family's text mostly keeps its length and the others their places. A
  * path is bytes, each written as the character with that number. */
@@ -84,6 +86,9 @@ static char *family_text(struct family *family) {
     json_text(&j, "path", family->path);
     json_bool(&j, "base", family->has_base);
     json_bool(&j, "dormant", family->is_dormant);
+    if (family->has_inner_stamps) json_bool(&j, "inner", true);
+    if (family->olddir) json_text(&j, "olddir", family->olddir);
+    if (family->history_ms) json_int(&j, "history", family->history_ms);
     json_open_member(&j, "generations", '[');
     vec_each (g, &family->generations) save_generation(&j, *g);
     json_close(&j, ']');
@@ -183,6 +188,11 @@ static bool load_family(struct follower *f, const struct jvalue *object, bool ha
     family->has_base = jvalue_is(jvalue_get(object, "base"), J_TRUE);
     family->is_dormant = !has_same_patterns || jvalue_is(jvalue_get(object, "dormant"), J_TRUE);
     family->is_new = false;
+
+    family->has_inner_stamps = jvalue_is(jvalue_get(object, "inner"), J_TRUE);
+    family->olddir = load_path(jvalue_get(object, "olddir"));
+    jvalue_integer(jvalue_get(object, "history"), 0, OFFSET_MAX, &family->history_ms);
+    if (family->olddir && family->olddir[0] != '/') return false;
 
     const struct jvalue *generations = jvalue_get(object, "generations");
     for (uint32_t i = 0; i < jvalue_count(generations); i++)

@@ -1,0 +1,297 @@
+/* A layout is learned by a trial:
+ *
+ *   1. Files that would belong to a family in another layout are gathered as guesses.
+ *   2. A plan is made as if they did belong to it. It is never applied.
+ *   3. If that plan finds the live generation in one of them, the family takes on that file's layout.
+ *
+ * Other folders are searched only when a live generation has left: the one that its descriptor names, those
+ * within the log's folder, and those beside it. */
+#include "services/collect/files/layout.h"
+
+#include <errno.h>
+
+#include "base/err.h"
+#include "base/io/real_path.h"
+#include "base/log.h"
+#include "base/mem.h"
+
+enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, NEIGHBOURS_MAX = 256 };
+
+/* ---- names ---- */
+
+static struct family *find_by_last_stamp(const struct folder *folder, const char *name) {
+    return hashmap_get(&folder->families, name, name_parse(name).base_len);
+}
+
+/* Whatever its layout. */
+static struct family *find_by_inner_stamp(const struct folder *folder, const char *name) {
+    struct rotated_name parsed;
+    char base[NAME_BYTES];
+    if (!name_parse_inner(name, &parsed, base)) return NULL;
+
+    struct family *family = hashmap_get(&folder->families, base, strlen(base));
+    return family && family->has_base && !family->is_dormant ? family : NULL;
+}
+
+struct family *layout_find_family(const struct folder *folder, const char *name) {
+    if (folder->families.count == 0) return NULL;
+
+    struct family *family = find_by_inner_stamp(folder, name);
+    return family && family->has_inner_stamps ? family : find_by_last_stamp(folder, name);
+}
+
+static char *parent_of(const char *path) {
+    size_t len = (size_t)(strrchr(path, '/') - path);
+    return xstrndup(path, len ? len : 1);
+}
+
+/* ---- other folders ---- */
+
+struct paths {
+    VEC_OF(char *);
+};
+
+/* Takes the path. */
+static void add_path(struct paths *paths, char *path) {
+    vec_each (known, paths) {
+        if (strcmp(*known, path) != 0) continue;
+        free(path);
+        return;
+    }
+    vec_push(paths, path);
+}
+
+static void free_paths(struct paths *paths) {
+    vec_each (path, paths) free(*path);
+    vec_free(paths);
+}
+
+/* The listing of one folder, for the families of another. */
+struct visit {
+    struct follower *follower;
+    struct folder *home;
+    const char *path;
+    struct listed_files *files;
+};
+
+/* Not the base, and not a file that a pattern has given to a family of that folder. */
+static bool may_be_rotated_into(const struct visit *visit, const struct family *family, const char *name) {
+    const struct folder *followed = hashmap_get(&visit->follower->folders, visit->path, strlen(visit->path));
+    return strcmp(name, family->base) != 0 && !(followed && layout_find_family(followed, name));
+}
+
+static void on_file_of_olddir(void *context, const char *name, uint64_t inode, enum foreign_kind kind) {
+    struct visit *visit = context;
+    struct family *family = kind == FOREIGN_REGULAR ? layout_find_family(visit->home, name) : NULL;
+
+    if (!family || !family->olddir || strcmp(family->olddir, visit->path) != 0) return;
+    if (may_be_rotated_into(visit, family, name))
+        listed_files_add(visit->files, visit->path, name, inode, family);
+}
+
+int layout_list_olddirs(struct follower *f, struct folder *folder, struct listed_files *files) {
+    struct paths olddirs = {0};
+    int reason = 0;
+    hashmap_each (struct family, family, &folder->families) {
+        if (family->olddir) add_path(&olddirs, xstrdup(family->olddir));
+    }
+
+    /* One that is closed to the agent must not hold up the logs themselves. */
+    vec_each (path, &olddirs) {
+        if (foreign_list(*path, on_file_of_olddir, &(struct visit){f, folder, *path, files}) != OE_IO)
+            continue;
+        if (errno == EACCES)
+            LOG_LIMITED(LOG_WARN, "collect", "%s has rotated logs, and may not be listed", *path);
+        else
+            reason = errno;
+    }
+    free_paths(&olddirs);
+    return reason;
+}
+
+/* ---- step 1 ---- */
+
+static bool is_live(const struct generation *g) { return (g->flags & (IS_LIVE | IS_GONE)) == IS_LIVE; }
+
+/* The fate of the family's live generation, if its plan has no file for that; or NULL. */
+static const struct fate *find_departure(const struct family *family) {
+    if (!family->plan || family->plan->is_stale || !family->has_base) return NULL;
+
+    struct plan *plan = family->plan;
+    vec_each (fate, &plan->fates) {
+        const struct generation *g = fate->generation;
+        if (fate->member || fate->has_new_copy || !is_live(g)) continue;
+        if (!fate->is_replaced) return fate;
+
+        /* It was empty. It may have been written, copied and truncated while the follower did not run. */
+        if (!g->moved_ms && plan->members.at[plan->members.n - 1].stat.mtime_ns != g->stat.mtime_ns)
+            return fate;
+    }
+    return NULL;
+}
+
+static void guess_inner_stamps(struct folder *folder, struct listed_files *files,
+                               struct listed_files *guesses) {
+    vec_each (file, files) {
+        struct family *family = find_by_inner_stamp(folder, file->name);
+        if (!family || family->has_inner_stamps || !listed_file_is_in(file, family->folder)) continue;
+
+        /* A pattern may match the file. Then its own family would take a copy for a new log. */
+        if (family->plan || (file->family && file->family->plan))
+            listed_files_add(guesses, folder->path, file->name, file->inode, family);
+    }
+}
+
+static void on_file_of_neighbour(void *context, const char *name, uint64_t inode, enum foreign_kind kind) {
+    struct visit *visit = context;
+    struct family *family = find_by_inner_stamp(visit->home, name);
+    if (!family) family = find_by_last_stamp(visit->home, name);
+    if (kind != FOREIGN_REGULAR || !family || !find_departure(family)) return;
+
+    /* In its olddir, only an inner stamp is new. */
+    bool is_olddir = family->olddir && !strcmp(family->olddir, visit->path);
+    if (is_olddir && layout_find_family(visit->home, name) == family) return;
+
+    /* A folder with a log of the same name has that log's files. */
+    struct foreign_stat stat;
+    char *namesake = path_join(visit->path, family->base);
+    if (may_be_rotated_into(visit, family, name) && foreign_stat(namesake, &stat) == OE_NOTFOUND)
+        listed_files_add(visit->files, visit->path, name, inode, family);
+    free(namesake);
+}
+
+struct neighbours {
+    struct paths *paths;
+    const char *parent;
+};
+
+static void on_neighbour(void *context, const char *name, uint64_t inode, enum foreign_kind kind) {
+    struct neighbours *neighbours = context;
+    if (kind == FOREIGN_FOLDER && neighbours->paths->n < NEIGHBOURS_MAX)
+        add_path(neighbours->paths, path_join(neighbours->parent, name));
+}
+
+static void guess_olddirs(struct follower *f, struct folder *folder, struct listed_files *guesses) {
+    struct paths paths = {0};
+    bool has_departures = false;
+
+    hashmap_each (struct family, family, &folder->families) {
+        const struct fate *fate = find_departure(family);
+        char path[REAL_PATH_MAX];
+        has_departures |= fate != NULL;
+        if (fate && fate->is_held && !real_path_of_fd(fate->generation->fd, path))
+            add_path(&paths, parent_of(path));
+    }
+    if (!has_departures) return;
+
+    /* A judge might refuse a file beside the folder, which would end the follower. */
+    char *parent = parent_of(folder->path);
+    foreign_list(folder->path, on_neighbour, &(struct neighbours){&paths, folder->path});
+    if (!f->options.judge) foreign_list(parent, on_neighbour, &(struct neighbours){&paths, parent});
+    free(parent);
+
+    vec_each (path, &paths) {
+        if (strcmp(*path, folder->path) != 0)
+            foreign_list(*path, on_file_of_neighbour, &(struct visit){f, folder, *path, guesses});
+    }
+    free_paths(&paths);
+}
+
+/* ---- step 3 ---- */
+
+static bool is_file_of_other_log(struct plan *trial, const struct member *member) {
+    const struct generation *owner =
+        hashmap_get(&trial->follower->owners, &member->stat.identity, sizeof member->stat.identity);
+    return owner && owner->family != trial->family && !fingerprint_is_empty(&owner->print);
+}
+
+/* Nothing is known of a generation that was empty, so a file's name and time must do. They do if the file is
+ * compressed, or in a folder within the log's. */
+static bool may_have_been_empty(struct plan *trial, const struct fate *fate, const struct member *member) {
+    const struct generation *g = fate->generation;
+    const char *home = trial->family->folder->path;
+    if (!fingerprint_is_empty(&g->print) || member->role != MEMBER_NEW) return false;
+    if (plan_has_new_rotated_file(trial)) return false;
+    if (member->stat.mtime_ns / NS_PER_SECOND < g->stat.mtime_ns / NS_PER_SECOND) return false;
+    if (member->stat.mtime_ns / NS_PER_MS <= trial->follower->since_ms) return false;
+
+    if (!member->is_in_olddir) return member->parsed.compression == NAME_GZIP;
+    return !strncmp(member->path, home, strlen(home)) && member->path[strlen(home)] == '/';
+}
+
+/* Has the live generation's file, or its content, turned up in this member? */
+static bool shows_rotation(struct plan *trial, const struct fate *fate, const struct member *member) {
+    const struct generation *g = fate->generation;
+    if (file_identity_equal(&member->stat.identity, &g->stat.identity))
+        return member->fate == fate || member->was_live;
+    if (is_file_of_other_log(trial, member)) return false;
+
+    /* Logs may begin alike, so equal content counts only if it has left the base. */
+    const struct fate *departure = find_departure(trial->family);
+    if (fate->is_overwritten || (departure && departure->generation == g))
+        return member->fate == fate || member->original == g->serial ||
+               may_have_been_empty(trial, fate, member);
+
+    /* But copytruncate's copy must be known before the cut. That never has a name like worker-1.log. */
+    bool is_copy = member->role == MEMBER_COPY && !member->is_in_olddir;
+    return is_copy && (member->parsed.suffix == NAME_DATED || member->name[member->parsed.base_len] == '.');
+}
+
+/* The oldest guess that shows it; or NULL. */
+static const struct member *find_proof(struct plan *trial) {
+    vec_each (member, &trial->members) {
+        vec_each (fate, &trial->fates) {
+            if (member->is_guess && is_live(fate->generation) && shows_rotation(trial, fate, member))
+                return member;
+        }
+    }
+    return NULL;
+}
+
+static void take_on_layout(struct follower *f, struct family *family, const struct member *proof) {
+    /* Older files in that folder may have been read through their descriptors, without being known there. */
+    int64_t history_ms = proof->is_in_olddir ? proof->stat.mtime_ns / NS_PER_MS - 1 : f->since_ms;
+    if (history_ms > family->history_ms) family->history_ms = history_ms;
+    if (proof->is_in_olddir) {
+        free(family->olddir);
+        family->olddir = parent_of(proof->path);
+    }
+
+    /* The files that patterns match have been logs of their own so far. */
+    family->has_inner_stamps |= proof->has_inner_stamp;
+    hashmap_each (struct family, other, &family->folder->families) {
+        if (proof->has_inner_stamp && find_by_inner_stamp(family->folder, other->base) == family)
+            family_absorb(f, family, other);
+    }
+
+    f->needs_walk = true;
+    f->walk_due_ms = 0;
+    family_note_change(f, family);
+    family_make_dirty(f, family);
+}
+
+static bool has_guesses(const struct family *family, struct listed_files *guesses) {
+    vec_each (guess, guesses) {
+        if (guess->family == family) return true;
+    }
+    return false;
+}
+
+bool layout_learn(struct follower *f, struct folder *folder, struct listed_files *files) {
+    struct listed_files guesses = {0};
+    bool has_changed = false;
+    guess_inner_stamps(folder, files, &guesses);
+    guess_olddirs(f, folder, &guesses);
+
+    hashmap_each (struct family, family, &folder->families) {
+        if (family->is_new || !has_guesses(family, &guesses)) continue;
+
+        struct plan *trial = plan_make(f, family, files, &guesses);
+        const struct member *proof = trial->is_stale ? NULL : find_proof(trial);
+        if (proof) take_on_layout(f, family, proof);
+        has_changed |= proof || trial->is_stale || (family->plan && family->plan->is_stale);
+        plan_free(trial);
+    }
+    listed_files_free(&guesses);
+    return has_changed;
+}

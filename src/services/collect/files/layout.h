@@ -1,0 +1,24 @@
+/* Where rotation puts a log's files. Those in its own folder with the stamp at the end, app.log.1, always
+ * belong to its family. There are two more layouts:
+ *
+ *   app.1.log, app-2026-01-31-1.log.gz   an inner stamp: logrotate's `extension`, log4j, logback
+ *   old/app.log.1                        another folder: logrotate's `olddir`
+ *
+ * Such a name proves nothing, since worker.1.log may be a log of its own. So a family takes on a layout only
+ * when its live generation has turned up in such a file, and keeps it from then on. */
+#ifndef OTTLA_SERVICES_COLLECT_FILES_LAYOUT_H
+#define OTTLA_SERVICES_COLLECT_FILES_LAYOUT_H
+
+#include "services/collect/files/match.h"
+
+/* The family that a name in this folder belongs to; or NULL. */
+struct family *layout_find_family(const struct folder *folder, const char *name);
+
+/* Adds the files that the folder's families have in other folders. 0, or an errno. */
+int layout_list_olddirs(struct follower *f, struct folder *folder, struct listed_files *files);
+
+/* Call it between making the folder's plans and applying them. true: they must not be applied, because a
+ * family has taken on a layout, or the files have changed meanwhile. */
+bool layout_learn(struct follower *f, struct folder *folder, struct listed_files *files);
+
+#endif
