@@ -213,6 +213,7 @@ def options():
         for words, file, text in [
             (["a"], "", "--topic is missing"),
             (["-t", "a b", "a"], "", "a name has"),
+            (["-t", "t", "--offsets-topic", "", "a"], "", "a name has"),
             (["-t", "t"], "", "nothing to collect"),
             (["-t", "t", "-"], "", "ottla produce"),
             (["-t", "t", "--multiline", "(", "a"], "", "missing closing )"),
@@ -255,14 +256,27 @@ def logins_and_rights():
         host.write("a.log", [b"as alice"])
         login = ["a.log", "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN", "-X", "sasl.username=alice", "-X"]
         check("password" in (said := host.once(*login, "sasl.password=wrong", status=1)), said)
-        check("needs Write and Read" in (said := host.once(*login, "sasl.password=secret", status=1)), said)
+        check("needs Write on topic" in (said := host.once(*login, "sasl.password=secret", status=1)), said)
 
-        host.ottla("acl", "add", "alice", "write,read", "topic", host.topic)
+        host.ottla("topic", "create", "offsets", "-p", 1)
+        host.ottla("acl", "add", "alice", "read", "topic", "offsets")
+        host.ottla("acl", "add", "alice", "write", "topic", host.topic)
         host.ottla("acl", "add", "alice", "read", "group", "ottla-collect-*")
         host.ottla("acl", "add", "alice", "write", "transactional-id", "ottla-collect-*")
         host.write("password", [b"secret"])
-        host.once("a.log", "--login", "alice", "--login-file", "password")
+        login = ["a.log", "--login", "alice", "--login-file", "password"]
+        check("(--offsets-topic)" in (said := host.once(*login, "--timeout-ms", 1000, status=1)), said)
+        host.once(*login, "--offsets-topic", "offsets")
         host.expect({"a.log": [b"as alice"]})
+
+        # The option may be added to an agent that has committed without it.
+        host.ottla("acl", "add", "alice", "read", "topic", host.topic)
+        shutil.rmtree(host.state)
+        host.once(*login)
+        for line in (b"one", b"two"):
+            host.write("a.log", [line])
+            equal(host.once(*login, "--offsets-topic", "offsets"), "", "what it says")
+        host.expect({"a.log": [b"as alice", b"as alice", b"one", b"two"]})
 
 
 @case(seconds=300, needs=())

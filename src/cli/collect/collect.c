@@ -134,13 +134,17 @@ static bool is_name(const char *text, size_t most) {
     return len > 0 && len <= most && !text[len] && strcmp(text, ".") != 0 && strcmp(text, "..") != 0;
 }
 
+static int check_topic(const char *option, const char *topic) {
+    if (!topic || is_name(topic, TOPIC_MAX)) return 0;
+    return cli_wrong_usage("--%s '%s': a name has 1 to %d letters, digits, '.', '_' and '-'", option, topic,
+                           TOPIC_MAX);
+}
+
 static int read_topic(struct collect *run) {
     const char *topic = run->agent.topic = collect_setting(run->cli, "topic");
     if (!topic)
         return cli_wrong_usage("--topic is missing (collect.topic in a file); see `ottla collect --help`");
-    if (is_name(topic, TOPIC_MAX)) return 0;
-    return cli_wrong_usage("--topic '%s': a name has 1 to %d letters, digits, '.', '_' and '-'", topic,
-                           TOPIC_MAX);
+    return check_topic("topic", topic);
 }
 
 static int read_state_folder(struct collect *run) {
@@ -164,7 +168,9 @@ static int read_state_folder(struct collect *run) {
 
 static int read_options(struct collect *run) {
     struct agent_options *o = &run->agent;
+    o->offsets_topic = collect_setting(run->cli, "offsets-topic");
     int status = read_topic(run);
+    if (!status) status = check_topic("offsets-topic", o->offsets_topic);
     if (status) return status;
     if (run->cli->json) return cli_wrong_usage("--json goes with --status");
 
@@ -264,6 +270,8 @@ static const struct cli_option options[] = {
     {0, "journal", NULL, "follow this machine's journal"},
     {0, "journal-dir", "DIR", "follow the journal whose files are there instead", NULL, HINT_DIR},
     {0, "host", "NAME", "for the header `host` and the key (this machine's name)"},
+    {0, "offsets-topic", "TOPIC", "an empty topic that it may read, so that it need not read the logs'", NULL,
+     HINT_TOPIC},
     {0, "metrics", "HOST:PORT", "serve metrics for Prometheus there, at /metrics"},
     {0, "status", NULL, "show what the agent with this state follows, and how far behind it is"},
     {0},
@@ -276,7 +284,7 @@ static const struct cli_example examples[] = {
     {"ottla collect -t pods --format cri '/var/log/pods/*/*/*.log'",
      "the output of a Kubernetes node's containers"},
     {"ottla collect -t system --journal --syslog udp://:514", "the journal, and what devices send, as JSON"},
-    {"ottla collect --config-file /etc/ottla/collect.properties --status", "what the service follows"},
+    {"ottla collect --state /var/lib/ottla-collect --status", "what the service follows"},
     {0},
 };
 

@@ -330,7 +330,8 @@ static int start(struct agent *a) {
     int err = agent_store_open(o->state_folder, o->topic, o->host, &a->store, a->error);
     if (err) return err;
 
-    delivery_init(&a->delivery, o->client, o->request_timeout_ms, o->topic, agent_store_id(a->store));
+    delivery_init(&a->delivery, o->client, o->request_timeout_ms, o->topic, o->offsets_topic,
+                  agent_store_id(a->store));
     status_init(&a->status, o->topic, agent_store_id(a->store));
     for (; a->inputs_n < o->openers_n; a->inputs_n++) {
         err = open_input(a, a->inputs_n, &a->inputs[a->inputs_n], a->error);

@@ -21,6 +21,7 @@ struct agent_options {
     struct client *client;
     int request_timeout_ms; /* the client's */
     const char *topic, *host, *state_folder;
+    const char *offsets_topic; /* for which it commits its group's offset; NULL: `topic` */
     const struct agent_opener *openers;
     int openers_n;
     const char *metrics_address; /* HOST:PORT; NULL: there are no metrics */

@@ -27,9 +27,10 @@ enum {
 };
 
 void delivery_init(struct delivery *d, struct client *client, int timeout_ms, const char *topic,
-                   const char *id) {
+                   const char *offsets_topic, const char *id) {
     *d = (struct delivery){.admin = {.client = client, .timeout_ms = timeout_ms},
                            .topic = topic,
+                           .offsets_topic = offsets_topic ? offsets_topic : topic,
                            .id = id,
                            .record_max = RECORD_MAX_DEFAULT};
     arena_init(&d->admin.arena, ARENA_MAX);
@@ -53,12 +54,16 @@ int32_t delivery_value_max(const struct delivery *d, const char *host) {
 /* ---- errors ---- */
 
 static int explain_missing_right(const struct delivery *d, int16_t code, struct strbuf *why) {
-    strbuf_addf(
-        why,
-        "the cluster says %s: the agent needs Write and Read on topic %s, Read on group %s, and Write on "
-        "the transactional id of that name",
-        kerr_name(code), d->topic, d->id);
+    strbuf_addf(why,
+                "the cluster says %s: the agent needs Write on topic %s, Read on topic %s (--offsets-topic), "
+                "Read on group %s, and Write on the transactional id of that name",
+                kerr_name(code), d->topic, d->offsets_topic, d->id);
     return OE_INVALID;
+}
+
+static int explain_missing_topic(const char *topic, struct strbuf *why) {
+    strbuf_addf(why, "there is no topic %s; `ottla topic create %s` makes it", topic, topic);
+    return OE_AGAIN;
 }
 
 static int explain(const struct delivery *d, int16_t code, struct kstr message, struct strbuf *why) {
@@ -69,9 +74,7 @@ static int explain(const struct delivery *d, int16_t code, struct kstr message, 
     case KERR_GROUP_AUTHORIZATION_FAILED:
     case KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
     case KERR_CLUSTER_AUTHORIZATION_FAILED: return explain_missing_right(d, code, why);
-    case KERR_UNKNOWN_TOPIC_OR_PARTITION:
-        strbuf_addf(why, "there is no topic %s; `ottla topic create %s` makes it", d->topic, d->topic);
-        return OE_AGAIN;
+    case KERR_UNKNOWN_TOPIC_OR_PARTITION: return explain_missing_topic(d->topic, why);
     case KERR_NETWORK_EXCEPTION:
         strbuf_adds(why, *client_why(d->admin.client) ? client_why(d->admin.client)
                                                       : "the cluster does not answer");
@@ -90,8 +93,8 @@ static int explain(const struct delivery *d, int16_t code, struct kstr message, 
 /* ---- connecting ---- */
 
 /* As for any producer, the cluster may create the topic. */
-static int find_topic(struct delivery *d, struct strbuf *why) {
-    struct metadata_request_metadata_request_topic topic = {.name = kstr_of(d->topic)};
+static int find_topic(struct delivery *d, const char *name, struct strbuf *why) {
+    struct metadata_request_metadata_request_topic topic = {.name = kstr_of(name)};
     struct metadata_request request = {.topics = &topic, .topics_n = 1, .allow_auto_topic_creation = true};
     struct metadata_response response;
 
@@ -106,6 +109,7 @@ static int find_topic(struct delivery *d, struct strbuf *why) {
 
     int16_t code = KERR_UNKNOWN_SERVER_ERROR;
     if (response.topics_n == 1) code = response.topics->error_code;
+    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return explain_missing_topic(name, why);
     return code ? explain(d, code, KSTR_NULL, why) : 0;
 }
 
@@ -134,22 +138,29 @@ static void read_topic_config(struct delivery *d) {
     d->was_too_large = false;
 }
 
+/* The newer of both topics' tags, since an earlier run may have had no offsets topic. */
 static int16_t ask_tag(struct delivery *d, struct state_tag *tag) {
-    struct position position = {.topic = kstr_of(d->topic), .metadata = KSTR_NULL};
-    int16_t code = positions_ask_committed(&d->admin, d->id, &position, 1);
+    struct position positions[] = {{.topic = kstr_of(d->topic), .metadata = KSTR_NULL},
+                                   {.topic = kstr_of(d->offsets_topic), .metadata = KSTR_NULL}};
+    int32_t n = positions_sort(positions, 2);
+    int16_t code = positions_ask_committed(&d->admin, d->id, positions, n);
     *tag = (struct state_tag){.number = -1};
 
     /* An offset without a nonce was set by somebody else, as by `ottla group reset`. */
-    if (code || position.committed < 0 || position.metadata.len != STATE_NONCE_DIGITS) return code;
-    tag->number = position.committed;
-    memcpy(tag->nonce, position.metadata.s, STATE_NONCE_DIGITS);
-    return 0;
+    for (int32_t i = 0; i < n && !code; i++) {
+        if (positions[i].committed <= tag->number || positions[i].metadata.len != STATE_NONCE_DIGITS)
+            continue;
+        tag->number = positions[i].committed;
+        memcpy(tag->nonce, positions[i].metadata.s, STATE_NONCE_DIGITS);
+    }
+    return code;
 }
 
 int delivery_connect(struct delivery *d, struct state_tag *committed, struct strbuf *why) {
     drop_producer(d);
     arena_reset(&d->admin.arena);
-    int err = find_topic(d, why);
+    int err = find_topic(d, d->topic, why);
+    if (!err && d->offsets_topic != d->topic) err = find_topic(d, d->offsets_topic, why);
     if (err) return err;
     read_topic_config(d);
 
@@ -291,7 +302,7 @@ static int write_entries(struct delivery *d, struct agent_batch *batch, int16_t 
 /* ---- transactions ---- */
 
 static int16_t commit_with_tag(struct delivery *d, const struct state_tag *tag) {
-    struct producer_offset offset = {kstr_of(d->topic), 0, tag->number, kstr_of(tag->nonce)};
+    struct producer_offset offset = {kstr_of(d->offsets_topic), 0, tag->number, kstr_of(tag->nonce)};
     int16_t code = producer_commit_offsets(
         d->producer,
         &(struct producer_offsets){.group = d->id, .member = "", .generation = -1, .at = &offset, .n = 1});

@@ -1,6 +1,6 @@
 /* The agent's side of the cluster: a batch and the tag of its state go into one transaction. The tag is the
- * offset and its metadata that the agent's own group commits for the topic's first partition. One owner;
- * blocks.
+ * offset and its metadata that the agent's own group commits for the first partition of the offsets topic.
+ * That needs the right to read that topic, so it may be another than the records'. One owner; blocks.
  *
  * Errors come with one line in *why:
  *
@@ -17,6 +17,7 @@
 struct delivery {
     struct admin admin;
     const char *topic, *id;    /* borrowed; id: the transactional id, and the group */
+    const char *offsets_topic; /* borrowed; it may be `topic` */
     struct producer *producer; /* NULL: delivery_connect comes next */
     int32_t record_max;        /* bytes, as max.message.bytes counts them */
     bool was_too_large;        /* the last failure was a record within that */
@@ -24,9 +25,9 @@ struct delivery {
     bool has_told_of_compaction;
 };
 
-/* The client is borrowed. */
+/* The client is borrowed. offsets_topic: NULL for `topic`. */
 void delivery_init(struct delivery *d, struct client *client, int timeout_ms, const char *topic,
-                   const char *id);
+                   const char *offsets_topic, const char *id);
 void delivery_free(struct delivery *d);
 
 /* Fences earlier producers with the id, which ends their transaction, and then asks for the tag. */

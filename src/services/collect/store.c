@@ -432,7 +432,11 @@ static struct state_tag recall_tag(struct agent_store *s) {
 
 int agent_store_choose(struct agent_store *s, const struct state_tag *committed, struct strbuf *error) {
     bool is_behind = committed->number >= 0 && committed->number < newest_slot(s)->tag.number - 1;
-    if (is_behind) LOG_WARN("collect", STORE_LOST_COMMITS);
+    if (is_behind)
+        LOG_WARN("collect", STORE_LOST_COMMITS);
+    else if (committed->number >= 0 && committed->number < s->marked.number)
+        LOG_WARN("collect",
+                 "the cluster does not know the last commit of this agent, so that batch is sent again");
 
     struct state_tag tag = committed->number >= 0 && !is_behind ? *committed : recall_tag(s);
     struct slot *slot = &s->slots[tag.number % 2], *other = &s->slots[slot == s->slots], *before = s->chosen;
