@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/collect/collect.h"
 #include "cli/command.h"
 #include "cli/connector/connector.h"
 #include "cli/suggest.h"

@@ -1,6 +1,4 @@
 /* `ottla collect`: turns the options into inputs, and runs the agent (services/collect/agent.h). */
-#include "cli/collect/collect.h"
-
 #include <signal.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -13,6 +11,7 @@
 #include "cli/client_config.h"
 #include "cli/collect/settings.h"
 #include "cli/collect/show.h"
+#include "cli/command.h"
 #include "cli/outside.h"
 #include "client/security.h"
 #include "services/collect/agent.h"
