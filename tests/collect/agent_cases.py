@@ -7,10 +7,7 @@ import os
 import pty
 import select
 import shutil
-import socket
-import struct
 import subprocess
-import threading
 import urllib.request
 
 from lib import bound
@@ -18,54 +15,15 @@ from lib.broker import Broker, free_port, ottla_binary
 from lib.case import ROOT, Skip, case, check, equal, main, run
 from lib.certificates import Secured
 from lib.collect import PATIENCE, SMALL, Host, numbered
+from lib.proxy import Proxy
 from lib.sasl import Guarded
-
-END_TXN = 26
-
-
-class Proxy:
-    """Stands before a broker. When it is armed, the next EndTxn or its answer is lost, and so is everything after that."""
-
-    def __init__(self):
-        self.listener = socket.create_server(("127.0.0.1", free_port()))
-        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
-        self.loses = None  # "request" or "answer"
-        self.is_down = False
-
-    def serve(self, port):
-        while True:
-            client, _ = self.listener.accept()
-            threading.Thread(target=self.relay, args=(client, port), daemon=True).start()
-
-    def relay(self, client, port):
-        def frame(source):
-            size = source.recv(4, socket.MSG_WAITALL)
-            return size + source.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL)
-
-        with client, contextlib.suppress(OSError, struct.error), socket.create_connection(("127.0.0.1", port)) as broker:
-            while (request := frame(client)) and not self.is_down:
-                loses = self.loses if struct.unpack_from(">h", request, 4)[0] == END_TXN else None
-                if loses != "request":
-                    broker.sendall(request)
-                    answer = frame(broker)
-                if loses:
-                    self.loses, self.is_down = None, True
-                    return
-                client.sendall(answer)
 
 
 @case(seconds=300, needs=())
 def a_commit_without_an_answer():
     """It may have happened or not. The agent finds out, and so does the next one."""
-    proxy = Proxy()
     with Broker("ottla", extra=SMALL) as broker:
-        with open(broker.properties, "a", encoding="utf-8") as properties:
-            behind = free_port()
-            properties.write(f"listeners=PLAINTEXT://{broker.bootstrap},BEHIND://127.0.0.1:{behind},CONTROLLER://127.0.0.1:{broker.controller_port}\n"
-                             f"advertised.listeners=PLAINTEXT://{broker.bootstrap},BEHIND://{proxy.address}\n"
-                             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BEHIND:PLAINTEXT,CONTROLLER:PLAINTEXT\n")
-        threading.Thread(target=proxy.serve, args=(behind,), daemon=True).start()
-
+        proxy = Proxy(broker)
         with Host(broker.start()) as host:
             host.address, lines = proxy.address, [b"first"]
             host.write("a.log", lines)

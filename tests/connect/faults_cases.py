@@ -11,6 +11,7 @@ from lib.broker import Broker, free_port
 from lib.case import case, check, equal, frozen, main, wait_for
 from lib.connect import PATIENCE, STRINGS, Connect, ConnectWeb, route
 from lib.nodes import BOTH, Nodes
+from lib.proxy import Proxy
 from lib.web import NodeWeb
 from lib.wire import Connection
 
@@ -169,6 +170,49 @@ def a_frozen_worker_wakes_up():
                     wait_for(lambda source=source: fence(broker, f"{GROUP}-in-{source}-0"), "the successor to be fenced")
                     load.wait_stored(other)
         load.check_lines(webs[0])
+
+
+@case(seconds=600, needs=())
+def a_commit_without_an_answer():
+    """It may have happened or not. If not, its open transaction hides the newer offsets of another source, which must wait."""
+    never_aborts = {"transaction.abort.timed.out.transaction.cleanup.interval.ms": 3600000}
+    lines = {"near": [], "far": []}
+
+    def append(name, line):
+        lines[name].append(line)
+        with open(os.path.join(files, name), "a", encoding="ascii") as file:
+            file.write(f"{line}\n")
+
+    def check_lines(name):
+        equal([r["value"] for r in near.wait_records(name, len(lines[name]))], lines[name], f"the lines of {name}")
+
+    with tempfile.TemporaryDirectory() as temporary, Broker("ottla", extra=never_aborts) as broker, contextlib.ExitStack() as stack:
+        files, proxy = os.path.realpath(temporary), Proxy(broker)
+        broker.start()
+        near, far = (
+            stack.enter_context(ConnectWeb(address, {"ottla.connect.host.name": host, "ottla.connect.allowed.paths": files}))
+            for host, address in (("near", broker.bootstrap), ("far", proxy.address))
+        )
+        for name, connect in (("near", near), ("far", far)):
+            append(name, "first")
+            connect.create(name, {"connector.class": "FileStreamSource", "file": os.path.join(files, name), "topic": name, **STRINGS})
+            check_lines(name)
+
+        for loses in ("answer", "request"):
+            proxy.loses = loses
+            append("far", loses)
+            wait_for(lambda: proxy.is_down, "the commit to be lost", PATIENCE)
+            append("near", loses)
+            check_lines("near")
+            near.restart("near")
+            if loses == "request":
+                check("left a transaction open" in near.expect(503, "GET", route("near", "/offsets"))["message"], "hidden offsets")
+                near.wait_trace("near", "left a transaction open")
+
+            proxy.is_down = False
+            for name in lines:
+                append(name, "next")
+                check_lines(name)
 
 
 def fence(broker, transactional_id):

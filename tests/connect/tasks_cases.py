@@ -6,11 +6,12 @@ import pathlib
 import subprocess
 
 from lib.broker import ottla_binary
-from lib.case import case, check, equal, main, wait_for
+from lib.case import case, check, equal, main, run, wait_for
 from lib.connect import PATIENCE, PLAIN_JSON, STRINGS, ConnectNode, ConnectWeb, route
 from lib.http_mock import HttpMock, response
 from lib.sasl import Guarded
 from lib.web import AUTHORIZER, SCRAM, allow
+from lib.wire import Connection, errors_in
 
 CONTEXT = "__connect.errors."
 DEAD_LETTERS = {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead",
@@ -59,6 +60,7 @@ def bad_records_of_a_sink():
             check("offset 1 of t, partition 0" in trace and "VALUE_CONVERTER" in trace, trace)
             equal((committed(node, "out"), [r.body for r in target.requests]), ([1], [b'"one"']), "before the bad record")
             equal(node.status("out")["connector"]["state"], "RUNNING", "the connector of a failed task")
+            wait_progress(node, "out", lag=4)
             equal(node.restart("out")["tasks"][0]["state"], "RESTARTING", "the answer to a restart")
 
         node.change("out", {**DEAD_LETTERS, "errors.log.enable": "true", "errors.log.include.messages": "true"})
@@ -160,7 +162,10 @@ def pausing_stopping_and_offsets():
         node.stop("out")
         alter("in", {"filename": source}, {"position": {"nested": 1}}, 400)
         alter("in", {"filename": source}, {"position": 4})
-        alter("out", {"kafka_topic": "none", "kafka_partition": 0}, {"kafka_offset": 0}, 400)
+        before = node.offsets("out")
+        half = [{"partition": {"kafka_topic": topic, "kafka_partition": 0}, "offset": {"kafka_offset": 0}} for topic in ("t", "none")]
+        node.expect(400, "PATCH", route("out", "/offsets"), {"offsets": half})
+        equal(node.offsets("out"), before, "the offsets after a request that is half wrong")
         alter("out", {"kafka_topic": "u", "kafka_partition": 0}, None)
         equal([node.status(name)["tasks"] for name in ("in", "out")], [[], []], "the tasks of stopped connectors")
         node.resume("out")
@@ -199,6 +204,74 @@ def a_rebalance_takes_a_waiting_batch_away():
         node.produce("t", ["new"])
         wait_for(lambda: committed(node, "out") == [2], "the task to have the partition again", PATIENCE, 0.2)
         equal([b"new" in r.body for r in target.requests[attempts:]], [True], "what the target has taken")
+
+
+@case(seconds=300, needs=())
+def a_batch_that_is_read_again_has_no_second_dead_letter():
+    status = [503]
+    with ConnectNode() as node, HttpMock(lambda _: response(status[0])) as target:
+        node.produce("t", ["{broken", "1"])
+        node.create("out", {"connector.class": "HttpSink", "http.api.url": target.url, "topics.regex": "t|u", **PLAIN_JSON, **DEAD_LETTERS})
+        node.wait_trace("out", "503")
+
+        node.produce("u", ["2"])  # a new topic is a rebalance
+        wait_progress(node, "out", lag=3)
+        status[0] = 200
+        wait_progress(node, "out", records=2, skipped=1, lag=0)
+        equal(values(node.records("dead")), ["{broken"], "the dead letters")
+
+
+@case(seconds=300, needs=())
+def records_that_are_gone_are_told():
+    """A paused sink shows its lag, and stays in its group. Of what it then finds, some is deleted, and some damaged for good."""
+    with ConnectNode() as node:
+        sink = node.path("out")
+        node.produce("t", ["read"])
+        node.create("out", {"connector.class": "FileStreamSink", "file": sink, "topics": "t", **STRINGS})
+        wait_lines(sink, ["read"])
+        node.pause("out")
+        node.wait_tasks("out", "PAUSED")
+        for line in ("deleted", "kept", "damaged", "last"):
+            node.produce("t", [line])
+        wait_progress(node, "out", lag=4)
+
+        with Connection(node.bootstrap) as connection:
+            [group] = connection.call("DescribeGroups", 5, groups=["connect-out"])["groups"]
+            equal(group["groupState"], "Stable", "the group, whose offsets would expire if it were empty")
+            first = [{"name": "t", "partitions": [{"partitionIndex": 0, "offset": 2}]}]
+            equal(errors_in(connection.call("DeleteRecords", 2, topics=first, timeoutMs=20000)), {0}, "DeleteRecords")
+
+        [path] = pathlib.Path(node.broker.data, "t-0").glob("*.log")
+        with open(path, "r+b") as segment:
+            segment.seek(segment.read().index(b"damaged"))
+            segment.write(b"D")
+        scrub = [ottla_binary(), "log", "scrub", "-b", node.bootstrap]
+        run(scrub, status=1)
+        wait_for(lambda: "lost" in run([*scrub, "--status", "--json"], status=None), "the node to give the record up", PATIENCE, 0.2)
+
+        node.resume("out")
+        wait_lines(sink, ["read", "kept", "last"])
+        wait_progress(node, "out", skipped=2, lag=0)
+        node.broker.wait_for_log("without the offsets 1 to 1 of t, partition 0: they were deleted")
+        node.broker.wait_for_log("without the offsets 3 to 3 of t, partition 0: they were damaged")
+
+
+@case(seconds=300, needs=())
+def a_topic_is_created_again_while_its_sink_waits():
+    """The new topic has the old one's next offset, but that is not its first record."""
+    status = [503]
+    with ConnectNode() as node, HttpMock(lambda _: response(status[0])) as target:
+        node.produce("t", ["old"])
+        no_rebalance = {"consumer.override.metadata.max.age.ms": "3600000"}
+        node.create("out", {"connector.class": "HttpSink", "http.api.url": target.url, "topics": "t", **STRINGS, **no_rebalance})
+        node.wait_trace("out", "503")
+
+        equal(node.web.v3("topics/t", "DELETE")[0], 204, "deleting the topic")
+        wait_for(lambda: node.web.v3("topics/t")[0] == 404, "the topic to be gone")
+        node.produce("t", ["first", "second"])
+        status[0] = 200
+        wait_for(lambda: committed(node, "out") == [2], "the new topic to be read", PATIENCE, 0.2)
+        equal([r.body for r in target.requests if b"old" not in r.body], [b'"first"', b'"second"'], "what the target has seen of it")
 
 
 @case(seconds=300, needs=())

@@ -6,6 +6,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/fetch.h"
+#include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 
 enum {
@@ -143,6 +144,13 @@ static void deliver_record(void *ctx, const struct record *record) {
     reader->fetch.to = record->offset;
 }
 
+static void tell_of_hole(void *ctx, const uint8_t *batch) {
+    const struct partition_reader *reader = ctx;
+    if (batch_is_hole(batch))
+        reader->poll->add_hole(reader->poll, reader->position, batch_base_offset(batch),
+                               batch_last_offset(batch));
+}
+
 /* Returns whether the partition has more. */
 static bool read_partition(struct fetcher_poll *poll, struct position *at,
                            const struct fetch_response_partition_data *data) {
@@ -161,6 +169,7 @@ static bool read_partition(struct fetcher_poll *poll, struct position *at,
     struct admin_fetch *fetch = &reader.fetch;
     *fetch = (struct admin_fetch){
         .from = at->taken, .to = INT64_MAX, .each = deliver_record, .ctx = &reader, .passes_holes = true};
+    if (poll->add_hole) fetch->each_batch = tell_of_hole;
     admin_fetch_read(fetch, data);
 
     int64_t next = fetch->next < fetch->to ? fetch->next : fetch->to;

@@ -39,6 +39,9 @@ struct fetcher_poll {
     /* A damaged batch, which begins at `offset`, has been passed up to and including `last_offset`. */
     void (*add_damage)(struct fetcher_poll *poll, const struct position *at, int64_t offset,
                        int64_t last_offset);
+    /* The same for records that the cluster has given up (kafka/record/hole.h). May be NULL. */
+    void (*add_hole)(struct fetcher_poll *poll, const struct position *at, int64_t offset,
+                     int64_t last_offset);
     /* the result; zero at first */
     bool is_full;
     int16_t error; /* Kafka's code for a problem that waiting does not fix */

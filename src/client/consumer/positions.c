@@ -81,6 +81,7 @@ static bool note_leader(struct position *one, const struct uuid *topic_id,
     bool is_same_topic = !uuid_is_zero(topic_id) && uuid_equal(topic_id, &one->topic_id);
     if (is_same_topic && told->leader_epoch < one->leader_epoch) return false;
 
+    if (!is_same_topic && !uuid_is_zero(topic_id) && !uuid_is_zero(&one->topic_id)) one->is_recreated = true;
     one->leader = told->leader_id;
     one->leader_epoch = told->leader_epoch;
     one->topic_id = *topic_id;

@@ -20,6 +20,7 @@ struct position {
      * former leader refuses the fetch instead of calling the offset out of range (KIP-320). */
     int32_t leader_epoch;
     struct uuid topic_id;
+    bool is_recreated; /* the id has changed, so `offset` is of a deleted topic; the owner clears it */
 };
 
 static inline bool position_has_moved(const struct position *one) {

@@ -14,11 +14,13 @@ void connect_memo_free(struct connect_memo *memo) {
     arena_free(&memo->arena);
 }
 
+void connect_memo_clear(struct connect_memo *memo) {
+    connect_memo_free(memo);
+    connect_memo_init(memo);
+}
+
 void *connect_memo_add(struct connect_memo *memo, const void *key, size_t key_len, size_t size) {
-    if (memo->arena.used > MEMO_ENOUGH) {
-        connect_memo_free(memo);
-        connect_memo_init(memo);
-    }
+    if (memo->arena.used > MEMO_ENOUGH) connect_memo_clear(memo);
 
     const void *own_key = arena_memdup(&memo->arena, key, key_len);
     void *entry = arena_calloc(&memo->arena, 1, size);

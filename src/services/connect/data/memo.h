@@ -1,5 +1,5 @@
-/* Remembers what has been derived from a schema or a topic. When it has grown large, it forgets everything,
- * so an entry is valid only until the next one is added. One owner. */
+/* Remembers what has been derived from a schema, a topic or a record. When it has grown large, it forgets
+ * everything, so an entry is valid only until the next one is added. One owner. */
 #ifndef OTTLA_SERVICES_CONNECT_DATA_MEMO_H
 #define OTTLA_SERVICES_CONNECT_DATA_MEMO_H
 
@@ -13,6 +13,7 @@ struct connect_memo {
 
 void connect_memo_init(struct connect_memo *memo);
 void connect_memo_free(struct connect_memo *memo);
+void connect_memo_clear(struct connect_memo *memo);
 
 /* NULL: there is none. */
 static inline const void *connect_memo_get(const struct connect_memo *memo, const void *key, size_t key_len) {

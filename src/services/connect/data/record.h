@@ -13,8 +13,9 @@ struct connect_value {
         int64_t integer;
         double real;
         struct kstr text; /* of a string, bytes, a number or JSON. A string may be invalid UTF-8 */
-        /* An array has n items. A struct has one for each field of its schema, which it never lacks. A map
-         * has 2 * n: a key, then its value. JSON's objects without a schema are maps, in their order. */
+        /* There are n items. A struct has one for each field of its schema, which it never lacks. A map has
+         * two for each entry: its key, then its value. JSON's objects without a schema are maps, in their
+         * order. */
         struct {
             const struct connect_value *items;
             int32_t n;

@@ -125,11 +125,8 @@ int connect_dead_letters_flush(struct connect_dead_letters *letters, struct conn
         err = OE_CLOSED;
         if (!connect_run_wait(letters->run, error)) break;
     }
-    connect_dead_letters_discard(letters);
-    return err;
-}
 
-void connect_dead_letters_discard(struct connect_dead_letters *letters) {
     letters->pending.n = 0;
     arena_reset(&letters->memory);
+    return err;
 }

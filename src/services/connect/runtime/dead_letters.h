@@ -20,12 +20,11 @@ void connect_dead_letters_free(struct connect_dead_letters *letters);
 
 /* Creates the topic if it is missing. */
 int connect_dead_letters_prepare(struct connect_dead_letters *letters, struct connect_error *error);
-/* Borrows the input until it is flushed or discarded. */
+/* Borrows the input until the next flush. */
 int connect_dead_letters_add(struct connect_dead_letters *letters, const struct connect_input *input,
                              const struct connect_fault *fault, struct connect_error *error);
 /* Stores those that have been added, and waits while the cluster is away. One that the topic rejects fails
- * the task, since the record would be lost. */
+ * the task, since the record would be lost. After an error the others are forgotten. */
 int connect_dead_letters_flush(struct connect_dead_letters *letters, struct connect_error *error);
-void connect_dead_letters_discard(struct connect_dead_letters *letters);
 
 #endif

@@ -212,6 +212,7 @@ struct connect_run *connect_run_create(struct connect_worker *worker,
                              .settings = xcalloc((size_t)definition->settings_n + 1, sizeof *run->settings),
                              .settings_n = definition->settings_n,
                              .has_host = definition->pinned_host != NULL,
+                             .target = definition->target,
                              .lag = -1};
     for (int i = 0; i < run->settings_n; i++)
         run->settings[i] = (struct connect_setting){xstrdup(definition->settings[i].name),

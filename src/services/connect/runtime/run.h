@@ -1,6 +1,6 @@
 /* One run of a task: a thread, from its start until it is told to stop or fails. It makes attempts, each with
  * new instances of the plug-ins, and waits between them for whatever is away. source_task.h and sink_task.h
- * say what an attempt does. A task that is paused has no run. */
+ * say what an attempt does. A task that is paused has no run, but see slot.h for gauges. */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_RUN_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_RUN_H
 
@@ -16,7 +16,8 @@ struct connect_run {
     struct connect_worker *worker;
     struct connect_setting *settings;
     int settings_n;
-    bool has_host; /* the connector is pinned */
+    bool has_host;              /* the connector is pinned */
+    enum connect_target target; /* when the run began */
 
     /* The thread's. */
     struct connect_connector *connector;

@@ -15,7 +15,7 @@
 #include "services/connect/runtime/view.h"
 #include "services/connect/store/offsets.h"
 
-enum { RETRY_MS = 100, OPEN_WAIT_MS = 2000, FETCH_ONE_GROUP = 7 /* the last version of that kind */ };
+enum { RETRY_MS = 100, FETCH_ONE_GROUP = 7 /* the last version of that kind */ };
 
 struct offsets_call {
     struct connect_call call;
@@ -59,7 +59,7 @@ static int list_source_offsets(struct offsets_call *request, struct arena *arena
                                struct source_offset **offsets, int *n) {
     struct connect_call *call = &request->call;
     struct connect_table *table = &call->worker->store.offsets;
-    int err = connect_table_lock(table, &call->admin, OPEN_WAIT_MS, call->error);
+    int err = connect_call_lock(call, table);
     if (err) return err;
 
     err = connect_offsets_list(table, request->definition.name, arena, offsets, n, call->error);
@@ -232,6 +232,32 @@ static int read_position(struct offsets_call *request, const struct source_offse
     return 0;
 }
 
+/* Before any is changed, so that a wrong request changes nothing. */
+static int check_partitions(struct offsets_call *request, const struct position *list, int n) {
+    struct connect_call *call = &request->call;
+    int32_t partitions_n = 0;
+
+    for (int i = 0; i < n; i++) {
+        struct kstr topic = list[i].topic;
+        if (i == 0 || !kstr_equal(topic, list[i - 1].topic)) {
+            struct metadata_response metadata;
+            int16_t code = ask_topics(&call->admin, &topic, 1, &metadata);
+            if (!code && metadata.topics_n != 1) code = KERR_UNKNOWN_SERVER_ERROR;
+            if (!code && metadata.topics->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+                code = KERR_TOPIC_AUTHORIZATION_FAILED;
+            if (code)
+                return connect_cluster_fail(&call->admin, code, call->error, "Cannot find the topic %.*s",
+                                            topic.len, topic.s);
+            partitions_n = metadata.topics->partitions_n;
+        }
+
+        if (list[i].partition >= partitions_n)
+            return connect_fail(call->error, OE_INVALID, "There is no partition %" PRId32 " of a topic %.*s",
+                                list[i].partition, topic.len, topic.s);
+    }
+    return 0;
+}
+
 static int16_t delete_position(struct offsets_call *request, const struct position *position) {
     struct offset_delete_request_offset_delete_request_partition partition = {position->partition};
     struct offset_delete_request_offset_delete_request_topic topic = {position->topic, &partition, 1};
@@ -266,9 +292,6 @@ static int16_t try_sink_change(struct offsets_call *request, const struct positi
 static int change_sink_offsets(struct offsets_call *request, const struct position *list, int n) {
     struct connect_call *call = &request->call;
     for (int16_t code; (code = try_sink_change(request, list, n));) {
-        if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
-            return connect_fail(call->error, OE_INVALID, "One of the partitions does not exist");
-
         /* The member of a task whose worker has died stays for a session. */
         bool has_members = code == KERR_UNKNOWN_MEMBER_ID || code == KERR_NON_EMPTY_GROUP ||
                            code == KERR_GROUP_SUBSCRIBED_TO_TOPIC || code == KERR_REBALANCE_IN_PROGRESS;
@@ -317,6 +340,7 @@ static int alter_offsets(struct offsets_call *request, const struct source_offse
     struct position *list = arena_calloc(request->arena, (size_t)n, sizeof *list);
     int err = list ? 0 : connect_call_fail_memory(&request->call);
     for (int i = 0; list && i < n && !err; i++) err = read_position(request, &offsets[i], &list[i]);
+    if (list && !err) err = check_partitions(request, list, n);
     if (!err) err = wait_for_tasks(request);
     return err ? err : change_sink_offsets(request, list, n);
 }

@@ -18,6 +18,7 @@ enum {
     REFRESH_MS = 2000,
     REFRESH_MS_LEAST = 100,
     LAG_MS = 2000,
+    AWAY_MS = 250, /* between two polls: a topic may have been deleted, created and filled meanwhile */
 };
 
 /* ---- the member ---- */
@@ -73,7 +74,8 @@ int connect_sink_reader_open(struct connect_sink_reader *reader, struct connect_
     *reader = (struct connect_sink_reader){
         .run = run,
         .group = xasprintf(CONNECT_SINK_GROUP, task->connector),
-        .client_id = xasprintf("connector-consumer-%s-%d", task->connector, task->number),
+        .client_id =
+            xasprintf("connector-consumer-%s-%d", task->connector, task->number > 0 ? task->number : 0),
         .login = connect_cluster_login(&worker->cluster),
         .hold = xcalloc(1, sizeof *reader->hold),
         .reset = connect_config_choice(common, "consumer.override.auto.offset.reset") ? OFFSET_LATEST
@@ -142,6 +144,17 @@ static struct offset_at *ask_offsets(const struct connect_sink_reader *reader, s
     return asked;
 }
 
+/* The records from `offset` on, and before `end`, are gone. how: "were deleted" */
+static void report_loss(struct connect_run *run, const struct position *at, int64_t offset, int64_t end,
+                        const char *how) {
+    run->skipped += end - offset;
+    LOG_ERROR("connect",
+              "task %d of %s goes on without the offsets %" PRId64 " to %" PRId64
+              " of %s, partition %d: they %s before it read them",
+              run->offered.task.number, run->offered.task.connector, offset, end - 1, at->topic.s,
+              at->partition, how);
+}
+
 /* A position before the first record goes to that record, whatever auto.offset.reset says: it loses least. */
 static int reset_lost_positions(struct connect_sink_reader *reader, struct connect_error *error) {
     struct connect_run *run = reader->run;
@@ -153,19 +166,65 @@ static int reset_lost_positions(struct connect_sink_reader *reader, struct conne
     for (int32_t i = 0; i < all->n; i++) {
         struct position *position = &all->v[i];
         int64_t first = firsts[i].offset, end = ends[i].offset;
-        if (position->offset < 0 || first < 0 || end < 0) continue;
+        /* A fetch that fails forgets its leader. Other positions are right, whatever a former leader says. */
+        if (position->leader >= 0 || position->offset < 0 || first < 0 || end < 0) continue;
         if (position->offset >= first && position->offset <= end) continue;
 
         int64_t next = position->offset < first || reader->reset == OFFSET_EARLIEST ? first : end;
-        LOG_WARN("connect",
-                 "task %d of %s: partition %d of %s has the offsets %" PRId64 " to %" PRId64
-                 ", and not %" PRId64 "; going on at %" PRId64,
-                 run->offered.task.number, run->offered.task.connector, position->partition,
-                 position->topic.s, first, end, position->offset, next);
-        if (position->offset < first) run->skipped += first - position->offset;
+        if (position->offset < first)
+            report_loss(run, position, position->offset, first, "were deleted");
+        else
+            LOG_WARN("connect",
+                     "task %d of %s: partition %d of %s has the offsets %" PRId64 " to %" PRId64
+                     ", and not %" PRId64 "; going on at %" PRId64,
+                     run->offered.task.number, run->offered.task.connector, position->partition,
+                     position->topic.s, first, end, position->offset, next);
         positions_seek(all, position, next);
     }
     return 0;
+}
+
+/* An offset of a deleted topic would skip the first records of its successor. So the poll's records are given
+ * back, and the attempt ends, since the sink may hold old offsets, too. */
+static int check_same_topics(struct connect_sink_reader *reader, struct connect_error *error) {
+    const struct positions *all = &reader->consumer.positions;
+
+    for (int32_t i = 0; i < all->n; i++) {
+        if (!all->v[i].is_recreated) continue;
+
+        connect_sink_reader_settle(reader, false);
+        return connect_fail(error, OE_AGAIN,
+                            "The topic %s has been deleted and created again, and is read from its start",
+                            all->v[i].topic.s);
+    }
+    return 0;
+}
+
+/* It commits, because an old offset may have been committed after the new topic was created. */
+int connect_sink_reader_restart_topics(struct connect_sink_reader *reader, struct connect_error *error) {
+    struct positions *all = &reader->consumer.positions;
+
+    for (int32_t i = 0; i < all->n; i++) {
+        struct position *position = &all->v[i];
+        if (!position->is_recreated) continue;
+
+        const struct sink_position start = {position->topic.s, position->partition, 0, KSTR("")};
+        int err = connect_sink_reader_commit(reader, &start, error);
+        if (err) return err;
+
+        positions_seek(all, position, 0);
+        position->committed = 0;
+        position->is_recreated = false;
+    }
+    return 0;
+}
+
+void connect_sink_reader_look_up(struct connect_sink_reader *reader) {
+    struct fetcher_poll poll = {.admin = &reader->run->admin, .reset = reader->reset};
+
+    consumer_follow_member(&reader->consumer, &poll.admin->arena);
+    consumer_begin_poll(&reader->consumer, &poll);
+    if (reader->consumer.may_read) fetcher_look_up(&poll, true);
 }
 
 /* It has a client of its own, because the sink may be in the middle of a put. */
@@ -216,6 +275,13 @@ static void add_damage(struct fetcher_poll *poll, const struct position *at, int
     note_obstacle(container_of(poll, struct sink_poll, poll), at, offset, "a damaged batch");
 }
 
+static void add_hole(struct fetcher_poll *poll, const struct position *at, int64_t offset,
+                     int64_t last_offset) {
+    struct connect_run *run = container_of(poll, struct sink_poll, poll)->reader->run;
+    report_loss(run, at, offset > at->taken ? offset : at->taken, last_offset + 1,
+                "were damaged in every replica");
+}
+
 /* Copies the bytes to *place, and moves that on. NULL stays NULL. */
 static const uint8_t *move_bytes(const uint8_t *bytes, int64_t len, uint8_t **place) {
     if (!bytes || len < 0) return NULL;
@@ -255,12 +321,21 @@ int connect_sink_reader_poll(struct connect_sink_reader *reader, struct connect_
                                       .reset = reader->reset,
                                       .read_committed = reader->reads_committed,
                                       .add_record = add_record,
-                                      .add_damage = add_damage},
+                                      .add_damage = add_damage,
+                                      .add_hole = add_hole},
                              .reader = reader};
+
+    /* A fetch names its topic. The answer about the leaders also has the topic's id. */
+    struct positions *all = &reader->consumer.positions;
+    if (clock_mono_ms() - reader->polled_ms > AWAY_MS)
+        for (int32_t i = 0; i < all->n; i++) all->v[i].leader = -1;
+
     int16_t code = consumer_poll(&reader->consumer, &poll.poll, run->worker->host->waiting, POLL_MS);
+    reader->polled_ms = clock_mono_ms();
+    if (poll.stuck) positions_seek(all, poll.stuck, poll.stuck_offset);
+    if (check_same_topics(reader, error)) return OE_AGAIN;
 
     if (poll.stuck) {
-        positions_seek(&reader->consumer.positions, poll.stuck, poll.stuck_offset);
         return connect_fail(error, OE_INVALID,
                             "Partition %d of %s has %s at offset %" PRId64
                             ". To go on without it, stop the connector and change its offsets",

@@ -16,7 +16,7 @@ struct connect_sink_reader {
     struct rebalance_hold *hold;
     int64_t reset; /* OFFSET_EARLIEST or OFFSET_LATEST */
     bool reads_committed;
-    int64_t lag_due_ms;
+    int64_t polled_ms, lag_due_ms; /* monotonic */
 
     /* The last poll's records. Those before `done` are in the target, or left out. */
     VEC(struct connect_input) inputs;
@@ -40,6 +40,11 @@ bool connect_sink_reader_hold(struct connect_sink_reader *reader);
 int16_t connect_sink_reader_settle(struct connect_sink_reader *reader, bool commits);
 /* Does it have its share of the partitions, and a leader and an offset for each? */
 bool connect_sink_reader_is_ready(const struct connect_sink_reader *reader);
+/* Before the sink starts: goes back to the start of topics that have been deleted and created again. */
+int connect_sink_reader_restart_topics(struct connect_sink_reader *reader, struct connect_error *error);
+/* Takes over its share of the partitions and finds their offsets, as a poll would. For the lag, while the
+ * sink has no instance. */
+void connect_sink_reader_look_up(struct connect_sink_reader *reader);
 /* Sets the run's lag, if that is due. */
 void connect_sink_reader_measure_lag(struct connect_sink_reader *reader);
 

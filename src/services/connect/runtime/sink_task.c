@@ -6,6 +6,7 @@
 #include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/log.h"
+#include "services/connect/data/memo.h"
 #include "services/connect/runtime/dead_letters.h"
 #include "services/connect/runtime/sink_reader.h"
 
@@ -29,6 +30,7 @@ struct sink_state {
     const struct connect_sink *sink;
     struct connect_sink_reader reader;
     struct connect_dead_letters letters;
+    struct connect_memo left_out; /* the latest records, by their fingerprints */
     int slice_records, slice_records_max;
     int64_t well_ms; /* when it last read and committed without trouble */
 
@@ -50,14 +52,60 @@ static struct sink_state *state_of(struct sink_task *task) {
 
 /* ---- bad records ---- */
 
-static int leave_out(struct sink_state *state, const struct connect_input *input, struct connect_fault *fault,
-                     struct connect_error *error) {
+/* With the content, since the offsets of a topic that is created again stand for other records. */
+struct fingerprint {
+    int64_t partition, offset, timestamp;
+    uint64_t hash;
+};
+
+static struct fingerprint take_fingerprint(const struct connect_input *input) {
+    const struct record *record = &input->record;
+    uint64_t hash = hash_bytes(input->topic, strlen(input->topic), 0);
+
+    if (record->key) hash = hash_bytes(record->key, (size_t)record->key_len, hash);
+    if (record->value) hash = hash_bytes(record->value, (size_t)record->value_len, hash);
+    return (struct fingerprint){input->partition, record->offset, record->timestamp, hash};
+}
+
+static int ask_tolerance(struct connect_run *run, const struct connect_input *input,
+                         struct connect_fault *fault, struct connect_error *error) {
     char where[WHERE_MAX];
     snprintf(where, sizeof where, "The record at offset %" PRId64 " of %s, partition %" PRId32 ",",
              input->record.offset, input->topic, input->partition);
+    return connect_run_tolerate(run, fault, where, error);
+}
 
-    int err = connect_run_tolerate(state->run, fault, where, error);
-    return err ? err : connect_dead_letters_add(&state->letters, input, fault, error);
+static void count_skip(struct connect_run *run, const struct connect_input *input,
+                       struct connect_fault *fault) {
+    connect_connector_redact(run->connector, &fault->error);
+    LOG_LIMITED(LOG_WARN, "connect", "%s skips offset %" PRId64 " of %s, partition %" PRId32 ": %s",
+                run->offered.task.connector, input->record.offset, input->topic, input->partition,
+                fault->error.message);
+    run->skipped++;
+}
+
+/* After a rebalance, or in a new attempt, it meets the same bad records. They count, and are stored, once. */
+static int leave_out(struct sink_state *state, const struct connect_input *input, bool needs_tolerance,
+                     struct connect_fault *fault, struct connect_error *error) {
+    struct fingerprint fingerprint = take_fingerprint(input);
+    if (connect_memo_get(&state->left_out, &fingerprint, sizeof fingerprint)) return 0;
+
+    int err = 0;
+    if (needs_tolerance)
+        err = ask_tolerance(state->run, input, fault, error);
+    else
+        count_skip(state->run, input, fault);
+
+    if (!err) err = connect_dead_letters_add(&state->letters, input, fault, error);
+    if (!err) connect_memo_add(&state->left_out, &fingerprint, sizeof fingerprint, 1);
+    return err;
+}
+
+/* After an error some are not stored, so no record may count as dealt with. */
+static int store_dead_letters(struct sink_state *state, struct connect_error *error) {
+    int err = connect_dead_letters_flush(&state->letters, error);
+    if (err) connect_memo_clear(&state->left_out);
+    return err;
 }
 
 static const struct connect_input *find_input(const struct sink_state *state,
@@ -71,34 +119,25 @@ static const struct connect_input *find_input(const struct sink_state *state,
     return NULL;
 }
 
-static int refuse_record(struct sink_task *task, const struct connect_record *record,
-                         struct connect_error *error) {
-    struct sink_state *state = state_of(task);
+static int leave_out_of_put(struct sink_state *state, const struct connect_record *record,
+                            bool needs_tolerance, struct connect_error *error) {
     const struct connect_input *input = find_input(state, &record->origin);
     ASSERT(input);
 
     struct connect_fault fault = {"TASK_PUT", state->sink->plugin.class_name, *error};
-    int err = leave_out(state, input, &fault, error);
+    int err = leave_out(state, input, needs_tolerance, &fault, error);
     state->refused_n += !err;
-    return err ? err : connect_dead_letters_flush(&state->letters, error);
+    return err ? err : store_dead_letters(state, error);
+}
+
+static int refuse_record(struct sink_task *task, const struct connect_record *record,
+                         struct connect_error *error) {
+    return leave_out_of_put(state_of(task), record, true, error);
 }
 
 static int skip_record(struct sink_task *task, const struct connect_record *record,
                        struct connect_error *error) {
-    struct sink_state *state = state_of(task);
-    const struct connect_input *input = find_input(state, &record->origin);
-    ASSERT(input);
-
-    struct connect_fault fault = {"TASK_PUT", state->sink->plugin.class_name, *error};
-    connect_connector_redact(state->run->connector, &fault.error);
-    LOG_LIMITED(LOG_WARN, "connect", "%s skips offset %" PRId64 " of %s, partition %" PRId32 ": %s",
-                task->task.connector, input->record.offset, input->topic, input->partition,
-                fault.error.message);
-    state->run->skipped++;
-    state->refused_n++;
-
-    int err = connect_dead_letters_add(&state->letters, input, &fault, error);
-    return err ? err : connect_dead_letters_flush(&state->letters, error);
+    return leave_out_of_put(state_of(task), record, false, error);
 }
 
 /* ---- a poll's records ---- */
@@ -113,6 +152,7 @@ static int fill_slice(struct sink_state *state, struct connect_error *error) {
     for (state->end = reader->done; state->end < reader->inputs.n; state->end++) {
         bool is_full = state->records.n >= state->slice_records || state->end - reader->done >= SLICE_RECORDS;
         if (is_full || state->memory.used >= SLICE_BYTES) break;
+        if (connect_schemas_is_crowded(state->run->offered.task.schemas)) break;
 
         const struct connect_input *input = &reader->inputs.at[state->end];
         if (input->topic != topic) connect_run_use_topic(state->run, input->topic);
@@ -126,7 +166,7 @@ static int fill_slice(struct sink_state *state, struct connect_error *error) {
         if (!err && !is_dropped) state->records.n++;
 
         if (err == OE_MALFORMED)
-            err = leave_out(state, input, &fault, error);
+            err = leave_out(state, input, true, &fault, error);
         else if (err && err != OE_CLOSED)
             *error = fault.error;
         if (err) return err;
@@ -145,7 +185,7 @@ static void resize_slices(struct sink_state *state, int64_t took_ms) {
 
 static int put_slice(struct sink_state *state, struct connect_error *error) {
     struct connect_run *run = state->run;
-    int err = connect_dead_letters_flush(&state->letters, error);
+    int err = store_dead_letters(state, error);
     if (err) return err;
 
     uint64_t waits = run->waits;
@@ -165,6 +205,8 @@ static int put_inputs(struct sink_state *state, struct connect_error *error) {
     int64_t until_ms = clock_mono_ms() + COMMIT_MS;
 
     while (reader->done < reader->inputs.n && clock_mono_ms() < until_ms) {
+        /* With a full pool, good records would fail. */
+        if (connect_schemas_is_crowded(state->run->offered.task.schemas)) break;
         if (connect_run_is_stopping(state->run) || !connect_sink_reader_hold(reader)) break;
 
         struct connect_error cause = {""};
@@ -273,7 +315,9 @@ static int pass_records(struct sink_state *state, struct connect_error *error) {
 static int attempt_sink(struct connect_run *run, struct connect_error *error) {
     struct sink_state *state = run->context;
     int err = connect_dead_letters_prepare(&state->letters, error);
+    if (!err) err = connect_sink_reader_restart_topics(&state->reader, error);
     if (!err) err = state->sink->start(&run->offered, &run->connector->config, &state->instance, error);
+    if (err == OE_AGAIN) connect_sink_reader_look_up(&state->reader);
     if (err) return err;
 
     state->assigned_serial = UINT64_MAX;
@@ -300,6 +344,7 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
                                .slice_records_max = (int)most};
     arena_init(&state.memory, SLICE_BYTES_MAX);
     connect_dead_letters_init(&state.letters, run);
+    connect_memo_init(&state.left_out);
     run->context = &state;
     run->after_pause = look_after_pause;
     run->offered.refuse = refuse_record;
@@ -314,6 +359,7 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
     run->after_pause = NULL;
     connect_sink_reader_close(&state.reader);
     connect_dead_letters_free(&state.letters);
+    connect_memo_free(&state.left_out);
     vec_free(&state.records);
     arena_free(&state.memory);
     return err;

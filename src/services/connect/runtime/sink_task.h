@@ -3,7 +3,8 @@
  *   poll -> convert and transform -> store the dead letters -> put -> commit
  *
  * and commits an offset only when all records before it are in the target or have been left out. A record
- * that fails the task lets those before it through, so the committed offset is its own. */
+ * that fails the task before the put lets those before it through, so the committed offset is its own. If the
+ * target refuses it, nothing of that put is committed, unless the sink commits by itself. */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_SINK_TASK_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_SINK_TASK_H
 

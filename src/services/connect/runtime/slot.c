@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/connect/runtime/pin.h"
+#include "services/connect/runtime/sink_gauge.h"
 #include "services/connect/runtime/sink_task.h"
 #include "services/connect/runtime/source_task.h"
 #include "services/connect/store/statuses.h"
@@ -37,11 +38,14 @@ static int run_task(struct connect_run *run, struct connect_error *error) {
 /* It has no status of its own, so it never fails: the figure is unknown instead. */
 static int run_gauge(struct connect_run *run, struct connect_error *error) {
     for (;;) {
-        struct connect_connector *connector;
-        int err =
-            connect_connector_open(run->worker->policy, run->settings, run->settings_n, &connector, error);
-        if (!err) err = connector->source->measure_slot(&run->offered.task, &connector->config);
-        connect_connector_close(connector);
+        int err = connect_connector_open(run->worker->policy, run->settings, run->settings_n, &run->connector,
+                                         error);
+        if (!err && run->connector->sink)
+            err = connect_sink_gauge_run(run, error);
+        else if (!err)
+            err = run->connector->source->measure_slot(&run->offered.task, &run->connector->config);
+        connect_connector_close(run->connector);
+        run->connector = NULL;
 
         if (err) run->offered.task.slot_bytes = -1;
         if (!connect_run_sleep(run, err == OE_INVALID ? GAUGE_REFUSED_MS : GAUGE_MS)) return OE_CLOSED;
@@ -155,9 +159,9 @@ static void start_run(struct connect_slot *slot, struct connect_worker *worker,
 void connect_slot_follow(struct connect_slot *slot, struct connect_worker *worker,
                          const struct connect_definition *definition) {
     int64_t revision = connect_definition_task_revision(definition, slot->number);
-    bool is_paused = definition->target == CONNECT_TARGET_PAUSED && slot->number != CONNECT_NO_TASK;
     if (slot->run) {
-        if (is_paused || revision != slot->revision) connect_run_stop(slot->run);
+        if (definition->target != slot->run->target || revision != slot->revision)
+            connect_run_stop(slot->run);
         return;
     }
 
@@ -168,7 +172,7 @@ void connect_slot_follow(struct connect_slot *slot, struct connect_worker *worke
     }
     if (slot->state == CONNECT_FAILED) return;
 
-    if (is_paused)
+    if (definition->target == CONNECT_TARGET_PAUSED && slot->number != CONNECT_NO_TASK)
         set_state(slot, CONNECT_PAUSED, NULL);
     else
         start_run(slot, worker, definition);

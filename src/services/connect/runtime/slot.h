@@ -1,8 +1,8 @@
 /* A task that this worker has, or is giving up: its run, if it has one, and what there is to report. One
  * owner, the supervisor's thread.
  *
- * A gauge is one with the number CONNECT_NO_TASK. Its run only calls its source's measure_slot: a database's
- * replication slot grows fastest while the task is paused, stopped, failed or waiting. */
+ * A gauge is one with the number CONNECT_NO_TASK. It measures what grows while no task works: a database's
+ * replication slot, by its source's measure_slot, or a sink's lag (sink_gauge.h). */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_SLOT_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_SLOT_H
 

@@ -41,9 +41,6 @@ int connect_source_task_read_offsets(struct connect_worker *worker, struct admin
     bool exists = table->exists;
     if (!exists)
         err = connect_fail(error, OE_AGAIN, "The topic %s does not exist yet", table->topic);
-    else if (!table->is_whole)
-        err = connect_fail(error, OE_AGAIN, "Another task has left a transaction open in the topic %s",
-                           table->topic);
     else
         err = connect_offsets_list(table, connector, arena, offsets, n, error);
     connect_table_unlock(table);

@@ -215,12 +215,14 @@ static struct connect_slot *find_slot(struct connect_supervisor *supervisor, con
 /* See slot.h. */
 static bool needs_gauge(struct connect_supervisor *supervisor, int i) {
     const struct connect_plugin *plugin = supervisor->plugins[i];
-    if (!plugin || plugin->kind != CONNECT_SOURCE || !((const struct connect_source *)plugin)->measure_slot)
-        return false;
+    if (!plugin) return false;
 
-    const struct connect_definition *definition = &supervisor->definitions[i];
-    const struct connect_slot *task = find_slot(supervisor, definition->name, 0, false);
-    return definition->target != CONNECT_TARGET_STARTED || (task && task->trace);
+    enum connect_target target = supervisor->definitions[i].target;
+    const struct connect_slot *task = find_slot(supervisor, supervisor->definitions[i].name, 0, false);
+    if (plugin->kind == CONNECT_SINK)
+        return target == CONNECT_TARGET_PAUSED || (task && task->state == CONNECT_FAILED);
+    return ((const struct connect_source *)plugin)->measure_slot &&
+           (target != CONNECT_TARGET_STARTED || (task && task->trace));
 }
 
 static void follow_definition(struct connect_supervisor *supervisor, int i, bool is_current) {
@@ -274,7 +276,10 @@ static struct connect_report begin_report(const struct connect_supervisor *super
 static void add_gauge(struct connect_supervisor *supervisor, const char *connector,
                       struct connect_report *report) {
     const struct connect_slot *gauge = find_slot(supervisor, connector, CONNECT_NO_TASK, false);
-    if (gauge) report->status.progress.slot_bytes = gauge->progress.slot_bytes;
+    if (!gauge) return;
+
+    report->status.progress.slot_bytes = gauge->progress.slot_bytes;
+    if (report->status.state != CONNECT_RUNNING) report->status.progress.lag = gauge->progress.lag;
 }
 
 /* A connector has no thread. The owner of its first task speaks for it, and follows that task in stopping. */
@@ -306,7 +311,7 @@ static void report_task(struct connect_supervisor *supervisor, struct connect_sl
         report.status.state = slot->state;
         report.status.trace = slot->trace;
         report.status.progress = slot->progress;
-        add_gauge(supervisor, slot->connector, &report);
+        if (slot->number == 0) add_gauge(supervisor, slot->connector, &report);
     }
     connect_statuses_add(records, table, slot->connector, slot->number, &report);
 }

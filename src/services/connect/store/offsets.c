@@ -39,6 +39,10 @@ static int fail_memory(struct connect_error *error) {
 
 int connect_offsets_list(const struct connect_table *table, const char *connector, struct arena *arena,
                          struct source_offset **offsets, int *n, struct connect_error *error) {
+    if (!table->is_whole)
+        return connect_fail(error, OE_AGAIN, "A task has left a transaction open in the topic %s",
+                            table->topic);
+
     const char *prefix = prefix_of(connector, arena);
     if (!prefix) return fail_memory(error);
 

@@ -11,7 +11,8 @@
 
 struct source_offset;
 
-/* A connector's offsets in a locked table, copied into the arena, by partition. 0 or OE_AGAIN. */
+/* A connector's offsets in a locked table, copied into the arena, by partition. 0 or OE_AGAIN, also
+ * while newer ones may lie behind an open transaction. */
 int connect_offsets_list(const struct connect_table *table, const char *connector, struct arena *arena,
                          struct source_offset **offsets, int *n, struct connect_error *error);
 /* Writes them in the producer's open transaction. An offset with len -1 is deleted. 0 or Kafka's error code.

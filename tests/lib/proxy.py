@@ -1,0 +1,49 @@
+"""Loses the commit of a transaction on its way."""
+
+import contextlib
+import socket
+import struct
+import threading
+
+from lib.broker import free_port
+
+END_TXN = 26
+
+
+class Proxy:
+    """Stands before a broker. When it is armed, the next EndTxn or its answer is lost, and so is everything after that."""
+
+    def __init__(self, broker):
+        """The broker has not started yet. It gets a listener that only the proxy uses."""
+        self.listener = socket.create_server(("127.0.0.1", free_port()))
+        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        self.loses = None  # "request" or "answer"
+        self.is_down = False
+
+        behind = free_port()
+        with open(broker.properties, "a", encoding="utf-8") as properties:
+            properties.write(f"listeners=PLAINTEXT://{broker.bootstrap},BEHIND://127.0.0.1:{behind},CONTROLLER://127.0.0.1:{broker.controller_port}\n"
+                             f"advertised.listeners=PLAINTEXT://{broker.bootstrap},BEHIND://{self.address}\n"
+                             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BEHIND:PLAINTEXT,CONTROLLER:PLAINTEXT\n")
+        threading.Thread(target=self.serve, args=(behind,), daemon=True).start()
+
+    def serve(self, port):
+        while True:
+            client, _ = self.listener.accept()
+            threading.Thread(target=self.relay, args=(client, port), daemon=True).start()
+
+    def relay(self, client, port):
+        def frame(source):
+            size = source.recv(4, socket.MSG_WAITALL)
+            return size + source.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL)
+
+        with client, contextlib.suppress(OSError, struct.error), socket.create_connection(("127.0.0.1", port)) as broker:
+            while (request := frame(client)) and not self.is_down:
+                loses = self.loses if struct.unpack_from(">h", request, 4)[0] == END_TXN else None
+                if loses != "request":
+                    broker.sendall(request)
+                    answer = frame(broker)
+                if loses:
+                    self.loses, self.is_down = None, True
+                    return
+                client.sendall(answer)
