@@ -2,6 +2,7 @@
 Amazon's description, and shares nothing with ottla's."""
 
 import contextlib
+import fcntl
 import hashlib
 import hmac
 import json
@@ -104,12 +105,27 @@ def ask(url, method, name=""):
         return None
 
 
+def find_weed():
+    """SeaweedFS's program. Debian does not have it, so the first call installs conda-forge's."""
+    folder = os.path.expanduser("~/.cache/ottla/seaweedfs-4.18")
+    if found := shutil.which("weed") or shutil.which(f"{folder}/bin/weed"):
+        return found
+    if not shutil.which("micromamba"):
+        raise Skip("neither SeaweedFS (weed) is installed, nor micromamba, which would get it")
+
+    os.makedirs(os.path.dirname(folder), exist_ok=True)
+    with open(f"{folder}.lock", "w", encoding="ascii") as lock:  # tests run side by side
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        command = ["micromamba", "create", "-qy", "-p", folder, "-c", "conda-forge", "seaweedfs=4.18"]
+        if not os.path.exists(f"{folder}/bin/weed") and subprocess.run(command, capture_output=True, check=False).returncode:
+            raise Skip("SeaweedFS cannot be had from conda-forge")
+    return f"{folder}/bin/weed"
+
+
 @contextlib.contextmanager
 def seaweedfs():
     """Gives the address of a server that has BUCKET."""
-    if not shutil.which("weed"):
-        raise Skip("SeaweedFS (weed) is not installed; conda-forge has it")
-
+    weed = find_weed()
     with tempfile.TemporaryDirectory(prefix="seaweedfs-") as folder:
         identity = {"name": "test", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}], "actions": ["Admin", "Read", "Write"]}
         with open(f"{folder}/s3.json", "w", encoding="ascii") as out:
@@ -119,7 +135,7 @@ def seaweedfs():
         options = {"ip": "127.0.0.1", "ip.bind": "127.0.0.1", "dir": folder, "master.telemetry": "false", "master.volumeSizeLimitMB": 16,
                    "s3": "true", "s3.config": f"{folder}/s3.json", "s3.port.iceberg": 0, "s3.localSocket": f"{folder}/s3.sock",
                    "filer.localSocket": f"{folder}/filer.sock", **ports}  # fmt: skip
-        command = ["weed", f"-logdir={folder}", "server", *(f"-{name}={value}" for name, value in options.items())]
+        command = [weed, f"-logdir={folder}", "server", *(f"-{name}={value}" for name, value in options.items())]
         server = bound.popen(command, cwd=folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
             url = f"http://127.0.0.1:{ports['s3.port']}"
