@@ -102,7 +102,13 @@ def grant_one_by_one(admin, bob, files):
     for pattern in ("shop-?.*", "shop-.*|lines", "sho.*", ".*", r"shop-\Q\E?.*"):
         refused(bob, by_pattern(pattern), None, "READ on all topics", 403)
 
-    grant("WRITE", "lines", lambda: validates(source))
+    # CREATE is needed as long as the topic may have to be created.
+    grant("WRITE", "lines", lambda: "CREATE" in bob.ask("PUT", route("bobs", "/config"), source)[1]["message"])
+    refused(bob, source, None, "CREATE on the topic lines", 403)
+    refused(bob, {**sink, "topics": "shop-a", "errors.deadletterqueue.topic.name": "lines"}, None, "CREATE on the topic lines", 403)
+    admin.web.create("lines")
+    wait_for(lambda: validates(source), "a source of a topic that exists", PATIENCE)
+
     routed = {**source, "transforms": "r", "transforms.r.type": "RegexRouter", "transforms.r.regex": "(.*)"}
     refused(bob, {**routed, "transforms.r.replacement": "other"}, None, "WRITE on the topic other", 403)
     refused(bob, {**routed, "transforms.r.replacement": "x-$1"}, None, "WRITE on all topics that begin with x-", 403)
@@ -116,7 +122,8 @@ def grant_one_by_one(admin, bob, files):
     check(validates(unwrap), "without route.by.field")
     refused(bob, {**unwrap, "transforms.t.route.by.field": "kind"}, None, "WRITE on all topics", 403)
     refused(bob, outbox, None, "WRITE on all topics that begin with outbox.event.", 403)
-    grant("WRITE", "outbox.", lambda: validates(outbox), pattern_type="PREFIXED")
+    grant("WRITE", "outbox.", lambda: "CREATE on all" in bob.ask("PUT", route("bobs", "/config"), outbox)[1]["message"], pattern_type="PREFIXED")
+    grant("CREATE", "outbox.", lambda: validates(outbox), pattern_type="PREFIXED")
     refused(bob, {**outbox, "transforms.t.route.topic.regex": "x(?<routedByValue>.*)"}, None, "WRITE on all topics", 403)
 
     with socket.create_server(("127.0.0.1", 0)) as server:
@@ -130,6 +137,9 @@ def grant_one_by_one(admin, bob, files):
     grant("READ", "shop-cards", lambda: not validates(by_pattern("shop-.*")), permission="DENY")
     refused(bob, by_pattern("shop-.*"), None, "READ on the topic shop-cards", 403)
     check(validates(by_pattern("shop-orders.*")), "a pattern beside the denied topic")
+    admin.web.create("outbox.event.new")
+    grant("CREATE", "outbox.event.new", lambda: not validates(outbox), permission="DENY", pattern_type="PREFIXED")
+    grant("CREATE", "kafka-cluster", lambda: validates(outbox), resource_type="CLUSTER")
     grant("ALL", "outbox.event.pay", lambda: not validates(outbox), permission="DENY", pattern_type="PREFIXED")
 
     bob.create("bobs", sink, initial_state="STOPPED")
@@ -219,6 +229,31 @@ def hosts():
             equal((select.select([other], [], [], 0)[0], unlisted.requests), ([], []), "connections to hosts that are not allowed")
 
 
+@case(seconds=300, needs=())
+def topics_of_the_state():
+    names = {"config": "own-configs", "offset": "own-offsets", "status": "own-status"}
+    with ConnectNode({f"ottla.connect.{kind}.storage.topic": name for kind, name in names.items()}) as node:
+        source, sink = file_source(node.path("in")), file_sink(node.path("out"))
+        for topic in ("own-configs", "__ottla_connect_configs"):
+            refused(node, {**sink, "topics": f"lines, {topic}"}, "topics", f"No connector may read {topic}")
+        for topic in names.values():
+            refused(node, {**source, "topic": topic}, "topic", "No connector may write")
+            refused(node, {**sink, "errors.deadletterqueue.topic.name": topic}, "errors.deadletterqueue.topic.name", "No connector may write")
+
+        pathlib.Path(node.path("in")).write_text("stray\n", encoding="ascii")
+        router = {"transforms": "r", "transforms.r.type": "RegexRouter", "transforms.r.regex": "(.*)", "transforms.r.replacement": "own-$1"}
+        for topic in names.values():
+            node.create(topic, {**source, **router, "topic": topic.removeprefix("own-")})
+        for topic in names.values():
+            check(f"No connector may write to {topic}" in node.wait_failed(topic), f"a router to {topic}")
+
+        node.produce("own-lines", ["one"])
+        node.create("all", {**sink, "topics": "", "topics.regex": "own-(configs|lines)"})
+        offsets = wait_for(lambda: [o for o in node.offsets("all") if o["partition"]["kafka_topic"] == "own-lines"], "a commit", PATIENCE)
+        equal(node.offsets("all"), offsets, "the offsets of a pattern")
+        equal(pathlib.Path(node.path("out")).read_text(encoding="utf-8"), "one\n", "what it has read")
+
+
 class Listener(Connect):
     """Keeps every answer."""
 
@@ -259,6 +294,7 @@ def secrets():
             keep_a_password(connect, mock, second)
             use_variables(connect, mock, vault)
             refuse_variables(connect, mock, vault)
+            keep_variables_from_name_servers(connect, mock, vault)
             node.broker.stop()
             told = [text for text in (*connect.heard, node.broker.log_tail(100000)) if "s3cr3t" in text]
             equal(told, [], "answers and logs with a secret")
@@ -356,6 +392,31 @@ def refuse_variables(connect, mock, vault):
     insert = {"transforms": "i", "transforms.i.type": "InsertHeader", "transforms.i.header": "h"}
     for key, more in (("topics", {}), ("errors.deadletterqueue.topic.name", {}), ("transforms.i.value.literal", insert)):
         refused(connect, http_sink(mock.url, {**more, key: "${env:CONNECT_TOKEN}"}), key, "cannot stand here")
+
+
+def keep_variables_from_name_servers(connect, mock, vault):
+    """To the guard 127.1 is a name. The system resolves it to loopback, and asks nobody."""
+    host, words = f"${{dir:{vault}:host}}", "is looked up only if"
+    url = f"http://{host}:{mock.port}/"
+    (vault / "host").write_text("127.0.0.1")
+    connect.create("moved", http_sink(url), initial_state="STOPPED")
+
+    (vault / "host").write_text("127.1")
+    sink = {"connector.class": "JdbcSinkConnector", "topics": "lines", "connection.username": "u"}
+    source = {"connector.class": "PostgresConnector", "database.port": str(mock.port), "database.user": "u", "database.dbname": "d",
+              "topic.prefix": "p"}  # fmt: skip
+    refused(connect, {**sink, "connection.url": f"jdbc:postgresql://{host}:{mock.port}/d"}, "connection.url", words)
+    refused(connect, {**source, "database.hostname": host}, "database.hostname", words)
+
+    # libcurl would make an address of that one.
+    (vault / "host").write_text("LOCALHOST")
+    refused(connect, http_sink(url), "http.api.url", words)
+    bucket = {"connector.class": "ObjectSink", "topics": "lines", **s3.settings(url), "s3.bucket.name": "lake"}
+    refused(connect, bucket, "store.url", words)
+    equal(connect.problems(http_sink(f"http://LOCALHOST:{mock.port}/{host}")), {}, "a variable after the host")
+
+    connect.resume("moved")
+    connect.wait_trace("moved", words)
 
 
 @case(needs=())

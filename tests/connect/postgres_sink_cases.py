@@ -216,16 +216,6 @@ def check_placeholder_is_never_stored(node, database):
     sink.check_dead_letters(dict.fromkeys([5, 6, 7, 8], "REPLICA IDENTITY FULL"))
     equal(database.rows("table moved order by id"), [["2", "2", "large", "{}"], ["3", "3", "large", "{}"]], "rows")
 
-    # Updates of a row that is gone come again after a crash. A new key is another matter.
-    node.stop("moved")
-    wait_for(lambda: not node.status("moved")["tasks"], "the task to stop", PATIENCE)
-    node.change("moved", {"errors.tolerance": "none"})
-    sink.send(changed(7, t="same"), row(8, t="same"), row(9), ({"id": 10}, event("c", {"id": 10, "t": "same"})))
-    node.resume("moved")
-    trace = node.wait_failed("moved")
-    check("offset 13" in trace and "column t" in trace, trace)
-    equal(database.rows("select id from moved where id > 3"), [["9"]], "new rows")
-
     # Without deletes, the row 2 may be another one, which the source has deleted.
     undeleted = Sink(node, database, "undeleted", UPSERT, own, {"delete.enabled": "false", "collection.name.format": "moved"})
     undeleted.write(({"id": 2}, event("c", {"id": 2, "t": "same"})), changed(3, t="same"))
@@ -235,6 +225,33 @@ def check_placeholder_is_never_stored(node, database):
     history.write(changed(1, t="same"), changed(2, t=PLACEHOLDER))
     history.check_dead_letters({0: "placeholder"})
     equal(database.rows("table history"), [["2", PLACEHOLDER]], "inserts")
+
+
+def check_update_of_a_missing_row(node, database):
+    """It is harmless if a later record replaces it, as when records come again after a crash. Otherwise it is a bad record."""
+    database.rows("create table again (id int primary key, t text)")
+    sink = Sink(node, database, "again", UPSERT, {"errors.tolerance": "none", "consumer.override.max.poll.records": "1"})
+
+    # Each record is a put of its own.
+    sink.write(changed(1, t=PLACEHOLDER), row(2, t=PLACEHOLDER), changed(2, t=PLACEHOLDER), deleted(1), changed(2, t="whole"))
+    equal(database.rows("table again"), [["2", "whole"]], "rows")
+
+    # None of these brings the value of the row 3.
+    sink.send(changed(3, t=PLACEHOLDER), changed(3, t=PLACEHOLDER), row(3), deleted(2))
+    trace = node.wait_failed("again")
+    check("offset 5" in trace and "column t" in trace, trace)
+    equal([entry["offset"] for entry in node.offsets("again")], [{"kafka_offset": 5}], "offsets")
+    equal(database.rows("table again"), [["2", "whole"]], "rows after the failure")
+    sink.check_dead_letters({})
+
+    # Its delete is further on than one poll reads.
+    for _ in range(20):
+        sink.send((b'{"id": 4}' + b" " * 900_000, None))
+    sink.send(deleted(3))
+    node.restart("again")
+    wait_for(lambda: database.rows("table again") == [], "the deletes", PATIENCE)
+    sink.wait()
+    sink.check_dead_letters({})
 
 
 def check_refused_rows(node, database):
@@ -374,6 +391,7 @@ def plain_json_and_bad_records():
         check_types_from_the_table(node, database)
         check_kept_values(node, database)
         check_placeholder_is_never_stored(node, database)
+        check_update_of_a_missing_row(node, database)
         check_refused_rows(node, database)
         check_reduction(node, database)
         check_topics_into_one_table(node, database)

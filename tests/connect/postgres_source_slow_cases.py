@@ -436,20 +436,38 @@ def stopped(pid):
 
 @case(seconds=900, needs=())
 def frozen_worker():
-    """It wakes up with changes in hand that its successor has sent."""
-    with logical_postgres(wal_sender_timeout="5s") as database, Broker("ottla", extra=BROKER) as broker:
+    """It wakes up with changes in hand that its successor has sent. PostgreSQL would let it keep the slot for ever."""
+    with logical_postgres(wal_sender_timeout="0") as database, Broker("ottla", extra=BROKER) as broker:
         broker.start()
-        database.rows(ITEMS)
+        database.rows(f"{ITEMS}; create table wide (id int primary key, v text)")
         with ConnectWeb(broker.bootstrap, WORKER) as first, contextlib.ExitStack() as stack:
             start(first, database, "one")
             with writers(database, 50):
                 wait_for_progress(first)
                 with stopped(first.web.process.pid):
+                    # More than the sockets hold, so that the server's process is stuck in a write.
+                    database.rows("insert into wide select n, repeat('x', 100000) from generate_series(1, 200) n")
                     second = stack.enter_context(ConnectWeb(broker.bootstrap, WORKER))
                     wait_for_progress(second)
                 wait_for_progress(first)
             check_replay(all_changes(second, database), database)
             second.wait_running("one")
+
+
+@case(seconds=900, needs=())
+def slot_of_another_connector():
+    """One of the same cluster, and one with the same name in another cluster, wait for it."""
+    with logical_postgres() as database, ConnectNode() as node, ConnectNode() as other:
+        database.rows(ITEMS)
+        start(node, database, "one")
+        holder = database.rows("select active_pid from pg_replication_slots")
+
+        for where, name in ((node, "two"), (other, "one")):
+            where.create(name, config_of(database, "one"))
+            check("its own slot.name" in where.wait_trace(name, "is in use by")["trace"], f"the status of {name}")
+        database.rows("insert into items values (1)")
+        node.wait_records(TOPIC, 1)
+        equal(database.rows("select active_pid from pg_replication_slots"), holder, "the session that has the slot")
 
 
 @case(seconds=900, needs=())
@@ -478,7 +496,7 @@ def server_goes_away():
         # Each of its two sessions goes silent. These are children of the case's own server.
         for backend, words in (("client backend", "has not answered"), ("walsender", "is in use by")):
             wait_for(lambda: "trace" not in node.status("one")["tasks"][0], "the task to run", PATIENCE)
-            sql = f"select pid from pg_stat_activity where application_name = 'ottla source' and backend_type = '{backend}'"
+            sql = f"select pid from pg_stat_activity where application_name like 'ottla source %' and backend_type = '{backend}'"
             wait_for(lambda sql=sql: len(database.rows(f"{sql} and wait_event_type = 'Client'")) == len(database.rows(sql)) == 1, "a session")
             with stopped(int(database.rows(sql)[0][0])):
                 node.wait_trace("one", words)

@@ -87,6 +87,12 @@ static struct kstr *copy_names(struct arena *a, const struct kstr *names, int32_
 
 /* ---- topics ---- */
 
+static bool is_excluded(const struct member *m, struct kstr topic) {
+    for (int32_t i = 0; i < m->o.excluded_n; i++)
+        if (kstr_equal(m->o.excluded[i], topic)) return true;
+    return false;
+}
+
 int16_t member_topics(struct member *m, struct admin *a, struct kstr **topics, int32_t *n) {
     struct metadata_response r;
     *topics = (struct kstr *)m->o.topics;
@@ -97,7 +103,7 @@ int16_t member_topics(struct member *m, struct admin *a, struct kstr **topics, i
     if (!(*topics = arena_calloc(&a->arena, (size_t)r.topics_n + 1, sizeof **topics)))
         return KERR_UNKNOWN_SERVER_ERROR;
     for (int32_t i = 0; i < r.topics_n; i++)
-        if (!r.topics[i].is_internal &&
+        if (!r.topics[i].is_internal && !is_excluded(m, r.topics[i].name) &&
             regex_matches(m->o.pattern, r.topics[i].name.s, (size_t)r.topics[i].name.len))
             (*topics)[(*n)++] = r.topics[i].name;
     *n = topic_names_sort(*topics, *n);
@@ -381,7 +387,8 @@ struct member *member_begin(const struct member_options *o) {
     m->o.group = arena_printf(&m->memory, "%s", o->group);
     m->o.client_id = arena_printf(&m->memory, "%s", o->client_id);
     m->o.topics = copy_names(&m->memory, o->topics, o->topics_n);
-    if (!m->o.group || !m->o.client_id || !m->o.topics) {
+    m->o.excluded = copy_names(&m->memory, o->excluded, o->excluded_n);
+    if (!m->o.group || !m->o.client_id || !m->o.topics || !m->o.excluded) {
         arena_free(&m->memory);
         regex_free(o->pattern);
         free(m);

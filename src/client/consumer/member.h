@@ -20,7 +20,9 @@ struct member_options {
     const char *protocol_type, *log_area; /* literals */
     const struct kstr *topics;            /* sorted */
     int32_t topics_n;
-    struct regex *pattern; /* instead of topics; the member takes it over */
+    struct regex *pattern;       /* instead of topics; the member takes it over */
+    const struct kstr *excluded; /* topics that the pattern does not stand for, though it matches them */
+    int32_t excluded_n;
     int32_t session_ms;
     int32_t refresh_ms;     /* how often it looks for new topics and partitions */
     _Atomic int64_t *meter; /* of its memory; may be NULL */

@@ -4,7 +4,9 @@
  * Often only the beginning of a connector's topics is known: a pattern's, or what a router keeps of a name.
  * Then the user must have the right on all topics with that beginning. To find that out, we ask about one
  * such topic with a random name, which only a prefixed or wildcard ACL can cover. An ACL may deny some
- * of them all the same, so we also ask about each name within the prefix that any such ACL has. */
+ * of them all the same, so we also ask about each name within the prefix that any such ACL has.
+ *
+ * A task creates the topics that it writes to. As in Kafka, that takes CREATE on the topic or the cluster. */
 #include "services/connect/api/rights.h"
 
 #include <inttypes.h>
@@ -25,10 +27,12 @@ struct need {
     enum acl_operation operation;
     const char *topic;
     const char *prefix; /* if `topic` stands for all with this beginning; or NULL */
+    bool is_of_acl;     /* a prefixed ACL has this name, so it stands for others too */
 };
 
 struct needs {
     VEC_OF(struct need);
+    bool may_create_any;
     struct arena arena;
 };
 
@@ -38,14 +42,22 @@ static bool allows(int32_t operations, enum acl_operation operation) {
 
 /* ---- the cluster ---- */
 
-static bool may_use_cluster(struct web_request *q, enum acl_operation operation, const char *refusal) {
+static bool ask_about_cluster(struct web_request *q, enum acl_operation operation, bool *is_allowed) {
     struct describe_cluster_request request;
     struct describe_cluster_response response;
 
     describe_cluster_request_init(&request);
     request.include_cluster_authorized_operations = true;
     if (!web_call_any(q, API_DESCRIBE_CLUSTER, &request, &response)) return false;
-    if (!response.error_code && allows(response.cluster_authorized_operations, operation)) return true;
+
+    *is_allowed = !response.error_code && allows(response.cluster_authorized_operations, operation);
+    return true;
+}
+
+static bool may_use_cluster(struct web_request *q, enum acl_operation operation, const char *refusal) {
+    bool is_allowed;
+    if (!ask_about_cluster(q, operation, &is_allowed)) return false;
+    if (is_allowed) return true;
 
     web_refuse(q, 403, 0, "%s", refusal);
     return false;
@@ -172,7 +184,9 @@ static void need_denied_name(struct needs *needs, struct need whole,
     if (!connect_name_after(name, whole.prefix)) return;
 
     /* A prefixed ACL covers the topic that has just its name. */
+    int before = needs->n;
     need_topic(needs, whole.operation, name);
+    if (needs->n > before) needs->at[before].is_of_acl = denied->pattern_type == ACL_PREFIXED;
 }
 
 /* Whoever has ALTER on the cluster may read its ACLs. */
@@ -198,9 +212,7 @@ static bool add_denied_names(struct web_request *q, struct needs *needs) {
     return true;
 }
 
-static void refuse_need(struct web_request *q, const struct need *need) {
-    const char *right = need->operation == ACL_READ ? "READ" : "WRITE";
-
+static void refuse_need(struct web_request *q, const struct need *need, const char *right) {
     if (!need->prefix)
         web_refuse(q, 403, 0, "For this connector, you need the right %s on the topic %s", right,
                    need->topic);
@@ -211,11 +223,22 @@ static void refuse_need(struct web_request *q, const struct need *need) {
         web_refuse(q, 403, 0, "For this connector, you need the right %s on all topics", right);
 }
 
-static bool is_granted(const struct need *need, const struct metadata_response *response) {
-    for (int32_t i = 0; i < response->topics_n; i++)
-        if (kstr_is(response->topics[i].name, need->topic))
-            return allows(response->topics[i].topic_authorized_operations, need->operation);
-    return false;
+/* The right that the user lacks, or NULL. */
+static const char *find_missing_right(const struct needs *needs, const struct need *need,
+                                      const struct metadata_response *response) {
+    int32_t operations = -1;
+    bool exists = false;
+    for (int32_t i = 0; i < response->topics_n; i++) {
+        if (!kstr_is(response->topics[i].name, need->topic)) continue;
+        operations = response->topics[i].topic_authorized_operations;
+        exists = response->topics[i].partitions_n > 0;
+    }
+
+    if (need->operation == ACL_READ) return allows(operations, ACL_READ) ? NULL : "READ";
+    if (!allows(operations, ACL_WRITE)) return "WRITE";
+
+    bool may_be_created = !exists || need->is_of_acl;
+    return may_be_created && !needs->may_create_any && !allows(operations, ACL_CREATE) ? "CREATE" : NULL;
 }
 
 static bool ask_about_topics(struct web_request *q, struct needs *needs) {
@@ -235,8 +258,9 @@ static bool ask_about_topics(struct web_request *q, struct needs *needs) {
         if (!web_call_any(q, API_METADATA, &request, &response)) return false;
 
         for (int i = 0; i < n; i++) {
-            if (is_granted(&some[i], &response)) continue;
-            refuse_need(q, &some[i]);
+            const char *right = find_missing_right(needs, &some[i], &response);
+            if (!right) continue;
+            refuse_need(q, &some[i], right);
             return false;
         }
     }
@@ -253,7 +277,8 @@ bool kc_may_use_topics(struct web_request *q, const struct connect_check *check)
     else
         find_source_needs(&needs, &check->layout);
 
-    bool may = add_denied_names(q, &needs) && ask_about_topics(q, &needs);
+    bool may = ask_about_cluster(q, ACL_CREATE, &needs.may_create_any) && add_denied_names(q, &needs) &&
+               ask_about_topics(q, &needs);
     vec_free(&needs);
     arena_free(&needs.arena);
     return may;

@@ -8,7 +8,7 @@
 
 bool kc_may_read(struct web_request *q);   /* DESCRIBE on the cluster */
 bool kc_may_change(struct web_request *q); /* ALTER on the cluster */
-/* READ on what the connector would read, and WRITE on what it would write. */
+/* READ on what the connector would read, WRITE on what it would write, and CREATE on what it may create. */
 bool kc_may_use_topics(struct web_request *q, const struct connect_check *check);
 
 #endif

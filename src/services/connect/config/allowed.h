@@ -46,12 +46,15 @@ int allowed_hosts_parse(struct allowed_hosts *hosts, const char *text, struct ar
 /* name: as the connector gives it. address: one that it has resolved to, numeric. Pure. */
 enum host_verdict allowed_hosts_judge(const struct allowed_hosts *hosts, const char *name,
                                       const char *address, int port);
+/* Does the list allow the name itself, or is no name server asked for it? Pure. */
+bool allowed_hosts_may_look_up(const struct allowed_hosts *hosts, const char *name, int port);
 /* Has it only the characters of a name or an address? Pure. */
 bool allowed_hosts_is_host(const char *text);
 
 struct connect_guards {
     struct allowed_paths paths;
     struct allowed_hosts hosts;
+    bool is_host_secret; /* it may come from a provider */
 };
 
 #endif

@@ -59,7 +59,12 @@ int connect_guard_host(const struct connect_guards *guards, const char *host, in
     bool has_brackets = len > 2 && host[0] == '[' && host[len - 1] == ']';
     snprintf(name, sizeof name, "%.*s", (int)len - 2 * has_brackets, host + has_brackets);
 
+    /* A look-up tells the name to name servers, whatever is decided afterwards. */
     out->n = 0;
+    if (guards->is_host_secret && !allowed_hosts_may_look_up(&guards->hosts, name, port))
+        return connect_fail(error, OE_INVALID,
+                            "A host's name that comes from a provider is looked up only if "
+                            "ottla.connect.allowed.hosts, in the server's configuration, lists that name");
     if (!allowed_hosts_is_host(name))
         return connect_fail(error, OE_INVALID, "'%.300s' is not the name or the address of one host", host);
     if (resolve_addresses(name, RESOLVE_MS, &found))

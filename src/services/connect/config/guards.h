@@ -23,7 +23,8 @@ struct connect_addresses {
 };
 
 /* Resolves a host, and gives those of its addresses that are allowed. Connect to these, and do not resolve
- * the name again. OE_INVALID: none is allowed; OE_AGAIN: the name cannot be resolved now. */
+ * the name again. OE_INVALID: none is allowed; OE_AGAIN: the name cannot be resolved now. A name that may
+ * hold a provider's value is resolved only if the list has it (policy.h). */
 int connect_guard_host(const struct connect_guards *guards, const char *host, int port,
                        struct connect_addresses *out, struct connect_error *error);
 

@@ -23,6 +23,7 @@ enum connect_key_flag {
     CONNECT_UNSUPPORTED = 8,
     CONNECT_PREFIX = 16, /* it stands for all keys that begin with its name */
     CONNECT_TARGET = 32, /* it says where secrets are sent: if it changes, they must be given again */
+    CONNECT_HOST = 64,   /* a host's name is made from it: it is a part of one, or a URL */
 };
 
 struct connect_key {

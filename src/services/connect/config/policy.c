@@ -32,6 +32,26 @@ static void copy_own_settings(struct connect_policy *policy, const struct config
     policy->settings = own;
 }
 
+/* The runtime checks these keys. */
+static const char *copy_topic_name(const struct config_layer *all, const char *key, const char *otherwise,
+                                   struct arena *arena) {
+    for (int32_t i = all->n - 1; i >= 0; i--)
+        if (all->pairs[i].value && !strcmp(all->pairs[i].name, key))
+            return text_copy(arena, all->pairs[i].value);
+    return otherwise;
+}
+
+static void copy_topic_names(struct connect_policy *policy, const struct config_layer *all) {
+    struct arena *arena = &policy->arena;
+    const char *usual = CONNECT_DEFAULT_CONFIGS_TOPIC;
+
+    policy->secret_topics[0] =
+        kstr_of(copy_topic_name(all, "ottla.connect.config.storage.topic", usual, arena));
+    policy->secret_topics[1] = kstr_of(usual);
+    policy->offsets_topic = copy_topic_name(all, "ottla.connect.offset.storage.topic", "", arena);
+    policy->statuses_topic = copy_topic_name(all, "ottla.connect.status.storage.topic", "", arena);
+}
+
 int connect_policy_open(const struct config_layer *settings, const struct config_outside *outside,
                         struct connect_policy **out, struct strbuf *error) {
     struct connect_policy *policy = xcalloc(1, sizeof *policy);
@@ -39,17 +59,23 @@ int connect_policy_open(const struct config_layer *settings, const struct config
 
     arena_init(arena, SIZE_MAX);
     copy_own_settings(policy, settings);
+    copy_topic_names(policy, settings);
 
-    struct connect_guards *guards = text_alloc(arena, sizeof *guards);
+    struct connect_guards *guards = text_alloc(arena, 2 * sizeof *guards);
     const char *paths = connect_settings_get(policy->settings, policy->settings_n, "allowed.paths");
     const char *hosts = connect_settings_get(policy->settings, policy->settings_n, "allowed.hosts");
-    policy->guards = guards;
+    guards[0] = (struct connect_guards){0};
+    policy->guards = &guards[0];
+    policy->secret_host_guards = &guards[1];
 
     int err = allowed_paths_parse(&guards->paths, "ottla.connect.allowed.paths", paths, arena, error);
     if (!err) err = allowed_hosts_parse(&guards->hosts, hosts, arena, error);
     if (!err)
         err = connect_providers_parse(policy->settings, policy->settings_n, outside, arena,
                                       &policy->providers, error);
+
+    guards[1] = guards[0];
+    guards[1].is_host_secret = true;
 
     *out = err ? NULL : policy;
     if (err) connect_policy_close(policy);
@@ -60,4 +86,20 @@ void connect_policy_close(struct connect_policy *policy) {
     if (!policy) return;
     arena_free(&policy->arena);
     free(policy);
+}
+
+bool connect_policy_may_read(const struct connect_policy *policy, const char *topic) {
+    for (int i = 0; i < CONNECT_SECRET_TOPICS; i++)
+        if (kstr_is(policy->secret_topics[i], topic)) return false;
+    return true;
+}
+
+bool connect_policy_may_write(const struct connect_policy *policy, const char *topic) {
+    const char *const names[] = {policy->offsets_topic, policy->statuses_topic, "_schemas",
+                                 "__consumer_offsets",  "__transaction_state",  "__share_group_state",
+                                 "__cluster_metadata"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (!strcmp(topic, names[i])) return false;
+    return connect_policy_may_read(policy, topic) && !connect_name_after(topic, "__ottla_");
 }

@@ -5,6 +5,8 @@
  *   config.providers[.…]                               providers.h
  *   key.converter, value.converter, header.converter   each with its own keys after it
  *
+ * It also knows the topics of the state, which connectors must leave alone.
+ *
  * It does not change once it is open, and any thread may use it. */
 #ifndef OTTLA_SERVICES_CONNECT_CONFIG_POLICY_H
 #define OTTLA_SERVICES_CONNECT_CONFIG_POLICY_H
@@ -14,12 +16,21 @@
 #include "services/connect/config/guards.h"
 #include "services/connect/config/key.h"
 
+#define CONNECT_DEFAULT_CONFIGS_TOPIC "__ottla_connect_configs"
+
+enum { CONNECT_SECRET_TOPICS = 2 };
+
 struct connect_policy {
     const struct connect_guards *guards;
+    /* For a connector whose host may come from a provider. They look up no name that is not listed. */
+    const struct connect_guards *secret_host_guards;
     const struct connect_providers *providers;
     const struct connect_setting *settings; /* the keys above, without ottla.connect. */
     int settings_n;
-    struct arena arena; /* has all of that */
+    /* The topic of configurations, and the default one, which may be left from before a take-over. */
+    struct kstr secret_topics[CONNECT_SECRET_TOPICS];
+    const char *offsets_topic, *statuses_topic; /* "": the default */
+    struct arena arena;                         /* has all of that */
 };
 
 /* Is this key, without ottla.connect., one of those above? */
@@ -30,5 +41,10 @@ bool connect_policy_has_key(const char *name);
 int connect_policy_open(const struct config_layer *settings, const struct config_outside *outside,
                         struct connect_policy **out, struct strbuf *error);
 void connect_policy_close(struct connect_policy *policy); /* NULL is allowed */
+
+/* No sink reads a topic that holds connectors' passwords, whatever its creator's rights are. */
+bool connect_policy_may_read(const struct connect_policy *policy, const char *topic);
+/* No connector writes to a topic that holds the state of connectors or of the cluster. */
+bool connect_policy_may_write(const struct connect_policy *policy, const char *topic);
 
 #endif

@@ -18,9 +18,13 @@ struct sink_task {
      * task go on without it, and its dead letter is stored. Otherwise return the result from put. *error has
      * the cause when it is called. */
     int (*refuse)(struct sink_task *task, const struct connect_record *record, struct connect_error *error);
-    /* The same whatever errors.tolerance says, for a record that cannot take effect and may well be a repeat.
-     * The cause is logged, so it must not quote the record. */
-    int (*skip)(struct sink_task *task, const struct connect_record *record, struct connect_error *error);
+    /* Before it refuses a record of the current put: does a later one of its partition, with the same key or
+     * with none, make it needless? `replaces` judges each, and may keep nothing of it. This can take long
+     * (runtime/look_ahead.h). 0: yes. OE_NOTFOUND: no, and *error is as it was. Otherwise return the result
+     * from put. */
+    int (*look_ahead)(struct sink_task *task, const struct connect_record *record,
+                      bool (*replaces)(void *context, const struct connect_record *later), void *context,
+                      struct connect_error *error);
     /* Only for a sink that commits by itself. It fails if the partition has gone to another task: return the
      * result from put. */
     int (*commit)(struct sink_task *task, const struct sink_position *position, struct connect_error *error);

@@ -14,6 +14,9 @@ struct schema_store;
 struct connect_task {
     const char *connector; /* its name */
     int number;            /* from 0 */
+    /* Of a source, from its start on. Each owner of this task has the same, and no other task of any cluster.
+     * The former owners are fenced by then. */
+    uint64_t identity;
     const struct connect_guards *guards;
     const struct config_outside *outside; /* for whom to trust over TLS */
     struct connect_schemas *schemas;

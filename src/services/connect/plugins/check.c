@@ -211,6 +211,19 @@ static const char *value_to_use(struct connect_check *check, const struct connec
     return replace_variables(check, setting, variables_left);
 }
 
+/* Not if it has no variable, or is a URL whose first one stands after the host. */
+static bool may_have_variable_in_host(const char *value) {
+    struct kstr variable = connect_variable_find(value);
+    if (variable.len <= 0) return false;
+
+    const char *scheme_end = strstr(value, "://");
+    if (!scheme_end) return true;
+
+    /* libcurl also takes a host after three slashes. */
+    const char *host = scheme_end + 1 + strspn(scheme_end + 1, "/");
+    return host + strcspn(host, "/") >= variable.s;
+}
+
 static void place_setting(struct connect_check *check, const struct connect_setting *setting,
                           int *variables_left) {
     struct connect_owner owner = {0};
@@ -221,6 +234,9 @@ static void place_setting(struct connect_check *check, const struct connect_sett
 
     const char *value = value_to_use(check, setting, variables_left);
     if (!value) return;
+    if (owner.key->flags & CONNECT_HOST && may_have_variable_in_host(setting->value))
+        check->guards = check->policy->secret_host_guards;
+
     const char *shown = connect_shown_value(&check->layout, setting);
     if (shown != setting->value) keep_secret(check, value, CONNECT_MASK, SHORTEST_PASSWORD);
 
@@ -277,7 +293,7 @@ static void ask_plugin(struct connect_check *check, const struct connect_section
     struct connect_config config = connect_section_config(section);
     int first = check->problems.all.n;
     check->problems.prefix = section->prefix;
-    section->plugin->validate(&config, check->policy->guards, &check->problems);
+    section->plugin->validate(&config, check->guards, &check->problems);
     check->problems.prefix = NULL;
 
     struct strbuf text;
@@ -318,7 +334,8 @@ static void refuse_connector(struct connect_check *check, const char *class_name
 
 void connect_check_init(struct connect_check *check, const struct connect_policy *policy,
                         const struct connect_setting *settings, int n) {
-    *check = (struct connect_check){.policy = policy, .problems.arena = &check->arena};
+    *check =
+        (struct connect_check){.policy = policy, .guards = policy->guards, .problems.arena = &check->arena};
     arena_init(&check->arena, SIZE_MAX);
 
     if (n > CONNECT_SETTINGS_MAX || !connect_plugin_of(settings, n)) {

@@ -15,6 +15,7 @@ struct connect_secret {
 
 struct connect_check {
     const struct connect_policy *policy;
+    const struct connect_guards *guards; /* those of the policy that apply to this configuration */
     /* As they were given, and the server's converters where those are not. Variables stand as such. */
     VEC(struct connect_setting) settings;
     /* Its sections have their settings without the prefix, and with the variables replaced. */

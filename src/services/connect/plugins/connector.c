@@ -75,6 +75,7 @@ static void fill_connector(struct whole_connector *whole) {
     const struct connect_layout *layout = &whole->check.layout;
 
     connector->plugin = layout->plugin;
+    connector->guards = whole->check.guards;
     if (layout->plugin->kind == CONNECT_SOURCE)
         connector->source = (const struct connect_source *)layout->plugin;
     else

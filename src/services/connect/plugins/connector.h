@@ -28,7 +28,8 @@ struct connect_connector {
     const struct connect_plugin *plugin;
     const struct connect_source *source; /* one of these two is NULL */
     const struct connect_sink *sink;
-    struct connect_config config; /* for that plug-in */
+    struct connect_config config;        /* for that plug-in */
+    const struct connect_guards *guards; /* for its tasks; they live as long as the policy */
     /* The keys that all sources or all sinks have (common.c): tasks.max, topics, errors.tolerance,
      * consumer.override.isolation.level and so on. */
     struct connect_config common;

@@ -116,6 +116,31 @@ static void check_topic_names(struct connect_check *check, const struct connect_
     }
 }
 
+static void check_written_topic(struct connect_check *check, const struct connect_section *section,
+                                const char *name) {
+    const char *topic = value_in(section, name);
+    if (!topic || !*topic) return;
+
+    if (connect_policy_may_write(check->policy, topic))
+        check_topic_names(check, section, name, (struct config_list){&topic, 1});
+    else
+        refuse_value(check, section, name,
+                     "No connector may write to a topic that holds the cluster's state");
+}
+
+/* A pattern may match them: the task leaves them out of its subscription. */
+static void check_read_topics(struct connect_check *check, const struct connect_section *section,
+                              struct config_list topics) {
+    for (int32_t i = 0; i < topics.n; i++) {
+        if (connect_policy_may_read(check->policy, topics.items[i])) continue;
+        connect_problem_add(&check->problems, "topics",
+                            "No connector may read %s, which holds the passwords of connectors",
+                            topics.items[i]);
+        return;
+    }
+    check_topic_names(check, section, "topics", topics);
+}
+
 /* NULL: a problem has been added. */
 static struct regex *compile(struct connect_check *check, const struct connect_section *section,
                              const char *name, const char *pattern) {
@@ -143,8 +168,8 @@ static void check_sink_topics(struct connect_check *check, const struct connect_
         connect_problem_add(&check->problems, "topics.regex", "%s", text);
     }
 
-    check_topic_names(check, section, "topics", topics);
-    check_topic_names(check, section, DEAD_LETTERS, (struct config_list){&dead_letters, 1});
+    check_read_topics(check, section, topics);
+    check_written_topic(check, section, DEAD_LETTERS);
     if (*dead_letters && text_list_has(topics, dead_letters))
         connect_problem_add(
             &check->problems, "topics",
@@ -160,13 +185,6 @@ static void check_sink_topics(struct connect_check *check, const struct connect_
             "the connector",
             dead_letters);
     regex_free(regex);
-}
-
-/* Under errors.tolerance=all, such a name would make every record a bad one. */
-static void check_source_topic(struct connect_check *check) {
-    const struct connect_section *own = connect_layout_section(&check->layout, SECTION_CONNECTOR, NULL);
-    const char *topic = value_in(own, "topic");
-    if (topic) check_topic_names(check, own, "topic", (struct config_list){&topic, 1});
 }
 
 static void check_not_zero(struct connect_check *check, const struct connect_section *section,
@@ -219,7 +237,8 @@ void connect_check_rules(struct connect_check *check) {
         check_sink_topics(check, common);
         check_not_zero(check, common, "errors.deadletterqueue.topic.replication.factor");
     } else {
-        check_source_topic(check);
+        /* Under errors.tolerance=all, a wrong name would make every record a bad one. */
+        check_written_topic(check, connect_layout_section(layout, SECTION_CONNECTOR, NULL), "topic");
     }
 
     for (int i = 0; i < layout->sections.n; i++) {

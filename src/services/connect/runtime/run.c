@@ -200,7 +200,6 @@ struct connect_run *connect_run_create(struct connect_worker *worker,
     *run =
         (struct connect_run){.offered.task = {.connector = xstrdup(definition->name),
                                               .number = number,
-                                              .guards = worker->policy->guards,
                                               .outside = worker->visitors.outside,
                                               .wait = wait_at_least,
                                               .resume = resume_task,

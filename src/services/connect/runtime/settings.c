@@ -67,7 +67,7 @@ static enum connect_share default_share(const struct config_layer *all, bool is_
 int connect_worker_settings_read(struct connect_worker_settings *settings, const struct config_layer *all,
                                  bool is_supervised, struct strbuf *error) {
     *settings = (struct connect_worker_settings){.group = "ottla-connect",
-                                                 .configs_topic = "__ottla_connect_configs",
+                                                 .configs_topic = CONNECT_DEFAULT_CONFIGS_TOPIC,
                                                  .offsets_topic = "__ottla_connect_offsets",
                                                  .statuses_topic = "__ottla_connect_status",
                                                  .session_ms = SESSION_MS,

@@ -50,6 +50,8 @@ static int read_subscription(struct connect_run *run, struct member_options *opt
     for (int i = 0; i < n; i++) topics[i] = kstr_of(names[i]);
     options->topics = topics;
     options->topics_n = topic_names_sort(topics, n);
+    options->excluded = run->worker->policy->secret_topics;
+    options->excluded_n = CONNECT_SECRET_TOPICS;
 
     const char *pattern = connect_config_text(common, "topics.regex");
     char why[REGEX_WHY] = "it is too long";

@@ -5,9 +5,9 @@
 
 #include "base/container_of.h"
 #include "base/io/clock.h"
-#include "base/log.h"
 #include "services/connect/data/memo.h"
 #include "services/connect/runtime/dead_letters.h"
+#include "services/connect/runtime/look_ahead.h"
 #include "services/connect/runtime/sink_reader.h"
 
 enum {
@@ -75,27 +75,13 @@ static int ask_tolerance(struct connect_run *run, const struct connect_input *in
     return connect_run_tolerate(run, fault, where, error);
 }
 
-static void count_skip(struct connect_run *run, const struct connect_input *input,
-                       struct connect_fault *fault) {
-    connect_connector_redact(run->connector, &fault->error);
-    LOG_LIMITED(LOG_WARN, "connect", "%s skips offset %" PRId64 " of %s, partition %" PRId32 ": %s",
-                run->offered.task.connector, input->record.offset, input->topic, input->partition,
-                fault->error.message);
-    run->skipped++;
-}
-
 /* After a rebalance, or in a new attempt, it meets the same bad records. They count, and are stored, once. */
-static int leave_out(struct sink_state *state, const struct connect_input *input, bool needs_tolerance,
-                     struct connect_fault *fault, struct connect_error *error) {
+static int leave_out(struct sink_state *state, const struct connect_input *input, struct connect_fault *fault,
+                     struct connect_error *error) {
     struct fingerprint fingerprint = take_fingerprint(input);
     if (connect_memo_get(&state->left_out, &fingerprint, sizeof fingerprint)) return 0;
 
-    int err = 0;
-    if (needs_tolerance)
-        err = ask_tolerance(state->run, input, fault, error);
-    else
-        count_skip(state->run, input, fault);
-
+    int err = ask_tolerance(state->run, input, fault, error);
     if (!err) err = connect_dead_letters_add(&state->letters, input, fault, error);
     if (!err) connect_memo_add(&state->left_out, &fingerprint, sizeof fingerprint, 1);
     return err;
@@ -119,25 +105,25 @@ static const struct connect_input *find_input(const struct sink_state *state,
     return NULL;
 }
 
-static int leave_out_of_put(struct sink_state *state, const struct connect_record *record,
-                            bool needs_tolerance, struct connect_error *error) {
+static int refuse_record(struct sink_task *task, const struct connect_record *record,
+                         struct connect_error *error) {
+    struct sink_state *state = state_of(task);
     const struct connect_input *input = find_input(state, &record->origin);
     ASSERT(input);
 
     struct connect_fault fault = {"TASK_PUT", state->sink->plugin.class_name, *error};
-    int err = leave_out(state, input, needs_tolerance, &fault, error);
+    int err = leave_out(state, input, &fault, error);
     state->refused_n += !err;
     return err ? err : store_dead_letters(state, error);
 }
 
-static int refuse_record(struct sink_task *task, const struct connect_record *record,
-                         struct connect_error *error) {
-    return leave_out_of_put(state_of(task), record, true, error);
-}
-
-static int skip_record(struct sink_task *task, const struct connect_record *record,
-                       struct connect_error *error) {
-    return leave_out_of_put(state_of(task), record, false, error);
+static int look_ahead(struct sink_task *task, const struct connect_record *record,
+                      bool (*replaces)(void *context, const struct connect_record *later), void *context,
+                      struct connect_error *error) {
+    struct sink_state *state = state_of(task);
+    const struct connect_input *input = find_input(state, &record->origin);
+    ASSERT(input);
+    return connect_look_ahead(&state->reader, input, replaces, context, error);
 }
 
 /* ---- a poll's records ---- */
@@ -155,6 +141,9 @@ static int fill_slice(struct sink_state *state, struct connect_error *error) {
         if (connect_schemas_is_crowded(state->run->offered.task.schemas)) break;
 
         const struct connect_input *input = &reader->inputs.at[state->end];
+        /* The group's leader may be any consumer, and can assign what the task has not subscribed to. */
+        if (input->topic != topic && !connect_policy_may_read(state->run->worker->policy, input->topic))
+            return connect_fail(error, OE_INVALID, "No connector may read %s", input->topic);
         if (input->topic != topic) connect_run_use_topic(state->run, input->topic);
         topic = input->topic;
 
@@ -166,7 +155,7 @@ static int fill_slice(struct sink_state *state, struct connect_error *error) {
         if (!err && !is_dropped) state->records.n++;
 
         if (err == OE_MALFORMED)
-            err = leave_out(state, input, true, &fault, error);
+            err = leave_out(state, input, &fault, error);
         else if (err && err != OE_CLOSED)
             *error = fault.error;
         if (err) return err;
@@ -348,7 +337,7 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
     run->context = &state;
     run->after_pause = look_after_pause;
     run->offered.refuse = refuse_record;
-    run->offered.skip = skip_record;
+    run->offered.look_ahead = look_ahead;
     run->offered.commit = commit_position;
     run->offered.next_offset = find_next_offset;
 

@@ -24,9 +24,15 @@ static int pin_connector(struct connect_run *run, struct connect_error *error) {
     return err ? err : OE_CLOSED;
 }
 
-static int run_task(struct connect_run *run, struct connect_error *error) {
+static int open_connector(struct connect_run *run, struct connect_error *error) {
     int err =
         connect_connector_open(run->worker->policy, run->settings, run->settings_n, &run->connector, error);
+    if (!err) run->offered.task.guards = run->connector->guards;
+    return err;
+}
+
+static int run_task(struct connect_run *run, struct connect_error *error) {
+    int err = open_connector(run, error);
     if (err) return err;
 
     if (!run->has_host && connect_pin_is_needed(run->connector))
@@ -38,8 +44,7 @@ static int run_task(struct connect_run *run, struct connect_error *error) {
 /* It has no status of its own, so it never fails: the figure is unknown instead. */
 static int run_gauge(struct connect_run *run, struct connect_error *error) {
     for (;;) {
-        int err = connect_connector_open(run->worker->policy, run->settings, run->settings_n, &run->connector,
-                                         error);
+        int err = open_connector(run, error);
         if (!err && run->connector->sink)
             err = connect_sink_gauge_run(run, error);
         else if (!err)

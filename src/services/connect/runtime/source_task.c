@@ -49,6 +49,20 @@ int connect_source_task_read_offsets(struct connect_worker *worker, struct admin
     return err;
 }
 
+/* By the id of the topic of offsets, which is random. Two clusters may well have the same cluster id. */
+static int find_identity(struct connect_run *run, struct connect_error *error) {
+    struct connect_task *task = &run->offered.task;
+    struct connect_table *table = &run->worker->store.offsets;
+    if (connect_table_lock(table, &run->admin, OFFSETS_WAIT_MS, error)) return OE_AGAIN;
+
+    const char *group = run->worker->settings.group;
+    uint64_t hash = hash_bytes(table->id.b, sizeof table->id.b, 0);
+    hash = hash_bytes(group, strlen(group), hash);
+    task->identity = hash_bytes(task->connector, strlen(task->connector), hash);
+    connect_table_unlock(table);
+    return 0;
+}
+
 /* Steps 1 and 2. The offsets are in the arena. */
 static int take_over(struct connect_run *run, struct producer **producer, struct arena *arena,
                      struct source_offset **offsets, int *n, struct connect_error *error) {
@@ -64,6 +78,7 @@ static int take_over(struct connect_run *run, struct producer **producer, struct
         }
         if (!err)
             err = connect_source_task_read_offsets(run->worker, &run->admin, name, arena, offsets, n, error);
+        if (!err) err = find_identity(run, error);
 
         if (err != OE_AGAIN || clock_mono_ms() >= until_ms) return err;
         if (!connect_run_sleep(run, RETRY_MS)) return OE_CLOSED;

@@ -8,16 +8,6 @@
 
 enum { NAME_LEN_MAX = 249, RETRY_MS = 20 };
 
-static bool holds_state(const struct connect_worker *worker, const char *topic) {
-    const struct connect_worker_settings *settings = &worker->settings;
-    const char *const names[] = {
-        settings->configs_topic, settings->offsets_topic, settings->statuses_topic, "_schemas",
-        "__consumer_offsets",    "__transaction_state",   "__share_group_state",    "__cluster_metadata"};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (!strcmp(topic, names[i])) return true;
-    return !strncmp(topic, "__ottla_", strlen("__ottla_"));
-}
-
 int connect_topic_check_name(const struct connect_worker *worker, const char *topic,
                              struct connect_error *error) {
     size_t len = strlen(topic);
@@ -25,7 +15,7 @@ int connect_topic_check_name(const struct connect_worker *worker, const char *to
     if (!len || len > NAME_LEN_MAX || strspn(topic, NAME_CHARACTERS) != len || is_dots)
         return connect_fail(error, OE_MALFORMED,
                             "A topic's name has 1 to 249 letters, digits, dots, dashes and underscores");
-    if (holds_state(worker, topic))
+    if (!connect_policy_may_write(worker->policy, topic))
         return connect_fail(error, OE_MALFORMED,
                             "No connector may write to %s, which holds the cluster's state", topic);
     return 0;

@@ -91,6 +91,25 @@ static void no_list_allows_special_addresses(void **state) {
     assert_int_equal(judge("*", NULL, "169.255.0.1", 80), HOST_ALLOWED);
 }
 
+static void a_secret_name_is_looked_up_only_if_it_is_listed(void **state) {
+    struct allowed_hosts hosts;
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX);
+    assert_int_equal(allowed_hosts_parse(&hosts, "0.0.0.0/0, db.example:5432, *.in.example", &arena, NULL),
+                     0);
+    assert_true(allowed_hosts_may_look_up(&hosts, "db.example", 5432));
+    assert_true(allowed_hosts_may_look_up(&hosts, "a.in.example", 80));
+    assert_true(allowed_hosts_may_look_up(&hosts, "2001:db8::1", 80));
+    assert_true(allowed_hosts_may_look_up(&hosts, "localhost", 80));
+
+    assert_false(allowed_hosts_may_look_up(&hosts, "db.example", 80));
+    assert_false(allowed_hosts_may_look_up(&hosts, "secret.db.example", 5432));
+    assert_false(allowed_hosts_may_look_up(&hosts, "secret.localhost", 80));
+    assert_false(allowed_hosts_may_look_up(&hosts, "a b.in.example", 80));
+    arena_free(&arena);
+}
+
 static void wrong_lists_are_refused(void **state) {
     static const char *const lists[] = {"192.0.2.0/33", "::/129", "a.example/8", "a.example:0",
                                         "a.example:x",  "[::1",   "[::1]80",     "a b",
@@ -210,6 +229,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hosts_are_judged_by_the_list),
         cmocka_unit_test(no_list_allows_special_addresses),
+        cmocka_unit_test(a_secret_name_is_looked_up_only_if_it_is_listed),
         cmocka_unit_test(wrong_lists_are_refused),
         cmocka_unit_test(a_foreign_connectors_secrets_are_known_by_their_names),
         cmocka_unit_test(every_plugin_is_found_by_its_names),

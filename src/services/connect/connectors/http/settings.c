@@ -18,7 +18,7 @@ enum { AUTH_NONE, AUTH_BASIC, AUTH_BEARER };
 
 /* clang-format off */
 const struct connect_key http_sink_keys[] = {
-    {"http.api.url", CONNECT_KEY_STRING, CONNECT_REQUIRED | CONNECT_TARGET, NULL,
+    {"http.api.url", CONNECT_KEY_STRING, CONNECT_REQUIRED | CONNECT_TARGET | CONNECT_HOST, NULL,
      "Where records are sent. Its path and query may have ${topic} and ${key}."},
     {"request.method", CONNECT_KEY_STRING, 0, "POST", "The method of each request.", "POST,PUT,PATCH"},
     {"request.body.format", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "json",

@@ -8,6 +8,7 @@
 #include "services/connect/connectors/postgres/sink/change.h"
 
 #include "base/log.h"
+#include "services/connect/connectors/postgres/sink/text.h"
 
 /* What is being read. */
 struct reading {
@@ -351,4 +352,58 @@ int pgsink_change_read(struct pgsink_change *change, const struct pgsink_setting
     if (!rc && change->action != PGSINK_TRUNCATE) rc = add_key(&reading, &row);
     if (!rc && change->action == PGSINK_WRITE) rc = add_fields(&reading, &row, false);
     return rc;
+}
+
+/* ---- two changes ---- */
+
+static bool are_equal(const struct connect_value *a, const struct connect_value *b) {
+    if (a->type != b->type) return false;
+
+    switch (a->type) {
+    case CONNECT_NULL: return true;
+    case CONNECT_BOOLEAN: return a->boolean == b->boolean;
+    case CONNECT_INT8:
+    case CONNECT_INT16:
+    case CONNECT_INT32:
+    case CONNECT_INT64: return a->integer == b->integer;
+    case CONNECT_FLOAT32:
+    case CONNECT_FLOAT64: return a->real == b->real;
+    case CONNECT_ARRAY:
+    case CONNECT_MAP:
+    case CONNECT_STRUCT: break;
+    default: return kstr_equal(a->text, b->text);
+    }
+
+    if (a->n != b->n) return false;
+    for (int32_t i = 0; i < a->n; i++)
+        if (!are_equal(&a->items[i], &b->items[i])) return false;
+    return true;
+}
+
+/* The value that the change has for the column of another's field, or NULL. */
+static const struct connect_value *find_value(const struct pgsink_change *change,
+                                              const struct pgsink_field *other) {
+    for (int i = 0; i < change->fields.n; i++) {
+        const struct pgsink_field *field = &change->fields.at[i];
+        if (field->is_key == other->is_key && !strcmp(field->column.text, other->column.text))
+            return &field->data.value;
+    }
+    return NULL;
+}
+
+bool pgsink_change_replaces(const struct pgsink_change *later, const struct pgsink_change *earlier,
+                            const struct pgsink_settings *settings) {
+    if (later->action == PGSINK_NOTHING) return false;
+    if (strcmp(strbuf_str(&later->table), strbuf_str(&earlier->table)) != 0) return false;
+    if (later->action == PGSINK_TRUNCATE) return true;
+
+    for (int i = 0; i < earlier->fields.n; i++) {
+        const struct pgsink_field *field = &earlier->fields.at[i];
+        if (!field->is_key && later->action == PGSINK_DELETE) continue;
+
+        const struct connect_value *value = find_value(later, field);
+        if (!value || pgsink_is_placeholder(&settings->encoding, value)) return false;
+        if (field->is_key && !are_equal(value, &field->data.value)) return false;
+    }
+    return true;
 }

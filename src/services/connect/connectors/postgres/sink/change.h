@@ -38,6 +38,10 @@ void pgsink_change_free(struct pgsink_change *change);
 int pgsink_change_read(struct pgsink_change *change, const struct pgsink_settings *settings,
                        const struct connect_record *record, struct connect_error *error);
 
+/* Is nothing left of the write `earlier` once `later` has taken effect? */
+bool pgsink_change_replaces(const struct pgsink_change *later, const struct pgsink_change *earlier,
+                            const struct pgsink_settings *settings);
+
 /* Of a write. false: at its source the row is new, or has a new key. */
 bool pgsink_record_may_be_update(const struct connect_record *record);
 

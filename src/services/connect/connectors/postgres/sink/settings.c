@@ -21,7 +21,7 @@
 enum { SETTINGS_BYTES_MAX = 16 << 20, DEFAULT_PORT = 5432 };
 
 const struct connect_key pgsink_keys[] = {
-    {"connection.url", CONNECT_KEY_STRING, CONNECT_REQUIRED | CONNECT_TARGET, NULL,
+    {"connection.url", CONNECT_KEY_STRING, CONNECT_REQUIRED | CONNECT_TARGET | CONNECT_HOST, NULL,
      "The database: " URL_FORM "."},
     {"connection.username", CONNECT_KEY_STRING, CONNECT_REQUIRED, NULL, "The user who writes."},
     {"connection.password", CONNECT_KEY_PASSWORD, CONNECT_IMPORTANT, NULL, "That user's password."},

@@ -11,10 +11,10 @@
  *
  * A placeholder is never stored, so a record that has one needs its row to exist. If that is missing:
  *
- * 1. An update is skipped. After a crash, or a snapshot that has started over, updates come again for rows
- *    that have been deleted since, and that must not fail the task.
- * 2. A row that has changed its key is refused. The old key's row cannot give the value: its changes may be
- *    in another partition, and when records come again, that key may belong to another row already. */
+ * 1. The record is left out if a later one deletes the row, or writes all of it: the table ends up the same.
+ *    After a crash, or a snapshot that has started over, updates come for rows that have been deleted since.
+ * 2. Otherwise it is refused. If the row has changed its key, the old key's row cannot give the value: its
+ *    changes may be in another partition, and when records come again, that key may be another row's. */
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/sink/batch.h"
@@ -32,6 +32,7 @@ struct sink {
     struct postgres db;
     struct pgsink_tables tables;
     struct pgsink_change change;
+    struct pgsink_change later; /* of a record that may replace that one */
     struct pgsink_batch batch;
 };
 
@@ -165,6 +166,13 @@ static void advance(struct progress *progress, int records, int n) {
         progress->window *= 2;
 }
 
+static bool replaces_change(void *context, const struct connect_record *record) {
+    struct sink *sink = context;
+    struct connect_error ignored;
+    return !pgsink_change_read(&sink->later, &sink->settings, record, &ignored) &&
+           pgsink_change_replaces(&sink->later, &sink->change, &sink->settings);
+}
+
 /* The transaction of `taken` records from `first` on has failed with rc. 0: try again. */
 static int recover(struct sink *sink, struct progress *progress, const struct connect_record *first,
                    int taken, int rc, struct connect_error *error) {
@@ -193,8 +201,11 @@ static int recover(struct sink *sink, struct progress *progress, const struct co
 
     task->resume(task);
     *progress = (struct progress){.done = progress->done + 1, .window = 1};
-    if (rc == OE_NOTFOUND && pgsink_record_may_be_update(first))
-        return sink->task->skip(sink->task, first, error);
+    if (rc == OE_NOTFOUND) {
+        rc = pgsink_change_read(&sink->change, &sink->settings, first, error);
+        if (!rc) rc = sink->task->look_ahead(sink->task, first, replaces_change, sink, error);
+        if (rc != OE_NOTFOUND && rc != OE_MALFORMED) return rc;
+    }
     return sink->task->refuse(sink->task, first, error);
 }
 
@@ -230,6 +241,7 @@ static void sink_stop(void *instance) {
     postgres_close(&sink->db);
     pgsink_batch_free(&sink->batch);
     pgsink_change_free(&sink->change);
+    pgsink_change_free(&sink->later);
     pgsink_tables_forget(&sink->tables);
     pgsink_settings_free(&sink->settings);
     free(sink);
@@ -242,6 +254,7 @@ static int sink_start(struct sink_task *task, const struct connect_config *confi
     sink->task = task;
     pgsink_tables_init(&sink->tables, seed);
     pgsink_change_init(&sink->change);
+    pgsink_change_init(&sink->later);
     pgsink_batch_init(&sink->batch, &sink->db, &sink->settings, seed);
 
     const char *key;

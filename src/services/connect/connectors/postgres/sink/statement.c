@@ -262,7 +262,7 @@ int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings
             error, rc,
             "The table %s has no row with this key, and the record has only the placeholder for "
             "the large value of the column %s. Give the source's table REPLICA IDENTITY FULL, "
-            "and update the row there.",
+            "update the row there, and restart the task.",
             shape->table->name, find_placeholder(shape)->name);
     if (rc == OE_INVALID && is_bad_text(db->state)) rc = OE_MALFORMED;
     return connect_fail(error, rc, "Writing to %s failed. %s", shape->table->name, cause.message);

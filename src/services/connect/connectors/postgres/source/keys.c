@@ -11,7 +11,7 @@
     { name, CONNECT_KEY_STRING, CONNECT_UNSUPPORTED | CONNECT_PREFIX, NULL, what }
 
 const struct connect_key cdc_keys[] = {
-    {"database.hostname", CONNECT_KEY_STRING, CONNECT_REQUIRED | CONNECT_TARGET, NULL,
+    {"database.hostname", CONNECT_KEY_STRING, CONNECT_REQUIRED | CONNECT_TARGET | CONNECT_HOST, NULL,
      "The host of PostgreSQL. It must be among ottla.connect.allowed.hosts."},
     {"database.port", CONNECT_KEY_INT, CONNECT_IMPORTANT | CONNECT_TARGET, "5432", "Its port.", NULL, 1,
      65535},

@@ -126,6 +126,26 @@ int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struc
     return rc;
 }
 
+/* One statement finds the session and ends it, so that its pid has no time to go to another. */
+int cdc_server_end_predecessor(struct cdc_server *server, bool *is_ending, struct connect_error *error) {
+    struct postgres *db = &server->catalog;
+    const char *const parameters[] = {server->settings->slot, server->settings->target.application};
+    struct pg_result *result;
+    *is_ending = false;
+
+    int rc = postgres_query(db,
+                            "SELECT pg_terminate_backend(a.pid) "
+                            "FROM pg_replication_slots s JOIN pg_stat_activity a ON a.pid = s.active_pid "
+                            "WHERE s.slot_name = $1 AND a.application_name = $2 AND a.usename = session_user",
+                            parameters, 2, &result, error);
+    /* Without the right to do that, wal_sender_timeout frees the slot. */
+    if (rc) return strcmp(db->state, "42501") ? rc : 0;
+
+    *is_ending = db->pq.ntuples(result) > 0;
+    db->pq.clear(result);
+    return 0;
+}
+
 int cdc_slot_measure(const struct cdc_settings *settings, const struct connect_guards *guards,
                      const atomic_bool *is_stopping, int64_t *held_bytes, struct connect_error *error) {
     struct cdc_server server = {settings};

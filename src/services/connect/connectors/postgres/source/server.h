@@ -32,6 +32,9 @@ struct cdc_slot {
 
 /* OE_INVALID: a slot has the name, and is of no use. */
 int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struct connect_error *error);
+/* Ends the session that has the slot, if it has this one's role and application_name. *is_ending: it has been
+ * told to end. */
+int cdc_server_end_predecessor(struct cdc_server *server, bool *is_ending, struct connect_error *error);
 /* Logs in only to ask for the slot's held_bytes, which are 0 if it is gone or has lost its WAL. */
 int cdc_slot_measure(const struct cdc_settings *settings, const struct connect_guards *guards,
                      const atomic_bool *is_stopping, int64_t *held_bytes, struct connect_error *error);

@@ -9,11 +9,15 @@
  *   of the stream  exists   streams from the offset, as changes.h says
  *   any            missing  fails, because the changes since the offset are lost
  *
+ * A former owner of the task that hangs would keep the slot until wal_sender_timeout. It is fenced already,
+ * so a start ends its session, which it knows by the task's identity in application_name.
+ *
  * The other files of the folder, from the bottom up: pgoutput (parsing), times, types and values (columns),
  * table and events (records), position (offsets), catalog, publication and server (statements), snapshot,
  * changes and stream (the two phases). */
 #include "services/connect/plugin/source.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/io/clock.h"
@@ -36,6 +40,7 @@ struct source {
     struct cdc_server server;
     struct cdc_events events;
     char *partition;
+    char application[32];
 
     struct cdc_position position;  /* where the stream starts */
     struct cdc_snapshot *snapshot; /* or NULL */
@@ -118,13 +123,21 @@ static int check_position(const struct source *source, const struct cdc_slot *sl
     return 0;
 }
 
-static int check_slot(const struct source *source, const struct cdc_slot *slot, bool has_offset,
+/* The next attempt may find the slot free. */
+static int claim_slot(struct source *source, const struct cdc_slot *slot, struct connect_error *error) {
+    bool is_ending;
+    int rc = cdc_server_end_predecessor(&source->server, &is_ending, error);
+    if (rc) return rc;
+
+    return connect_fail(error, OE_AGAIN, "The replication slot %s is in use by PostgreSQL's process %d. %s",
+                        source->settings.slot, slot->user_pid,
+                        is_ending ? "That is an earlier session of this connector, and has been told to end."
+                                  : "If that serves another connector, give this one its own slot.name.");
+}
+
+static int check_slot(struct source *source, const struct cdc_slot *slot, bool has_offset,
                       struct connect_error *error) {
-    if (slot->user_pid)
-        return connect_fail(error, OE_AGAIN,
-                            "The replication slot %s is in use by PostgreSQL's process %d. If that serves "
-                            "another connector, give this one its own slot.name.",
-                            source->settings.slot, slot->user_pid);
+    if (slot->user_pid) return claim_slot(source, slot, error);
     if (has_offset) return check_position(source, slot, error);
     return slot->exists ? 0 : cdc_slot_check_room(slot, error);
 }
@@ -198,6 +211,9 @@ static int open_source(struct source *source, const struct connect_config *confi
     struct cdc_settings *settings = &source->settings;
     int rc = cdc_settings_read(config, settings, problem);
     if (rc) return rc;
+
+    snprintf(source->application, sizeof source->application, "ottla source %016" PRIx64, task->identity);
+    settings->target.application = source->application;
 
     bool has_offset = false;
     source->partition = make_partition(settings->prefix);
