@@ -273,6 +273,95 @@ def other_names_and_folders():
             check(text in said, said)
 
 
+@case(seconds=200, needs=())
+def logs_that_were_empty():
+    """What copytruncate has taken out of them between two runs is found, or the agent says that it may be lost."""
+    with Host() as host:
+        found = {"plain.log": "plain.log.{}", "inner.log": "inner.{}.log", "beside.log": "../old/beside.log.{}"}
+        lost = {"far.log": "far/away/far.log.1", "idle.log": "far/away/idle.log.1", "odd.log": "odd.old", "zstd.log": "zstd.log.2.zst"}
+        names = [*found, *lost, "overrun.log", "known.log", "untouched.log", "worker.log"]
+        for folder in ("far/away", "../old"):
+            os.makedirs(host.path(folder))
+        for name in names:
+            host.write(name, b"")
+        for name in ("overrun.log.1", "known.log.1", "idle.log.1"):
+            host.write(name, [b"history"])
+            make_old(host, name)
+        host.once(*names)
+
+        wanted = {name: [] for name in names if name not in ("idle.log", "untouched.log")}
+        for name, form in found.items():
+            for number in (2, 1):
+                host.write(name, lines := [b"into %d" % number])
+                wanted[name] += lines
+                copy_and_truncate(host, name, form.format(number))
+        for name, to in [*lost.items(), ("overrun.log", "overrun.log.1")]:
+            host.write(name, [b"lost"])
+            copy_and_truncate(host, name, to)
+        for name in ("zstd.log", "overrun.log"):
+            host.write(name, [b"rotated last"])
+            wanted[name] += [b"rotated last"]
+            copy_and_truncate(host, name, name + ".1")
+        host.write("worker-1.log", [b"not asked for"])
+        for name, lines in wanted.items():
+            host.write(name, [b"now"])
+            lines += [b"now"]
+        time.sleep(0.02)
+        host.write("worker.2.log", [b"not asked for"])
+
+        said = host.once(*names)
+        host.expect(wanted)
+        equal({name for name in names if f"{name} was empty at the last stop" in said}, {*lost, "overrun.log", "worker.log"}, said)
+        equal(host.once(*names), "", "what the next run says")
+
+
+@case(seconds=200, needs=())
+def numbers_in_either_direction():
+    """log4j2 gives the newest file the highest number by default, and moves the others down when it has enough."""
+    with Host() as host:
+        forms = {"up.log": "up.log.{}", "inner.log": "inner-{}.log", "packed.log": "packed-{}.log.gz", "empty.log": "empty.log.{}",
+                 "down.log": "down.log.{}", "dated-up.log": "dated-up-2026-01-31-{}.log", "dated-down.log": "dated-down-2026-01-31-{}.log"}
+        wanted = {name: [] for name in forms}
+        kept = 5
+
+        def write(name):
+            host.write(name, lines := [b"line %d" % len(wanted[name])])
+            wanted[name] += lines
+
+        def roll(name):
+            files = [forms[name].format(number) for number in range(1, kept + 1)]
+            count = sum(os.path.exists(host.path(file)) for file in files)
+            if "down" in name:
+                moves, to = [(files[i], files[i + 1]) for i in reversed(range(min(count, kept - 1)))], files[0]
+            else:
+                moves, to = list(zip(files[1:], files)) if count == kept else [], files[min(count, kept - 1)]
+            for move in [*moves, (name, to.removesuffix(".gz"))]:
+                host.rename(*move)
+            if to.endswith(".gz"):
+                compress(host, to.removesuffix(".gz"))
+
+        for rotations in (0, 3, 1, 3):
+            for _ in range(rotations):
+                time.sleep(0.02)  # a file's times are coarse
+                for name in forms:
+                    write(name)
+                    roll(name)
+            for name in forms:
+                host.write(name, b"")
+                if name != "empty.log":
+                    write(name)
+            check("WARN" not in (said := host.once(*forms)), said)
+            host.expect({name: lines for name, lines in wanted.items() if lines})
+
+        # A first start has only the times to go by.
+        host.start_over()
+        for number in (1, 2, 3):
+            host.write(f"a.log.{number}", [b"%d" % number])
+            os.utime(host.path(f"a.log.{number}"), (time.time() - 100 + number,) * 2)
+        host.once("a.log*")
+        equal([record.value for record in host.records()], [b"1", b"2", b"3"], "the lines of files that a pattern matches")
+
+
 @case(seconds=300, needs=())
 def files_that_go_away():
     """Unread lines have no deadline (fluent/fluent-bit 10414), a deleted file is closed (fluent/fluent-bit 7709), and a hole takes no

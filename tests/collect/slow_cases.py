@@ -1,13 +1,16 @@
-"""The agent with many or large files, under random trouble, and with Apache Kafka.
+"""The agent with many or large files, on a slow line, under random trouble, and with Apache Kafka.
 SEED=n repeats a run's choices, though not its timing; LENGTH is in seconds."""
 
 import os
 import random
+import struct
 import time
 import types
 
+from lib.broker import Broker
 from lib.case import case, check, equal, frozen, main
-from lib.collect import Host
+from lib.collect import SMALL, Host
+from lib.proxy import Proxy
 from rotation import BANNER, MODES, Log, Writers, compress, rotate
 
 
@@ -124,6 +127,52 @@ def large_gzips():
         os.truncate(host.path("behind.log.1.gz"), os.path.getsize(host.path("behind.log.1.gz")) - 8)
         check("is damaged" in host.once("*.log"), "it says that a gzip lacks its end")
         host.expect(wanted)
+
+
+@case(seconds=600, needs=())
+def a_slow_line():
+    """From the start, and all of a sudden under a batch that is too large for it."""
+    with Broker("ottla", extra={**SMALL, "transaction.max.timeout.ms": 50_000}) as broker:
+        proxy = Proxy(broker)
+        with Host(broker.start()) as host:
+            host.address, lines = proxy.address, []
+
+            def write(count, size=1000):
+                host.write("a.log", new := [(b"%d " % (len(lines) + n)).ljust(size, b"x") for n in range(count)])
+                lines.extend(new)
+
+            proxy.rate = 50_000
+            write(4000)
+            host.start("a.log")
+            host.wait(lambda: host.reader.read() and host.reader.records, "the first lines")
+            check(len(host.reader.records) < 500, "the first batch is small")
+            proxy.rate = None
+            host.expect({"a.log": lines})
+
+            # Each takes longer than a request may, and than a transaction usually may.
+            for count, size in ((850, 1000), (1, 850_000)):
+                proxy.rate = 50_000
+                with frozen(host.agent):
+                    write(count, size)
+                host.expect({"a.log": lines})
+
+                write(1)
+                host.expect({"a.log": lines})
+                check(struct.pack(">i", 15_000) in proxy.inits[-1], "the next transaction has the usual timeout")
+
+            # A stop does not wait for such a batch.
+            proxy.rate = None
+            write(2000)
+            host.expect({"a.log": lines})
+            proxy.rate, committed = 20_000, len(lines)
+            with frozen(host.agent):
+                write(850)
+            host.wait(lambda: struct.pack(">i", 15_000) not in proxy.inits[-1], "a longer timeout")
+            host.stop()
+            host.expect({"a.log": lines[:committed]})
+            proxy.rate = None
+            host.once("a.log")
+            host.expect({"a.log": lines})
 
 
 @case(seconds=600, needs=())

@@ -114,7 +114,7 @@ def tcp_waits_and_udp_counts_what_it_drops():
         equal(messages(host, sent + 1), [f"{n} {padding}" for n in range(sent + 1)], "the messages")
         equal(row(host)["lost"], 0, "those lost over TCP")
 
-        host.begin_anew()
+        host.start_over()
         (udp,) = listen(host, "udp")
         with frozen(host.agent), socket.socket(type=socket.SOCK_DGRAM) as sender:
             for n in range(3000):

@@ -1,13 +1,14 @@
-"""Loses the commit of a transaction on its way."""
+"""Loses the commit of a transaction on its way, or is a slow line."""
 
 import contextlib
 import socket
 import struct
 import threading
+import time
 
 from lib.broker import free_port
 
-END_TXN = 26
+INIT_PRODUCER_ID, END_TXN = 22, 26
 
 
 class Proxy:
@@ -19,6 +20,8 @@ class Proxy:
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.loses = None  # "request" or "answer"
         self.is_down = False
+        self.rate = None  # bytes of a request per second
+        self.inits = []  # the InitProducerId requests
 
         behind = free_port()
         with open(broker.properties, "a", encoding="utf-8") as properties:
@@ -39,7 +42,13 @@ class Proxy:
 
         with client, contextlib.suppress(OSError, struct.error), socket.create_connection(("127.0.0.1", port)) as broker:
             while (request := frame(client)) and not self.is_down:
-                loses = self.loses if struct.unpack_from(">h", request, 4)[0] == END_TXN else None
+                key = struct.unpack_from(">h", request, 4)[0]
+                if key == INIT_PRODUCER_ID:
+                    self.inits.append(request)
+                if self.rate:
+                    time.sleep(len(request) / self.rate)
+
+                loses = self.loses if key == END_TXN else None
                 if loses != "request":
                     broker.sendall(request)
                     answer = frame(broker)

@@ -151,7 +151,7 @@ static int persist(struct agent *a, int (*attempt)(struct agent *a)) {
 static int try_write_state(struct agent *a) { return agent_store_write(a->store, &a->why); }
 
 static int connect_cluster(struct agent *a, struct state_tag *committed) {
-    int err = delivery_connect(&a->delivery, committed, &a->why);
+    int err = delivery_connect(&a->delivery, &a->batch, committed, &a->why);
     if (err) return err;
 
     a->has_connected = true;
@@ -209,6 +209,7 @@ static int commit(struct agent *a) {
 
 static int read_inputs(struct agent *a) {
     a->batch.now_ms = clock_wall_ms();
+    a->batch.wire_enough = a->delivery.pace;
 
     for (int i = 0; i < a->inputs_n && !a->batch.sink.is_full; i++) {
         struct collect_input *input = a->inputs[(a->first_input + i) % a->inputs_n];
@@ -331,7 +332,7 @@ static int start(struct agent *a) {
     if (err) return err;
 
     delivery_init(&a->delivery, o->client, o->request_timeout_ms, o->topic, o->offsets_topic,
-                  agent_store_id(a->store));
+                  agent_store_id(a->store), o->stop_fd);
     status_init(&a->status, o->topic, agent_store_id(a->store));
     for (; a->inputs_n < o->openers_n; a->inputs_n++) {
         err = open_input(a, a->inputs_n, &a->inputs[a->inputs_n], a->error);

@@ -4,6 +4,7 @@
 
 /* A transaction costs a sync and six requests, so a larger batch is faster. These keep the agent small. */
 enum { BYTES_ENOUGH = 3 << 20, RECORDS_ENOUGH = 32 << 10, BYTES_MAX = 1 << 30 };
+enum { RECORD_FRAMING = 32 }; /* bytes, about: lengths, and the names of headers */
 
 static struct batch_span add_bytes(struct agent_batch *b, struct kstr bytes) {
     struct batch_span span = {(uint32_t)b->bytes.len, bytes.len};
@@ -27,6 +28,7 @@ static void add_label(struct agent_batch *b, const struct collect_record *record
     label.log_len = record->log.len > 0 ? add_bytes(b, record->log).len : 0;
     label.key.len += label.log_len;
     label.path = add_bytes(b, record->path);
+    label.wire_bytes = RECORD_FRAMING + label.key.len + (int32_t)strlen(b->host) + label.path.len;
     vec_push(&b->labels, label);
 }
 
@@ -40,11 +42,13 @@ static void add_record(struct collect_batch *sink, const struct collect_record *
                                   .label = b->labels.n - 1,
                                   .part = record->part,
                                   .is_last_part = record->is_last_part});
-    sink->is_full = b->bytes.len >= BYTES_ENOUGH || b->entries.n >= RECORDS_ENOUGH || !strbuf_ok(&b->bytes);
+    b->wire_bytes += agent_batch_wire_bytes(b, &b->entries.at[b->entries.n - 1]);
+    sink->is_full = b->bytes.len >= BYTES_ENOUGH || b->entries.n >= RECORDS_ENOUGH ||
+                    b->wire_bytes >= b->wire_enough || !strbuf_ok(&b->bytes);
 }
 
 void agent_batch_init(struct agent_batch *b, const char *host) {
-    *b = (struct agent_batch){.sink.add = add_record, .host = host};
+    *b = (struct agent_batch){.sink.add = add_record, .host = host, .wire_enough = INT64_MAX};
     strbuf_init(&b->bytes, BYTES_MAX);
 }
 
@@ -53,6 +57,7 @@ void agent_batch_clear(struct agent_batch *b) {
     if (b->bytes.len > 2 * (size_t)BYTES_ENOUGH) strbuf_free(&b->bytes);
     strbuf_reset(&b->bytes);
     b->labels.n = b->entries.n = 0;
+    b->wire_bytes = 0;
     b->sink.is_full = false;
 }
 

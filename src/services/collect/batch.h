@@ -15,7 +15,8 @@ struct batch_span {
 /* What records that follow each other have in common. */
 struct batch_label {
     struct batch_span key, path;
-    int32_t log_len; /* the end of the key */
+    int32_t log_len;    /* the end of the key */
+    int32_t wire_bytes; /* of a record, beside its value */
     const char *stream;
 };
 
@@ -31,6 +32,9 @@ struct agent_batch {
     struct collect_batch sink;
     const char *host; /* borrowed; the key is HOST:LOG */
     int64_t now_ms;   /* for records without a time */
+    /* About the bytes that its records take on the network, where each has its key and headers; and with how
+     * many of those it is full. */
+    int64_t wire_bytes, wire_enough;
     struct strbuf bytes;
     VEC(struct batch_label) labels;
     VEC(struct batch_entry) entries;
@@ -42,6 +46,10 @@ void agent_batch_free(struct agent_batch *b);
 
 static inline const char *agent_batch_bytes(const struct agent_batch *b, struct batch_span span) {
     return b->bytes.s + span.at;
+}
+
+static inline int64_t agent_batch_wire_bytes(const struct agent_batch *b, const struct batch_entry *entry) {
+    return (int64_t)b->labels.at[entry->label].wire_bytes + entry->value.len;
 }
 
 #endif

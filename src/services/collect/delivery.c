@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/readable.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "client/admin/configs.h"
@@ -14,7 +15,12 @@
 enum {
     /* An open transaction holds up the topic's committed readers, and a host that loses power leaves one. */
     TRANSACTION_TIMEOUT_MS = 15000,
-    RETRY_MS = 3000,              /* within one write; then the whole transaction is tried again */
+    TRANSACTION_MAX_MS = 900000, /* the default of transaction.max.timeout.ms */
+    PACE_FIRST = 64 << 10,
+    PACE_LEAST = 4 << 10,
+    PACE_GROWTH = 8,  /* times the bytes of a write, at most: a short burst says little of a line */
+    PACE_DECLINE = 4, /* after a write that has run out of time */
+    RETRY_MS = 3000,  /* within one write; then the whole transaction is tried again */
     RECORD_MAX_DEFAULT = 1000012, /* of max.message.bytes before Kafka 2.5, and below today's */
     RECORD_MAX_LEAST = 512,
     RECORD_MAX_MOST = 32 << 20,
@@ -27,12 +33,15 @@ enum {
 };
 
 void delivery_init(struct delivery *d, struct client *client, int timeout_ms, const char *topic,
-                   const char *offsets_topic, const char *id) {
+                   const char *offsets_topic, const char *id, int stop_fd) {
     *d = (struct delivery){.admin = {.client = client, .timeout_ms = timeout_ms},
                            .topic = topic,
                            .offsets_topic = offsets_topic ? offsets_topic : topic,
                            .id = id,
-                           .record_max = RECORD_MAX_DEFAULT};
+                           .record_max = RECORD_MAX_DEFAULT,
+                           .pace = PACE_FIRST,
+                           .transaction_max_ms = TRANSACTION_MAX_MS,
+                           .stop_fd = stop_fd};
     arena_init(&d->admin.arena, ARENA_MAX);
 }
 
@@ -50,6 +59,30 @@ int32_t delivery_value_max(const struct delivery *d, const char *host) {
     int32_t most = d->record_max - RECORD_OVERHEAD - 2 * (int32_t)strlen(host);
     return most > 1 ? most : 1;
 }
+
+/* ---- the pace ---- */
+
+/* After a write of so many bytes. A quick failure says nothing of the line. */
+static void adjust_pace(struct delivery *d, int64_t bytes, int64_t took_ms, bool has_failed) {
+    int64_t aim_ms = (int64_t)d->admin.timeout_ms * 2 / 5;
+    int64_t measured = bytes * aim_ms / (took_ms > 0 ? took_ms : 1);
+    if (measured > bytes * PACE_GROWTH) measured = bytes * PACE_GROWTH;
+
+    if (has_failed && took_ms > aim_ms)
+        d->pace = (bytes < d->pace ? bytes : d->pace) / PACE_DECLINE;
+    else if (!has_failed && (took_ms > aim_ms || measured > d->pace))
+        d->pace = measured;
+    if (d->pace < PACE_LEAST) d->pace = PACE_LEAST;
+}
+
+/* The timeout for so many bytes, if usual_ms is that for the pace. */
+static int stretch_timeout(const struct delivery *d, int64_t bytes, int usual_ms, int most_ms) {
+    int64_t ms = bytes / d->pace * usual_ms;
+    if (ms > most_ms) ms = most_ms;
+    return ms > usual_ms ? (int)ms : usual_ms;
+}
+
+static bool is_stretched(const struct delivery *d) { return d->transaction_ms > TRANSACTION_TIMEOUT_MS; }
 
 /* ---- errors ---- */
 
@@ -156,7 +189,24 @@ static int16_t ask_tag(struct delivery *d, struct state_tag *tag) {
     return code;
 }
 
-int delivery_connect(struct delivery *d, struct state_tag *committed, struct strbuf *why) {
+/* Makes a producer whose transaction has time for the batch, as far as the cluster allows, and begins one. */
+static int16_t begin_with_new_producer(struct delivery *d, const struct agent_batch *batch) {
+    for (;;) {
+        d->transaction_ms =
+            stretch_timeout(d, batch->wire_bytes, TRANSACTION_TIMEOUT_MS, d->transaction_max_ms);
+        d->producer = producer_create(
+            d->admin.client, &(struct producer_options){.transactional_id = d->id,
+                                                        .transaction_timeout_ms = d->transaction_ms});
+        int16_t code = producer_begin(d->producer);
+        if (code != KERR_INVALID_TRANSACTION_TIMEOUT || !is_stretched(d)) return code;
+
+        drop_producer(d);
+        d->transaction_max_ms = d->transaction_ms * 3 / 4;
+    }
+}
+
+int delivery_connect(struct delivery *d, const struct agent_batch *batch, struct state_tag *committed,
+                     struct strbuf *why) {
     drop_producer(d);
     arena_reset(&d->admin.arena);
     int err = find_topic(d, d->topic, why);
@@ -164,10 +214,7 @@ int delivery_connect(struct delivery *d, struct state_tag *committed, struct str
     if (err) return err;
     read_topic_config(d);
 
-    d->producer = producer_create(
-        d->admin.client, &(struct producer_options){.transactional_id = d->id,
-                                                    .transaction_timeout_ms = TRANSACTION_TIMEOUT_MS});
-    int16_t code = producer_begin(d->producer);
+    int16_t code = begin_with_new_producer(d, batch);
     if (!code) code = producer_abort(d->producer); /* of nothing: the begin has fenced */
     if (!code) code = ask_tag(d, committed);
     if (!code) return 0;
@@ -183,6 +230,7 @@ struct slicer {
     struct delivery *delivery;
     struct agent_batch *batch;
     VEC(struct producer_record) records;
+    int64_t wire_bytes;           /* of those */
     int32_t label;                /* of `blank`; -1: none */
     struct producer_record blank; /* with key and headers */
     int32_t room;                 /* for a value beside them */
@@ -231,6 +279,7 @@ static int16_t add_entry(struct slicer *w, const struct batch_entry *entry) {
     struct kbytes rest = {(const uint8_t *)agent_batch_bytes(w->batch, entry->value), entry->value.len};
     bool is_whole = !entry->part && rest.len <= w->room;
     if (rest.len < 0) rest.p = NULL;
+    w->wire_bytes += agent_batch_wire_bytes(w->batch, entry);
 
     for (int32_t piece = 1; !code; piece++) {
         struct producer_record record = w->blank;
@@ -270,12 +319,16 @@ static int explain_record(struct slicer *w, const struct producer_record *record
 /* *code: Kafka's, if it fails. */
 static int write_slice(struct slicer *w, int16_t *code, struct strbuf *why) {
     struct delivery *d = w->delivery;
+    int timeout_ms = stretch_timeout(d, w->wire_bytes, d->admin.timeout_ms, d->transaction_ms);
+    int64_t start_ms = clock_mono_ms();
+
     *code = producer_write(d->producer, &(struct producer_write){.topic = kstr_of(d->topic),
                                                                  .records = w->records.at,
                                                                  .records_n = w->records.n,
                                                                  .arena = &d->admin.arena,
-                                                                 .request_timeout_ms = d->admin.timeout_ms,
+                                                                 .request_timeout_ms = timeout_ms,
                                                                  .retry_ms = RETRY_MS});
+    adjust_pace(d, w->wire_bytes, clock_mono_ms() - start_ms, *code != 0);
     if (!*code) return 0;
 
     const struct producer_record *failed = w->records.at;
@@ -288,10 +341,19 @@ static int write_entries(struct delivery *d, struct agent_batch *batch, int16_t 
     int err = 0;
 
     for (int i = 0; i < batch->entries.n && !err;) {
+        /* A stop must not wait for minutes, or a kill would leave the transaction open for as long. */
+        if (i > 0 && is_stretched(d) && readable_wait(&d->stop_fd, 1, 0) == 0) {
+            strbuf_adds(why, "the line to the cluster is too slow to finish the batch");
+            *code = KERR_REQUEST_TIMED_OUT;
+            err = OE_AGAIN;
+            break;
+        }
+
         arena_reset(&d->admin.arena);
         w.records.n = 0;
+        w.wire_bytes = 0;
         w.label = -1;
-        while (i < batch->entries.n && w.records.n < SLICE_RECORDS && !*code)
+        while (i < batch->entries.n && w.records.n < SLICE_RECORDS && w.wire_bytes < d->pace && !*code)
             *code = add_entry(&w, &batch->entries.at[i++]);
         err = *code ? explain(d, *code, KSTR_NULL, why) : write_slice(&w, code, why);
     }
@@ -318,6 +380,7 @@ int delivery_commit(struct delivery *d, struct agent_batch *batch, const struct 
     if (!code) code = commit_with_tag(d, tag);
     if (!code) {
         d->ignores_times = false;
+        if (is_stretched(d)) drop_producer(d); /* the next one has the usual timeout */
         return 0;
     }
 

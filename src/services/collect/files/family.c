@@ -232,6 +232,49 @@ static void tell_of_unknown_name(const struct generation *g, const char *path) {
              family->path, path);
 }
 
+/* Nothing is known of a log that was empty when the follower stopped. This says why lines that it got
+ * meanwhile may have been rotated out of reach; NULL: there is no reason to think so. */
+static const char *doubt_about_empty_log(struct plan *plan, const struct fate *empty) {
+    const struct foreign_stat *before = &empty->generation->stat;
+    const struct member *same = NULL;
+    bool had_rotated = false, keeps_rotated = false;
+
+    vec_each (member, &plan->members) {
+        if (member->parsed.compression == NAME_OTHER_COMPRESSION && member->stat.mtime_ns > before->mtime_ns)
+            return "a newer rotated file is not compressed by gzip";
+        if (file_identity_equal(&member->stat.identity, &before->identity)) same = member;
+    }
+    if (same && (!name_is_base(&same->parsed) || same->stat.mtime_ns == before->mtime_ns)) return NULL;
+
+    /* A rotated file that is still there shows where newer ones would be, and that none is deleted. */
+    vec_each (fate, &plan->fates) {
+        if (fate == empty || fate->generation->flags & IS_GONE) continue;
+        had_rotated = true;
+        keeps_rotated |= fate->member || fate->is_replaced;
+    }
+    if (plan_has_new_rotated_file(plan))
+        return had_rotated && !keeps_rotated ? "rotation has deleted all files that were known" : NULL;
+
+    if (!same) return NULL; /* it is told of as any file that has gone */
+    if (same->stat.size == 0) return "it is empty again, without a new rotated file";
+    return keeps_rotated ? NULL : "it is not known where its rotated files go";
+}
+
+static void tell_of_empty_log(struct plan *plan) {
+    vec_each (fate, &plan->fates) {
+        const struct generation *g = fate->generation;
+        bool was_live = (g->flags & (IS_LIVE | IS_GONE)) == IS_LIVE;
+        if (!was_live || g->moved_ms || !fingerprint_is_empty(&g->print)) continue;
+
+        const char *doubt = doubt_about_empty_log(plan, fate);
+        if (doubt)
+            LOG_WARN("collect",
+                     "%s was empty at the last stop and has changed since, and %s: lines that were rotated "
+                     "out of it meanwhile may be lost",
+                     plan->family->path, doubt);
+    }
+}
+
 static void move_to_copy(struct follower *f, const struct fate *fate) {
     struct generation *g = fate->generation;
     generation_close(f, g);
@@ -353,7 +396,9 @@ static void note_problems(struct family *family, struct plan *plan) {
 }
 
 void family_apply(struct follower *f, struct family *family, struct plan *plan) {
+    tell_of_empty_log(plan);
     family->is_unsettled = false;
+    family->reversed = plan->reversed;
     vec_each (fate, &plan->fates) {
         if (fate->is_replaced)
             generation_free(f, fate->generation);

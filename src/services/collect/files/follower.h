@@ -10,6 +10,7 @@
  *   folders.c   finds the families that the patterns match, and notices changes in their folders
  *   layout.c    learns where else rotation puts a family's files
  *   match.c     decides which file has which generation
+ *   order.c     finds out in which direction the files are numbered
  *   family.c    applies that, and holds descriptors
  *   read.c      reads a family's generations
  *   state.c     saves and loads them */
@@ -79,6 +80,7 @@ struct family {
     bool has_inner_stamps;
     char *olddir;       /* absolute, without links; NULL: it has none */
     int64_t history_ms; /* since 1970: such files that were last written by then are not wanted */
+    unsigned reversed;  /* a bit for each name_suffix whose numbers run the other way (order.h) */
 
     /* not saved */
     VEC(struct match) matches;

@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 
-enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, NEIGHBOURS_MAX = 256 };
+enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, NEIGHBOURS_MAX = 256, COPYING_MAX_SECONDS = 60 };
 
 /* ---- names ---- */
 
@@ -205,8 +205,22 @@ static bool is_file_of_other_log(struct plan *trial, const struct member *member
     return owner && owner->family != trial->family && !fingerprint_is_empty(&owner->print);
 }
 
+/* copytruncate never gives its copy a name like worker-1.log. */
+static bool has_name_of_copy(const struct member *member) {
+    return member->parsed.suffix == NAME_DATED || member->name[member->parsed.base_len] == '.';
+}
+
+/* A copy is made after the log was seen empty, in one go, and before the cut. */
+static bool has_times_of_copy(struct plan *trial, const struct generation *g, const struct member *member) {
+    const struct member *base = &trial->members.at[trial->members.n - 1];
+    int64_t birth_ns = member->stat.identity.birth_ns, written_ns = member->stat.mtime_ns;
+
+    return name_is_base(&base->parsed) && birth_ns >= g->stat.mtime_ns && written_ns <= base->stat.mtime_ns &&
+           (written_ns - birth_ns) / NS_PER_SECOND < COPYING_MAX_SECONDS;
+}
+
 /* Nothing is known of a generation that was empty, so a file's name and time must do. They do if the file is
- * compressed, or in a folder within the log's. */
+ * compressed, or in a folder within the log's. Any other may be another log's, and must look like a copy. */
 static bool may_have_been_empty(struct plan *trial, const struct fate *fate, const struct member *member) {
     const struct generation *g = fate->generation;
     const char *home = trial->family->folder->path;
@@ -215,8 +229,18 @@ static bool may_have_been_empty(struct plan *trial, const struct fate *fate, con
     if (member->stat.mtime_ns / NS_PER_SECOND < g->stat.mtime_ns / NS_PER_SECOND) return false;
     if (member->stat.mtime_ns / NS_PER_MS <= trial->follower->since_ms) return false;
 
-    if (!member->is_in_olddir) return member->parsed.compression == NAME_GZIP;
-    return !strncmp(member->path, home, strlen(home)) && member->path[strlen(home)] == '/';
+    if (member->is_in_olddir) {
+        if (!strncmp(member->path, home, strlen(home)) && member->path[strlen(home)] == '/') return true;
+    } else if (member->parsed.compression == NAME_GZIP) {
+        return true;
+    } else if (layout_find_family(trial->family->folder, member->name)) {
+        return false; /* a pattern matches it, so it is read as a log of its own */
+    }
+    if (!has_name_of_copy(member) || !has_times_of_copy(trial, g, member)) return false;
+
+    LOG_INFO("collect", "%s is taken for a rotated file of %s, by its name and times", member->path,
+             trial->family->path);
+    return true;
 }
 
 /* Has the live generation's file, or its content, turned up in this member? */
@@ -232,9 +256,8 @@ static bool shows_rotation(struct plan *trial, const struct fate *fate, const st
         return member->fate == fate || member->original == g->serial ||
                may_have_been_empty(trial, fate, member);
 
-    /* But copytruncate's copy must be known before the cut. That never has a name like worker-1.log. */
-    bool is_copy = member->role == MEMBER_COPY && !member->is_in_olddir;
-    return is_copy && (member->parsed.suffix == NAME_DATED || member->name[member->parsed.base_len] == '.');
+    /* But copytruncate's copy must be known before the cut. */
+    return member->role == MEMBER_COPY && !member->is_in_olddir && has_name_of_copy(member);
 }
 
 /* The oldest guess that shows it; or NULL. */
@@ -251,6 +274,14 @@ static const struct member *find_proof(struct plan *trial) {
 static void take_on_layout(struct follower *f, struct family *family, const struct member *proof) {
     /* Older files in that folder may have been read through their descriptors, without being known there. */
     int64_t history_ms = proof->is_in_olddir ? proof->stat.mtime_ns / NS_PER_MS - 1 : f->since_ms;
+
+    /* But nothing was read after the log was left empty, and the proof may not be the first file since. */
+    vec_each (g, &family->generations) {
+        int64_t empty_ms = (*g)->stat.mtime_ns / NS_PER_MS;
+        if (!is_live(*g) || (*g)->moved_ms || !fingerprint_is_empty(&(*g)->print)) continue;
+        if (empty_ms < history_ms) history_ms = empty_ms > f->since_ms ? empty_ms : f->since_ms;
+    }
+
     if (history_ms > family->history_ms) family->history_ms = history_ms;
     if (proof->is_in_olddir) {
         free(family->olddir);

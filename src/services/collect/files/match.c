@@ -19,6 +19,7 @@
 #include "base/io/real_path.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "services/collect/files/order.h"
 
 enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, SHREDDING_MS = 10000 };
 
@@ -111,12 +112,6 @@ static bool repeats_file(struct plan *plan, struct member *member, const char *p
 }
 
 /* ---- the members ---- */
-
-static int compare_members(const void *a, const void *b) {
-    const struct member *x = a, *y = b;
-    int order = name_compare_age(&x->parsed, &y->parsed);
-    return order ? order : strcmp(x->path, y->path);
-}
 
 static void add_members(struct plan *plan, struct listed_files *files, bool are_guesses) {
     const struct family *family = plan->family;
@@ -341,7 +336,7 @@ static struct member *end_of_candidates(struct plan *plan, const struct fate *fa
     return end;
 }
 
-/* It is most likely newer than those of the generations before it, but some programs number upwards. */
+/* It is most likely newer than those of the generations before it, but the order may be misjudged. */
 static int first_of_candidates(struct plan *plan, const struct fate *fate) {
     int first = 0;
     for (const struct fate *earlier = plan->fates.at; earlier < fate; earlier++) {
@@ -543,16 +538,14 @@ static void classify_free_members(struct plan *plan) {
 
 /* ---- plans ---- */
 
-struct plan *plan_make(struct follower *f, struct family *family, struct listed_files *files,
-                       struct listed_files *guesses) {
+static struct plan *plan_in_order(struct follower *f, struct family *family, struct listed_files *files,
+                                  struct listed_files *guesses, unsigned reversed) {
     struct plan *plan = xcalloc(1, sizeof *plan);
-    plan->follower = f;
-    plan->family = family;
+    *plan = (struct plan){f, family, .reversed = reversed};
 
     add_members(plan, files, false);
     if (guesses) add_members(plan, guesses, true);
-    if (plan->members.n > 1)
-        qsort(plan->members.at, (size_t)plan->members.n, sizeof *plan->members.at, compare_members);
+    order_sort_members(plan);
     measure_members(plan);
     vec_each (member, &plan->members) {
         if (has_newer_link(plan, member)) member->role = MEMBER_HIDDEN;
@@ -573,6 +566,16 @@ struct plan *plan_make(struct follower *f, struct family *family, struct listed_
     follow_diverging_copy(plan);
     classify_free_members(plan);
     return plan;
+}
+
+struct plan *plan_make(struct follower *f, struct family *family, struct listed_files *files,
+                       struct listed_files *guesses) {
+    struct plan *plan = plan_in_order(f, family, files, guesses, family->reversed);
+    unsigned reversed = order_judge(plan);
+    if (plan->is_stale || reversed == plan->reversed) return plan;
+
+    plan_free(plan);
+    return plan_in_order(f, family, files, guesses, reversed);
 }
 
 bool plan_has_new_rotated_file(struct plan *plan) {

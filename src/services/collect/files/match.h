@@ -40,7 +40,8 @@ struct member {
     const char *name; /* the end of that */
     struct rotated_name parsed;
     bool has_inner_stamp, is_in_olddir;
-    bool is_guess; /* it may not be the family's (layout.c) */
+    bool is_reversed; /* its series (order.h) */
+    bool is_guess;    /* it may not be the family's (layout.c) */
     struct foreign_stat stat;
     int reason; /* an errno: it cannot be read */
 
@@ -74,6 +75,7 @@ struct plan {
     struct family *family;
     VEC(struct member) members; /* oldest first */
     VEC(struct fate) fates;     /* in the order of the generations */
+    unsigned reversed;          /* as a family's */
     bool is_stale;              /* something has changed meanwhile, so it must not be applied */
 };
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { NUMBER_DIGITS_MAX = 5, DATE_DIGITS_MIN = 6, SECONDS_DIGITS = 10 };
+enum { NUMBER_DIGITS_MAX = 5, DATE_DIGITS_MIN = 6, DAY_DIGITS = 8, SECONDS_DIGITS = 10 };
 
 static bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
@@ -89,4 +89,14 @@ int name_compare_age(const struct rotated_name *a, const struct rotated_name *b)
 
     int order = a->suffix == NAME_NUMBERED ? strverscmp(b->stamp, a->stamp) : strverscmp(a->stamp, b->stamp);
     return order ? order : (int)a->compression - (int)b->compression;
+}
+
+bool name_differs_in_count(const struct rotated_name *a, const struct rotated_name *b) {
+    if (a->suffix != b->suffix || !strcmp(a->stamp, b->stamp)) return false;
+    if (a->suffix == NAME_NUMBERED) return true;
+
+    size_t at = find_number(a->stamp, strlen(a->stamp), ".-_"), digits = 0;
+    for (size_t i = 0; i < at; i++) digits += is_digit(a->stamp[i]);
+    return digits >= DAY_DIGITS && at == find_number(b->stamp, strlen(b->stamp), ".-_") &&
+           !memcmp(a->stamp, b->stamp, at + 1);
 }

@@ -27,8 +27,10 @@ struct rotated_name name_parse(const char *name);
 /* For a name whose stamp stands before its ending: app.1.log, app-1.log, app-2026-01-31.log.gz. `base` gets
  * "app.log". false: it is not such a name. */
 bool name_parse_inner(const char *name, struct rotated_name *parsed, char base[NAME_BYTES]);
-/* Of two names with one base; negative: a is older. */
+/* Of two names with one base; negative: a is older, if they are counted as usual (order.h). */
 int name_compare_age(const struct rotated_name *a, const struct rotated_name *b);
+/* Are they two of one series: numbers, or numbers after the same day? */
+bool name_differs_in_count(const struct rotated_name *a, const struct rotated_name *b);
 
 /* Is it the name that the log's writer opens? */
 static inline bool name_is_base(const struct rotated_name *name) {

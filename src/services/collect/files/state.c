@@ -4,7 +4,8 @@
  *       {"name":"/var/log/app.log","path":"app.log","base":true,"dormant":false,"generations":[
  *           ["CHECKSUMS",PATH OR null,NUMBER,...],...]},...]}
  *
- * A family that has taken on a layout also has "inner":true or "olddir":PATH, and "history":MS.
+ * A family that has taken on a layout also has "inner":true or "olddir":PATH, and "history":MS. One whose
+ * files are numbered the other way has "reversed":BITS.
  *
  * It is written after each batch, so a family's text is kept until the family changes. The checksums are hex
  * digits of a fixed width, so that a family's text mostly keeps its length and the others their places. A
@@ -89,6 +90,7 @@ static char *family_text(struct family *family) {
     if (family->has_inner_stamps) json_bool(&j, "inner", true);
     if (family->olddir) json_text(&j, "olddir", family->olddir);
     if (family->history_ms) json_int(&j, "history", family->history_ms);
+    if (family->reversed) json_int(&j, "reversed", family->reversed);
     json_open_member(&j, "generations", '[');
     vec_each (g, &family->generations) save_generation(&j, *g);
     json_close(&j, ']');
@@ -193,6 +195,10 @@ static bool load_family(struct follower *f, const struct jvalue *object, bool ha
     family->olddir = load_path(jvalue_get(object, "olddir"));
     jvalue_integer(jvalue_get(object, "history"), 0, OFFSET_MAX, &family->history_ms);
     if (family->olddir && family->olddir[0] != '/') return false;
+
+    int64_t reversed;
+    if (jvalue_integer(jvalue_get(object, "reversed"), 0, UINT8_MAX, &reversed))
+        family->reversed = (unsigned)reversed;
 
     const struct jvalue *generations = jvalue_get(object, "generations");
     for (uint32_t i = 0; i < jvalue_count(generations); i++)

@@ -1,0 +1,62 @@
+/* Each two neighbours in a series have a vote on its direction, if one of them is new or has just been
+ * rotated. Others have none, since a copy of the folder may have given them any times. */
+#include "services/collect/files/order.h"
+
+enum { NS_PER_SECOND = 1000000000 };
+
+static int compare_members(const void *a, const void *b) {
+    const struct member *x = a, *y = b;
+    int order = name_compare_age(&x->parsed, &y->parsed);
+
+    if (x->is_reversed && name_differs_in_count(&x->parsed, &y->parsed)) return -order;
+    return order ? order : strcmp(x->path, y->path);
+}
+
+void order_sort_members(struct plan *plan) {
+    vec_each (member, &plan->members) member->is_reversed = plan->reversed & 1U << member->parsed.suffix;
+    if (plan->members.n > 1)
+        qsort(plan->members.at, (size_t)plan->members.n, sizeof *plan->members.at, compare_members);
+}
+
+static bool has_vote(const struct member *member) {
+    if (member->role == MEMBER_KNOWN) return !member->fate->generation->original;
+    return member->role == MEMBER_NEW || member->role == MEMBER_SKIPPED;
+}
+
+static int is_just_rotated(const struct member *member) {
+    return member->fate && member->fate->generation->flags & IS_LIVE;
+}
+
+/* A writer that has not been told goes on in a renamed file, so that counts with the time it had before. */
+static int64_t written_ns_of(const struct member *member) {
+    const struct fate *fate = member->fate;
+    return fate && !fate->has_moved ? fate->generation->stat.mtime_ns : member->stat.mtime_ns;
+}
+
+/* -1: a is older; 1: b is; 0: nothing tells. */
+static int compare_by_evidence(const struct member *a, const struct member *b) {
+    if (a->fate && b->fate) return is_just_rotated(a) - is_just_rotated(b);
+
+    /* Some compressors keep only the second of a file's time. */
+    int64_t x = written_ns_of(a), y = written_ns_of(b);
+    int64_t unit_ns = x % NS_PER_SECOND && y % NS_PER_SECOND ? 1 : NS_PER_SECOND;
+    if (x / unit_ns != y / unit_ns) return x < y ? -1 : 1;
+    return is_just_rotated(b) - is_just_rotated(a);
+}
+
+unsigned order_judge(struct plan *plan) {
+    int against[NAME_BARE + 1] = {0};
+    const struct member *previous = NULL;
+
+    vec_each (member, &plan->members) {
+        if (!has_vote(member)) continue;
+        if (previous && name_differs_in_count(&previous->parsed, &member->parsed))
+            against[member->parsed.suffix] += compare_by_evidence(previous, member);
+        previous = member;
+    }
+
+    unsigned reversed = plan->reversed;
+    for (int suffix = 0; suffix < NAME_BARE; suffix++)
+        if (against[suffix] > 0) reversed ^= 1U << suffix;
+    return reversed;
+}
