@@ -22,6 +22,8 @@ static struct seen_connector see_connector(const struct connect_stored *stored) 
         const struct connect_status *task = &stored->task_statuses[i];
         seen.failed_tasks += task->state == CONNECT_FAILED;
         if (is_started && !seen.waits_for) seen.waits_for = cause_of_waiting(task);
+        if (task->progress.skipped_at_ms > seen.skipped_at_ms)
+            seen.skipped_at_ms = task->progress.skipped_at_ms;
 
         /* A source has one task. */
         seen.slot_bytes = task->progress.slot_bytes;

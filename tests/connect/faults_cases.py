@@ -1,19 +1,21 @@
-"""Connectors while their workers are killed and frozen. Sources must store each line once, and sinks lose none."""
+"""Connectors while their workers are killed and frozen, and at other limits. Sources must store each line once, and sinks lose none."""
 
 import contextlib
+import json
 import os
 import pathlib
 import signal
 import tempfile
 import threading
 
-from lib.broker import Broker, free_port
-from lib.case import case, check, equal, frozen, main, wait_for
-from lib.connect import PATIENCE, STRINGS, Connect, ConnectWeb, route
+from lib.broker import Broker, free_port, ottla_binary
+from lib.case import case, check, equal, frozen, main, run, wait_for
+from lib.connect import PATIENCE, PLAIN_JSON, STRINGS, Connect, ConnectNode, ConnectWeb, route
 from lib.nodes import BOTH, Nodes
 from lib.proxy import Proxy
 from lib.web import NodeWeb
 from lib.wire import Connection
+from postgres_source.tools import config_of, logical_postgres, values_of, wait_streaming
 
 SOURCES = 4
 GROUP = "ottla-connect"
@@ -213,6 +215,105 @@ def a_commit_without_an_answer():
             for name in lines:
                 append(name, "next")
                 check_lines(name)
+
+
+@case(seconds=600, needs=())
+def offsets_outlast_their_retention():
+    """Those of a deleted sink, which has left its group after the others, show when it is over."""
+    retention = {"offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 500}
+    with ConnectNode(retention) as node:
+
+        def create(connect, name):
+            connect.create(name, {"connector.class": "FileStreamSink", "file": node.path(name), "topics": "t", **PLAIN_JSON})
+            wait_for(lambda: committed(name) == 1, f"the offset of {name}", PATIENCE, 0.2)
+
+        def committed(name):
+            with Connection(node.bootstrap) as connection:
+                asked = [{"name": "t", "partitionIndexes": [0]}]
+                topics = connection.call("OffsetFetch", 5, groupId=f"connect-{name}", topics=asked)["topics"]
+            return topics[0]["partitions"][0]["committedOffset"] if topics else None
+
+        node.produce("t", ["1"])
+        with ConnectWeb(node.bootstrap, {"ottla.connect.host.name": "away", "ottla.connect.allowed.paths": node.files}) as other:
+            create(other, "homeless")
+        for name in ("paused", "stopped", "failed"):
+            create(node, name)
+        node.pause("paused")
+        node.stop("stopped")
+        node.wait_tasks("paused", "PAUSED")
+        node.wait_tasks("stopped", "STOPPED", 0)
+        node.produce("t", ["{broken"])
+        node.wait_failed("failed")
+
+        create(node, "deleted")
+        node.delete("deleted")
+        wait_for(lambda: committed("deleted") == -1, "the deleted sink's offset to expire", 300, 1)
+        names = ("homeless", "paused", "stopped", "failed")
+        equal({name: committed(name) for name in names}, dict.fromkeys(names, 1), "the offsets")
+
+
+@case(seconds=600, needs=())
+def statuses_that_cannot_be_written():
+    """A task fails meanwhile. Its own process says so, and the others cease to say RUNNING."""
+    with ConnectNode() as node, ConnectWeb(node.bootstrap, {"ottla.connect.run.tasks": "never"}) as other:
+
+        def limit_statuses(size):
+            command = ["config", "set", "topic", "__ottla_connect_status", f"max.message.bytes={size}"]
+            run([ottla_binary(), *command, "-b", node.bootstrap])
+
+        for name in ("idle", "out"):
+            node.produce(name, ["1"])
+            node.create(name, {"connector.class": "FileStreamSink", "file": node.path(name), "topics": name, **PLAIN_JSON})
+            other.wait_running(name)
+
+        limit_statuses(10)
+        node.broker.wait_for_log("Cannot write to the topic __ottla_connect_status")
+        node.produce("out", ["{broken"])
+        node.broker.wait_for_log("task 0 of out has failed")
+        check("VALUE_CONVERTER" in node.wait_failed("out"), "the cause")
+        equal(other.wait_trace("out", "Its state is not known")["state"], "UNASSIGNED", "in another process")
+        with ConnectWeb(node.bootstrap, {"ottla.connect.run.tasks": "never"}) as late:
+            equal(late.status("out")["tasks"][0]["state"], "UNASSIGNED", "in a process that reads it for the first time")
+
+        limit_statuses(1000000)
+        other.wait_failed("out")
+        other.wait_running("idle")
+        node.change("out", {"errors.tolerance": "all"})
+        node.wait_running("out")
+
+
+@case(seconds=600, needs=())
+def a_batch_with_more_schemas_than_a_pool_holds():
+    """Each event of an outbox has its own, in a snapshot that must not start over."""
+    events, fields = 1200, 100
+    with logical_postgres() as database, ConnectNode() as node:
+        # A nested object's schema is named by its path, so one long name makes all of them large.
+        database.rows(f"""create table outbox (id int primary key, aggregatetype text, aggregateid text, payload text);
+            insert into outbox select i, 'a', i, json_build_object(repeat('n', 500) || i,
+                (select json_object_agg('f' || f, '{{}}'::json) from generate_series(1, {fields}) f))
+            from generate_series(1, {events}) i""")
+        outbox = {"transforms": "o", "transforms.o.type": "EventRouter", "transforms.o.table.expand.json.payload": "true"}
+        node.create("shop", config_of(database, "shop", outbox))
+        node.broker.wait_for_log("the snapshot has ended")
+        wait_streaming(database)
+
+        records = node.wait_records("outbox.event.a", events)
+        inner = {f"f{f + 1}": {} for f in range(fields)}
+        wrong = [i for i, value in enumerate(values_of(records), 1) if value != {"n" * 500 + str(i): inner}]
+        equal((len(records), len(wrong)), (events, 0), "how many events there are, and how many are not the row's JSON")
+
+
+@case(seconds=600, needs=())
+def an_object_with_more_schemas_than_a_pool_holds():
+    """It is closed early. Otherwise each new instance would read the same records, and give them up."""
+    with ConnectNode() as node:
+        node.produce("t", [json.dumps({"schema": {"type": "int32", "doc": f"{i:100000}"}, "payload": i}) for i in range(250)])
+        config = {"connector.class": "ObjectSink", "topics": "t", "directory": node.path("out"), "file.compression.type": "none"}
+        node.create("out", {**config, "rotate.schedule.interval.ms": 3600000})
+
+        [path] = wait_for(lambda: list(pathlib.Path(node.path("out")).rglob("*.jsonl")), "an object", PATIENCE)
+        numbers = [int(line) for line in path.read_text(encoding="ascii").split()]
+        check(numbers and numbers == list(range(len(numbers))), f"the object has {numbers}")
 
 
 def fence(broker, transactional_id):

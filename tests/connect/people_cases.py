@@ -11,7 +11,7 @@ import threading
 from lib import pgwire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.connect import STRINGS, ConnectNode
+from lib.connect import PATIENCE, STRINGS, ConnectNode
 from lib.postgres import Postgres
 from lib.receiver import Receiver
 from lib.sasl import Guarded
@@ -162,6 +162,28 @@ def alerts_for_failing_and_waiting():
 
         connector(node, "update", "bad", "value.converter=StringConverter")
         receiver.clears("ConnectorFailed", connector="bad")
+
+
+@case(seconds=300, needs=())
+def an_alert_for_skipped_records():
+    """Not for those that have become dead letters."""
+    with Receiver() as receiver, alerting_node(receiver) as node:
+        node.produce("lines", ["private"])
+        tolerant = {"connector.class": "FileStreamSink", "topics": "lines", "errors.tolerance": "all"}
+        node.create("keeps", {**tolerant, "file": node.path("a"), "errors.deadletterqueue.topic.name": "dead"})
+
+        def has_skipped():
+            [task] = node.expect(200, "GET", "/connectors/keeps/status?expand=progress")["tasks"]
+            return task["progress"].get("skipped") == 1
+
+        wait_for(has_skipped, "the dead letter to be counted", PATIENCE, 0.2)
+        node.create("drops", {**tolerant, "file": node.path("b")})
+        alert = receiver.fires("ConnectorSkipping", connector="drops")
+        check("private" not in json.dumps(alert), "the alert quotes the record")
+        check("keeps" not in [a["labels"].get("connector") for a in receiver.posted], "an alert for dead letters")
+
+        ottla(node.bootstrap, "alert", "set", "ConnectorSkipping", "window=1ms")
+        receiver.clears("ConnectorSkipping", connector="drops")
 
 
 @case(seconds=300, needs=())

@@ -467,6 +467,19 @@ static void judge_waiting(struct look *l, const struct seen_connector *c, const 
         look_found(l, s, look_text(l, "connector %.200s is waiting", c->name), c->waits_for, NULL);
 }
 
+/* The time is remembered, because a task that moves or is stopped no longer tells it. */
+static void judge_skipping(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    int64_t *last_ms = look_past(l, s, sizeof *last_ms, c->skipped_at_ms > 0);
+    if (!last_ms) return;
+
+    if (c->skipped_at_ms > *last_ms) *last_ms = c->skipped_at_ms;
+    if (l->now.wall_ms - *last_ms >= l->values->window_ms) return;
+    look_found(l, s, look_text(l, "connector %.200s has skipped records", c->name),
+               "errors.tolerance=all has left out bad ones without dead letters, or they were gone before it "
+               "read them; its worker's log says which",
+               NULL);
+}
+
 static void judge_slot_size(struct look *l, const struct seen_connector *c, const struct subject *s) {
     if (c->has_slot && c->slot_bytes < 0) look_blind(l, LABEL_CONNECTOR, c->name);
     if (c->slot_bytes < 0) return;
@@ -510,5 +523,6 @@ static void judge_slot_use(struct look *l, const struct seen_connector *c, const
 
 void check_connector_failed(struct look *l) { each_connector(l, judge_failed_connector); }
 void check_connector_waiting(struct look *l) { each_connector(l, judge_waiting); }
+void check_connector_skipping(struct look *l) { each_connector(l, judge_skipping); }
 void check_slot_growing(struct look *l) { each_connector(l, judge_slot_size); }
 void check_slot_unread(struct look *l) { each_connector(l, judge_slot_use); }

@@ -122,6 +122,7 @@ struct seen_connector {
     int tasks, failed_tasks;
     bool is_started;       /* it is neither paused nor stopped */
     const char *waits_for; /* why a task that should run moves nothing; NULL: none does */
+    int64_t skipped_at_ms; /* wall clock: when a task last went on without a record; 0: not known */
 
     bool has_slot;        /* it reads a replication slot of PostgreSQL */
     int64_t slot_bytes;   /* that the database keeps for it; -1: unknown */

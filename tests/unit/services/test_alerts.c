@@ -330,6 +330,17 @@ static void test_groups(void **state) {
     AFTER(8 * MINUTE, "+GroupStuck ");
 }
 
+static void test_a_connector_that_skips(void **state) {
+    w.connector.skipped_at_ms = w.now;
+    AFTER(SECOND, "+ConnectorSkipping ");
+    AFTER(10 * MINUTE, "");
+    w.connector.skipped_at_ms = w.now;
+    AFTER(MINUTE, "");
+    w.connector.skipped_at_ms = 0; /* its task has moved */
+    AFTER(13 * MINUTE, "");
+    AFTER(3 * MINUTE, "-ConnectorSkipping ");
+}
+
 static void grow_slot(void) { w.connector.slot_bytes += GIB / 3600; }
 
 static void test_a_slot_that_grows(void **state) {
@@ -542,6 +553,7 @@ int main(void) {
         TEST(test_events),
         TEST(test_a_disk_that_fills),
         TEST(test_groups),
+        TEST(test_a_connector_that_skips),
         TEST(test_a_slot_that_grows),
         TEST(test_a_topic_that_falls_silent),
         TEST(test_what_cannot_be_seen_stays),

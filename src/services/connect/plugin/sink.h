@@ -48,7 +48,8 @@ struct connect_sink {
      * positions. It forgets what it holds of earlier ones. */
     int (*assign)(void *instance, const struct sink_position *positions, int n, struct connect_error *error);
     /* The records of a partition are in their order, and live until it returns. They are then safe in the
-     * target, unless the sink commits by itself. Such a sink also gets a call each second with n = 0. */
+     * target, unless the sink commits by itself. Such a sink also gets a call each second with n = 0. It
+     * commits what it holds once task.schemas is crowded, since a new instance is about to replace it. */
     int (*put)(void *instance, const struct connect_record *records, int n, struct connect_error *error);
     void (*stop)(void *instance);
 };

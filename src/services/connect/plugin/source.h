@@ -14,14 +14,23 @@ struct source_offset {
     struct kstr partition, offset;
 };
 
-/* A poll ends when it has this many records, or when its arena has used this many bytes. */
+/* A poll ends when it has this many records, or when its arena has used this many bytes. It also ends when
+ * the instance is due to be replaced (source_batch_needs_restart). */
 enum { SOURCE_RECORDS_ENOUGH = 20000, SOURCE_BYTES_ENOUGH = 8 << 20 };
 
 struct source_batch {
     struct arena *arena; /* emptied after each batch */
     VEC(struct connect_record) records;
     VEC(struct source_offset) offsets; /* after these records; there may be offsets without records */
+
+    const struct connect_schemas *schemas; /* the source's pool */
+    bool is_in_snapshot;                   /* the source sets it while a new instance would begin all over */
 };
+
+/* A new instance begins with an empty pool. */
+static inline bool source_batch_needs_restart(const struct source_batch *batch) {
+    return !batch->is_in_snapshot && connect_schemas_is_crowded(batch->schemas);
+}
 
 struct connect_source {
     struct connect_plugin plugin;

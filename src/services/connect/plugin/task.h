@@ -19,6 +19,8 @@ struct connect_task {
     uint64_t identity;
     const struct connect_guards *guards;
     const struct config_outside *outside; /* for whom to trust over TLS */
+    /* An instance takes it when it starts, and it outlives that instance. A source has one of its own, so
+     * converters and transformations also meet schemas of another pool. */
     struct connect_schemas *schemas;
     /* Set by another thread. Whatever blocks looks at it at least twice a second, and returns OE_CLOSED. */
     atomic_bool is_stopping;

@@ -25,8 +25,10 @@ static int start_converters(struct connect_chain *chain, struct connect_task *ta
 int connect_chain_start(struct connect_chain *chain, struct connect_task *task,
                         const struct connect_connector *connector, struct connect_error *error) {
     *chain = (struct connect_chain){.connector = connector,
+                                    .schemas = connect_schemas_create(),
                                     .transforms = xcalloc((size_t)connector->stages_n + 1, sizeof(void *)),
                                     .predicates = xcalloc((size_t)connector->stages_n + 1, sizeof(void *))};
+    task->schemas = chain->schemas;
     int err = start_converters(chain, task, error);
 
     for (int i = 0; i < connector->stages_n && !err; i++) {
@@ -39,6 +41,7 @@ int connect_chain_start(struct connect_chain *chain, struct connect_task *task,
             err = stage->predicate->start(&stage->predicate_config, &chain->predicates[i], error);
         if (!err) chain->predicates_n++;
     }
+    if (err) connect_chain_stop(chain);
     return err;
 }
 
@@ -50,6 +53,7 @@ void connect_chain_stop(struct connect_chain *chain) {
     for (int i = 0; i < chain->converters_n; i++)
         connector->conversions[i].converter->stop(chain->converters[i]);
 
+    connect_schemas_destroy(chain->schemas);
     free(chain->transforms);
     free(chain->predicates);
     *chain = (struct connect_chain){0};

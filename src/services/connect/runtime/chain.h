@@ -18,7 +18,8 @@ struct connect_fault {
 };
 
 struct connect_chain {
-    const struct connect_connector *connector;
+    const struct connect_connector *connector; /* NULL: it is stopped */
+    struct connect_schemas *schemas;
     void *converters[CONNECT_CONVERTER_PARTS];
     void **transforms, **predicates;              /* by stage */
     int converters_n, transforms_n, predicates_n; /* that have started */
@@ -31,10 +32,15 @@ struct connect_input {
     struct record record;
 };
 
-/* It must be stopped whatever the result. */
+/* Creates a pool of schemas, and sets task->schemas to it. After an error it is stopped. */
 int connect_chain_start(struct connect_chain *chain, struct connect_task *task,
                         const struct connect_connector *connector, struct connect_error *error);
+/* Allows one that is stopped. */
 void connect_chain_stop(struct connect_chain *chain);
+/* Should it be stopped and started before the next record? With a full pool, good records would fail. */
+static inline bool connect_chain_needs_restart(const struct connect_chain *chain) {
+    return !chain->connector || connect_schemas_is_crowded(chain->schemas);
+}
 
 /* For a source. *record is transformed in place. What is new is in the arena. *out is not set if the record
  * is dropped, and has the timestamp -1 if the record has none. */

@@ -57,6 +57,8 @@ void connect_run_fail(struct connect_run *run, struct connect_error *error) {
     if (run->connector) connect_connector_redact(run->connector, error);
     LOG_ERROR("connect", "task %d of %s has failed: %s", run->offered.task.number,
               run->offered.task.connector, error->message);
+    connect_worker_note_failure(run->worker, run->offered.task.connector, run->offered.task.number,
+                                error->message);
     set_state(run, CONNECT_FAILED, error->message);
 }
 
@@ -139,11 +141,9 @@ int connect_run_attempts(struct connect_run *run,
     struct connect_task *task = &run->offered.task;
     while (wait_for_membership(run)) {
         arena_reset(&run->admin.arena);
-        task->schemas = connect_schemas_create();
         int err = connect_chain_start(&run->chain, task, run->connector, error);
         if (!err) err = attempt(run, error);
         connect_chain_stop(&run->chain);
-        connect_schemas_destroy(task->schemas);
         task->schemas = NULL;
 
         if (err && err != OE_AGAIN) return err;
@@ -160,8 +160,13 @@ int connect_run_fail_cluster(const struct connect_run *run, int16_t code, const 
     return connect_cluster_is_refusal(code) ? OE_INVALID : OE_AGAIN;
 }
 
+void connect_run_count_skipped(struct connect_run *run, int64_t n, bool has_dead_letters) {
+    if (!has_dead_letters) run->skipped_at_ms = clock_wall_ms();
+    run->skipped += n;
+}
+
 int connect_run_tolerate(struct connect_run *run, struct connect_fault *fault, const char *where,
-                         struct connect_error *error) {
+                         bool has_dead_letter, struct connect_error *error) {
     const struct connect_config *common = &run->connector->common;
     const struct connect_task *task = &run->offered.task;
     connect_connector_redact(run->connector, &fault->error);
@@ -170,7 +175,7 @@ int connect_run_tolerate(struct connect_run *run, struct connect_fault *fault, c
                             where, fault->stage, fault->class_name, fault->error.message);
 
     /* The cause may quote the record, so it is logged only if that is asked for. */
-    run->skipped++;
+    connect_run_count_skipped(run, 1, has_dead_letter);
     if (!connect_config_bool(common, "errors.log.enable")) {
         LOG_LIMITED(LOG_WARN, "connect", "task %d of %s leaves out a record that failed at %s", task->number,
                     task->connector, fault->stage);

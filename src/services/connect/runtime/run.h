@@ -33,7 +33,8 @@ struct connect_run {
 
     /* Any thread reads these. */
     _Atomic int64_t records, skipped, lag;
-    atomic_bool is_stopping; /* the plug-ins may be told later */
+    _Atomic int64_t skipped_at_ms; /* as in struct connect_progress; 0: never */
+    atomic_bool is_stopping;       /* the plug-ins may be told later */
     atomic_bool is_putting, has_ended;
 
     struct mutex lock; /* of the rest */
@@ -79,9 +80,11 @@ void connect_run_use_topic(struct connect_run *run, const char *topic);
 int connect_run_fail_cluster(const struct connect_run *run, int16_t code, const char *verb, const char *name,
                              struct connect_error *error);
 
+/* It goes on without n records. */
+void connect_run_count_skipped(struct connect_run *run, int64_t n, bool has_dead_letters);
 /* Decides about a bad record, by errors.tolerance, and takes the secrets out of the fault. `where` names the
  * record. 0: it is counted and logged, and the task goes on without it. Otherwise OE_INVALID. */
 int connect_run_tolerate(struct connect_run *run, struct connect_fault *fault, const char *where,
-                         struct connect_error *error);
+                         bool has_dead_letter, struct connect_error *error);
 
 #endif

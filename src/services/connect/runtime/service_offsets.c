@@ -34,14 +34,7 @@ static int begin_call(struct offsets_call *request, struct connect_service *serv
     if (!err) err = connect_call_find(call, name, request->arena, &request->definition);
     if (err) return err;
 
-    /* Only its keys tell of what kind a foreign connector is. */
-    const struct connect_definition *definition = &request->definition;
-    const struct connect_plugin *plugin = connect_definition_plugin(definition);
-    if (plugin)
-        request->is_sink = plugin->kind == CONNECT_SINK;
-    else
-        request->is_sink = connect_definition_get(definition, "topics") ||
-                           connect_definition_get(definition, "topics.regex");
+    request->is_sink = connect_definition_is_sink(&request->definition);
     request->group = arena_printf(request->arena, CONNECT_SINK_GROUP, name);
     request->until_ms = clock_mono_ms() + 2 * (int64_t)CONNECT_PATIENCE_MS;
     return request->group ? 0 : connect_call_fail_memory(call);

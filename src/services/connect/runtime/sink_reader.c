@@ -149,7 +149,7 @@ static struct offset_at *ask_offsets(const struct connect_sink_reader *reader, s
 /* The records from `offset` on, and before `end`, are gone. how: "were deleted" */
 static void report_loss(struct connect_run *run, const struct position *at, int64_t offset, int64_t end,
                         const char *how) {
-    run->skipped += end - offset;
+    connect_run_count_skipped(run, end - offset, false);
     LOG_ERROR("connect",
               "task %d of %s goes on without the offsets %" PRId64 " to %" PRId64
               " of %s, partition %d: they %s before it read them",

@@ -67,12 +67,12 @@ static struct fingerprint take_fingerprint(const struct connect_input *input) {
     return (struct fingerprint){input->partition, record->offset, record->timestamp, hash};
 }
 
-static int ask_tolerance(struct connect_run *run, const struct connect_input *input,
+static int ask_tolerance(const struct sink_state *state, const struct connect_input *input,
                          struct connect_fault *fault, struct connect_error *error) {
     char where[WHERE_MAX];
     snprintf(where, sizeof where, "The record at offset %" PRId64 " of %s, partition %" PRId32 ",",
              input->record.offset, input->topic, input->partition);
-    return connect_run_tolerate(run, fault, where, error);
+    return connect_run_tolerate(state->run, fault, where, state->letters.topic != NULL, error);
 }
 
 /* After a rebalance, or in a new attempt, it meets the same bad records. They count, and are stored, once. */
@@ -81,7 +81,7 @@ static int leave_out(struct sink_state *state, const struct connect_input *input
     struct fingerprint fingerprint = take_fingerprint(input);
     if (connect_memo_get(&state->left_out, &fingerprint, sizeof fingerprint)) return 0;
 
-    int err = ask_tolerance(state->run, input, fault, error);
+    int err = ask_tolerance(state, input, fault, error);
     if (!err) err = connect_dead_letters_add(&state->letters, input, fault, error);
     if (!err) connect_memo_add(&state->left_out, &fingerprint, sizeof fingerprint, 1);
     return err;
@@ -242,7 +242,8 @@ static int follow_assignment(struct sink_state *state, struct connect_error *err
 static int tick_sink(struct sink_state *state, struct connect_error *error) {
     const struct consumer *consumer = &state->reader.consumer;
     bool is_assigned = consumer->may_read && state->assigned_serial == consumer->serial;
-    if (!is_assigned || clock_mono_ms() < state->tick_ms) return 0;
+    bool is_due = clock_mono_ms() >= state->tick_ms || connect_chain_needs_restart(&state->run->chain);
+    if (!is_assigned || !is_due) return 0;
 
     state->tick_ms = clock_mono_ms() + TICK_MS;
     return state->sink->put(state->instance, NULL, 0, error);

@@ -11,7 +11,7 @@
 
 enum {
     STACK_BYTES = 2 << 20,
-    MEASURE_MS = 2000, /* so a busy task writes its status this often, and an idle one never */
+    MEASURE_MS = 2000, /* so a busy task writes its status this often */
     GAUGE_MS = 10000,
     GAUGE_REFUSED_MS = 300000, /* a wrong password is not to be tried often */
 };
@@ -75,8 +75,11 @@ static void *run_thread(void *arg) {
 
 /* ---- the slot ---- */
 
-struct connect_slot *connect_slot_create(char *key, const char *connector, int number) {
+struct connect_slot *connect_slot_create(struct connect_worker *worker, char *key, const char *connector,
+                                         int number) {
     struct connect_slot *slot = xcalloc(1, sizeof *slot);
+    slot->worker = worker;
+    slot->progress = CONNECT_NO_PROGRESS;
     slot->key = key;
     slot->connector = xstrdup(connector);
     slot->number = number;
@@ -91,6 +94,7 @@ void connect_slot_forget_topics(struct connect_slot *slot) {
 
 void connect_slot_free(struct connect_slot *slot) {
     ASSERT(!slot->run);
+    connect_worker_note_failure(slot->worker, slot->connector, slot->number, NULL);
     connect_slot_forget_topics(slot);
     free(slot->trace);
     free(slot->connector);
@@ -103,6 +107,8 @@ static void set_state(struct connect_slot *slot, enum connect_state state, const
     free(slot->trace);
     slot->trace = trace ? xstrdup(trace) : NULL;
     slot->state = state;
+    connect_worker_note_failure(slot->worker, slot->connector, slot->number,
+                                state == CONNECT_FAILED ? trace : NULL);
 }
 
 static void measure_progress(struct connect_slot *slot, bool has_ended) {
@@ -114,6 +120,7 @@ static void measure_progress(struct connect_slot *slot, bool has_ended) {
     struct connect_progress progress = CONNECT_NO_PROGRESS;
     progress.records = records;
     progress.skipped = run->skipped;
+    progress.skipped_at_ms = run->skipped_at_ms ?: slot->progress.skipped_at_ms;
     progress.records_per_s = 0;
     if (!has_ended) {
         /* Rounded up, so that a task which moves records never shows 0. */
@@ -141,19 +148,21 @@ void connect_slot_watch(struct connect_slot *slot) {
     if (slot->state != CONNECT_FAILED) set_state(slot, CONNECT_UNASSIGNED, NULL);
 }
 
+/* A restart must not hide from the alerts that records have been skipped. */
 static void reset_progress(struct connect_slot *slot) {
+    int64_t skipped_at_ms = slot->progress.skipped_at_ms;
     slot->progress = CONNECT_NO_PROGRESS;
+    slot->progress.skipped_at_ms = skipped_at_ms;
     slot->progress.records = slot->progress.skipped = slot->progress.records_per_s = 0;
     slot->measured_ms = clock_mono_ms();
 }
 
-static void start_run(struct connect_slot *slot, struct connect_worker *worker,
-                      const struct connect_definition *definition) {
+static void start_run(struct connect_slot *slot, const struct connect_definition *definition) {
     if (slot->number != CONNECT_NO_TASK)
         LOG_INFO("connect", "task %d of %s starts", slot->number, slot->connector);
     set_state(slot, CONNECT_UNASSIGNED, NULL);
     reset_progress(slot);
-    slot->run = connect_run_create(worker, definition, slot->number);
+    slot->run = connect_run_create(slot->worker, definition, slot->number);
     if (!thread_start(&slot->thread, "connect-task", STACK_BYTES, run_thread, slot->run)) return;
 
     connect_run_free(slot->run);
@@ -161,8 +170,7 @@ static void start_run(struct connect_slot *slot, struct connect_worker *worker,
     set_state(slot, CONNECT_FAILED, "The web process cannot start another thread");
 }
 
-void connect_slot_follow(struct connect_slot *slot, struct connect_worker *worker,
-                         const struct connect_definition *definition) {
+void connect_slot_follow(struct connect_slot *slot, const struct connect_definition *definition) {
     int64_t revision = connect_definition_task_revision(definition, slot->number);
     if (slot->run) {
         if (definition->target != slot->run->target || revision != slot->revision)
@@ -180,5 +188,5 @@ void connect_slot_follow(struct connect_slot *slot, struct connect_worker *worke
     if (definition->target == CONNECT_TARGET_PAUSED && slot->number != CONNECT_NO_TASK)
         set_state(slot, CONNECT_PAUSED, NULL);
     else
-        start_run(slot, worker, definition);
+        start_run(slot, definition);
 }

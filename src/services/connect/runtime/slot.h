@@ -9,6 +9,7 @@
 #include "services/connect/runtime/run.h"
 
 struct connect_slot {
+    struct connect_worker *worker;
     char *key; /* "NUMBER-CONNECTOR" */
     char *connector;
     int number;
@@ -26,7 +27,8 @@ struct connect_slot {
 };
 
 /* Takes over the key. */
-struct connect_slot *connect_slot_create(char *key, const char *connector, int number);
+struct connect_slot *connect_slot_create(struct connect_worker *worker, char *key, const char *connector,
+                                         int number);
 /* It has no run. */
 void connect_slot_free(struct connect_slot *slot);
 
@@ -34,8 +36,7 @@ void connect_slot_free(struct connect_slot *slot);
 void connect_slot_watch(struct connect_slot *slot);
 /* Takes one step towards what the definition says. A task that has failed stays so until its revision
  * changes. */
-void connect_slot_follow(struct connect_slot *slot, struct connect_worker *worker,
-                         const struct connect_definition *definition);
+void connect_slot_follow(struct connect_slot *slot, const struct connect_definition *definition);
 void connect_slot_forget_topics(struct connect_slot *slot);
 
 #endif

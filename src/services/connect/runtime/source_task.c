@@ -85,13 +85,13 @@ static int take_over(struct connect_run *run, struct producer **producer, struct
     }
 }
 
-/* 0: the pool of schemas has grown so much that a new attempt should begin. */
+/* 0: the source's pool of schemas has grown so much that a new attempt should begin. */
 static int pass_batches(struct connect_run *run, void *instance, struct connect_source_writer *writer,
                         struct source_batch *batch, struct connect_error *error) {
     const struct connect_source *source = run->connector->source;
     if (!run->waits) connect_run_resume(run);
 
-    while (!connect_schemas_is_crowded(run->offered.task.schemas)) {
+    do {
         if (connect_run_is_stopping(run)) return OE_CLOSED;
         arena_reset(batch->arena);
         batch->records.n = batch->offsets.n = 0;
@@ -104,7 +104,7 @@ static int pass_batches(struct connect_run *run, void *instance, struct connect_
 
         if (has_content && source->committed) source->committed(instance);
         if (has_content || run->waits == waits) connect_run_resume(run);
-    }
+    } while (!source_batch_needs_restart(batch));
     return 0;
 }
 
@@ -112,11 +112,13 @@ int connect_source_task_attempt(struct connect_run *run, struct connect_error *e
     const struct connect_source *source = run->connector->source;
     struct producer *producer = NULL;
     struct arena arena;
-    struct source_batch batch = {&arena};
+    struct connect_schemas *schemas = connect_schemas_create();
+    struct source_batch batch = {&arena, .schemas = schemas};
     struct source_offset *offsets;
     int offsets_n;
     void *instance;
     arena_init(&arena, BATCH_BYTES_MAX);
+    run->offered.task.schemas = schemas;
 
     int err = take_over(run, &producer, &arena, &offsets, &offsets_n, error);
     if (!err)
@@ -132,6 +134,8 @@ int connect_source_task_attempt(struct connect_run *run, struct connect_error *e
     vec_free(&batch.records);
     vec_free(&batch.offsets);
     arena_free(&arena);
+    connect_chain_stop(&run->chain); /* it may point into the pool */
+    connect_schemas_destroy(schemas);
     producer_destroy(producer);
     return err;
 }

@@ -1,6 +1,9 @@
 /* A batch is converted and sent in slices, because a record may grow a hundredfold when its schema is written
  * beside it. The transaction begins with the first slice that is sent.
  *
+ * Each record may also bring new schemas. So between two slices, converters and transformations start again
+ * with an empty pool if theirs is crowded. The source does not notice.
+ *
  * If a converter or the cluster is away, or a topic rejects a record, the transaction is aborted, and the
  * same batch is written again. That spares the source a restart, which for a snapshot would be a second one.
  * Only a producer that has been fenced ends the attempt. */
@@ -91,7 +94,7 @@ static int leave_out(struct connect_source_writer *writer, int index, const char
     char where[WHERE_MAX];
     snprintf(where, sizeof where, "A record for the topic %s", topic);
     writer->is_left_out.at[index] = true;
-    return connect_run_tolerate(writer->run, fault, where, error);
+    return connect_run_tolerate(writer->run, fault, where, false, error);
 }
 
 static void blame_producer(const struct connect_source_writer *writer, struct connect_fault *fault) {
@@ -200,6 +203,24 @@ static int add_record(struct connect_source_writer *writer, const struct source_
     return 0;
 }
 
+/* Adds the records from *next on, and moves that past them. */
+static int fill_slice(struct connect_source_writer *writer, const struct source_batch *batch, int *next,
+                      int64_t now_ms, struct connect_error *error) {
+    struct connect_run *run = writer->run;
+    int err = 0;
+    if (connect_chain_needs_restart(&run->chain)) {
+        connect_chain_stop(&run->chain);
+        err = connect_chain_start(&run->chain, &run->offered.task, run->connector, error);
+    }
+
+    while (!err && *next < batch->records.n && writer->slice.used < SLICE_BYTES) {
+        if (!writer->is_left_out.at[*next]) err = add_record(writer, batch, *next, now_ms, error);
+        ++*next;
+        if (connect_chain_needs_restart(&run->chain)) break;
+    }
+    return err;
+}
+
 /* Leaves the transaction open, whatever the result. */
 static int write_batch(struct connect_source_writer *writer, const struct source_batch *batch,
                        struct connect_error *error) {
@@ -207,9 +228,7 @@ static int write_batch(struct connect_source_writer *writer, const struct source
     writer->written_n = 0;
 
     for (int i = 0; i < batch->records.n || !writer->is_open;) {
-        int err = 0;
-        for (; i < batch->records.n && writer->slice.used < SLICE_BYTES && !err; i++)
-            if (!writer->is_left_out.at[i]) err = add_record(writer, batch, i, now_ms, error);
+        int err = fill_slice(writer, batch, &i, now_ms, error);
         if (!err) err = send_slice(writer, error);
         clear_slice(writer);
         if (err) return err;

@@ -1,6 +1,6 @@
 /* Each round compares what should be with what is, so no event can be missed:
  *
- *   read the definitions -> follow the group -> start and stop tasks -> write the statuses that differ
+ *   read the definitions -> follow the group -> start and stop tasks -> write the statuses that are due
  *
  * 1. It is in the group only while there is a connector that ottla can run. Without the topics, a round is
  *    one Metadata request.
@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "client/consumer/member.h"
 #include "kafka/wire/kerr.h"
+#include "services/connect/runtime/retention.h"
 #include "services/connect/runtime/roster.h"
 #include "services/connect/runtime/slot.h"
 #include "services/connect/store/statuses.h"
@@ -43,8 +44,9 @@ struct connect_supervisor {
     struct arena definitions_memory;
     struct connect_definition *definitions; /* by name */
     const struct connect_plugin **plugins;  /* of each; NULL: it is foreign */
-    int definitions_n, runnable_n;
+    int definitions_n, runnable_n, sinks_n;
     uint64_t definitions_version;
+    struct connect_retention *retention; /* from the first sink on */
 
     struct member *member; /* NULL: it is not in the group */
     struct arena roster_memory;
@@ -78,10 +80,11 @@ static int copy_definitions(struct connect_supervisor *supervisor, const struct 
 
     free(supervisor->plugins);
     supervisor->plugins = xcalloc((size_t)n + 1, sizeof(struct connect_plugin *));
-    supervisor->runnable_n = 0;
+    supervisor->runnable_n = supervisor->sinks_n = 0;
     for (int i = 0; i < n; i++) {
         supervisor->plugins[i] = connect_definition_plugin(&all[i]);
         supervisor->runnable_n += supervisor->plugins[i] != NULL;
+        supervisor->sinks_n += connect_definition_is_sink(&all[i]);
     }
     return 0;
 }
@@ -207,7 +210,7 @@ static struct connect_slot *find_slot(struct connect_supervisor *supervisor, con
         return slot;
     }
 
-    slot = connect_slot_create(key, connector, number);
+    slot = connect_slot_create(supervisor->worker, key, connector, number);
     hashmap_put(&supervisor->slots, slot->key, strlen(slot->key), slot);
     return slot;
 }
@@ -235,7 +238,7 @@ static void follow_definition(struct connect_supervisor *supervisor, int i, bool
         struct connect_slot *slot = find_slot(supervisor, definition->name, task, is_current);
         if (!slot) continue;
         slot->is_wanted = true;
-        if (is_current || slot->run) connect_slot_follow(slot, supervisor->worker, definition);
+        if (is_current || slot->run) connect_slot_follow(slot, definition);
     }
 }
 
@@ -384,6 +387,9 @@ static int run_round(struct connect_supervisor *supervisor) {
     }
 
     bool has_definitions = read_definitions(supervisor);
+    if (supervisor->sinks_n && !supervisor->retention)
+        supervisor->retention = connect_retention_start(worker);
+
     int64_t looked_ms = clock_mono_ms();
     bool has_roster = follow_group(supervisor);
     if (!supervisor->member) return choose_idle_pause(supervisor, has_definitions);
@@ -435,6 +441,7 @@ static void *supervise(void *arg) {
     connect_cluster_borrow(&worker->cluster, &supervisor->admin);
     while (!supervisor->is_stopping) connect_worker_sleep(worker, run_round(supervisor));
     end_tasks(supervisor);
+    connect_retention_stop(supervisor->retention);
     connect_cluster_return(&worker->cluster, &supervisor->admin);
     return NULL;
 }

@@ -47,6 +47,30 @@ static const char *explain_no_owner(const struct view *view, const struct connec
                         kerr_name(worker->group_error));
 }
 
+/* The worker is alive, but may be unable to write what has happened since. */
+static void doubt_report(const struct view *view, const char *connector, int task,
+                         const struct connect_report *report, struct connect_status *out) {
+    struct connect_worker *worker = view->call->worker;
+    if (out->state != CONNECT_RUNNING) return;
+
+    const char *failure = NULL;
+    if (!strcmp(out->worker_id, worker->id))
+        failure = connect_worker_find_failure(worker, connector, task, view->arena);
+
+    if (failure) {
+        out->state = CONNECT_FAILED;
+        out->trace = failure;
+    } else if (report->is_stale) {
+        out->state = CONNECT_UNASSIGNED;
+        out->trace =
+            arena_printf(view->arena,
+                         "Its state is not known: the worker %s has stopped writing it to the topic %s. "
+                         "Check that topic, and the worker's log",
+                         out->worker_id, view->statuses->topic);
+        out->progress = CONNECT_NO_PROGRESS;
+    }
+}
+
 /* Returns whether a worker that is alive has reported on it, of whichever revision. */
 static bool read_status(const struct view *view, const struct connect_definition *definition, int task,
                         struct connect_status *out) {
@@ -55,7 +79,10 @@ static bool read_status(const struct view *view, const struct connect_definition
     int64_t revision = connect_definition_task_revision(definition, task);
     bool is_alive = connect_roster_has(&view->roster, report.member_id);
     *out = report.status;
-    if (is_alive && report.revision == revision) return true;
+    if (is_alive && report.revision == revision) {
+        doubt_report(view, definition->name, task, &report, out);
+        return true;
+    }
 
     out->state = is_alive && revision != definition->revision ? CONNECT_RESTARTING : CONNECT_UNASSIGNED;
     out->trace = explain_no_owner(view, definition);
@@ -70,15 +97,19 @@ static bool add_own_statuses(const struct view *view, const struct connect_defin
     struct connect_status *tasks = arena_calloc(view->arena, (size_t)n, sizeof *tasks);
     if (!tasks) return false;
 
-    bool has_tasks = false;
-    for (int i = 0; i < n; i++) has_tasks |= read_status(view, definition, i, &tasks[i]);
+    bool has_tasks = false, has_running_tasks = false;
+    for (int i = 0; i < n; i++) {
+        has_tasks |= read_status(view, definition, i, &tasks[i]);
+        has_running_tasks |= tasks[i].state == CONNECT_RUNNING;
+    }
     read_status(view, definition, CONNECT_NO_TASK, &stored->status);
     stored->task_statuses = tasks;
     stored->task_statuses_n = n;
     if (definition->target != CONNECT_TARGET_STOPPED) return true;
 
     /* It is stopped when its last task is, wherever that runs. */
-    if (has_tasks && stored->status.state == CONNECT_STOPPED) stored->status.state = CONNECT_RUNNING;
+    if (has_tasks && stored->status.state == CONNECT_STOPPED)
+        stored->status.state = has_running_tasks ? CONNECT_RUNNING : CONNECT_UNASSIGNED;
     if (has_tasks) return true;
 
     stored->task_statuses_n = 0;

@@ -30,6 +30,7 @@ int connect_worker_init(struct connect_worker *worker, const struct connect_serv
     mutex_init(&worker->login_lock);
     mutex_init(&worker->lock);
     cond_init(&worker->woken);
+    hashmap_init(&worker->failures, clock_entropy());
     connect_cluster_init(&worker->cluster);
 
     int err = read_settings(worker, options, options->settings, error);
@@ -64,6 +65,7 @@ void connect_worker_free(struct connect_worker *worker) {
     client_security_free(worker->cluster.security);
     connect_policy_close(worker->policy);
 
+    hashmap_free_with_values(&worker->failures);
     cond_destroy(&worker->woken);
     mutex_destroy(&worker->lock);
     mutex_destroy(&worker->login_lock);
@@ -155,10 +157,44 @@ void connect_worker_sleep(struct connect_worker *worker, int ms) {
     mutex_unlock(&worker->lock);
 }
 
+/* ---- failures ---- */
+
+/* An entry is one allocation: its key "NUMBER-CONNECTOR", a blank, and the trace. */
+void connect_worker_note_failure(struct connect_worker *worker, const char *connector, int task,
+                                 const char *trace) {
+    char *key = xasprintf("%d-%s", task, connector);
+    char *entry = trace ? xasprintf("%s %s", key, trace) : NULL;
+
+    mutex_lock(&worker->lock);
+    free(hashmap_del(&worker->failures, key, strlen(key)));
+    if (entry) hashmap_put(&worker->failures, entry, strlen(key), entry);
+    mutex_unlock(&worker->lock);
+    free(key);
+}
+
+const char *connect_worker_find_failure(struct connect_worker *worker, const char *connector, int task,
+                                        struct arena *arena) {
+    char *key = xasprintf("%d-%s", task, connector);
+
+    mutex_lock(&worker->lock);
+    const char *entry = hashmap_get(&worker->failures, key, strlen(key));
+    const char *trace = entry ? arena_printf(arena, "%s", entry + strlen(key) + 1) : NULL;
+    mutex_unlock(&worker->lock);
+    free(key);
+    return trace;
+}
+
 /* ---- definitions ---- */
 
 const struct connect_plugin *connect_definition_plugin(const struct connect_definition *definition) {
     return connect_plugin_of(definition->settings, definition->settings_n);
+}
+
+/* Only its keys tell of what kind a foreign connector is. */
+bool connect_definition_is_sink(const struct connect_definition *definition) {
+    const struct connect_plugin *plugin = connect_definition_plugin(definition);
+    if (plugin) return plugin->kind == CONNECT_SINK;
+    return connect_definition_get(definition, "topics") || connect_definition_get(definition, "topics.regex");
 }
 
 /* Every process must count the same, so a provider's variable counts as 1. */

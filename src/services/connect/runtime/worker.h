@@ -35,6 +35,7 @@ struct connect_worker {
     struct mutex lock; /* of this paragraph, by which the supervisor sleeps */
     struct cond woken;
     bool is_woken;
+    struct hashmap failures; /* of its own tasks */
 };
 
 /* 0, or OE_INVALID with one line in *error. Under a node a wrong setting becomes `problem` instead, so that
@@ -54,10 +55,19 @@ struct schema_store *connect_worker_schemas(struct connect_worker *worker);
 void connect_worker_wake(struct connect_worker *worker);
 void connect_worker_sleep(struct connect_worker *worker, int ms);
 
+/* This process knows that a task of its own has failed, whether or not the status can be written. trace NULL:
+ * that is over. */
+void connect_worker_note_failure(struct connect_worker *worker, const char *connector, int task,
+                                 const char *trace);
+/* The trace, in the arena. NULL: it has not failed here. */
+const char *connect_worker_find_failure(struct connect_worker *worker, const char *connector, int task,
+                                        struct arena *arena);
+
 /* ---- what follows from a definition ---- */
 
 /* NULL: the connector is foreign. */
 const struct connect_plugin *connect_definition_plugin(const struct connect_definition *definition);
+bool connect_definition_is_sink(const struct connect_definition *definition);
 /* How many it has unless it is stopped. plugin may be NULL. */
 int connect_definition_count_tasks(const struct connect_definition *definition,
                                    const struct connect_plugin *plugin);

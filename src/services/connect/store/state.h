@@ -19,13 +19,15 @@ const char *connect_state_name(enum connect_state state); /* "RUNNING" */
 
 /* A few seconds old at most. -1: not known. */
 struct connect_progress {
-    int64_t records, skipped; /* since the task began on its worker; skipped: by errors.tolerance */
+    int64_t records, skipped; /* since the task began on its worker */
+    /* When it last skipped a record that is no dead letter, by its worker's wall clock. */
+    int64_t skipped_at_ms;
     int64_t records_per_s;
     int64_t lag;                                 /* of a sink, in records */
     int64_t behind_bytes, behind_ms, slot_bytes; /* of a source (plugin/task.h) */
 };
 
-#define CONNECT_NO_PROGRESS ((struct connect_progress){-1, -1, -1, -1, -1, -1, -1})
+#define CONNECT_NO_PROGRESS ((struct connect_progress){-1, -1, -1, -1, -1, -1, -1, -1})
 
 struct connect_status {
     enum connect_state state;

@@ -9,6 +9,8 @@
 #define TOPIC "status-topic-"
 #define OF_CONNECTOR ":connector-"
 
+enum { RENEW_MS = 5000, STALE_MS = 20000 /* also outlasts the election of a leader */ };
+
 static const char state_names[][12] = {"UNASSIGNED", "RUNNING", "PAUSED", "STOPPED", "FAILED", "RESTARTING"};
 
 static const struct figure {
@@ -17,6 +19,7 @@ static const struct figure {
 } figures[] = {
     {"records", offsetof(struct connect_progress, records)},
     {"skipped", offsetof(struct connect_progress, skipped)},
+    {"skipped_at_ms", offsetof(struct connect_progress, skipped_at_ms)},
     {"records_per_s", offsetof(struct connect_progress, records_per_s)},
     {"lag", offsetof(struct connect_progress, lag)},
     {"behind_bytes", offsetof(struct connect_progress, behind_bytes)},
@@ -68,6 +71,7 @@ bool connect_statuses_find(const struct connect_table *table, const char *connec
     out->status.version = jvalue_text(jvalue_get(value, "version"));
     for (enum connect_state state = 0; state <= CONNECT_RESTARTING; state++)
         if (kstr_is(jvalue_kstr(jvalue_get(value, "state")), state_names[state])) out->status.state = state;
+    out->is_stale = out->status.state == CONNECT_RUNNING && clock_mono_ms() - entry->written_ms > STALE_MS;
 
     const struct jvalue *note = connect_entry_parse(entry->note, arena);
     out->member_id = jvalue_text(jvalue_get(note, "member")) ?: "";
@@ -108,7 +112,9 @@ void connect_statuses_add(struct connect_records *records, const struct connect_
     write_note(&note, report);
 
     const struct connect_entry *entry = connect_table_get(table, key, "");
-    if (!entry || !kstr_is(entry->value, strbuf_str(&value.out)) ||
+    bool is_due =
+        !entry || (report->status.state == CONNECT_RUNNING && clock_mono_ms() - entry->written_ms > RENEW_MS);
+    if (is_due || !kstr_is(entry->value, strbuf_str(&value.out)) ||
         !kstr_is(entry->note, strbuf_str(&note.out))) {
         connect_records_add(records, key, &value, &note);
         return;

@@ -3,8 +3,10 @@
  *   status-connector-N, status-task-N-I   {"state":…,"trace":…,"worker_id":…,"generation":…,"version":…}
  *   status-topic-T:connector-N            {"topic":{"name":…,"connector":…,"task":…,"discoverTimestamp":…}}
  *
- * A note says who has written the status and for which revision, and a task's also its progress. Functions
- * that take the table need its lock. Any thread. */
+ * A note says who has written the status and for which revision, and a task's also its progress.
+ *
+ * RUNNING is written again every few seconds, and goes stale otherwise: a worker that cannot write here
+ * cannot tell that a task has failed. Functions that take the table need its lock. Any thread. */
 #ifndef OTTLA_SERVICES_CONNECT_STORE_STATUSES_H
 #define OTTLA_SERVICES_CONNECT_STORE_STATUSES_H
 
@@ -21,6 +23,7 @@ struct connect_report {
      * starts. */
     int32_t generation;
     const char *member_id; /* "": not known */
+    bool is_stale;         /* of one that was read: it says RUNNING, and is too old to be believed */
 };
 
 /* Whose status it is. */
@@ -34,7 +37,7 @@ bool connect_statuses_subject(const struct connect_entry *entry, struct connect_
 /* Copies into the arena. false: there is none that can be read, and *out says UNASSIGNED. */
 bool connect_statuses_find(const struct connect_table *table, const char *connector, int task,
                            struct arena *arena, struct connect_report *out);
-/* Adds a record unless the table says just this. */
+/* Adds a record unless the table says just this, and that need not be renewed. */
 void connect_statuses_add(struct connect_records *records, const struct connect_table *table,
                           const char *connector, int task, const struct connect_report *report);
 

@@ -1,5 +1,8 @@
 #include "services/connect/store/store.h"
 
+#include <stdio.h>
+
+#include "base/number.h"
 #include "client/admin/configs.h"
 #include "kafka/wire/kerr.h"
 
@@ -68,4 +71,22 @@ int connect_store_prepare(const struct connect_store *store, struct admin *admin
                                 store->configs.topic, topic->partitions_n);
     }
     return check_compaction(names, admin, error);
+}
+
+int connect_store_ask_retention(struct admin *admin, int64_t *minutes) {
+    struct metadata_response metadata;
+    if (ask_topics(admin, NULL, 0, &metadata) || metadata.brokers_n < 1) return OE_AGAIN;
+
+    char id[16];
+    struct describe_configs_response response;
+    snprintf(id, sizeof id, "%d", metadata.brokers->node_id);
+    if (config_try(admin, CONFIG_BROKER, (struct kstr[]){kstr_of(id)}, 1, false, &response)) return OE_AGAIN;
+
+    *minutes = 0;
+    for (int32_t i = 0; response.results_n == 1 && i < response.results->configs_n; i++) {
+        const typeof(*response.results->configs) *config = &response.results->configs[i];
+        if (kstr_is(config->name, "offsets.retention.minutes"))
+            number_parse(config->value, 1, INT32_MAX, minutes);
+    }
+    return 0;
 }

@@ -12,5 +12,7 @@ struct connect_store {
 /* Creates those that are missing, and checks that all are compacted. 0 or OE_AGAIN. */
 int connect_store_prepare(const struct connect_store *store, struct admin *admin,
                           struct connect_error *error);
+/* A broker's offsets.retention.minutes; 0 if the login may not see it. Returns 0 or OE_AGAIN. */
+int connect_store_ask_retention(struct admin *admin, int64_t *minutes);
 
 #endif

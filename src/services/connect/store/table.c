@@ -44,6 +44,7 @@ static void forget_entries(struct connect_table *table) {
     hashmap_init(&table->entries, clock_entropy());
     table->partitions.n = 0;
     table->bytes = 0;
+    table->complete_ms = 0;
     table->version++;
     table->removals++;
 }
@@ -65,6 +66,13 @@ static void move_text(struct kstr *text, char **place) {
     (*place)[text->len] = 0;
     text->s = *place;
     *place += text->len + 1;
+}
+
+/* The writer's clock may differ from this one. But the record came between the last read and now. */
+static int64_t estimate_written_ms(const struct connect_table *table, int64_t timestamp) {
+    int64_t wall_ms = clock_wall_ms(), written_ms = clock_mono_ms();
+    if (timestamp >= 0 && timestamp < wall_ms) written_ms -= wall_ms - timestamp;
+    return table->complete_ms && written_ms < table->complete_ms ? table->complete_ms : written_ms;
 }
 
 struct reading {
@@ -90,7 +98,8 @@ static void apply_record(void *context, const struct record *record) {
     struct connect_entry draft = {{(const char *)record->key, record->key_len},
                                   {(const char *)record->value, record->value_len},
                                   find_header(record, CONNECT_NOTE_HEADER),
-                                  record->offset};
+                                  record->offset,
+                                  estimate_written_ms(table, record->timestamp)};
     size_t size = size_of_entry(&draft);
     struct connect_entry *entry = table->bytes + size <= TABLE_BYTES_MAX ? malloc(size) : NULL;
     reading->is_full = !entry;
@@ -215,8 +224,10 @@ static int16_t read_topic(struct connect_table *table, struct admin *admin) {
     table->is_whole = true;
     if (!table->exists) return 0;
 
+    int64_t began_ms = clock_mono_ms();
     code = read_partitions(table, admin, &metadata);
     if (!code) table->read_ms = clock_mono_ms();
+    if (!code) table->complete_ms = began_ms;
     return code;
 }
 

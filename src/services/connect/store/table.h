@@ -20,6 +20,7 @@
 struct connect_entry {
     struct kstr key, value, note; /* note: empty if there is none */
     int64_t offset;
+    int64_t written_ms; /* monotonic; an estimate */
 };
 
 struct connect_table_partition {
@@ -40,7 +41,8 @@ struct connect_table {
     VEC(struct connect_table_partition) partitions;
     struct hashmap entries;
     size_t bytes;
-    int64_t read_ms; /* monotonic */
+    int64_t read_ms;     /* monotonic */
+    int64_t complete_ms; /* monotonic: it has all that was written before. 0: it has not been read */
 
     /* While the first is set, a record with it in the writer's header sets the second. */
     const char *awaited_writer;

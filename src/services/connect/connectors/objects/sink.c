@@ -302,11 +302,13 @@ static int put_record(struct object_sink *sink, const struct connect_record *rec
 
 static int close_due_ranges(struct object_sink *sink, struct connect_error *error) {
     int64_t now_ms = clock_mono_ms();
-    if (now_ms < sink->check_clock_at_ms) return 0;
+    bool is_last_put = connect_schemas_is_crowded(sink->task->task.schemas);
+    if (now_ms < sink->check_clock_at_ms && !is_last_put) return 0;
     sink->check_clock_at_ms = now_ms + CLOCK_CHECK_MS;
 
     vec_each (partition, &sink->partitions) {
-        if (partition->has_intent || !partition->range.held.records || now_ms < partition->due_ms) continue;
+        if (partition->has_intent || !partition->range.held.records) continue;
+        if (now_ms < partition->due_ms && !is_last_put) continue;
         int err = close_range(sink, partition, error);
         if (err) return err;
     }

@@ -287,13 +287,14 @@ static int add_offset(const struct source *source, const struct cdc_position *po
 static int poll_snapshot(struct source *source, struct source_batch *batch, int wait_ms,
                          struct connect_error *error) {
     bool is_done;
+    batch->is_in_snapshot = true;
     int rc = cdc_snapshot_poll(source->snapshot, batch, wait_ms, &is_done, error);
     source->task->behind_ms = clock_wall_ms() - source->position.time_us / 1000;
     if (rc || (!is_done && !batch->records.n)) return rc;
 
     if (is_done) {
         LOG_INFO("connect", "%s: the snapshot has ended", source->task->connector);
-        source->position.is_in_snapshot = false;
+        source->position.is_in_snapshot = batch->is_in_snapshot = false;
         source->watched_ms = 0;
     }
     source->is_unstored = false;
