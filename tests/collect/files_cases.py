@@ -1,5 +1,6 @@
 """What the agent makes of files: their lines, their rotations, and what has gone wrong for the users of other agents."""
 
+import contextlib
 import gzip
 import json
 import os
@@ -271,6 +272,51 @@ def other_names_and_folders():
         equal(by_key(), wanted, "the lines of each log")
         for text in ("odd.log was renamed", "far.log was truncated or replaced", "far-empty.log was truncated", "short.log was truncated"):
             check(text in said, said)
+
+
+def miss_rotations(host, how, pattern, rotations):
+    logs = [Log(host, mode, first=0) for mode in MODES]
+    patterns = [pattern] if pattern else [log.name for log in logs]
+    for name in ("old/olddir.log.9.gz", "../old/copytruncate-olddir.log.9.gz", "extension.9.log.gz"):
+        host.write(name, gzip.compress(b"\n".join([*BANNER, b"history\n"])))
+        make_old(host, name)
+
+    def expect_all():
+        host.expect({f"{socket.gethostname()}:{log.path}": log.lines for log in logs}, by_key=True)
+
+    with frozen(host.broker.process) if how == "down before reading" else contextlib.nullcontext():
+        host.start(*patterns)
+        host.wait(host.status, "the first start")
+        if how == "down before reading":
+            host.kill()
+        else:
+            expect_all()
+
+    for lines_after in (0, 1):
+        if how != "frozen":
+            host.kill()
+        with frozen(host.agent) if how == "frozen" else contextlib.nullcontext():
+            for _ in range(rotations):
+                for log in logs:
+                    log.write(1)
+                time.sleep(0.02)  # a file's times are coarse
+                rotate(logs)
+            for log in logs:
+                log.write(lines_after)
+        if how != "frozen":
+            host.start(*patterns)
+        expect_all()
+    check("lost" not in host.said(), host.said())
+
+
+@case(seconds=400, needs=())
+def equal_beginnings():
+    """The agent knows only what each file of a log begins with, and misses rotations: the log's first ones, and later ones."""
+    with Host() as host:
+        for how, pattern, rotations in (("down", "*.log", 1), ("down", None, 2), ("frozen", "*.log", 2), ("frozen", None, 1),
+                                        ("down before reading", "*.log", 3)):
+            host.start_over()
+            miss_rotations(host, how, pattern, rotations)
 
 
 @case(seconds=200, needs=())

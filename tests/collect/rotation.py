@@ -37,7 +37,7 @@ class Log:
     """Its writer opens the file again when logrotate's `postrotate` has told it to. With copytruncate it pauses while logrotate runs,
     unless it races: then lines between the copy and the cut may be lost."""
 
-    def __init__(self, host, mode, races=False):
+    def __init__(self, host, mode, races=False, first=1):
         if not LOGROTATE:
             raise Skip("logrotate is not installed")
         self.mode, self.races = mode, races
@@ -53,7 +53,7 @@ class Log:
         with open(self.config, "w", encoding="utf-8") as config:
             config.write(f"{self.path} {{\n" + "".join(f"  {d}\n" for d in directives) + "}\n")
         os.chmod(self.config, 0o644)
-        self.write(1)
+        self.write(first)
 
     def write(self, count):
         """Lines have 64 bytes, so none lies across two pages, where a copy could end."""

@@ -153,15 +153,15 @@ class Host:
         self.wait(self.reader.read, "the end of the topic")
         return self.reader.records
 
-    def values(self):
-        """{header `path`: values}; checks that each key stays in one partition."""
+    def values(self, by_key=False):
+        """{header `path`, or the key: values}; checks that each key stays in one partition."""
         values, partitions = collections.defaultdict(list), {}
         for record in self.reader.records:
             equal(partitions.setdefault(record.key, record.partition), record.partition, f"the partition of {record.key}")
-            values[os.fsdecode(record.headers["path"])].append(record.value)
+            values[os.fsdecode(record.key if by_key else record.headers["path"])].append(record.value)
         return dict(values)
 
-    def expect(self, wanted):
+    def expect(self, wanted, by_key=False):
         """Waits until the topic has as many records as {path: values}, and compares them."""
         count = sum(map(len, wanted.values()))
 
@@ -172,7 +172,7 @@ class Host:
         with contextlib.suppress(Failure):
             wait_for(has_all, "", PATIENCE)
 
-        got = self.values()
+        got = self.values(by_key)
         for path in sorted({*got, *wanted}):
             ours, theirs = got.get(path, []), wanted.get(path, [])
             at = next((i for i, (a, b) in enumerate(zip(ours, theirs)) if a != b), min(len(ours), len(theirs)))

@@ -168,6 +168,12 @@ void family_wake(struct follower *f, struct family *family) {
     if (family->is_ready || family->is_dormant) return;
 
     family->is_ready = true;
+    if (family->has_missed_turn && f->first_ready) {
+        family->next_ready = f->first_ready;
+        f->first_ready = family;
+        return;
+    }
+
     family->next_ready = NULL;
     if (f->first_ready)
         f->last_ready->next_ready = family;
@@ -421,7 +427,7 @@ void family_apply(struct follower *f, struct family *family, struct plan *plan) 
     note_problems(family, plan);
     family->is_new &= family->generations.n == 0 && family->problem;
     family->is_dirty = false;
-    family->is_measured = true;
+    family->measured_ms = f->now_ms;
     family_note_change(f, family);
     family_wake(f, family);
 }

@@ -106,6 +106,7 @@ static void free_folder(struct follower *f, struct folder *folder) {
 
 void follower_free_folders(struct follower *f) {
     hashmap_each (struct folder, folder, &f->folders) free_folder(f, folder);
+    layout_forget_surveys(f);
 }
 
 /* ---- families ---- */
@@ -464,6 +465,7 @@ static int64_t earlier(int64_t a, int64_t b) { return a < b ? a : b; }
 int64_t follower_look(struct follower *f) {
     f->now_ms = clock_mono_ms();
     f->wall_ms = clock_wall_ms();
+    layout_forget_surveys(f);
     if (f->input.wake_fd >= 0) folder_watch_drain(f->input.wake_fd, on_event, f);
 
     if (f->now_ms >= f->scan_due_ms) scan(f);

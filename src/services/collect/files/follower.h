@@ -24,8 +24,9 @@
 #include "services/collect/files/splitter.h"
 
 enum {
-    POLL_MS = 500,           /* between two looks at what has no events */
-    HOLD_MS = 10 * 60 * 1000 /* a file is kept open for so long after it was written */
+    POLL_MS = 500,                  /* between two looks at what has no events */
+    EQUAL_BEGINNING_MAX = 64 << 10, /* bytes in which a log is expected to begin as it did before */
+    HOLD_MS = 10 * 60 * 1000        /* a file is kept open for so long after it was written */
 };
 
 /* These are saved, so their values stay. */
@@ -95,8 +96,9 @@ struct family {
 
     struct family *next_ready;
     bool is_ready;
-    bool is_measured; /* by a plan, since its last turn */
-    bool is_holding;  /* back a record, for a few seconds */
+    int64_t measured_ms;  /* monotonic: by a plan, since its last turn; 0: it was not */
+    bool has_missed_turn; /* because that plan was out of date; it gets the next one */
+    bool is_holding;      /* back a record, for a few seconds */
     bool has_told_of_unfinished;
     int64_t due_ms; /* monotonic: it is read again then; 0: only after an event or a scan */
 
@@ -130,6 +132,7 @@ struct follower {
     struct hashmap folders; /* by path */
     struct hashmap watched; /* folders by watch */
     struct hashmap owners;  /* generations by the identity of their file */
+    struct hashmap surveys; /* by path; only for one look (layout.c) */
     struct family *first_ready, *last_ready;
     VEC(struct generation *) held; /* those with a descriptor */
 

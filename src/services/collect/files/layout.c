@@ -5,7 +5,11 @@
  *   3. If that plan finds the live generation in one of them, the family takes on that file's layout.
  *
  * Other folders are searched only when a live generation has left: the one that its descriptor names, those
- * within the log's folder, and those beside it. */
+ * within the log's folder, and those beside it.
+ *
+ * A log that begins as it did before hides that a generation has left. Such a one is in doubt: its content is
+ * in a new file under the base name, or little of it is read and its file has changed. That is common, so
+ * only the folders are searched that have got a new name since the generation was last seen written. */
 #include "services/collect/files/layout.h"
 
 #include <errno.h>
@@ -109,9 +113,130 @@ int layout_list_olddirs(struct follower *f, struct folder *folder, struct listed
     return reason;
 }
 
-/* ---- step 1 ---- */
+/* ---- doubts ---- */
+
+struct subfolder {
+    char *path;
+    int64_t mtime_ns;
+};
+
+/* A folder's time, and those of the folders in it that have no logs of their own. Many logs ask for them. */
+struct survey {
+    struct follower *follower;
+    char *path;
+    int64_t mtime_ns;
+    VEC(struct subfolder) subfolders;
+};
+
+static void on_surveyed(void *context, const char *name, uint64_t inode, enum foreign_kind kind) {
+    struct survey *survey = context;
+    struct follower *f = survey->follower;
+    if (kind != FOREIGN_FOLDER || survey->subfolders.n == NEIGHBOURS_MAX) return;
+
+    struct foreign_stat stat;
+    char *path = path_join(survey->path, name);
+    const struct folder *followed = hashmap_get(&f->folders, path, strlen(path));
+    bool is_ignored = f->ignored_folder && !strcmp(path, f->ignored_folder);
+    if (is_ignored || (followed && followed->families.count > 0) || foreign_stat(path, &stat))
+        free(path);
+    else
+        vec_push(&survey->subfolders, (struct subfolder){path, stat.mtime_ns});
+}
+
+static struct survey *survey_folder(struct follower *f, const char *path) {
+    struct survey *survey = hashmap_get(&f->surveys, path, strlen(path));
+    if (survey) return survey;
+
+    struct foreign_stat stat = {0};
+    foreign_stat(path, &stat);
+    survey = xcalloc(1, sizeof *survey);
+    *survey = (struct survey){f, xstrdup(path), stat.mtime_ns};
+    hashmap_put(&f->surveys, survey->path, strlen(path), survey);
+
+    /* A folder with two links has no folders in it. */
+    if (stat.links != 2) foreign_list(path, on_surveyed, survey);
+    return survey;
+}
+
+void layout_forget_surveys(struct follower *f) {
+    hashmap_each (struct survey, survey, &f->surveys) {
+        vec_each (subfolder, &survey->subfolders) free(subfolder->path);
+        vec_free(&survey->subfolders);
+        free(survey->path);
+        free(survey);
+    }
+    hashmap_free(&f->surveys);
+    hashmap_init(&f->surveys, f->folders.seed);
+}
+
+static void add_changed_subfolders(struct survey *survey, int64_t since_ns, struct paths *paths) {
+    vec_each (subfolder, &survey->subfolders) {
+        if (subfolder->mtime_ns >= since_ns) add_path(paths, xstrdup(subfolder->path));
+    }
+}
+
+static void add_changed_neighbours(struct follower *f, const struct generation *g, struct paths *paths) {
+    const char *home = g->family->folder->path;
+    add_changed_subfolders(survey_folder(f, home), g->stat.mtime_ns, paths);
+    if (f->options.judge) return; /* it might refuse a file beside the folder */
+
+    char *parent = parent_of(home);
+    add_changed_subfolders(survey_folder(f, parent), g->stat.mtime_ns, paths);
+    free(parent);
+}
 
 static bool is_live(const struct generation *g) { return (g->flags & (IS_LIVE | IS_GONE)) == IS_LIVE; }
+
+static bool is_at_beginning(const struct generation *g) {
+    return is_live(g) && !fingerprint_is_empty(&g->print) &&
+           g->print.position - g->print.start <= EQUAL_BEGINNING_MAX;
+}
+
+/* Does a rotated file show where the next one will be? */
+static bool has_rotated_file(struct family *family) {
+    vec_each (g, &family->generations) {
+        if (!((*g)->flags & (IS_LIVE | IS_GONE)) && !(*g)->is_stray) return true;
+    }
+    return false;
+}
+
+bool layout_may_hide_copy(struct follower *f, const struct generation *g) {
+    struct family *family = g->family;
+    struct foreign_stat stat;
+    if (!is_at_beginning(g)) return false;
+    if (family->olddir) return !foreign_stat(family->olddir, &stat) && stat.mtime_ns >= g->stat.mtime_ns;
+    if (has_rotated_file(family)) return false;
+    if (survey_folder(f, family->folder->path)->mtime_ns >= g->stat.mtime_ns) return true;
+
+    struct paths paths = {0};
+    add_changed_neighbours(f, g, &paths);
+    bool has_changed = paths.n > 0;
+    free_paths(&paths);
+    return has_changed;
+}
+
+static bool has_base_changed(const struct plan *plan, const struct generation *g) {
+    const struct member *base = &plan->members.at[plan->members.n - 1];
+    if (!name_is_base(&base->parsed)) return false;
+
+    return !file_identity_equal(&base->stat.identity, &g->stat.identity) ||
+           base->stat.mtime_ns != g->stat.mtime_ns || base->stat.size != g->stat.size;
+}
+
+/* The family's live generation, if its plan leaves it with the base but it is in doubt; or NULL. */
+static const struct generation *find_doubt(struct family *family) {
+    if (!family->plan || family->plan->is_stale || !family->has_base) return NULL;
+
+    vec_each (fate, &family->plan->fates) {
+        const struct generation *g = fate->generation;
+        if (!is_live(g) || !fate->member || !name_is_base(&fate->member->parsed)) continue;
+        if (fate->has_moved) return g;
+        if (is_at_beginning(g) && has_base_changed(family->plan, g) && !has_rotated_file(family)) return g;
+    }
+    return NULL;
+}
+
+/* ---- step 1 ---- */
 
 /* The fate of the family's live generation, if its plan has no file for that; or NULL. */
 static const struct fate *find_departure(const struct family *family) {
@@ -146,7 +271,7 @@ static void on_file_of_neighbour(void *context, const char *name, uint64_t inode
     struct visit *visit = context;
     struct family *family = find_by_inner_stamp(visit->home, name);
     if (!family) family = find_by_last_stamp(visit->home, name);
-    if (kind != FOREIGN_REGULAR || !family || !find_departure(family)) return;
+    if (kind != FOREIGN_REGULAR || !family || (!find_departure(family) && !find_doubt(family))) return;
 
     /* In its olddir, only an inner stamp is new. */
     bool is_olddir = family->olddir && !strcmp(family->olddir, visit->path);
@@ -177,18 +302,23 @@ static void guess_olddirs(struct follower *f, struct folder *folder, struct list
 
     hashmap_each (struct family, family, &folder->families) {
         const struct fate *fate = find_departure(family);
+        const struct generation *doubted = find_doubt(family);
         char path[REAL_PATH_MAX];
         has_departures |= fate != NULL;
         if (fate && fate->is_held && !real_path_of_fd(fate->generation->fd, path))
             add_path(&paths, parent_of(path));
+        if (doubted && doubted->fd >= 0 && !real_path_of_fd(doubted->fd, path))
+            add_path(&paths, parent_of(path));
+        if (doubted) add_changed_neighbours(f, doubted, &paths);
     }
-    if (!has_departures) return;
 
-    /* A judge might refuse a file beside the folder, which would end the follower. */
-    char *parent = parent_of(folder->path);
-    foreign_list(folder->path, on_neighbour, &(struct neighbours){&paths, folder->path});
-    if (!f->options.judge) foreign_list(parent, on_neighbour, &(struct neighbours){&paths, parent});
-    free(parent);
+    if (has_departures) {
+        /* A judge might refuse a file beside the folder, which would end the follower. */
+        char *parent = parent_of(folder->path);
+        foreign_list(folder->path, on_neighbour, &(struct neighbours){&paths, folder->path});
+        if (!f->options.judge) foreign_list(parent, on_neighbour, &(struct neighbours){&paths, parent});
+        free(parent);
+    }
 
     vec_each (path, &paths) {
         if (strcmp(*path, folder->path) != 0)
@@ -243,6 +373,17 @@ static bool may_have_been_empty(struct plan *trial, const struct fate *fate, con
     return true;
 }
 
+/* The base and the member both have the generation's content. Was the member made of it since? */
+static bool settles_doubt(struct plan *trial, const struct fate *fate, const struct member *member) {
+    const struct generation *g = fate->generation;
+    bool has_content = member->fate == fate || (fate->is_held && member->original == g->serial);
+    if (!has_content || !has_base_changed(trial, g)) return false;
+    if (member->stat.mtime_ns / NS_PER_SECOND < g->stat.mtime_ns / NS_PER_SECOND) return false;
+
+    if (member->is_in_olddir || member->parsed.compression == NAME_GZIP) return true;
+    return has_name_of_copy(member) && has_times_of_copy(trial, g, member);
+}
+
 /* Has the live generation's file, or its content, turned up in this member? */
 static bool shows_rotation(struct plan *trial, const struct fate *fate, const struct member *member) {
     const struct generation *g = fate->generation;
@@ -255,6 +396,7 @@ static bool shows_rotation(struct plan *trial, const struct fate *fate, const st
     if (fate->is_overwritten || (departure && departure->generation == g))
         return member->fate == fate || member->original == g->serial ||
                may_have_been_empty(trial, fate, member);
+    if (settles_doubt(trial, fate, member)) return true;
 
     /* But copytruncate's copy must be known before the cut. */
     return member->role == MEMBER_COPY && !member->is_in_olddir && has_name_of_copy(member);

@@ -17,6 +17,12 @@ struct family *layout_find_family(const struct folder *folder, const char *name)
 /* Adds the files that the folder's families have in other folders. 0, or an errno. */
 int layout_list_olddirs(struct follower *f, struct folder *folder, struct listed_files *files);
 
+/* For a generation whose file has changed since its `stat`. May that have been copied to a place without
+ * events, truncated, and written again with the same beginning? Then only a plan can tell. */
+bool layout_may_hide_copy(struct follower *f, const struct generation *g);
+/* Call it before each look, and at the end. */
+void layout_forget_surveys(struct follower *f);
+
 /* Call it between making the folder's plans and applying them. true: they must not be applied, because a
  * family has taken on a layout, or the files have changed meanwhile. */
 bool layout_learn(struct follower *f, struct folder *folder, struct listed_files *files);

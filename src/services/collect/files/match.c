@@ -346,6 +346,13 @@ static int first_of_candidates(struct plan *plan, const struct fate *fate) {
     return first;
 }
 
+/* A layout that is being learned brings old files with it, which may begin alike. */
+static bool is_history_for(const struct plan *plan, const struct fate *fate, const struct member *member) {
+    if (!member->has_inner_stamp && !member->is_in_olddir) return false;
+    return member->stat.mtime_ns / NS_PER_MS <= plan->follower->since_ms &&
+           member->stat.mtime_ns / NS_PER_SECOND < fate->generation->stat.mtime_ns / NS_PER_SECOND;
+}
+
 /* The best of the candidates that passes the test; or NULL. */
 static struct member *choose_member(struct plan *plan, struct fate *fate, member_test *test) {
     int candidates = (int)(end_of_candidates(plan, fate) - plan->members.at);
@@ -359,7 +366,7 @@ static struct member *choose_member(struct plan *plan, struct fate *fate, member
     int first = first_of_candidates(plan, fate);
     for (int i = 0; i < candidates; i++) {
         struct member *member = &plan->members.at[(first + i) % candidates];
-        if (is_free(member) && test(plan, fate, member)) return member;
+        if (is_free(member) && !is_history_for(plan, fate, member) && test(plan, fate, member)) return member;
     }
     return NULL;
 }

@@ -9,14 +9,13 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "services/collect/files/follower.h"
+#include "services/collect/files/layout.h"
 
 enum {
     VIEW_BYTES = 256 << 10,
     VALUE_MAX_DEFAULT = 1000000,
     VALUE_MAX_LEAST = 64,
-    EQUAL_BEGINNING_MAX = 64 << 10, /* bytes */
-    COPYING_MS = 5000,              /* for so long a new copy may still grow */
+    COPYING_MS = 5000, /* for so long a new copy may still grow */
     /* After so many quiet ms, a file's last line is taken to be finished. */
     DELETED_QUIET_MS = 5000,
     ROTATED_QUIET_MS = 10000,
@@ -73,6 +72,7 @@ static bool measure_generation(struct follower *f, struct generation *g) {
     if (err || !file_identity_equal(&stat.identity, &g->stat.identity)) return false;
     if (stat.links == 0 && g->path) return false;
     if (stat.size == g->stat.size && stat.mtime_ns == g->stat.mtime_ns) return true;
+    if (layout_may_hide_copy(f, g)) return false; /* the plan needs the former times */
 
     bool has_shrunk = stat.size < g->stat.size;
     g->stat = stat;
@@ -321,10 +321,13 @@ static int find_newest(const struct family *family) {
 }
 
 bool family_read(struct follower *f, struct family *family, struct collect_batch *batch) {
-    /* After a plan it must get to read, even if each new byte calls for another plan. */
-    bool was_measured = family->is_measured;
-    family->is_measured = false;
+    /* After a plan it must get to read, even if each new byte calls for another plan. But the files may have
+     * been rotated since a plan of an earlier look. */
+    bool was_measured = family->measured_ms == f->now_ms;
+    family->has_missed_turn |= family->measured_ms && !was_measured;
+    family->measured_ms = 0;
     if (family->is_dirty || (!was_measured && !family_measure(f, family))) return false;
+    family->has_missed_turn = false;
     family->is_holding = false;
     family->due_ms = 0;
 
