@@ -41,7 +41,7 @@ void connect_check_redact(const struct connect_check *check, const char *message
         for (int i = 0; i < check->secrets.n; i++) {
             const struct connect_secret *secret = &check->secrets.at[i];
             size_t len = common_bytes(secret->value, message);
-            if (len <= longest || (secret->value[len] && len < SHORTEST_PART)) continue;
+            if (len <= longest || (len < SHORTEST_PART && secret->value[len])) continue;
             found = secret;
             longest = len;
         }

@@ -35,7 +35,10 @@ void output_format_validate(const struct connect_config *config, const char *tex
     struct output_format format;
     output_format_read(&format, config);
 
-    if (!memchr(format.has, true, sizeof format.has))
+    bool has_any = false;
+    for (int field = 0; field < OUTPUT_FIELDS; field++) has_any |= format.has[field];
+
+    if (!has_any)
         connect_problem_add(problems, "format.output.fields", "Name at least one field.");
     else if (format.has_envelope && text_key)
         connect_problem_add(problems, text_key, "Plain text has only the value. An envelope needs JSON.");
