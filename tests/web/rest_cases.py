@@ -14,6 +14,8 @@ from lib.web import AUTHORIZER, Web
 def routes():
     """Method and path of each row of the services' tables."""
     text = "".join(path.read_text(encoding="utf-8") for path in sorted(pathlib.Path(ROOT, "src", "services").rglob("*.h")))
+    for name, prefix in re.findall(r'^#define (\w+) ("/[^"]*")$', text, re.M):
+        text = text.replace(f", {name}", f", {prefix}")
     text = re.sub(r'"\s*"', "", text.replace("\\\n", ""))  # a long path stands on two lines
     return re.findall(r'\bROUTE\((\w+),\s*"([^"]+)"', text)
 
