@@ -28,6 +28,7 @@ PATHS = {
     "sql": ("src/services/sql/", "src/client/", "src/data/"),
     "connect": ("src/services/connect/", "src/services/collect/", "src/client/"),
     "collect": ("src/services/collect/", "src/cli/collect/", "src/client/", "src/base/io/"),
+    "copies": ("src/client/", "src/cli/", *NODE),
     "cli": ("src/cli/", "src/client/"),
     "sim": ("src/sim/", *NODE),
     "nodes": ("src/sim/", *NODE),

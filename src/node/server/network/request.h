@@ -69,7 +69,7 @@ struct handler {
     int throttle_at; /* where the response has its throttle time; -1: it has none */
 };
 
-enum { HANDLER_KEYS = 128 };
+enum { HANDLER_KEYS = API_KEY_LAST + 1 };
 
 /* The APIs that a node serves; made by handlers/handlers.c, and constant afterwards. */
 struct handler_table {
