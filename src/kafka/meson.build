@@ -1,5 +1,6 @@
 subdir('config')
 subdir('features')
+subdir('link')
 subdir('record')
 subdir('security')
 subdir('wire')

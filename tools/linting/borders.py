@@ -26,7 +26,7 @@ OUTER = {
 # Inside these, a subfolder includes only those on the lines above its own. A subfolder that is not named counts as its parent.
 LAYERS = {
     "base": [["base"], ["base/java", "base/json", "base/metrics"], ["base/io"], ["base/http"]],
-    "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/security"]],
+    "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/link", "kafka/security"]],
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
     "client": [["client"], ["client/admin"], ["client/consumer", "client/scan", "client/schemas"]],
     "services": [["services/host"], ["services/http"], ["services/alerts", "services/registry"], ["services/rest"],
@@ -61,7 +61,7 @@ LAYER = {folder: n for layers in LAYERS.values() for n, layer in enumerate(layer
 PURE = {"data/formats", "data/cel", "node/cluster/image", "node/cluster/raft", "node/cluster/controller",
         "node/coordinator/group", "node/coordinator/share", "node/coordinator/txn"}
 SEEN_BY_PURE = {"base", "base/java", "base/json", "base/metrics", "kafka/wire", "kafka/features", "kafka/record", "kafka/config",
-                "data/formats", "node/cluster/image"}
+                "kafka/link", "data/formats", "node/cluster/image"}
 
 # Only base/io calls the operating system, so that everything above it runs in the simulator. The commands may see the terminal.
 SYSTEM_HEADERS = re.compile(r"pthread\.h|threads\.h|ucontext\.h|sys/(?!uio|types)\w+\.h|"
