@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
+#include "base/io/objects/backend.h"
 #include "base/mem.h"
 
 #define PARTIAL ".partial"

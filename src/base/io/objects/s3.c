@@ -10,6 +10,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/objects/backend.h"
 #include "base/io/objects/signature.h"
 #include "base/mem.h"
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/io/objects/backend.h"
 #include "base/utf8.h"
 
 bool object_name_is_valid(const char *name) {

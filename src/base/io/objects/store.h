@@ -1,58 +1,122 @@
 /* A place for objects: named bytes that appear whole or not at all, and are never replaced. It is a folder
- * (folder.h) or a bucket of S3 (s3.h). A store has one thread, and its calls block. */
+ * (folder.h) or a bucket of S3 (s3.h). Calls block, so they are not for loops. Any number of threads may use
+ * a store at once, unless it has an object_retry.
+ *
+ * A call returns 0, or one of these with one line in *error, which it overwrites:
+ *
+ *   OE_NOTFOUND  The store is there, and has no such object. A missing bucket, a folder that is missing or
+ *                not mounted, and a lack of rights are never reported in this way.
+ *   OE_EXISTS    See each call. The object that is there is durable.
+ *   OE_SHORT     The object ends before the range does.
+ *   OE_INVALID   The store refuses the request, or the name. It is not worth repeating at once.
+ *   OE_CLOSED    The store has stayed away or full for too long, or the call was cancelled.
+ *
+ * After a put or a delete has failed, the object may be there or not. */
 #ifndef OTTLA_BASE_IO_OBJECTS_STORE_H
 #define OTTLA_BASE_IO_OBJECTS_STORE_H
 
 #include "base/strbuf.h"
 
+struct file;
+struct object_store;
+
 enum {
     OBJECT_NAME_MAX = 1024,       /* bytes, as in S3 */
-    OBJECT_SIZE_MAX = 1024 << 20, /* what one request carries */
-};
-
-struct object {
-    const char *name;
-    const char *content_type;
-    const char *bytes;
-    size_t len;
-};
-
-/* Embedded in the user of a store, which outlives it. */
-struct object_retry {
-    /* The store is away or full. Pauses for at least least_ms. true: try again; false: give up. */
-    bool (*wait)(struct object_retry *retry, const char *cause, int least_ms);
-};
-
-struct object_store {
-    const struct object_store_ops *ops;
-    struct object_retry *retry;
-};
-
-/* One attempt. OE_AGAIN: another may succeed, at the earliest after *wait_ms. */
-typedef int object_attempt(struct object_store *store, const struct object *object, int *wait_ms,
-                           struct strbuf *error);
-
-struct object_store_ops {
-    object_attempt *check_free, *put;
-    void (*close)(struct object_store *store);
+    OBJECT_SIZE_MAX = 1024 << 20, /* for those who build an object in memory; a store has no such limit */
 };
 
 /* Is it the same name in every store? Its parts between slashes are UTF-8 without control characters, are not
  * empty, and do not begin with a dot. */
 bool object_name_is_valid(const char *name);
 
-/* These two return 0, or else have one line in *error:
- *
- *   OE_EXISTS   See each. The object that is there is durable.
- *   OE_INVALID  The store refuses the request, or the name.
- *   OE_CLOSED   The retry has given up. After a put, the object may be there or not. */
+/* ---- opening ---- */
+
+struct object_store_options {
+    const char *url;      /* file:///DIR or s3://BUCKET/PREFIX; names are relative to it */
+    bool takes_path;      /* for commands: a text without "://" is the path of a folder */
+    const char *endpoint; /* of S3. NULL or "": AWS_ENDPOINT_URL, or else Amazon's */
+    /* A request that fails for a passing reason is repeated, with growing pauses, until so much time has gone
+     * by since its first failure. 0: it is not repeated. */
+    int retry_ms;
+};
+
+/* Checks the options and copies them. It touches neither disk nor network, and starts no thread, so a store
+ * is cheap. 0, or OE_INVALID. In a simulation, a folder is on the disk that all hosts share. */
+int object_store_open(const struct object_store_options *options, struct object_store **out,
+                      struct strbuf *error);
+/* Before the first write to a store that may be new: makes its folder, or checks that its bucket is there.
+ * No other call makes the folder, or writes to an empty one, since that is what an unmounted disk looks like.
+ * So do not call this if the store is known to have objects. */
+int object_store_prepare(struct object_store *store, struct strbuf *error);
+/* From any thread: calls end with OE_CLOSED within about 250 ms, and so do all later ones. Only a file system
+ * that hangs can hold one up. */
+void object_store_cancel(struct object_store *store);
+/* After all calls have returned. NULL is allowed. */
+void object_store_close(struct object_store *store);
+
+/* For a store that is opened by folder.h or s3.h: its user decides about each repetition. Embedded in that
+ * user, which outlives the store. */
+struct object_retry {
+    /* The store is away or full. Pauses for at least least_ms. true: try again; false: give up. */
+    bool (*wait)(struct object_retry *retry, const char *cause, int least_ms);
+};
+
+/* ---- writing ---- */
+
+struct object {
+    const char *name;
+    const char *content_type; /* NULL: application/octet-stream */
+    const char *bytes;
+    size_t len;
+
+    /* In the place of `bytes`: len bytes of this file from file_at on, which must not change meanwhile. They
+     * take less than a MiB of memory, however many they are. */
+    struct file *file;
+    int64_t file_at;
+
+    const uint8_t *sha256; /* of the content, if the caller has it anyway: it saves S3 a pass. Or NULL. */
+};
 
 /* OE_EXISTS: there is an object of this name. */
 int object_store_check_free(struct object_store *store, const char *name, struct strbuf *error);
-/* When it returns 0, these bytes are durable under the name. OE_EXISTS: the name has other bytes, which stay.
- * Not every store can promise that, so check that the name is free first. */
+/* Puts it only if it is absent. When it returns 0, these bytes are durable under the name. OE_EXISTS: the
+ * name has other bytes, which stay. A few servers with S3's API replace them all the same, so check first
+ * that a name is free, unless it is random. OE_INVALID also if the object's file cannot be read. */
 int object_store_put(struct object_store *store, const struct object *object, struct strbuf *error);
-/* NULL is allowed. */
-void object_store_close(struct object_store *store);
+/* 0 also if there is no such object. */
+int object_store_delete(struct object_store *store, const char *name, struct strbuf *error);
+/* Removes what killed writers have left, which no list shows but which takes space: unfinished uploads from
+ * before that time, in ms since 1970. It may break a put that began before then and still runs. */
+int object_store_clean(struct object_store *store, int64_t before_ms, struct strbuf *error);
+
+/* ---- reading ---- */
+
+/* Reads exactly len bytes from the position `at` on. After an error the contents of `to` are undefined. */
+int object_store_get(struct object_store *store, const char *name, int64_t at, void *to, size_t len,
+                     struct strbuf *error);
+/* Reads a whole object with one request, and overwrites *content. OE_LIMIT: it exceeds content->limit. */
+int object_store_get_all(struct object_store *store, const char *name, struct strbuf *content,
+                         struct strbuf *error);
+int object_store_size(struct object_store *store, const char *name, int64_t *size, struct strbuf *error);
+
+struct object_entry {
+    const char *name;          /* whole, not only what follows the prefix */
+    int64_t size, modified_ms; /* by the store's clock, since 1970; both are 0 for a folder */
+    bool is_folder;            /* its name ends with a slash. It may turn out to be empty. */
+};
+
+enum object_depth {
+    OBJECT_LIST_ALL,
+    OBJECT_LIST_LEVEL, /* names with a slash after the prefix are shown only up to it, as one folder */
+};
+
+/* The entry is valid during the call. It may use the store, and delete the object. A result other than 0 ends
+ * the list, and is returned as it is. */
+typedef int object_visitor(void *arg, const struct object_entry *entry);
+
+/* Visits the objects whose names begin with the prefix, which may be "", in the order of strcmp. It reads
+ * them page by page, so some may have been visited before an error. Names that are not valid are left out. */
+int object_store_list(struct object_store *store, const char *prefix, enum object_depth depth,
+                      object_visitor *visit, void *arg, struct strbuf *error);
 
 #endif
