@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/io/descriptors.h"
 #include "base/io/ephemeral_dir.h"
+#include "base/io/file_copy.h"
 #include "base/io/mount.h"
 #include "base/io/shmem.h"
 #include "base/io/sim/sim.h"
@@ -288,6 +289,51 @@ void file_fetch(struct file *f, int64_t at, size_t n) {
 struct fs *fs_real(void) {
     static struct fs real = {.ops = &real_fs_ops, .shmem = &shmem_real};
     return simulated() ? sim_fs() : &real;
+}
+
+/* ---- file_copy.h ---- */
+
+size_t file_copy_in_kernel(struct file *from, int64_t from_at, struct file *to, int64_t to_at, size_t n) {
+    if (from->fd < 0 || to->fd < 0) return 0;
+
+    off_t source = from_at, target = to_at;
+    size_t done = 0;
+    while (done < n) {
+        ssize_t k = copy_file_range(from->fd, &source, to->fd, &target, n - done, 0);
+        if (k <= 0) break;
+        done += (size_t)k;
+    }
+    return done;
+}
+
+void file_begin_writeback(struct file *f, int64_t at, size_t n) {
+    if (f->fd >= 0 && !files_are_ephemeral) sync_file_range(f->fd, at, (off_t)n, SYNC_FILE_RANGE_WRITE);
+}
+
+int fs_rename_new(struct fs *fs, const char *from, const char *to) {
+    if (fs->ops == &real_fs_ops) {
+        if (!renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE)) return 0;
+        if (errno != EINVAL && errno != ENOSYS) return fs_error("renaming", from);
+
+        /* NFS does not know that flag, but has links. */
+        if (!link(from, to)) {
+            unlink(from);
+            return 0;
+        }
+        if (errno != EPERM && errno != EOPNOTSUPP && errno != ENOSYS) return fs_error("linking", from);
+    }
+
+    /* In a simulation no other task runs between these two. */
+    struct fs_stat status;
+    int err = fs_stat(fs, to, &status);
+    if (err == OE_NOTFOUND) return fs_rename(fs, from, to);
+    return err ?: OE_EXISTS;
+}
+
+int fs_remove_empty_dir(struct fs *fs, const char *path) {
+    if (fs->ops != &real_fs_ops) return fs_rmdir(fs, path);
+    if (!rmdir(path)) return 0;
+    return errno == ENOENT ? OE_NOTFOUND : OE_EXISTS;
 }
 
 /* ---- what needs a descriptor ---- */

@@ -17,4 +17,7 @@ struct folder_guard {
 int folder_store_open(struct fs *fs, const char *path, struct folder_guard *guard, struct object_retry *retry,
                       struct object_store **out, struct strbuf *error);
 
+/* For object_store_open: it touches nothing yet. */
+struct object_store *folder_store_create(struct fs *fs, const char *path, int retry_ms);
+
 #endif

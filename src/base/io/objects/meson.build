@@ -1,1 +1,1 @@
-sources += files('folder.c', 's3.c', 'signature.c', 'store.c')
+sources += files('folder.c', 'open.c', 's3.c', 'signature.c', 'store.c')

@@ -150,46 +150,38 @@ static int fail_exists(const struct s3_store *s3, const struct object *object, s
 
 /* ---- the store ---- */
 
-static int s3_check_free(struct object_store *store, const struct object *object, int *wait_ms,
-                         struct strbuf *error) {
+static int s3_check_free(struct object_store *store, const char *name, struct strbuf *error) {
+    const struct object *object = &(struct object){name};
     struct s3_store *s3 = container_of(store, struct s3_store, store);
     struct http_response response;
     int err = ask(s3, "HEAD", object, &response, error);
 
     if (response.status == 200) err = fail_exists(s3, object, error);
     if (response.status == 404) err = 0;
-    *wait_ms = response.retry_after_ms;
     http_response_free(&response);
     return err;
 }
 
-/* The object that is there may be this very one, if the answer to an earlier attempt was lost. */
-static int compare_stored(struct s3_store *s3, const struct object *object, struct strbuf *error) {
-    struct http_response response;
-    int err = ask(s3, "GET", object, &response, error);
-    const struct strbuf *body = &response.body;
-
-    bool is_other = body->len != object->len || memcmp(strbuf_str(body), object->bytes, body->len) != 0;
-    bool is_too_long = response.status == 200 && !strbuf_ok(body);
-    if (is_too_long || (!err && is_other)) err = fail_exists(s3, object, error);
-    if (response.status == 404) err = OE_AGAIN;
-    http_response_free(&response);
-    return err;
-}
-
-static int s3_put(struct object_store *store, const struct object *object, int *wait_ms,
-                  struct strbuf *error) {
+static int s3_put(struct object_store *store, const struct object *object, struct strbuf *error) {
     struct s3_store *s3 = container_of(store, struct s3_store, store);
     struct http_response response;
     int err = ask(s3, "PUT", object, &response, error), status = response.status;
-    *wait_ms = response.retry_after_ms;
     http_response_free(&response);
 
     if (status == 501 && !s3->refuses_conditions) {
         s3->refuses_conditions = true;
         return OE_AGAIN;
     }
-    return status == 412 ? compare_stored(s3, object, error) : err;
+    return status == 412 ? fail_exists(s3, object, error) : err;
+}
+
+static int s3_size(struct object_store *store, const char *name, int64_t *size, struct strbuf *error) {
+    return OE_EXISTS;
+}
+
+int s3_store_create(const char *bucket, const char *prefix, const struct object_store_options *options,
+                    struct object_store **out, struct strbuf *error) {
+    return object_fail(error, OE_INVALID, "s3:// is not supported");
 }
 
 static void s3_close(struct object_store *store) {
@@ -199,7 +191,8 @@ static void s3_close(struct object_store *store) {
     free(s3);
 }
 
-static const struct object_store_ops s3_ops = {s3_check_free, s3_put, s3_close};
+static const struct object_store_ops s3_ops = {
+    .check_free = s3_check_free, .put = s3_put, .size = s3_size, .close = s3_close};
 
 struct object_store *s3_store_open(const struct s3_settings *settings, struct http_client *http,
                                    struct object_retry *retry) {

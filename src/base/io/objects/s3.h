@@ -24,5 +24,9 @@ char *s3_bucket_url(const struct s3_settings *settings);
 /* The settings are valid. It borrows the client, and sends nothing yet. */
 struct object_store *s3_store_open(const struct s3_settings *settings, struct http_client *http,
                                    struct object_retry *retry);
+/* For object_store_open: the rest of the settings, and the credentials, come from the environment. The prefix
+ * is "" or a valid name. */
+int s3_store_create(const char *bucket, const char *prefix, const struct object_store_options *options,
+                    struct object_store **out, struct strbuf *error);
 
 #endif

@@ -70,7 +70,7 @@ struct object {
     size_t len;
 
     /* In the place of `bytes`: len bytes of this file from file_at on, which must not change meanwhile. They
-     * take less than a MiB of memory, however many they are. */
+     * take a few MiB of memory at most, however many they are. */
     struct file *file;
     int64_t file_at;
 

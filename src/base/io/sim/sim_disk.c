@@ -341,10 +341,13 @@ static int sim_rename(struct fs *fs, const char *from, const char *to) {
     struct node *dir = parent_of(d, from, a), *dir_to = parent_of(d, to, b);
     int i = dir ? node_names_find(&dir->names, a) : -1;
     if (i < 0 || !dir_to) return OE_NOTFOUND;
-    ASSERT(dir == dir_to); /* no caller moves files between directories */
     int err = step(d, 0, NULL);
-    if (!err || err == OE_NOSPC) node_change(dir, a, b, dir->names.at[i].node);
-    return err == OE_NOSPC ? 0 : err;
+    if (err && err != OE_NOSPC) return err;
+
+    struct node *moved = dir->names.at[i].node;
+    if (dir != dir_to) node_change(dir, a, NULL, NULL);
+    node_change(dir_to, dir == dir_to ? a : NULL, b, moved);
+    return 0;
 }
 
 static int unlink_kind(struct sim_disk *d, const char *path, bool is_dir) {

@@ -6,7 +6,8 @@
  *     new, old, or zero (where the file has grown), and the size may be anything between the old and the new
  *     one;
  *   - a directory's names as of its last fs_sync_dir, plus the first few of the later changes, in order. A
- *     rename is one change. Directories and files are independent of each other.
+ *     rename is one change in each directory that it touches. Directories and files are independent of each
+ *     other.
  *
  * A kill loses only what the interrupted operation had not done yet.
  *

@@ -104,6 +104,25 @@ static void end_process(struct sim_host *h, int status, bool off) {
 /* The fault that the disk was told to meet was a kill or a power cut, so it strikes the whole host. */
 static void disk_died(void *arg, bool cut) { end_process(host_of(arg), KILLED, cut); }
 
+/* ---- the disk that all hosts share ---- */
+
+static void shared_disk_takes(void *arg, bool sync) { disk_takes(sim_current_host(), sync); }
+
+static int64_t shared_disk_clock(void *arg) {
+    const struct sim *s = arg;
+    return s->settings.wall_start_ms + s->now / MILLION;
+}
+
+void sim_share_disk(struct sim *s, struct sim_disk *disk) {
+    s->shared_disk = disk;
+    sim_disk_in_machine(
+        disk, &(struct sim_disk_machine){.takes = shared_disk_takes, .clock = shared_disk_clock, .arg = s});
+}
+
+struct fs *sim_shared_fs(void) {
+    return sim_running->shared_disk ? sim_disk_fs(sim_running->shared_disk) : sim_fs();
+}
+
 /* ---- hosts ---- */
 
 static void resume(struct sim_event *e) {

@@ -16,6 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct fs;
 struct sim;
 struct sim_disk;
 struct sim_host;
@@ -46,6 +47,13 @@ uint64_t sim_draw(struct sim *s);
 void sim_saw(struct sim *s, const void *bytes, size_t n);
 /* "host/task" of the running task, for logs. */
 const char *sim_who(char text[64]);
+
+/* Gives all hosts one more disk, which the caller owns: the folders of object stores are on it. Waiting for it
+ * takes as long as for a host's own disk. It outlives kills and power cuts of hosts, and must have none of
+ * its own. To take a store away, rename its folder, fill the disk, or let operations fail (sim_disk.h). */
+void sim_share_disk(struct sim *s, struct sim_disk *disk);
+/* For a task: that disk, or its host's own if none is shared. */
+struct fs *sim_shared_fs(void);
 
 /* Makes a machine with a name that others find it by. disk: owned by the caller; NULL: the host has none. */
 struct sim_host *sim_host_add(struct sim *s, const char *name, struct sim_disk *disk);
