@@ -31,8 +31,9 @@ enum {
     REDIRECTS_MAX = 5,
     IDLE_SESSIONS_MAX = 8,
     CANCEL_CHECK_MS = 250,
-    SOCKETS_MAX = 8,          /* of one call: a name lookup, and an attempt for each address family */
-    CONNECTION_SECONDS = 300, /* an older one is not used again, so that certificates are rechecked */
+    TRANSFER_BUFFER = 256 << 10, /* bytes, for a source or `into` */
+    SOCKETS_MAX = 8,             /* of one call: a name lookup, and an attempt for each address family */
+    CONNECTION_SECONDS = 300,    /* an older one is not used again, so that certificates are rechecked */
 };
 
 struct session {
@@ -74,6 +75,15 @@ struct http_call {
     const char *length_header, *kept_header;
     struct strbuf *kept_value;
     int64_t announced_len; /* by that header; -1: it has not come */
+
+    struct http_source *source;
+    size_t source_at, source_len;
+    char *into;
+    size_t into_max;
+    struct strbuf *header_lines;
+    const atomic_bool *is_cancelled;
+    int stall_ms;
+    int64_t moved, moved_ms; /* bytes in both directions, and since when it has been so many */
 };
 
 bool url_is_https(const char *url) { return !strncasecmp(url, "https://", 8); }
@@ -289,15 +299,48 @@ static size_t on_header(char *line, size_t one, size_t n, void *arg) {
     }
 
     if (call->kept_header) keep_header(call, line, n);
+    if (call->header_lines) strbuf_add(call->header_lines, line, n);
 
     call->header_bytes += n;
     return call->header_bytes <= HEADERS_MAX ? n : 0;
 }
 
+static long number_of(const struct http_call *call, CURLINFO what) {
+    long value = 0;
+    curl_easy_getinfo(call->easy, what, &value);
+    return value;
+}
+
 static size_t on_body(char *bytes, size_t one, size_t n, void *arg) {
-    struct strbuf *body = arg;
-    strbuf_add(body, bytes, n);
-    return strbuf_ok(body) ? n : 0;
+    const struct http_call *call = arg;
+    struct http_response *response = call->response;
+
+    if (call->into && number_of(call, CURLINFO_RESPONSE_CODE) / 100 == 2) {
+        size_t room = call->into_max - response->into_len, taken = n < room ? n : room;
+        memcpy(call->into + response->into_len, bytes, taken);
+        response->into_len += taken;
+        return taken;
+    }
+    strbuf_add(&response->body, bytes, n);
+    return strbuf_ok(&response->body) ? n : 0;
+}
+
+static size_t on_source_read(char *to, size_t one, size_t n, void *arg) {
+    struct http_call *call = arg;
+    if (n > call->source_len - call->source_at) n = call->source_len - call->source_at;
+    if (n && !call->source->read(call->source, call->source_at, to, n)) return CURL_READFUNC_ABORT;
+
+    call->source_at += n;
+    return n;
+}
+
+/* libcurl begins again if a kept connection turns out to be closed. */
+static int on_source_seek(void *arg, curl_off_t at, int origin) {
+    struct http_call *call = arg;
+    if (origin != SEEK_SET || at < 0 || (size_t)at > call->source_len) return CURL_SEEKFUNC_FAIL;
+
+    call->source_at = (size_t)at;
+    return CURL_SEEKFUNC_OK;
 }
 
 /* ---- beginning a call ---- */
@@ -366,6 +409,17 @@ static void add_header(struct http_call *call, const char *name, const char *val
     wipe_and_free(line);
 }
 
+static void set_source(struct http_call *call) {
+    CURL *easy = call->easy;
+    curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
+    curl_easy_setopt(easy, CURLOPT_INFILESIZE_LARGE, (curl_off_t)call->source_len);
+    curl_easy_setopt(easy, CURLOPT_UPLOAD_BUFFERSIZE, (long)TRANSFER_BUFFER);
+    curl_easy_setopt(easy, CURLOPT_READFUNCTION, on_source_read);
+    curl_easy_setopt(easy, CURLOPT_READDATA, call);
+    curl_easy_setopt(easy, CURLOPT_SEEKFUNCTION, on_source_seek);
+    curl_easy_setopt(easy, CURLOPT_SEEKDATA, call);
+}
+
 static void set_message(struct http_call *call, const struct http_request *request) {
     CURL *easy = call->easy;
     curl_easy_setopt(easy, CURLOPT_CURLU, call->parsed_url);
@@ -376,6 +430,8 @@ static void set_message(struct http_call *call, const struct http_request *reque
         curl_easy_setopt(easy, CURLOPT_POSTFIELDS, request->body);
         curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body_len);
     }
+    if (call->source) set_source(call);
+    if (call->into_max > TRANSFER_BUFFER) curl_easy_setopt(easy, CURLOPT_BUFFERSIZE, (long)TRANSFER_BUFFER);
 
     for (int i = 0; i < HTTP_HEADERS && request->headers[i].name; i++)
         add_header(call, request->headers[i].name, request->headers[i].value);
@@ -390,7 +446,7 @@ static void set_message(struct http_call *call, const struct http_request *reque
     curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
     curl_easy_setopt(easy, CURLOPT_HEADERDATA, call);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
-    curl_easy_setopt(easy, CURLOPT_WRITEDATA, &call->response->body);
+    curl_easy_setopt(easy, CURLOPT_WRITEDATA, call);
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, call->curl_error);
 }
 
@@ -467,19 +523,22 @@ struct http_call *http_call_begin(struct http_client *client, const struct http_
                                .length_header = request->length_header,
                                .kept_header = request->kept_header,
                                .kept_value = request->kept_value,
-                               .announced_len = -1};
+                               .announced_len = -1,
+                               .source = request->source,
+                               .source_len = request->body_len,
+                               .into = request->into,
+                               .into_max = request->into_max,
+                               .header_lines = request->header_lines,
+                               .is_cancelled =
+                                   client->guard ? client->guard->is_cancelled : request->is_cancelled,
+                               .stall_ms = request->stall_ms,
+                               .moved_ms = clock_mono_ms()};
     response_init(response, request);
     call->refusal = start_transfer(call, request);
     return call;
 }
 
 /* ---- the result ---- */
-
-static long number_of(const struct http_call *call, CURLINFO what) {
-    long value = 0;
-    curl_easy_getinfo(call->easy, what, &value);
-    return value;
-}
 
 static void fill_response(const struct http_call *call) {
     struct http_response *response = call->response;
@@ -554,6 +613,17 @@ static int finish(const struct http_call *call, CURLcode code, struct strbuf *er
 
 /* ---- running a call ---- */
 
+static bool has_stalled(struct http_call *call) {
+    curl_off_t sent = 0, received = 0;
+    curl_easy_getinfo(call->easy, CURLINFO_SIZE_UPLOAD_T, &sent);
+    curl_easy_getinfo(call->easy, CURLINFO_SIZE_DOWNLOAD_T, &received);
+
+    int64_t moved = sent + received + (int64_t)call->header_bytes, now_ms = clock_mono_ms();
+    if (moved != call->moved) call->moved_ms = now_ms;
+    call->moved = moved;
+    return now_ms - call->moved_ms >= call->stall_ms;
+}
+
 /* waits_to_read false: OE_AGAIN when there is nothing to do but that. */
 static int run_call(struct http_call *call, int64_t until_ms, bool waits_to_read, struct strbuf *error) {
     struct session *s = call->session;
@@ -563,13 +633,14 @@ static int run_call(struct http_call *call, int64_t until_ms, bool waits_to_read
         return is_guards ? call->addresses_n : OE_CLOSED;
     }
 
-    const struct http_guard *guard = call->client->guard;
+    bool is_watched = call->is_cancelled || call->stall_ms;
     for (;;) {
-        if (guard && atomic_load(guard->is_cancelled)) return finish(call, CURLE_ABORTED_BY_CALLBACK, error);
+        if (call->is_cancelled && atomic_load(call->is_cancelled))
+            return finish(call, CURLE_ABORTED_BY_CALLBACK, error);
 
         bool blocks = waits_to_read || session_waits_to_write(s);
         int timeout_ms = blocks ? session_timeout_ms(s, until_ms) : 0;
-        if (guard && timeout_ms > CANCEL_CHECK_MS) timeout_ms = CANCEL_CHECK_MS;
+        if (is_watched && timeout_ms > CANCEL_CHECK_MS) timeout_ms = CANCEL_CHECK_MS;
         bool was_ready = session_run(s, timeout_ms);
 
         int queued;
@@ -579,6 +650,7 @@ static int run_call(struct http_call *call, int64_t until_ms, bool waits_to_read
         if (done && !done->data.result && call->announced_len >= 0)
             return finish(call, CURLE_PARTIAL_FILE, error);
         if (done) return finish(call, done->data.result, error);
+        if (call->stall_ms && has_stalled(call)) return finish(call, CURLE_OPERATION_TIMEDOUT, error);
 
         blocks = waits_to_read || session_waits_to_write(s);
         if (clock_mono_ms() >= (blocks ? until_ms : call->deadline_ms))

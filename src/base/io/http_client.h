@@ -37,6 +37,12 @@ struct http_guard {
     const atomic_bool *is_cancelled; /* once it is set, requests end with OE_CLOSED within 250 ms */
 };
 
+/* Embedded in what has a body that is not in memory. */
+struct http_source {
+    /* Copies len bytes of it from `at` on, perhaps more than once. false ends the request. */
+    bool (*read)(struct http_source *source, size_t at, void *to, size_t len);
+};
+
 struct http_request {
     const char *url;    /* http://… or https://…; any other is an error */
     const char *method; /* NULL: POST with a body, GET without */
@@ -45,6 +51,7 @@ struct http_request {
     } headers[HTTP_HEADERS];
     const char *body; /* NULL: none. It must live until the request has ended. */
     size_t body_len;
+    struct http_source *source; /* in the place of `body`, for a PUT of body_len bytes. Or NULL. */
 
     int timeout_ms;      /* for all of it */
     int connect_ms;      /* for connecting, and for a host that takes no more bytes; 0: timeout_ms */
@@ -56,12 +63,20 @@ struct http_request {
     /* A header of the response whose value is appended to *kept_value. Or NULL. Both outlive the request. */
     const char *kept_header;
     struct strbuf *kept_value;
+
+    /* For transfers of any size. Each may be 0 or NULL; what they point to outlives the request. */
+    int stall_ms;                    /* it fails when no byte has moved for so long */
+    const atomic_bool *is_cancelled; /* as that of a guard */
+    struct strbuf *header_lines;     /* gets all of the response's, as they came */
+    void *into;                      /* takes the body of a 2xx response; a longer one fills it, and fails */
+    size_t into_max;
 };
 
 /* After an error it has what came before that. */
 struct http_response {
     int status; /* 0: none has come. Interim responses (1xx) are skipped. */
     struct strbuf body;
+    size_t into_len; /* bytes that went to the request's `into` */
     char content_type[64];
     int retry_after_ms; /* what a 429 or 503 asks for, up to HTTP_RETRY_AFTER_MAX_MS; or 0 */
     bool was_sent;      /* false: the server cannot have seen the request */

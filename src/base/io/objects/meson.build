@@ -1,1 +1,3 @@
-sources += files('folder.c', 'open.c', 's3.c', 'signature.c', 'store.c')
+sources += files(
+  'credentials.c', 'folder.c', 'open.c', 's3.c', 's3_request.c', 's3_upload.c', 'signature.c', 'store.c', 'trust.c', 'xml.c',
+)

@@ -87,7 +87,7 @@ static int open_s3_url(const char *rest, const struct object_store_options *opti
 
 int object_store_open(const struct object_store_options *options, struct object_store **out,
                       struct strbuf *error) {
-    const char *url = options->url ?: "";
+    const char *url = options->url;
     strbuf_reset(error);
 
     if (!strncasecmp(url, "s3://", 5)) return open_s3_url(url + 5, options, out, error);

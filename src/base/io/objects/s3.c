@@ -1,32 +1,25 @@
-/* An object is one signed PUT. The signature covers the hash of the body, so the server finds any damage on
- * the way. If-None-Match keeps it from replacing an object; some servers ignore that header, or refuse it.
+/* The calls of a store as requests to S3 (s3_request.h); s3_upload.c has the writing.
  *
- * Messages have an answer's status and nothing of its body, which a user may not be meant to see. */
+ * An object is absent only if the server says NoSuchKey. Any other 404 may come from a missing bucket, or from
+ * something that is not S3. The answer to a HEAD has no code, so a size is asked for by a GET of one byte. */
 #include "base/io/objects/s3.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/clock.h"
-#include "base/io/objects/backend.h"
-#include "base/io/objects/signature.h"
+#include "base/io/objects/credentials.h"
+#include "base/io/objects/s3_request.h"
+#include "base/io/objects/trust.h"
+#include "base/io/objects/xml.h"
 #include "base/mem.h"
+#include "base/number.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 
-enum { BUCKET_NAME_MAX = 255, SLOWEST_BYTES_PER_MS = 100, ANSWER_MAX = 64 << 10 };
-
-struct s3_store {
-    struct object_store store;
-    struct s3_settings settings;
-    struct http_client *http;
-    char *url;       /* of the bucket */
-    char *authority; /* its host and port */
-    size_t path_at;  /* where the path begins in it */
-    bool refuses_conditions;
-};
+enum { BUCKET_NAME_MAX = 255, LIST_MAX = 16 << 20 /* bytes of an answer */, RANGE_TEXT = 64 };
 
 /* ---- addresses ---- */
 
@@ -58,150 +51,257 @@ char *s3_bucket_url(const struct s3_settings *settings) {
     return xasprintf("https://%s.s3.%s.%s", bucket, region, domain);
 }
 
-/* ---- requests ---- */
+/* ---- one object ---- */
 
-static int send_signed(struct s3_store *s3, const char *method, const char *url, const struct object *object,
-                       struct http_response *response, struct strbuf *error) {
-    const struct s3_settings *settings = &s3->settings;
-    bool is_put = !strcmp(method, "PUT");
-    char body_hash[SIGNATURE_HASH_TEXT], time[SIGNATURE_TIME_TEXT];
-    signature_hash(is_put ? object->bytes : "", is_put ? object->len : 0, body_hash);
-    signature_time(clock_wall_ms(), time);
+/* s3_ask, with OE_NOTFOUND. */
+static int ask_object(struct s3_store *s3, const struct s3_request *request, struct s3_answer *answer,
+                      struct strbuf *error) {
+    int err = s3_ask(s3, request, answer, error);
+    if (err != OE_INVALID || answer->http.status != 404 || strcmp(answer->code, "NoSuchKey") != 0) return err;
+    return s3_fail(s3, request->name, OE_NOTFOUND, "does not exist", error);
+}
 
-    struct http_request request = {
-        .url = url,
-        .method = method,
-        .headers = {{"content-type", is_put ? object->content_type : NULL},
-                    {"host", s3->authority},
-                    {"if-none-match", is_put && !s3->refuses_conditions ? "*" : NULL},
-                    {"x-amz-content-sha256", body_hash},
-                    {"x-amz-date", time},
-                    {"x-amz-security-token", settings->session_token}},
-        .body = is_put ? object->bytes : NULL,
-        .body_len = is_put ? object->len : 0,
-        .timeout_ms = settings->timeout_ms + (int)(object->len / SLOWEST_BYTES_PER_MS),
-        .connect_ms = settings->timeout_ms,
-        .response_max = ANSWER_MAX + (is_put ? 0 : object->len),
-    };
-    struct signed_request to_sign = {request.method, url + s3->path_at, request.headers, body_hash,
-                                     time,           settings->region};
-    char *authorization = signature_authorization(&to_sign, settings->key_id, settings->secret_key);
+/* Of a successful answer: where its body begins in the object, and how large that is. false: it does not
+ * say. */
+static bool read_extent(const struct s3_answer *answer, int64_t *at, int64_t *size) {
+    char text[S3_HEADER_TEXT];
+    *at = 0;
+    if (answer->http.status != 206)
+        return !number_parse(kstr_of(s3_header(answer, "content-length", text)), 0, INT64_MAX, size);
 
-    struct http_header *header = request.headers;
-    while (header->name) header++;
-    *header = (struct http_header){"authorization", authorization};
+    /* "bytes 0-99/1234" */
+    const char *dash = strchr(s3_header(answer, "content-range", text), '-'), *slash = strchr(text, '/');
+    return dash && slash && !strncmp(text, "bytes ", 6) &&
+           !number_parse((struct kstr){text + 6, (int32_t)(dash - text - 6)}, 0, INT64_MAX, at) &&
+           !number_parse(kstr_of(slash + 1), 0, INT64_MAX, size);
+}
 
-    int err = http_send(s3->http, &request, response, error);
-    free(authorization);
+/* *size gets the object's, except that it is -1 if the object ends before the range begins. */
+static int ask_range(struct s3_store *s3, const char *name, const struct object_range *range, int64_t *size,
+                     struct strbuf *error) {
+    char text[RANGE_TEXT];
+    int64_t end = range->at + (int64_t)range->len, at;
+    snprintf(text, sizeof text, "bytes=%" PRId64 "-%" PRId64, range->at, end - 1);
+    struct s3_request request = {"GET", name, .range = text, .into = range->to, .into_max = range->len};
+    struct s3_answer answer;
+    int err = ask_object(s3, &request, &answer, error);
+
+    if (err == OE_INVALID && answer.http.status == 416) {
+        *size = -1;
+        err = 0;
+    } else if (!err && (!read_extent(&answer, &at, size) || (at != range->at && *size > range->at))) {
+        err = s3_fail(s3, name, OE_INVALID, "does not send the range that was asked for", error);
+    } else if (!err && *size >= end && answer.http.into_len < range->len) {
+        err = s3_fail(s3, name, OE_AGAIN, "sends less than was asked for", error);
+    }
+    s3_answer_free(&answer);
     return err;
 }
 
-/* 409: another write of the name is under way. Amazon answers an upload that has stalled with 400. */
-static bool is_passing(const struct http_response *response) {
-    int status = response->status;
-    if (status == 400) return strstr(strbuf_str(&response->body), "<Code>RequestTimeout</Code>");
-    return status == 408 || status == 409 || status == 429 || (status >= 500 && status != 501);
+static int s3_get(struct object_store *store, const char *name, const struct object_range *range,
+                  struct strbuf *error) {
+    int64_t size, end = range->at + (int64_t)range->len;
+    int err = ask_range(s3_of(store), name, range, &size, error);
+    if (err || size >= end) return err;
+
+    char what[RANGE_TEXT];
+    snprintf(what, sizeof what, "has fewer than %" PRId64 " bytes", end);
+    return s3_fail(s3_of(store), name, OE_SHORT, what, error);
 }
 
-static const char *advice_for(int status) {
-    switch (status) {
-    case 301:
-    case 307: return "the bucket is in another region";
-    case 400: return "check the region, and whether the session token has expired";
-    case 401:
-    case 403:
-        return "check the keys, their rights to s3:PutObject, s3:GetObject and s3:ListBucket, and this "
-               "machine's clock";
-    case 404: return "create the bucket";
-    default: return "check that this is the address of S3";
-    }
-}
-
-/* 0: the server has answered 200. Otherwise *error has a line, and the result is that for a status that the
- * caller does not expect. The caller frees *response. */
-static int ask(struct s3_store *s3, const char *method, const struct object *object,
-               struct http_response *response, struct strbuf *error) {
-    struct strbuf url;
-    strbuf_init(&url, SIZE_MAX);
-    strbuf_addf(&url, "%s/", s3->url);
-    url_add_encoded(&url, object->name, strlen(object->name), "/");
-    if (!strbuf_ok(&url)) abort();
-
-    strbuf_reset(error);
-    int err = send_signed(s3, method, url.s, object, response, error);
-    if (err && err != OE_INVALID) err = OE_AGAIN;
-
-    /* A server may refuse a request before it has read all of it, and then break the connection. */
-    if (response->status && response->status != 200) {
-        err = is_passing(response) ? OE_AGAIN : OE_INVALID;
-        strbuf_reset(error);
-        strbuf_addf(error, "%s answers %d", url.s, response->status);
-        if (err == OE_INVALID) strbuf_addf(error, ": %s", advice_for(response->status));
-    }
-    strbuf_free(&url);
+static int s3_size(struct object_store *store, const char *name, int64_t *size, struct strbuf *error) {
+    char first;
+    int err = ask_range(s3_of(store), name, &(struct object_range){0, &first, 1}, size, error);
+    if (!err && *size < 0) *size = 0;
     return err;
 }
 
-static int fail_exists(const struct s3_store *s3, const struct object *object, struct strbuf *error) {
-    strbuf_reset(error);
-    strbuf_addf(error, "%s/%s exists", s3->url, object->name);
-    return OE_EXISTS;
+static int s3_get_all(struct object_store *store, const char *name, struct strbuf *content,
+                      struct strbuf *error) {
+    struct s3_store *s3 = s3_of(store);
+    size_t limit = content->limit < SIZE_MAX / 2 ? content->limit : SIZE_MAX / 2;
+    struct s3_answer answer;
+    int err = ask_object(s3, &(struct s3_request){"GET", name, .answer_max = limit}, &answer, error);
+
+    char text[S3_HEADER_TEXT];
+    struct strbuf *body = &answer.http.body;
+    bool has_end =
+        *s3_header(&answer, "content-length", text) || *s3_header(&answer, "transfer-encoding", text);
+    if (answer.http.status == 200 && (!strbuf_ok(body) || body->len > limit))
+        err = s3_fail(s3, name, OE_LIMIT, "is larger than expected", error);
+    else if (!err && (answer.http.status != 200 || !has_end))
+        err = s3_fail(s3, name, OE_INVALID, "does not say whether it has sent all of the object", error);
+
+    strbuf_reset(content);
+    if (!err && body->s) {
+        free(content->s);
+        *content = (struct strbuf){body->s, body->len, body->cap, content->limit};
+        body->s = NULL;
+    }
+    s3_answer_free(&answer);
+    return err;
+}
+
+static int s3_check_free(struct object_store *store, const char *name, struct strbuf *error) {
+    struct s3_store *s3 = s3_of(store);
+    int err;
+
+    if (s3->credentials) {
+        int64_t size;
+        err = s3_size(store, name, &size, error);
+    } else {
+        /* A connector puts the object next, and that tells of a missing bucket. */
+        struct s3_answer answer;
+        err = s3_ask(s3, &(struct s3_request){"HEAD", name}, &answer, error);
+        if (err == OE_INVALID && answer.http.status == 404) err = OE_NOTFOUND;
+        s3_answer_free(&answer);
+    }
+
+    if (!err) return s3_fail(s3, name, OE_EXISTS, "exists", error);
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
+static int s3_delete(struct object_store *store, const char *name, struct strbuf *error) {
+    struct s3_answer answer;
+    int err = ask_object(s3_of(store), &(struct s3_request){"DELETE", name}, &answer, error);
+    s3_answer_free(&answer);
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
+/* ---- lists ---- */
+
+/* key_prefix: with the store's. max_keys: as text, or NULL. The caller frees *answer. */
+static int ask_list(struct s3_store *s3, const struct object_page *page, const char *key_prefix,
+                    const char *max_keys, struct s3_answer *answer, struct strbuf *error) {
+    struct strbuf query;
+    strbuf_init(&query, SIZE_MAX);
+    s3_add_parameter(&query, "continuation-token", page->token);
+    s3_add_parameter(&query, "delimiter", page->depth == OBJECT_LIST_LEVEL ? "/" : NULL);
+    s3_add_parameter(&query, "list-type", "2");
+    s3_add_parameter(&query, "max-keys", max_keys);
+    s3_add_parameter(&query, "prefix", key_prefix);
+
+    struct s3_request request = {"GET", NULL, query.s, .result = "ListBucketResult", .answer_max = LIST_MAX};
+    int err = s3_ask(s3, &request, answer, error);
+    strbuf_free(&query);
+    return err;
+}
+
+/* false: an entry cannot be read. It must not just be left out, or its object would seem to be absent. */
+static bool add_entries(const struct s3_store *s3, struct object_page *page, const char *key_prefix,
+                        struct kstr list, bool are_folders) {
+    bool is_valid = true;
+
+    for (struct kstr item; is_valid && xml_next(&list, are_folders ? "CommonPrefixes" : "Contents", &item);) {
+        struct object_entry entry = {.is_folder = are_folders};
+        char *key = xml_text(item, are_folders ? "Prefix" : "Key");
+        is_valid = key && !strncmp(key, key_prefix, strlen(key_prefix));
+        if (is_valid && !are_folders)
+            is_valid = !number_parse(xml_find(item, "Size"), 0, INT64_MAX, &entry.size) &&
+                       xml_time(item, "LastModified", &entry.modified_ms);
+
+        if (is_valid) {
+            entry.name = xstrdup(key + strlen(s3->prefix));
+            vec_push(&page->entries, entry);
+        }
+        free(key);
+    }
+    return is_valid;
+}
+
+static int compare_entries(const void *left, const void *right) {
+    const struct object_entry *a = left, *b = right;
+    return strcmp(a->name, b->name);
+}
+
+/* A page may have any size, also none, and still not be the last. */
+static int s3_list(struct object_store *store, struct object_page *page, struct strbuf *error) {
+    struct s3_store *s3 = s3_of(store);
+    char *key_prefix = xasprintf("%s%s", s3->prefix, page->prefix);
+    struct s3_answer answer;
+    int err = ask_list(s3, page, key_prefix, NULL, &answer, error);
+    if (err) goto out;
+
+    struct kstr list = xml_of(&answer.http.body);
+    bool is_valid =
+        add_entries(s3, page, key_prefix, list, false) && add_entries(s3, page, key_prefix, list, true);
+    if (page->entries.n)
+        qsort(page->entries.at, (size_t)page->entries.n, sizeof *page->entries.at, compare_entries);
+
+    if (kstr_is(xml_find(list, "IsTruncated"), "true")) {
+        const char *next = page->next_token = xml_text(list, "NextContinuationToken");
+        is_valid &= next && *next && (!page->token || strcmp(next, page->token) != 0);
+    }
+    if (!is_valid) err = s3_fail(s3, NULL, OE_INVALID, "sends a list that is not valid", error);
+out:
+    s3_answer_free(&answer);
+    free(key_prefix);
+    return err;
 }
 
 /* ---- the store ---- */
 
-static int s3_check_free(struct object_store *store, const char *name, struct strbuf *error) {
-    const struct object *object = &(struct object){name};
-    struct s3_store *s3 = container_of(store, struct s3_store, store);
-    struct http_response response;
-    int err = ask(s3, "HEAD", object, &response, error);
-
-    if (response.status == 200) err = fail_exists(s3, object, error);
-    if (response.status == 404) err = 0;
-    http_response_free(&response);
+/* By a list, because the rights of a user may end at the prefix. */
+static int s3_prepare(struct object_store *store, struct strbuf *error) {
+    struct s3_store *s3 = s3_of(store);
+    struct s3_answer answer;
+    int err = ask_list(s3, &(struct object_page){0}, s3->prefix, "1", &answer, error);
+    s3_answer_free(&answer);
     return err;
 }
 
-static int s3_put(struct object_store *store, const struct object *object, struct strbuf *error) {
-    struct s3_store *s3 = container_of(store, struct s3_store, store);
-    struct http_response response;
-    int err = ask(s3, "PUT", object, &response, error), status = response.status;
-    http_response_free(&response);
-
-    if (status == 501 && !s3->refuses_conditions) {
-        s3->refuses_conditions = true;
-        return OE_AGAIN;
-    }
-    return status == 412 ? fail_exists(s3, object, error) : err;
-}
-
-static int s3_size(struct object_store *store, const char *name, int64_t *size, struct strbuf *error) {
-    return OE_EXISTS;
-}
-
-int s3_store_create(const char *bucket, const char *prefix, const struct object_store_options *options,
-                    struct object_store **out, struct strbuf *error) {
-    return object_fail(error, OE_INVALID, "s3:// is not supported");
-}
-
 static void s3_close(struct object_store *store) {
-    struct s3_store *s3 = container_of(store, struct s3_store, store);
-    free(s3->authority);
-    free(s3->url);
+    struct s3_store *s3 = s3_of(store);
+    if (s3->credentials) {
+        credentials_free(s3->credentials);
+        http_client_free(s3->http);
+        free((char *)s3->settings.endpoint);
+        free((char *)s3->settings.bucket);
+    }
+    mutex_destroy(&s3->lock);
+    free(s3->prefix);
     free(s3);
 }
 
 static const struct object_store_ops s3_ops = {
-    .check_free = s3_check_free, .put = s3_put, .size = s3_size, .close = s3_close};
+    s3_prepare, s3_check_free, s3_put, s3_delete, s3_clean, s3_get, s3_get_all, s3_size, s3_list, s3_close,
+};
+
+static struct s3_store *make_store(const struct s3_settings *settings, const char *prefix,
+                                   struct http_client *http) {
+    struct s3_store *s3 = xmalloc(sizeof *s3);
+    *s3 = (struct s3_store){{&s3_ops}, *settings, xasprintf("%s%s", prefix, *prefix ? "/" : ""), http};
+    mutex_init(&s3->lock);
+    snprintf(s3->region, sizeof s3->region, "%s", settings->region);
+    return s3;
+}
 
 struct object_store *s3_store_open(const struct s3_settings *settings, struct http_client *http,
                                    struct object_retry *retry) {
-    struct s3_store *s3 = xmalloc(sizeof *s3);
-    *s3 = (struct s3_store){{&s3_ops, retry}, *settings, http, s3_bucket_url(settings)};
-
-    const char *authority = strstr(s3->url, "://") + 3;
-    size_t len = strcspn(authority, "/");
-    s3->authority = xstrndup(authority, len);
-    s3->path_at = (size_t)(authority - s3->url) + len;
+    struct s3_store *s3 = make_store(settings, "", http);
+    s3->store.retry = retry;
+    s3->crc = S3_CRC_NONE;
     return &s3->store;
+}
+
+int s3_store_create(const char *bucket, const char *prefix, const struct object_store_options *options,
+                    struct object_store **out, struct strbuf *error) {
+    const char *endpoint = options->endpoint;
+    if (!endpoint || !*endpoint)
+        endpoint = aws_variable("AWS_ENDPOINT_URL_S3") ?: aws_variable("AWS_ENDPOINT_URL");
+    if (endpoint && !s3_is_valid_endpoint(endpoint))
+        return object_fail(error, OE_INVALID,
+                           "the endpoint of S3 is http:// or https://, a host and perhaps a port, with no "
+                           "path and no login");
+
+    const char *region = aws_variable("AWS_REGION") ?: aws_variable("AWS_DEFAULT_REGION") ?: "us-east-1";
+    if (!s3_is_valid_name(region))
+        return object_fail(error, OE_INVALID, "AWS_REGION is not the name of a region, such as eu-north-1");
+
+    struct s3_settings settings = {endpoint ? xstrdup(endpoint) : NULL, region, xstrdup(bucket)};
+    struct s3_store *s3 = make_store(&settings, prefix, trusting_client_create(NULL));
+    s3->store.retry_ms = options->retry_ms;
+    s3->credentials = credentials_create(&s3->store.is_cancelled);
+    *out = &s3->store;
+    return 0;
 }

@@ -5,7 +5,7 @@
 #include "base/io/http_client.h"
 #include "base/io/objects/store.h"
 
-/* The store looks nowhere else for credentials. The texts outlive it. */
+/* For a connector. The store looks nowhere else for credentials. The texts outlive it. */
 struct s3_settings {
     const char *endpoint; /* "http://host:9000"; NULL: Amazon's, for the region */
     const char *region, *bucket;

@@ -14,14 +14,14 @@
 
 enum { DAY_LEN = 8 };
 
-static void write_hex(const uint8_t digest[SHA256_DIGEST_LENGTH], char text[SIGNATURE_HASH_TEXT]) {
+void signature_hex(const uint8_t digest[SHA256_DIGEST_LENGTH], char text[SIGNATURE_HASH_TEXT]) {
     for (size_t i = 0; i < SHA256_DIGEST_LENGTH; i++) snprintf(text + 2 * i, 3, "%02x", digest[i]);
 }
 
 void signature_hash(const void *bytes, size_t n, char text[SIGNATURE_HASH_TEXT]) {
     uint8_t digest[SHA256_DIGEST_LENGTH];
     if (!SHA256(bytes, n, digest)) abort();
-    write_hex(digest, text);
+    signature_hex(digest, text);
 }
 
 void signature_time(int64_t wall_ms, char text[SIGNATURE_TIME_TEXT]) {
@@ -40,7 +40,7 @@ static void hash_request(const struct signed_request *request, struct strbuf *na
                          char hash[SIGNATURE_HASH_TEXT]) {
     struct strbuf text;
     strbuf_init(&text, SIZE_MAX);
-    strbuf_addf(&text, "%s\n%s\n\n", request->method, request->path);
+    strbuf_addf(&text, "%s\n%s\n%s\n", request->method, request->path, request->query);
 
     for (const struct http_header *header = request->headers; header->name; header++) {
         if (!header->value) continue;
@@ -83,7 +83,7 @@ char *signature_authorization(const struct signed_request *request, const char *
     explicit_bzero(first_key, strlen(first_key));
 
     char signature[SIGNATURE_HASH_TEXT];
-    write_hex(digest, signature);
+    signature_hex(digest, signature);
     char *value = xasprintf(ALGORITHM " Credential=%s/%s, SignedHeaders=%s, Signature=%s", key_id, scope,
                             strbuf_str(&names), signature);
     free(first_key);

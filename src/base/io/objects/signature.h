@@ -8,7 +8,8 @@ enum { SIGNATURE_HASH_TEXT = 65, SIGNATURE_TIME_TEXT = 17 }; /* with their NULs 
 
 struct signed_request {
     const char *method;
-    const char *path; /* encoded, as it is sent */
+    const char *path;  /* encoded, as it is sent */
+    const char *query; /* likewise, without "?": sorted, and each name with "=". Or "". */
     /* Those to be signed: in lower case, sorted, and without blanks around their values. Only those with a
      * value count, and a NULL name ends them. */
     const struct http_header *headers;
@@ -17,6 +18,7 @@ struct signed_request {
     const char *region;
 };
 
+void signature_hex(const uint8_t digest[32], char text[SIGNATURE_HASH_TEXT]);
 /* SHA-256 in hexadecimal. */
 void signature_hash(const void *bytes, size_t n, char text[SIGNATURE_HASH_TEXT]);
 /* "20260131T120000Z" */

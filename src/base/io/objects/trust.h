@@ -1,0 +1,10 @@
+/* HTTPS as Amazon's tools do it: by the authorities in the file AWS_CA_BUNDLE, or else by the system's. */
+#ifndef OTTLA_BASE_IO_OBJECTS_TRUST_H
+#define OTTLA_BASE_IO_OBJECTS_TRUST_H
+
+#include "base/io/http_client.h"
+
+/* Reads the authorities only at the first connection that needs them. The caller frees the client. */
+struct http_client *trusting_client_create(http_proxy_rule *proxy_rule);
+
+#endif
