@@ -27,6 +27,7 @@ names = [
 names += 'locate_key'
 names += ['describe_history', 'measure_lags']
 names += ['describe_causes', 'scrub_logs']
+names += ['alter_link', 'describe_links', 'mirror_commits']
 names += 'alter_mirrors'
 names += 'feed_mirror'
 shapes = ['group_describe', 'share_group_state'] # like= in spec/api: structs that several APIs share

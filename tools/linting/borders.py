@@ -48,7 +48,7 @@ LAYERS = {
         ["node/server/control"],
         ["node/server/partitions"],
         ["node/server/coordination"],
-        ["node/server/share_fetch", "node/server/validation"],
+        ["node/server/links", "node/server/share_fetch", "node/server/validation"],
         ["node/server/observe/history"],
         ["node/server/handlers"],
         ["node/server/lifecycle"],

@@ -1,1 +1,2 @@
 sources += files('state.c')
+sources += files('copied_configs.c')

@@ -1,0 +1,35 @@
+#include "kafka/link/copied_configs.h"
+
+static const struct {
+    const char *name;
+    enum config_copying how;
+} copied[] = {
+    {"cleanup.policy", CONFIG_COPIED_IN_FORCE},
+    {"compression.gzip.level", CONFIG_COPIED_IF_SET},
+    {"compression.lz4.level", CONFIG_COPIED_IF_SET},
+    {"compression.type", CONFIG_COPIED_IN_FORCE},
+    {"compression.zstd.level", CONFIG_COPIED_IF_SET},
+    {"delete.retention.ms", CONFIG_COPIED_IN_FORCE},
+    {"max.compaction.lag.ms", CONFIG_COPIED_IN_FORCE},
+    {"max.message.bytes", CONFIG_COPIED_IN_FORCE},
+    {"message.timestamp.after.max.ms", CONFIG_COPIED_IN_FORCE},
+    {"message.timestamp.before.max.ms", CONFIG_COPIED_IN_FORCE},
+    {"message.timestamp.type", CONFIG_COPIED_IN_FORCE},
+    {"min.cleanable.dirty.ratio", CONFIG_COPIED_IF_SET},
+    {"min.compaction.lag.ms", CONFIG_COPIED_IN_FORCE},
+    {"retention.bytes", CONFIG_COPIED_IN_FORCE},
+    {"retention.ms", CONFIG_COPIED_IN_FORCE},
+    {"segment.bytes", CONFIG_COPIED_IF_SET},
+    {"segment.jitter.ms", CONFIG_COPIED_IF_SET},
+    {"segment.ms", CONFIG_COPIED_IF_SET},
+};
+
+enum { COPIED = sizeof copied / sizeof *copied };
+
+enum config_copying config_copying_of(struct kstr name) {
+    for (int i = 0; i < COPIED; i++)
+        if (kstr_is(name, copied[i].name)) return copied[i].how;
+    return CONFIG_NOT_COPIED;
+}
+
+const char *copied_config_name(int index) { return index < COPIED ? copied[index].name : NULL; }
