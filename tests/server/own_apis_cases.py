@@ -14,6 +14,7 @@ TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED = 29, 31
 WITHOUT_RIGHTS = {
     "LocateKey": ({"topic": "t", "key": b"k", "partitions": [{"toOffset": 1}]}, {TOPIC_AUTHORIZATION_FAILED}),
     "DescribeHistory": ({"spanMs": 60000, "points": 6, "top": 5}, {CLUSTER_AUTHORIZATION_FAILED}),
+    "AlterMirrors": ({"operation": 3, "link": "l", "topics": [{"name": "t"}]}, {CLUSTER_AUTHORIZATION_FAILED}),
     "ScrubLogs": ({"start": False}, {CLUSTER_AUTHORIZATION_FAILED}),
     "MeasureLags": ({"positions": [{"offset": 1}]}, {CLUSTER_AUTHORIZATION_FAILED}),
     "DescribeCauses": ({"chapters": -1, "groupId": "g", "positions": [{"topic": "t"}]}, {TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED}),

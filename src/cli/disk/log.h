@@ -70,6 +70,10 @@ enum log_decode log_decode_of(const char *path);
 /* Appends the decoded record as JSON members, `"key":{…},"value":{…}` or `"payload":{…}`. false: it cannot be
  * decoded, and nothing is appended. */
 bool log_decode_record(enum log_decode how, const struct record *r, struct strbuf *out);
+enum { LOG_HIDDEN_MAX = 256 };
+/* The value of a link's ConfigRecord has the login to its source. If `r` is such a record, its value becomes
+ * one in `room` that says "(hidden)" there. It goes by the bytes, so it works whatever a file is called. */
+void log_hide_secrets(struct record *r, uint8_t room[LOG_HIDDEN_MAX]);
 /* Appends a record's value from the metadata log as {"type":…,"version":…,"data":{…}}. 0, or an error with
  * nothing appended. */
 int log_decode_metadata(const uint8_t *bytes, int32_t len, struct strbuf *out);

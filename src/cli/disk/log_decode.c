@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "cli/disk/log.h"
+#include "kafka/link/state.h"
 #include "kafka/record/control.h"
 #include "kafka/wire/message.h"
 
@@ -40,6 +41,26 @@ static int end_with_data(struct json *j, const struct message *m, const uint8_t 
     if (err) j->out.len = out->len;
     *out = j->out;
     return err;
+}
+
+void log_hide_secrets(struct record *r, uint8_t room[LOG_HIDDEN_MAX]) {
+    /* Frame 1, ConfigRecord, version 0; a broker, named "". Then the key and the value, each after its length
+     * plus one, and the count of tagged fields. */
+    static const uint8_t head[] = {1, 4, 0, 4, 1}, hidden[] = "\x09(hidden)";
+    enum { KEY_AT = sizeof head + 1, PREFIX = sizeof LINK_KEY_PREFIX - 1 };
+    _Static_assert(PREFIX + LINK_NAME_MAX + 1 < 0x80, "the key's length takes one byte");
+
+    if (r->value_len < KEY_AT + PREFIX || memcmp(r->value, head, sizeof head) != 0) return;
+    if (memcmp(r->value + KEY_AT, LINK_KEY_PREFIX, PREFIX) != 0) return;
+
+    int32_t value_at = KEY_AT + r->value[sizeof head] - 1;
+    bool has_value = r->value[sizeof head] < 0x80 && value_at < r->value_len && r->value[value_at] != 0;
+    if (!has_value) return;
+
+    memcpy(room, r->value, (size_t)value_at);
+    memcpy(room + value_at, hidden, sizeof hidden);
+    r->value = room;
+    r->value_len = value_at + (int32_t)sizeof hidden;
 }
 
 int log_decode_metadata(const uint8_t *bytes, int32_t len, struct strbuf *out) {

@@ -110,7 +110,7 @@ static void add_headers(struct dump *d, const struct record *r) {
     json_close(&d->line, ']');
 }
 
-static void dump_record(struct dump *d, const struct record *r, bool control) {
+static void dump_record(struct dump *d, struct record *r, bool control) {
     const char *type = NULL;
     begin_line(d, "|");
     add_number(d, "offset", r->offset);
@@ -118,6 +118,10 @@ static void dump_record(struct dump *d, const struct record *r, bool control) {
     add_number(d, "keySize", r->key_len);
     add_number(d, "valueSize", r->value_len);
     add_headers(d, r);
+
+    uint8_t without_secrets[LOG_HIDDEN_MAX];
+    log_hide_secrets(r, without_secrets);
+
     struct strbuf decoded;
     strbuf_init(&decoded, LINE_MAX_BYTES);
     if (control && log_decode_control(r, &decoded, &type)) {

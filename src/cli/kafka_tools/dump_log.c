@@ -232,6 +232,9 @@ static bool dump_records(struct dump *d, const uint8_t *b, size_t n, int64_t *la
         if (r.offset != *last + 1) dump_complain(d, NOT_CONSECUTIVE, *last, r.offset);
         *last = r.offset;
         if (!d->skip_metadata) ok = add_metadata(d, b, message, &r);
+
+        uint8_t without_secrets[LOG_HIDDEN_MAX];
+        log_hide_secrets(&r, without_secrets);
         if (ok && d->contents && !control) ok = add_contents(d, &r);
         message = it.at;
         put_line(d, ok);

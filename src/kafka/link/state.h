@@ -20,6 +20,9 @@ struct strbuf;
 
 #define LINK_KEY_PREFIX "ottla.link."
 #define MIRROR_KEY "ottla.link"
+/* A node that knows these keys lists this among its features when it registers. It is never finalized:
+ * Apache Kafka could not read the metadata log after that. */
+#define LINKS_FEATURE "ottla.links"
 
 enum {
     LINK_NAME_MAX = 100,

@@ -5,7 +5,7 @@
 #include "api/delete_acls.h"
 #include "base/hashmap.h"
 #include "kafka/wire/acl.h"
-#include "node/cluster/controller/state.h"
+#include "node/cluster/controller/links.h"
 #include "node/cluster/image/acls.h"
 #include "records/metadata.h"
 
@@ -45,14 +45,21 @@ static struct api_error check(const creation *c, struct arena *a) {
     return API_OK;
 }
 
-/* False: no memory. */
-static bool create(struct controller *c, const creation *in, struct hashmap *seen, struct arena *a,
-                   struct record_list *records) {
+static struct kbytes key_of(const creation *in, struct arena *a) {
     struct acl_filter exact = {in->resource_type, in->resource_pattern_type,
                                in->operation,     in->permission_type,
                                in->resource_name, in->principal,
                                in->host};
-    struct kbytes key = acl_key(&exact, a);
+    return acl_key(&exact, a);
+}
+
+/* An ACL that a link has copied has an id that begins as the link's does. That is all it needs to remember. */
+enum { LINK_MARK = 8 };
+
+/* link: the id of the link that copies it, or NULL. False: no memory. */
+static bool create(struct controller *c, const creation *in, const struct uuid *link, struct hashmap *seen,
+                   struct arena *a, struct record_list *records) {
+    struct kbytes key = key_of(in, a);
     if (!key.p) return false;
     if (pmap_get(&c->image->acls_by_rule, key.p, (size_t)key.len) ||
         hashmap_put(seen, key.p, (size_t)key.len, seen))
@@ -65,6 +72,7 @@ static bool create(struct controller *c, const creation *in, struct hashmap *see
                                               .host = in->host,
                                               .operation = in->operation,
                                               .permission_type = in->permission_type};
+    if (link) memcpy(rec.id.b, link->b, LINK_MARK);
     record_add_access_control_entry(records, 0, &rec);
     return true;
 }
@@ -87,7 +95,7 @@ void controller_create_acls(struct controller *c, const struct controller_contex
             filters ? (struct api_error){KERR_UNKNOWN_SERVER_ERROR, NULL} : check(in, x->arena);
         create_acls_response_acl_creation_result_init(to);
         if (!api_failed(error))
-            room = room && create(c, in, &seen, x->arena, records);
+            room = room && create(c, in, NULL, &seen, x->arena, records);
         else
             *to = (struct create_acls_response_acl_creation_result){error.code, kstr_of(error.message)};
     }
@@ -177,4 +185,70 @@ void controller_delete_acls(struct controller *c, const struct controller_contex
                                  "Cannot remove more than 10000 acls in a single delete operation."};
     record_list_truncate(records, 0);
     for (int32_t i = 0; i < response->filter_results_n; i++) answer(&response->filter_results[i], all);
+}
+
+/* ---- the ACLs of a link ---- */
+
+static creation creation_of(const struct alter_mirrors_request_acl *acl) {
+    return (creation){.resource_type = acl->resource_type,
+                      .resource_name = acl->resource_name,
+                      .resource_pattern_type = acl->pattern_type,
+                      .principal = acl->principal,
+                      .host = acl->host,
+                      .operation = acl->operation,
+                      .permission_type = acl->permission_type};
+}
+
+static bool batch_is_full(struct link_step *s) {
+    if (s->records->n >= s->c->config.max_partitions_per_batch) s->response->more = true;
+    return s->response->more;
+}
+
+/* Creates the missing ACLs that have this permission. */
+static void copy_missing(struct link_step *s, int8_t permission, struct hashmap *created) {
+    const struct alter_mirrors_request *q = s->request;
+
+    for (int32_t k = 0; k < q->acls_n && !batch_is_full(s); k++) {
+        creation in = creation_of(&q->acls[k]);
+        if (in.permission_type != permission || api_failed(check(&in, s->x->arena))) continue;
+        if (!create(s->c, &in, &q->link_id, created, s->x->arena, s->records)) s->records->failed = true;
+    }
+}
+
+/* Deletes the link's ACLs that have this permission and are not wanted any more. */
+static void delete_revoked(struct link_step *s, int8_t permission, const struct hashmap *wanted) {
+    pmap_each (const struct acl, acl, &s->c->image->acls) {
+        if (acl->permission != permission || memcmp(acl->id.b, s->request->link_id.b, LINK_MARK) != 0)
+            continue;
+        if (hashmap_get(wanted, acl->key, acl->key_len) || batch_is_full(s)) continue;
+        record_add_remove_access_control_entry(s->records, 0,
+                                               &(struct remove_access_control_entry_record){.id = acl->id});
+    }
+}
+
+/* A rule that CreateAcls would refuse, such as a vendor's, is left out: it must not hold up a revocation. */
+struct api_error acls_set_for_link(struct link_step *s) {
+    const struct alter_mirrors_request *q = s->request;
+    struct hashmap wanted, created;
+    hashmap_init(&wanted, s->c->config.seed);
+    hashmap_init(&created, s->c->config.seed);
+
+    for (int32_t k = 0; k < q->acls_n; k++) {
+        creation in = creation_of(&q->acls[k]);
+        struct kbytes key = key_of(&in, s->x->arena);
+        if (key.p)
+            hashmap_put(&wanted, key.p, (size_t)key.len, &wanted);
+        else
+            s->records->failed = true;
+    }
+
+    /* If it takes several batches, nobody has more rights in between than before or after. */
+    copy_missing(s, ACL_DENY, &created);
+    delete_revoked(s, ACL_ALLOW, &wanted);
+    copy_missing(s, ACL_ALLOW, &created);
+    delete_revoked(s, ACL_DENY, &wanted);
+
+    hashmap_free(&wanted);
+    hashmap_free(&created);
+    return API_OK;
 }

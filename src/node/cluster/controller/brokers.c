@@ -5,7 +5,7 @@
 #include "api/controller_registration.h"
 #include "base/assert.h"
 #include "kafka/features/version.h"
-#include "node/cluster/controller/state.h"
+#include "node/cluster/controller/links.h"
 #include "records/metadata.h"
 
 enum { CHANGE_SET = 1, CHANGE_CLEAR = -1 }; /* BrokerRegistrationFencingChange and its like */
@@ -128,6 +128,11 @@ static int16_t check_registration(const struct controller *c, const struct contr
     if (former == FORMER_LIVES || (former == FORMER_DOUBTFUL && !x->former_silent))
         return KERR_DUPLICATE_BROKER_REGISTRATION;
     if (r->is_migrating_zk_broker) return KERR_BROKER_ID_NOT_REGISTERED;
+
+    bool knows_links = false;
+    for (int32_t k = 0; k < r->features_n; k++) knows_links |= kstr_is(r->features[k].name, LINKS_FEATURE);
+    if (!knows_links && links_in_use(c->image)) return KERR_UNSUPPORTED_VERSION;
+
     int16_t code = check_dirs(c->image, r);
     return code ? code : check_features(c->image, x->kraft_version, r);
 }
@@ -183,6 +188,16 @@ void controller_register_controller(struct controller *c, const struct controlle
         response->error_code = KERR_INVALID_REGISTRATION;
         return;
     }
+
+    bool knows_links = false;
+    for (int32_t k = 0; k < request->features_n; k++)
+        knows_links |= kstr_is(request->features[k].name, LINKS_FEATURE);
+    if (!knows_links && links_in_use(c->image)) {
+        response->error_code = KERR_UNSUPPORTED_VERSION;
+        response->error_message = KSTR("This cluster has mirrors, which only ottla can keep read-only.");
+        return;
+    }
+
     struct register_controller_record rec;
     register_controller_record_init(&rec);
     rec.controller_id = request->controller_id;

@@ -7,6 +7,7 @@
 #include "base/id_list.h"
 #include "base/search.h"
 #include "kafka/features/version.h"
+#include "kafka/link/state.h"
 #include "node/cluster/controller/state.h"
 #include "node/cluster/image/topic_name.h"
 #include "records/metadata.h"
@@ -15,6 +16,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 static const char min_isr[] = "min.insync.replicas", cordoned[] = "cordoned.log.dirs",
                   unclean[] = "unclean.leader.election.enable";
@@ -79,6 +81,13 @@ static void put(struct edit *e, const char *name, const char *value) {
                                                         .resource_name = kstr_of(e->resource),
                                                         .name = kstr_of(name),
                                                         .value = kstr_of(value)};
+}
+
+/* Does setting this value need a record? A broker's does even if it has the value already: it then loads
+ * files again (KAFKA-14136). A link's key always counts, so that it is refused whatever its value. */
+static bool is_change(const struct edit *e, const char *name, const char *now, const char *value) {
+    bool same = now && value ? strcmp(now, value) == 0 : now == value;
+    return !same || e->type == CONFIG_BROKER || link_key_is_reserved(kstr_of(name));
 }
 
 /* Is `item` (n bytes) one of the comma-separated items? */
@@ -207,6 +216,28 @@ static bool paths_within(const char *some, const char *all) {
     return true;
 }
 
+bool config_enables_tiering(const char *value) {
+    while (value && *value && (unsigned char)*value <= ' ') value++;
+    return value && !strncasecmp(value, "true", 4);
+}
+
+/* Only AlterMirrors changes the keys of links, and a mirror has all of its log on the brokers' disks. */
+static struct api_error key_allowed_with_links(struct edit *e, const struct config_record *r) {
+    if (link_key_is_reserved(r->name))
+        return api_error_printf(e->x->arena, KERR_INVALID_CONFIG,
+                                "%s cannot be set or deleted. Links are managed with `ottla link`.",
+                                r->name.s);
+
+    bool tiers =
+        e->type == CONFIG_TOPIC && kstr_is(r->name, TIERING_KEY) && config_enables_tiering(r->value.s);
+    if (tiers &&
+        mirror_state_refuses_writes(mirror_config_parse(config_set_get(e->before, MIRROR_KEY)).state))
+        return (struct api_error){KERR_INVALID_CONFIG,
+                                  "A mirror cannot have " TIERING_KEY "=true. Turn it on after the topic has "
+                                  "been promoted, failed over or restored."};
+    return API_OK;
+}
+
 /* Rules about single keys that no schema knows. */
 static struct api_error key_allowed(struct edit *e, const struct config_record *r) {
     bool elr = image_feature(e->c->image, ELR_VERSION) > 0, node = e->type == CONFIG_BROKER;
@@ -234,7 +265,7 @@ static struct api_error key_allowed(struct edit *e, const struct config_record *
         return (struct api_error){code,
                                   "The configuration value cannot be added because it exceeds the maximum "
                                   "value size of 32767 bytes."};
-    return API_OK;
+    return key_allowed_with_links(e, r);
 }
 
 static struct api_error validate(struct edit *e, bool creating) {
@@ -310,9 +341,7 @@ struct api_error configs_change(struct controller *c, const struct controller_co
         }
         const char *now = config_set_get(e.before, name);
         err = apply(&e, &ops[k], name, now, &value);
-        bool same = now && value ? strcmp(now, value) == 0 : now == value;
-        /* For a broker, also values that it has already: it then loads files again (KAFKA-14136). */
-        if (!api_failed(err) && (!same || type == CONFIG_BROKER)) put(&e, name, value);
+        if (!api_failed(err) && is_change(&e, name, now, value)) put(&e, name, value);
     }
     hashmap_free(&last);
     if (!api_failed(err)) err = validate(&e, creating);
@@ -327,7 +356,8 @@ struct api_error configs_change(struct controller *c, const struct controller_co
     return err;
 }
 
-/* The whole configuration of a resource, as AlterConfigs gives it: what is not named is removed. */
+/* The whole configuration of a resource, as AlterConfigs gives it: what is not named is removed, except
+ * for the keys of links, which clients cannot see. */
 static struct api_error configs_replace(struct controller *c, const struct controller_context *x,
                                         enum config_resource type, const char *resource,
                                         const struct alter_configs_request_alterable_config *configs,
@@ -341,11 +371,11 @@ static struct api_error configs_replace(struct controller *c, const struct contr
         const char *name = text_of(&e, configs[k].name), *value = text_of(&e, configs[k].value);
         const char *now = config_set_get(e.before, name);
         hashmap_put(&named, configs[k].name.s, (size_t)configs[k].name.len, e.after);
-        bool same = now && value ? strcmp(now, value) == 0 : now == value;
-        if (!same || type == CONFIG_BROKER) put(&e, name, value);
+        if (is_change(&e, name, now, value)) put(&e, name, value);
     }
     for (int32_t k = 0; e.before && k < e.before->n; k++) {
         const struct config_entry *old = &e.before->entries[k];
+        if (link_key_is_reserved(kstr_of(old->name))) continue;
         if (!hashmap_get(&named, old->name, (size_t)old->name_len)) put(&e, old->name, NULL);
     }
     hashmap_free(&named);

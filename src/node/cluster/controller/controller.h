@@ -36,6 +36,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct alter_mirrors_request;
+struct alter_mirrors_response;
 struct create_topics_request;
 struct create_topics_response;
 struct delete_topics_request;
@@ -149,6 +151,8 @@ struct controller_context {
     bool own;
     /* controller_doubts_former: there was no answer at the address of the former process. */
     bool former_silent;
+    const int32_t *voters; /* controller_alter_mirrors: the ids of the quorum's voters now */
+    int32_t voters_n;
     bool forwarded;                       /* came through a broker (Envelope or the node itself) */
     struct kstr sender_type, sender_name; /* of the client's principal; for delegation tokens */
     /* May the client do this? quietly: a denial is nothing to report, because another right may be enough, or
@@ -232,6 +236,10 @@ void controller_create_acls(struct controller *c, const struct controller_contex
 void controller_delete_acls(struct controller *c, const struct controller_context *x,
                             const struct delete_acls_request *request, struct delete_acls_response *response,
                             struct record_list *records);
+/* Links, their mirrors, and restores: kafka/link/operations.h. Asks for the rights itself. */
+void controller_alter_mirrors(struct controller *c, const struct controller_context *x,
+                              const struct alter_mirrors_request *request,
+                              struct alter_mirrors_response *response, struct record_list *records);
 /* Delegation tokens. */
 void controller_create_token(struct controller *c, const struct controller_context *x,
                              const struct create_delegation_token_request *request,

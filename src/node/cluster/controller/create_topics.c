@@ -14,6 +14,7 @@
 #include "kafka/record/own_topics.h"
 #include "node/cluster/controller/placement.h"
 #include "node/cluster/controller/state.h"
+#include "node/cluster/image/links.h"
 #include "node/cluster/image/topic_name.h"
 #include "records/metadata.h"
 
@@ -46,7 +47,7 @@ struct uuid broker_default_dir(const struct image *i, int32_t id) {
 
 /* A partition that is new, with these replicas (at least one of them active; the active ones are in sync).
  * Adds its record. */
-static void new_partition_add(const struct image *i, const struct topic *t, int32_t index,
+static void new_partition_add(const struct image *i, const struct uuid *topic, int32_t index, int32_t epoch,
                               const int32_t *replicas, int32_t n, struct record_list *records) {
     struct partition_record rec;
     partition_record_init(&rec);
@@ -62,12 +63,13 @@ static void new_partition_add(const struct image *i, const struct topic *t, int3
     }
     ASSERT(rec.isr_n > 0);
     rec.partition_id = index;
-    rec.topic_id = t->id;
+    rec.topic_id = *topic;
     rec.replicas = (int32_t *)replicas;
     rec.replicas_n = n;
     rec.isr = isr;
     rec.leader = isr[0];
-    rec.leader_epoch = rec.partition_epoch = 0;
+    rec.leader_epoch = epoch;
+    rec.partition_epoch = 0;
     if (i->metadata_version >= MV_3_7_IV2) {
         rec.directories = dirs;
         rec.directories_n = n;
@@ -134,6 +136,17 @@ static struct api_error layout_place(struct controller *c, struct layout *l, boo
     return API_OK;
 }
 
+struct api_error partitions_place(struct controller *c, const struct uuid *topic, int32_t first, int32_t n,
+                                  int32_t replication, const int32_t *epochs, struct arena *a,
+                                  struct record_list *records) {
+    struct layout l = {.n = n, .replication = replication};
+    struct api_error e = layout_place(c, &l, true, a);
+
+    for (int32_t k = 0; k < n && !api_failed(e); k++)
+        new_partition_add(c->image, topic, first + k, epochs[k], l.replicas[k], replication, records);
+    return e;
+}
+
 static struct api_error layout_manual(struct controller *c,
                                       const struct create_topics_request_creatable_topic *t, struct layout *l,
                                       struct arena *a) {
@@ -193,7 +206,7 @@ static struct api_error layout_of(struct controller *c, const struct create_topi
     return layout_place(c, l, true, a);
 }
 
-static struct api_error name_check(struct controller *c, struct kstr name, struct arena *a) {
+struct api_error topic_name_check_new(struct controller *c, struct kstr name, struct arena *a) {
     const struct image *i = c->image;
     struct api_error e = API_OK;
     const char *problem = topic_name_problem(name, a);
@@ -268,12 +281,12 @@ static struct api_error create_topic(struct controller *c, const struct controll
     if (!api_failed(e) && x->mutate && !x->mutate(x->ctx, l.n))
         e = (struct api_error){KERR_THROTTLING_QUOTA_EXCEEDED, NULL};
     if (api_failed(e)) goto out;
-    struct topic shell = {.id = uuid_random(&c->random)};
-    record_add_topic(records, 0, &(struct topic_record){.name = t->name, .topic_id = shell.id});
+    struct uuid id = uuid_random(&c->random);
+    record_add_topic(records, 0, &(struct topic_record){.name = t->name, .topic_id = id});
     for (int32_t k = 0; k < configs.n; k++) record_add_raw(records, configs.v[k].data, configs.v[k].len);
     for (int32_t p = 0; p < l.n; p++)
-        new_partition_add(c->image, &shell, p, l.replicas[p], l.replication, records);
-    to->topic_id = shell.id;
+        new_partition_add(c->image, &id, p, 0, l.replicas[p], l.replication, records);
+    to->topic_id = id;
     if (!context_may_quietly(x, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, t->name)) {
         to->topic_config_error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
     } else {
@@ -365,7 +378,7 @@ void controller_create_topics(struct controller *c, const struct controller_cont
             create_topics_response_creatable_topic_result_init(to);
             to->name = t->name;
             to->error_message = KSTR_NULL;
-            if (!late) e = name_check(c, t->name, x->arena);
+            if (!late) e = topic_name_check_new(c, t->name, x->arena);
             if (!late && !api_failed(e)) e = create_topic(c, x, t, to, records);
             if (api_failed(e)) topic_failed(to, e);
             if (late) hashmap_del(&seen, t->name.s, (size_t)t->name.len);
@@ -409,6 +422,12 @@ static struct api_error more_partitions(struct controller *c, const struct contr
     struct arena *a = x->arena;
     const struct topic *have = image_topic_by_name(c->image, t->name.s, (size_t)t->name.len);
     if (!have) return (struct api_error){KERR_UNKNOWN_TOPIC_OR_PARTITION, NULL};
+
+    struct mirror_config mirror = image_mirror(c->image, have);
+    char refusal[MIRROR_REFUSAL_MAX];
+    if (mirror_state_refuses_writes(mirror.state))
+        return api_error_printf(a, KERR_POLICY_VIOLATION, "%s", mirror_refusal(&mirror, refusal));
+
     if (t->count == have->partitions_n)
         return api_error_printf(a, KERR_INVALID_PARTITIONS, "Topic already has %d partition(s).",
                                 have->partitions_n);
@@ -430,7 +449,8 @@ static struct api_error more_partitions(struct controller *c, const struct contr
     if (have->partitions_n == 0 || !have->partitions[0]) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
     struct api_error e = more_layout(c, t, have, &l, a);
     for (int32_t k = 0; k < l.n && !api_failed(e); k++)
-        new_partition_add(c->image, have, have->partitions_n + k, l.replicas[k], l.replication, records);
+        new_partition_add(c->image, &have->id, have->partitions_n + k, 0, l.replicas[k], l.replication,
+                          records);
     return e;
 }
 

@@ -100,6 +100,18 @@ bool sessions_fence_silent(struct controller *c, const struct controller_context
 struct api_error assignment_check(const struct image *i, const int32_t *brokers, int32_t n,
                                   int32_t replication, struct arena *a);
 
+/* May a new topic have this name? */
+struct api_error topic_name_check_new(struct controller *c, struct kstr name, struct arena *a);
+/* Places n new partitions of a topic, from `first` on, and adds their records. They begin in these n leader
+ * epochs. */
+struct api_error partitions_place(struct controller *c, const struct uuid *topic, int32_t first, int32_t n,
+                                  int32_t replication, const int32_t *epochs, struct arena *a,
+                                  struct record_list *records);
+
+#define TIERING_KEY "remote.storage.enable"
+/* Is this value of TIERING_KEY (NULL: none) true? */
+bool config_enables_tiering(const char *value);
+
 /* One change of a configuration: value NULL deletes. */
 enum config_op { CONFIG_SET = 0, CONFIG_DELETE = 1, CONFIG_APPEND = 2, CONFIG_SUBTRACT = 3 };
 struct config_change_op {

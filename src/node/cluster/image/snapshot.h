@@ -10,5 +10,9 @@
 
 /* Not in a transaction. Check record_list_ok. */
 void image_write(const struct image *i, struct record_list *to);
+/* The record that gives an existing partition another leader epoch, and leaves the rest as it is. A
+ * PartitionChangeRecord could only add one. */
+void image_write_leader_epoch(const struct image *i, const struct topic *t, int32_t index, int32_t epoch,
+                              struct record_list *to);
 
 #endif

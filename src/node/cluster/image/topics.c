@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/family.h"
+#include "node/cluster/image/snapshot.h"
 
 enum { NO_LEADER_CHANGE = -2, NO_STATE_CHANGE = -1, MAX_PARTITION_ID = 1000000 };
 
@@ -180,6 +181,14 @@ static void partition_write(const struct image *i, const struct topic *t, int32_
         }
     }
     record_add_partition(to, mv_partition_version(i->metadata_version), &rec);
+}
+
+void image_write_leader_epoch(const struct image *i, const struct topic *t, int32_t index, int32_t epoch,
+                              struct record_list *to) {
+    struct partition changed = partition_spec(t->partitions[index]);
+    changed.leader_epoch = epoch;
+    changed.partition_epoch++;
+    partition_write(i, t, index, &changed, to);
 }
 
 void topics_write(const struct image *i, struct record_list *to) {

@@ -1,5 +1,6 @@
 /* Called by handlers/alter_configs and handlers/incremental_alter_configs. What passes here goes on to
  * controller/configs. */
+#include "kafka/link/state.h"
 #include "node/server/control/alter.h"
 
 #include <stdarg.h>
@@ -206,7 +207,8 @@ static bool change_all(struct check *k, const struct config_set *before, struct 
     bool fine = true;
     hashmap_init(&v->by_name, k->request->node->seed);
     for (int32_t i = 0; before && i < before->n; i++)
-        put(v, before->entries[i].name, before->entries[i].value);
+        if (!link_key_is_reserved(kstr_of(before->entries[i].name)))
+            put(v, before->entries[i].name, before->entries[i].value);
     for (int32_t i = 0; fine && i < k->resource->items_n; i++) fine = change(k, v, &k->resource->items[i]);
     values_end(v);
     return fine;

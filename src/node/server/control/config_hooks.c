@@ -17,8 +17,9 @@
 
 enum { TEXT_MAX = 64 << 10 };
 
-static struct config_pair *to_pairs(const struct config_entry *entries, int32_t n, struct arena *a) {
-    return config_set_pairs(&(struct config_set){.entries = entries, .n = n}, a, &(int32_t){0});
+/* *n: the number of entries, and then that of the pairs. */
+static struct config_pair *to_pairs(const struct config_entry *entries, int32_t *n, struct arena *a) {
+    return config_set_pairs(&(struct config_set){.entries = entries, .n = *n}, a, n);
 }
 
 static const struct config_def *def_of(enum config_resource type, const char *name) {
@@ -38,7 +39,7 @@ static int16_t validate(void *ctx, enum config_resource type, const char *resour
                         const struct config_entry *entries, int32_t n, const struct config_set *before,
                         struct arena *a, const char **message) {
     int32_t old_n = 0, err = 0;
-    struct config_pair *pairs = to_pairs(entries, n, a), *old = config_set_pairs(before, a, &old_n);
+    struct config_pair *pairs = to_pairs(entries, &n, a), *old = config_set_pairs(before, a, &old_n);
     if (!pairs || !old) return KERR_UNKNOWN_SERVER_ERROR;
     if (type == CONFIG_CLIENT_METRICS && !*resource) {
         *message = "Subscription name can't be empty";
@@ -72,7 +73,7 @@ static const char *default_value(void *ctx, enum config_resource type, const cha
 static int32_t topic_rows(void *ctx, const struct image *image, const struct config_entry *overrides,
                           int32_t n, struct arena *a, struct topic_config_row **rows) {
     struct config *config = node_config(ctx);
-    const struct config_pair *pairs = to_pairs(overrides, n, a);
+    const struct config_pair *pairs = to_pairs(overrides, &n, a);
     struct config_rows all = {0};
     int err = pairs ? config_describe_new_topic(config, pairs, n, a, &all) : OE_LIMIT;
     config_unref(config);

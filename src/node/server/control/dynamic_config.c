@@ -13,6 +13,7 @@
 #include "base/io/process.h"
 #include "base/log.h"
 #include "base/strbuf.h"
+#include "kafka/link/state.h"
 #include "node/cluster/image/delta.h"
 #include "node/server/node.h"
 
@@ -21,9 +22,13 @@ enum { SENTENCE_MAX = 64 << 10, ID_TEXT = 16 };
 struct config_pair *config_set_pairs(const struct config_set *set, struct arena *a, int32_t *count) {
     int32_t n = set ? set->n : 0;
     struct config_pair *pairs = arena_calloc(a, (size_t)n + 1, sizeof *pairs);
-    *count = pairs ? n : 0;
-    for (int32_t i = 0; i < *count; i++)
-        pairs[i] = (struct config_pair){set->entries[i].name, set->entries[i].value};
+
+    *count = 0;
+    for (int32_t i = 0; pairs && i < n; i++) {
+        const struct config_entry *entry = &set->entries[i];
+        if (!link_key_is_reserved(kstr_of(entry->name)))
+            pairs[(*count)++] = (struct config_pair){entry->name, entry->value};
+    }
     return pairs;
 }
 
@@ -40,7 +45,8 @@ static struct config_pair *pairs_of(const struct image *image, const char *resou
 static void guard_passwords(const struct config_set *set) {
     for (int32_t i = 0; set && set->type == CONFIG_BROKER && i < set->n; i++) {
         const char *name = set->entries[i].name;
-        if (config_is_password(name) && process_dump_no_memory())
+        bool secret = config_is_password(name) || link_key_is_reserved(kstr_of(name));
+        if (secret && process_dump_no_memory())
             LOG_INFO("config", "the metadata has a password (%s), so core dumps leave out all memory", name);
     }
 }

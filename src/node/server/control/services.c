@@ -85,6 +85,19 @@ static void update_features(struct control *c, const struct controller_context *
     p->error_message = kstr_of(why ? why : kerr_message(error));
 }
 
+static void alter_mirrors(struct control *c, const struct controller_context *x, int16_t version,
+                          const void *in, void *out, struct record_list *records) {
+    const struct voters *voters = raft_history_last(raft_history(kraft_core(c->kraft)));
+    int32_t ids[VOTERS_MAX];
+    struct controller_context with_voters = *x;
+    (void)version;
+
+    with_voters.voters = ids;
+    with_voters.voters_n = voters->n;
+    for (int32_t i = 0; i < voters->n; i++) ids[i] = voters->v[i].id;
+    controller_alter_mirrors(c->controller, &with_voters, in, out, records);
+}
+
 service_command *service_find(int16_t key) {
     switch (key) {
     case API_CREATE_TOPICS: return create_topics;
@@ -110,6 +123,7 @@ service_command *service_find(int16_t key) {
     case API_CONTROLLER_REGISTRATION: return register_controller;
     case API_ALLOCATE_PRODUCER_IDS: return allocate_producer_ids;
     case API_ASSIGN_REPLICAS_TO_DIRS: return assign_replicas_to_dirs;
+    case API_ALTER_MIRRORS: return alter_mirrors;
     default: return NULL;
     }
 }
