@@ -1,1 +1,2 @@
 sources += files('source.c')
+subdir('copy')

@@ -1,0 +1,266 @@
+/* Shared by the files of the copier. Everything belongs to the copier's thread, unless it says otherwise.
+ *
+ *     copier           copier.c     the thread, and what the metadata asks of it
+ *       upstream       upstream.c   one link's source: its brokers, and who leads what
+ *         session      session.c    one broker of the source: a connection and a fetch session
+ *         catch_up     catch_up.c   more connections, for one partition that is far behind on a long line
+ *         copied_topic              one mirror
+ *           copy       copy.c       one of its partitions that this broker leads */
+#ifndef OTTLA_NODE_SERVER_LINKS_COPY_COPYING_H
+#define OTTLA_NODE_SERVER_LINKS_COPY_COPYING_H
+
+#include "api/fetch.h"
+#include "api/metadata.h"
+#include "base/arena.h"
+#include "base/hashmap.h"
+#include "base/io/loop.h"
+#include "base/io/thread.h"
+#include "base/vec.h"
+#include "client/channel.h"
+#include "kafka/link/state.h"
+#include "node/quota/pace.h"
+#include "node/server/links/copy/copier.h"
+#include "node/server/links/copy/lag_clock.h"
+
+struct catch_up;
+struct replica;
+
+enum {
+    SOURCE_TIMEOUT_MS = 10000, /* a broker that is silent for this long is given up */
+    LONG_LINE_MS = 20,         /* from this round trip on, one request in flight is not enough */
+    /* One broker of the source may have old metadata. Bad news count once they have lasted this long. */
+    DOUBT_MS = 3000,
+};
+
+enum copy_state {
+    COPY_IDLE,       /* the link is paused, the mirror is stopped, or the source names no leader */
+    COPY_WAITS,      /* after an error, until its timer is due */
+    COPY_ASKS,       /* where the source's log starts, and where the mirror's last epoch ends there */
+    COPY_COMPARES,   /* it fetches a batch that the mirror has */
+    COPY_FETCHES,    /* it continues the source's log */
+    COPY_CATCHES_UP, /* the same, over the connections of catch_up.c */
+};
+
+/* What copier_progress tells. Written with the copier's lock held. */
+struct copy_report {
+    uint32_t turn;                   /* of the mirror, for which it holds */
+    bool continues;                  /* the mirror is known to be a prefix of the source */
+    const _Atomic int64_t *heard_ms; /* its session's: an answer that leaves it out says "no news"; or NULL */
+    int64_t source_end, seen_ms;     /* -1: never seen */
+    int64_t complete_ms;             /* the mirror has all that the source had then; -1: not known */
+    int64_t end, cut_to, lost, bytes;
+    char problem[COPY_PROBLEM_MAX];
+};
+
+struct copy {
+    struct copied_topic *topic;
+    int32_t index;
+    struct replica *replica; /* a reference */
+    int32_t epoch;           /* in which this broker leads it */
+    enum copy_state state;
+    struct timer timer;
+    int32_t backoff_ms;
+
+    /* The mirror's log (struct mirror_position). */
+    uint32_t turn;
+    int64_t start, end;
+    int32_t last_epoch; /* of its last batch; -1: there is none */
+
+    /* The source's partition; -1: not known. */
+    int32_t leader, leader_epoch;
+    int64_t source_start, source_end;
+    int64_t older_since_ms; /* since when its leader epoch is said to be lower than it was; 0: it is not */
+    int32_t wanted_epoch;   /* the mirror's epoch must be raised to this one first; -1: no need */
+
+    /* Its place in a session. */
+    struct session *session;   /* NULL: idle or waiting */
+    int member_at, changed_at; /* indexes there; changed_at -1: the broker knows `offset` */
+    int64_t first_request;     /* answers to earlier requests are about an earlier state */
+    int64_t offset;            /* to fetch from */
+
+    /* The check that the source still has what the mirror has. */
+    int16_t ask_error;
+    int32_t source_epoch; /* the source's latest epoch up to last_epoch; -1: it cannot tell */
+    int64_t source_epoch_end;
+    int64_t joined_at;      /* the first offset that it fetched in this state */
+    int64_t refused_offset; /* this leader has said that it is out of range; -1: none */
+    int64_t damaged_offset; /* the batch there has arrived damaged; -1: none */
+    int64_t reach;          /* it searches for the last common batch this many offsets below its end */
+    bool has_common;        /* the comparison has found a batch that both have */
+    bool must_start_over;   /* the user has agreed to give up all its records */
+
+    /* Tombstones that it may have missed. */
+    int64_t in_touch_ms; /* when it last continued the source's log; wall clock, -1: not known */
+    int64_t empty_ms;    /* when the mirror last had no records; wall clock */
+    bool was_away;       /* for longer than delete.retention.ms; the next answer sets suspect_end */
+    int64_t suspect_end; /* a record that is missing below this offset may have been a tombstone */
+
+    struct lag_clock lag;
+    struct copy_report report;
+};
+
+struct copied_topic {
+    struct upstream *upstream;
+    struct uuid id, source_id; /* source_id: as its brokers name it; zero: they have none */
+    struct mirror_config mirror;
+    VEC(struct copy *) copies; /* by index; NULL: another broker leads it. Changed with the copier's lock */
+    int led_n;
+    int64_t doubted_since_ms; /* since when the source says that it is gone or another; 0: it does not */
+    /* The controller is asked to stop it, and nothing is copied meanwhile. */
+    enum mirror_reason stop_reason;
+    int32_t stop_partition;
+    int64_t stop_offset;
+    char name[];
+};
+
+struct session {
+    struct upstream *upstream;
+    int32_t broker;
+    struct client_address address;
+    struct channel *channel; /* NULL: it has no members */
+    bool greeted;            /* the broker is of the link's cluster */
+    bool broken;             /* the timer will close it; answers do not count any more */
+    char why[COPY_PROBLEM_MAX];
+    struct timer timer;
+
+    VEC(struct copy *) members, changed;
+    int asking_n, fetching_n; /* members that ask; that compare or fetch */
+
+    int32_t id, epoch; /* for the next request; epoch 0: it names all partitions */
+    bool by_id;        /* topics are named by id */
+    bool outdated;     /* the broker's session has a partition that must go */
+    unsigned turn;     /* which member comes first in a request that names all */
+
+    int64_t requests, last_fetch; /* requests are numbered from 1 */
+    int fetches_n, questions_n;   /* in flight */
+    int64_t round_trip_ms;        /* the shortest so far */
+    int64_t sent_ms, answered_ms, not_before_ms;
+    int64_t trickles_until_ms; /* a few records have come lately */
+    _Atomic int64_t heard_ms;  /* when a fetch was last answered; wall clock; any thread */
+};
+
+struct upstream {
+    struct copier *copier;
+    struct arena arena; /* of `link`; secret */
+    struct link_config link;
+    bool listed; /* while an image is applied: it has this link */
+    struct client_security *security;
+    char unusable[COPY_PROBLEM_MAX]; /* why its properties cannot be used; "": they can */
+    struct pace pace;
+
+    struct hashmap by_name, by_source_id; /* struct copied_topic */
+    VEC(struct session *) sessions;       /* one for each broker that was ever named */
+    struct catch_up *catch_up;
+
+    /* Metadata requests. */
+    VEC(struct client_address) addresses;
+    int address_at;
+    struct channel *channel;
+    struct channel_call call;
+    struct metadata_request request;
+    struct arena request_arena;
+    bool asking, failed;
+    int64_t asked_ms, refresh_ms; /* when it last asked, and when it must again */
+    int32_t pause_ms;             /* between two requests; grows while there is trouble */
+    struct timer timer;
+
+    struct timer petition_timer; /* petitions.c */
+    int64_t petitioned_ms;
+};
+
+struct copier {
+    struct node *node;
+    struct loop *loop; /* NULL: the thread has not been started. Set by the control thread */
+    struct thread thread;
+    bool loaded; /* control thread */
+    _Atomic bool stopped;
+
+    struct mutex lock;     /* for changes of `topics` and for reports, and for other threads to read them */
+    struct hashmap topics; /* struct copied_topic, by id */
+    VEC(struct upstream *) upstreams;
+    VEC(struct client_security *) retired; /* a worker may still log in with them */
+};
+
+static inline struct loop *copy_loop(const struct copy *c) { return c->topic->upstream->copier->loop; }
+
+/* ---- upstream.c ---- */
+
+struct upstream *upstream_create(struct copier *copier);
+/* Takes the link and its arena. True: connections were closed, so its copies must begin again. */
+bool upstream_configure(struct upstream *u, const struct link_config *link, struct arena *arena);
+void upstream_destroy(struct upstream *u); /* it has no topics */
+/* Is it to be copied now, as far as the link and the mirror's state say? */
+bool topic_is_copied(const struct copied_topic *t);
+/* Asks for metadata soon. */
+void upstream_refresh(struct upstream *u);
+struct session *upstream_session(struct upstream *u, int32_t broker); /* NULL: not known */
+struct channel *upstream_connect(struct upstream *u, const struct client_address *to, void (*lost)(void *),
+                                 void *ctx);
+/* Every connection begins with this request. `request` must live as long as the call. */
+void upstream_greet(struct upstream *u, struct channel *channel, struct channel_call *call,
+                    struct metadata_request *request,
+                    void (*done)(struct channel_call *, int, struct reader *));
+/* Does its answer come from the link's cluster? If not, `why` says so. */
+bool upstream_is_greeted(const struct upstream *u, const struct channel *channel,
+                         const struct channel_call *call, int err, struct reader *body,
+                         char why[COPY_PROBLEM_MAX]);
+/* The copy that an answer names, by name or else by id; or NULL. */
+struct copy *upstream_copy(const struct upstream *u, struct kstr name, const struct uuid *id, int32_t index);
+
+/* ---- session.c ---- */
+
+struct session *session_create(struct upstream *u, int32_t broker);
+void session_destroy(struct session *s); /* it has no members */
+/* Closes its connection soon. Its members try again later. */
+void session_break(struct session *s, const char *why);
+/* Sets the state and the session of a copy; s is NULL for COPY_IDLE and COPY_WAITS. */
+void session_place(struct session *s, struct copy *c, enum copy_state state);
+/* The copy's offset has changed: the next request names it. */
+void session_changed(struct copy *c);
+
+/* ---- copy.c ---- */
+
+/* Takes the reference. The copy is idle until copy_begin. */
+struct copy *copy_create(struct copied_topic *t, struct replica *replica);
+void copy_destroy(struct copy *c);
+/* Gives up what it is doing, and begins with a check of the source, if it may copy at all. */
+void copy_begin(struct copy *c);
+/* The same after a pause. The text says why, to users. */
+void copy_retry(struct copy *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Tells users why an idle copy is idle. */
+void copy_explain(struct copy *c, const char *problem);
+/* The source's metadata names its leader, or -1. */
+void copy_locate(struct copy *c, int32_t leader, int32_t leader_epoch);
+/* Both questions of COPY_ASKS have been answered. */
+void copy_answered(struct copy *c);
+/* The session's answer for it. */
+void copy_take(struct copy *c, const struct fetch_response_partition_data *answer);
+/* Appends what is new in an answer that begins at or below its end. False: it has left its state. */
+bool copy_append(struct copy *c, const struct fetch_response_partition_data *answer);
+/* Does an answer that begins below its end agree with the mirror? False: it has left its state. */
+bool copy_agrees(struct copy *c, const struct fetch_response_partition_data *answer);
+/* It continues the source's log, in its session. */
+void copy_follow(struct copy *c);
+
+/* ---- tombstones.c ---- */
+
+/* With the log's lock held, when a copy has checked its source: was it away for too long? */
+void tombstones_resume(struct copy *c, int64_t now_ms);
+/* With the log's lock held: does the answer lack a record that may have been a tombstone or a marker? */
+bool tombstones_missed(struct copy *c, const struct fetch_response_partition_data *answer, int64_t now_ms);
+
+/* ---- catch_up.c ---- */
+
+/* The copy has just got that many bytes for that many offsets: takes it over if that is worth it. */
+void catch_up_consider(struct copy *c, int64_t bytes, int64_t offsets);
+/* The copy that catches up leaves that state. */
+void catch_up_release(struct upstream *u);
+void catch_up_destroy(struct catch_up *k); /* NULL is allowed */
+
+/* ---- petitions.c: requests to the controller, repeated until the metadata shows the change ---- */
+
+void petition_stop(struct copied_topic *t, enum mirror_reason reason, int32_t partition, int64_t offset);
+void petition_epoch(struct copy *c, int32_t source_epoch);
+void petitions_due(struct timer *t);
+
+#endif
