@@ -250,8 +250,8 @@ static void check_log(const struct look *l, int t, int32_t index, struct log *lo
     if (mark > p->end) p->end = mark;
     if (damage_remains(l->m, t, index)) return; /* what the repair has written is compared afterwards */
     /* Nobody deletes records of the first topic, so a later start is a gap, too. */
-    if (!t && has_gap(l, t, index, *compared, log_start_offset(log))) return;
-    if (*compared < log_start_offset(log)) *compared = log_start_offset(log);
+    if (!t && has_gap(l, t, index, *compared, log_local_start_offset(log))) return;
+    if (*compared < log_local_start_offset(log)) *compared = log_local_start_offset(log);
     for (int64_t next; *compared < mark; *compared = next) {
         next = check_some(l, t, index, log, *compared, mark);
         if (next == *compared) break;

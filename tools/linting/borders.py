@@ -26,7 +26,7 @@ OUTER = {
 # Inside these, a subfolder includes only those on the lines above its own. A subfolder that is not named counts as its parent.
 LAYERS = {
     "base": [["base"], ["base/java", "base/json", "base/metrics"], ["base/io"], ["base/http"]],
-    "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/link", "kafka/security"]],
+    "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/link", "kafka/remote", "kafka/security"]],
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
     "client": [["client"], ["client/admin"], ["client/consumer", "client/scan", "client/schemas"]],
     "services": [["services/host"], ["services/http"], ["services/alerts", "services/registry"], ["services/rest"],
@@ -39,6 +39,7 @@ LAYERS = {
                  ["services/console"], ["services"]],
     "node": [
         ["node/storage", "node/quota", "node/cluster/image", "node/cluster/raft"],
+        ["node/tier"],
         ["node/cluster/log", "node/cluster/controller", "node/replica"],
         ["node/coordinator/group", "node/coordinator/share", "node/coordinator/txn"],
         ["node/coordinator/runtime"],
@@ -46,6 +47,7 @@ LAYERS = {
         ["node/server/observe/events", "node/server/observe/telemetry"],
         ["node/server/network"],
         ["node/server/control"],
+        ["node/server/tiering"],
         ["node/server/partitions"],
         ["node/server/coordination"],
         ["node/server/links", "node/server/share_fetch", "node/server/validation"],

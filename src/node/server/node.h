@@ -27,6 +27,7 @@ struct producer_ids;
 struct recorder;
 struct replica;
 struct shares;
+struct tiering;
 struct topic_errors;
 struct validator;
 struct workers;
@@ -98,6 +99,7 @@ struct node {
     struct partitions *partitions;
     struct coordinators *coordinators;
     struct shares *shares;
+    struct tiering *tiering; /* NULL: tiered storage is off */
     struct recorder *recorder;
     struct validator *validator;
 };

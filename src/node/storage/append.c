@@ -483,7 +483,7 @@ int log_append(struct log *l, const struct log_append_args *args, struct log_app
     if (log_is_incomplete(l))
         return reject_batch(result, FAULT_IO, "the log is damaged, and waits for its repair");
     struct log_open *o = l->open;
-    result->log_start = l->start;
+    result->log_start = log_start_offset(l);
 
     /* Check the records, then their producer. */
     struct validation v;
@@ -603,7 +603,7 @@ int log_append_follower(struct log *l, const struct log_append_args *args, struc
 
     int err = log_prepare(l, args->now_ms);
     if (err) return io_fault(l, result, err, "opening");
-    result->log_start = l->start;
+    result->log_start = log_start_offset(l);
 
     for (size_t at = 0; at < args->len;) {
         uint8_t *batch = args->bytes + at;

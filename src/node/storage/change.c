@@ -79,8 +79,9 @@ static void move_start(struct log *l, int64_t start) {
     struct log_open *o = l->open;
     ASSERT(start <= l->end);
     ASSERT(start <= l->high_watermark); /* what is not committed may have to be cut */
-    if (start <= l->start) return;
-    l->start = start;
+    if (start <= log_start_offset(l)) return;
+    l->remote_start = start < l->start ? start : -1;
+    if (start > l->start) l->start = start;
     epochs_truncate_start(&o->epochs, start);
     producers_high_watermark(&o->producers, l->high_watermark);
 }
@@ -90,7 +91,7 @@ int log_delete_records(struct log *l, int64_t new_start) {
     if (err) return err;
     ASSERT(!l->open->queued);
     if (new_start > l->high_watermark) return OE_RANGE;
-    if (new_start <= l->start) return 0;
+    if (new_start <= log_start_offset(l)) return 0;
     if ((err = logdir_begin_changes(l->dir))) return log_failed(l, err, "deleting records");
     move_start(l, new_start);
     log_check(l);
@@ -151,7 +152,7 @@ static int retain(struct log *l, enum reason reason, int64_t now_ms) {
     if ((err = logdir_begin_changes(l->dir))) return err;
     if (n == l->open->count && (err = log_roll_at(l, l->open->next_offset, now_ms))) return err;
     ASSERT(n < l->open->count && l->open->segments[n].base <= l->high_watermark);
-    move_start(l, l->open->segments[n].base);
+    if (reason != BELOW_START) move_start(l, l->open->segments[n].base);
     err = log_remove_segments(l, 0, n, now_ms);
     if (err) return err;
     write_marks_note(l);
@@ -205,12 +206,13 @@ int log_retention(struct log *l, int64_t now_ms) {
     const struct log_config *c = l->config;
     err = retain(l, BELOW_START, now_ms);
     if (err > 0) total += err;
-    if (err >= 0 && c->cleanup_delete && c->retention_bytes >= 0) {
+    bool expires = c->cleanup_delete && !c->remote_storage; /* tiered.h */
+    if (err >= 0 && expires && c->retention_bytes >= 0) {
         err = retain(l, TOO_MUCH, now_ms);
         if (err > 0) total += err;
     }
     /* The batches that an incomplete log lacks may be younger than those that it has. */
-    if (err >= 0 && c->cleanup_delete && c->retention_ms >= 0 && !log_is_incomplete(l)) {
+    if (err >= 0 && expires && c->retention_ms >= 0 && !log_is_incomplete(l)) {
         err = retain(l, TOO_OLD, now_ms);
         if (err > 0) total += err;
     }
@@ -332,6 +334,7 @@ static int truncate_fully(struct log *l, int64_t start, int64_t now_ms) {
     p->snapshot_at = start;
     p->extra = -1;
     l->start = l->end = l->high_watermark = l->recovery_point = o->next_offset = start;
+    l->remote_start = -1;
     o->unflushed_since = INT64_MAX;
     /* A segment's name says where the log begins, which nothing else does before the next checkpoint; and a
      * follower tells the leader at once that it has everything before that. */
@@ -374,6 +377,7 @@ static int truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     o->bound_offset = -1;
     if (l->recovery_point > offset) l->recovery_point = offset;
     if (l->start > offset) l->start = offset;
+    if (l->remote_start >= l->start) l->remote_start = -1;
     if (l->high_watermark > offset) l->high_watermark = offset;
     epochs_truncate_end(&o->epochs, offset);
     if ((err = log_persist(l, false))) return err;
@@ -392,6 +396,9 @@ int log_truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
         epochs_truncate_end(&l->open->epochs, l->end);
         return 0;
     }
+    /* The producers at an offset of the remote part are not known here, so the log is fetched again. A start
+     * at that offset would give up the remote records before it. */
+    if (log_has_remote(l) && l->remote_start < offset && offset < l->start) offset = l->remote_start;
     if (!l->open->count || l->open->segments[0].base > offset) return log_truncate_fully(l, offset, now_ms);
     err = logdir_begin_changes(l->dir);
     if (!err) err = segment_verify_up_to(l, log_floor(l, offset), offset); /* the cut is found by headers */

@@ -77,7 +77,7 @@ struct log *log_new(struct logdir *d, const char *name, const struct log_config 
     l->topic_len = topic_len;
     l->partition = partition;
     l->latest_epoch = -1;
-    l->clean_point = l->oldest = -1;
+    l->clean_point = l->oldest = l->remote_start = -1;
     l->flush_asked = INT64_MAX;
     l->cut_offset = l->clean_seen_end = -1;
     l->future = name[topic_len] && strchr(name + topic_len, '.') != NULL;
@@ -146,11 +146,11 @@ int64_t log_last_used(const struct log *l) { return l->last_used; }
 const struct log_config *log_config(const struct log *l) { return l->config; }
 
 bool log_set_config(struct log *l, const struct log_config *c) {
-    if (l->must_be_read || !log_lock_within(l, HELD_MS)) {
-        l->config = c;
-        return false;
-    }
+    bool locked = !l->must_be_read && log_lock_within(l, HELD_MS);
     l->config = c;
+    if (!c->remote_storage) l->all_local = true;
+    if (!locked) return false;
+
     l->clean_again_ms = l->retain_at = 0;
     logdir_flush_at(l, log_flush_due(l));
     log_unlock(l);
@@ -182,7 +182,7 @@ int log_read_failed(struct log *l, int64_t offset, int err, const char *doing) {
 
 void log_check(const struct log *l) {
     const struct log_open *o = l->open;
-    ASSERT(l->start >= 0 && l->start <= l->end);
+    ASSERT(l->start >= 0 && l->start <= l->end && log_start_offset(l) <= l->start);
     ASSERT(l->high_watermark >= l->start && l->high_watermark <= l->end);
     ASSERT(l->recovery_point <= l->end);
     ASSERT(l->size >= 0 && l->copied >= 0);
@@ -279,7 +279,8 @@ int log_close_idle(struct log *l, int64_t now_ms) {
 
 /* ---- offsets ---- */
 
-int64_t log_start_offset(const struct log *l) { return l->start; }
+int64_t log_start_offset(const struct log *l) { return log_has_remote(l) ? l->remote_start : l->start; }
+int64_t log_local_start_offset(const struct log *l) { return l->start; }
 int64_t log_end_offset(const struct log *l) { return l->end; }
 int64_t log_high_watermark(const struct log *l) { return l->high_watermark; }
 int64_t log_recovery_point(const struct log *l) { return l->recovery_point; }
@@ -293,7 +294,7 @@ int32_t log_latest_epoch(const struct log *l) {
 int64_t log_last_stable_offset(const struct log *l) {
     if (!l->open) return l->high_watermark;
     int64_t first = producers_first_unstable(&l->open->producers);
-    if (first >= 0 && first < l->start) first = l->start;
+    if (first >= 0 && first < l->start && first < log_start_offset(l)) first = log_start_offset(l);
     return first >= 0 && first < l->high_watermark ? first : l->high_watermark;
 }
 
@@ -305,6 +306,13 @@ int64_t log_set_high_watermark(struct log *l, int64_t offset) {
     l->high_watermark = offset;
     if (l->open && l->open->producers.done.n) producers_high_watermark(&l->open->producers, offset);
     return offset;
+}
+
+/* Kafka lists every tiered log, because there the first segment says nothing of the start. */
+void log_note_start(struct log *l) {
+    const struct log_open *o = l->open;
+    l->start_inside =
+        l->config->remote_storage || log_start_offset(l) != (o->count ? o->segments[0].base : 0);
 }
 
 struct segment *log_floor(const struct log *l, int64_t offset) {

@@ -3,7 +3,7 @@
  *   flush.c      group commit                    read.c       slices
  *   lookup.c     times                           change.c     truncate, retain
  *   recover*.c   from files to a log             segment.c    one segment
- *   identity.c   which topic it is of
+ *   identity.c   which topic it is of            tiered.c     a remote part; export.c
  *   open_files.c how many of them are open
  *   damage.c     what is damaged: verify.c, verified.c, repair.c, aside.c, scrub.c
  *   index.c      producers.c      epochs.c       logdir*.c    checkpoint.c     write_marks.c
@@ -110,10 +110,11 @@ struct log {
     struct log_damage *damage;               /* NULL: none is known or suspected */
     struct uuid topic_id;
     int64_t start, end, high_watermark, recovery_point, last_used, size;
-    int64_t written;             /* until it is opened: the end that it certainly had; 0: not known */
-    int64_t decided;             /* a killed process had no transaction open that began below it; or 0 */
-    int64_t closed_unsynced;     /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
-    int64_t cut_offset;          /* of the .ottla-cut file; −1: there is none */
+    int64_t remote_start;    /* the log start, if it lies below `start`, the local one (tiered.h); or −1 */
+    int64_t written;         /* until it is opened: the end that it certainly had; 0: not known */
+    int64_t decided;         /* a killed process had no transaction open that began below it; or 0 */
+    int64_t closed_unsynced; /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
+    int64_t cut_offset;      /* of the .ottla-cut file; −1: there is none */
     _Atomic int64_t clean_point; /* below it the log is compacted; −1: nothing is known */
     struct heap_node flush_at;   /* logdir_work.c; with the directory's lock */
     int64_t flush_asked;         /* its key, or INT64_MAX */
@@ -136,13 +137,14 @@ struct log {
     bool metadata;             /* partition.metadata is known to be there */
     bool future, known;        /* known: end and start are right though it is closed */
     bool end_known;            /* the end is, though an earlier run has closed it */
-    bool start_inside;         /* the start lies within the first segment: only the checkpoint knows it */
+    bool start_inside;         /* only the checkpoint knows the start: log_note_start */
     bool cleaning;             /* its segments stay until that is over, unless the log is cut or deleted */
     _Atomic bool uncleanable;  /* a cleaning failed, and would again; metrics read it without the lock */
     bool cut_known;            /* a recovery point since the cut is being written */
     bool unsynced;             /* closed, and names in its directory may not be on the disk */
     bool noted;                /* closed, and epochs.h's note has what the checkpoint lacks */
     _Atomic bool replicated;   /* log_set_replicated */
+    _Atomic bool all_local;    /* its topic is not tiered, or was not in between: remote_start is void */
     _Atomic bool needs_repair; /* `damage` is there; for those without the lock */
     _Atomic bool deleted;      /* renamed to -delete, or about to be, set with the lock; only pins keep it */
     _Atomic bool unverified;   /* a crash left it, and it has not been opened since */
@@ -157,6 +159,10 @@ void log_path(const struct log *l, char path[LOG_PATH]);
 void log_file_path(const struct log *l, int64_t base, const char *suffix, char path[LOG_PATH]);
 struct fs *log_fs(const struct log *l);
 void log_check(const struct log *l);
+/* Does the log start lie below the local start? */
+static inline bool log_has_remote(const struct log *l) { return l->remote_start >= 0 && !l->all_local; }
+/* Sets start_inside of an open log. */
+void log_note_start(struct log *l);
 /* Takes the directory offline for an error of the disk; returns err. Damage to one log's files (OE_CORRUPT)
  * does not count: the other logs continue. */
 int log_failed(struct log *l, int err, const char *doing);

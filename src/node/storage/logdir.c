@@ -333,8 +333,7 @@ static int close_log(struct log *l, int64_t now_ms) {
         return err;
     }
     if (l->open) {
-        const struct log_open *o = l->open;
-        l->start_inside = l->start > (o->count ? o->segments[0].base : 0);
+        log_note_start(l);
         err = log_close_idle(l, now_ms);
         if (err == OE_AGAIN && !l->open->count) err = 0; /* an epoch and no records: nothing to keep */
     }

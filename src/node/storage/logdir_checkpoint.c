@@ -81,15 +81,13 @@ static void add_line(struct strbuf *b, int *count, const struct log *l, int64_t 
 
 static void add_lines(struct lines *x, struct log *l) {
     log_lock(l);
-    if (l->open) {
-        const struct log_open *o = l->open;
-        l->start_inside = l->start > (o->count ? o->segments[0].base : 0);
-    }
+    if (l->open) log_note_start(l);
     if (l->on_disk && !l->future && !l->deleted) {
         ASSERT(!l->open || l->recovery_point <= l->end); /* one that is too high hides what was lost */
         add_line(&x->points, &x->point_count, l, l->recovery_point);
         l->cut_known = true;
-        if (l->start_inside) add_line(&x->starts, &x->start_count, l, l->start);
+        if (l->start_inside || log_has_remote(l))
+            add_line(&x->starts, &x->start_count, l, log_start_offset(l));
     }
     log_unlock(l);
 }

@@ -425,7 +425,7 @@ int logdir_shed_former(struct log *l) {
     l->on_disk = l->start_inside = l->lacks_files = l->has_gaps = false;
     l->start = l->end = l->written = l->high_watermark = l->recovery_point = l->size = 0;
     damage_clear(l);
-    l->oldest = -1;
+    l->oldest = l->remote_start = -1;
     logdir_set_clean_point(l, -1);
     return 0;
 }

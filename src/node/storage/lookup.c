@@ -100,10 +100,10 @@ int log_offset_for_timestamp(struct log *l, int64_t ts, struct codec *codec, str
 
 int log_earliest(struct log *l, struct log_position *p) {
     int err = log_open(l, l->last_used);
-    *p = (struct log_position){l->start, -1, -1};
+    *p = (struct log_position){log_start_offset(l), -1, -1};
     if (err) return err;
     const struct epochs *e = &l->open->epochs;
-    if (e->n && e->at[0].offset <= l->start) p->leader_epoch = e->at[0].epoch;
+    if (e->n && e->at[0].offset <= p->offset) p->leader_epoch = epochs_for_offset(e, p->offset);
     return 0;
 }
 

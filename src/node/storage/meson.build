@@ -7,3 +7,4 @@ sources += files(
   'recover.c', 'recover_files.c', 'repair.c', 'reserve.c', 'scrub.c', 'scrub_indexes.c', 'segment.c', 'strays.c',
   'swap.c', 'verified.c', 'verify.c', 'write_marks.c',
 )
+sources += files('export.c', 'tiered.c')

@@ -20,6 +20,7 @@
 #include "node/storage/damage.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
+#include "node/storage/tiered.h"
 
 enum { FUTURE_SUFFIX = 1 + 32 + 7, NAME_MAX_BYTES = 255, ARENA_MAX = 256 << 20 };
 
@@ -98,6 +99,30 @@ static int append(struct log *f, uint8_t *bytes, const struct log_slice *s, stru
     return err;
 }
 
+/* The copy of a tiered log also needs what is known of the records before its first one. */
+struct prologue {
+    struct lineage lineage;
+    uint8_t *snapshot;
+    size_t len;
+};
+
+/* [its lock; it is open] */
+static int read_prologue(const struct log *l, struct prologue *p) {
+    char path[LOG_PATH];
+    log_lineage(l, &p->lineage);
+    log_file_path(l, l->start, ".snapshot", path);
+    int err = fs_read_all(log_fs(l), path, ARENA_MAX, &p->snapshot, &p->len);
+    if (err || !producers_snapshot_is_whole(p->snapshot, p->len)) p->len = 0;
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
+static int restart_copy(struct log *f, int64_t at, struct prologue *p, int64_t now_ms) {
+    if (p->lineage.start == p->lineage.local_start || at < p->lineage.local_start)
+        return log_truncate_fully(f, at, now_ms);
+    p->lineage.local_start = at;
+    return log_start_over(f, &p->lineage, p->snapshot, p->len, now_ms);
+}
+
 int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec *codec, int64_t now_ms,
                   int64_t *moved) {
     struct log_slice s = {0};
@@ -121,6 +146,9 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
     if (!err)
         err = log_read_verified(l, from < l->start ? l->start : from, max_bytes, l->end, true, NULL, &s);
     int64_t start = l->start, high = l->high_watermark;
+    struct prologue prologue = {.snapshot = NULL};
+    if (!err && log_has_remote(l) && from <= start) err = read_prologue(l, &prologue);
+    if (err) file_unref(s.file);
     log_unlock(l);
     if (err == OE_UNVERIFIED && !(err = log_verify_slice(l, s.offset, max_bytes)))
         return log_move_some(l, f, max_bytes, codec, now_ms, moved);
@@ -130,7 +158,7 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
     int64_t at = s.len ? s.offset : from < start ? start : from;
     /* It begins where the first batch does, or again after a gap that retention made. */
     if (!err && (restarts || (empty ? at != f->end : at < f->end || from < start)))
-        err = log_truncate_fully(f, at, now_ms);
+        err = restart_copy(f, at, &prologue, now_ms);
     if (!err) f->followed = truncations;
     if (!err) f->resumed = false;
     if (!err && s.len) err = append(f, bytes, &s, codec, now_ms);
@@ -138,6 +166,8 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
     if (!err) *moved = s.len;
     log_unlock(f);
     free(bytes);
+    free(prologue.snapshot);
+    vec_free(&prologue.lineage);
     return err;
 }
 
@@ -160,7 +190,11 @@ static int ready(struct log *l, struct log *f, int64_t now_ms) {
     if (logdir_has_taken(f->dir, l->name)) return OE_AGAIN;
     if (f->start >= l->start) return 0;
     log_set_high_watermark(f, f->end);
-    return log_delete_records(f, l->start);
+    if (!log_has_remote(l)) return log_delete_records(f, l->start);
+
+    f->remote_start = l->remote_start; /* it keeps its epochs */
+    f->start = l->start;
+    return 0;
 }
 
 static int close_both(struct log *l, struct log *f, int64_t now_ms) {

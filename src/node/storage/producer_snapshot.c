@@ -148,7 +148,7 @@ static const uint8_t *read_earlier(struct producer *e, const uint8_t *b, const u
     return b;
 }
 
-static bool is_whole(const uint8_t *b, size_t n) {
+bool producers_snapshot_is_whole(const uint8_t *b, size_t n) {
     if (n < HEADER || get_i16(b) != 1) return false;
     int32_t count = get_i32(b + AT_ENTRIES);
     if (count < 0 || (n - HEADER) / ENTRY < (size_t)count) return false;
@@ -160,7 +160,7 @@ int producers_check_snapshot(struct fs *fs, const char *dir, int64_t offset) {
     size_t n = 0;
     char *path = path_of(dir, offset);
     int err = fs_read_all_direct(fs, path, FILE_LIMIT, &bytes, &n);
-    if (err == OE_IO || (!err && !is_whole(bytes, n))) err = OE_CORRUPT;
+    if (err == OE_IO || (!err && !producers_snapshot_is_whole(bytes, n))) err = OE_CORRUPT;
     free(path);
     free(bytes);
     return err;
@@ -172,7 +172,7 @@ static int by_first_offset(const void *a, const void *b) {
 }
 
 static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms, int64_t expiration_ms) {
-    if (!is_whole(b, n)) return OE_CORRUPT;
+    if (!producers_snapshot_is_whole(b, n)) return OE_CORRUPT;
     int32_t count = get_i32(b + AT_ENTRIES);
     const uint8_t *earlier = b + HEADER + (size_t)count * ENTRY, *end = b + n;
     for (int32_t i = 0; i < count; i++) {
@@ -317,6 +317,18 @@ static bool copy_some(struct producers *p) {
     w->len = (size_t)(w->earlier - w->bytes);
     if (w->len == entries + n) w->len = entries; /* no producer has an earlier batch */
     return true;
+}
+
+uint8_t *producers_serialize(struct producers *p, size_t *n) {
+    begin(p, false);
+    while (!copy_some(p)) continue;
+
+    *n = p->writer->len;
+    uint8_t *bytes = memcpy(xmalloc(*n), p->writer->bytes, *n);
+    put_i16(bytes, 1);
+    put_u32(bytes + AT_CRC, crc32c(0, bytes + AT_ENTRIES, *n - AT_ENTRIES));
+    producers_drop_writer(p);
+    return bytes;
 }
 
 /* Writes the next piece; with the last one the file becomes valid. */

@@ -43,6 +43,9 @@
  *      | ends too early                      | keeps its end, and is incomplete (damage.h)
  *  17  | .ottla-incomplete                   | as row 3, from the offset that it names on. If that finds
  *      |                                     | no damage, the log is complete again
+ *  18  | the first segment begins above the  | the log starts with that segment. A tiered one keeps its
+ *      | log start, which is 0 if no         | start, and its leader corrects one that is too low
+ *      | checkpoint names it                 |
  *
  * Rows 2 and 4 rely on append.c's order of writes. After recovery the recovery point is where it was: what
  * was read from the page cache is not on disk yet; log_flush moves it. */
@@ -430,7 +433,7 @@ int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts
     struct log_open *o = l->open;
     char dir[LOG_PATH];
     log_path(l, dir);
-    int err = producers_load(&o->producers, log_fs(l), dir, l->start, to, now_ms,
+    int err = producers_load(&o->producers, log_fs(l), dir, log_start_offset(l), to, now_ms,
                              l->config->producer_id_expiration_ms);
     if (err) return err;
 
@@ -578,8 +581,13 @@ static int recover_segments(struct recovery *c) {
     if (l->recovery_point > l->end) l->recovery_point = l->end;
     ASSERT(!o->count || l->end >= log_active(l)->base);
     epochs_truncate_end(&o->epochs, l->end);
-    if (o->count && l->start < o->segments[0].base) l->start = o->segments[0].base;
-    epochs_truncate_start(&o->epochs, l->start);
+    if (o->count && l->start < o->segments[0].base) {
+        /* Row 18. */
+        if (l->config->remote_storage && l->remote_start < 0) l->remote_start = l->start;
+        l->start = o->segments[0].base;
+    }
+    if (l->remote_start >= l->start) l->remote_start = -1;
+    epochs_truncate_start(&o->epochs, log_start_offset(l));
 
     l->size = 0;
     for (int i = 0; i < o->count; i++) l->size += o->segments[i].size;

@@ -54,7 +54,7 @@ static bool has_damaged_records(const struct log *log) {
     int count;
     const struct damaged_range *ranges = log_damaged_ranges(log, &count);
     for (int i = 0; i < count; i++)
-        if (ranges[i].from < ranges[i].to && ranges[i].to > log_start_offset(log)) return true;
+        if (ranges[i].from < ranges[i].to && ranges[i].to > log_local_start_offset(log)) return true;
     return false;
 }
 

@@ -1,0 +1,39 @@
+/* The .rsm-manifest of a remote segment, as Aiven's plug-in has it: JSON that says how large the .log is, and
+ * where each index lies in the .indexes. Pure. */
+#ifndef OTTLA_KAFKA_REMOTE_MANIFEST_H
+#define OTTLA_KAFKA_REMOTE_MANIFEST_H
+
+#include "base/strbuf.h"
+#include "kafka/remote/segment.h"
+
+/* In the order in which they are written. Each has the bytes of its file in a partition's folder. */
+enum remote_index {
+    REMOTE_OFFSET_INDEX,
+    REMOTE_TIME_INDEX,
+    REMOTE_PRODUCER_SNAPSHOT, /* at the segment's end */
+    REMOTE_LEADER_EPOCHS,     /* all of the log's, up to the segment's end */
+    REMOTE_TXN_INDEX,
+    REMOTE_INDEX_KINDS
+};
+
+enum { REMOTE_MANIFEST_MAX = 4 << 20 }; /* bytes */
+
+struct remote_manifest {
+    int32_t log_size;
+    struct remote_range {
+        int32_t position, size; /* size 0: it is empty, or there is none */
+    } indexes[REMOTE_INDEX_KINDS];
+};
+
+/* Appends the text. Check the buffer for errors. */
+void remote_manifest_print(const struct remote_manifest *manifest, const struct remote_segment *segment,
+                           struct strbuf *out);
+/* 0; or OE_MALFORMED, or OE_UNSUPPORTED for objects that are compressed or encrypted, with a line in
+ * *error. */
+int remote_manifest_parse(const char *text, size_t len, struct remote_manifest *manifest,
+                          struct strbuf *error);
+
+/* The bytes that the .indexes must have. */
+int64_t remote_indexes_size(const struct remote_manifest *manifest);
+
+#endif

@@ -1,0 +1,1 @@
+sources += files('manifest.c', 'record.c', 'segment.c')

@@ -1,0 +1,35 @@
+/* Tiered storage on a broker (KIP-405): closed segments are copied to an object store, and deleted from the
+ * disk sooner than the topic's retention says. README.md has the design.
+ *
+ * node->tiering is NULL unless remote.log.storage.system.enable is set. It is made before the listeners and
+ * the replicas, and freed after them. */
+#ifndef OTTLA_NODE_SERVER_TIERING_TIERING_H
+#define OTTLA_NODE_SERVER_TIERING_TIERING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/strbuf.h"
+
+struct image;
+struct node;
+struct object_store;
+struct remote_segments;
+struct replicas;
+struct tiering;
+
+/* Sets node->tiering, and starts nothing. 0, or OE_INVALID with a line in *error. */
+int tiering_create(struct node *node, struct strbuf *error);
+/* Control thread, when the replicas are open: starts the threads. */
+void tiering_start(struct tiering *t, struct replicas *replicas);
+/* Control thread: the metadata has changed, and the replicas know. */
+void tiering_metadata_changed(struct tiering *t);
+/* Cancels all calls of the store, also those of readers, and ends the threads. */
+void tiering_stop(struct tiering *t);
+void tiering_destroy(struct tiering *t);
+
+/* Any thread. Both live as long as `t`. */
+struct remote_segments *tiering_segments(struct tiering *t);
+struct object_store *tiering_store(struct tiering *t);
+
+#endif

@@ -1,0 +1,74 @@
+/* A log whose oldest records are only in remote storage (KIP-405).
+ *
+ *     log start            local start                      log end
+ *         |---- remote only ----|---- in the log's segments ----|
+ *
+ * Storage knows nothing of the store. It keeps the log start, and the leader epochs from there on; reading
+ * below the local start is OE_RANGE. The topic's retention is not applied here: node/server/tiering does
+ * that, because it knows what is copied. Marks are those of log.h. */
+#ifndef OTTLA_NODE_STORAGE_TIERED_H
+#define OTTLA_NODE_STORAGE_TIERED_H
+
+#include "base/strbuf.h"
+#include "base/vec.h"
+#include "kafka/remote/manifest.h"
+#include "node/storage/log.h"
+
+/* Which records are the log's: its offsets, and the leader epochs that wrote them. */
+struct lineage {
+    VEC_OF(struct remote_epoch); /* ascending; vec_free */
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t start, local_start, end;
+};
+/* Overwrites *lineage with a copy. [locked], and the log is open. */
+void log_lineage(const struct log *l, struct lineage *lineage);
+
+/* Throws the log away, and begins an empty one at lineage->local_start, with its start and epochs. The
+ * snapshot has the producers at that offset; len 0: there are none. OE_CORRUPT: the snapshot is damaged, and
+ * nothing was changed. It truncates: see log_await_flush. [locked] */
+int log_start_over(struct log *l, const struct lineage *lineage, const uint8_t *snapshot, size_t len,
+                   int64_t now_ms);
+
+/* ---- copying ---- */
+
+/* A closed segment, with everything that goes into remote storage. */
+struct segment_export {
+    int64_t base, end; /* the end is the first offset after it */
+    int64_t max_timestamp;
+    struct file *file;
+    struct strbuf indexes;
+    struct remote_manifest manifest;
+    VEC(struct remote_epoch) epochs; /* its own */
+};
+/* Reads the closed segment with this offset, verifies every batch, and makes its indexes from them. It gives
+ * up soon after *cancelled is set. Call segment_export_free in any case. Blocks. [free]
+ *   OE_NOTFOUND  the segment is active, or reaches above the last stable offset
+ *   OE_CORRUPT   it is damaged, and the repairer has been told
+ *   OE_AGAIN     it has changed meanwhile, or the call was cancelled */
+int log_export_segment(struct log *l, int64_t offset, const _Atomic bool *cancelled,
+                       struct segment_export *x);
+void segment_export_free(struct segment_export *x);
+
+/* ---- retention ---- */
+
+struct local_segment {
+    int64_t base, end; /* the end is the first offset after it */
+    int64_t size;
+    bool active;
+};
+/* The segment with this offset, or the first one. false: there is none, or it is empty and active. [locked],
+ * and the log is open. */
+bool log_local_segment(const struct log *l, int64_t offset, struct local_segment *segment);
+/* Are all records of that segment older than that time? With `by_file`, a timestamp in the future counts as
+ * the time of the segment's last write (KAFKA-20609). 1, 0 or an error. [locked] */
+int log_segment_is_older(struct log *l, int64_t base, int64_t before_ms, bool by_file, int64_t now_ms);
+/* When that segment was last written, by the wall clock; -1: not known. [locked] */
+int64_t log_segment_written_ms(const struct log *l, int64_t base);
+
+/* Deletes the segments that end at or below `to`, and leaves the log start where it is. The caller has seen
+ * their records in remote storage, by this lineage. Returns how many; 0 also if the log has been truncated
+ * since. Blocks. [free] */
+int log_drop_local(struct log *l, const struct lineage *lineage, int64_t to, int64_t now_ms);
+
+#endif

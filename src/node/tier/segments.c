@@ -1,0 +1,417 @@
+/* See segments.h. Each partition has its segments in an array that is sorted by start offset. A deleted
+ * segment is freed, so memory grows with what the store holds, not with the topic's history.
+ *
+ *   state          | next states                   | lookups
+ *   ---------------+-------------------------------+-----------
+ *   copy started   | copy finished, delete started | pass it by
+ *   copy finished  | delete started                | find it
+ *   delete started | delete finished               | pass it by */
+#include "node/tier/segments.h"
+
+#include <stdio.h>
+
+#include "base/err.h"
+#include "base/hashmap.h"
+#include "base/io/thread.h"
+#include "base/mem.h"
+#include "base/search.h"
+#include "kafka/remote/record.h"
+
+struct entry {
+    struct uuid id;
+    int64_t start, last, max_timestamp;
+    char *key; /* NULL: the usual one */
+    int32_t size, epochs_n;
+    enum remote_state state;
+    bool no_aborts;
+    struct remote_epoch epochs[];
+};
+
+struct partition_id {
+    struct uuid topic_id;
+    int32_t index;
+};
+
+struct tiered_partition {
+    struct partition_id id;
+    char *topic;
+    VEC(struct entry *) entries;
+    int64_t longest; /* no segment has had more offsets; it bounds the search among those that overlap */
+};
+
+struct remote_segments {
+    struct mutex lock;
+    struct hashmap partitions; /* by struct partition_id */
+    bool *loaded;
+    int32_t shards;
+};
+
+static int64_t lower(int64_t a, int64_t b) { return a < b ? a : b; }
+
+struct remote_segments *remote_segments_create(uint64_t seed) {
+    struct remote_segments *all = xcalloc(1, sizeof *all);
+    mutex_init(&all->lock);
+    hashmap_init(&all->partitions, seed);
+    return all;
+}
+
+void remote_segments_destroy(struct remote_segments *all) {
+    if (!all) return;
+    remote_segments_reset(all, 0);
+    hashmap_free(&all->partitions);
+    mutex_destroy(&all->lock);
+    free(all->loaded);
+    free(all);
+}
+
+static struct tiered_partition *get(struct remote_segments *all, const struct uuid *topic_id, int32_t index) {
+    struct partition_id id = {*topic_id, index};
+    return hashmap_get(&all->partitions, &id, sizeof id);
+}
+
+static bool is_loaded(const struct remote_segments *all, const struct uuid *topic_id, int32_t index) {
+    return all->shards && all->loaded[remote_metadata_partition(topic_id, index, all->shards)];
+}
+
+/* Takes the lock, also if it fails. */
+static int enter(struct remote_segments *all, const struct uuid *topic_id, int32_t index,
+                 const struct tiered_partition **p) {
+    mutex_lock(&all->lock);
+    if (!is_loaded(all, topic_id, index)) return OE_AGAIN;
+    *p = get(all, topic_id, index);
+    return *p ? 0 : OE_NOTFOUND;
+}
+
+/* ---- a segment and a lineage ---- */
+
+/* The epoch of an offset, or -1 below the first; *end is where the next one begins. */
+static int32_t epoch_at(const struct remote_epoch *epochs, int count, int64_t offset, int64_t *end) {
+    int begun = lower_bound(i, count, epochs[i].offset <= offset);
+    *end = begun < count ? epochs[begun].offset : INT64_MAX;
+    return begun ? epochs[begun - 1].epoch : -1;
+}
+
+/* Up to where the segment has the log's records, from the offset on. A log that had to rebuild its epochs
+ * knows none below its local start, and there any earlier epoch fits. */
+static int64_t agrees_until(const struct entry *e, const struct lineage *log, int64_t offset) {
+    int64_t end = lower(e->last + 1, log->end);
+
+    while (offset < end) {
+        int64_t ours_end, its_end;
+        int32_t ours = epoch_at(log->at, log->n, offset, &ours_end);
+        int32_t its = epoch_at(e->epochs, e->epochs_n, offset, &its_end);
+        bool fits = ours >= 0 ? its == ours : !log->n || its <= log->at[0].epoch;
+        if (!fits) break;
+        offset = lower(end, lower(ours_end, its_end));
+    }
+    return offset;
+}
+
+static int32_t last_epoch(const struct entry *e) { return e->epochs[e->epochs_n - 1].epoch; }
+
+/* The finished segment that has most of the log from the offset on; NULL: none has the offset. */
+static const struct entry *find(const struct tiered_partition *p, const struct lineage *log, int64_t offset,
+                                int64_t *valid_to) {
+    const struct entry *best = NULL;
+    bool guessing = !log->n || offset < log->at[0].offset; /* then the latest leader is right */
+    *valid_to = offset;
+
+    int begun = lower_bound(i, p->entries.n, p->entries.at[i]->start <= offset);
+    while (begun-- > 0 && offset - p->entries.at[begun]->start < p->longest) {
+        const struct entry *e = p->entries.at[begun];
+        int64_t until = e->state == REMOTE_COPY_FINISHED ? agrees_until(e, log, offset) : offset;
+        if (until == offset) continue;
+
+        bool by_epoch = best && guessing && last_epoch(e) != last_epoch(best);
+        if (by_epoch ? last_epoch(e) < last_epoch(best) : until <= *valid_to) continue;
+        best = e;
+        *valid_to = until;
+    }
+    return best;
+}
+
+static void copy_out(const struct tiered_partition *p, const struct entry *e, int64_t valid_to,
+                     struct remote_found *found) {
+    *found = (struct remote_found){.id = e->id,
+                                   .start_offset = e->start,
+                                   .end_offset = e->last,
+                                   .valid_to = valid_to,
+                                   .max_timestamp = e->max_timestamp,
+                                   .size = e->size,
+                                   .no_aborts = e->no_aborts,
+                                   .state = e->state};
+    remote_key(&(struct remote_segment){.topic = p->topic,
+                                        .topic_id = p->id.topic_id,
+                                        .partition = p->id.index,
+                                        .id = e->id,
+                                        .start_offset = e->start,
+                                        .key = e->key},
+               found->key);
+}
+
+/* ---- for readers ---- */
+
+bool remote_segments_ready(struct remote_segments *all, const struct uuid *topic_id, int32_t partition) {
+    mutex_lock(&all->lock);
+    bool ready = is_loaded(all, topic_id, partition);
+    mutex_unlock(&all->lock);
+    return ready;
+}
+
+enum wish { ANY, LATE_ENOUGH, WITH_ABORTS, LATEST };
+
+static int walk(struct remote_segments *all, const struct lineage *log, int64_t offset, enum wish wish,
+                int64_t timestamp, struct remote_found *found) {
+    const struct tiered_partition *p;
+    const struct entry *e, *best = NULL;
+    int64_t until, best_until = offset;
+    int err = enter(all, &log->topic_id, log->partition, &p);
+
+    for (; !err && (e = find(p, log, offset, &until)); offset = until) {
+        if (wish == LATE_ENOUGH && e->max_timestamp < timestamp) continue;
+        if (wish == WITH_ABORTS && e->no_aborts) continue;
+        if (wish == LATEST && best && e->max_timestamp <= best->max_timestamp) continue;
+        best = e;
+        best_until = until;
+        if (wish != LATEST) break;
+    }
+
+    if (best)
+        copy_out(p, best, best_until, found);
+    else
+        found->valid_to = offset;
+    mutex_unlock(&all->lock);
+    return err || best ? err : OE_NOTFOUND;
+}
+
+int remote_segments_find(struct remote_segments *all, const struct lineage *log, int64_t offset,
+                         struct remote_found *found) {
+    return walk(all, log, offset, ANY, 0, found);
+}
+
+int remote_segments_find_in_epoch(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
+                                  int32_t epoch, int64_t offset, struct remote_found *found) {
+    struct remote_epoch only = {0, epoch};
+    struct lineage log = {
+        .at = &only, .n = 1, .topic_id = *topic_id, .partition = partition, .end = INT64_MAX};
+    if (epoch < 0) log.n = 0;
+    return walk(all, &log, offset, ANY, 0, found);
+}
+
+int remote_segments_find_time(struct remote_segments *all, const struct lineage *log, int64_t from,
+                              int64_t timestamp, struct remote_found *found) {
+    return walk(all, log, from, LATE_ENOUGH, timestamp, found);
+}
+
+int remote_segments_find_aborts(struct remote_segments *all, const struct lineage *log, int64_t from,
+                                struct remote_found *found) {
+    return walk(all, log, from, WITH_ABORTS, 0, found);
+}
+
+int remote_segments_find_latest(struct remote_segments *all, const struct lineage *log, int64_t from,
+                                struct remote_found *found) {
+    return walk(all, log, from, LATEST, 0, found);
+}
+
+int remote_segments_last_copied(struct remote_segments *all, const struct lineage *log, int64_t *offset) {
+    const struct tiered_partition *p;
+    int64_t end = log->start;
+    int err = enter(all, &log->topic_id, log->partition, &p);
+
+    for (int i = err ? 0 : p->entries.n; i-- > 0 && end - p->entries.at[i]->start < p->longest;) {
+        const struct entry *e = p->entries.at[i];
+        int64_t from = e->start > log->start ? e->start : log->start;
+        int64_t until = e->state == REMOTE_COPY_FINISHED ? agrees_until(e, log, from) : from;
+        if (until > from && until > end) end = until;
+    }
+
+    mutex_unlock(&all->lock);
+    *offset = end > log->start ? end - 1 : -1;
+    return err || *offset >= 0 ? err : OE_NOTFOUND;
+}
+
+/* ---- for copying and deleting ---- */
+
+int remote_segments_next(struct remote_segments *all, const struct lineage *log, int64_t from, int64_t *first,
+                         struct remote_found *found) {
+    const struct tiered_partition *p;
+    const struct entry *e = NULL;
+    int64_t until;
+    int err = enter(all, &log->topic_id, log->partition, &p);
+
+    *first = from;
+    while (!err && !(e = find(p, log, *first, &until))) {
+        int next = lower_bound(i, p->entries.n, p->entries.at[i]->start <= *first);
+        if (next == p->entries.n)
+            err = OE_NOTFOUND;
+        else
+            *first = p->entries.at[next]->start;
+    }
+
+    if (e) copy_out(p, e, until, found);
+    mutex_unlock(&all->lock);
+    return err;
+}
+
+/* Where the segment is, or -1. Copies finish at the end of the array, and deletions at its beginning. */
+static int index_of(const struct tiered_partition *p, const struct uuid *id) {
+    for (int low = 0, high = p ? p->entries.n - 1 : -1; low <= high; low++, high--) {
+        if (uuid_equal(&p->entries.at[high]->id, id)) return high;
+        if (uuid_equal(&p->entries.at[low]->id, id)) return low;
+    }
+    return -1;
+}
+
+bool remote_segments_know(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
+                          const struct uuid *id) {
+    mutex_lock(&all->lock);
+    bool known = index_of(get(all, topic_id, partition), id) >= 0;
+    mutex_unlock(&all->lock);
+    return known;
+}
+
+/* A former leader may still finish its copy, and a replica may then delete its own segment because of that.
+ * So an unfinished copy goes only when finished ones have all of its offsets. */
+static bool is_obsolete(const struct tiered_partition *p, const struct entry *e, const struct lineage *log) {
+    if (e->last < log->start || e->state == REMOTE_DELETE_STARTED) return true;
+    if (e->state == REMOTE_COPY_FINISHED) return false;
+
+    int64_t offset = e->start > log->start ? e->start : log->start;
+    while (offset <= e->last)
+        if (!find(p, log, offset, &offset)) return false;
+    return true;
+}
+
+void remote_segments_survey(struct remote_segments *all, const struct lineage *log, int most,
+                            struct remote_list *obsolete, struct remote_totals *totals) {
+    const struct tiered_partition *p;
+    int err = enter(all, &log->topic_id, log->partition, &p);
+
+    *totals = (struct remote_totals){0};
+    for (int i = 0; !err && i < p->entries.n; i++) {
+        const struct entry *e = p->entries.at[i];
+        totals->count++;
+        if (e->state != REMOTE_COPY_STARTED) totals->bytes += e->size;
+        if (!is_obsolete(p, e, log)) continue;
+
+        totals->obsolete_bytes += e->size;
+        if (totals->obsolete_count++ >= most) continue;
+        vec_reserve(obsolete, 1);
+        copy_out(p, e, e->start, &obsolete->at[obsolete->n++]);
+    }
+    mutex_unlock(&all->lock);
+}
+
+void remote_segments_partitions(struct remote_segments *all, struct remote_partitions *partitions) {
+    mutex_lock(&all->lock);
+    hashmap_each (const struct tiered_partition, p, &all->partitions) {
+        struct remote_partition one = {.topic_id = p->id.topic_id, .partition = p->id.index};
+        snprintf(one.topic, sizeof one.topic, "%s", p->topic);
+        vec_push(partitions, one);
+    }
+    mutex_unlock(&all->lock);
+}
+
+/* ---- for the follower of the topic ---- */
+
+static void free_entry(struct entry *e) {
+    free(e->key);
+    free(e);
+}
+
+static void remove_partition(struct remote_segments *all, struct tiered_partition *p) {
+    hashmap_del(&all->partitions, &p->id, sizeof p->id);
+    vec_each (e, &p->entries) free_entry(*e);
+    vec_free(&p->entries);
+    free(p->topic);
+    free(p);
+}
+
+/* shard -1: all of them. */
+static void remove_partitions(struct remote_segments *all, int32_t shard) {
+    VEC(struct tiered_partition *) gone = {0};
+    hashmap_each (struct tiered_partition, p, &all->partitions)
+        if (shard < 0 || remote_metadata_partition(&p->id.topic_id, p->id.index, all->shards) == shard)
+            vec_push(&gone, p);
+
+    vec_each (p, &gone) remove_partition(all, *p);
+    vec_free(&gone);
+}
+
+void remote_segments_reset(struct remote_segments *all, int32_t shards) {
+    mutex_lock(&all->lock);
+    remove_partitions(all, -1);
+    free(all->loaded);
+    all->loaded = xcalloc((size_t)shards + 1, sizeof *all->loaded);
+    all->shards = shards;
+    mutex_unlock(&all->lock);
+}
+
+void remote_segments_unload(struct remote_segments *all, int32_t shard) {
+    mutex_lock(&all->lock);
+    ASSERT(shard >= 0 && shard < all->shards);
+    all->loaded[shard] = false;
+    remove_partitions(all, shard);
+    mutex_unlock(&all->lock);
+}
+
+void remote_segments_set_loaded(struct remote_segments *all, int32_t shard) {
+    mutex_lock(&all->lock);
+    ASSERT(shard >= 0 && shard < all->shards);
+    all->loaded[shard] = true;
+    mutex_unlock(&all->lock);
+}
+
+static void add_entry(struct remote_segments *all, struct tiered_partition *p,
+                      const struct remote_segment *s) {
+    ASSERT(s->epochs_n > 0 && s->start_offset <= s->end_offset);
+    if (!p) {
+        p = xcalloc(1, sizeof *p);
+        p->id = (struct partition_id){s->topic_id, s->partition};
+        p->topic = xstrdup(s->topic);
+        hashmap_put(&all->partitions, &p->id, sizeof p->id, p);
+    }
+
+    struct entry *e = xmalloc(sizeof *e + (size_t)s->epochs_n * sizeof *e->epochs);
+    *e = (struct entry){.id = s->id,
+                        .start = s->start_offset,
+                        .last = s->end_offset,
+                        .max_timestamp = s->max_timestamp,
+                        .key = s->key ? xstrdup(s->key) : NULL,
+                        .size = s->size,
+                        .epochs_n = s->epochs_n,
+                        .no_aborts = s->no_aborts};
+    memcpy(e->epochs, s->epochs, (size_t)s->epochs_n * sizeof *e->epochs);
+
+    if (e->last - e->start >= p->longest) p->longest = e->last - e->start + 1;
+    int place = lower_bound(i, p->entries.n, p->entries.at[i]->start <= e->start);
+    vec_insert(&p->entries, place, e);
+}
+
+static void change_state(struct remote_segments *all, struct tiered_partition *p, int index,
+                         const struct remote_segment *record) {
+    struct entry *e = p->entries.at[index];
+    if (record->state <= e->state) return;
+
+    if (record->state != REMOTE_DELETE_FINISHED) {
+        e->state = record->state;
+        if (record->key && !e->key) e->key = xstrdup(record->key);
+    } else if (e->state == REMOTE_DELETE_STARTED) {
+        free_entry(e);
+        vec_remove(&p->entries, index);
+        if (!p->entries.n) remove_partition(all, p);
+    }
+}
+
+int remote_segments_apply(struct remote_segments *all, const struct remote_segment *record) {
+    mutex_lock(&all->lock);
+    struct tiered_partition *p = get(all, &record->topic_id, record->partition);
+    int index = index_of(p, &record->id);
+
+    if (index >= 0)
+        change_state(all, p, index, record);
+    else if (record->state == REMOTE_COPY_STARTED)
+        add_entry(all, p, record);
+    mutex_unlock(&all->lock);
+    return index < 0 && record->state == REMOTE_COPY_FINISHED ? OE_NOTFOUND : 0;
+}
