@@ -25,6 +25,7 @@ names = [
   'update_raft_voter', 'vote', 'write_share_group_state', 'write_txn_markers']
 # ottla's own (src/kafka/wire/api.h)
 names += 'locate_key'
+names += 'describe_tiers'
 names += ['describe_history', 'measure_lags']
 names += ['describe_causes', 'scrub_logs']
 names += ['alter_link', 'describe_links', 'mirror_commits']

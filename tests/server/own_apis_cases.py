@@ -13,6 +13,7 @@ TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED = 29, 31
 # For each API: the fields of a request, and the errors in its answer to a user without any right.
 WITHOUT_RIGHTS = {
     "LocateKey": ({"topic": "t", "key": b"k", "partitions": [{"toOffset": 1}]}, {TOPIC_AUTHORIZATION_FAILED}),
+    "DescribeTiers": ({"topics": None}, {CLUSTER_AUTHORIZATION_FAILED}),
     "DescribeHistory": ({"spanMs": 60000, "points": 6, "top": 5}, {CLUSTER_AUTHORIZATION_FAILED}),
     "AlterMirrors": ({"operation": 3, "link": "l", "topics": [{"name": "t"}]}, {CLUSTER_AUTHORIZATION_FAILED}),
     "ScrubLogs": ({"start": False}, {CLUSTER_AUTHORIZATION_FAILED}),

@@ -1,6 +1,6 @@
-/* ottla topic describe: combines the answers to Metadata, ListOffsets, DescribeLogDirs and DescribeConfigs.
- * What a broker does not answer, for example sizes, or configurations that the user may not see, is shown as
- * unknown. */
+/* ottla topic describe: combines the answers to Metadata, ListOffsets, DescribeLogDirs, DescribeConfigs and
+ * DescribeTiers. What a broker does not answer, for example sizes, or configurations that the user may not
+ * see, is shown as unknown. */
 #include <stdio.h>
 
 #include "api/describe_log_dirs.h"
@@ -12,6 +12,7 @@
 #include "client/admin/offsets.h"
 #include "client/admin/send.h"
 #include "client/admin/sort.h"
+#include "client/admin/tiers.h"
 #include "kafka/wire/kerr.h"
 
 enum { PATIENCE_MS = 1000 /* for a node that may be down */ };
@@ -28,6 +29,7 @@ struct view {
     struct metadata_response meta;
     struct describe_configs_response configs;
     struct detail *details; /* for the partitions of all topics, in order */
+    struct cluster_tiers tiers;
     bool offsets;
 };
 
@@ -105,6 +107,20 @@ static int ask_configs(struct view *v) {
     return 0;
 }
 
+static bool is_tiered(const struct describe_configs_response_describe_configs_result *r) {
+    for (int32_t i = 0; i < r->configs_n; i++)
+        if (kstr_is(r->configs[i].name, "remote.storage.enable")) return kstr_is(r->configs[i].value, "true");
+    return false;
+}
+
+static int ask_tiers(struct view *v) {
+    struct kstr *names = arena_calloc(&v->a->arena, (size_t)v->configs.results_n + 1, sizeof *names);
+    int32_t count = 0;
+    for (int32_t i = 0; i < v->configs.results_n; i++)
+        if (is_tiered(&v->configs.results[i])) names[count++] = v->configs.results[i].resource_name;
+    return count ? admin_done(v->a, tiers_ask(v->a, names, count, &v->tiers)) : 0;
+}
+
 /* Removes topics that the user did not name, prints an error for each that does not exist, and sorts the
  * rest. */
 static int select_topics(struct view *v) {
@@ -151,6 +167,34 @@ static int32_t replication_of(const struct metadata_response_metadata_response_t
     return t->partitions_n ? t->partitions[0].replica_nodes_n : 0;
 }
 
+static void tier_json(const struct view *v, struct json *j, struct kstr topic, int32_t partition) {
+    int32_t count;
+    const struct tier_replica *replicas = tiers_of(&v->tiers, topic, partition, &count);
+    if (!count) return;
+
+    json_open_member(j, "tier", '{');
+    if (replicas->told.leads) {
+        json_int(j, "localStart", replicas->told.local_start_offset);
+        json_int(j, "localBytes", replicas->told.local_bytes);
+        json_int(j, "remoteBytes", replicas->told.remote_bytes);
+        json_int(j, "remoteSegments", replicas->told.remote_segments);
+        json_int(j, "copyLagBytes", replicas->told.copy_lag_bytes);
+        json_int(j, "copyLagSegments", replicas->told.copy_lag_segments);
+        json_int(j, "copyLagMs", replicas->told.copy_lag_ms);
+    }
+
+    json_open_member(j, "problems", '[');
+    for (int32_t i = 0; i < count; i++) {
+        if (replicas[i].told.problem.len < 0) continue;
+        json_open(j, '{');
+        json_int(j, "broker", replicas[i].node);
+        json_str(j, "text", replicas[i].told.problem);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
 static void topic_json(struct view *v, struct json *j,
                        const struct metadata_response_metadata_response_topic *t, const struct detail *d) {
     char id[UUID_TEXT];
@@ -179,11 +223,52 @@ static void topic_json(struct view *v, struct json *j,
             json_int(j, "start", d->start);
             json_int(j, "end", d->end);
             json_int(j, "size", d->size);
+            tier_json(v, j, t->name, d->p->partition_index);
         }
         json_close(j, '}');
     }
     json_close(j, ']');
     json_close(j, '}');
+}
+
+static void add_size(struct table *table, int64_t bytes) {
+    char text[256];
+    table_add(table, "%s", bytes < 0 ? "?" : format_bytes(text, (double)bytes));
+}
+
+static void tiers_text(struct view *v, const struct metadata_response_metadata_response_topic *t) {
+    static const char *const headings[] = {"-PARTITION", "-LOCAL START", "-LOCAL",
+                                           "-REMOTE",    "-TO COPY",     "-WAITING"};
+    struct table table;
+    int32_t count, rows = 0;
+    table_init(&table, headings, 6);
+
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        const struct tier_replica *leader =
+            tiers_of(&v->tiers, t->name, t->partitions[i].partition_index, &count);
+        if (!count || !leader->told.leads || !wanted(v, &t->partitions[i])) continue;
+        rows++;
+        table_add(&table, "%d", leader->told.partition_index);
+        table_add_known(&table, leader->told.local_start_offset);
+        add_size(&table, leader->told.local_bytes);
+        add_size(&table, leader->told.remote_bytes);
+        add_size(&table, leader->told.copy_lag_bytes);
+        if (leader->told.copy_lag_segments > 0)
+            table_add(&table, "%lld s", (long long)leader->told.copy_lag_ms / 1000);
+        else
+            table_add(&table, "-");
+    }
+    if (rows) {
+        puts("tiered storage:");
+        table_print(&table);
+    } else {
+        table_free(&table);
+    }
+
+    for (const struct tier_replica *r = v->tiers.replicas; r && r < v->tiers.replicas + v->tiers.count; r++)
+        if (r->told.problem.len >= 0 && kstr_equal(r->told.topic, t->name))
+            print_escaped("partition %d on broker %d: %s\n", r->told.partition_index, r->node,
+                          admin_cstr(v->a, r->told.problem));
 }
 
 static void partitions_text(struct view *v, const struct metadata_response_metadata_response_topic *t,
@@ -207,10 +292,7 @@ static void partitions_text(struct view *v, const struct metadata_response_metad
         if (!v->offsets) continue;
         table_add_known(&table, d->start);
         table_add_known(&table, d->end);
-        if (d->size < 0)
-            table_add(&table, "?");
-        else
-            table_add(&table, "%s", format_bytes(text, (double)d->size));
+        add_size(&table, d->size);
     }
     table_print(&table);
 }
@@ -228,6 +310,7 @@ static void topic_text(struct view *v, const struct metadata_response_metadata_r
             print_escaped("  %.*s=%.*s\n", r->configs[i].name.len, r->configs[i].name.s,
                           r->configs[i].value.len, r->configs[i].value.s);
     partitions_text(v, t, d);
+    if (v->tiers.count) tiers_text(v, t);
 }
 
 static void show(struct view *v) {
@@ -262,6 +345,7 @@ int topic_describe(struct cli *c, struct admin *a) {
         status = ask_configs(&v);
         if (!status && v.offsets) status = ask_offsets(&v);
         if (!status && v.offsets) status = ask_sizes(&v);
+        if (!status && v.offsets) status = ask_tiers(&v);
     }
     if (!status && (v.meta.topics_n > 0 || found == CLI_DONE)) show(&v);
     return status ? status : found;

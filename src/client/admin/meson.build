@@ -5,3 +5,4 @@ sources += files(
   'reset.c', 'retention.c', 'send.c', 'shares.c', 'sort.c', 'spread.c', 'stalled.c', 'times.c', 'units.c', 'users.c',
   'words.c',
 )
+sources += files('tiers.c')

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/strbuf.h"
 #include "kafka/config/internal.h"
+#include "kafka/config/remote.h"
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
@@ -40,12 +41,7 @@ int config_check_served(const struct config *c, struct strbuf *error) {
             builder);
         return OE_UNSUPPORTED;
     }
-    if (config_bool(c, CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE)) {
-        strbuf_adds(error, "remote.log.storage.system.enable=true: tiered storage is not supported yet, so "
-                           "records in remote storage could not be read");
-        return OE_UNSUPPORTED;
-    }
-    return 0;
+    return config_check_remote(c, error);
 }
 
 bool config_runs_java(enum cfg_id id, const char *value) {

@@ -17,6 +17,8 @@
 #include "base/search.h"
 #include "kafka/remote/record.h"
 
+enum { MISSED_MAX = 256 };
+
 struct entry {
     struct uuid id;
     int64_t start, last, max_timestamp;
@@ -44,6 +46,7 @@ struct remote_segments {
     struct hashmap partitions; /* by struct partition_id */
     bool *loaded;
     int32_t shards;
+    struct remote_partitions missed;
 };
 
 static int64_t lower(int64_t a, int64_t b) { return a < b ? a : b; }
@@ -60,6 +63,7 @@ void remote_segments_destroy(struct remote_segments *all) {
     remote_segments_reset(all, 0);
     hashmap_free(&all->partitions);
     mutex_destroy(&all->lock);
+    vec_free(&all->missed);
     free(all->loaded);
     free(all);
 }
@@ -158,7 +162,15 @@ bool remote_segments_ready(struct remote_segments *all, const struct uuid *topic
     return ready;
 }
 
-enum wish { ANY, LATE_ENOUGH, WITH_ABORTS, LATEST };
+static void note_miss(struct remote_segments *all, const struct lineage *log) {
+    vec_each (p, &all->missed)
+        if (p->partition == log->partition && uuid_equal(&p->topic_id, &log->topic_id)) return;
+    if (all->missed.n < MISSED_MAX)
+        vec_push(&all->missed,
+                 (struct remote_partition){.topic_id = log->topic_id, .partition = log->partition});
+}
+
+enum wish { IN_EPOCH, ANY, LATE_ENOUGH, WITH_ABORTS, LATEST };
 
 static int walk(struct remote_segments *all, const struct lineage *log, int64_t offset, enum wish wish,
                 int64_t timestamp, struct remote_found *found) {
@@ -180,6 +192,7 @@ static int walk(struct remote_segments *all, const struct lineage *log, int64_t 
         copy_out(p, best, best_until, found);
     else
         found->valid_to = offset;
+    if (!best && wish == IN_EPOCH) note_miss(all, log);
     mutex_unlock(&all->lock);
     return err || best ? err : OE_NOTFOUND;
 }
@@ -195,7 +208,7 @@ int remote_segments_find_in_epoch(struct remote_segments *all, const struct uuid
     struct lineage log = {
         .at = &only, .n = 1, .topic_id = *topic_id, .partition = partition, .end = INT64_MAX};
     if (epoch < 0) log.n = 0;
-    return walk(all, &log, offset, ANY, 0, found);
+    return walk(all, &log, offset, IN_EPOCH, 0, found);
 }
 
 int remote_segments_find_time(struct remote_segments *all, const struct lineage *log, int64_t from,
@@ -262,12 +275,43 @@ static int index_of(const struct tiered_partition *p, const struct uuid *id) {
     return -1;
 }
 
-bool remote_segments_know(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
-                          const struct uuid *id) {
-    mutex_lock(&all->lock);
-    bool known = index_of(get(all, topic_id, partition), id) >= 0;
+int64_t remote_segments_reach(struct remote_segments *all, const struct lineage *log, int64_t from) {
+    const struct tiered_partition *p;
+    int err = enter(all, &log->topic_id, log->partition, &p);
+    while (!err && find(p, log, from, &from)) continue;
     mutex_unlock(&all->lock);
-    return known;
+    return from;
+}
+
+int remote_segments_state(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
+                          const struct uuid *id, enum remote_state *state) {
+    mutex_lock(&all->lock);
+    const struct tiered_partition *p = get(all, topic_id, partition);
+    int index = index_of(p, id);
+    if (index >= 0) *state = p->entries.at[index]->state;
+    mutex_unlock(&all->lock);
+    return index >= 0 ? 0 : OE_NOTFOUND;
+}
+
+static bool any_copied(const struct remote_segments *all) {
+    hashmap_each (const struct tiered_partition, p, &all->partitions)
+        for (int i = 0; i < p->entries.n; i++)
+            if (p->entries.at[i]->state == REMOTE_COPY_FINISHED) return true;
+    return false;
+}
+
+bool remote_segments_any_copied(struct remote_segments *all) {
+    mutex_lock(&all->lock);
+    bool any = any_copied(all);
+    mutex_unlock(&all->lock);
+    return any;
+}
+
+void remote_segments_take_missed(struct remote_segments *all, struct remote_partitions *partitions) {
+    mutex_lock(&all->lock);
+    *partitions = all->missed;
+    all->missed = (struct remote_partitions){0};
+    mutex_unlock(&all->lock);
 }
 
 /* A former leader may still finish its copy, and a replica may then delete its own segment because of that.

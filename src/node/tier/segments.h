@@ -66,9 +66,13 @@ int remote_segments_last_copied(struct remote_segments *all, const struct lineag
 /* The first finished segment that has an offset of the log at or after `from`; *first is that offset. */
 int remote_segments_next(struct remote_segments *all, const struct lineage *log, int64_t from, int64_t *first,
                          struct remote_found *found);
-/* Is the segment known, in whatever state? */
-bool remote_segments_know(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
-                          const struct uuid *id);
+/* The first offset from `from` on that no finished segment has. */
+int64_t remote_segments_reach(struct remote_segments *all, const struct lineage *log, int64_t from);
+/* 0, or OE_NOTFOUND. */
+int remote_segments_state(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
+                          const struct uuid *id, enum remote_state *state);
+/* Does any partition have a finished segment? */
+bool remote_segments_any_copied(struct remote_segments *all);
 
 struct remote_list {
     VEC_OF(struct remote_found);
@@ -92,6 +96,9 @@ struct remote_partitions {
 };
 /* Appends the partitions that have segments. */
 void remote_segments_partitions(struct remote_segments *all, struct remote_partitions *partitions);
+/* Takes the partitions, without their names, in which remote_segments_find_in_epoch has found nothing since the
+ * last call: the cache may be behind. Overwrites *partitions. */
+void remote_segments_take_missed(struct remote_segments *all, struct remote_partitions *partitions);
 
 /* ---- for the follower of the topic; a *shard* is one of its partitions ---- */
 

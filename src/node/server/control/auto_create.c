@@ -14,6 +14,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
+#include "kafka/config/remote.h"
+#include "kafka/remote/record.h"
 #include "kafka/wire/api.h"
 #include "kafka/wire/kerr.h"
 #include "node/server/control/control.h"
@@ -111,10 +113,34 @@ static void set_share_state(struct auto_create *c, struct create_topics_request_
     set_configs(c, t, pairs, 5);
 }
 
+/* As TopicBasedRemoteLogMetadataManager makes it, with two differences. A cluster of fewer than three brokers
+ * needs no setting. And its records are flushed: local segments are deleted because of them. */
+static void set_remote_metadata(struct auto_create *c, struct create_topics_request_creatable_topic *t) {
+    struct remote_metadata_config wanted = config_remote_metadata(c->node->config);
+    struct image *image = node_image(c->node);
+    int32_t brokers = image_brokers_n(image);
+    image_unref(image);
+
+    if (!wanted.replicas) wanted.replicas = (int16_t)(brokers < 3 ? brokers : 3);
+    if (!wanted.min_isr) wanted.min_isr = wanted.replicas < 3 ? 1 : 2;
+    t->num_partitions = wanted.partitions;
+    t->replication_factor = wanted.replicas;
+
+    const char *const pairs[][2] = {
+        {"cleanup.policy", "delete"},
+        {"flush.messages", "1"},
+        {"min.insync.replicas", arena_printf(&c->arena, "%d", wanted.min_isr)},
+        {"remote.storage.enable", "false"},
+        {"retention.bytes", "-1"},
+        {"retention.ms", arena_printf(&c->arena, "%lld", (long long)wanted.retention_ms)}};
+    set_configs(c, t, pairs, 6);
+}
+
 static void set_internal(struct auto_create *c, struct create_topics_request_creatable_topic *t) {
     if (kstr_is(t->name, "__consumer_offsets")) set_offsets(c, t);
     if (kstr_is(t->name, "__transaction_state")) set_transactions(c, t);
     if (kstr_is(t->name, "__share_group_state")) set_share_state(c, t);
+    if (kstr_is(t->name, REMOTE_METADATA_TOPIC)) set_remote_metadata(c, t);
 }
 
 static bool make_room(struct auto_create *c) {

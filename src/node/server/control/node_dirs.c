@@ -135,6 +135,8 @@ static int open_all(struct node *n, const struct directories *d, char **why) {
     n->dirs->logdirs = xcalloc((size_t)log_dirs, sizeof(struct logdir *));
     n->dirs->directory_ids = xcalloc((size_t)log_dirs, sizeof *n->dirs->directory_ids);
     n->dirs->default_settings = topic_settings(n->config, NULL, "");
+    /* A log that is recovered before its topic is known may be tiered, and must keep its start. */
+    n->dirs->default_settings->remote_storage = n->tiering != NULL;
     for (int32_t i = 0; i < log_dirs; i++) {
         int err = open_one(n, &d->all[i], i == d->metadata, why);
         if (err) return err;

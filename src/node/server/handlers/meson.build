@@ -14,3 +14,4 @@ sources += files(
   'share_acknowledge.c', 'share_fetch.c', 'share_group_heartbeat.c', 'share_group_state.c', 'streams_group_heartbeat.c',
   'sync_group.c', 'txn_offset_commit.c', 'write_txn_markers.c',
 )
+sources += files('describe_tiers.c')

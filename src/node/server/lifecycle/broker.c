@@ -2,6 +2,8 @@
 #include "node/server/lifecycle/broker.h"
 
 #include "base/assert.h"
+#include "base/io/process.h"
+#include "base/log.h"
 #include "node/server/control/broker_life.h"
 #include "node/server/control/control.h"
 #include "node/server/control/node_dirs.h"
@@ -17,6 +19,7 @@
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/repairer.h"
+#include "node/server/tiering/tiering.h"
 #include "node/storage/logdir.h"
 
 /* In a log that was opened before there were replicas. */
@@ -34,6 +37,7 @@ void node_start_broker_parts(struct node *n) {
     n->partitions->housekeeping = housekeeping_start(n);
     n->partitions->cleaners = cleaners_start(n);
     n->coordinators = coordinators_start(n, n->image);
+    if (n->tiering) tiering_start(n->tiering, n->partitions->replicas);
     n->partitions->open = true;
 
     if (has_found_damage(n)) repairer_wake(n->partitions->repairer);
@@ -41,6 +45,13 @@ void node_start_broker_parts(struct node *n) {
 }
 
 void node_open_broker(struct node *n) {
+    struct strbuf error;
+    strbuf_init(&error, 1024);
+    if (tiering_check_topics(n, n->image, &error)) {
+        LOG_AT(LOG_FATAL, "tiering", "%s", strbuf_str(&error));
+        process_exit(1);
+    }
+
     node_replicas_open(n);
     node_start_broker_parts(n);
 }

@@ -61,6 +61,7 @@
 #include "node/server/partitions/repairer.h"
 #include "node/server/partitions/scrubber.h"
 #include "node/server/share_fetch/shares.h"
+#include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
 
 enum { WORKERS = 8, READERS = 8, SESSION_ITEMS = 1 << 20, SESSION_EVICTION_MS = 120000 };
@@ -135,6 +136,7 @@ static void create_parts(struct node *n) {
 /* Steps 4 to 6. Unless the node is the only voter, they only begin here. */
 static int begin_broker(struct node *n, struct strbuf *error) {
     bool only_voter = n->control->active;
+    if (only_voter && tiering_check_topics(n, n->image, error)) return OE_INVALID;
     if (only_voter) node_replicas_open(n);
 
     char *why = NULL;
@@ -150,6 +152,7 @@ static int begin_broker(struct node *n, struct strbuf *error) {
 /* All steps that can fail. */
 static int open_parts(struct node *n, struct strbuf *error) {
     int err = config_check_served(n->config, error);
+    if (!err) err = tiering_create(n, error);
     if (!err && !access_create(n, error)) err = OE_INVALID;
     if (!err && !(n->recorder = recorder_create(n, error))) err = OE_INVALID;
     if (!err) err = node_load_client_security(n, error);

@@ -39,6 +39,7 @@
 #include "node/server/partitions/repairer.h"
 #include "node/server/partitions/scrubber.h"
 #include "node/server/share_fetch/shares.h"
+#include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
 #include "node/storage/logdir.h"
 #include "node/storage/open_files.h"
@@ -96,6 +97,7 @@ static void free_node(struct node *n) {
     if (n->partitions->replicas)
         replicas_destroy(n->partitions->replicas); /* and with it what the logs' configurations were in */
     if (n->producer_ids) producer_ids_destroy(n->producer_ids);
+    tiering_destroy(n->tiering);
     if (n->partitions->fetch_sessions) fetch_sessions_destroy(n->partitions->fetch_sessions);
     client_metrics_destroy(n->client_metrics);
     arrivals_free(n->network->arrivals);
@@ -161,6 +163,7 @@ void node_stop(struct node *n) {
     wait_for_redirects(n);
 
     shares_stop(n->shares);
+    tiering_cancel(n->tiering);
     if (n->partitions->replicas) replicas_quiet(n->partitions->replicas);
     if (n->coordinators) coordinators_quiet(n->coordinators);
     for (int i = 0; i < n->network->nets_n; i++) net_stop(n->network->nets[i]);
@@ -173,6 +176,7 @@ void node_stop(struct node *n) {
     control_stop(n->control);
     stop_guard_done(g, STOP_CONTROL);
 
+    tiering_stop(n->tiering);
     node_dirs_unwatch(n);
     scrubber_stop(n->partitions->scrubber);
     repairer_stop(n->partitions->repairer);

@@ -61,7 +61,7 @@ static void add_damage_of_log(void *gathering, struct log *log) {
 
     int count;
     const struct damaged_range *damaged = log_damaged_ranges(log, &count);
-    int64_t start = log_start_offset(log);
+    int64_t start = log_local_start_offset(log);
     range.state = log_is_incomplete(log) ? DAMAGE_INCOMPLETE : DAMAGE_WAITING;
     for (int i = 0; i < count; i++) {
         if (damaged[i].from == damaged[i].to || damaged[i].to <= start) continue;

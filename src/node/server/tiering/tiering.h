@@ -24,7 +24,13 @@ int tiering_create(struct node *node, struct strbuf *error);
 void tiering_start(struct tiering *t, struct replicas *replicas);
 /* Control thread: the metadata has changed, and the replicas know. */
 void tiering_metadata_changed(struct tiering *t);
-/* Cancels all calls of the store, also those of readers, and ends the threads. */
+/* A broker without tiered storage must not open the replicas of tiered topics: it could serve only a part of
+ * their records. 0, or OE_INVALID with a line in *error. */
+int tiering_check_topics(const struct node *node, const struct image *image, struct strbuf *error);
+
+/* The steps of a stop; each takes NULL. The first cancels all calls of the store, also those of readers. The
+ * second ends the threads, after the control thread has ended. */
+void tiering_cancel(struct tiering *t);
 void tiering_stop(struct tiering *t);
 void tiering_destroy(struct tiering *t);
 

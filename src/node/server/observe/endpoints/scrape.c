@@ -33,6 +33,7 @@ static const struct part {
     {scrape_coordinators, true, 0}, {scrape_shares, true, 0},   {scrape_quotas, false, 0},
     {scrape_clients, false, 0},     {scrape_events, false, 0},  {scrape_validation, true, 0},
     {scrape_damage, false, 0},      {scrape_process, false, 0}, {scrape_connections, false, 1},
+    {scrape_tiers, true, 0},
 };
 enum { PARTS = sizeof parts / sizeof *parts };
 

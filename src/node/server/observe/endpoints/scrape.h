@@ -93,6 +93,7 @@ bool scrape_has_room(struct scrape *s, size_t most);
 /* The parts (scrape_*.c). */
 bool scrape_traffic(struct scrape *s);
 bool scrape_validation(struct scrape *s);
+bool scrape_tiers(struct scrape *s);
 bool scrape_requests(struct scrape *s);
 bool scrape_connections(struct scrape *s);
 bool scrape_replicas(struct scrape *s);

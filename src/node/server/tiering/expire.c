@@ -1,0 +1,236 @@
+/* The first job of each round. It brings the partition's metadata up to date, checks that it is whole, and on
+ * the leader applies retention.bytes and retention.ms. That only moves the log start, which needs no store: so
+ * expired segments leave the disk even while the store is away (KAFKA-19952). clean.c deletes the objects.
+ *
+ * A *gap* is a range below the local start that no known segment has. The store tells why it is there:
+ *
+ *   the store has                    the gap is     cause                        done
+ *   -------------------------------+--------------+----------------------------+--------------------------
+ *   whole segments in it that are  | anywhere     | the metadata has lost      | an error; nothing is
+ *   not known                      |              | records                    | copied or deleted
+ *   none                           | at the start | a crash has set the log    | the start moves past it
+ *                                  |              | start back                 |
+ *   none                           | elsewhere    | the records are gone       | an error; the rest goes on */
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/objects/store.h"
+#include "base/log.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/tiering/internal.h"
+
+enum { LOCAL_SEGMENTS_AT_ONCE = 64 }; /* whose age is looked up while the log's lock is held */
+
+/* ---- gaps ---- */
+
+struct gap {
+    struct tiering *tiering;
+    const struct lineage *log;
+    int64_t from, to;
+};
+
+/* The first one at or after the offset. false: there is none. */
+static bool find_gap(struct gap *gap, int64_t offset) {
+    struct remote_segments *segments = gap->tiering->segments;
+    struct remote_found next;
+    if (offset >= gap->log->local_start) return false;
+
+    gap->from = remote_segments_reach(segments, gap->log, offset);
+    if (remote_segments_next(segments, gap->log, gap->from, &gap->to, &next) ||
+        gap->to > gap->log->local_start)
+        gap->to = gap->log->local_start;
+    return gap->from < gap->to;
+}
+
+/* A segment that begins below the log start may reach into the gap, too. */
+static int stop_at_unknown(void *arg, const struct object_entry *entry) {
+    const struct gap *gap = arg;
+    struct uuid id;
+    enum remote_state state;
+    int64_t start;
+    if (!remote_name_parse(entry->name, REMOTE_MANIFEST, &start, &id) || start >= gap->to) return 0;
+    return remote_segments_state(gap->tiering->segments, &gap->log->topic_id, gap->log->partition, &id,
+                                 &state)
+               ? OE_EXISTS
+               : 0;
+}
+
+/* *start: where the log really starts. A gap that stays is reported in *problem, but is no error. */
+static int check_gaps(struct tiering *t, struct tier *tier, const struct lineage *log, int64_t *start,
+                      struct strbuf *problem) {
+    struct gap gap = {t, log}, last = gap;
+    char folder[REMOTE_KEY_MAX];
+    *start = log->start;
+
+    for (int64_t offset = log->start; find_gap(&gap, offset); offset = gap.to) {
+        if (gap.from == log->start) *start = gap.to;
+        last = gap;
+    }
+    if (last.from == last.to) return 0;
+
+    remote_folder(tier->replica->topic->name, &log->topic_id, log->partition, folder);
+    int err = tiering_prepare_store(t, problem);
+    if (!err) err = object_store_list(t->store, folder, OBJECT_LIST_ALL, stop_at_unknown, &last, problem);
+    if (err && err != OE_EXISTS) return err;
+
+    strbuf_reset(problem);
+    if (err)
+        strbuf_addf(
+            problem,
+            "__remote_log_metadata has lost records: the store has segments below offset %lld that it "
+            "does not list. They cannot be read, and nothing is copied or deleted. Restore that topic, "
+            "or give the records up with kafka-delete-records.sh",
+            (long long)last.to);
+    else if (last.to > *start)
+        strbuf_addf(problem, "offsets %lld to %lld are neither here nor in remote storage",
+                    (long long)last.from, (long long)last.to - 1);
+    return err;
+}
+
+/* ---- retention ---- */
+
+struct expiry {
+    int64_t start;     /* all below it has expired */
+    int64_t excess;    /* bytes above retention.bytes; negative: none */
+    int64_t before_ms; /* records are too old if they are from before then */
+};
+
+/* A segment's bytes from an offset on. Segments overlap where leaders have changed, and where the local part
+ * meets the remote one. Counting those bytes twice would delete records too early (KAFKA-20732). */
+static int64_t share(int64_t size, int64_t base, int64_t end, int64_t from, int64_t to) {
+    if (from <= base && to >= end) return size;
+    return (int64_t)((double)size * (double)(to - (from > base ? from : base)) / (double)(end - base));
+}
+
+static int64_t remote_share(const struct remote_found *s, int64_t from) {
+    return share(s->size, s->start_offset, s->end_offset + 1, from, s->valid_to);
+}
+
+static bool expires(struct expiry *e, int64_t bytes, bool too_old, int64_t end) {
+    if (!too_old && (e->excess <= 0 || e->excess < bytes)) return false;
+    e->excess -= bytes;
+    e->start = end;
+    return true;
+}
+
+/* Only finished copies in the log's own lineage count (KAFKA-17062). */
+static int64_t remote_bytes(struct tiering *t, const struct lineage *log, int64_t copied_to) {
+    struct remote_found s;
+    int64_t bytes = 0;
+    for (int64_t at = log->start; at < copied_to && !remote_segments_next(t->segments, log, at, &at, &s);
+         at = s.valid_to)
+        if (at < copied_to) bytes += remote_share(&s, at);
+    return bytes;
+}
+
+static int64_t uncopied_bytes(struct tier *tier, const struct tier_view *view, int64_t copied_to) {
+    struct log *log = tier->replica->log;
+    struct local_segment s;
+    int64_t bytes = 0;
+
+    log_lock(log);
+    for (int64_t at = copied_to; tier_is_as_seen(tier, view) && log_local_segment(log, at, &s); at = s.end)
+        bytes += share(s.size, s.base, s.end, at, s.end);
+    log_unlock(log);
+    return bytes;
+}
+
+static void expire_uncopied(struct tier *tier, const struct tier_view *view, struct expiry *e) {
+    struct log *log = tier->replica->log;
+    struct local_segment s;
+
+    log_lock(log);
+    for (int i = 0; i < LOCAL_SEGMENTS_AT_ONCE && tier_is_as_seen(tier, view); i++) {
+        if (!log_local_segment(log, e->start, &s) || s.end > log_high_watermark(log)) break;
+        bool too_old = e->before_ms >= 0 && log_segment_is_older(log, s.base, e->before_ms, false, 0) > 0;
+        if (!expires(e, share(s.size, s.base, s.end, e->start, s.end), too_old, s.end)) break;
+    }
+    log_unlock(log);
+}
+
+/* Where the log starts once retention has been applied. */
+static int64_t retained_from(struct tiering *t, struct tier *tier, const struct tier_view *view) {
+    const struct log_config *config = &view->config;
+    struct expiry e = {.start = view->log.start, .excess = -1, .before_ms = INT64_MIN};
+    if (!config->cleanup_delete) return e.start;
+
+    int64_t copied_to = tier_copied_to(t, &view->log), from;
+    if (config->retention_ms >= 0) e.before_ms = clock_wall_ms() - config->retention_ms;
+    if (config->retention_bytes >= 0)
+        e.excess = remote_bytes(t, &view->log, copied_to) + uncopied_bytes(tier, view, copied_to) -
+                   config->retention_bytes;
+
+    struct remote_found s;
+    while (e.start < copied_to) {
+        if (remote_segments_next(t->segments, &view->log, e.start, &from, &s) || from >= copied_to)
+            return e.start;
+        if (!expires(&e, remote_share(&s, from), s.max_timestamp < e.before_ms, s.valid_to)) return e.start;
+    }
+    expire_uncopied(tier, view, &e);
+    return e.start;
+}
+
+static void move_start(struct tier *tier, const struct tier_view *view, int64_t start, const char *why) {
+    struct replica *p = tier->replica;
+    log_lock(p->log);
+    if (start > log_high_watermark(p->log)) start = log_high_watermark(p->log);
+
+    if (tier_is_as_seen(tier, view) && start > log_start_offset(p->log) &&
+        !log_delete_records(p->log, start)) {
+        LOG_INFO("tiering", "%s: the log starts at offset %lld now: %s", log_name(p->log), (long long)start,
+                 why);
+        replica_wake(p);
+    }
+    log_unlock(p->log);
+}
+
+static int apply_retention(struct tiering *t, struct tier *tier, const struct tier_view *view,
+                           struct strbuf *problem) {
+    if (retained_from(t, tier, view) == view->log.start) return 0;
+
+    int err = tiering_await_controller(t, problem);
+    if (err) return err;
+
+    /* The leader or the retention may be another by now. */
+    struct tier_view now;
+    if (tier_look(tier, &now) && now.leads && now.leader_epoch == view->leader_epoch)
+        move_start(tier, &now, retained_from(t, tier, &now), "older records have expired");
+    vec_free(&now.log);
+    return 0;
+}
+
+/* On every replica: segments below the log start go, also the active one. */
+static void delete_expired_here(struct tier *tier, const struct tier_view *view) {
+    struct log *log = tier->replica->log;
+    int64_t now = clock_wall_ms();
+
+    log_lock(log);
+    if (tier_is_as_seen(tier, view) && log_size(log) && log_start_offset(log) == log_end_offset(log))
+        log_roll(log, now);
+    log_unlock(log);
+    log_retain(log, now);
+}
+
+enum outcome tier_expire(struct tier_job *job) {
+    struct tiering *t = job->tiering;
+    struct tier *tier = job->tier;
+    struct tier_view view;
+    int64_t start = 0;
+
+    /* The log first: whatever it has deleted by then is in the metadata that is read after that. */
+    if (!tier_look(tier, &view)) return JOB_FAILED;
+    int err = metadata_read(t, &view.log.topic_id, view.log.partition, clock_mono_ns(), &job->problem);
+    if (!err) err = check_gaps(t, tier, &view.log, &start, &job->problem);
+    tier->sound_in = err ? -1 : view.leader_epoch;
+
+    if (!err && view.leads && start > view.log.start) {
+        err = tiering_await_controller(t, &job->problem);
+        if (!err) move_start(tier, &view, start, "remote storage has no older records");
+    } else if (!err && view.leads) {
+        err = apply_retention(t, tier, &view, &job->problem);
+    }
+
+    delete_expired_here(tier, &view);
+    vec_free(&view.log);
+    return err ? JOB_FAILED : JOB_DONE;
+}

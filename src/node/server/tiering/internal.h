@@ -1,0 +1,181 @@
+/* Private to tiering/. Each replica of a tiered topic is a *tier*, on which three kinds of job run. A job
+ * blocks, so each kind has threads of its own: a store that hangs holds up no retention.
+ *
+ *   job      file       where    does
+ *   expire   expire.c   all      reads the metadata; the leader moves the log start. Then the other two run
+ *   copy     copy.c     leader   copies one segment
+ *   clean    clean.c    all      deletes local segments that are copied; the leader deletes remote ones
+ *
+ * tiering.c schedules them on the part's loop. metadata.c reads and writes __remote_log_metadata, and
+ * calls.c lets a job wait for other threads and nodes. */
+#ifndef OTTLA_NODE_SERVER_TIERING_INTERNAL_H
+#define OTTLA_NODE_SERVER_TIERING_INTERNAL_H
+
+#include "base/hashmap.h"
+#include "base/io/thread.h"
+#include "base/io/worker.h"
+#include "base/random.h"
+#include "kafka/config/remote.h"
+#include "node/quota/pace.h"
+#include "node/server/tiering/report.h"
+#include "node/server/tiering/tiering.h"
+#include "node/tier/segments.h"
+
+struct peer_call;
+struct replica;
+struct shard;
+
+enum job_kind { JOB_EXPIRE, JOB_COPY, JOB_CLEAN, JOB_KINDS };
+
+/* What a job returns. */
+enum outcome {
+    JOB_DONE,
+    JOB_MORE,   /* it runs again after those that wait */
+    JOB_FAILED, /* it runs again after a pause */
+};
+
+struct tier_job {
+    struct job job;
+    struct tiering *tiering;
+    struct tier *tier; /* NULL: the sweep */
+    enum job_kind kind;
+    enum outcome outcome;
+    struct strbuf problem; /* of a run that fails; empty: it only has to wait */
+
+    /* The loop's. */
+    struct tier_job *next;
+    bool busy, again; /* queued or running; asked for meanwhile */
+    int64_t due_ms;   /* monotonic; INT64_MAX: when it is asked for */
+    int64_t pause_ms; /* after the last failure; 0: it has succeeded */
+};
+
+struct tier {
+    struct replica *replica; /* a reference */
+    struct tier_job jobs[JOB_KINDS];
+    int32_t leader_epoch; /* the loop's, like the next */
+    bool listed;          /* the last look at the replicas has found it */
+    _Atomic bool dropped; /* the replica is gone, or its topic is not tiered any more */
+
+    /* The leader epoch in which the expire job has last found the metadata whole and up to date; -1: it has
+     * not. The other jobs do nothing in any other epoch. */
+    _Atomic int32_t sound_in;
+
+    /* The copy job's. */
+    bool has_failed_copy; /* its remains must go before the next attempt */
+    struct remote_found failed_copy;
+
+    struct tier_status status; /* with the part's lock, like the next */
+    char problems[JOB_KINDS][TIER_PROBLEM_MAX];
+};
+
+struct job_queue {
+    struct workers *workers;
+    struct tier_job *first, *last;
+    int running, most;
+};
+
+struct tiering {
+    struct node *node;
+    struct replicas *replicas;
+    struct object_store *store;
+    struct remote_segments *segments;
+    struct pace copy_quota;
+    int64_t interval_ms;
+    _Atomic bool stopping;
+
+    /* The loop's. */
+    struct loop *loop; /* NULL: it has not started */
+    struct thread thread;
+    struct peers *peers;
+    struct timer tick;
+    struct mail stop_mail;
+    struct job_queue queues[JOB_KINDS];
+    struct tier_job sweep;
+    int64_t tidy_at_ms;   /* the sweep's; monotonic */
+    _Atomic bool changed; /* the metadata */
+
+    struct mutex lock;
+    struct cond wake;        /* a call has its answer, or the part stops */
+    struct hashmap tiers;    /* by replica; only the loop changes it */
+    struct hashmap counters; /* struct topic_counters, by name */
+    int64_t totals[TIER_COUNTERS];
+    struct random random;
+    bool stopped; /* the loop starts no more jobs */
+
+    /* metadata.c */
+    struct rwlock topic_lock; /* of the rest; held for reading while a shard is in use */
+    struct uuid topic_id;
+    int64_t topic_seen_at; /* the offset of the image that has told its id */
+    struct shard *shards;
+    int32_t shards_n;
+};
+
+/* ---- the jobs ---- */
+
+enum outcome tier_expire(struct tier_job *job);
+enum outcome tier_copy(struct tier_job *job);
+enum outcome tier_clean(struct tier_job *job);
+enum outcome tiering_sweep(struct tier_job *job);
+
+/* ---- tier.c: what the jobs share ---- */
+
+/* A replica at one moment. */
+struct tier_view {
+    struct lineage log; /* vec_free */
+    struct log_config config;
+    int32_t leader_epoch;
+    bool leads;
+};
+/* false: its log cannot be used now, or is not tiered. */
+bool tier_look(struct tier *tier, struct tier_view *view);
+/* Is it still as the view says: open, tiered, and in that leader epoch? With the log's lock. */
+bool tier_is_as_seen(struct tier *tier, const struct tier_view *view);
+/* The same, but it takes the lock. */
+bool tier_still_leads(struct tier *tier, const struct tier_view *view);
+/* The first offset from the local start on that the store does not have. */
+int64_t tier_copied_to(struct tiering *t, const struct lineage *log);
+/* Brings tier->status up to date. */
+void tier_measure(struct tiering *t, struct tier *tier);
+
+/* Each returns 0, or an error with a line in *problem. */
+
+/* Makes the store's folder, unless segments are known to be there. */
+int tiering_prepare_store(struct tiering *t, struct strbuf *problem);
+/* Does the store have all objects of the segment, with the right sizes? */
+int tiering_confirm_objects(struct tiering *t, const struct remote_found *segment, struct strbuf *problem);
+int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *problem);
+/* Announces the deletion, deletes the objects, and says that they are gone. */
+int tiering_delete_segment(struct tiering *t, const struct remote_partition *of,
+                           const struct remote_found *segment, struct strbuf *problem);
+
+struct remote_partition tier_partition(const struct tier *tier);
+void tiering_count(struct tiering *t, const char *topic, enum tier_counter counter, int64_t amount);
+
+/* ---- metadata.c; on a job's thread. Errors as above; the line is empty if a short wait will do. ---- */
+
+/* Reads the shard of a partition to its end, unless a read that began at or after `since_ns` (monotonic) has.
+ * It has the topic created if there is none. */
+int metadata_read(struct tiering *t, const struct uuid *topic_id, int32_t partition, int64_t since_ns,
+                  struct strbuf *problem);
+/* Commits a record, and reads it back. After an error it may be committed or not. */
+int metadata_write(struct tiering *t, const struct remote_segment *record, struct strbuf *problem);
+/* Reads the shards that this node leads, and forgets those that it does not need. */
+void metadata_read_led(struct tiering *t);
+bool metadata_leads_shard_of(struct tiering *t, const struct uuid *topic_id, int32_t partition);
+void metadata_free(struct tiering *t);
+
+/* ---- calls.c; on a job's thread. They end soon after the part begins to stop. ---- */
+
+/* false: the part stops. */
+bool tiering_pause(struct tiering *t, int64_t ms);
+/* Sends the call, and waits. `take` runs on the loop if there is a response. 0, or an error of peers.h. */
+int tiering_ask_peer(struct tiering *t, const struct peer_call *call,
+                     void (*take)(void *arg, const void *response), void *arg);
+/* Appends a batch to a replica that this node leads, and waits for the commit. 0 or a Kafka error code. */
+int16_t tiering_append_here(struct tiering *t, struct replica *replica, uint8_t *batch, size_t len);
+/* Waits until this node's image has all that the controller had committed when the call began. Whoever
+ * deletes something calls this first: a node that is cut off may have lost its leadership, or may not know
+ * of a new topic or a longer retention. */
+int tiering_await_controller(struct tiering *t, struct strbuf *problem);
+
+#endif

@@ -1,0 +1,202 @@
+/* What the jobs share: a look at the replica, its figures, and the steps that touch the store. */
+#include <stdio.h>
+
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/objects/store.h"
+#include "base/mem.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/node.h"
+#include "node/server/tiering/internal.h"
+#include "node/storage/damage.h"
+
+/* ---- the replica ---- */
+
+struct remote_partition tier_partition(const struct tier *tier) {
+    const struct replica *p = tier->replica;
+    struct remote_partition partition = {.topic_id = p->topic->id, .partition = p->index};
+    snprintf(partition.topic, sizeof partition.topic, "%s", p->topic->name);
+    return partition;
+}
+
+/* With the log's lock. A log that waits for a repair may be wrong about its epochs. */
+static bool open_log(struct tier *tier) {
+    struct replica *p = tier->replica;
+    if (tier->dropped || p->deleted || !log_config(p->log)->remote_storage) return false;
+    return !replica_open(p, clock_wall_ms()) && !log_is_incomplete(p->log);
+}
+
+bool tier_look(struct tier *tier, struct tier_view *view) {
+    struct replica *p = tier->replica;
+    *view = (struct tier_view){.leader_epoch = -1};
+    if (replica_recovers(p)) return false;
+
+    log_lock(p->log);
+    bool usable = open_log(tier);
+    if (usable) {
+        log_lineage(p->log, &view->log);
+        view->log.topic_id = p->topic->id;
+        view->config = *log_config(p->log);
+        view->leader_epoch = p->leader_epoch;
+        view->leads = replica_leads(p);
+    }
+    log_unlock(p->log);
+    return usable;
+}
+
+bool tier_is_as_seen(struct tier *tier, const struct tier_view *view) {
+    const struct replica *p = tier->replica;
+    return open_log(tier) && p->leader_epoch == view->leader_epoch && replica_leads(p) == view->leads;
+}
+
+bool tier_still_leads(struct tier *tier, const struct tier_view *view) {
+    log_lock(tier->replica->log);
+    bool leads = view->leads && tier_is_as_seen(tier, view);
+    log_unlock(tier->replica->log);
+    return leads;
+}
+
+int64_t tier_copied_to(struct tiering *t, const struct lineage *log) {
+    return remote_segments_reach(t->segments, log, log->local_start);
+}
+
+/* ---- figures ---- */
+
+static int64_t percent(int64_t bytes, int64_t limit) {
+    return limit > 0 ? (int64_t)((double)bytes * 100 / (double)limit) : 0;
+}
+
+/* With the log's lock. */
+static void measure_lag(struct log *log, const struct tier_view *view, int64_t copied_to,
+                        struct tier_status *status) {
+    struct local_segment s;
+    int64_t *figures = status->figures, uncopied = 0;
+    figures[TIER_COPY_LAG_BYTES] = figures[TIER_COPY_LAG_SEGMENTS] = 0;
+
+    for (int64_t offset = copied_to; log_local_segment(log, offset, &s); offset = s.end) {
+        uncopied += s.size;
+        if (s.active || view->config.remote_copy_disable) continue;
+        if (!figures[TIER_COPY_LAG_SEGMENTS]++)
+            status->waiting_since_ms = log_segment_written_ms(log, s.base);
+        figures[TIER_COPY_LAG_BYTES] += s.size;
+    }
+
+    int64_t kept = figures[TIER_REMOTE_BYTES] + uncopied;
+    figures[TIER_RETENTION_PERCENT] = percent(kept, view->config.retention_bytes);
+    figures[TIER_LOCAL_RETENTION_PERCENT] = percent(log_size(log), view->config.local_retention_bytes);
+}
+
+void tier_measure(struct tiering *t, struct tier *tier) {
+    struct log *log = tier->replica->log;
+    struct tier_view view;
+    struct remote_totals totals;
+    if (!tier_look(tier, &view)) return;
+
+    struct tier_status status = {.waiting_since_ms = -1, .leads = view.leads};
+    for (int i = 0; i < TIER_FIGURES; i++) status.figures[i] = -1;
+    status.figures[TIER_LOCAL_START] = view.log.local_start;
+
+    bool ready = remote_segments_ready(t->segments, &view.log.topic_id, view.log.partition);
+    int64_t copied_to = tier_copied_to(t, &view.log);
+    if (ready) {
+        remote_segments_survey(t->segments, &view.log, 0, NULL, &totals);
+        status.figures[TIER_REMOTE_BYTES] = totals.bytes;
+        status.figures[TIER_REMOTE_SEGMENTS] = totals.count;
+        status.figures[TIER_DELETE_LAG_BYTES] = totals.obsolete_bytes;
+        status.figures[TIER_DELETE_LAG_SEGMENTS] = totals.obsolete_count;
+    }
+
+    log_lock(log);
+    bool valid = tier_is_as_seen(tier, &view);
+    status.figures[TIER_LOCAL_BYTES] = log_size(log);
+    if (valid && ready) measure_lag(log, &view, copied_to, &status);
+    log_unlock(log);
+    vec_free(&view.log);
+
+    mutex_lock(&t->lock);
+    if (valid) tier->status = status;
+    mutex_unlock(&t->lock);
+}
+
+void tiering_count(struct tiering *t, const char *topic, enum tier_counter counter, int64_t amount) {
+    mutex_lock(&t->lock);
+    struct topic_counters *counters = hashmap_get(&t->counters, topic, strlen(topic));
+    if (counters) counters->counts[counter] += amount;
+    t->totals[counter] += amount;
+    mutex_unlock(&t->lock);
+}
+
+/* ---- the store ---- */
+
+int tiering_prepare_store(struct tiering *t, struct strbuf *problem) {
+    return remote_segments_any_copied(t->segments) ? 0 : object_store_prepare(t->store, problem);
+}
+
+static int confirm_size(struct tiering *t, const char *name, int64_t expected, struct strbuf *problem) {
+    int64_t size;
+    int err = object_store_size(t->store, name, &size, problem);
+    if (err || size == expected) return err;
+
+    strbuf_addf(problem, "%s has %lld bytes in the store, and should have %lld", name, (long long)size,
+                (long long)expected);
+    return OE_CORRUPT;
+}
+
+int tiering_confirm_objects(struct tiering *t, const struct remote_found *segment, struct strbuf *problem) {
+    char name[REMOTE_NAME_MAX];
+    struct remote_manifest manifest;
+    struct strbuf text;
+    strbuf_init(&text, REMOTE_MANIFEST_MAX);
+
+    int err =
+        object_store_get_all(t->store, remote_name(segment->key, REMOTE_MANIFEST, name), &text, problem);
+    if (!err && (err = remote_manifest_parse(strbuf_str(&text), text.len, &manifest, problem)))
+        strbuf_addf(problem, " (%s)", name);
+    strbuf_free(&text);
+
+    if (!err) err = confirm_size(t, remote_name(segment->key, REMOTE_LOG, name), segment->size, problem);
+    if (!err)
+        err = confirm_size(t, remote_name(segment->key, REMOTE_INDEXES, name), remote_indexes_size(&manifest),
+                           problem);
+
+    if (err == OE_NOTFOUND) {
+        strbuf_reset(problem);
+        strbuf_addf(problem, "the store does not have %s, which was copied; check ottla.remote.storage.url",
+                    name);
+    }
+    return err;
+}
+
+/* The manifest goes first: while it is there, the segment is whole. */
+int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *problem) {
+    char name[REMOTE_NAME_MAX];
+    int err = 0;
+    for (int object = REMOTE_MANIFEST; object >= 0 && !err; object--)
+        err = object_store_delete(t->store, remote_name(key, (enum remote_object)object, name), problem);
+    return err;
+}
+
+int tiering_delete_segment(struct tiering *t, const struct remote_partition *of,
+                           const struct remote_found *segment, struct strbuf *problem) {
+    char usual[REMOTE_KEY_MAX];
+    struct remote_segment record = {.topic = of->topic,
+                                    .topic_id = of->topic_id,
+                                    .partition = of->partition,
+                                    .id = segment->id,
+                                    .start_offset = segment->start_offset,
+                                    .broker_id = t->node->id,
+                                    .event_ms = clock_wall_ms(),
+                                    .state = REMOTE_DELETE_STARTED};
+    if (strcmp(remote_key(&record, usual), segment->key) != 0) record.key = segment->key;
+    tiering_count(t, of->topic, TIER_DELETE_REQUESTS, 1);
+
+    int err = segment->state == REMOTE_DELETE_STARTED ? 0 : metadata_write(t, &record, problem);
+    if (!err) err = tiering_delete_objects(t, segment->key, problem);
+
+    record.state = REMOTE_DELETE_FINISHED;
+    record.event_ms = clock_wall_ms();
+    if (!err) err = metadata_write(t, &record, problem);
+    if (err) tiering_count(t, of->topic, TIER_DELETE_ERRORS, 1);
+    return err;
+}
