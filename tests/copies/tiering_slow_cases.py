@@ -1,0 +1,318 @@
+#!/usr/bin/env python3
+"""Copying to tiered storage when things go wrong: kills, stores that fail, lost metadata, damage, changes of the leader."""
+
+import contextlib
+import os
+import signal
+import tempfile
+import threading
+import time
+
+from lib import records, s3, tiering
+from lib.broker import free_port
+from lib.case import case, check, equal, main, wait_for
+from lib.http_mock import response
+from lib.nodes import Nodes
+from lib.tiering import BATCH_BYTES, Partition, configure, events, objects, read_folder, start, stop, tiered, value_of
+
+os.environ.update(AWS_ACCESS_KEY_ID=s3.KEY_ID, AWS_SECRET_ACCESS_KEY=s3.SECRET, AWS_REGION=s3.REGION, AWS_EC2_METADATA_DISABLED="true")
+QUICK_ELECTIONS = {"broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 300, "replica_lag_time_max_ms": 3000}
+
+
+@contextlib.contextmanager
+def tiered_on_mock(count=1, **more):
+    """Gives the nodes and the mock. mock.meddle(request, serve) answers in its place."""
+    with s3.S3Mock() as mock:
+        serve = mock.answer
+        mock.meddle = None
+        mock.answer = lambda request: (mock.meddle or (lambda _, usual: usual()))(request, lambda: serve(request))
+        with tiered(count, f"s3://{s3.BUCKET}/tier", ottla_remote_storage_s3_endpoint=mock.url, **more) as nodes:
+            yield nodes, mock
+
+
+def kill_at(mock, node, method, suffix, done):
+    """Kills the node at its next such request, which is carried out or not."""
+
+    def meddle(request, serve):
+        if request.method != method or not request.target.endswith(suffix):
+            return serve()
+        mock.meddle = None
+        node.signal(signal.SIGKILL)
+        return serve() if done else response(500)
+
+    mock.meddle = meddle
+
+
+@case(needs=(), seconds=300)
+def kills_at_every_step():
+    with tiered_on_mock() as (nodes, mock):
+        node, p = nodes[1], Partition(nodes)
+        p.write(1)
+        steps = [(suffix, done) for suffix in (".log", ".indexes", ".rsm-manifest") for done in (False, True)]
+
+        for n, (suffix, done) in enumerate(steps, 1):
+            equal(configure(node, "t", remote_log_copy_disable="true", local_retention_bytes=-2), 0, "pausing")
+            p.write(2)
+            kill_at(mock, node, "PUT", suffix, done)
+            with contextlib.suppress(TypeError):  # the answer may not come
+                configure(node, "t", remote_log_copy_disable="false", local_retention_bytes=1)
+            node.ended()
+            p.check_nothing_lost(node, lambda: dict(mock.objects), 2 * n + 1)
+            start(node)
+            p.wait_until(localStartOffset=2 * n, remoteSegments=n)
+            equal((p.start(), len(mock.objects)), (0, 3 * n), f"the start and the objects after a kill at {suffix}")
+
+        for n, (suffix, done) in enumerate(steps, 1):
+            kill_at(mock, node, "DELETE", suffix, done)
+            with contextlib.suppress(TypeError, AttributeError):
+                p.delete_records(2 * n)
+            node.ended()
+            start(node)
+            p.wait_until(remoteSegments=6 - n, problem=None)
+            wait_for(lambda n=n: p.start() == 2 * n, "the start to be where it was")
+            equal(len(mock.objects), 3 * (6 - n), f"the objects after a kill at {suffix}")
+            p.check_nothing_lost(node, lambda: dict(mock.objects), 13, 2 * n)
+
+
+@case(needs=(), seconds=300)
+def a_store_that_is_away():
+    with tiered_on_mock() as (nodes, mock):
+        node, p = nodes[1], Partition(nodes)
+        p.write(3)
+        p.wait_until(localStartOffset=2)
+
+        mock.meddle = lambda request, serve: response(403) if request.method in ("PUT", "DELETE") else serve()
+        p.write(6)
+        p.wait_for_problem("403")
+        p.wait_until(localStartOffset=2, copyLagSegments=3, copyLagBytes=6 * BATCH_BYTES)
+        wait_for(lambda: sum(r.method == "DELETE" for r in mock.requests) > 5, "more attempts", 60)
+        equal([e.state for e in events(nodes, "t")], [0, 1, 0, 2], "the metadata while attempts fail")
+
+        # KAFKA-19952: what has expired leaves the disk all the same. KAFKA-17062: the failed copy does not count.
+        equal(configure(node, "t", retention_bytes=5 * BATCH_BYTES), 0, "a retention")
+        wait_for(lambda: p.local_bases(node) == [4, 6, 8], "expired segments to go")
+        equal(p.start(), 4, "the start")
+
+        mock.meddle = None
+        p.wait_until(localStartOffset=8, remoteSegments=2, problem=None)
+        equal(len(mock.objects), 6, "the objects")
+        p.check_nothing_lost(node, lambda: dict(mock.objects), 9, 4)
+
+
+@case(needs=(), seconds=300)
+def an_upload_that_is_never_answered():
+    over, held = threading.Event(), []
+
+    def hold_first_topic(request, serve):
+        if request.method != "PUT" or "/stuck-" not in request.target:
+            return serve()
+        held.append(request)
+        over.wait()
+        return response(500)
+
+    with tiered_on_mock() as (nodes, mock):
+        node, stuck, other = nodes[1], Partition(nodes, "stuck"), Partition(nodes, "other")
+        mock.meddle = hold_first_topic
+        stuck.write(3)
+        wait_for(lambda: held, "the upload")
+        other.write(3)
+        other.wait_until(localStartOffset=2)
+        stuck.write(2)
+        stop(node)
+
+        start(node)
+        wait_for(lambda: len(held) > 1, "the next upload")
+        mock.meddle = None
+        stuck.wait_until(localStartOffset=4, remoteSegments=2)
+        over.set()
+
+
+@case(needs=(), seconds=120)
+def a_wrong_store_deletes_nothing():
+    with tiered() as nodes:
+        node, p = nodes[1], Partition(nodes, local_retention_bytes=-2)
+        p.write(5)
+        p.wait_until(remoteSegments=2, copyLagSegments=0)
+        wrong = nodes.store + "-wrong"
+        os.makedirs(os.path.join(wrong, "something"))
+
+        for url in (wrong, wrong + "-missing"):
+            stop(node)
+            start(node, ottla_remote_storage_url=f"file://{url}")
+            p.write(2)
+            equal(configure(node, "t", local_retention_bytes=1), 0, "a short local retention")
+            p.wait_for_problem("ottla.remote.storage.url" if url == wrong else "-missing")
+            equal((p.start(), p.local_bases(node)[0], objects(url)), (0, 0, []), "the start, the first segment, the objects")
+
+        stop(node)
+        start(node, ottla_remote_storage_url=f"file://{nodes.store}")
+        p.wait_until(localStartOffset=8, problem=None)
+        p.check_nothing_lost(node, lambda: read_folder(nodes.store), 9)
+
+
+@case(needs=(), seconds=120)
+def lost_metadata_deletes_nothing():
+    with tiered() as nodes:
+        node, p = nodes[1], Partition(nodes)
+        p.write(5)
+        p.wait_until(localStartOffset=4)
+        before = objects(nodes.store)
+
+        tiering.delete_topic(node, tiering.METADATA)
+        p.wait_for_problem("has lost records")
+        check(node.says("__remote_log_metadata was deleted"), "the log does not say it")
+        equal(configure(node, "t", retention_bytes=1), 0, "a short retention")
+        p.write(4)
+        stop(node)
+        start(node)
+        p.wait_for_problem("has lost records")
+        equal((p.start(), p.local_bases(node), objects(nodes.store)), (0, [4, 6, 8], before), "the log and the store")
+
+        equal(configure(node, "t", retention_bytes=-1), 0, "no retention")
+        p.delete_records(4)
+        p.wait_until(localStartOffset=8, problem=None)
+        check(set(before) < set(objects(nodes.store)), "objects that the metadata does not list were deleted")
+
+
+@case(needs=(), seconds=300)
+def damage_is_repaired_before_it_is_copied():
+    with tiered(3, **QUICK_ELECTIONS) as nodes:
+        p = Partition(nodes, replicas=(1, 2), remote_log_copy_disable="true", local_retention_bytes=-2)
+        p.write(7)
+        with open(p.files(nodes[1])[1], "r+b") as f:
+            f.seek(200)
+            f.write(b"rot")
+        os.remove(p.files(nodes[1], "snapshot")[0])
+
+        equal(configure(nodes[1], "t", remote_log_copy_disable="false", local_retention_bytes=1), 0, "copying")
+        for node in (nodes[1], nodes[2]):
+            p.wait_until(node, localStartOffset=6)
+        equal(tiering.stored_values(read_folder(nodes.store)), {o: value_of(o) for o in range(6)}, "the records in the store")
+
+
+@case(needs=(), seconds=300)
+def leaders_change():
+    with tiered(3, **QUICK_ELECTIONS) as nodes:
+        p = Partition(nodes, replicas=(1, 2, 3), local_retention_bytes=8 * BATCH_BYTES)
+        shards = wait_for(lambda: nodes[1].partitions(tiering.METADATA), "the metadata topic")
+        equal([len(shard["replicaNodes"]) for shard in shards], [3, 3, 3], "its replicas")
+
+        for _ in range(3):
+            p.write(5)
+            leader = p.leader()
+            leader.kill()
+            p.write(2)
+            start(leader)
+            nodes.in_sync(leader, "t", 3)
+            nodes.in_sync(leader, tiering.METADATA, 3)
+
+        equal(configure(nodes[1], "t", local_retention_bytes=1), 0, "a short local retention")
+        for node in nodes.all:
+            p.wait_until(node, localStartOffset=20, problem=None)
+            p.check_nothing_lost(node, lambda: read_folder(nodes.store), 21)
+        equal(p.start(), 0, "the start")
+
+        # Nobody who leads the partition hears of the deletion.
+        alone = Partition(nodes, "alone", replicas=(3,))
+        alone.write(3)
+        alone.wait_until(localStartOffset=2)
+        stop(nodes[3])
+        tiering.delete_topic(nodes[1], "alone")
+        wait_for(lambda: not objects(nodes.store, "alone"), "the sweep", 60)
+
+
+@case(needs=(), seconds=300)
+def an_unclean_election():
+    with tiered(3, **QUICK_ELECTIONS) as nodes:
+        p = Partition(nodes, replicas=(1, 2), unclean_leader_election_enable="true", local_retention_bytes=-2)
+        p.write(3)
+        stop(nodes[2])
+        for _ in range(6):
+            p.produce(records.batch([b"%-400s" % b"lost"]))
+        p.wait_until(remoteSegments=4, copyLagSegments=0)
+
+        nodes[1].freeze()
+        start(nodes[2])
+        wait_for(lambda: nodes[2].leads("t", [0]), "the unclean election", 120)
+        nodes[1].kill()
+        p.write(6)
+        equal(configure(nodes[2], "t", local_retention_bytes=1), 0, "a short local retention")
+        p.wait_until(localStartOffset=8)
+        stored = {name: data for name, data in read_folder(nodes.store).items() if name.endswith(".log") and b"lost" not in data}
+        offsets = {offset for data in stored.values() for offset, *_ in records.records_of(data)}
+        equal(sorted(offsets), list(range(8)), "the new leader's records in the store")
+
+        # KAFKA-16511: retention goes on, and takes the other history with it.
+        p.delete_records(8)
+        wait_for(lambda: not objects(nodes.store), "all objects to go", 60)
+
+
+@case(needs=(), seconds=300)
+def nothing_expires_without_the_controller():
+    with tiered(3, **QUICK_ELECTIONS) as nodes:
+        p = Partition(nodes, retention_ms=3_600_000)
+        p.write(3, now=int(time.time() * 1000) - 3_600_000 + 20_000)
+        p.wait_until(localStartOffset=2)
+        for node in nodes.all[1:]:
+            node.freeze()
+
+        wait_for(lambda: nodes[1].says("nothing is deleted until") or nodes[1].says("cannot be read"), "the refusal", 120)
+        equal((p.start(), len(objects(nodes.store))), (0, 3), "the start and the objects")
+        for node in nodes.all[1:]:
+            node.signal(signal.SIGCONT)
+        wait_for(lambda: not objects(nodes.store), "the retention", 120)
+
+
+@case(needs=(), seconds=120)
+def the_quota_delays_copies():
+    with tiered(remote_log_manager_copy_max_bytes_per_second=1) as nodes:
+        p = Partition(nodes)
+        p.write(7)
+        p.wait_until(remoteSegments=1, copyLagSegments=2, localStartOffset=2)
+        equal(configure(nodes[1], "", 4, remote_log_manager_copy_max_bytes_per_second=1 << 30), 0, "raising the quota")
+        p.wait_until(localStartOffset=6)
+
+
+@case(needs=(), seconds=120)
+def brokers_with_logins_and_acls():
+    login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="broker" password="secret" user_broker="secret";'
+    ports = [free_port() for _ in range(2)]
+    with tempfile.TemporaryDirectory() as store:
+        nodes = Nodes(tiering.BOTH, "broker")
+        for node, port in zip(nodes.all, ports):
+            controller = f",CONTROLLER://{node.controller}" if "controller" in node.roles else ""
+            values = {
+                **tiering.settings(f"file://{store}/s"),
+                "listeners": f"PLAINTEXT://{node.bootstrap},INSIDE://127.0.0.1:{port}{controller}",
+                "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,INSIDE:SASL_PLAINTEXT",
+                "inter.broker.listener.name": "INSIDE",
+                "sasl.enabled.mechanisms": "PLAIN",
+                "sasl.mechanism.inter.broker.protocol": "PLAIN",
+                "listener.name.inside.plain.sasl.jaas.config": login,
+                "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                "super.users": "User:broker;User:ANONYMOUS",
+            }
+            with open(node.properties, "a", encoding="utf-8") as out:
+                out.writelines(f"\n{key}={value}" for key, value in values.items())
+
+        with nodes:
+            p = Partition(nodes, replicas=(2, 1))
+            p.write(5)
+            for node in nodes.all:
+                p.wait_until(node, localStartOffset=4)
+            p.delete_records(2)
+            p.wait_until(remoteSegments=1, problem=None)
+
+
+@case(needs=(), seconds=400)
+def seaweedfs():
+    with s3.seaweedfs() as url, tiered(1, f"s3://{s3.BUCKET}/a/b", ottla_remote_storage_s3_endpoint=url) as nodes:
+        p = Partition(nodes)
+        p.write(5)
+        p.wait_until(localStartOffset=4, remoteSegments=2, problem=None)
+        equal(s3.ask(url, "GET").count(b"<Key>a/b/t-"), 6, "the objects")
+        tiering.delete_topic(nodes[1], "t")
+        wait_for(lambda: b".log<" not in s3.ask(url, "GET"), "the objects to go", 60)
+
+
+main()
