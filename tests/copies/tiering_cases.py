@@ -47,7 +47,7 @@ def segments_are_copied_and_leave_the_disk():
         describe = [ottla_binary(), "topic", "describe", "t", "-b", nodes[1].bootstrap]
         tier = json.loads(run([*describe, "--json"]))[0]["partitions"][0]["tier"]
         equal((tier["localStart"], tier["remoteBytes"], tier["problems"]), (6, 6 * BATCH_BYTES, []), "topic describe")
-        check("LOCAL START" in run(describe).decode(), "topic describe has no table of tiered storage")
+        check("LOCAL START" in run(describe), "topic describe has no table of tiered storage")
 
 
 @case(needs=())
