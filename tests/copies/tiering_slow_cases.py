@@ -9,8 +9,8 @@ import threading
 import time
 
 from lib import records, s3, tiering
-from lib.broker import free_port
-from lib.case import case, check, equal, main, wait_for
+from lib.broker import free_port, ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
 from lib.http_mock import response
 from lib.nodes import Nodes
 from lib.tiering import BATCH_BYTES, Partition, configure, events, objects, read_folder, start, stop, tiered, value_of
@@ -173,6 +173,15 @@ def lost_metadata_deletes_nothing():
         p.wait_until(localStartOffset=8, problem=None)
         check(set(before) < set(objects(nodes.store)), "objects that the metadata does not list were deleted")
 
+        # They do not count against a later gap.
+        stop(node)
+        start(node)
+        p.delete_records(6)
+        p.wait_until(remoteSegments=1)
+        node.kill()
+        start(node)
+        wait_for(lambda: p.start() == 6, "the start to be where it was")
+
 
 @case(needs=(), seconds=300)
 def damage_is_repaired_before_it_is_copied():
@@ -188,6 +197,26 @@ def damage_is_repaired_before_it_is_copied():
         for node in (nodes[1], nodes[2]):
             p.wait_until(node, localStartOffset=6)
         equal(tiering.stored_values(read_folder(nodes.store)), {o: value_of(o) for o in range(6)}, "the records in the store")
+
+
+@case(needs=(), seconds=120)
+def the_store_stands_in_for_a_damaged_segment():
+    with tiered() as nodes:
+        node, p = nodes[1], Partition(nodes, local_retention_bytes=-2, file_delete_delay_ms=0)
+        p.write(7)
+        p.wait_until(remoteSegments=3, copyLagSegments=0)
+        with open(p.files(node)[1], "r+b") as f:
+            f.seek(200)
+            f.write(b"rot")
+
+        node.ask("ScrubLogs", 0, start=True)
+        p.wait_until(localStartOffset=4)
+        equal(node.ask("ScrubLogs", 0, start=False)["ranges"], [], "damage and losses")
+        p.check_nothing_lost(node, lambda: read_folder(nodes.store), 7)
+
+        wait_for(lambda: not p.files(node, "deleted"), "the files to be deleted", 60)
+        stop(node)
+        run([ottla_binary(), "log", "verify", os.path.join(node.data, "t-0")])
 
 
 @case(needs=(), seconds=300)

@@ -121,6 +121,17 @@ int remote_manifest_parse(const char *text, size_t len, struct remote_manifest *
     return err;
 }
 
+int64_t remote_manifest_end_offset(const char *text, size_t len) {
+    struct arena arena;
+    int64_t end = INT64_MAX;
+    arena_init(&arena, TREE_MAX);
+
+    const struct jvalue *root = jvalue_load(text, len, (struct jvalue_rules){0}, &arena, NULL);
+    jvalue_integer(jvalue_get(jvalue_get(root, "remoteLogSegmentMetadata"), "endOffset"), 0, INT64_MAX, &end);
+    arena_free(&arena);
+    return end;
+}
+
 int64_t remote_indexes_size(const struct remote_manifest *manifest) {
     int64_t size = 0;
     for (int i = 0; i < REMOTE_INDEX_KINDS; i++) {

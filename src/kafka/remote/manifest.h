@@ -33,6 +33,9 @@ void remote_manifest_print(const struct remote_manifest *manifest, const struct 
 int remote_manifest_parse(const char *text, size_t len, struct remote_manifest *manifest,
                           struct strbuf *error);
 
+/* The last offset of its segment; INT64_MAX: the text does not say. */
+int64_t remote_manifest_end_offset(const char *text, size_t len);
+
 /* The bytes that the .indexes must have. */
 int64_t remote_indexes_size(const struct remote_manifest *manifest);
 

@@ -1,5 +1,5 @@
-/* A segment in remote storage, as Kafka describes it (RemoteLogSegmentMetadata, KIP-405), and the names of its
- * three objects as Aiven's plug-in makes them:
+/* A segment in remote storage, as Kafka describes it (RemoteLogSegmentMetadata, KIP-405), and the names of
+ * its three objects as Aiven's plug-in makes them:
  *
  *     TOPIC-TOPICID/PARTITION/00000000000000001234-SEGMENTID.log            the segment as it is
  *                                                           .indexes        manifest.h
@@ -59,7 +59,7 @@ char *remote_name(const char *key, enum remote_object object, char name[REMOTE_N
 bool remote_name_parse(const char *name, enum remote_object object, int64_t *start_offset, struct uuid *id);
 
 enum { REMOTE_TAG_KEY = 2 };
-/* The key that the plug-in has noted in a record's customMetadata, borrowed from it; null if there is none. */
+/* The key that the plug-in has noted in a record's customMetadata, borrowed from it; or null. */
 struct kstr remote_custom_key(const uint8_t *custom, size_t len);
 
 #endif

@@ -2,7 +2,7 @@
  * taken on trust:
  *
  *   the batches                each is verified, whoever wrote it
- *   offset index, time index   are made anew from the batches: their files have no checksums
+ *   offset index, time index   are rebuilt from the batches: their files have no checksums
  *   transaction index          is compared with the batches, as the scrubber does
  *   producers' snapshot        has a checksum. If it is missing or damaged, it is made from the one before
  *

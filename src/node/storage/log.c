@@ -77,7 +77,7 @@ struct log *log_new(struct logdir *d, const char *name, const struct log_config 
     l->topic_len = topic_len;
     l->partition = partition;
     l->latest_epoch = -1;
-    l->clean_point = l->oldest = l->remote_start = -1;
+    l->clean_point = l->oldest = l->remote_start = l->copied_to = -1;
     l->flush_asked = INT64_MAX;
     l->cut_offset = l->clean_seen_end = -1;
     l->future = name[topic_len] && strchr(name + topic_len, '.') != NULL;

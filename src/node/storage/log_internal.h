@@ -111,6 +111,7 @@ struct log {
     struct uuid topic_id;
     int64_t start, end, high_watermark, recovery_point, last_used, size;
     int64_t remote_start;    /* the log start, if it lies below `start`, the local one (tiered.h); or −1 */
+    int64_t copied_to;       /* log_set_copied_to; −1: not known */
     int64_t written;         /* until it is opened: the end that it certainly had; 0: not known */
     int64_t decided;         /* a killed process had no transaction open that began below it; or 0 */
     int64_t closed_unsynced; /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */

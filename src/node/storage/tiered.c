@@ -34,10 +34,17 @@ static void move_local_start(struct log *l, int64_t log_start, int64_t local_sta
     if (!l->config->remote_storage) l->all_local = true;
 }
 
+void log_set_copied_to(struct log *l, int64_t offset) { l->copied_to = offset; }
+
+/* An incomplete log drops nothing, so it must not wait for that. */
+bool log_may_be_copied(const struct log *l, int64_t offset) {
+    return l->config->remote_storage && !log_is_incomplete(l) && (l->copied_to < 0 || offset < l->copied_to);
+}
+
 /* ---- starting over ---- */
 
-/* The log is empty, and ends at its start. Until its new segment is made, a crash leaves it so: recovery drops
- * epochs and snapshots that lie beyond the end. */
+/* The log is empty, and ends at its start. Until its new segment is made, a crash leaves it so: recovery
+ * drops epochs and snapshots that lie beyond the end. */
 static int skip_to_local_start(struct log *l, const struct lineage *lineage, const uint8_t *snapshot,
                                size_t len, int64_t now_ms) {
     struct log_open *o = l->open;

@@ -50,6 +50,12 @@ int log_export_segment(struct log *l, int64_t offset, const _Atomic bool *cancel
                        struct segment_export *x);
 void segment_export_free(struct segment_export *x);
 
+/* Remote storage has the local records below this offset. [locked] */
+void log_set_copied_to(struct log *l, int64_t offset);
+/* Is a damaged record there, or may it be? Then it must not be given up: its segment is about to be dropped
+ * instead. [locked] */
+bool log_may_be_copied(const struct log *l, int64_t offset);
+
 /* ---- retention ---- */
 
 struct local_segment {

@@ -96,8 +96,8 @@ struct remote_partitions {
 };
 /* Appends the partitions that have segments. */
 void remote_segments_partitions(struct remote_segments *all, struct remote_partitions *partitions);
-/* Takes the partitions, without their names, in which remote_segments_find_in_epoch has found nothing since the
- * last call: the cache may be behind. Overwrites *partitions. */
+/* Takes the partitions, without their names, in which remote_segments_find_in_epoch has found nothing since
+ * the last call: the cache may be behind. Overwrites *partitions. */
 void remote_segments_take_missed(struct remote_segments *all, struct remote_partitions *partitions);
 
 /* ---- for the follower of the topic; a *shard* is one of its partitions ---- */

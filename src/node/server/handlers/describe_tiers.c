@@ -1,6 +1,6 @@
-/* DescribeTiers, a request of ottla's own: how tiered storage is doing for this broker's replicas of the named
- * topics, or of all (node/server/tiering/report.h). A figure that is not known yet is -1. copyLagMs is the age
- * of the oldest closed segment that is not copied, or 0.
+/* DescribeTiers, a request of ottla's own: how tiered storage is doing for this broker's replicas of the
+ * named topics, or of all (node/server/tiering/report.h). A figure that is not known yet is -1. copyLagMs is
+ * the age of the oldest closed segment that is not copied, or 0.
  *
  * It needs Describe on the cluster, as DescribeLogDirs does: a problem may name the store. */
 #include "node/server/handlers/handlers.h"
@@ -59,7 +59,7 @@ void handle_describe_tiers(struct request *r, const struct describe_tiers_reques
     struct describe_tiers_response *out = request_alloc(r, sizeof *out);
     describe_tiers_response_init(out);
 
-    /* `ottla topic describe` asks for any user, who has then done nothing that is worth an entry in the log. */
+    /* `ottla topic describe` asks for any user, so a denial is not worth an entry in the log. */
     if (!access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)))
         out->error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
 

@@ -15,6 +15,7 @@
 #include "node/replica/replicas.h"
 #include "node/server/partitions/copies.h"
 #include "node/storage/repair.h"
+#include "node/storage/tiered.h"
 
 enum {
     FETCH_BYTES = 4 << 20,
@@ -141,6 +142,11 @@ static bool give_up_some(struct attempt *a) {
     bool deleted = false;
     if (a->unmatched && !a->obstacle[0])
         snprintf(a->obstacle, sizeof a->obstacle, "its leader has not answered a fetch yet");
+
+    log_lock(a->replica->log);
+    if (log_may_be_copied(a->replica->log, repair_next(a->repair)))
+        snprintf(a->obstacle, sizeof a->obstacle, "remote storage may have a whole copy");
+    log_unlock(a->replica->log);
 
     for (int32_t i = 0; i < a->partition->replicas_n && !a->obstacle[0]; i++) {
         bool begins_there = false;

@@ -1,7 +1,8 @@
 /* Deletes what is no longer needed:
  *
  *   local segments    by each replica, as local.retention.* says. Only after it has seen their objects in the
- *                     store just now: the metadata alone does not prove that this node's store has them
+ *                     store just now: the metadata alone does not prove that this node's store has them.
+ *                     A damaged segment that is copied goes at once, with those before it
  *   remote segments   by the leader, once they lie below the log start; also failed copies
  *   the sweep         all segments of topics that are gone, or whose tiering was turned off. The leader of a
  *                     shard of the metadata does that, so it happens whichever nodes were down at the time
@@ -15,23 +16,34 @@
 #include "node/replica/replica.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
+#include "node/storage/damage.h"
 
 enum { SEGMENTS_AT_ONCE = 64, DAY_MS = 24 * 60 * 60 * 1000 };
 
 /* ---- local segments ---- */
+
+/* With the log's lock. Where the last damaged range below `to` begins, or -1. */
+static int64_t last_damaged(const struct log *log, int64_t to) {
+    int count;
+    const struct damaged_range *ranges = log_damaged_ranges(log, &count);
+    while (count-- > 0)
+        if (ranges[count].from < ranges[count].to && ranges[count].from < to) return ranges[count].from;
+    return -1;
+}
 
 /* With the log's lock. Returns the offset below which segments are due and copied. If the active segment is
  * due as well, it is closed, so that it can be copied. */
 static int64_t find_due(struct log *log, const struct log_config *config, int64_t copied_to, bool *more) {
     int64_t now = clock_wall_ms(), to = log_local_start_offset(log);
     int64_t excess = config->local_retention_bytes >= 0 ? log_size(log) - config->local_retention_bytes : -1;
+    int64_t damaged = last_damaged(log, copied_to);
     struct local_segment s;
     int count = 0;
 
     for (; count < SEGMENTS_AT_ONCE && log_local_segment(log, to, &s); count++) {
         if (s.end > log_high_watermark(log) || (!s.active && s.end > copied_to)) break;
 
-        bool due = excess >= s.size ||
+        bool due = s.base <= damaged || excess >= s.size ||
                    (config->local_retention_ms >= 0 &&
                     log_segment_is_older(log, s.base, now - config->local_retention_ms, true, now) > 0);
         if (due && s.active && !config->remote_copy_disable) log_roll(log, now);
@@ -62,6 +74,10 @@ static int drop_local(struct tiering *t, struct tier *tier, const struct tier_vi
 
     int dropped = log_drop_local(log, &view->log, to, clock_wall_ms());
     *more &= dropped > 0;
+
+    log_lock(log);
+    replica_wake(tier->replica); /* readers may have been waiting for a repair */
+    log_unlock(log);
     return dropped < 0 ? dropped : 0;
 }
 
@@ -131,7 +147,7 @@ static int sweep_partition(struct tiering *t, const struct remote_partition *p, 
     struct remote_totals totals;
     remote_segments_survey(t->segments, &nothing, SEGMENTS_AT_ONCE, &all, &totals);
 
-    /* The topic may be newer than the image. It was created before its segments, so after this it is known. */
+    /* The topic may be newer than the image. It is older than its segments, so after this it is known. */
     int err = tiering_await_controller(t, problem), deleted = 0;
     while (!err && deleted < all.n && is_orphan(t, p))
         if (!(err = tiering_delete_segment(t, p, &all.at[deleted], problem))) deleted++;

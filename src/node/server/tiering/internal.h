@@ -52,8 +52,9 @@ struct tier_job {
 struct tier {
     struct replica *replica; /* a reference */
     struct tier_job jobs[JOB_KINDS];
-    int32_t leader_epoch; /* the loop's, like the next */
+    int32_t leader_epoch; /* the loop's, like the next two */
     bool listed;          /* the last look at the replicas has found it */
+    bool damaged;         /* its log needed a repair at the last tick */
     _Atomic bool dropped; /* the replica is gone, or its topic is not tiered any more */
 
     /* The leader epoch in which the expire job has last found the metadata whole and up to date; -1: it has

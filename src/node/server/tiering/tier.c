@@ -111,6 +111,7 @@ void tier_measure(struct tiering *t, struct tier *tier) {
     bool valid = tier_is_as_seen(tier, &view);
     status.figures[TIER_LOCAL_BYTES] = log_size(log);
     if (valid && ready) measure_lag(log, &view, copied_to, &status);
+    if (valid && ready && tier->sound_in == view.leader_epoch) log_set_copied_to(log, copied_to);
     log_unlock(log);
     vec_free(&view.log);
 

@@ -1,9 +1,9 @@
 /* The life of the part, and the scheduling of its jobs (internal.h).
  *
- * A tier's round begins every remote.log.manager.task.interval.ms, when its leader changes, and when a reader
- * has missed a segment in the cache. Each kind of job has one queue, and a job with more to do goes to its
- * end, so that no partition keeps the threads for itself. A job that fails is repeated after a pause that
- * doubles up to the interval. */
+ * A tier's round begins every remote.log.manager.task.interval.ms, when its leader changes, when its log is
+ * damaged, and when a reader has missed a segment in the cache. Each kind of job has one queue, and a job
+ * with more to do goes to its end, so that no partition keeps the threads for itself. A job that fails is
+ * repeated after a pause that doubles up to the interval. */
 #include <stdio.h>
 
 #include "base/container_of.h"
@@ -18,6 +18,7 @@
 #include "node/server/coordination/peers.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
+#include "node/storage/damage.h"
 
 enum {
     TICK_MS = 100,
@@ -224,8 +225,9 @@ static void follow_config(struct tiering *t) {
 
 /* true: it is dropped, and no job uses it. */
 static bool tick_tier(struct tier *tier, int64_t now, bool missed) {
-    bool busy = false;
-    if (missed && !tier->dropped) suggest(&tier->jobs[JOB_EXPIRE]);
+    bool busy = false, was_damaged = tier->damaged;
+    tier->damaged = !tier->dropped && log_needs_repair(tier->replica->log);
+    if ((missed || (tier->damaged && !was_damaged)) && !tier->dropped) suggest(&tier->jobs[JOB_EXPIRE]);
 
     for (struct tier_job *job = tier->jobs; job < tier->jobs + JOB_KINDS; job++) {
         if (job->due_ms <= now && !tier->dropped) ask_for(job);
