@@ -6,11 +6,10 @@ import os
 import signal
 import tempfile
 import threading
-import time
 
 from lib import records, s3, tiering
 from lib.broker import free_port, ottla_binary
-from lib.case import case, check, equal, main, run, wait_for
+from lib.case import case, check, equal, frozen, main, run, wait_for
 from lib.http_mock import response
 from lib.nodes import Nodes
 from lib.tiering import BATCH_BYTES, Partition, configure, events, objects, read_folder, start, stop, tiered, value_of
@@ -278,18 +277,18 @@ def an_unclean_election():
 
 @case(needs=(), seconds=300)
 def nothing_expires_without_the_controller():
-    with tiered(3, **QUICK_ELECTIONS) as nodes:
-        p = Partition(nodes, retention_ms=3_600_000)
-        p.write(3, now=int(time.time() * 1000) - 3_600_000 + 20_000)
+    with tempfile.TemporaryDirectory() as store, Nodes("broker", "controller", **tiering.settings(f"file://{store}")) as nodes:
+        p = Partition(nodes, retention_bytes=4 * BATCH_BYTES)
+        p.write(3)
         p.wait_until(localStartOffset=2)
-        for node in nodes.all[1:]:
-            node.freeze()
 
-        wait_for(lambda: nodes[1].says("nothing is deleted until") or nodes[1].says("cannot be read"), "the refusal", 120)
-        equal((p.start(), len(objects(nodes.store))), (0, 3), "the start and the objects")
-        for node in nodes.all[1:]:
-            node.signal(signal.SIGCONT)
-        wait_for(lambda: not objects(nodes.store), "the retention", 120)
+        with frozen(nodes[2].process):
+            p.write(4)
+            p.wait_for_problem("nothing is deleted until")
+            equal(p.start(), 0, "the start")
+            p.check_nothing_lost(nodes[1], lambda: read_folder(store), 7)
+        p.wait_until(localStartOffset=6, remoteSegments=2, problem=None)
+        equal(p.start(), 2, "the start with the controller")
 
 
 @case(needs=(), seconds=120)

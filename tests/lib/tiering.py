@@ -133,7 +133,7 @@ class Partition:
         wait_for(self.leader, f"a leader of {topic}", 60)
 
     def leader(self):
-        return next((n for n in self.nodes.all if n.alive() and n.leads(self.topic, [0])), None)
+        return next((n for n in self.nodes.all if n.is_broker and n.alive() and n.leads(self.topic, [0])), None)
 
     def ask_leader(self, name, version, **fields):
         return wait_for(self.leader, f"a leader of {self.topic}", 60).ask(name, version, **fields)

@@ -1,4 +1,4 @@
-/* The leader copies its oldest closed segment that the store lacks. Each step is complete before the next:
+/* The leader copies the closed segments that the store lacks, oldest first. Each takes these steps:
  *
  *   1. verify the segment, and make its indexes (node/storage/tiered.h)
  *   2. commit "copy started", with a new id, so that whatever reaches the store can be found and deleted
@@ -16,7 +16,10 @@
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
 
-enum { QUOTA_LOOK_MS = 200 }; /* the quota may be raised meanwhile */
+enum {
+    QUOTA_LOOK_MS = 200, /* the quota may be raised meanwhile */
+    TURN_MS = 5000,      /* after that, other partitions and local retention have their turn */
+};
 
 static int delete_failed_copy(struct tiering *t, struct tier *tier, struct strbuf *problem) {
     struct remote_partition partition = tier_partition(tier);
@@ -49,17 +52,20 @@ static int check_store(struct tiering *t, const struct tier_view *view, int64_t 
     return tiering_prepare_store(t, problem);
 }
 
+/* 0: the bytes may be copied now. Otherwise how long to wait, in ms. */
+static int64_t take_quota(struct tiering *t, int64_t bytes) {
+    mutex_lock(&t->lock);
+    int64_t now = clock_mono_ms(), ms = pace_wait_ms(&t->copy_quota, now);
+    if (!ms) pace_take(&t->copy_quota, bytes, now);
+    mutex_unlock(&t->lock);
+    return ms;
+}
+
 /* false: the part stops, or the replica is gone. */
 static bool await_quota(struct tiering *t, const struct tier *tier, int64_t bytes) {
-    for (;;) {
-        mutex_lock(&t->lock);
-        int64_t now = clock_mono_ms(), ms = pace_wait_ms(&t->copy_quota, now);
-        if (!ms) pace_take(&t->copy_quota, bytes, now);
-        mutex_unlock(&t->lock);
-
-        if (!ms) return true;
+    for (int64_t ms; (ms = take_quota(t, bytes));)
         if (tier->dropped || !tiering_pause(t, ms < QUOTA_LOOK_MS ? ms : QUOTA_LOOK_MS)) return false;
-    }
+    return true;
 }
 
 static int put_objects(struct tiering *t, const struct remote_segment *segment,
@@ -125,40 +131,87 @@ static int upload(struct tiering *t, struct tier *tier, const struct tier_view *
     return 0;
 }
 
-/* 0 also if there is nothing to copy. */
-static int copy_next(struct tiering *t, struct tier *tier, const struct tier_view *view, bool *copied,
-                     struct strbuf *problem) {
+/* Step 1 for one segment. */
+struct preparation {
+    struct tiering *tiering;
+    struct log *log;
+    struct local_segment segment;
+    struct segment_export result;
+    int err;
+};
+
+static void *prepare(void *arg) {
+    struct preparation *p = arg;
+    p->err = log_export_segment(p->log, p->segment.base, &p->tiering->stopping, &p->result);
+    return NULL;
+}
+
+/* false: the segment with this offset may not be copied now. */
+static bool find_segment(struct tiering *t, struct tier *tier, const struct tier_view *view, int64_t offset,
+                         struct preparation *p) {
     struct log *log = tier->replica->log;
-    const char *topic = tier->replica->topic->name;
-    int64_t offset = tier_copied_to(t, &view->log);
-    struct local_segment next;
-    struct segment_export x = {0};
+    *p = (struct preparation){.tiering = t, .log = log};
 
     log_lock(log);
-    bool due = tier_is_as_seen(tier, view) && log_local_segment(log, offset, &next) && !next.active &&
-               next.end <= log_last_stable_offset(log);
+    bool found = tier_is_as_seen(tier, view) && !log_config(log)->remote_copy_disable &&
+                 log_local_segment(log, offset, &p->segment) && !p->segment.active &&
+                 p->segment.end <= log_last_stable_offset(log) && p->segment.end <= view->log.end;
     log_unlock(log);
-    if (!due || !await_quota(t, tier, next.size)) return 0;
+    return found;
+}
 
+static int copy_prepared(struct tiering *t, struct tier *tier, const struct tier_view *view,
+                         const struct preparation *p, struct strbuf *problem) {
+    const struct segment_export *x = &p->result;
+    if (p->err == OE_CORRUPT)
+        strbuf_addf(problem, "segment %lld is damaged, and is not copied before it is repaired",
+                    (long long)p->segment.base);
+    if (p->err) return p->err;
+
+    int err = tier_still_leads(tier, view) ? upload(t, tier, view, x, problem) : OE_NOT_LEADER;
+    if (err) return err;
+
+    tiering_count(t, tier->replica->topic->name, TIER_COPY_BYTES, x->manifest.log_size);
+    LOG_DEBUG("tiering", "%s: copied offsets %lld to %lld", log_name(p->log), (long long)x->base,
+              (long long)x->end - 1);
+
+    /* A copy that does not count must not be made again at once, and without end. */
+    return remote_segments_reach(t->segments, &view->log, x->end - 1) >= x->end ? 0 : OE_AGAIN;
+}
+
+/* Copies for a short while. Each segment is verified while the one before is on its way to the store. */
+static int copy_some(struct tiering *t, struct tier *tier, const struct tier_view *view, bool *copied,
+                     struct strbuf *problem) {
+    const char *topic = tier->replica->topic->name;
+    int64_t offset = tier_copied_to(t, &view->log);
+    struct preparation current, next;
+    if (!find_segment(t, tier, view, offset, &current) || !await_quota(t, tier, current.segment.size))
+        return 0;
+
+    int64_t until_ms = clock_mono_ms() + TURN_MS;
     tiering_count(t, topic, TIER_COPY_REQUESTS, 1);
     int err = check_store(t, view, offset, problem);
-    if (!err && (err = log_export_segment(log, next.base, &t->stopping, &x)) == OE_CORRUPT)
-        strbuf_addf(problem, "segment %lld is damaged, and is not copied before it is repaired",
-                    (long long)next.base);
-    if (!err) err = tier_still_leads(tier, view) ? upload(t, tier, view, &x, problem) : OE_NOT_LEADER;
+    if (!err) prepare(&current);
 
-    if (!err) {
-        tiering_count(t, topic, TIER_COPY_BYTES, x.manifest.log_size);
-        LOG_DEBUG("tiering", "%s: copied offsets %lld to %lld", log_name(log), (long long)x.base,
-                  (long long)x.end - 1);
-    } else if (problem->len && !t->stopping) {
-        tiering_count(t, topic, TIER_COPY_ERRORS, 1);
+    while (!err) {
+        struct thread helper;
+        bool goes_on = !current.err && clock_mono_ms() < until_ms &&
+                       find_segment(t, tier, view, current.result.end, &next) &&
+                       !take_quota(t, next.segment.size) &&
+                       !thread_start(&helper, "tier-verify", 0, prepare, &next);
+        err = copy_prepared(t, tier, view, &current, problem);
+        *copied |= !err;
+        if (!goes_on) break;
+
+        thread_join(&helper);
+        segment_export_free(&current.result);
+        current = next;
+        if (!err) tiering_count(t, topic, TIER_COPY_REQUESTS, 1);
     }
-    segment_export_free(&x);
 
-    /* Only if it counts, or the same segment would be copied without end. */
-    *copied = !err && tier_copied_to(t, &view->log) > offset;
-    return err || *copied ? err : OE_AGAIN;
+    segment_export_free(&current.result);
+    if (err && problem->len && !t->stopping) tiering_count(t, topic, TIER_COPY_ERRORS, 1);
+    return err;
 }
 
 enum outcome tier_copy(struct tier_job *job) {
@@ -177,7 +230,7 @@ enum outcome tier_copy(struct tier_job *job) {
     bool copies = view.leads && tier->sound_in == view.leader_epoch && !view.config.remote_copy_disable;
     int64_t since_ns = job->outcome == JOB_FAILED ? clock_mono_ns() : 0;
     int err = copies ? metadata_read(t, &view.log.topic_id, view.log.partition, since_ns, &job->problem) : 0;
-    if (copies && !err) err = copy_next(t, tier, &view, &copied, &job->problem);
+    if (copies && !err) err = copy_some(t, tier, &view, &copied, &job->problem);
     vec_free(&view.log);
 
     /* If the topic is gone, there is no later job. */

@@ -3,7 +3,7 @@
  *
  *   job      file       where    does
  *   expire   expire.c   all      reads the metadata; the leader moves the log start. Then the other two run
- *   copy     copy.c     leader   copies one segment
+ *   copy     copy.c     leader   copies segments
  *   clean    clean.c    all      deletes local segments that are copied; the leader deletes remote ones
  *
  * tiering.c schedules them on the part's loop. metadata.c reads and writes __remote_log_metadata, and
@@ -40,6 +40,7 @@ struct tier_job {
     struct tier *tier; /* NULL: the sweep */
     enum job_kind kind;
     enum outcome outcome;
+    int64_t took_ms;
     struct strbuf problem; /* of a run that fails; empty: it only has to wait */
 
     /* The loop's. */

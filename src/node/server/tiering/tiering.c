@@ -39,7 +39,9 @@ static void run_job(struct job *j) { /* a worker */
     strbuf_init(&job->problem, TIER_PROBLEM_MAX + 2 * REMOTE_NAME_MAX);
     if (job->tiering->stopping) return;
 
+    int64_t began_ms = clock_mono_ms();
     job->outcome = job->tier ? run[job->kind](job) : tiering_sweep(job);
+    job->took_ms = clock_mono_ms() - began_ms;
     if (job->tier) tier_measure(job->tiering, job->tier);
 }
 
@@ -106,7 +108,8 @@ static void on_job_done(struct mail *m) {
     /* Only the first job meets elections and a topic that is being created, which are soon over. */
     bool failed = job->outcome == JOB_FAILED;
     int64_t pause = job->pause_ms ? 2 * job->pause_ms : FIRST_PAUSE_MS;
-    if (job->kind != JOB_EXPIRE && pause < QUIET_PAUSE_MS) pause = QUIET_PAUSE_MS;
+    bool passing = job->kind == JOB_EXPIRE && job->took_ms < QUIET_PAUSE_MS;
+    if (!passing && pause < QUIET_PAUSE_MS) pause = QUIET_PAUSE_MS;
     job->pause_ms = failed ? (pause < INT32_MAX ? pause : INT32_MAX) : 0;
     report_problem(t, job);
 
