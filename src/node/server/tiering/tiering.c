@@ -144,7 +144,8 @@ static struct tier *add_tier(struct tiering *t, struct replica *replica) {
     struct tier *tier = xcalloc(1, sizeof *tier);
     const char *topic = replica->topic->name;
     tier->replica = replica_ref(replica);
-    tier->leader_epoch = tier->sound_in = -1;
+    tier->leader_epoch = -1;
+    tier->sound_in = -1;
     tier->status.waiting_since_ms = -1;
     for (int i = 0; i < TIER_FIGURES; i++) tier->status.figures[i] = -1;
     for (int kind = 0; kind < JOB_KINDS; kind++) init_job(&tier->jobs[kind], t, tier, (enum job_kind)kind);

@@ -993,18 +993,21 @@ static void dynamic_variables(void **state) {
 static void what_is_relied_on(void **state) {
     static const struct {
         const char *line, *wanted;
+        int err;
     } rows[] = {
         {"num.io.threads=3", ""},
         {"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", ""},
         {"remote.log.storage.system.enable=false", ""},
-        {"authorizer.class.name=org.example.Mine", "authorizer.class.name=org.example.Mine is a Java class"},
-        {"remote.log.storage.system.enable=true", "remote.log.storage.system.enable=true: tiered storage is"},
+        {"authorizer.class.name=org.example.Mine", "authorizer.class.name=org.example.Mine is a Java class",
+         OE_UNSUPPORTED},
+        {"remote.log.storage.system.enable=true",
+         "remote.log.storage.system.enable=true needs ottla.remote.storage.url", OE_INVALID},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct config *c = load(NULL, rows[i].line, NULL);
         assert_non_null(c);
         strbuf_reset(&error);
-        assert_int_equal(config_check_served(c, &error), *rows[i].wanted ? OE_UNSUPPORTED : 0);
+        assert_int_equal(config_check_served(c, &error), rows[i].err);
         assert_int_equal(strncmp(strbuf_str(&error), rows[i].wanted, strlen(rows[i].wanted)), 0);
         config_unref(c);
     }
