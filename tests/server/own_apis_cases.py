@@ -16,6 +16,7 @@ WITHOUT_RIGHTS = {
     "DescribeTiers": ({"topics": None}, {CLUSTER_AUTHORIZATION_FAILED}),
     "DescribeHistory": ({"spanMs": 60000, "points": 6, "top": 5}, {CLUSTER_AUTHORIZATION_FAILED}),
     "AlterMirrors": ({"operation": 3, "link": "l", "topics": [{"name": "t"}]}, {CLUSTER_AUTHORIZATION_FAILED}),
+    "FeedMirror": ({"topic": "t", "partitions": [{"partitionIndex": 0}]}, {TOPIC_AUTHORIZATION_FAILED}),
     "ScrubLogs": ({"start": False}, {CLUSTER_AUTHORIZATION_FAILED}),
     "MeasureLags": ({"positions": [{"offset": 1}]}, {CLUSTER_AUTHORIZATION_FAILED}),
     "DescribeCauses": ({"chapters": -1, "groupId": "g", "positions": [{"topic": "t"}]}, {TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED}),

@@ -11,6 +11,7 @@
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "client/channel.h"
+#include "node/replica/compare.h"
 #include "node/replica/fetcher.h"
 #include "node/replica/replica.h"
 
@@ -39,10 +40,11 @@ struct follow {
     struct follow *next_changed, *prev_changed; /* links those with news for the leader */
     enum follow_state state;
     bool changed;
-    uint32_t session;          /* the link's session that has it; 0: none */
-    int32_t epoch;             /* the leader's */
-    int64_t offset, log_start; /* where the next fetch begins */
-    int32_t last_epoch;        /* epoch of the record before offset; -1: there is none */
+    uint32_t session;             /* the link's session that has it; 0: none */
+    int32_t epoch;                /* the leader's */
+    int64_t offset, log_start;    /* where the next fetch begins */
+    int32_t last_epoch;           /* epoch of the record before offset; -1: there is none */
+    struct comparison comparison; /* while it runs, the fetches are for that */
     int32_t backoff_ms;
     struct timer timer;
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */

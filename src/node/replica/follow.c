@@ -3,7 +3,7 @@
  * The log may end with records that the leader does not have, if this node was the leader before or followed
  * another one. They are found by epochs: a fetch names the epoch of the last record, and the answer says
  * where the leader's log diverges from ours. The high watermark decides nothing, except for a log without any
- * epochs.
+ * epochs. A mirror's epochs do not show everything, so its follower first compares batches (compare.h).
  *
  * Everything that reads or writes the log does so with its lock held, and only while the replica still
  * follows in the epoch of the order (still_follows); if it does not, another order is on its way. */
@@ -18,7 +18,9 @@
 #include "kafka/wire/kerr.h"
 #include "node/replica/fetching.h"
 #include "node/replica/internal.h"
+#include "node/replica/role.h"
 #include "node/storage/aside.h"
+#include "node/storage/eras.h"
 #include "node/storage/log.h"
 #include "node/storage/logdir.h"
 
@@ -124,6 +126,11 @@ static void find_position(struct follow *f) {
     f->log_start = log_start_offset(log);
     f->last_epoch = log_latest_epoch(log);
     ASSERT(f->log_start <= f->offset);
+    if (!comparison_update(&f->comparison, log, f->epoch, replica_is_mirror(f->replica))) return;
+
+    f->offset = f->comparison.offset;
+    f->log_start = FOLLOWER_COMPARES;
+    f->last_epoch = log_is_open(log) ? log_epoch_for_offset(log, f->offset - 1) : -1;
 }
 
 static void mark_failed(struct follow *f, const char *doing, int err) {
@@ -151,6 +158,9 @@ static int open_log(struct follow *f, int64_t now_ms) {
         log_put_aside(log, log_high_watermark(log), now_ms, "the log has no leader epochs");
         err = log_truncate_to(log, log_high_watermark(log), now_ms);
     }
+
+    /* It may have led before the topic became a mirror. An epoch without records is not the source's. */
+    if (!err && replica_is_mirror(f->replica)) err = log_truncate_to(log, log_end_offset(log), now_ms);
     return err;
 }
 
@@ -164,7 +174,8 @@ void follow_begin(struct follow *f) {
     }
 
     log_lock(p->log);
-    if (log_latest_epoch(p->log) < 0) log_await_flush(p->log); /* open_log may truncate */
+    bool may_cut = log_latest_epoch(p->log) < 0 || replica_is_mirror(p); /* in open_log */
+    if (may_cut) log_await_flush(p->log);
     bool follows = still_follows(f), flushes = false;
     int err = follows ? open_log(f, loop_wall(f->fetcher->loop)) : 0;
     if (follows && !err) {
@@ -189,18 +200,6 @@ void follow_begin(struct follow *f) {
 
 /* ---- truncation ---- */
 
-/* Where to cut when the leader's `epoch` ends at `end`: at the lower of the two ends of that epoch. If this
- * log does not know the epoch, cut at the end of the next lower one, and ask again. */
-static int64_t truncation_offset(const struct log *log, int32_t epoch, int64_t end) {
-    int32_t own_epoch = -1;
-    int64_t own_end = -1;
-    if (epoch >= 0) log_epoch_end(log, epoch, &own_epoch, &own_end);
-
-    int64_t offset = end;
-    if (own_end >= 0 && (own_epoch != epoch || own_end < end)) offset = own_end;
-    return offset < log_end_offset(log) ? offset : log_end_offset(log);
-}
-
 /* With the log's lock held. */
 static int truncate_log(struct follow *f, int64_t to, const char *why) {
     struct log *log = f->replica->log;
@@ -213,6 +212,12 @@ static int truncate_log(struct follow *f, int64_t to, const char *why) {
     int64_t now_ms = loop_wall(f->fetcher->loop);
     int err = log_open(log, now_ms);
     if (!err) log_put_aside(log, to, now_ms, why);
+
+    /* Behind the cut, the log may still differ within an epoch. */
+    if (to < log_end_offset(log) || !f->comparison.running)
+        comparison_restart(&f->comparison);
+    else
+        comparison_end(&f->comparison);
     return err ? err : log_truncate_to(log, to, now_ms);
 }
 
@@ -286,7 +291,7 @@ static int truncate_at_divergence(struct follow *f, int32_t epoch, int64_t end_o
     /* An idle log may have been closed in the meantime. */
     int err = replica_open(f->replica, loop_wall(f->fetcher->loop));
     if (err) return err;
-    return truncate_log(f, truncation_offset(f->replica->log, epoch, end_offset),
+    return truncate_log(f, compare_epochs(f->replica->log, epoch, end_offset),
                         "the leader's log diverges there");
 }
 
@@ -296,8 +301,44 @@ static int apply_to_log(struct follow *f, const struct fetch_response_partition_
         return truncate_at_divergence(f, r->diverging_epoch.epoch, r->diverging_epoch.end_offset);
 
     int err = r->records.len > 0 ? append_records(f, &r->records) : 0;
-    if (!err) adopt_leader_offsets(f, r->high_watermark, r->log_start_offset);
-    return err;
+    if (err) return err;
+    adopt_leader_offsets(f, r->high_watermark, r->log_start_offset);
+
+    /* The new era may not have a record for long. */
+    struct log *log = f->replica->log;
+    if (era_of(f->epoch) && !replica_is_mirror(f->replica) && log_is_open(log) &&
+        log_end_offset(log) >= r->high_watermark)
+        log_enter_era(log, f->epoch);
+    return 0;
+}
+
+/* With the log's lock held. R-404 */
+static int compare_with_leader(struct follow *f, const struct fetch_response_partition_data *r) {
+    if (r->diverging_epoch.epoch >= 0)
+        return truncate_at_divergence(f, r->diverging_epoch.epoch, r->diverging_epoch.end_offset);
+
+    int64_t cut = -1;
+    size_t len = r->records.len > 0 ? (size_t)r->records.len : 0;
+    int err = replica_open(f->replica, loop_wall(f->fetcher->loop));
+    if (!err)
+        err = comparison_take(&f->comparison, f->replica->log, r->records.p, len, r->log_start_offset, &cut);
+    if (err) return err == OE_MALFORMED ? OE_INVALID : err;
+    return cut < 0 ? 0 : truncate_log(f, cut, "the leader has other records there");
+}
+
+static void handle_compared(struct follow *f, const struct fetch_response_partition_data *r) {
+    struct log *log = f->replica->log;
+    log_lock(log);
+    log_await_flush(log); /* */
+    int err = still_follows(f) ? compare_with_leader(f, r) : 0;
+    log_unlock(log);
+
+    if (err == OE_INVALID)
+        follow_back_off(f);
+    else if (err)
+        mark_failed(f, "comparing", err);
+    else
+        follow_begin(f);
 }
 
 static void charge_throttle(struct follow *f, int64_t bytes) {
@@ -352,8 +393,12 @@ static void handle_fetched(struct follow *f, const struct fetch_response_partiti
 }
 
 void follow_take(struct follow *f, const struct fetch_response_partition_data *r) {
+    /* Only Apache Kafka answers a comparison so. It never leads a mirror, and is left to the epochs. */
+    if (r->error_code == KERR_OFFSET_OUT_OF_RANGE || r->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+        comparison_end(&f->comparison);
+
     switch (r->error_code) {
-    case KERR_NONE: handle_fetched(f, r); return;
+    case KERR_NONE: (f->comparison.running ? handle_compared : handle_fetched)(f, r); return;
     case KERR_OFFSET_OUT_OF_RANGE: follow_set(f, FOLLOW_RESETS); return;
     case KERR_FENCED_LEADER_EPOCH: /* newer metadata will bring another order */
         follow_set(f, FOLLOW_FAILED);

@@ -71,8 +71,16 @@ void deletions_free(struct replicas *rs);
 /* Control thread: the log of p has been recovered. */
 void replicas_recovered(struct replicas *rs, struct replica *p);
 
+/* ---- role.c; with the log's lock held ---- */
+/* mirror NULL: the topic has no such key. True: the replica has become a mirror, or has stopped being one. */
+bool role_update(struct replica *p, const struct mirror_config *mirror);
+/* An ordinary leader begins its epoch in the log, and perhaps an era. 0 or an error of the disk. */
+int role_begin_epoch(struct replica *p, int64_t now_ms);
+
 /* ---- replica.c; with the log's lock held ---- */
 void replica_check(const struct replica *p); /* asserts its invariants */
+/* A worker opens the log. The lock is not needed. */
+void replica_open_soon(struct replica *p);
 /* It no longer leads; waiters get err. */
 void replica_resign(struct replica *p, int err);
 /* On the leader: moves the high watermark as far as it may, and tells whatever waits for it. */

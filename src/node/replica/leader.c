@@ -66,7 +66,7 @@ static const char *requested_isr_text(const struct replica *p, char text[ISR_TEX
  * node led before. But another node may have led in between, and the follower may have truncated our records
  * to match that node. */
 static void reset_follower(struct follower *f, int64_t now_ms) {
-    f->end = f->log_start = f->leader_end = -1;
+    f->end = f->log_start = f->leader_end = f->cut_to = -1;
     f->broker_epoch = EPOCH_NOT_HEARD;
     f->heard = false;
     f->fetched_ms = NEVER;
@@ -212,6 +212,37 @@ void leading_appended(struct replica *p) {
         if (f->end == l->end && fetched_ms > f->caught_up_ms) f->caught_up_ms = fetched_ms;
     }
     l->end = end;
+}
+
+void leading_cut(struct replica *p) {
+    struct leading *l = p->leading;
+    int64_t end = log_end_offset(p->log), now_ms = replicas_now(p->all);
+    if (!l) return;
+
+    l->end = end;
+    if (l->epoch_start > end) l->epoch_start = end;
+    for (int32_t i = 0; i < l->n; i++) {
+        struct follower *f = &l->followers[i];
+        int64_t cut_to = f->cut_to >= 0 && f->cut_to < end ? f->cut_to : end;
+        reset_follower(f, now_ms);
+        f->cut_to = cut_to;
+    }
+    waits_fail(&l->low, OE_NOT_LEADER);
+    if (!p->watched) laggards_watch(p->all, p);
+}
+
+int64_t leading_pending_cut(struct replica *p, int32_t id, int64_t offset) {
+    struct follower *f = find_follower(p->leading, id);
+    if (offset <= f->cut_to) f->cut_to = -1;
+    return f->cut_to;
+}
+
+bool leading_all_match(const struct replica *p) {
+    for (int32_t i = 0; p->leading && i < p->leading->n; i++) {
+        const struct follower *f = &p->leading->followers[i];
+        if ((f->in_isr || f->joining) && !f->heard) return false;
+    }
+    return true;
 }
 
 /* ---- watermarks ---- */

@@ -34,6 +34,7 @@ struct follower {
     /* the broker epoch in which it was found to be in sync; after a later registration it may have fewer
      * records */
     int64_t joining_epoch;
+    int64_t cut_to;                /* it has yet to follow a cut of the mirror to this offset; or -1 */
     bool heard;                    /* it has fetched in this epoch */
     bool lags;                     /* it was found to lag, and has not fetched since */
     bool missing;                  /* counted among its broker's */
@@ -63,6 +64,13 @@ void leading_begin(struct replica *p);
  * broker was last heard from: a follower that has everything says so once, and later says only that it is
  * alive. */
 void leading_appended(struct replica *p);
+/* The mirror's log has been cut back to its present end. Nothing that the followers have said counts any more,
+ * and each has to cut its log before its fetches count again (R-405). Does nothing without followers. */
+void leading_cut(struct replica *p);
+/* Where that follower has to cut its log first, if it fetches at this offset; -1: nowhere. */
+int64_t leading_pending_cut(struct replica *p, int32_t id, int64_t offset);
+/* Has every follower in sync shown, since the last cut and in this epoch, that its log matches ours? */
+bool leading_all_match(const struct replica *p);
 /* A broker was unfenced, a directory assigned, or an ISR change decided: followers that are far enough may
  * join. */
 void leading_look_for_joiners(struct replica *p);

@@ -16,6 +16,7 @@
 #include "node/cluster/image/image.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
+#include "node/replica/role.h"
 #include "node/storage/damage.h"
 #include "node/storage/log.h"
 #include "node/storage/logdir.h"
@@ -36,6 +37,7 @@ void replica_unref(struct replica *p) {
     if (p->deleted) logdir_release(p->log);
     replica_topic_unref(p->topic);
     free(p->leading);
+    free(p->refusal);
     topic_unref(p->later);
     free(p);
 }
@@ -79,21 +81,22 @@ int replica_open(struct replica *p, int64_t now_ms) {
     /* Retention and others open logs, too, and know no high watermark but that of the file. */
     bool known = (was_open && p->opened);
     /* An epoch without records is lost when an idle log is closed, whichever caller opens it again. */
-    bool in_epoch = err || !p->leads || log_latest_epoch(p->log) >= p->leader_epoch;
+    bool in_epoch = err || !p->leads || log_latest_epoch(p->log) >= p->leader_epoch || replica_is_mirror(p);
     if (err || (known && p->begun && in_epoch)) return err;
     p->opened = p->begun = true;
     if (!p->leads) return 0;
     if (!p->leading && !known) log_set_high_watermark(p->log, log_end_offset(p->log));
-    if (log_latest_epoch(p->log) < p->leader_epoch) log_assign_epoch(p->log, p->leader_epoch);
     if (p->leading) leading_begin(p);
-    return 0;
+    if (!replica_is_mirror(p)) err = role_begin_epoch(p, now_ms);
+    p->begun = !err;
+    return err;
 }
 
 int replica_open_for_end(struct replica *p, int64_t now_ms) {
     ASSERT(log_is_locked(p->log));
     if (log_needs_repair(p->log)) return replica_open(p, now_ms);
     if (p->opened && p->begun && !log_is_offline(p->log)) return 0;
-    bool alone = p->leads && !p->leading;
+    bool alone = p->leads && !p->leading && !era_of(p->leader_epoch); /* an era may begin with markers */
     if (!alone || log_is_open(p->log) || log_is_offline(p->log) || !log_knows_end(p->log))
         return replica_open(p, now_ms);
     log_set_high_watermark(p->log, log_end_offset(p->log));
@@ -123,6 +126,8 @@ static bool come_back(struct replica *p) {
     workers_submit(p->all->workers, &p->recover_job);
     return true;
 }
+
+void replica_open_soon(struct replica *p) { come_back(p); }
 
 bool replica_is_held(struct replica *p) {
     if (!log_lock_within(p->log, HELD_MS)) return come_back(p);

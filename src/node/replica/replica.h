@@ -62,6 +62,9 @@ struct replica {
     int32_t leader; /* broker id; -1: there is none */
     int32_t leader_epoch, partition_epoch;
     int32_t replicas_n, isr_n; /* isr_n: while it leads */
+    _Atomic uint8_t mirror;    /* enum mirror_state, see role.h */
+    uint32_t mirror_turn;      /* mirror.h */
+    char *refusal;             /* why it is read-only; NULL: it is not */
     bool leads;
     bool deleted;                         /* the topic is gone, or the replica has moved to other nodes */
     bool moved_away;                      /* deleted: the second */

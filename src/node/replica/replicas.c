@@ -14,11 +14,13 @@
 #include "base/mem.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/image/links.h"
 #include "node/cluster/image/topic_name.h"
 #include "node/replica/fetcher.h"
 #include "node/replica/internal.h"
 #include "node/replica/isr.h"
 #include "node/replica/leader.h"
+#include "node/replica/role.h"
 #include "node/storage/log.h"
 
 enum { NEWS_MS = 20 }; /* in which all but very busy nodes hear of a new leader */
@@ -68,6 +70,7 @@ void replica_topic_unref(struct replica_topic *t) {
     free_removed(t->configs);
     free(t->replicas);
     free(t->config);
+    free(t->mirror);
     free(t);
 }
 
@@ -93,6 +96,7 @@ void replica_resign(struct replica *p, int err) {
     if (!p->leads) return;
     p->leads = p->begun = false;
     p->isr_n = 0;
+    p->mirror_turn++;
     atomic_store_explicit(&p->all->news_until_ms, replicas_now(p->all) + NEWS_MS, memory_order_relaxed);
     waits_fail(&p->commits, err);
     waits_fail(&p->flushes, err); /* what they wait for may be cut, and never be on the disk */
@@ -117,6 +121,8 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
     bool leads = now->leader == rs->node_id, again = true;
     ASSERT(own_place(rs, now) >= 0);
     log_lock(p->log);
+    int32_t era_before = era_of(p->leader_epoch);
+    bool other_role = role_update(p, p->topic->mirror);
     if (is_news(p, now, leads)) {
         again = p->leader_epoch == now->leader_epoch && leads == p->leads;
         set_leader(p, now->leader, now->leader_epoch);
@@ -130,6 +136,10 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
         if (!again) replica_wake(p);
         replica_check(p);
     }
+
+    /* Nobody may ever use the log, and Apache Kafka, should it take over, knows nothing of eras. */
+    bool new_era = other_role || era_of(p->leader_epoch) != era_before;
+    if (new_era && p->leads && !p->begun && !replica_is_mirror(p)) replica_open_soon(p);
     log_unlock(p->log);
     if (again) return;
     if (leads || now->leader < 0)
@@ -184,6 +194,18 @@ static void mark_throttled(struct replicas *rs, const struct replica_topic *t, c
     free(of);
 }
 
+/* Its replicas take the value with their roles. True: it has changed. */
+static bool read_mirror(struct replica_topic *t, const struct topic *from, const struct image *image) {
+    struct mirror_config now = image_mirror(image, from);
+    if (!t->mirror && now.state == MIRROR_NONE) return false;
+    if (t->mirror && t->mirror->state == now.state && uuid_equal(&t->mirror->link_id, &now.link_id))
+        return false;
+
+    free(t->mirror);
+    t->mirror = now.state == MIRROR_NONE ? NULL : memcpy(xmalloc(sizeof now), &now, sizeof now);
+    return true;
+}
+
 static void add_topic(struct replicas *rs, const struct topic *from, const struct image *image) {
     struct replica_topic *t = xcalloc(1, sizeof *t + (size_t)from->name_len + 1);
     atomic_init(&t->refs, 1);
@@ -192,6 +214,7 @@ static void add_topic(struct replicas *rs, const struct topic *from, const struc
     memcpy(t->name, from->name, (size_t)from->name_len);
     t->internal = topic_name_is_internal(t->name, (size_t)t->name_len);
     t->config = rs->ops.config_of(rs->ops.arg, t->name, image);
+    read_mirror(t, from, image);
     t->count = from->partitions_n;
     t->replicas = xcalloc((size_t)t->count, sizeof *t->replicas);
     for (int32_t i = 0; i < t->count; i++) t->replicas[i] = new_replica(rs, t, i, from->partitions[i]);
@@ -269,10 +292,10 @@ static void change_topic(struct replicas *rs, const struct topic *before, const 
                          const struct image *image) {
     struct replica_topic *t = hashmap_get(&rs->by_id, after->id.b, sizeof after->id.b);
     if (!t) return;
-    bool more = after->partitions_n > t->count;
+    bool more = after->partitions_n > t->count, other_state = read_mirror(t, after, image);
     for (int32_t i = 0; i < t->count; i++) {
         bool had = t->replicas[i];
-        if (is_changed(before, after, i)) change_partition(rs, t, i, after);
+        if (is_changed(before, after, i) || (other_state && had)) change_partition(rs, t, i, after);
         more |= !had && t->replicas[i];
     }
     if (after->partitions_n > t->count) grow_topic(rs, t, after);
@@ -355,6 +378,13 @@ void replicas_apply(struct replicas *rs, const struct image_delta *delta) {
             add_topic(rs, c->after, delta->after);
         else
             change_topic(rs, c->before, c->after, delta->after);
+    }
+    for (int32_t i = 0; i < delta->configs_n; i++) { /* `ottla.link` may change without any partition */
+        const struct config_change *c = &delta->configs[i];
+        if (c->type != CONFIG_TOPIC) continue;
+
+        const struct topic *t = image_topic_by_name(delta->after, c->resource, strlen(c->resource));
+        if (t) change_topic(rs, t, t, delta->after);
     }
     fetchers_send(rs->fetchers);
     tell_followers(rs);

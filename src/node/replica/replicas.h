@@ -23,6 +23,7 @@ struct image_delta;
 struct log;
 struct log_config;
 struct loop;
+struct mirror_config;
 struct partition;
 struct removed;
 struct replica;
@@ -44,7 +45,8 @@ struct replica_topic {
     int32_t name_len, count;
     /* The configuration of its logs; network loops may use it until the end of their burst. */
     struct log_config *_Atomic config;
-    struct removed *configs; /* former configurations that a recovery may still use */
+    struct mirror_config *mirror; /* control thread: the newest value of `ottla.link`; NULL: none */
+    struct removed *configs;      /* former configurations that a recovery may still use */
     struct replica *
         /* by index; NULL if this node has no such replica. When it grows, a new array replaces it */
         *replicas;

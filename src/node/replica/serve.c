@@ -8,7 +8,9 @@
 
 #include "base/err.h"
 #include "kafka/wire/kerr.h"
+#include "node/replica/compare.h"
 #include "node/replica/internal.h"
+#include "node/replica/role.h"
 
 static int16_t error_of(int err) {
     switch (err) {
@@ -31,13 +33,13 @@ static int16_t check_follower(const struct replica *p, const struct serve_reques
 
 /* The follower's log is a prefix of ours if we have its last epoch, at least up to its fetch offset.
  * Otherwise the answer says where that epoch, or the next lower one, ends here. */
-static int16_t check_divergence(const struct log *log, const struct serve_request *q,
+static int16_t check_divergence(const struct replica *p, const struct serve_request *q,
                                 struct serve_answer *a) {
     if (q->last_epoch < 0) return KERR_NONE;
 
     int32_t epoch = -1;
     int64_t end = -1;
-    log_epoch_end(log, q->last_epoch, &epoch, &end);
+    replica_epoch_end(p, q->last_epoch, &epoch, &end);
     if (end < 0 || epoch < 0 || q->from.offset < a->log_start) return KERR_OFFSET_OUT_OF_RANGE;
     if (epoch >= q->last_epoch && end >= q->from.offset) return KERR_NONE;
 
@@ -72,6 +74,27 @@ static void report_offsets(const struct log *log, struct serve_answer *a) {
     a->log_start = log_start_offset(log);
 }
 
+/* Tells the follower to cut its log there, whatever its epochs are: it has none above the partition's. */
+static int16_t order_cut(const struct replica *p, int64_t offset, struct serve_answer *a) {
+    a->diverging_epoch = p->leader_epoch;
+    a->diverging_end = offset;
+    return KERR_NONE;
+}
+
+/* R-404. The follower has records at this offset, and wants to see ours. It gets those that are on this disk,
+ * and it always gets an answer. */
+static int16_t serve_comparison(struct replica *p, const struct serve_request *q, struct serve_answer *a) {
+    if (!check_divergence(p, q, a) && a->diverging_epoch >= 0) return KERR_NONE;
+
+    a->log_start = log_local_start_offset(p->log);
+    int64_t end = log_end_offset(p->log);
+    int64_t offset = q->from.offset > a->log_start ? q->from.offset : a->log_start;
+    if (offset >= end) return order_cut(p, end, a);
+
+    a->more = true;
+    return error_of(replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice));
+}
+
 static int16_t serve_partition(struct replica *p, const struct serve_request *q, struct serve_answer *a) {
     struct log *log = p->log;
     int16_t error = replica_check_leader(p, q->leader_epoch < 0 ? -1 : q->leader_epoch);
@@ -84,7 +107,10 @@ static int16_t serve_partition(struct replica *p, const struct serve_request *q,
 
     /* The fetch offset counts as progress only if the follower's log is a prefix of ours. */
     report_offsets(log, a);
-    error = check_divergence(log, q, a);
+    int64_t cut_to = p->mirror ? leading_pending_cut(p, q->from.id, q->from.offset) : -1;
+    if (cut_to >= 0) return order_cut(p, cut_to, a);
+    if (q->from.log_start == FOLLOWER_COMPARES) return serve_comparison(p, q, a);
+    error = check_divergence(p, q, a);
     if (error || a->diverging_epoch >= 0) return error;
     int64_t end = log_end_offset(log), offset = q->from.offset;
     if (offset > end || offset < a->log_start) return KERR_OFFSET_OUT_OF_RANGE;

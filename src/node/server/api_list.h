@@ -86,6 +86,7 @@ API(DELETE_SHARE_GROUP_OFFSETS, delete_share_group_offsets, 0)
 /* ottla's own (kafka/wire/api.h) */
 API(LOCATE_KEY, locate_key, 0)
 API(DESCRIBE_TIERS, describe_tiers, 0)
+API(FEED_MIRROR, feed_mirror, API_PIPELINED)
 API(DESCRIBE_CAUSES, describe_causes, 0)
 API(DESCRIBE_HISTORY, describe_history, API_EVERYWHERE)
 API(MEASURE_LAGS, measure_lags, 0)

@@ -456,6 +456,10 @@ void log_foresee(struct log *l, const uint8_t *batch, size_t len, int64_t now_ms
  * the offsets that it got the first time. */
 static int check_producer(struct log *l, const struct log_append_args *args, const struct validation *v,
                           struct producer_change *change, struct log_append_result *result) {
+    if (producers_have_former_txn(&l->open->producers))
+        return reject_batch(result, FAULT_IO,
+                            "the transactions that the mirror left open are not aborted yet");
+
     struct producer_check how = {args->origin, args->transaction_version, args->verify, args->guard};
     enum append_fault fault = producers_check(&l->open->producers, v->bytes, v->len, &how, change);
     if (fault != FAULT_NONE) return reject_batch(result, fault, producer_fault_text(fault));

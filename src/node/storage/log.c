@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/search.h"
 #include "node/storage/damage_internal.h"
+#include "node/storage/eras.h"
 #include "node/storage/key_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
@@ -357,8 +358,9 @@ int log_assign_epoch(struct log *l, int32_t epoch) {
     int err = log_open(l, l->last_used);
     if (err) return err;
     ASSERT(!l->open->queued);
+    err = log_enter_era(l, epoch);
     epochs_assign(&l->open->epochs, epoch, l->end);
-    return 0;
+    return err;
 }
 
 bool log_expire_producers(struct log *l, int64_t now_ms) {

@@ -8,3 +8,4 @@ sources += files(
   'swap.c', 'verified.c', 'verify.c', 'write_marks.c',
 )
 sources += files('export.c', 'tiered.c')
+sources += files('eras.c')

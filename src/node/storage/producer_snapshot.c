@@ -175,6 +175,7 @@ static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms
     if (!producers_snapshot_is_whole(b, n)) return OE_CORRUPT;
     int32_t count = get_i32(b + AT_ENTRIES);
     const uint8_t *earlier = b + HEADER + (size_t)count * ENTRY, *end = b + n;
+    p->era = -1;
     for (int32_t i = 0; i < count; i++) {
         struct producer *e = read_entry(p, b + HEADER + (size_t)i * ENTRY);
         if (earlier < end && !(earlier = read_earlier(e, earlier, end))) {

@@ -9,10 +9,13 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/search.h"
+#include "kafka/link/state.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
+#include "node/storage/epochs.h"
 
 enum { EXPIRE_SLICE = 4096 };
+#define FIRST_CHOSEN_ID (INT64_C(1) << 62) /* log_largest_producer_id */
 
 /* ---- transactions, in arrays: there are few at a time ---- */
 
@@ -61,7 +64,8 @@ void producers_high_watermark(struct producers *p, int64_t offset) {
 /* ---- entries ---- */
 
 void producers_init(struct producers *p, int64_t end_offset) {
-    *p = (struct producers){.end_offset = end_offset, .snapshot_at = end_offset, .extra = -1};
+    *p = (struct producers){
+        .end_offset = end_offset, .snapshot_at = end_offset, .extra = -1, .largest_id = -1};
     hashmap_init(&p->map, 0x70726f6475636572);
     hashmap_init(&p->verifications, 0x7665726966696564);
 }
@@ -75,6 +79,8 @@ void producers_clear(struct producers *p, int64_t end_offset) {
     hashmap_init(&p->map, 0x70726f6475636572);
     hashmap_init(&p->verifications, 0x7665726966696564);
     p->ongoing.n = p->done.n = 0;
+    p->era = 0;
+    p->era_start = 0;
     p->end_offset = end_offset;
 }
 
@@ -109,6 +115,7 @@ void producers_put(struct producers *p, struct producer *e) {
     struct producer *before = producers_find(p, e->id);
     if (before) drop(p, before);
     hashmap_put(&p->map, &e->id, sizeof e->id, e);
+    if (e->id > p->largest_id && e->id < FIRST_CHOSEN_ID) p->largest_id = e->id;
     e->saving = p->savings;
     e->next = p->first;
     if (e->next) e->next->before = e;
@@ -340,8 +347,10 @@ void producers_apply(struct producers *p, const uint8_t *b, const struct produce
     struct producer *e = c->entry ? c->entry : add(p, batch_producer_id(b));
     ASSERT(e->id == batch_producer_id(b));
     producers_save_first(p, e);
+    p->era = era_of(batch_leader_epoch(b));
     if (c->marker) {
         apply_marker(p, e, b, c, end);
+        if (end->happened && end->first_offset < p->era_start) drop(p, e);
         return;
     }
     add_batch(e, b);
@@ -355,10 +364,47 @@ void producers_apply(struct producers *p, const uint8_t *b, const struct produce
     }
 }
 
+bool producers_begin_era(struct producers *p, int32_t era, int64_t offset) {
+    size_t before = p->map.count;
+    for (struct producer *e = p->first, *next; e; e = next) {
+        next = e->next;
+        if (e->txn_first_offset < 0) drop(p, e);
+    }
+
+    p->era = era;
+    p->era_start = offset;
+    return p->map.count < before;
+}
+
+void producers_resume_era(struct producers *p, const struct epochs *epochs) {
+    int32_t epoch = epochs_for_offset(epochs, p->end_offset - 1);
+    if (epoch < 0) return;
+
+    /* If the list begins within the era, its start is below the log's, and no longer known. */
+    int first = 0;
+    while (era_of(epochs->at[first].epoch) < era_of(epoch)) first++;
+    p->era = era_of(epoch);
+    p->era_start = first ? epochs->at[first].offset : 0;
+}
+
+/* The era goes back if this replica has entered the next one before it had all records of the last. */
+static void follow_era(struct producers *p, const uint8_t *b) {
+    int32_t era = era_of(batch_leader_epoch(b));
+    if (era == p->era) return;
+
+    if (p->era >= 0 && era > p->era) {
+        producers_begin_era(p, era, batch_base_offset(b));
+    } else {
+        p->era = era;
+        p->era_start = 0;
+    }
+}
+
 void producers_replay(struct producers *p, const uint8_t *b, size_t n, struct txn_end *end) {
     struct producer_change c;
     end->happened = false;
     if (batch_magic(b) < 2) return;
+    follow_era(p, b);
     struct producer_check how = {.origin = APPEND_REPLICATION};
     if (batch_producer_id(b) >= 0 && producers_check(p, b, n, &how, &c) != FAULT_INVALID_RECORD)
         producers_apply(p, b, &c, end);

@@ -52,6 +52,7 @@ struct verification {
     int16_t epoch;
     bool bumps;
 };
+struct epochs;
 struct snapshot_writer;
 struct producers {
     struct hashmap map, verifications;
@@ -67,6 +68,11 @@ struct producers {
     int64_t end_offset;                               /* the state holds everything below */
     int64_t snapshot_at;                              /* the newest snapshot or where loading began */
     int64_t extra;                                    /* a snapshot of ours between segments; −1: none */
+    /* eras.h. The era of the state, or -1 if it has come from a snapshot, which does not say. Transactions
+     * that began below era_start are of an earlier era. */
+    int32_t era;
+    int64_t era_start;
+    int64_t largest_id; /* log_largest_producer_id */
 };
 
 /* What a batch would do; from producers_check to producers_apply. */
@@ -122,6 +128,14 @@ void producers_high_watermark(struct producers *p, int64_t offset);
  * log may be unlocked in between. */
 bool producers_expire(struct producers *p, int64_t now_ms, int64_t expiration_ms);
 bool producers_in_txn(const struct producers *p, int64_t id, int16_t epoch);
+
+/* Forgets the producers that have no open transaction. The others go with their markers. True if any went. */
+bool producers_begin_era(struct producers *p, int32_t era, int64_t offset);
+/* After a snapshot was read: looks up the era at end_offset. Without this, the next batch begins no era. */
+void producers_resume_era(struct producers *p, const struct epochs *epochs);
+static inline bool producers_have_former_txn(const struct producers *p) {
+    return p->ongoing.n && p->ongoing.at[0].first_offset < p->era_start;
+}
 
 /* Snapshots. dir: of the log. */
 void producers_found_snapshot(struct producers *p, int64_t offset); /* seen when listing the directory */

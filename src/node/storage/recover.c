@@ -436,6 +436,7 @@ int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts
     int err = producers_load(&o->producers, log_fs(l), dir, log_start_offset(l), to, now_ms,
                              l->config->producer_id_expiration_ms);
     if (err) return err;
+    producers_resume_era(&o->producers, &o->epochs);
 
     struct segment *s = o->count ? log_floor(l, o->producers.end_offset) : NULL;
     if (!s) s = o->segments;

@@ -366,10 +366,10 @@ static bool is_ours(const struct marker_job *j, const struct image *i) {
     return p && p->leader == j->all->node->id;
 }
 
-/* The log needs no marker of this transaction, or cannot have one. */
+/* The log needs no marker of this transaction, or cannot have one. POLICY_VIOLATION: it is a mirror. */
 static bool needs_none(int16_t error) {
     return error == KERR_INVALID_PRODUCER_EPOCH || error == KERR_UNSUPPORTED_FOR_MESSAGE_FORMAT ||
-           error == KERR_UNSUPPORTED_VERSION;
+           error == KERR_UNSUPPORTED_VERSION || error == KERR_POLICY_VIOLATION;
 }
 
 /* Keeps the slots that have to be tried again. */

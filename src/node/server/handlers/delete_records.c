@@ -11,6 +11,7 @@
 #include "node/replica/leader.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
+#include "node/replica/role.h"
 #include "node/server/network/access.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
@@ -68,6 +69,7 @@ static void await_followers(struct deletion *d, struct replica *p, int64_t offse
 static int16_t delete_below(struct deletion *d, struct replica *p, int64_t offset,
                             struct delete_records_response_delete_records_partition_result *o) {
     if (!replica_leads(p)) return replica_refusal(p);
+    if (replica_is_read_only(p)) return KERR_POLICY_VIOLATION;
     int err = replica_open(p, loop_wall(d->request->net->loop));
     if (err) return kerr_of_storage(err);
     if (!log_config(p->log)->cleanup_delete && log_config(p->log)->cleanup_compact)

@@ -8,6 +8,7 @@
 #include "api/list_offsets.h"
 #include "node/replica/leader.h"
 #include "node/replica/replica.h"
+#include "node/replica/role.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
 #include "node/server/partitions/asked_partition.h"
@@ -55,7 +56,7 @@ static int16_t find(struct request *r, const struct list_offsets_request *in, st
     if (timestamp == LATEST && unsure) return unsure;
     struct codec *codec = burst_here()->codec;
     switch (timestamp) {
-    case LATEST: *at = (struct log_position){bound, -1, p->leader_epoch}; return 0;
+    case LATEST: *at = (struct log_position){bound, -1, replica_latest_epoch(p)}; return 0;
     case EARLIEST:
     case EARLIEST_LOCAL: return kerr_of_storage(log_earliest(log, at));
     case LATEST_TIERED:

@@ -15,3 +15,4 @@ sources += files(
   'sync_group.c', 'txn_offset_commit.c', 'write_txn_markers.c',
 )
 sources += files('describe_tiers.c')
+sources += files('feed_mirror.c')

@@ -5,6 +5,7 @@
 #include "api/offset_for_leader_epoch.h"
 #include "base/io/file.h"
 #include "node/replica/replica.h"
+#include "node/replica/role.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
 #include "node/server/partitions/lookup.h"
@@ -30,7 +31,7 @@ static void answer(struct request *r, int32_t replica, struct kstr topic,
     log_lock(p->log);
     o->error_code = replica_check_leader(p, asked->current_leader_epoch);
     if (!o->error_code) o->error_code = kerr_of_storage(replica_open(p, loop_wall(r->net->loop)));
-    if (!o->error_code) log_epoch_end(p->log, asked->leader_epoch, &o->leader_epoch, &o->end_offset);
+    if (!o->error_code) replica_epoch_end(p, asked->leader_epoch, &o->leader_epoch, &o->end_offset);
     if (!o->error_code && replica < 0 && o->end_offset >= 0)
         o->end_offset = end_for_consumer(p->log, o->end_offset);
     log_unlock(p->log);

@@ -29,6 +29,7 @@
 #include "kafka/record/batch.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
+#include "node/replica/role.h"
 #include "node/server/coordination/first_batches.h"
 #include "node/server/network/appender.h"
 #include "node/server/network/complaints.h"
@@ -70,7 +71,8 @@ struct produce_slot {
     uint64_t guard;                   /* of log_verification_begin */
     const struct validation *checked; /* by the screening; NULL: its topic has no validation */
     struct log_append_result result;
-    int16_t code; /* of the answer, when it is committed */
+    int16_t code;   /* of the answer, when it is committed */
+    bool unchecked; /* its topic was read-only, so neither the screening nor the coordinator was asked */
 };
 
 struct produce {
@@ -293,12 +295,19 @@ static void reject_partition(struct produce *p, partition_answer *a, int16_t cod
 }
 
 /* May the replica take a batch now? If not, the answer says why. With the log's lock. */
-static bool check_leader(struct produce *p, struct replica *replica, partition_answer *a) {
+static bool check_leader(struct produce *p, struct replica *replica, const struct produce_slot *s) {
+    partition_answer *a = s->answer;
     if (!replica_leads(replica)) {
         reject_partition(p, a, replica_refusal(replica));
         return false;
     }
-    if (log_is_incomplete(replica->log)) { /* no other node leads, so there is none to redirect to */
+    if (replica->refusal) {
+        const char *why = arena_strndup(&p->request->arena, replica->refusal, strlen(replica->refusal));
+        set_error(a, KERR_POLICY_VIOLATION);
+        a->error_message = why ? kstr_of(why) : KSTR_NULL;
+        return false;
+    }
+    if (log_is_incomplete(replica->log) || s->unchecked) { /* no other node leads, so there is no redirect */
         set_error(a, KERR_NOT_LEADER_OR_FOLLOWER);
         return false;
     }
@@ -319,7 +328,7 @@ static bool append_batch(struct append_task *t) {
     partition_answer *a = s->answer;
 
     if (r->net->measures) counter_add(&replica->produced, 1);
-    if (!check_leader(p, replica, a)) return false;
+    if (!check_leader(p, replica, s)) return false;
 
     struct log_append_args args = {.bytes = s->bytes,
                                    .len = s->n,
@@ -556,7 +565,10 @@ static void produce_partition(struct produce *p, const struct produce_request_to
 
     *slot = (struct produce_slot){.produce = p, .answer = a};
     uint8_t *bytes = (uint8_t *)(uintptr_t)in->records.p;
-    if (replica->topic->config->validation.on)
+    slot->unchecked = replica_is_read_only(replica);
+    if (slot->unchecked)
+        queue_batch(p, replica, bytes, (size_t)in->records.len, 0, slot);
+    else if (replica->topic->config->validation.on)
         screen_batch(p, replica, bytes, (size_t)in->records.len, slot);
     else
         queue_or_hold(p, replica, bytes, (size_t)in->records.len, slot);

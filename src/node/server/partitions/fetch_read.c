@@ -9,6 +9,7 @@
 #include "node/cluster/image/image.h"
 #include "node/replica/leader.h"
 #include "node/replica/replica.h"
+#include "node/replica/role.h"
 #include "node/replica/serve.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
@@ -25,10 +26,10 @@ void fetched_failed(struct fetched *p, int16_t error) {
 
 /* KIP-320/595: the reader says in which epoch its last record was; where its log diverges from ours, it must
  * truncate. */
-static int16_t check_divergence(struct fetched *p, struct log *log) {
+static int16_t check_divergence(struct fetched *p) {
     int32_t epoch = -1;
     int64_t end = -1;
-    log_epoch_end(log, p->item->last_fetched_epoch, &epoch, &end);
+    replica_epoch_end(p->replica, p->item->last_fetched_epoch, &epoch, &end);
     if (end < 0 || epoch < 0 || p->item->fetch_offset < p->log_start) return KERR_OFFSET_OUT_OF_RANGE;
 
     if (epoch < p->item->last_fetched_epoch || end < p->item->fetch_offset) {
@@ -137,7 +138,7 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
         p->preferred = leading_closest(p->replica, p->item->fetch_offset, is_in_consumers_rack, f);
     if (p->preferred >= 0) return KERR_NONE;
 
-    if (p->item->last_fetched_epoch >= 0) error = check_divergence(p, log);
+    if (p->item->last_fetched_epoch >= 0) error = check_divergence(p);
     if (error || p->diverging_epoch >= 0) return error;
     if (p->item->fetch_offset > log_end_offset(log) || p->item->fetch_offset < p->log_start)
         return KERR_OFFSET_OUT_OF_RANGE;

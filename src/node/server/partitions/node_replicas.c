@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/image/links.h"
 #include "node/replica/fetcher.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
@@ -144,6 +145,11 @@ static struct log_config *config_of(void *arg, const char *topic, const struct i
     struct config *config = node_config(arg);
     struct log_config *settings = topic_settings(config, image, topic);
     config_unref(config);
+
+    /* A mirror's start follows its source's. */
+    const struct topic *t = image_topic_by_name(image, topic, strlen(topic));
+    if (t && mirror_state_is_mirror(image_mirror(image, t).state))
+        settings->retention_ms = settings->retention_bytes = -1;
     return settings;
 }
 

@@ -7,8 +7,10 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/replica.h"
+#include "node/replica/role.h"
 #include "node/server/network/error_map.h"
 #include "node/server/node.h"
 #include "node/server/partitions/housekeeping.h"
@@ -35,6 +37,9 @@ static int16_t append_locked(struct replica *p, struct own_append *a, int64_t *n
     struct log_append_result result = {0};
     if (!replica_leads(p) || (a->leader_epoch >= 0 && a->leader_epoch != p->leader_epoch))
         return KERR_NOT_LEADER_OR_FOLLOWER;
+    /* The source of a link that is being reversed lets its open transactions end. */
+    if (replica_is_read_only(p) && (replica_is_mirror(p) || !batch_is_control(a->batch)))
+        return KERR_POLICY_VIOLATION;
     int err = replica_open(p, a->now_ms);
     if (err) return kerr_of_storage(err);
     if (!replica_enough_in_sync(p)) return KERR_NOT_ENOUGH_REPLICAS;

@@ -1,0 +1,170 @@
+/* See compare.h.
+ *
+ * Two logs that have diverged stay different, so it is enough to compare their last batches. One batch could
+ * be the same by chance, when a producer has sent it again, so a comparison covers about WINDOW_BYTES.
+ *
+ * A follower begins that far below its high watermark and goes on to its end. It cuts only what the leader
+ * contradicts or does not have, so it never gives up a committed record. After a cut it compares again, from
+ * twice as far back, until a whole round agrees. */
+#include "node/replica/compare.h"
+
+#include "base/err.h"
+#include "kafka/link/state.h"
+#include "kafka/record/hole.h"
+#include "node/storage/log.h"
+
+enum { WINDOW_BYTES = 64 << 10, ROUNDS_THAT_DOUBLE = 30 };
+
+int64_t compare_epochs(const struct log *log, int32_t epoch, int64_t end) {
+    int32_t own_epoch = -1;
+    int64_t own_end = -1;
+    if (epoch >= 0) log_epoch_end(log, epoch, &own_epoch, &own_end);
+
+    int64_t offset = end;
+    if (own_end >= 0 && (own_epoch != epoch || own_end < end)) offset = own_end;
+    return offset < log_end_offset(log) ? offset : log_end_offset(log);
+}
+
+int32_t compare_last_epoch(const struct log *log) {
+    return log_epoch_for_offset(log, log_end_offset(log) - 1);
+}
+
+int64_t compare_begin(const struct log *log, int64_t offset, int round) {
+    int64_t start = log_local_start_offset(log), end = log_end_offset(log);
+    if (start == end) return end;
+
+    /* The window is counted in offsets, by their average size. */
+    int64_t bytes_each = log_size(log) / (end - start) + 1;
+    int64_t window = (WINDOW_BYTES / bytes_each + 1)
+                     << (round < ROUNDS_THAT_DOUBLE ? round : ROUNDS_THAT_DOUBLE);
+    return offset - window > start ? offset - window : start;
+}
+
+/* ---- batches ---- */
+
+/* Reads the header of the first batch that ends above the offset. OE_NOTFOUND: there is none. OE_CORRUPT: it
+ * is damaged, or of an older format. */
+static int read_header(struct log *log, int64_t offset, uint8_t header[BATCH_HEADER]) {
+    int64_t start = log_local_start_offset(log), end = log_end_offset(log);
+    if (offset < start) offset = start;
+    if (offset >= end) return OE_NOTFOUND;
+
+    struct log_slice slice;
+    int err = log_read(log, offset, 1, end, true, NULL, &slice);
+    if (err) return err;
+    if (!slice.file) return OE_NOTFOUND;
+
+    err =
+        slice.len < BATCH_HEADER ? OE_CORRUPT : file_pread(slice.file, header, BATCH_HEADER, slice.position);
+    file_unref(slice.file);
+    return !err && batch_magic(header) != 2 ? OE_CORRUPT : err;
+}
+
+int64_t compare_batch_base(struct log *log, int64_t offset) {
+    uint8_t own[BATCH_HEADER];
+    return !read_header(log, offset, own) && batch_base_offset(own) < offset ? batch_base_offset(own)
+                                                                             : offset;
+}
+
+/* Compaction keeps a batch's offsets, epoch and producer. It changes the CRC only if it removes records or
+ * sets the delete horizon, which each replica does at its own time. */
+static bool is_same_batch(const uint8_t *a, const uint8_t *b) {
+    if (batch_is_hole(a) || batch_is_hole(b)) return true;
+
+    bool same_origin =
+        batch_base_offset(a) == batch_base_offset(b) && batch_last_offset(a) == batch_last_offset(b) &&
+        batch_leader_epoch(a) == batch_leader_epoch(b) && batch_producer_id(a) == batch_producer_id(b) &&
+        batch_producer_epoch(a) == batch_producer_epoch(b) &&
+        batch_base_sequence(a) == batch_base_sequence(b);
+    int64_t offsets = (int64_t)batch_last_offset_delta(a) + 1;
+    bool cleaned =
+        batch_count(a) < offsets || batch_count(b) < offsets || batch_has_horizon(a) || batch_has_horizon(b);
+    return same_origin && (cleaned || batch_crc(a) == batch_crc(b));
+}
+
+int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mirror_match *match) {
+    *match = (struct mirror_match){.agreed = -1, .differs = -1, .next = -1};
+
+    for (size_t at = 0; at < len;) {
+        const uint8_t *other = bytes + at;
+        int64_t size = batch_peek(other, len - at);
+        if (!size || size > (int64_t)(len - at)) break;
+        if (size < 0 || batch_check(other, (size_t)size)) return OE_MALFORMED;
+        if (batch_base_offset(other) < 0 || batch_base_offset(other) > INT64_MAX / 2) return OE_MALFORMED;
+        at += (size_t)size;
+
+        match->next = batch_last_offset(other) + 1;
+        if (match->differs >= 0 || batch_base_offset(other) >= log_end_offset(log)) continue;
+
+        /* Damage is the repair's business, and a batch of an older format has never been a mirror's. */
+        uint8_t own[BATCH_HEADER];
+        int err = batch_magic(other) == 2 ? read_header(log, batch_base_offset(other), own) : OE_CORRUPT;
+        if (err == OE_NOTFOUND || (!err && batch_base_offset(own) >= match->next)) continue;
+        if (err && err != OE_CORRUPT) return err;
+
+        if (err || is_same_batch(own, other))
+            match->agreed = match->next;
+        else
+            match->differs = batch_base_offset(own);
+    }
+    return 0;
+}
+
+/* ---- a follower's comparison with its leader ---- */
+
+/* A replica that has a record of the present era got it from a leader with which it had compared its log. */
+static bool must_compare(const struct log *log, int32_t epoch, bool mirror) {
+    if (!mirror && !era_of(epoch)) return false;
+    if (!log_is_open(log) || log_local_start_offset(log) == log_end_offset(log)) return false;
+    return mirror || era_of(compare_last_epoch(log)) < era_of(epoch);
+}
+
+bool comparison_update(struct comparison *c, const struct log *log, int32_t epoch, bool mirror) {
+    if (c->epoch != epoch) *c = (struct comparison){.epoch = epoch};
+    if (c->done) return false;
+    if (c->running && c->offset >= log_local_start_offset(log) && c->offset < log_end_offset(log))
+        return true;
+
+    c->running = must_compare(log, epoch, mirror);
+    c->done = !c->running;
+    if (c->running) c->offset = c->agreed = compare_begin(log, log_high_watermark(log), c->round);
+    return c->running;
+}
+
+int comparison_take(struct comparison *c, struct log *log, const uint8_t *bytes, size_t len,
+                    int64_t leader_start, int64_t *cut) {
+    struct mirror_match match;
+    *cut = -1;
+    int err = compare_batches(log, bytes, len, &match);
+    if (err) return err;
+
+    if (leader_start > c->agreed) c->agreed = leader_start;
+    if (match.agreed > c->agreed) c->agreed = match.agreed;
+    if (match.next > c->offset) c->offset = match.next;
+    if (match.differs >= 0) {
+        *cut = match.differs;
+        return 0;
+    }
+    if (c->offset < log_end_offset(log) && c->agreed < log_end_offset(log)) return 0;
+
+    /* The leader has a gap where this log ends with batches. Its cleaner may have removed the same ones, but
+     * they may as well be of another history. Either way they are not needed. */
+    uint8_t own[BATCH_HEADER];
+    err = read_header(log, c->agreed, own);
+    if (err == OE_NOTFOUND || err == OE_CORRUPT) {
+        comparison_end(c);
+        return 0;
+    }
+    if (!err) *cut = batch_base_offset(own);
+    return err;
+}
+
+void comparison_restart(struct comparison *c) {
+    c->round = c->running ? c->round + 1 : 0;
+    c->running = c->done = false;
+}
+
+void comparison_end(struct comparison *c) {
+    c->running = false;
+    c->done = true;
+}

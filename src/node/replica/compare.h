@@ -1,0 +1,57 @@
+/* Finds where a log differs from another copy of its partition: by epochs (R-220), and by batches (R-404).
+ *
+ * Epochs suffice where each has had one writer that never took a record back. A mirror's epochs are its
+ * source's, and a source that loses its tail may go on in the same epoch. Then two replicas of the mirror can
+ * hold other records at the same offsets and in the same epoch, and only the batches show it.
+ *
+ * With the log's lock held, and the log open. */
+#ifndef OTTLA_NODE_REPLICA_COMPARE_H
+#define OTTLA_NODE_REPLICA_COMPARE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "node/replica/mirror.h"
+
+struct log;
+
+/* A follower that only compares says so in its fetch, in the place of its log start. The fetch does not count
+ * as its progress. */
+enum { FOLLOWER_COMPARES = -2 };
+
+/* Where to cut when the other log's `epoch` ends at `end`: at the lower of the two ends of that epoch. If this
+ * log does not know the epoch, cut at the end of the next lower one, and ask again. */
+int64_t compare_epochs(const struct log *log, int32_t epoch, int64_t end);
+
+/* The epoch of the last record; -1: the log is empty. */
+int32_t compare_last_epoch(const struct log *log);
+/* Where a comparison begins that covers some batches below `offset`; twice as many in each further round. */
+int64_t compare_begin(const struct log *log, int64_t offset, int round);
+/* As mirror_compare. 0, OE_MALFORMED, or an error of the disk. */
+int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mirror_match *match);
+/* The base of the batch that holds the offset; the offset itself if none does. */
+int64_t compare_batch_base(struct log *log, int64_t offset);
+
+/* ---- a follower's comparison with its leader ---- */
+
+struct comparison {
+    int32_t epoch; /* of the leader; in another one it begins anew */
+    bool running, done;
+    int round;      /* how often it has cut the log */
+    int64_t offset; /* where the next fetch begins */
+    int64_t agreed; /* below this, the leader has confirmed what was compared */
+};
+
+/* Begins a round if the follower has not compared its log in this epoch, and must. `mirror`: the partition is
+ * one. Returns c->running. The log need not be open if the comparison is done. */
+bool comparison_update(struct comparison *c, const struct log *log, int32_t epoch, bool mirror);
+/* Takes the leader's batches; leader_start is the first offset that it can send. Sets *cut to where the log
+ * must be cut, or to -1. Errors as compare_batches. */
+int comparison_take(struct comparison *c, struct log *log, const uint8_t *bytes, size_t len,
+                    int64_t leader_start, int64_t *cut);
+/* The log has been cut: what is left is compared again, further back. */
+void comparison_restart(struct comparison *c);
+void comparison_end(struct comparison *c);
+
+#endif

@@ -1,0 +1,276 @@
+/* Feeds the leader of a mirror (mirror.h). Rules R-401, R-402, R-405.
+ *
+ * A feed takes these steps:
+ *   1. The headers of its batches are checked, up to the first one that cannot be taken.
+ *   2. The log starts over, if the source's start has passed its end or the first batch lies across its start.
+ *   3. The batches are appended as a follower does it, which checks their CRCs.
+ *   4. The log start follows the source's. */
+#include "node/replica/mirror.h"
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "kafka/record/batch.h"
+#include "node/replica/compare.h"
+#include "node/replica/internal.h"
+#include "node/replica/leader.h"
+#include "node/replica/role.h"
+#include "node/storage/aside.h"
+#include "node/storage/eras.h"
+#include "node/storage/log.h"
+#include "node/storage/logdir.h"
+
+/* No log gets there, and offsets below it can be added to without an overflow. */
+#define OFFSET_LIMIT (INT64_C(1) << 62)
+
+static int open_mirror(struct replica *p, int64_t now_ms) {
+    if (!replica_leads(p) || !replica_is_mirror(p)) return OE_NOT_LEADER;
+    return replica_open(p, now_ms);
+}
+
+/* After this, the log can be cut without releasing the lock. */
+static int prepare_cut(struct replica *p, uint32_t turn, int64_t now_ms) {
+    log_await_flush(p->log);
+    return turn == p->mirror_turn ? open_mirror(p, now_ms) : OE_NOT_LEADER;
+}
+
+/* A topic that has become a mirror may have an epoch without records, which the source knows nothing of. */
+static int open_to_feed(struct replica *p, uint32_t turn, int64_t now_ms) {
+    int err = turn == p->mirror_turn ? open_mirror(p, now_ms) : OE_NOT_LEADER;
+    if (err || log_latest_epoch(p->log) == compare_last_epoch(p->log)) return err;
+
+    err = prepare_cut(p, turn, now_ms);
+    return err ? err : log_truncate_to(p->log, log_end_offset(p->log), now_ms);
+}
+
+int mirror_position(struct replica *p, int64_t now_ms, struct mirror_position *position) {
+    int err = open_to_feed(p, p->mirror_turn, now_ms);
+    if (err) return err;
+
+    *position = (struct mirror_position){.start = log_start_offset(p->log),
+                                         .high_watermark = log_high_watermark(p->log),
+                                         .end = log_end_offset(p->log),
+                                         .last_epoch = log_latest_epoch(p->log),
+                                         .leader_epoch = p->leader_epoch,
+                                         .turn = p->mirror_turn,
+                                         .largest_producer_id = log_largest_producer_id(p->log),
+                                         .cut_is_replicated = leading_all_match(p)};
+    return 0;
+}
+
+/* ---- step 1 ---- */
+
+/* The bytes [skipped, usable) of a feed are to be appended. */
+struct plan {
+    size_t skipped, usable;
+    int64_t start_over_at; /* -1: the log goes on */
+    enum mirror_halt halt;
+    int32_t wanted_epoch;
+};
+
+/* The CRC covers neither the base offset nor the leader epoch. */
+static enum mirror_halt check_header(const uint8_t *batch, int64_t size) {
+    if (batch_magic(batch) < 2) return MIRROR_HALT_OLD_FORMAT;
+    if (size < BATCH_HEADER) return MIRROR_HALT_CORRUPT;
+
+    int64_t base = batch_base_offset(batch), offsets = (int64_t)batch_last_offset_delta(batch) + 1;
+    bool sound = base >= 0 && base < OFFSET_LIMIT && offsets > 0 && batch_count(batch) >= 0 &&
+                 batch_count(batch) <= offsets && batch_leader_epoch(batch) >= -1;
+    return sound ? MIRROR_HALT_NONE : MIRROR_HALT_CORRUPT;
+}
+
+static int32_t highest_epoch(const uint8_t *bytes, size_t len) {
+    int32_t highest = -1;
+    for (int64_t size; (size = batch_peek(bytes, len)) >= BATCH_HEADER && (size_t)size <= len;) {
+        if (batch_magic(bytes) == 2 && batch_leader_epoch(bytes) > highest)
+            highest = batch_leader_epoch(bytes);
+        bytes += size;
+        len -= (size_t)size;
+    }
+    return highest;
+}
+
+static struct plan plan_feed(const struct replica *p, const struct mirror_feed *feed) {
+    struct plan plan = {.start_over_at = -1, .wanted_epoch = -1};
+    int64_t end = log_end_offset(p->log);
+    int32_t epoch = log_latest_epoch(p->log);
+    bool is_empty = log_start_offset(p->log) == end;
+
+    if (feed->log_start >= OFFSET_LIMIT)
+        return (struct plan){.start_over_at = -1, .halt = MIRROR_HALT_CORRUPT};
+    if (feed->log_start > end) {
+        plan.start_over_at = end = feed->log_start;
+        epoch = -1;
+        is_empty = true;
+    }
+    if (feed->from > end) plan.halt = MIRROR_HALT_GAP;
+
+    while (!plan.halt && plan.usable < feed->len) {
+        const uint8_t *batch = feed->bytes + plan.usable;
+        size_t left = feed->len - plan.usable;
+        int64_t size = batch_peek(batch, left);
+        if (!size || size > (int64_t)left) break;
+
+        plan.halt = size < 0 ? MIRROR_HALT_CORRUPT : check_header(batch, size);
+        if (plan.halt) break;
+
+        bool is_first = plan.usable == plan.skipped;
+        if (is_first && batch_last_offset(batch) < end) {
+            plan.skipped = plan.usable += (size_t)size;
+            continue;
+        }
+
+        /* The source's log may start within a batch (DeleteRecords), and an empty mirror gets that one. */
+        bool overlaps = batch_base_offset(batch) < end;
+        if (overlaps && (!is_first || (is_empty && batch_check(batch, (size_t)size)))) {
+            plan.halt = MIRROR_HALT_CORRUPT;
+        } else if ((overlaps && !is_empty) || batch_leader_epoch(batch) < epoch) {
+            plan.halt = MIRROR_HALT_DIVERGED;
+        } else if (batch_leader_epoch(batch) > p->leader_epoch) {
+            plan.halt = MIRROR_HALT_EPOCH;
+            plan.wanted_epoch = highest_epoch(batch, left);
+        } else if (logdir_is_full(log_dir(p->log))) {
+            plan.halt = MIRROR_HALT_DISK_FULL;
+        } else {
+            if (overlaps) plan.start_over_at = batch_base_offset(batch);
+            end = batch_last_offset(batch) + 1;
+            epoch = batch_leader_epoch(batch);
+            plan.usable += (size_t)size;
+        }
+    }
+    return plan;
+}
+
+/* ---- steps 2 to 4 ---- */
+
+static int start_over(struct replica *p, const struct mirror_feed *feed, int64_t at, int64_t now_ms,
+                      struct mirror_fed *fed) {
+    int64_t end = log_end_offset(p->log);
+
+    /* A new mirror begins wherever its source does, and has lost nothing. */
+    if (end > 0 && feed->log_start > end) {
+        fed->lost = feed->log_start - end;
+        LOG_WARN("replica", "%s: the source has deleted offsets %lld to %lld before they were copied",
+                 log_name(p->log), (long long)end, (long long)(feed->log_start - 1));
+    }
+    return log_truncate_fully(p->log, at, now_ms);
+}
+
+static int append_batches(struct replica *p, const uint8_t *bytes, size_t len, int64_t now_ms,
+                          struct mirror_fed *fed) {
+    struct log_append_result result;
+    struct log_append_args args = {.bytes = (uint8_t *)(uintptr_t)bytes,
+                                   .len = len,
+                                   .leader_epoch = p->leader_epoch,
+                                   .origin = APPEND_REPLICATION,
+                                   .now_ms = now_ms};
+    int err = log_append_follower(p->log, &args, &result);
+    if (err == OE_INVALID) {
+        fed->halt = MIRROR_HALT_CORRUPT;
+        err = 0;
+    }
+
+    int write_err = log_write_queue(p->log, now_ms);
+    if (write_err) return write_err;
+
+    fed->used += result.bytes;
+    fed->bytes = result.bytes;
+    fed->records = result.count;
+    fed->max_timestamp = result.max_timestamp;
+    return err;
+}
+
+/* Records below the source's start need no copies, so the high watermark does not wait for any. Otherwise
+ * consumers could see them, and a start that no record follows would have to be remembered. */
+static int follow_start(struct replica *p, int64_t start) {
+    if (start > log_high_watermark(p->log)) log_set_high_watermark(p->log, start);
+    return log_delete_records(p->log, start);
+}
+
+int mirror_append(struct replica *p, const struct mirror_feed *feed, int64_t now_ms, struct mirror_fed *fed) {
+    struct log *log = p->log;
+    *fed = (struct mirror_fed){.wanted_epoch = -1, .max_timestamp = -1, .end = -1};
+    int err = open_to_feed(p, feed->turn, now_ms);
+    if (err) return err;
+
+    struct plan plan = plan_feed(p, feed);
+    if (plan.start_over_at >= 0) {
+        err = prepare_cut(p, feed->turn, now_ms);
+        if (err) return err;
+        plan = plan_feed(p, feed); /* the lock may have been released */
+    }
+    fed->halt = plan.halt;
+    fed->wanted_epoch = plan.wanted_epoch;
+    fed->used = plan.skipped;
+
+    int64_t old_start = log_start_offset(log), old_end = log_end_offset(log);
+    int64_t start =
+        feed->log_start > old_start && feed->log_start < OFFSET_LIMIT ? feed->log_start : old_start;
+    if (plan.start_over_at >= 0) err = start_over(p, feed, plan.start_over_at, now_ms, fed);
+    if (!err && plan.usable > plan.skipped)
+        err = append_batches(p, feed->bytes + plan.skipped, plan.usable - plan.skipped, now_ms, fed);
+    if (!err && start > log_start_offset(log)) err = follow_start(p, start);
+
+    /* Also after an error: some of it may have happened. */
+    fed->end = log_end_offset(log);
+    if (fed->end < old_end) leading_cut(p);
+    if (log_start_offset(log) != old_start) {
+        waits_reached(&p->commits, log_high_watermark(log), 0);
+        replica_wake(p);
+    }
+    if (fed->end != old_end) replica_advance(p);
+    return err;
+}
+
+const char *mirror_halt_text(enum mirror_halt halt) {
+    switch (halt) {
+    case MIRROR_HALT_NONE: break;
+    case MIRROR_HALT_EPOCH: return "a batch has a higher leader epoch than the partition";
+    case MIRROR_HALT_GAP: return "the records before these are missing";
+    case MIRROR_HALT_DIVERGED: return "a batch does not continue the log";
+    case MIRROR_HALT_CORRUPT: return "a batch is damaged";
+    case MIRROR_HALT_OLD_FORMAT: return "the records have a format from before Kafka 0.11";
+    case MIRROR_HALT_DISK_FULL: return "the disk is full";
+    }
+    return "";
+}
+
+/* ---- a source that has other records ---- */
+
+int64_t mirror_compare_from(const struct replica *p) {
+    return compare_begin(p->log, log_end_offset(p->log), 0);
+}
+
+int mirror_compare(struct replica *p, const uint8_t *bytes, size_t len, int64_t now_ms,
+                   struct mirror_match *match) {
+    int err = open_mirror(p, now_ms);
+    return err ? err : compare_batches(p->log, bytes, len, match);
+}
+
+int64_t mirror_divergence(const struct replica *p, int32_t epoch, int64_t end_offset) {
+    return compare_epochs(p->log, epoch, end_offset);
+}
+
+int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why, int64_t now_ms) {
+    struct log *log = p->log;
+    ASSERT(offset >= 0);
+    int err = prepare_cut(p, turn, now_ms);
+    if (err) return err;
+
+    p->mirror_turn++;
+    int64_t end = log_end_offset(log), start = log_start_offset(log);
+    if (offset >= end) return 0;
+
+    offset = compare_batch_base(log, offset);
+    LOG_WARN("replica", "%s: the mirror is cut back from offset %lld to %lld: %s", log_name(log),
+             (long long)end, (long long)offset, why);
+    log_put_aside(log, offset > start ? offset : start, now_ms, why);
+    err = offset < start ? log_truncate_fully(log, offset, now_ms) : log_truncate_to(log, offset, now_ms);
+
+    /* Also after an error: some of it may have happened. */
+    waits_fail(&p->commits, OE_NOT_LEADER);
+    waits_fail(&p->flushes, OE_NOT_LEADER);
+    leading_cut(p);
+    replica_wake(p);
+    return err;
+}

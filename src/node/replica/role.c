@@ -1,0 +1,55 @@
+/* See role.h. A replica takes the state of its topic's key together with the leader epoch of the same
+ * metadata (replicas.c), so no leader ever acts as an ordinary one in an epoch of the mirror. */
+#include "node/replica/role.h"
+
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "node/replica/internal.h"
+#include "node/replica/leader.h"
+#include "node/storage/eras.h"
+#include "node/storage/log.h"
+
+bool role_update(struct replica *p, const struct mirror_config *mirror) {
+    if (!mirror && p->mirror == MIRROR_NONE) return false;
+
+    bool was_mirror = replica_is_mirror(p);
+    char text[MIRROR_REFUSAL_MAX];
+    p->mirror = (uint8_t)(mirror ? mirror->state : MIRROR_NONE);
+    free(p->refusal);
+    p->refusal = mirror && replica_is_read_only(p) ? xstrdup(mirror_refusal(mirror, text)) : NULL;
+    if (was_mirror == replica_is_mirror(p)) return false;
+
+    p->mirror_turn++;
+    p->begun = false;
+    return true;
+}
+
+int role_begin_epoch(struct replica *p, int64_t now_ms) {
+    struct log *log = p->log;
+    if (log_latest_epoch(log) < p->leader_epoch) log_assign_epoch(log, p->leader_epoch);
+    if (!era_of(p->leader_epoch) || log_latest_epoch(log) != p->leader_epoch) return 0;
+
+    /* An earlier leader may have written some of the markers, or all. */
+    int aborted = log_abort_former_transactions(log, p->leader_epoch, now_ms);
+    if (aborted <= 0) return aborted;
+
+    LOG_INFO("replica", "%s: is no longer a mirror; open transactions that were aborted: %d", log_name(log),
+             aborted);
+    replica_advance(p);
+    return 0;
+}
+
+void replica_epoch_end(const struct replica *p, int32_t epoch, int32_t *found_epoch, int64_t *end_offset) {
+    int32_t latest = log_latest_epoch(p->log);
+    log_epoch_end(p->log, epoch, found_epoch, end_offset);
+    if (epoch <= latest || epoch > p->leader_epoch || !replica_is_mirror(p)) return;
+
+    *found_epoch = latest < 0 ? epoch : latest;
+    *end_offset = log_end_offset(p->log);
+}
+
+int32_t replica_latest_epoch(const struct replica *p) {
+    return replica_is_mirror(p) ? log_latest_epoch(p->log) : p->leader_epoch;
+}

@@ -1,0 +1,174 @@
+/* FeedMirror, a request of ottla's own: a restore hands batches to the leader of a topic that it is filling.
+ * They keep their offsets, epochs and bytes (replica/mirror.h), and are written straight from the connection's
+ * buffer.
+ *
+ * Requests may be pipelined. Each names the offset where the one before it ended, so none can overtake one
+ * that has failed, and a repeated one writes nothing. A partition is answered when its records are committed
+ * and its followers have the log start. */
+#include "node/server/handlers/handlers.h"
+
+#include "api/feed_mirror.h"
+#include "base/container_of.h"
+#include "node/replica/leader.h"
+#include "node/replica/mirror.h"
+#include "node/replica/replicas.h"
+#include "node/replica/role.h"
+#include "node/server/network/access.h"
+#include "node/server/network/error_map.h"
+#include "node/server/network/net.h"
+#include "node/server/partitions/commit_wait.h"
+#include "node/server/partitions/housekeeping.h"
+#include "node/server/partitions/lookup.h"
+#include "node/server/partitions/partitions.h"
+#include "node/storage/log.h"
+
+struct feed_wait {
+    struct awaited awaited;
+    struct feed_mirror_response_partition *answer;
+};
+
+struct feed_slot {
+    struct feed_wait records, start;
+    struct feed_mirror_response_partition *answer;
+};
+
+struct feeding {
+    struct request *request;
+    struct feed_mirror_response out;
+    struct commit_wait wait;
+};
+
+static void finish(struct request *r) {
+    struct feeding *feeding = r->state;
+    commit_wait_end(&feeding->wait);
+
+    for (int32_t i = 0; i < feeding->out.partitions_n; i++)
+        r->has_errors |= feeding->out.partitions[i].error_code != KERR_NONE;
+    request_finish(r, &feeding->out);
+}
+
+static void on_settled(struct awaited *a, int err) { /* any thread */
+    struct feed_wait *wait = container_of(a, struct feed_wait, awaited);
+    if (err) wait->answer->error_code = kerr_of_commit(err);
+}
+
+static int16_t kerr_of_halt(enum mirror_halt halt) {
+    switch (halt) {
+    case MIRROR_HALT_NONE: return KERR_NONE;
+    case MIRROR_HALT_EPOCH: return KERR_UNKNOWN_LEADER_EPOCH;
+    case MIRROR_HALT_GAP: return KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    case MIRROR_HALT_CORRUPT: return KERR_CORRUPT_MESSAGE;
+    case MIRROR_HALT_DISK_FULL: return KERR_KAFKA_STORAGE_ERROR;
+    case MIRROR_HALT_DIVERGED:
+    case MIRROR_HALT_OLD_FORMAT: break;
+    }
+    return KERR_INVALID_RECORD;
+}
+
+static int16_t refuse(struct feed_slot *slot, int16_t code, const char *message) {
+    slot->answer->error_message = kstr_of(message);
+    return code;
+}
+
+/* With the log's lock held. */
+static void await_replicas(struct feeding *feeding, struct replica *p, struct feed_slot *slot) {
+    int64_t start = log_start_offset(p->log), end = log_end_offset(p->log);
+    slot->records = (struct feed_wait){{.in_replica.offset = end, .settled = on_settled}, slot->answer};
+    slot->start = (struct feed_wait){{.in_replica.offset = start, .settled = on_settled}, slot->answer};
+
+    if (!replica_has_committed(p, end))
+        commit_wait_begin(&feeding->wait, &slot->records.awaited, p, replica_await);
+    if (start > 0 && leading_low_watermark(p) < start)
+        commit_wait_begin(&feeding->wait, &slot->start.awaited, p, leading_await_low);
+}
+
+/* With the log's lock held. */
+static int16_t append(struct feeding *feeding, struct replica *p,
+                      const struct feed_mirror_request_partition *in, struct feed_slot *slot) {
+    if (!replica_leads(p)) return replica_refusal(p);
+    if (p->mirror != MIRROR_RESTORING)
+        return refuse(slot, KERR_POLICY_VIOLATION, "the topic is not being restored");
+    if (!replica_enough_in_sync(p)) return KERR_NOT_ENOUGH_REPLICAS;
+
+    int64_t now_ms = loop_wall(feeding->request->net->loop);
+    struct mirror_position position;
+    struct mirror_fed fed;
+    struct mirror_feed feed = {.turn = p->mirror_turn,
+                               .from = in->from_offset,
+                               .log_start = in->log_start_offset,
+                               .bytes = in->records.p,
+                               .len = in->records.len > 0 ? (size_t)in->records.len : 0};
+    int err = mirror_append(p, &feed, now_ms, &fed);
+    if (!err) err = mirror_position(p, now_ms, &position);
+    if (err) return kerr_of_storage(err);
+
+    slot->answer->log_end_offset = position.end;
+    slot->answer->largest_producer_id = position.largest_producer_id;
+    if (fed.halt) return refuse(slot, kerr_of_halt(fed.halt), mirror_halt_text(fed.halt));
+    if (fed.used < feed.len) return refuse(slot, KERR_CORRUPT_MESSAGE, "the last batch is incomplete");
+
+    await_replicas(feeding, p, slot);
+    return KERR_NONE;
+}
+
+/* Off the loop. */
+static void feed_partition(struct feeding *feeding, const struct feed_mirror_request *request,
+                           const struct feed_mirror_request_partition *in, struct feed_slot *slot) {
+    struct node *node = feeding->request->node;
+    struct replica *p =
+        lookup_by_id(node, &request->topic_id, in->partition_index, &slot->answer->error_code);
+    if (!p) return;
+
+    /* The rights were checked for the name. */
+    if (!kstr_equal(request->topic, (struct kstr){p->topic->name, p->topic->name_len})) {
+        slot->answer->error_code = KERR_INCONSISTENT_TOPIC_ID;
+        return;
+    }
+
+    log_lock(p->log);
+    int16_t code = append(feeding, p, in, slot);
+    if (code) slot->answer->error_code = code; /* otherwise a wait may have set it */
+    int64_t flush_due = log_flush_due(p->log);
+    log_unlock(p->log);
+
+    if (flush_due != INT64_MAX) housekeeping_due(node->partitions->housekeeping, flush_due);
+}
+
+/* Whoever may create the topic and write to it could fill it with any records anyway. */
+static bool may_feed(struct request *r, struct kstr topic) {
+    if (!access_allowed(r, ACL_WRITE, ACL_TOPIC, topic)) return false;
+    return access_allowed_quietly(r, ACL_CREATE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)) ||
+           access_allowed(r, ACL_CREATE, ACL_TOPIC, topic);
+}
+
+void handle_feed_mirror(struct request *r, const struct feed_mirror_request *in) {
+    size_t n = (size_t)in->partitions_n;
+    struct feeding *feeding = request_alloc(r, sizeof *feeding);
+    struct feed_slot *slots = request_array(r, n + 1, sizeof *slots);
+    feed_mirror_response_init(&feeding->out);
+    feeding->out.partitions = request_array(r, n + 1, sizeof *feeding->out.partitions);
+    if (!slots || !feeding->out.partitions) {
+        request_fail(r, "the request is too large for its memory");
+        return;
+    }
+    feeding->request = r;
+    feeding->out.partitions_n = in->partitions_n;
+    r->state = feeding;
+    commit_wait_init(&feeding->wait, r, WAIT_PRODUCE, finish);
+
+    bool allowed = may_feed(r, in->topic);
+    uint32_t left = loop_leave(r->net->loop);
+    for (size_t i = 0; i < n; i++) {
+        struct feed_mirror_response_partition *answer = slots[i].answer = &feeding->out.partitions[i];
+        feed_mirror_response_partition_init(answer);
+        answer->partition_index = in->partitions[i].partition_index;
+        if (allowed)
+            feed_partition(feeding, in, &in->partitions[i], &slots[i]);
+        else
+            answer->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
+    }
+    loop_return(r->net->loop, left);
+
+    commit_wait_limit(&feeding->wait, in->timeout_ms);
+    commit_wait_settle(&feeding->wait);
+}

@@ -1,0 +1,32 @@
+/* What a new era (kafka/link/state.h) does to a log's producers.
+ *
+ * The records before it were written in another cluster, which has handed out the same producer ids as this
+ * one. If the log remembered those producers, it would take a new producer's first batch for a repetition, or
+ * fence it. So at the first offset of an era every replica forgets them. One with an open transaction stays
+ * until its marker, which the leader writes before anything else.
+ *
+ * No record says so. The leader epochs of the batches do, and so the same happens on the leader, on its
+ * followers, and in every replay. Marks are those of log.h. */
+#ifndef OTTLA_NODE_STORAGE_ERAS_H
+#define OTTLA_NODE_STORAGE_ERAS_H
+
+#include <stdint.h>
+
+struct log;
+
+/* The partition is in this leader epoch, and is no mirror. If the log has no record of that era yet, it
+ * forgets the producers now, also in its snapshot, which Apache Kafka may read next. log_assign_epoch calls
+ * this. An error leaves only the snapshot as it was. [locked], and the log is open. */
+int log_enter_era(struct log *l, int32_t epoch);
+
+/* For the leader, after log_assign_epoch: writes an abort marker in that epoch for each transaction that an
+ * earlier era has left open. Until then log_append refuses batches of producers. Returns how many, or an
+ * error. [locked] */
+int log_abort_former_transactions(struct log *l, int32_t epoch, int64_t now_ms);
+
+/* The largest producer id that the log has known since it was opened, or -1. Ids from 2^62 on do not count:
+ * no cluster hands them out, but a client may choose one, as the schema registry does. [locked], and the log
+ * is open. */
+int64_t log_largest_producer_id(const struct log *l);
+
+#endif
