@@ -5,4 +5,4 @@ sources += files(
   'reset.c', 'retention.c', 'send.c', 'shares.c', 'sort.c', 'spread.c', 'stalled.c', 'times.c', 'units.c', 'users.c',
   'words.c',
 )
-sources += files('tiers.c')
+sources += files('links.c', 'tiers.c')

@@ -1,0 +1,230 @@
+/* See links.h. */
+#include "client/admin/links.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/json/json.h"
+#include "client/admin/send.h"
+#include "kafka/link/state.h"
+
+enum { GRACE_MS = 5000 }; /* for the answer of a broker whose time has run out */
+
+/* ---- requests ---- */
+
+static int compare_links(const void *a, const void *b) {
+    const struct describe_links_response_link *x = a, *y = b;
+    return kstr_compare(x->name, y->name);
+}
+
+static int compare_topics(const void *a, const void *b) {
+    const struct describe_links_response_topic *x = a, *y = b;
+    return kstr_compare(x->name, y->name);
+}
+
+static int compare_partitions(const void *a, const void *b) {
+    const struct describe_links_response_partition *x = a, *y = b;
+    return (x->partition_index > y->partition_index) - (x->partition_index < y->partition_index);
+}
+
+static int compare_effects(const void *a, const void *b) {
+    const struct alter_link_response_effect *x = a, *y = b;
+    return kstr_compare(x->name, y->name);
+}
+
+/* An empty array of an answer may be NULL, which qsort does not allow. */
+static void sort(void *items, int32_t n, size_t size, int (*compare)(const void *, const void *)) {
+    if (n > 1) qsort(items, (size_t)n, size, compare);
+}
+
+int links_ask(struct admin *a, const char *name, bool with_partitions,
+              struct describe_links_response *answer) {
+    struct describe_links_request request;
+    describe_links_request_init(&request);
+    if (name) request.name = kstr_of(name);
+    request.with_partitions = with_partitions;
+
+    int err = admin_send(a, API_DESCRIBE_LINKS, &request, answer);
+    if (err) return err;
+
+    sort(answer->links, answer->links_n, sizeof *answer->links, compare_links);
+    for (int32_t i = 0; i < answer->links_n; i++) {
+        struct describe_links_response_link *link = &answer->links[i];
+        sort(link->topics, link->topics_n, sizeof *link->topics, compare_topics);
+
+        for (int32_t k = 0; k < link->topics_n; k++) {
+            struct describe_links_response_topic *topic = &link->topics[k];
+            sort(topic->partitions, topic->partitions_n, sizeof *topic->partitions, compare_partitions);
+        }
+    }
+    return 0;
+}
+
+void link_request_init(struct admin *a, enum link_verb verb, const char *name,
+                       struct alter_link_request *request) {
+    alter_link_request_init(request);
+    request->name = kstr_of(name);
+    request->verb = (int8_t)verb;
+    request->timeout_ms = a->timeout_ms;
+}
+
+int link_alter(struct admin *a, const struct alter_link_request *request,
+               struct alter_link_response *answer) {
+    int err = admin_send_within(a, request->timeout_ms + GRACE_MS, API_ALTER_LINK, request, answer);
+    if (!err) sort(answer->topics, answer->topics_n, sizeof *answer->topics, compare_effects);
+    return err;
+}
+
+const char *link_verb_name(enum link_verb verb) {
+    static const char *const names[LINK_VERBS] = {
+        [LINK_VERB_CREATE] = "create",   [LINK_VERB_ALTER] = "alter",     [LINK_VERB_PAUSE] = "pause",
+        [LINK_VERB_RESUME] = "resume",   [LINK_VERB_PROMOTE] = "promote", [LINK_VERB_FAILOVER] = "failover",
+        [LINK_VERB_REVERSE] = "reverse", [LINK_VERB_DELETE] = "delete",
+    };
+    return (unsigned)verb < LINK_VERBS ? names[verb] : "unknown";
+}
+
+/* ---- a link at a glance ---- */
+
+/* The figures are a broker's, so their sum may be anything. */
+static int64_t add_capped(int64_t sum, int64_t n) { return n > INT64_MAX - sum ? INT64_MAX : sum + n; }
+
+struct link_summary link_summarize(const struct describe_links_response_link *link) {
+    struct link_summary sum = {0};
+    bool records_known = true, time_known = true;
+
+    for (int32_t i = 0; i < link->topics_n; i++) {
+        const struct describe_links_response_topic *topic = &link->topics[i];
+        if (topic->lost_records > 0) sum.lost_records = add_capped(sum.lost_records, topic->lost_records);
+
+        if (kstr_is(topic->state, LINK_TOPIC_LEFT_ALONE)) {
+            sum.left_alone++;
+        } else if (kstr_is(topic->state, mirror_state_name(MIRROR_ENDED))) {
+            sum.ended++;
+        } else if (kstr_is(topic->state, mirror_state_name(MIRROR_STOPPED))) {
+            sum.mirrors++;
+            sum.stopped++;
+        } else {
+            sum.mirrors++;
+            records_known &= topic->lag_records >= 0;
+            time_known &= topic->lag_ms >= 0;
+            if (topic->lag_records > 0) sum.lag_records = add_capped(sum.lag_records, topic->lag_records);
+            if (topic->lag_ms > sum.lag_ms) sum.lag_ms = topic->lag_ms;
+        }
+    }
+
+    if (!records_known) sum.lag_records = -1;
+    if (!time_known) sum.lag_ms = -1;
+    return sum;
+}
+
+/* ---- JSON ---- */
+
+static void add_known(struct json *j, const char *key, int64_t v) {
+    if (v < 0)
+        json_nil(j, key);
+    else
+        json_int(j, key, v);
+}
+
+static void add_seconds(struct json *j, const char *key, int64_t ms) {
+    if (ms < 0)
+        json_nil(j, key);
+    else
+        json_double(j, key, (double)ms / 1000);
+}
+
+/* As a string, because JavaScript's numbers cannot hold every offset. */
+static void add_offset(struct json *j, const char *key, int64_t offset) {
+    char text[24];
+    snprintf(text, sizeof text, "%lld", (long long)offset);
+    json_text(j, key, offset < 0 ? NULL : text);
+}
+
+static void add_unless_empty(struct json *j, const char *key, struct kstr s) {
+    json_str(j, key, s.len > 0 ? s : KSTR_NULL);
+}
+
+static void add_partition(struct json *j, const struct describe_links_response_partition *partition) {
+    json_open(j, '{');
+    json_int(j, "partition", partition->partition_index);
+    add_known(j, "leader", partition->leader);
+    add_offset(j, "end", partition->end_offset);
+    add_offset(j, "source_end", partition->source_end_offset);
+    add_known(j, "lag", partition->lag_records);
+    add_seconds(j, "lag_seconds", partition->lag_ms);
+    add_known(j, "lost", partition->lost_records);
+    add_unless_empty(j, "problem", partition->problem);
+    json_close(j, '}');
+}
+
+static void add_topic(struct json *j, const struct describe_links_response_topic *topic) {
+    json_open(j, '{');
+    json_str(j, "name", topic->name);
+    json_str(j, "state", topic->state);
+    add_known(j, "lag", topic->lag_records);
+    add_seconds(j, "lag_seconds", topic->lag_ms);
+    add_known(j, "lost", topic->lost_records);
+    add_unless_empty(j, "reason", topic->reason);
+
+    if (topic->partitions_n > 0) {
+        json_open_member(j, "partitions", '[');
+        for (int32_t i = 0; i < topic->partitions_n; i++) add_partition(j, &topic->partitions[i]);
+        json_close(j, ']');
+    }
+    json_close(j, '}');
+}
+
+void link_json(const struct describe_links_response_link *link, struct json *j) {
+    json_open(j, '{');
+    json_str(j, "name", link->name);
+    json_str(j, "state", link->state);
+    json_str(j, "source", link->source);
+    json_str(j, "source_cluster_id", link->source_cluster_id);
+    add_unless_empty(j, "topic_pattern", link->topic_pattern);
+    add_unless_empty(j, "group_pattern", link->group_pattern);
+    json_bool(j, "acls", link->acls);
+    add_known(j, "throttle", link->throttle > 0 ? link->throttle : -1);
+
+    add_known(j, "driver", link->driver);
+    add_seconds(j, "synced_seconds_ago", link->synced_ago_ms);
+    add_unless_empty(j, "error", link->error);
+
+    struct link_summary sum = link_summarize(link);
+    json_int(j, "mirrors", sum.mirrors);
+    json_int(j, "stopped", sum.stopped);
+    add_known(j, "lag", sum.lag_records);
+    add_seconds(j, "lag_seconds", sum.lag_ms);
+    json_int(j, "lost", sum.lost_records);
+
+    json_open_member(j, "topics", '[');
+    for (int32_t i = 0; i < link->topics_n; i++) add_topic(j, &link->topics[i]);
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+void link_outcome_json(const struct alter_link_request *request, const struct alter_link_response *answer,
+                       struct json *j) {
+    json_open(j, '{');
+    json_str(j, "name", request->name);
+    json_text(j, "verb", link_verb_name((enum link_verb)request->verb));
+    json_bool(j, "done", !request->validate_only && !answer->error_code);
+
+    json_open_member(j, "topics", '[');
+    for (int32_t i = 0; i < answer->topics_n; i++) {
+        const struct alter_link_response_effect *effect = &answer->topics[i];
+        json_open(j, '{');
+        json_str(j, "name", effect->name);
+        add_known(j, "lost", effect->lost_records);
+        add_seconds(j, "lost_seconds", effect->lost_ms);
+        add_known(j, "cut", effect->cut_records);
+        add_unless_empty(j, "note", effect->note);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+
+    json_open_member(j, "warnings", '[');
+    for (int32_t i = 0; i < answer->warnings_n; i++) json_str(j, NULL, answer->warnings[i]);
+    json_close(j, ']');
+    json_close(j, '}');
+}
