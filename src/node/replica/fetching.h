@@ -5,6 +5,7 @@
 
 #include "api/fetch.h"
 #include "api/list_offsets.h"
+#include "api/offset_for_leader_epoch.h"
 #include "base/arena.h"
 #include "base/hashmap.h"
 #include "base/io/loop.h"
@@ -23,12 +24,14 @@ struct follow_key {
 };
 
 enum follow_state {
-    FOLLOW_OPENS,   /* its log must be recovered first */
-    FOLLOW_FETCHES, /* only partitions in this state are in requests */
-    FOLLOW_WAITS,   /* after an error, until its timer is due */
-    FOLLOW_RESETS,  /* the leader does not have the offset: ask for its log's start and end */
-    FOLLOW_FLUSHES, /* the log must be flushed before the leader may know how far it is (flush.messages) */
-    FOLLOW_FAILED,  /* until there is another order */
+    FOLLOW_OPENS,      /* its log must be recovered first */
+    FOLLOW_FETCHES,    /* only partitions in this state are in requests */
+    FOLLOW_WAITS,      /* after an error, until its timer is due */
+    FOLLOW_RESETS,     /* the leader does not have the offset: ask for its log's start and end */
+    FOLLOW_ASKS_EPOCH, /* start_over.c */
+    FOLLOW_LOADS,      /* likewise */
+    FOLLOW_FLUSHES,    /* the log must be flushed before the leader may know how far it is (flush.messages) */
+    FOLLOW_FAILED,     /* until there is another order */
 };
 
 struct follow {
@@ -48,13 +51,19 @@ struct follow {
     int32_t backoff_ms;
     struct timer timer;
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */
+    /* The leader has the offset only in remote storage. Then leader_end is from where on to copy. */
+    bool moved;
+    int32_t leader_end_epoch;
+    struct uuid loads, started_after; /* remote segments: of FOLLOW_LOADS, and of the last that succeeded */
+    bool start_over_failed;           /* it comes with the mail */
     struct commit_waiter flushed;
     struct mail mail;
     bool failed;  /* it is counted in followers_failed */
     bool dropped; /* freed when its mail has arrived */
 };
 
-/* One broker. At most one request is in flight: a fetch, or one of the two questions of a reset. */
+/* One broker. At most one request is in flight: a fetch, the two questions of a reset, or one
+ * about epochs. */
 struct link {
     struct link *next;
     struct fetcher *fetcher;
@@ -62,7 +71,7 @@ struct link {
     struct channel *channel;
     struct follow *first, *last;
     struct follow *first_changed, *last_changed;
-    int32_t n, changed_n, fetching_n, resetting_n, flushing_n;
+    int32_t n, changed_n, fetching_n, resetting_n, asking_n, flushing_n;
     /* follow_key: the leader's session has these partitions and must forget them */
     struct hashmap gone;
     int32_t session_id, session_epoch; /* for the next request; epoch 0: it names all partitions */
@@ -74,6 +83,7 @@ struct link {
     struct channel_call call, ask_end, ask_start;
     struct fetch_request fetch;
     struct list_offsets_request end, start;
+    struct offset_for_leader_epoch_request epochs;
 };
 
 struct address {
@@ -122,7 +132,19 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
 /* The leader's log start and end are known. */
 void follow_reset(struct follow *f);
 void follow_timer(struct timer *t);
-/* Cancels everything that it waits for. true: the mail of a flush is in flight, and frees it. */
+/* Cancels everything that it waits for. true: the mail of a flush or a load is still to come, and frees it. */
 bool follow_end(struct follow *f);
+/* It fetches again after a pause, which grows with each failure. */
+void follow_back_off(struct follow *f);
+/* Any thread, with the log's lock held: does the replica still follow in the epoch of this order? */
+bool follow_is_current(const struct follow *f);
+
+/* ---- start_over.c ---- */
+/* What ListOffsets is asked for a partition that has `moved`, in the place of the log end. */
+int64_t start_over_question(const struct follow *f);
+/* That, and the log start, are known. */
+void start_over_take_offsets(struct follow *f);
+/* The leader's last epoch before leader_end_epoch, and where that ends. */
+void start_over_take_epoch(struct follow *f, int32_t earlier_epoch, int64_t its_end);
 
 #endif

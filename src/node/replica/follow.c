@@ -31,6 +31,8 @@ static bool still_follows(const struct follow *f) {
     return !p->deleted && !p->leads && p->leader_epoch == f->epoch;
 }
 
+bool follow_is_current(const struct follow *f) { return still_follows(f); }
+
 /* ---- waiting ---- */
 
 static void retry_after(struct follow *f, int64_t ms) {
@@ -38,7 +40,7 @@ static void retry_after(struct follow *f, int64_t ms) {
     loop_timer_set(f->fetcher->loop, &f->timer, loop_now(f->fetcher->loop) + ms);
 }
 
-static void follow_back_off(struct follow *f) {
+void follow_back_off(struct follow *f) {
     int32_t most = f->fetcher->all->settings.backoff_ms;
     f->backoff_ms = f->backoff_ms ? 2 * f->backoff_ms : FIRST_BACKOFF_MS;
     if (f->backoff_ms > most) f->backoff_ms = most > 0 ? most : 1;
@@ -95,7 +97,7 @@ bool follow_end(struct follow *f) {
     loop_timer_cancel(f->fetcher->loop, &f->timer);
     if (!f->mail.deliver) return false;
 
-    /* It waits for a flush. If it is too late to cancel that wait, after_flush will be called. */
+    /* It waits for a flush, or for a load, which cannot be cancelled. If it is too late, the mail comes. */
     log_lock(f->replica->log);
     bool mail_in_flight = !replica_forget(f->replica, &f->flushed);
     log_unlock(f->replica->log);
@@ -399,7 +401,11 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
 
     switch (r->error_code) {
     case KERR_NONE: (f->comparison.running ? handle_compared : handle_fetched)(f, r); return;
-    case KERR_OFFSET_OUT_OF_RANGE: follow_set(f, FOLLOW_RESETS); return;
+    case KERR_OFFSET_OUT_OF_RANGE:
+    case KERR_OFFSET_MOVED_TO_TIERED_STORAGE:
+        f->moved = r->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+        follow_set(f, FOLLOW_RESETS);
+        return;
     case KERR_FENCED_LEADER_EPOCH: /* newer metadata will bring another order */
         follow_set(f, FOLLOW_FAILED);
         return;
@@ -453,6 +459,10 @@ void follow_reset(struct follow *f) {
     ASSERT(f->state == FOLLOW_RESETS);
     if (f->leader_start < 0 || f->leader_end < 0) {
         follow_back_off(f);
+        return;
+    }
+    if (f->moved) {
+        start_over_take_offsets(f);
         return;
     }
 

@@ -28,7 +28,8 @@ struct replicas {
     struct brokers brokers; /* control thread */
     struct isr *isr;        /* changes of ISRs that leaders want */
     struct fetchers *fetchers;
-    struct pace sent, fetched; /* of throttled replicas */
+    struct remote_reader *remote; /* NULL: tiered storage is off */
+    struct pace sent, fetched;    /* of throttled replicas */
     struct {
         _Atomic int64_t isr_shrinks, isr_expands, isr_failed, bytes_fetched;
         _Atomic int32_t followers_failed;

@@ -81,6 +81,7 @@ void follow_set(struct follow *f, enum follow_state state) {
     f->state = state;
     l->fetching_n += (state == FOLLOW_FETCHES) - (before == FOLLOW_FETCHES);
     l->resetting_n += (state == FOLLOW_RESETS) - (before == FOLLOW_RESETS);
+    l->asking_n += (state == FOLLOW_ASKS_EPOCH) - (before == FOLLOW_ASKS_EPOCH);
     l->flushing_n += (state == FOLLOW_FLUSHES) - (before == FOLLOW_FLUSHES);
     ASSERT(l->fetching_n >= 0 && l->resetting_n >= 0 && l->flushing_n >= 0);
     if (before == FOLLOW_FETCHES && state != FOLLOW_FETCHES) leave_session(f);
@@ -290,24 +291,25 @@ static void fill_question(struct link *l, struct list_offsets_request *r, int64_
         list_offsets_request_list_offsets_partition_init(p);
         p->partition_index = f->key.partition;
         p->current_leader_epoch = f->epoch;
-        p->timestamp = timestamp;
+        p->timestamp = f->moved && timestamp == LATEST ? start_over_question(f) : timestamp;
         p++;
     }
 }
 
 /* The answer has the topic's name only. */
-static struct follow *resetting(struct link *l, struct kstr topic, int32_t partition) {
+static struct follow *find_follow(struct link *l, struct kstr topic, int32_t partition,
+                                  enum follow_state state) {
     struct replica *p = replicas_get(l->fetcher->all->all, topic.s, (size_t)topic.len, partition);
     if (!p) return NULL;
     struct follow_key key = {.topic = p->topic->id, .partition = partition};
     struct follow *f = hashmap_get(&l->fetcher->follows, &key, sizeof key);
     replica_unref(p);
-    return f && f->link == l && f->state == FOLLOW_RESETS ? f : NULL;
+    return f && f->link == l && f->state == state ? f : NULL;
 }
 
 static void on_offsets(struct channel_call *call, int err, struct reader *body) {
     bool end =
-        ((const struct list_offsets_request *)call->request)->topics[0].partitions[0].timestamp == LATEST;
+        ((const struct list_offsets_request *)call->request)->topics[0].partitions[0].timestamp != EARLIEST;
     struct link *l =
         end ? container_of(call, struct link, ask_end) : container_of(call, struct link, ask_start);
     struct list_offsets_response r;
@@ -316,9 +318,12 @@ static void on_offsets(struct channel_call *call, int err, struct reader *body) 
     if (!err) err = list_offsets_response_decode(&r, body, call->version, &a);
     for (int32_t t = 0; !err && t < r.topics_n; t++)
         for (int32_t i = 0; i < r.topics[t].partitions_n; i++) {
-            struct follow *f = resetting(l, r.topics[t].name, r.topics[t].partitions[i].partition_index);
-            if (f && !r.topics[t].partitions[i].error_code)
-                *(end ? &f->leader_end : &f->leader_start) = r.topics[t].partitions[i].offset;
+            const struct list_offsets_response_list_offsets_partition_response *p =
+                &r.topics[t].partitions[i];
+            struct follow *f = find_follow(l, r.topics[t].name, p->partition_index, FOLLOW_RESETS);
+            if (!f || p->error_code) continue;
+            *(end ? &f->leader_end : &f->leader_start) = p->offset;
+            if (end) f->leader_end_epoch = p->leader_epoch;
         }
     arena_free(&a);
     if (l->in_flight == 1)
@@ -328,6 +333,57 @@ static void on_offsets(struct channel_call *call, int err, struct reader *body) 
         }
     end_request(l);
 }
+
+/* ---- the epoch before a remote segment's end (start_over.c) ---- */
+
+static void fill_epochs(struct link *l) {
+    struct offset_for_leader_epoch_request *r = &l->epochs;
+    struct offset_for_leader_epoch_request_offset_for_leader_partition *p =
+        arena_calloc(&l->arena, (size_t)l->asking_n, sizeof *p);
+    offset_for_leader_epoch_request_init(r);
+    r->replica_id = l->fetcher->all->all->node_id;
+    r->topics = arena_calloc(&l->arena, (size_t)l->asking_n, sizeof *r->topics);
+    ASSERT(r->topics && p);
+
+    for (const struct follow *f = l->first; f; f = f->next) {
+        if (f->state != FOLLOW_ASKS_EPOCH) continue;
+        struct kstr name = {f->replica->topic->name, f->replica->topic->name_len};
+        if (!r->topics_n || !kstr_equal(r->topics[r->topics_n - 1].topic, name)) {
+            offset_for_leader_epoch_request_offset_for_leader_topic_init(&r->topics[r->topics_n]);
+            r->topics[r->topics_n].topic = name;
+            r->topics[r->topics_n++].partitions = p;
+        }
+
+        r->topics[r->topics_n - 1].partitions_n++;
+        offset_for_leader_epoch_request_offset_for_leader_partition_init(p);
+        p->partition = f->key.partition;
+        p->current_leader_epoch = f->epoch;
+        p->leader_epoch = f->leader_end_epoch - 1;
+        p++;
+    }
+}
+
+static void on_epochs(struct channel_call *call, int err, struct reader *body) {
+    struct link *l = container_of(call, struct link, call);
+    struct offset_for_leader_epoch_response r;
+    struct arena a;
+    arena_init(&a, SIZE_MAX / 2);
+
+    if (!err) err = offset_for_leader_epoch_response_decode(&r, body, call->version, &a);
+    for (int32_t t = 0; !err && t < r.topics_n; t++)
+        for (int32_t i = 0; i < r.topics[t].partitions_n; i++) {
+            const struct offset_for_leader_epoch_response_epoch_end_offset *p = &r.topics[t].partitions[i];
+            struct follow *f = find_follow(l, r.topics[t].topic, p->partition, FOLLOW_ASKS_EPOCH);
+            if (f && !p->error_code) start_over_take_epoch(f, p->leader_epoch, p->end_offset);
+        }
+    arena_free(&a);
+
+    for (struct follow *f = l->first; f; f = f->next)
+        if (f->state == FOLLOW_ASKS_EPOCH) follow_back_off(f);
+    end_request(l);
+}
+
+/* ---- sending ---- */
 
 static void send_request(struct link *l, struct channel_call *call, int16_t key, const void *request,
                          void (*done)(struct channel_call *, int, struct reader *)) {
@@ -343,8 +399,13 @@ static void send_request(struct link *l, struct channel_call *call, int16_t key,
 
 void link_send(struct link *l) {
     if (l->in_flight || l->waits || !l->channel) return;
-    if (!l->resetting_n && !l->fetching_n && !l->gone.count) return;
+    if (!l->resetting_n && !l->asking_n && !l->fetching_n && !l->gone.count) return;
     arena_init(&l->arena, SIZE_MAX / 2);
+    if (l->asking_n) { /* first, because a reset forgets what the one before has found */
+        fill_epochs(l);
+        send_request(l, &l->call, API_OFFSET_FOR_LEADER_EPOCH, &l->epochs, on_epochs);
+        return;
+    }
     if (l->resetting_n) {
         for (struct follow *f = l->first; f; f = f->next) f->leader_start = f->leader_end = -1;
         fill_question(l, &l->end, LATEST);

@@ -3,3 +3,4 @@ sources += files(
   'replica.c', 'replicas.c', 'serve.c',
 )
 sources += files('compare.c', 'mirror.c', 'role.c')
+sources += files('start_over.c', 'remote/cache.c', 'remote/chunk.c', 'remote/load.c', 'remote/read.c', 'remote/search.c', 'remote/stored.c')

@@ -2,6 +2,7 @@
 
 #include "base/io/file.h"
 #include "kafka/record/batch.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/storage/log.h"
 
@@ -9,7 +10,12 @@ void next_record_find(struct replica *p, int64_t offset, struct next_record *nex
     struct log_slice slice = {0};
     int64_t end = log_high_watermark(p->log), stable = log_last_stable_offset(p->log);
     *next = (struct next_record){.timestamp = -1};
-    if (offset < 0 || offset >= end || log_read(p->log, offset, 1, end, true, NULL, &slice)) return;
+    if (offset < 0 || offset >= end) return;
+
+    if (remote_has(p->log, offset))
+        remote_peek(p, offset, &slice, &next->timestamp);
+    else if (log_read(p->log, offset, 1, end, true, NULL, &slice))
+        return;
     next->file = slice.file;
     next->position = slice.position;
     next->stable_records = stable < end ? stable - offset : INT64_MAX;

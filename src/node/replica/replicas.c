@@ -44,6 +44,7 @@ struct replicas *replicas_create(int32_t node_id, const struct replicas_ops *ops
     rs->node_id = node_id;
     rs->ops = *ops;
     rs->workers = workers;
+    rs->remote = ops->remote;
     replicas_throttle(rs, INT64_MAX, INT64_MAX);
     rs->isr = isr_create(rs);
     rs->fetchers = fetchers_create(rs, ops->fetching);

@@ -25,6 +25,7 @@ struct log_config;
 struct loop;
 struct mirror_config;
 struct partition;
+struct remote_reader;
 struct removed;
 struct replica;
 struct replicas;
@@ -39,6 +40,16 @@ enum validation_outcome {
     VALIDATION_OUTCOMES
 };
 
+/* What the remote reader has done (remote/reader.h). */
+enum remote_count {
+    REMOTE_FETCH_BYTES, /* sent to consumers */
+    REMOTE_FETCH_REQUESTS,
+    REMOTE_FETCH_ERRORS,
+    REMOTE_START_OVERS, /* attempts of followers */
+    REMOTE_START_OVER_ERRORS,
+    REMOTE_COUNTS
+};
+
 struct replica_topic {
     _Atomic int refs;
     struct uuid id;
@@ -51,6 +62,7 @@ struct replica_topic {
         /* by index; NULL if this node has no such replica. When it grows, a new array replaces it */
         *replicas;
     _Atomic int64_t validated[VALIDATION_OUTCOMES]; /* records, since the node started */
+    _Atomic int64_t remote[REMOTE_COUNTS];          /* likewise */
     bool internal;                                  /* an internal topic, to which clients do not produce */
     char name[];
 };
@@ -60,6 +72,7 @@ struct replicas_ops {
     struct loop *control;                    /* the loop of the control thread, for its letters and timers */
     int64_t lag_max_ms;                      /* replica.lag.time.max.ms */
     const struct fetcher_settings *fetching; /* copied */
+    struct remote_reader *remote;            /* borrowed; NULL: tiered storage is off */
     int64_t (*now_ms)(void *arg);            /* monotonic; NULL: the machine's */
     struct event_sink events;                /* followers that leave an ISR because they lag */
     /* Opens (lazily) the log of a partition, in the directory that the metadata names or that the node

@@ -114,6 +114,7 @@ static int16_t serve_partition(struct replica *p, const struct serve_request *q,
     if (error || a->diverging_epoch >= 0) return error;
     int64_t end = log_end_offset(log), offset = q->from.offset;
     if (offset > end || offset < a->log_start) return KERR_OFFSET_OUT_OF_RANGE;
+    if (offset < log_local_start_offset(log)) return KERR_OFFSET_MOVED_TO_TIERED_STORAGE; /* start_over.c */
 
     if (!q->heard || !leading_remembers(p, &q->from)) {
         leading_heard(p, &q->from);
@@ -130,7 +131,7 @@ void serve_follower(struct replica *p, const struct serve_request *q, struct ser
     a->error = serve_partition(p, q, a);
     charge_throttle(p, q, a->slice.len);
 
-    if (a->error) {
+    if (a->error && a->error != KERR_OFFSET_MOVED_TO_TIERED_STORAGE) {
         a->high_watermark = a->last_stable = a->log_start = a->diverging_epoch = -1;
         a->more = false;
     }

@@ -16,7 +16,7 @@ struct serve_request {
 };
 
 struct serve_answer {
-    int16_t error; /* a Kafka error code; if it is set, the offsets are -1 */
+    int16_t error; /* a Kafka error code; with any but 109, the offsets are -1 */
     int64_t high_watermark, last_stable, log_start;
     int32_t diverging_epoch; /* -1: the follower's log is a prefix of ours */
     int64_t diverging_end;

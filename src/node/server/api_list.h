@@ -7,7 +7,7 @@
  *     than by brokers. There the later row of a key counts. */
 API(PRODUCE, produce, API_PIPELINED)
 API(FETCH, fetch, 0)
-API(LIST_OFFSETS, list_offsets, API_OFF_LOOP)
+API(LIST_OFFSETS, list_offsets, 0)
 API(METADATA, metadata, 0)
 API(OFFSET_COMMIT, offset_commit, 0)
 API(OFFSET_FETCH, offset_fetch, 0)

@@ -50,6 +50,12 @@ static void add_range(struct key_search *s, struct key_range r) {
     vec_push(&s->ranges, r);
 }
 
+/* Its size is not known here, and is taken to be large. */
+static void add_remote_range(struct key_search *s, int64_t from, int64_t to) {
+    struct key_range r = {from > s->from ? from : s->from, to < s->to ? to : s->to, INT32_MAX, false};
+    if (r.from < r.to) vec_push(&s->ranges, r);
+}
+
 enum answer { ABSENT, MAYBE, UNKNOWN };
 
 /* The answer for everything up to `to` that has none yet. */
@@ -170,6 +176,9 @@ int key_index_search(struct log *l, struct key_search *s) {
         else
             from = v.end.offset;
     }
+
+    /* Remote records have no index. */
+    if (!err && log_start_offset(l) < l->start) add_remote_range(s, log_start_offset(l), l->start);
     s->clean_offset = l->clean_point;
     log_unlock(l);
     if (s->ranges.n) qsort(s->ranges.at, (size_t)s->ranges.n, sizeof *s->ranges.at, by_offset);

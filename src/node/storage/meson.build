@@ -9,3 +9,4 @@ sources += files(
 )
 sources += files('export.c', 'tiered.c')
 sources += files('eras.c')
+sources += files('aborts.c')

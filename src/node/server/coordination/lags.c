@@ -15,6 +15,7 @@
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/shard.h"
 #include "node/coordinator/runtime/coord.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/coordination/coordinators.h"
@@ -97,7 +98,10 @@ bool lag_in_replica(struct replica *p, int64_t offset, struct lag_times *times, 
     bool look = lag->records > 0 &&
                 !(times && lag_times_get(times, &topic, p->index, lag->next_offset, &lag->timestamp)) &&
                 log_is_open(p->log);
-    if (look && log_read(p->log, lag->next_offset, 1, end, true, NULL, &slice)) slice.file = NULL;
+    if (look && remote_has(p->log, lag->next_offset))
+        remote_peek(p, lag->next_offset, &slice, &lag->timestamp);
+    else if (look && log_read(p->log, lag->next_offset, 1, end, true, NULL, &slice))
+        slice.file = NULL;
     log_unlock(p->log);
     if (!slice.file) return true;
     lag->timestamp = time_of(&slice);

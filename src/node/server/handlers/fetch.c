@@ -11,7 +11,8 @@
  * deletion, the time limit) → read. Each time, all partitions are read again: the data that was not enough is
  * a prefix of what is there now. Slices hold references to their files, which are given back if the read does
  * not lead to an answer. A consumer's first read takes only what is in the page cache and verified. If it
- * needs more, a worker reads.
+ * needs more, a worker reads. Records in remote storage are read only from the remote reader's cache, and the
+ * fetch waits for them as for an append.
  *
  * Called by server/network/dispatch; uses server/partitions/fetch_session and fetch_read.
  * server/network/connection sends the slices. */
@@ -24,6 +25,7 @@
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/mem.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/fetch_wait.h"
@@ -68,6 +70,7 @@ struct fetch {
     bool gone;         /* the client has left while a worker reads */
     int disks;         /* that workers have waited for */
     int64_t began, deadline;
+    int64_t waits_until; /* the deadline, unless remote records are on their way */
 };
 
 /* ---- reading ---- */
@@ -184,6 +187,7 @@ static void record_answer(struct fetch *f) {
         struct fetched *p = &f->read.parts[i];
         fetch_item_answer(&f->context, p->item, p->error, p->high_watermark, p->log_start, p->slice.len > 0,
                           sends_elsewhere(p));
+        if (p->remote && p->slice.len && p->replica) remote_count_sent(p->replica, p->slice.len);
         if (m) measure_part(f->request, p, f->read.replica_id >= 0);
     }
 }
@@ -325,15 +329,40 @@ static void finish_fetch(struct fetch *f) {
 
 /* ---- waiting ---- */
 
-static bool has_enough(const struct fetch *f) { return f->read.at_once || f->read.bytes >= f->min_bytes; }
+/* Local records never wait for the store. Remote ones wait only for other remote ones that are about to come,
+ * so that one answer has all partitions. */
+static bool has_enough(const struct fetch *f) {
+    const struct fetch_read *read = &f->read;
+    if (read->at_once) return true;
+    if (read->bytes > read->remote.bytes) return read->bytes >= f->min_bytes;
+    if (read->remote.bytes) return !read->remote.soon;
+    return !read->remote.missing && f->min_bytes <= 0;
+}
+
+/* While there are no local records to send, a load from the store is waited for remote.fetch.max.wait.ms, even
+ * if the client has allowed less (KIP-1018). */
+static int64_t wait_until(const struct fetch *f) {
+    const struct fetch_read *read = &f->read;
+    if (!read->remote.pending || read->bytes > read->remote.bytes) return f->deadline;
+
+    int64_t until = f->began + remote_fetch_wait_ms(f->request->node->partitions->remote);
+    return read->remote.bytes || until > f->deadline ? until : f->deadline;
+}
 
 static void on_signal(struct request *r, bool expired) {
     struct fetch *f = r->state;
     read_on_loop(f, false); /* it has read before, so the disk is hardly needed */
-    if (expired || has_enough(f))
+
+    int64_t until = wait_until(f);
+    bool moved = until != f->waits_until;
+    if (moved) expired = until <= loop_now(r->net->loop);
+    if (expired || has_enough(f)) {
         finish_fetch(f);
-    else
-        fetch_read_drop(&f->read);
+        return;
+    }
+
+    fetch_read_drop(&f->read);
+    if (moved) fetch_wait_until(f->wait, f->waits_until = until);
 }
 
 static void wait_for_records(struct fetch *f) {
@@ -352,11 +381,12 @@ static void wait_for_records(struct fetch *f) {
 
     fetch_read_drop(&f->read);
     r->cancel = on_cancel;
-    f->wait = fetch_wait_begin(r, replicas, n, f->read.replica_id >= 0, f->deadline, on_signal);
+    f->wait = fetch_wait_begin(r, replicas, n, f->read.replica_id >= 0, f->waits_until, on_signal);
 }
 
 static void answer_or_wait(struct fetch *f) {
-    if (has_enough(f) || f->deadline <= f->began || !f->readable_n)
+    f->waits_until = wait_until(f);
+    if (has_enough(f) || f->waits_until <= f->began || !f->readable_n)
         finish_fetch(f);
     else
         wait_for_records(f);

@@ -2,17 +2,24 @@
  * KafkaApis.handleListOffsetRequest, Partition.fetchOffsetForTimestamp, UnifiedLog.fetchOffsetByTimestamp.
  *
  * R-236: while a leader's high watermark is below the start of its epoch, it may be behind what its
- * predecessor has told clients. Until then it does not say where the log ends. */
+ * predecessor has told clients. Until then it does not say where the log ends.
+ *
+ * The logs are searched off the loop. A search that needs remote storage does not block there: the request
+ * waits as a fetch does, until the remote reader has loaded what it needs or its time is over (KIP-1075). */
 #include "node/server/handlers/handlers.h"
 
 #include "api/list_offsets.h"
 #include "node/replica/leader.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
 #include "node/server/network/error_map.h"
+#include "node/server/network/fetch_wait.h"
 #include "node/server/network/net.h"
+#include "node/server/node.h"
 #include "node/server/partitions/asked_partition.h"
 #include "node/server/partitions/lookup.h"
+#include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
 
 /* Timestamps with a meaning of their own, and the first version that knows them. */
@@ -32,15 +39,63 @@ enum {
     FIRST_VERSION_WITH_NOT_AVAILABLE = 5
 };
 
+/* One partition of the request. */
+struct question {
+    const struct list_offsets_request_list_offsets_partition *asked;
+    struct list_offsets_response_list_offsets_partition_response *answer;
+    struct replica *replica; /* NULL: it has its answer */
+    struct remote_search search;
+};
+
+struct listing {
+    const struct list_offsets_request *in;
+    struct list_offsets_response out;
+    struct question *questions;
+    int32_t questions_n;
+    struct fetch_wait *wait; /* has references to the replicas */
+};
+
 static bool known_timestamp(int64_t timestamp, int16_t version) {
     static const int8_t first[] = {0, 0, 7, 8, 9, 11}; /* of −1, −2, … */
     return timestamp >= 0 || (timestamp >= EARLIEST_PENDING_UPLOAD && version >= first[-timestamp - 1]);
 }
 
-/* With the log's lock held. */
-static int16_t find(struct request *r, const struct list_offsets_request *in, struct replica *p,
-                    int64_t timestamp, struct log_position *at) {
+/* The last offset in remote storage, or the first that is still to be copied. With the log's lock held. */
+static int find_copied(struct replica *p, int64_t timestamp, struct log_position *at) {
     struct log *log = p->log;
+    int64_t last;
+    if (!log_config(log)->remote_storage) return 0;
+    int err = remote_last_offset(p, &last);
+    if (err) return err;
+
+    if (timestamp == LATEST_TIERED) {
+        if (last >= 0) *at = (struct log_position){last, -1, log_epoch_for_offset(log, last)};
+        return 0;
+    }
+    if (last >= 0) {
+        *at = (struct log_position){last + 1, -1, log_epoch_for_offset(log, last + 1)};
+        return 0;
+    }
+
+    /* If records are only in the store, then this node has not heard of their copies yet. */
+    bool all_local = log_local_start_offset(log) == log_start_offset(log);
+    return all_local ? log_earliest(log, at) : 0;
+}
+
+/* 0, an error, or above 0 while remote storage is waited for. With the log's lock held. */
+static int search(struct question *q, struct log_position *at) {
+    struct replica *p = q->replica;
+    struct codec *codec = burst_here()->codec;
+    if (q->asked->timestamp == MAX_TIMESTAMP) return remote_max_timestamp(p, codec, at);
+    return remote_offset_for_timestamp(p, q->asked->timestamp, &q->search, codec, at);
+}
+
+/* With the log's lock held. REQUEST_TIMED_OUT: it waits for remote storage. */
+static int16_t find(struct request *r, const struct list_offsets_request *in, struct question *q,
+                    struct log_position *at) {
+    struct replica *p = q->replica;
+    struct log *log = p->log;
+    int64_t timestamp = q->asked->timestamp, local_start;
     /* The last stable offset is only known while the log is open. */
     bool end_only =
         timestamp == LATEST && (in->replica_id != CONSUMER || in->isolation_level != READ_COMMITTED);
@@ -54,49 +109,93 @@ static int16_t find(struct request *r, const struct list_offsets_request *in, st
         unsure = r->version >= FIRST_VERSION_WITH_NOT_AVAILABLE ? KERR_OFFSET_NOT_AVAILABLE
                                                                 : KERR_LEADER_NOT_AVAILABLE;
     if (timestamp == LATEST && unsure) return unsure;
-    struct codec *codec = burst_here()->codec;
+
     switch (timestamp) {
     case LATEST: *at = (struct log_position){bound, -1, replica_latest_epoch(p)}; return 0;
-    case EARLIEST:
-    case EARLIEST_LOCAL: return kerr_of_storage(log_earliest(log, at));
+    case EARLIEST: return kerr_of_storage(log_earliest(log, at));
+    case EARLIEST_LOCAL:
+        local_start = log_local_start_offset(log);
+        if (local_start == log_start_offset(log)) return kerr_of_storage(log_earliest(log, at));
+        *at = (struct log_position){local_start, -1, log_epoch_for_offset(log, local_start)};
+        return 0;
     case LATEST_TIERED:
-    case EARLIEST_PENDING_UPLOAD: *at = (struct log_position){-1, -1, -1}; return 0;
-    case MAX_TIMESTAMP:
-        while ((err = log_max_timestamp(log, codec, at)) > 0) log_let_others(log);
-        break;
-    default:
-        while ((err = log_offset_for_timestamp(log, timestamp, codec, at)) > 0) log_let_others(log);
-        break;
+    case EARLIEST_PENDING_UPLOAD: return kerr_of_storage(find_copied(p, timestamp, at));
+    default: err = search(q, at);
     }
+    if (err > 0) return KERR_REQUEST_TIMED_OUT;
     if (err) return kerr_of_storage(err);
+
     bool found = at->offset >= 0 && at->offset < bound;
     if (at->offset >= bound) *at = (struct log_position){-1, -1, -1};
     return found ? KERR_NONE : unsure;
 }
 
-static void answer(struct request *r, const struct list_offsets_request *in, struct kstr topic,
-                   const struct list_offsets_request_list_offsets_partition *asked,
-                   struct list_offsets_response_list_offsets_partition_response *o) {
+static void answer(struct request *r, const struct list_offsets_request *in, struct question *q) {
+    struct list_offsets_response_list_offsets_partition_response *o = q->answer;
+    struct replica *p = q->replica;
     struct log_position at = {-1, -1, -1};
-    list_offsets_response_list_offsets_partition_response_init(o);
-    o->partition_index = asked->partition_index;
-    if (!known_timestamp(asked->timestamp, r->version)) {
-        o->error_code = KERR_UNSUPPORTED_VERSION;
-        return;
-    }
-    struct replica *p = lookup_by_name(r->node, topic, asked->partition_index, &o->error_code);
-    if (!p) return;
+
     log_lock(p->log);
-    o->error_code = replica_check_leader(p, asked->current_leader_epoch);
+    o->error_code = replica_check_leader(p, q->asked->current_leader_epoch);
     if (o->error_code == KERR_NOT_LEADER_OR_FOLLOWER && in->replica_id == DEBUGGING && !p->deleted)
         o->error_code = KERR_NONE;
-    if (!o->error_code) o->error_code = find(r, in, p, asked->timestamp, &at);
+    if (!o->error_code) o->error_code = find(r, in, q, &at);
     log_unlock(p->log);
+
+    if (o->error_code != KERR_REQUEST_TIMED_OUT) q->replica = NULL;
     if (o->error_code) return;
     o->offset = at.offset;
     o->timestamp = at.timestamp;
     if (r->version >= FIRST_VERSION_WITH_EPOCH) o->leader_epoch = at.leader_epoch;
 }
+
+/* Answers what it can, and keeps the other questions. */
+static void answer_all(struct request *r) {
+    struct listing *x = r->state;
+    int32_t open = 0;
+
+    uint32_t left = loop_leave(r->net->loop);
+    for (int32_t i = 0; i < x->questions_n; i++) {
+        answer(r, x->in, &x->questions[i]);
+        if (x->questions[i].replica) x->questions[open++] = x->questions[i];
+    }
+    loop_return(r->net->loop, left);
+    x->questions_n = open;
+}
+
+/* ---- waiting for remote storage ---- */
+
+static void on_signal(struct request *r, bool expired) {
+    struct listing *x = r->state;
+    answer_all(r);
+    if (x->questions_n && !expired) return;
+
+    r->cancel = NULL;
+    fetch_wait_end(x->wait);
+    request_finish(r, &x->out);
+}
+
+static void on_cancel(struct request *r) { /* the client has gone */
+    fetch_wait_end(((struct listing *)r->state)->wait);
+    request_finish_silent(r);
+}
+
+static void wait_for_store(struct request *r) {
+    struct listing *x = r->state;
+    struct replica **replicas = request_array(r, (size_t)x->questions_n, sizeof(struct replica *));
+    if (!replicas) {
+        request_finish(r, &x->out);
+        return;
+    }
+
+    int64_t ms =
+        x->in->timeout_ms > 0 ? x->in->timeout_ms : remote_search_wait_ms(r->node->partitions->remote);
+    for (int32_t i = 0; i < x->questions_n; i++) replicas[i] = x->questions[i].replica;
+    r->cancel = on_cancel;
+    x->wait = fetch_wait_begin(r, replicas, x->questions_n, false, loop_now(r->net->loop) + ms, on_signal);
+}
+
+/* ---- the request ---- */
 
 /* Everything that is asked for, in order of topics and partitions; NULL: no memory. */
 static struct asked_partition *list_asked(struct request *r, const struct list_offsets_request *in,
@@ -115,21 +214,36 @@ static struct asked_partition *list_asked(struct request *r, const struct list_o
     return asked;
 }
 
-/* A partition that is asked for more than once is not answered; whatever entry it stands in, a topic is one.
- */
-void handle_list_offsets(struct request *r, const struct list_offsets_request *in) {
-    struct list_offsets_response *out = request_alloc(r, sizeof *out);
+/* A partition that is asked for more than once is not answered. */
+static void add_question(struct request *r, const struct asked_partition *asked, int32_t times,
+                         struct list_offsets_response_list_offsets_partition_response *o) {
+    struct listing *x = r->state;
+    struct question q = {.asked = asked->ask, .answer = o};
+    list_offsets_response_list_offsets_partition_response_init(o);
+    o->partition_index = asked->partition;
+
+    if (times > 1)
+        o->error_code = KERR_INVALID_REQUEST;
+    else if (!known_timestamp(q.asked->timestamp, r->version))
+        o->error_code = KERR_UNSUPPORTED_VERSION;
+    else
+        q.replica = lookup_by_name(r->node, asked->topic, asked->partition, &o->error_code);
+    if (q.replica) x->questions[x->questions_n++] = q;
+}
+
+/* Lays out the response, in which a topic has one entry however many the request has. False: no memory. */
+static bool list_questions(struct request *r) {
+    struct listing *x = r->state;
+    struct list_offsets_response *out = &x->out;
     int32_t n;
-    list_offsets_response_init(out);
-    struct asked_partition *asked = list_asked(r, in, &n);
-    struct list_offsets_response_list_offsets_partition_response *p =
-        asked ? request_array(r, (size_t)n, sizeof *p) : NULL;
-    out->topics =
-        p ? request_array(r, (size_t)(n < in->topics_n ? n : in->topics_n), sizeof *out->topics) : NULL;
-    if (!out->topics) {
-        request_fail(r, "the request is too large for its memory");
-        return;
-    }
+    struct asked_partition *asked = list_asked(r, x->in, &n);
+    if (!asked) return false;
+
+    struct list_offsets_response_list_offsets_partition_response *p = request_array(r, (size_t)n, sizeof *p);
+    out->topics = request_array(r, (size_t)(n < x->in->topics_n ? n : x->in->topics_n), sizeof *out->topics);
+    x->questions = request_array(r, (size_t)n, sizeof *x->questions);
+    if (!p || !out->topics || !x->questions) return false;
+
     for (int32_t i = 0, times; i < n; i += times, p++) {
         for (times = 1; i + times < n && asked_same(&asked[i], &asked[i + times]);) times++;
         if (!i || !asked_same_topic(&asked[i - 1], &asked[i])) {
@@ -139,13 +253,27 @@ void handle_list_offsets(struct request *r, const struct list_offsets_request *i
             t->partitions = p;
         }
         out->topics[out->topics_n - 1].partitions_n++;
-        if (times == 1) {
-            answer(r, in, asked[i].topic, asked[i].ask, p);
-            continue;
-        }
-        list_offsets_response_list_offsets_partition_response_init(p);
-        p->partition_index = asked[i].partition;
-        p->error_code = KERR_INVALID_REQUEST;
+        add_question(r, &asked[i], times, p);
     }
-    request_finish(r, out);
+    return true;
+}
+
+void handle_list_offsets(struct request *r, const struct list_offsets_request *in) {
+    struct listing *x = r->state = request_alloc(r, sizeof *x);
+    x->in = in;
+    list_offsets_response_init(&x->out);
+
+    uint32_t left = loop_leave(r->net->loop); /* there may be very many to sort */
+    bool listed = list_questions(r);
+    loop_return(r->net->loop, left);
+    if (!listed) {
+        request_fail(r, "the request is too large for its memory");
+        return;
+    }
+
+    answer_all(r);
+    if (x->questions_n)
+        wait_for_store(r);
+    else
+        request_finish(r, &x->out);
 }

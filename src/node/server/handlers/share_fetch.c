@@ -13,6 +13,7 @@
 #include "api/share_fetch.h"
 #include "base/container_of.h"
 #include "node/cluster/image/image.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/server/network/access.h"
 #include "node/server/network/connection.h"
@@ -192,7 +193,12 @@ static bool fetch(struct share_fetching *f) {
     f->deadline = loop_now(r->net->loop) + (in->max_wait_ms > 0 ? in->max_wait_ms : 0);
     if (!share_take_open(&f->take)) return true;
     share_take_look(&f->take);
-    if (!share_take_is_enough(&f->take) && in->max_wait_ms > 0 && wait(f)) return false;
+
+    /* As a Fetch, it gives remote storage its time while there is nothing else to send. */
+    int64_t now = loop_now(r->net->loop), store_ms = remote_fetch_wait_ms(r->node->partitions->remote);
+    bool waits_for_store = f->take.loading && !f->take.bytes;
+    if (waits_for_store && f->deadline < now + store_ms) f->deadline = now + store_ms;
+    if (!share_take_is_enough(&f->take) && (in->max_wait_ms > 0 || waits_for_store) && wait(f)) return false;
     share_take_acquire(&f->take);
     return true;
 }

@@ -5,6 +5,7 @@
 
 #include "base/id_list.h"
 #include "node/cluster/image/delta.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/broker_life.h"
 #include "node/server/control/control.h"
@@ -102,6 +103,7 @@ void node_reconfigure(struct node *n) {
     if (n->network->acceptors) acceptors_reconfigure(n->network->acceptors);
     if (n->coordinators) coordinators_reconfigure(n->coordinators);
     if (n->partitions->replicas) node_replicas_reconfigure(n, config);
+    if (n->partitions->remote) remote_reader_configure(n->partitions->remote, config);
     if (n->control->life) broker_life_directories(n->control->life);
     config_unref(config);
 }

@@ -10,6 +10,7 @@
 #include "base/io/worker.h"
 #include "client/security.h"
 #include "node/cluster/log/format.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/control.h"
 #include "node/server/control/node_dirs.h"
@@ -48,6 +49,7 @@
 
 /* The parts that go before the logs are closed. After a failed start, some of them do not exist. */
 static void destroy_active_parts(struct node *n) {
+    remote_reader_stop(n->partitions->remote);
     if (n->network->handshake_workers) workers_destroy(n->network->handshake_workers);
     if (n->network->readers) workers_destroy(n->network->readers);
     if (n->workers) workers_destroy(n->workers);
@@ -96,6 +98,7 @@ static void free_node(struct node *n) {
     open_files_free(n->dirs->open_files);
     if (n->partitions->replicas)
         replicas_destroy(n->partitions->replicas); /* and with it what the logs' configurations were in */
+    remote_reader_destroy(n->partitions->remote);
     if (n->producer_ids) producer_ids_destroy(n->producer_ids);
     tiering_destroy(n->tiering);
     if (n->partitions->fetch_sessions) fetch_sessions_destroy(n->partitions->fetch_sessions);
@@ -182,6 +185,7 @@ void node_stop(struct node *n) {
     repairer_stop(n->partitions->repairer);
     stores_watch_stop(n->network->stores);
     if (n->partitions->replicas) replicas_stop(n->partitions->replicas);
+    remote_reader_stop(n->partitions->remote);
     if (n->partitions->mover) mover_stop(n->partitions->mover);
     if (n->partitions->housekeeping) housekeeping_stop(n->partitions->housekeeping);
     cleaners_stop(n->partitions->cleaners);

@@ -142,6 +142,11 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
     return w;
 }
 
+void fetch_wait_until(struct fetch_wait *w, int64_t until) {
+    w->expired = false;
+    loop_timer_set(w->net->loop, &w->timer, until);
+}
+
 static void unregister(struct fetch_wait *w) {
     for (int i = 0; i < w->n; i++) {
         struct replica *p = w->waiters[i].replica;

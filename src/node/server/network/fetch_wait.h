@@ -23,6 +23,8 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
 /* Any thread: check again, for a reason other than an append. The caller knows that the wait has not
  * ended. */
 void fetch_wait_signal(struct fetch_wait *w);
+/* Moves its time limit. If the former one has passed, it goes on waiting. */
+void fetch_wait_until(struct fetch_wait *w, int64_t until);
 /* Ends the waiting and frees it. */
 void fetch_wait_end(struct fetch_wait *w);
 

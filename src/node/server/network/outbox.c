@@ -7,6 +7,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/file.h"
+#include "base/io/memory_file.h"
 #include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -180,6 +181,12 @@ static int put_bytes(struct outbox *o, const uint8_t *bytes, size_t n, bool more
 
 static int put_file(struct outbox *o, const struct splice *s) {
     size_t n = (size_t)s->len, sent = 0;
+
+    /* What the socket does not take is copied, so a client that stops reading cannot pin the remote reader's
+     * cache, and its memory is counted. */
+    const uint8_t *in_memory = memory_file_bytes(s->file);
+    if (in_memory) return put_bytes(o, in_memory + s->pos, n, false);
+
     if (!o->first && !s->old && o->turn) {
         ssize_t k = send_file(o, s->file, s->pos, n < o->turn ? n : o->turn);
         if (k < 0) return (int)k;

@@ -8,6 +8,7 @@
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/leader.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
 #include "node/replica/serve.h"
@@ -90,11 +91,10 @@ static bool is_damaged(const struct log *log, int64_t offset) {
 
 /* Old records are verified on a worker before they are sent. The first read of a request sends the request
  * there; a later read, of a request that waits, has the replica do it. */
-static int16_t read_verified(struct fetch_read *f, struct fetched *p, uint32_t limit, int64_t bound,
-                             bool min_one) {
+static int16_t read_verified(struct fetch_read *f, struct fetched *p, int64_t offset, uint32_t limit,
+                             int64_t bound, bool min_one) {
     struct log *log = p->replica->log;
     struct arena *aborted_to = f->read_committed ? &f->request->arena : NULL;
-    int64_t offset = p->item->fetch_offset;
     if (offset >= bound) return KERR_NONE;
 
     if (!thread_hurries && !f->on_worker)
@@ -109,6 +109,25 @@ static int16_t read_verified(struct fetch_read *f, struct fetched *p, uint32_t l
     /* A consumer waits for the repair. Another replica must know for certain whether this one has a copy. */
     if (!f->for_repair) return KERR_NONE;
     return is_damaged(log, offset) ? KERR_CORRUPT_MESSAGE : KERR_KAFKA_STORAGE_ERROR;
+}
+
+/* Never waits for the store: the replica wakes the request when the records are there. */
+static int16_t read_remote(struct fetch_read *f, struct fetched *p, uint32_t limit, int64_t bound,
+                           bool min_one) {
+    struct log *log = p->replica->log;
+    struct arena *aborted_to = f->read_committed ? &f->request->arena : NULL;
+    if (f->for_repair) return KERR_OFFSET_OUT_OF_RANGE; /* only the disk's records are repaired */
+
+    int result = remote_read(p->replica, p->item->fetch_offset, limit, bound, min_one, aborted_to, &p->slice);
+    if (result == OE_RANGE) return read_verified(f, p, log_local_start_offset(log), limit, bound, min_one);
+    if (result == OE_AGAIN) f->cold = log_dir(log);
+
+    p->remote = true;
+    f->remote.bytes += p->slice.len;
+    f->remote.missing |= result != 0;
+    f->remote.pending |= result > 0;
+    f->remote.soon |= result == REMOTE_SOON;
+    return result < 0 ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
 }
 
 static int open_log(struct fetch_read *f, struct replica *r) {
@@ -145,7 +164,8 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
 
     int64_t bound = f->read_committed ? p->last_stable : p->high_watermark;
     if (f->for_repair) bound = log_end_offset(log);
-    return read_verified(f, p, limit, bound, min_one);
+    if (p->item->fetch_offset < log_local_start_offset(log)) return read_remote(f, p, limit, bound, min_one);
+    return read_verified(f, p, p->item->fetch_offset, limit, bound, min_one);
 }
 
 /* A worker waits for one disk only (waits_for); on any other it hurries. False: the log is on another disk,
@@ -185,6 +205,7 @@ static void read_part(struct fetch_read *f, struct fetched *p, int64_t *left, bo
     ASSERT(!p->slice.file); /* fetch_read_drop has given it back */
     p->slice = (struct log_slice){0};
     p->diverging_epoch = p->preferred = -1;
+    p->remote = false;
     if (!p->replica) {
         f->at_once |= !p->unlisted;
         return;
@@ -198,10 +219,13 @@ static void read_part(struct fetch_read *f, struct fetched *p, int64_t *left, bo
     }
 
     if (p->error) {
-        fetched_failed(p, p->error);
+        if (p->error != KERR_OFFSET_MOVED_TO_TIERED_STORAGE) fetched_failed(p, p->error);
         f->failed = true;
     }
-    if (p->error || p->diverging_epoch >= 0 || p->preferred >= 0 || p->slice.segment_ends) f->at_once = true;
+
+    /* An error of the store waits with the fetch. Clients ask again without a pause, and would spin. */
+    if ((p->error && !p->remote) || p->diverging_epoch >= 0 || p->preferred >= 0 || p->slice.segment_ends)
+        f->at_once = true;
 
     if (p->slice.len) {
         *min_one = false;
@@ -215,6 +239,7 @@ void fetch_read(struct fetch_read *f) {
     bool min_one = true;
 
     f->bytes = 0;
+    f->remote = (struct fetch_remote){0};
     f->at_once = false;
     f->cold = NULL;
     for (int32_t i = 0; i < f->parts_n && !f->cold; i++) read_part(f, &f->parts[i], &left, &min_one);

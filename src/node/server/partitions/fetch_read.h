@@ -30,6 +30,7 @@ struct fetched {
     int32_t diverging_epoch; /* −1: it does not diverge */
     int64_t diverging_end;
     bool unverified;   /* the records at slice.offset must be verified first */
+    bool remote;       /* it was read from remote storage, or is waited for there */
     int32_t preferred; /* the replica to read from instead; −1: this one */
 };
 
@@ -53,6 +54,11 @@ struct fetch_read {
     bool heard; /* what the follower's request says is known to the leader */
     /* The outcome. */
     int64_t bytes;
+    struct fetch_remote {
+        int64_t bytes;      /* of `bytes` */
+        bool missing;       /* records are being loaded, or cannot be read */
+        bool pending, soon; /* REMOTE_PENDING or REMOTE_SOON; the second */
+    } remote;
     const struct logdir *cold; /* something has to come from the disk, first in this directory */
     bool at_once; /* an error, a diverging epoch, a closer replica, or a segment's end: no waiting */
     bool failed;  /* there is an error */

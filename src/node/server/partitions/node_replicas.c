@@ -17,6 +17,7 @@
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/links.h"
 #include "node/replica/fetcher.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/control/control.h"
@@ -32,6 +33,7 @@
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
+#include "node/server/tiering/tiering.h"
 #include "node/storage/log.h"
 #include "node/storage/logdir.h"
 
@@ -312,10 +314,16 @@ void node_replicas_open(struct node *n) {
     put_strays_aside(n);
     struct config *now = node_config(n);
     struct fetcher_settings fetching = fetcher_settings(n, now);
+    if (n->tiering) {
+        n->partitions->remote = remote_reader_create(tiering_store(n->tiering), tiering_segments(n->tiering));
+        remote_reader_configure(n->partitions->remote, now);
+    }
+
     struct replicas_ops ops = {.arg = n,
                                .control = n->control->loop,
                                .lag_max_ms = config_int(n->config, CFG_REPLICA_LAG_TIME_MAX_MS),
                                .fetching = &fetching,
+                               .remote = n->partitions->remote,
                                .events = event_log_sink(n->event_log),
                                .expect = expect,
                                .led_late = led_late,

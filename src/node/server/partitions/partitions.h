@@ -14,6 +14,7 @@ struct follower_sessions;
 struct housekeeping;
 struct key_indexer;
 struct mover;
+struct remote_reader;
 struct repairer;
 struct replicas;
 struct scrubber;
@@ -27,6 +28,7 @@ struct partitions {
     struct cleaners *cleaners; /* NULL: log.cleaner.enable=false */
     struct key_indexer *key_indexer;
     struct mover *mover;
+    struct remote_reader *remote; /* NULL: tiered storage is off */
     struct repairer *repairer;
     struct scrubber *scrubber; /* a controller has this one, too: for its metadata */
     bool rack_aware;           /* replica.selector.class sends consumers to a replica in their rack */

@@ -21,6 +21,7 @@
 #include "node/cluster/image/image.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/coordinator/share/state.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/coordination/coord_asks.h"
@@ -50,6 +51,8 @@ struct persist {
     struct timer timer;
     struct mail mail;
     struct share_retry retry;
+    struct remote_search search; /* of a load, for a start by time */
+    bool waits_for_store;        /* likewise */
     int64_t began_ns;            /* of a load, while it is measured */
     struct persist *next, *prev; /* of those that wait to try again */
     struct persist *after;       /* the share partition's next write */
@@ -138,8 +141,9 @@ static bool try_again(struct persist *j, int16_t error) {
 /* ---- a load ---- */
 
 /* Where share.auto.offset.reset says, with the log's lock held. */
-static int16_t first_offset(struct shared_partition *p, const struct share_settings *s, struct codec *codec,
+static int16_t first_offset(struct persist *j, const struct share_settings *s, struct codec *codec,
                             int64_t *start) {
+    struct shared_partition *p = j->p;
     struct log *log = p->replica->log;
     struct log_position at = {-1, -1, -1};
     int64_t now = loop_wall(p->home->loop);
@@ -150,8 +154,9 @@ static int16_t first_offset(struct shared_partition *p, const struct share_setti
     case SHARE_START_LATEST: *start = log_high_watermark(log); return 0;
     case SHARE_START_EARLIEST: *start = log_start_offset(log); return 0;
     case SHARE_START_BY_DURATION:
-        while ((err = log_offset_for_timestamp(log, now - s->start_duration_ms, codec, &at)) > 0)
-            log_let_others(log);
+        err = remote_offset_for_timestamp(p->replica, now - s->start_duration_ms, &j->search, codec, &at);
+        j->waits_for_store = err > 0;
+        if (j->waits_for_store) return KERR_OFFSET_NOT_AVAILABLE;
         if (err) return kerr_of_storage(err);
         if (at.offset < 0 || at.offset >= log_high_watermark(log)) return KERR_OFFSET_NOT_AVAILABLE;
         *start = at.offset;
@@ -160,7 +165,8 @@ static int16_t first_offset(struct shared_partition *p, const struct share_setti
     return KERR_UNKNOWN_SERVER_ERROR;
 }
 
-static int16_t find_start(struct shared_partition *p, int64_t *start) {
+static int16_t find_start(struct persist *j, int64_t *start) {
+    struct shared_partition *p = j->p;
     struct share_settings settings;
     struct image *image = node_image(p->shares->node);
     share_settings_get(p->shares->node, image, p->group, &settings);
@@ -168,16 +174,17 @@ static int16_t find_start(struct shared_partition *p, int64_t *start) {
     struct codec *codec = codec_create();
     uint32_t left = loop_leave(p->home->loop);
     log_lock(p->replica->log);
-    int16_t error = first_offset(p, &settings, codec, start);
+    int16_t error = first_offset(j, &settings, codec, start);
     log_unlock(p->replica->log);
     loop_return(p->home->loop, left);
     codec_destroy(codec);
     return error;
 }
 
-static int16_t load(struct shared_partition *p, const struct share_state_response *from) {
+static int16_t load(struct persist *j, const struct share_state_response *from) {
+    struct shared_partition *p = j->p;
     int64_t start = from->start_offset;
-    int16_t error = start == START_UNKNOWN ? find_start(p, &start) : 0;
+    int16_t error = start == START_UNKNOWN ? find_start(j, &start) : 0;
     if (error) return error;
     shared_lock(p);
     int err = p->state == SHARED_LOADING
@@ -194,7 +201,10 @@ static int16_t load(struct shared_partition *p, const struct share_state_respons
 static void end_load(struct persist *j) {
     const struct share_state_response *from = j->op.response;
     int16_t error = from ? for_client(from->error) : KERR_UNKNOWN_SERVER_ERROR;
-    if (!error) error = load(j->p, from);
+    j->waits_for_store = false;
+    if (!error) error = load(j, from);
+    if (j->waits_for_store && try_again(j, KERR_COORDINATOR_LOAD_IN_PROGRESS)) return;
+
     if (j->began_ns && !error)
         histogram_record(&j->p->home->measures->share_load, clock_mono_ns() - j->began_ns);
     if (error) {

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
+#include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
@@ -64,6 +65,8 @@ static void look_whether_led(struct share_take *t, struct share_part *p) {
 static void look_where(struct share_take *t, struct share_part *p) {
     bool ended = false;
     p->readable = false;
+    if (p->remote) p->error = KERR_NONE; /* the store may be back */
+    p->remote = false;
     if (!p->shared || p->error) return;
     shared_lock(p->shared);
     if (p->shared->state == SHARED_FAILED) {
@@ -94,18 +97,30 @@ static int16_t read_locked(struct share_take *t, struct share_part *p, uint32_t 
     /* An administrator may have set the group's offset beyond the end of the log: then the fetch waits. (The
      * reference sends an empty response at once, so the client asks again at once.) */
     if (p->offset >= bound) return 0;
-    return kerr_of_storage(replica_read(replica, p->offset, limit, bound, min_one,
-                                        committed ? &t->request->arena : NULL, &p->slice));
+
+    struct arena *aborted_to = committed ? &t->request->arena : NULL;
+    int64_t offset = p->offset;
+    if (offset < log_local_start_offset(log)) {
+        int result = remote_read(replica, offset, limit, bound, min_one, aborted_to, &p->slice);
+        p->remote = result != OE_RANGE;
+        t->loading |= result > 0;
+        if (p->remote) return result < 0 ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
+        offset = log_local_start_offset(log);
+    }
+    return kerr_of_storage(replica_read(replica, offset, limit, bound, min_one, aborted_to, &p->slice));
 }
 
 static void read_part(struct share_take *t, struct share_part *p, uint32_t limit, bool min_one) {
     struct log *log = p->shared->replica->log;
     file_unref(p->slice.file);
     p->slice = (struct log_slice){0};
+    p->remote = false;
     log_lock(log);
     p->error = read_locked(t, p, limit, min_one);
     log_unlock(log);
-    if (p->error || p->slice.segment_ends) t->at_once = true;
+
+    /* An error of the store waits with the fetch. Clients ask again without a pause, and would spin. */
+    if (p->remote ? p->slice.len > 0 : p->error || p->slice.segment_ends) t->at_once = true;
     t->bytes += p->slice.len;
 }
 
@@ -122,7 +137,7 @@ void share_take_look(struct share_take *t) {
     int32_t readable = 0, which = 0;
     bool min_one = true, has_fresh = false;
     t->bytes = 0;
-    t->at_once = false;
+    t->at_once = t->loading = false;
     uint32_t left = loop_leave(loop);
     for (int32_t i = 0; i < t->parts_n; i++) {
         look_where(t, &t->parts[i]);
@@ -141,7 +156,7 @@ void share_take_look(struct share_take *t) {
 
 static bool all_failed(const struct share_take *t) {
     for (int32_t i = 0; i < t->parts_n; i++)
-        if (!t->parts[i].error) return false;
+        if (!t->parts[i].error || t->parts[i].remote) return false;
     return true;
 }
 
@@ -242,6 +257,7 @@ void share_take_acquire(struct share_take *t) {
         acquired += count;
         which++;
         if (p->has_records) min_one = false;
+        if (p->has_records && p->remote) remote_count_sent(p->shared->replica, p->len);
     }
     loop_return(loop, away);
 }

@@ -25,6 +25,7 @@ struct share_part {
     struct share_waiter waiter;
     int16_t error; /* in the answer */
     bool readable; /* in the running look: it is active and may acquire, at `offset` */
+    bool remote;   /* in the running look: it reads from remote storage */
     bool fresh;    /* it was loaded for this fetch */
     int64_t offset;
     struct log_slice slice;
@@ -42,6 +43,7 @@ struct share_take {
     struct share_part *parts; /* with their items */
     int32_t parts_n;
     bool at_once;   /* this look met an error or a segment's end, so the fetch does not wait */
+    bool loading;   /* this look waits for remote storage */
     bool elsewhere; /* another node leads one of them: the client is to go there at once */
     int64_t bytes;  /* of the last look */
 };

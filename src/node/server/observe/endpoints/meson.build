@@ -3,3 +3,4 @@ sources += files(
   'scrape_groups.c', 'scrape_events.c', 'scrape_node.c', 'scrape_replicas.c', 'scrape_traffic.c',
 )
 sources += files('scrape_tiers.c')
+sources += files('scrape_remote_reads.c')

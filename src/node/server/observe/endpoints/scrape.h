@@ -91,6 +91,7 @@ bool scrape_lock(struct scrape *s, struct log *l);
 bool scrape_has_room(struct scrape *s, size_t most);
 
 /* The parts (scrape_*.c). */
+bool scrape_remote_reads(struct scrape *s);
 bool scrape_traffic(struct scrape *s);
 bool scrape_validation(struct scrape *s);
 bool scrape_tiers(struct scrape *s);

@@ -1,0 +1,42 @@
+/* See memory_file.h. The bytes follow the file in one allocation. */
+#include "base/io/memory_file.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct memory_file {
+    struct file file; /* first */
+    size_t size;
+    uint8_t bytes[];
+};
+
+static int64_t memory_pread(struct file *f, void *to, size_t n, int64_t at) {
+    const struct memory_file *m = (const struct memory_file *)f;
+    if ((uint64_t)at >= m->size) return 0;
+
+    if (n > m->size - (size_t)at) n = m->size - (size_t)at;
+    memcpy(to, m->bytes + at, n);
+    return (int64_t)n;
+}
+
+static int64_t memory_size(struct file *f) { return (int64_t)((const struct memory_file *)f)->size; }
+
+static bool memory_is_cached(struct file *f, int64_t at, size_t n) { return true; }
+
+static void memory_close(struct file *f) { free(f); }
+
+static const struct file_ops memory_ops = {
+    .pread = memory_pread, .size = memory_size, .is_cached = memory_is_cached, .close = memory_close};
+
+struct file *memory_file_create(size_t size, uint8_t **bytes) {
+    struct memory_file *m = malloc(sizeof *m + size);
+    if (!m) return NULL;
+
+    *m = (struct memory_file){.file = {.ops = &memory_ops, .refs = 1, .fd = -1}, .size = size};
+    *bytes = m->bytes;
+    return &m->file;
+}
+
+const uint8_t *memory_file_bytes(const struct file *f) {
+    return f->ops == &memory_ops ? ((const struct memory_file *)f)->bytes : NULL;
+}

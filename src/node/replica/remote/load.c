@@ -1,0 +1,171 @@
+/* The remote reader's requests to the store. They block, on the reader's threads, and touch only the item that
+ * is being loaded.
+ *
+ * A segment of one chunk costs two requests: the manifest, which says whether the objects are plain, and the
+ * records. A larger one also needs its offset index, of which only the starts of the chunks are kept. */
+#include "base/err.h"
+#include "base/io/memory_file.h"
+#include "base/io/objects/store.h"
+#include "kafka/record/batch.h"
+#include "node/replica/remote/cache.h"
+
+enum { INDEX_MAX = 256 << 20 }; /* bytes */
+
+static int refuse(struct strbuf *error, int err, const char *why) {
+    strbuf_reset(error);
+    strbuf_adds(error, why);
+    return err;
+}
+
+/* *file has the bytes, and is the caller's even after an error. */
+static int get_range(struct object_store *store, const char *key, enum remote_object object, int64_t position,
+                     size_t len, struct file **file, struct strbuf *error) {
+    char name[REMOTE_NAME_MAX];
+    uint8_t *bytes;
+    if (object == REMOTE_INDEXES && len > INDEX_MAX) return refuse(error, OE_LIMIT, "an index is too large");
+    if (!(*file = memory_file_create(len, &bytes)))
+        return refuse(error, OE_NOMEM, "there is no memory to read it");
+
+    return len ? object_store_get(store, remote_name(key, object, name), position, bytes, len, error) : 0;
+}
+
+static int get_index(struct object_store *store, const char *key, struct remote_range range,
+                     struct file **file, struct strbuf *error) {
+    return get_range(store, key, REMOTE_INDEXES, range.position, (size_t)range.size, file, error);
+}
+
+static int get_manifest(struct object_store *store, const char *key, uint32_t log_size,
+                        struct remote_manifest *manifest, struct strbuf *error) {
+    char name[REMOTE_NAME_MAX];
+    struct strbuf text;
+    strbuf_init(&text, REMOTE_MANIFEST_MAX);
+
+    int err = object_store_get_all(store, remote_name(key, REMOTE_MANIFEST, name), &text, error);
+    if (!err) err = remote_manifest_parse(strbuf_str(&text), text.len, manifest, error);
+    if (!err && (uint32_t)manifest->log_size != log_size)
+        err = refuse(error, OE_CORRUPT, "its manifest and __remote_log_metadata disagree about its size");
+    strbuf_free(&text);
+    return err;
+}
+
+/* ---- the layout ---- */
+
+/* Replaces the chunks that the index gave with those that the batches' headers give. If it meets damage, the
+ * index's chunks after that place stay: they are the only way to the later records. */
+static int scan_segment(struct object_store *store, struct item *item, struct strbuf *error) {
+    const struct segment_bounds *segment = &item->segment;
+    struct chunk_scan scan = {.next = segment->start};
+    bool sound = true;
+    int err = 0;
+
+    while (!err && sound && scan.position < segment->size) {
+        struct file *window = NULL;
+        int64_t left = segment->size - scan.position;
+        size_t len = left < CHUNK_BYTES ? (size_t)left : CHUNK_BYTES;
+        err = get_range(store, item->name, REMOTE_LOG, scan.position, len, &window, error);
+        if (!err) sound = chunk_scan_add(&scan, segment, memory_file_bytes(window), len);
+        file_unref(window);
+    }
+
+    vec_each (start, &item->layout.chunks)
+        if (start->position > scan.position && start->from >= scan.next) vec_push(&scan.starts, *start);
+    vec_free(&item->layout.chunks);
+    item->layout.chunks = scan.starts;
+    return err;
+}
+
+static int load_layout(struct object_store *store, struct item *item, struct strbuf *error) {
+    struct layout *layout = &item->layout;
+    int err = get_manifest(store, item->name, item->segment.size, &layout->manifest, error);
+    if (err) return err;
+
+    struct file *index = NULL;
+    struct remote_range range = layout->manifest.indexes[REMOTE_OFFSET_INDEX];
+    if (item->segment.size <= CHUNK_BYTES) range.size = 0;
+    err = get_index(store, item->name, range, &index, error);
+    bool usable = !err && chunks_from_index(&item->segment, memory_file_bytes(index), (size_t)range.size,
+                                            &layout->chunks);
+    file_unref(index);
+    if (err) return err;
+
+    layout->index_is_suspect = !usable && !item->order.scanned;
+    return item->order.scanned ? scan_segment(store, item, error) : 0;
+}
+
+/* ---- the rest ---- */
+
+struct item_order order_of_chunk(const struct item *layout, int number) {
+    const struct chunk_starts *chunks = &layout->layout.chunks;
+    uint32_t end = number + 1 < chunks->n ? chunks->at[number + 1].position : layout->segment.size;
+    struct item_order order = {.kind = ITEM_CHUNK,
+                               .scanned = layout->order.scanned,
+                               .start = chunks->at[number],
+                               .len = end - chunks->at[number].position};
+
+    if (order.start.damaged && order.len > CHUNK_BYTES) order.len = CHUNK_BYTES;
+    return order;
+}
+
+static int load_chunk(struct object_store *store, struct item *item, struct strbuf *error) {
+    const struct item_order *order = &item->order;
+
+    /* With the base offset of the batch after it, against which its last one is checked. */
+    uint32_t more = item->segment.size - order->start.position - order->len;
+    if (more > sizeof(int64_t)) more = sizeof(int64_t);
+    int err = get_range(store, item->name, REMOTE_LOG, order->start.position, (size_t)order->len + more,
+                        &item->file, error);
+    if (err) return err;
+
+    chunk_verify(&item->chunk, &item->segment, &order->start, memory_file_bytes(item->file), order->len,
+                 more);
+    return 0;
+}
+
+static int load_index(struct object_store *store, struct item *item, struct strbuf *error) {
+    size_t len = item->order.len;
+    int err =
+        get_range(store, item->name, REMOTE_INDEXES, item->order.start.position, len, &item->file, error);
+    if (err) return err;
+
+    const uint8_t *bytes = memory_file_bytes(item->file);
+    if (item->order.kind == ITEM_TIMES) {
+        item->times_are_wrong = !time_index_is_sound(&item->segment, bytes, len);
+        return 0;
+    }
+
+    if (!aborts_from_index(&item->segment, bytes, len, &item->aborts))
+        return refuse(error, OE_CORRUPT,
+                      "its transaction index is damaged, so read_committed cannot be served");
+    file_unref(item->file);
+    item->file = NULL;
+    return 0;
+}
+
+int load_item(struct object_store *store, struct item *item, struct strbuf *error) {
+    switch (item->order.kind) {
+    case ITEM_LAYOUT: return load_layout(store, item, error);
+    case ITEM_CHUNK: return load_chunk(store, item, error);
+    case ITEM_TIMES:
+    case ITEM_ABORTS: break;
+    }
+    return load_index(store, item, error);
+}
+
+void item_free_contents(struct item *item) {
+    file_unref(item->file);
+    vec_free(&item->layout.chunks);
+    vec_free(&item->chunk.marks);
+    vec_free(&item->aborts);
+}
+
+int load_follower_state(struct object_store *store, const struct remote_found *segment, struct file **epochs,
+                        struct file **producers, struct strbuf *error) {
+    struct remote_manifest manifest;
+    *epochs = *producers = NULL;
+
+    int err = get_manifest(store, segment->key, (uint32_t)segment->size, &manifest, error);
+    if (!err) err = get_index(store, segment->key, manifest.indexes[REMOTE_LEADER_EPOCHS], epochs, error);
+    if (!err)
+        err = get_index(store, segment->key, manifest.indexes[REMOTE_PRODUCER_SNAPSHOT], producers, error);
+    return err;
+}
