@@ -116,7 +116,6 @@ static int16_t read_remote(struct fetch_read *f, struct fetched *p, uint32_t lim
                            bool min_one) {
     struct log *log = p->replica->log;
     struct arena *aborted_to = f->read_committed ? &f->request->arena : NULL;
-    if (f->for_repair) return KERR_OFFSET_OUT_OF_RANGE; /* only the disk's records are repaired */
 
     int result = remote_read(p->replica, p->item->fetch_offset, limit, bound, min_one, aborted_to, &p->slice);
     if (result == OE_RANGE) return read_verified(f, p, log_local_start_offset(log), limit, bound, min_one);
@@ -127,7 +126,10 @@ static int16_t read_remote(struct fetch_read *f, struct fetched *p, uint32_t lim
     f->remote.missing |= result != 0;
     f->remote.pending |= result > 0;
     f->remote.soon |= result == REMOTE_SOON;
-    return result < 0 ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
+
+    /* A repair would take an empty answer to mean that the records are lost. */
+    bool unknown = result < 0 || (f->for_repair && !p->slice.len);
+    return unknown ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
 }
 
 static int open_log(struct fetch_read *f, struct replica *r) {
