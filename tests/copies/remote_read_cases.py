@@ -203,7 +203,7 @@ def share_groups_and_tools_reach_remote_records():
             log.write(key=b"wanted" if offset in (1, 6) else b"other", time=T0 + offset)
         log.wait_until_remote(6)
 
-        found = run([ottla_binary(), "find", "t", "--key", "wanted", "--json", "-b", broker.bootstrap])
+        found = run([ottla_binary(), "find", "t", "--key", "wanted", "--history", "--json", "-b", broker.bootstrap])
         equal(sorted(json.loads(line)["offset"] for line in found.splitlines()), [1, 6], "what `ottla find` finds")
 
         def age():
