@@ -24,6 +24,7 @@ SETTINGS = {
     "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
     "log.retention.check.interval.ms": 20,
     "log.initial.task.delay.ms": 0,
+    "log.roll.ms": 2**62,  # markers are years younger than the tests' records
     "transaction.partition.verification.enable": "false",
     "producer.id.expiration.ms": 2**31 - 1,
     "offsets.topic.num.partitions": 1,
