@@ -77,7 +77,7 @@ int client_frame(struct writer *w, const struct api *api, int16_t version, int32
     write_i32(w, 0);
     request_header_encode(&h, w, api_request_header_version(api->key, version));
     int err = api->request->encode(request, w, version);
-    writer_patch_i32(w, 0, (int32_t)(writer_len(w) - 4));
+    writer_patch_i32(w, 0, (int32_t)(writer_total(w) - 4));
     return err ? err : w->err;
 }
 
@@ -126,6 +126,20 @@ static int send_all(struct client_connection *c, const uint8_t *p, size_t n, int
     return 0;
 }
 
+static int send_frame(struct client_connection *c, const struct writer *w, int64_t deadline_ms,
+                      client_drain *drain, void *ctx) {
+    size_t sent = 0;
+    for (int i = 0; i < w->splices_n; i++) {
+        const struct splice *splice = &w->splices[i];
+        const uint8_t *records = (const uint8_t *)splice->file + splice->pos;
+        int err = send_all(c, w->buf + sent, splice->at - sent, deadline_ms, drain, ctx);
+        if (!err) err = send_all(c, records, (size_t)splice->len, deadline_ms, drain, ctx);
+        if (err) return err;
+        sent = splice->at;
+    }
+    return send_all(c, w->buf + sent, writer_len(w) - sent, deadline_ms, drain, ctx);
+}
+
 static int receive_all(struct client_connection *c, uint8_t *p, size_t n, int64_t deadline_ms) {
     while (n > 0) {
         ssize_t got = stream_recv(&c->stream, p, n);
@@ -161,7 +175,7 @@ int client_send_behind(struct client_connection *c, int16_t key, int16_t version
     if (err)
         snprintf(c->why, sizeof c->why, "%s request cannot be written: %s", api->name, oerr_text(err));
     else
-        err = send_all(c, w.buf, writer_len(&w), deadline_ms, drain, ctx);
+        err = send_frame(c, &w, deadline_ms, drain, ctx);
     writer_free(&w);
     if (err) return err;
     c->next_correlation = (int32_t)((uint32_t)c->next_correlation + 1) & INT32_MAX;

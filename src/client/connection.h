@@ -63,7 +63,7 @@ static inline bool client_connection_is_open(const struct client_connection *c) 
  * OE_UNSUPPORTED, with `why`, when there is none. */
 int client_version(struct client_connection *c, int16_t key, int16_t at_most);
 /* Sends a request (a struct of that API's request). 0, OE_CLOSED, OE_TIMEOUT, OE_INVALID (cannot be encoded),
- * OE_LIMIT (too many in flight). */
+ * OE_LIMIT (too many in flight). Records whose `file` is set are sent from that memory, without a copy. */
 int client_send(struct client_connection *c, int16_t key, int16_t version, const void *request,
                 int64_t deadline_ms);
 /* The response of the oldest request in flight. Decoded into `response`, which borrows from the arena. 0,

@@ -1,0 +1,13 @@
+/* Brings a plan's records into the target's leaders. */
+#ifndef OTTLA_CLIENT_BACKUP_FEED_H
+#define OTTLA_CLIENT_BACKUP_FEED_H
+
+#include "client/backup/plan.h"
+
+/* The topics are being restored, and the logs' leaders have their ids. On success every log has its start and
+ * its end, and is replicated. */
+int feed_records(struct backup *backup, const struct plan *plan);
+/* After the topics have ended: waits until each leader takes records, and has aborted what was open. */
+int feed_await_leaders(struct backup *backup, const struct plan *plan);
+
+#endif

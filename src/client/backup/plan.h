@@ -1,0 +1,74 @@
+/* What a restore will write: topics under their new names, and for each partition the pieces of objects that
+ * make up its log. Making a plan reads only the store. */
+#ifndef OTTLA_CLIENT_BACKUP_PLAN_H
+#define OTTLA_CLIENT_BACKUP_PLAN_H
+
+#include "client/backup/catalog.h"
+#include "client/backup/leader.h"
+#include "client/backup/verbs.h"
+
+struct plan_log;
+
+/* The batches of one object that a restore uses. */
+struct plan_piece {
+    struct plan_log *log;
+    const struct point_object *object;
+    int index;     /* in its log */
+    int64_t from;  /* batches that end before this offset are left out */
+    bool may_cut;  /* it ends before the first batch with a time after --until */
+    bool is_known; /* its SHA-256 has been checked, and the following are set */
+    bool is_cut;
+    uint32_t crc;    /* of the bytes that are used: it lets the second pass do without SHA-256 */
+    int64_t at, len; /* bytes of the object */
+    int64_t end;     /* the offset after its last batch, if it has one */
+    int32_t epoch;   /* of that batch */
+    int64_t producer_id, timestamp; /* the largest; -1: none */
+};
+
+struct plan_log {
+    const struct point_topic *saved;
+    int32_t partition;
+    int64_t start, end;
+    int32_t last_epoch, leader_epoch; /* of its last batch; the highest that a client may know */
+    VEC(struct plan_piece) pieces;
+    /* The worker that feeds the next piece owns the following. */
+    struct leader leader; /* in the target */
+    int fed;              /* pieces; under the backup's lock */
+    int64_t fed_end;
+};
+
+struct plan_topic {
+    const struct point_topic *saved;
+    const char *name; /* in the target */
+    struct uuid id;   /* in the target; zero until it is made */
+    VEC(struct point_config) configs;
+    struct plan_log *logs; /* saved->partitions.n of the plan's */
+};
+
+struct plan {
+    const struct restore_options *options;
+    struct point point, next; /* next: empty, unless --until goes on into it */
+    VEC(struct plan_topic) topics; /* in the order of their saved names */
+    struct plan_log *logs;
+    int logs_n;
+};
+
+/* Call plan_free in any case. */
+int plan_make(struct backup *backup, const struct restore_options *options, struct plan *plan);
+void plan_free(struct plan *plan);
+/* NULL: the topic of that saved name is not restored. */
+const struct plan_topic *plan_find_topic(const struct plan *plan, const char *saved_name);
+
+/* The first pass: proves the objects, and finds where --until ends each log. With single_pass it reads only
+ * what the latter needs. */
+int plan_check_objects(struct backup *backup, struct plan *plan);
+/* Reads a piece's object into the worker's buffer, and checks it. Any worker. */
+int plan_read_piece(struct backup_worker *worker, const struct plan *plan, struct plan_piece *piece);
+
+/* Runs the task for each piece that `is_wanted` (NULL: all) as backup_run_tasks does. Logs take turns, and
+ * the pieces of one begin in their order. */
+typedef void plan_task(struct backup_worker *worker, const struct plan *plan, struct plan_piece *piece);
+int plan_run_pieces(struct backup *backup, const struct plan *plan, const char *step, plan_task *task,
+                    bool (*is_wanted)(const struct plan_piece *piece));
+
+#endif

@@ -1,0 +1,224 @@
+#include "client/backup/settings.h"
+
+#include "api/alter_client_quotas.h"
+#include "api/create_acls.h"
+#include "api/describe_acls.h"
+#include "api/list_groups.h"
+#include "api/offset_commit.h"
+#include "client/admin/groups.h"
+#include "kafka/wire/kerr.h"
+
+enum { COMMIT_BY_NAME = 9, ACLS_PER_REQUEST = 1000 };
+
+/* ACLs and quotas belong to the cluster as a whole. */
+static bool restores_part(const struct plan *plan, enum backup_part part) {
+    const struct restore_options *options = plan->options;
+    bool is_whole = !options->selection.topics && !options->renames.n && !*options->prefix;
+    return !(options->selection.without & part) && (is_whole || part == BACKUP_GROUPS);
+}
+
+/* ---- groups ---- */
+
+static bool restores_group(const struct plan *plan, const struct point_group *group) {
+    if (!restores_part(plan, BACKUP_GROUPS)) return false;
+    vec_each(commit, &group->commits) {
+        if (plan_find_topic(plan, commit->topic)) return true;
+    }
+    return false;
+}
+
+static int compare_with_listed(const void *name, const void *listed) {
+    return kstr_compare(kstr_of(name), ((const struct list_groups_response_listed_group *)listed)->group_id);
+}
+
+static int check_groups(struct backup *backup, const struct plan *plan, int64_t *count) {
+    struct list_groups_response_listed_group *listed;
+    int32_t listed_n;
+    if (group_ask_list(&backup->main.admin, &listed, &listed_n)) return BACKUP_FAILED;
+
+    vec_each(group, &plan->point.groups) {
+        if (!restores_group(plan, group)) continue;
+        ++*count;
+
+        const struct list_groups_response_listed_group *found =
+            listed_n ? bsearch(group->name, listed, (size_t)listed_n, sizeof *listed, compare_with_listed) : NULL;
+        if (found && kstr_is(found->protocol_type, "share"))
+            return backup_fail(backup, "'%s' is a share group here: delete it, or add `--without groups`",
+                               group->name);
+        if (found && !kstr_is(found->group_state, "Empty") && !kstr_is(found->group_state, "Dead"))
+            return backup_fail(backup, "the group '%s' has members here: stop them, or add `--without groups`",
+                               group->name);
+    }
+    return 0;
+}
+
+static int16_t offset_commit_error(const void *answer) {
+    const struct offset_commit_response *response = answer;
+    for (int i = 0; i < response->topics_n; i++)
+        for (int k = 0; k < response->topics[i].partitions_n; k++)
+            if (response->topics[i].partitions[k].error_code) return response->topics[i].partitions[k].error_code;
+    return response->topics_n ? 0 : KERR_UNKNOWN_SERVER_ERROR;
+}
+
+static void commit_group(struct backup_worker *worker, void *arg, int index) {
+    const struct plan *plan = arg;
+    const struct point_group *group = &plan->point.groups.at[index];
+    worker->backup->done++;
+    if (!restores_group(plan, group)) return;
+
+    struct offset_commit_request request;
+    struct offset_commit_response response;
+    typeof(request.topics->partitions) next;
+    offset_commit_request_init(&request);
+    request.group_id = kstr_of(group->name);
+    BACKUP_ALLOC(worker, request.topics, group->commits.n);
+    BACKUP_ALLOC(worker, next, group->commits.n);
+
+    const struct plan_topic *previous = NULL;
+    vec_each(commit, &group->commits) {
+        const struct plan_topic *topic = plan_find_topic(plan, commit->topic);
+        if (!topic) continue;
+        if (topic != previous)
+            request.topics[request.topics_n++] =
+                (typeof(*request.topics)){.name = kstr_of(topic->name), .partitions = next};
+        previous = topic;
+
+        /* Beyond the end, a group would skip new records. With an epoch above the partition's, Java's
+         * consumer would wait for ever. */
+        const struct plan_log *log = &topic->logs[commit->partition];
+        bool is_beyond = commit->offset > log->end;
+        bool has_later_epoch = commit->epoch > log->last_epoch;
+        next->partition_index = commit->partition;
+        next->committed_offset = is_beyond ? log->end : commit->offset;
+        next->committed_leader_epoch = is_beyond || has_later_epoch ? log->last_epoch : commit->epoch;
+        next->committed_metadata = commit->metadata;
+        next++;
+        request.topics[request.topics_n - 1].partitions_n++;
+    }
+
+    if (admin_call(&worker->admin, &(struct client_call){.key = API_OFFSET_COMMIT,
+                                                         .at_most = COMMIT_BY_NAME,
+                                                         .target = CLIENT_GROUP,
+                                                         .name = group->name,
+                                                         .request = &request,
+                                                         .response = &response,
+                                                         .arena = &worker->admin.arena,
+                                                         .error = offset_commit_error}))
+        return;
+
+    int16_t code = offset_commit_error(&response);
+    if (code)
+        backup_fail(worker->backup, "cannot commit for the group '%s': %s (%s)", group->name,
+                    code == KERR_UNKNOWN_MEMBER_ID ? "it has members here" : kerr_message(code), kerr_name(code));
+}
+
+/* ---- ACLs ---- */
+
+static int check_acls(struct backup *backup) {
+    struct describe_acls_request request = {ACL_CLUSTER, KSTR_NULL, ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
+    struct describe_acls_response response;
+    if (admin_ask(&backup->main.admin, API_DESCRIBE_ACLS, &request, &response)) return BACKUP_FAILED;
+
+    if (response.error_code == KERR_SECURITY_DISABLED)
+        return backup_fail(backup, "the point has ACLs, but this cluster has no authorizer, so anybody could read "
+                                   "the topics: set authorizer.class.name, or add `--without acls`");
+    if (response.error_code)
+        return admin_reject(&backup->main.admin, "ACLs", response.error_code, response.error_message);
+    return 0;
+}
+
+static int send_acls(struct admin *admin, struct create_acls_request *request) {
+    struct create_acls_response response;
+    if (admin_ask(admin, API_CREATE_ACLS, request, &response)) return BACKUP_FAILED;
+    if (response.results_n != request->creations_n) return admin_fail(admin, "the cluster has not taken all ACLs");
+
+    for (int i = 0; i < response.results_n; i++)
+        if (response.results[i].error_code)
+            return admin_reject(admin, "cannot restore the ACLs", response.results[i].error_code,
+                                response.results[i].error_message);
+    request->creations_n = 0;
+    return 0;
+}
+
+static int create_acls(struct backup *backup, const struct plan *plan, bool on_cluster) {
+    if (!restores_part(plan, BACKUP_ACLS)) return 0;
+
+    struct create_acls_request request = {0};
+    BACKUP_ALLOC(&backup->main, request.creations, ACLS_PER_REQUEST);
+    vec_each(rule, &plan->point.acls) {
+        if ((rule->type == ACL_CLUSTER) != on_cluster) continue;
+        request.creations[request.creations_n++] =
+            (typeof(*request.creations)){.resource_type = rule->type,
+                                         .resource_name = kstr_of(rule->resource),
+                                         .resource_pattern_type = rule->pattern,
+                                         .principal = kstr_of(rule->principal),
+                                         .host = kstr_of(rule->host),
+                                         .operation = rule->operation,
+                                         .permission_type = rule->permission};
+        if (request.creations_n == ACLS_PER_REQUEST && send_acls(&backup->main.admin, &request))
+            return BACKUP_FAILED;
+    }
+    return request.creations_n ? send_acls(&backup->main.admin, &request) : 0;
+}
+
+/* ---- quotas ---- */
+
+struct quota_change {
+    const struct point *point;
+    bool validate_only;
+};
+
+/* One request for each, since a request may name an entity only once. */
+static void set_quota(struct backup_worker *worker, void *arg, int index) {
+    const struct quota_change *change = arg;
+    const struct point_quota *quota = &change->point->quotas.at[index];
+    struct alter_client_quotas_request request = {.entries_n = 1, .validate_only = change->validate_only};
+    struct alter_client_quotas_response response;
+    typeof(*request.entries->ops) op = {.key = kstr_of(quota->key), .value = quota->value};
+    typeof(*request.entries) entry = {.entity_n = quota->entity.n, .ops = &op, .ops_n = 1};
+    request.entries = &entry;
+
+    BACKUP_ALLOC(worker, entry.entity, entry.entity_n);
+    for (int i = 0; i < entry.entity_n; i++) {
+        entry.entity[i].entity_type = kstr_of(quota->entity.at[i].name);
+        entry.entity[i].entity_name = kstr_of(quota->entity.at[i].value);
+    }
+
+    worker->backup->done++;
+    if (admin_ask(&worker->admin, API_ALTER_CLIENT_QUOTAS, &request, &response)) return;
+    if (response.entries_n != 1)
+        backup_fail(worker->backup, "the cluster has not taken the quota %s", quota->key);
+    else if (response.entries->error_code)
+        backup_fail(worker->backup, "cannot restore the quota %s: %s; `--without quotas` leaves them out",
+                    quota->key,
+                    admin_error_text(&worker->admin, response.entries->error_code, response.entries->error_message));
+}
+
+static int set_quotas(struct backup *backup, const struct plan *plan, bool validate_only) {
+    struct quota_change change = {&plan->point, validate_only};
+    int count = restores_part(plan, BACKUP_QUOTAS) ? plan->point.quotas.n : 0;
+    return backup_run_tasks(backup, "quotas", count, set_quota, &change, count);
+}
+
+/* ---- all ---- */
+
+int settings_check(struct backup *backup, const struct plan *plan, struct backup_restored *restored) {
+    restored->acls = restores_part(plan, BACKUP_ACLS) ? plan->point.acls.n : 0;
+    restored->quotas = restores_part(plan, BACKUP_QUOTAS) ? plan->point.quotas.n : 0;
+    restored->totals.groups = 0;
+
+    int status = restores_part(plan, BACKUP_GROUPS) ? check_groups(backup, plan, &restored->totals.groups) : 0;
+    if (!status && restored->acls) status = check_acls(backup);
+    return status ? status : set_quotas(backup, plan, true);
+}
+
+int settings_restore(struct backup *backup, const struct plan *plan) {
+    int groups = plan->point.groups.n;
+    int status = backup_run_tasks(backup, "committing", groups, commit_group, (void *)plan, groups);
+    if (!status) status = set_quotas(backup, plan, false);
+    return status ? status : create_acls(backup, plan, false);
+}
+
+int settings_restore_cluster_acls(struct backup *backup, const struct plan *plan) {
+    return create_acls(backup, plan, true);
+}

@@ -1,0 +1,300 @@
+/* Commits are noted before the ends of the logs, so none lies beyond an end that a restore would make. */
+#include "client/backup/survey.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "api/describe_acls.h"
+#include "api/describe_client_quotas.h"
+#include "api/list_groups.h"
+#include "api/offset_fetch.h"
+#include "base/io/clock.h"
+#include "base/java/regex.h"
+#include "client/admin/configs.h"
+#include "client/admin/groups.h"
+#include "client/admin/sort.h"
+#include "kafka/link/copied_configs.h"
+#include "kafka/wire/kerr.h"
+
+enum { TOPICS_PER_REQUEST = 200, OFFSET_FETCH_ONE_GROUP = 7, SOURCE_TOPIC = 1 };
+
+bool backup_selects(const struct backup_selection *selection, const char *topic) {
+    if (!strncmp(topic, "__", 2)) return false;
+    if (selection->without & BACKUP_SCHEMAS && !strcmp(topic, BACKUP_SCHEMAS_TOPIC)) return false;
+    return !selection->topics || regex_matches(selection->topics, topic, strlen(topic));
+}
+
+static int refuse_part(struct backup_worker *worker, const char *part, int16_t code, struct kstr message) {
+    return backup_fail(worker->backup, "cannot read the %s: %s (%s); `--without %s` leaves them out", part,
+                       admin_error_text(&worker->admin, code, message), kerr_name(code), part);
+}
+
+/* ---- topics ---- */
+
+/* A list of topics silently lacks those that the user may not describe. Only a user who may describe any
+ * topic is told that one with a random name does not exist. */
+static int check_sees_all_topics(struct backup *backup, const struct backup_selection *selection) {
+    char name[48], *names[] = {name};
+    struct metadata_response response;
+    snprintf(name, sizeof name, "%016" PRIx64, clock_entropy());
+    if (admin_metadata(&backup->main.admin, names, 1, &response)) return BACKUP_FAILED;
+    if (response.topics_n != 1 || response.topics[0].error_code != KERR_TOPIC_AUTHORIZATION_FAILED) return 0;
+
+    if (selection->topics) {
+        backup_warn(backup, "this user may not describe every topic: only those that it sees are saved");
+        return 0;
+    }
+    return backup_fail(backup, "this user may not describe every topic, so some could be missing unnoticed: "
+                               "allow it to read the topic '*', or choose topics with --topics");
+}
+
+/* While a partition of __consumer_offsets has no leader, no broker lists its groups. */
+static bool lacks_a_leader(const struct metadata_response_metadata_response_topic *topic) {
+    for (int i = 0; i < topic->partitions_n; i++)
+        if (topic->partitions[i].leader_id < 0) return true;
+    return false;
+}
+
+static int note_topics(struct backup *backup, const struct backup_selection *selection, struct point *point,
+                       struct leaders *leaders) {
+    struct admin *admin = &backup->main.admin;
+    struct metadata_response response;
+    if (admin_metadata(admin, NULL, 0, &response)) return BACKUP_FAILED;
+    point->cluster_id = response.cluster_id.len > 0 ? point_keep(point, response.cluster_id) : "";
+
+    sort_by(response.topics, response.topics_n, name);
+    for (int i = 0; i < response.topics_n; i++) {
+        typeof(response.topics) listed = &response.topics[i];
+        const char *name = admin_cstr(admin, listed->name);
+        if (!strcmp(name, "__consumer_offsets") && !(selection->without & BACKUP_GROUPS) &&
+            lacks_a_leader(listed))
+            return refuse_part(&backup->main, "groups", KERR_COORDINATOR_NOT_AVAILABLE, KSTR_NULL);
+        if (!backup_selects(selection, name)) continue;
+        if (listed->error_code) return admin_reject(admin, name, listed->error_code, KSTR_NULL);
+        if (!point_topic_name_is_legal(name) || listed->partitions_n < 1)
+            return backup_fail(backup, "the cluster lists a topic '%s' that cannot exist", name);
+
+        struct point_topic topic = {.name = point_keep(point, listed->name), .id = listed->topic_id};
+        sort_by(listed->partitions, listed->partitions_n, partition_index);
+        for (int32_t k = 0; k < listed->partitions_n; k++) {
+            int32_t epoch = listed->partitions[k].leader_epoch;
+            vec_push(leaders, (struct leader){topic.name, topic.id, k, listed->partitions[k].leader_id, epoch});
+            vec_push(&topic.partitions, (struct point_partition){.leader_epoch = epoch, .last = {-1, -1}});
+        }
+        vec_push(&point->topics, topic);
+    }
+
+    if (selection->topics && !point->topics.n) return backup_fail(backup, "no topic matches --topics");
+    return 0;
+}
+
+static int note_configs(struct backup *backup, struct point *point, int first, int count) {
+    struct admin *admin = &backup->main.admin;
+    struct kstr names[TOPICS_PER_REQUEST];
+    struct describe_configs_response response;
+    for (int i = 0; i < count; i++) names[i] = kstr_of(point->topics.at[first + i].name);
+
+    arena_reset(&admin->arena);
+    if (config_ask(admin, CONFIG_TOPIC, names, count, false, &response)) return BACKUP_FAILED;
+    if (response.results_n != count) return backup_fail(backup, "the cluster does not describe all topics");
+
+    for (int i = 0; i < count; i++) {
+        typeof(response.results) result = &response.results[i];
+        struct point_topic *topic = point_find_topic(point, admin_cstr(admin, result->resource_name));
+        if (result->error_code || !topic)
+            return backup_fail(backup, "cannot read the configuration of topic '%s': %s (%s)",
+                               admin_cstr(admin, result->resource_name),
+                               admin_error_text(admin, result->error_code, result->error_message),
+                               kerr_name(result->error_code));
+
+        for (int k = 0; k < result->configs_n; k++) {
+            typeof(result->configs) config = &result->configs[k];
+            enum config_copying copying = config_copying_of(config->name);
+            bool is_copied = copying == CONFIG_COPIED_IN_FORCE ||
+                             (copying == CONFIG_COPIED_IF_SET && config->config_source == SOURCE_TOPIC);
+            if (is_copied && config->value.len >= 0)
+                vec_push(&topic->configs, (struct point_config){point_keep(point, config->name),
+                                                                point_keep(point, config->value)});
+        }
+    }
+    return 0;
+}
+
+/* One request to each leader; a partition that it fails for is then followed by itself. */
+static int note_offsets(struct backup *backup, struct point *point, struct leaders *leaders, int64_t which) {
+    VEC(struct offset_at) asked = {0};
+    vec_each(leader, leaders)
+        vec_push(&asked, (struct offset_at){kstr_of(leader->topic), leader->partition, leader->node, which});
+    int status = offsets_try(&backup->main.admin, asked.at, asked.n);
+
+    int index = 0;
+    vec_each(topic, &point->topics) vec_each(partition, &topic->partitions) {
+        int64_t *offset = which == OFFSET_LATEST ? &partition->end : &partition->start;
+        *offset = asked.at[index].offset;
+        if (!status && (asked.at[index].error || *offset < 0))
+            status = leader_ask_offset(&backup->main, &leaders->at[index], which, offset);
+        if (partition->end < partition->start) partition->end = partition->start;
+        index++;
+    }
+    vec_free(&asked);
+    return status;
+}
+
+/* ---- groups ---- */
+
+static int16_t offset_fetch_error(const void *response) {
+    return ((const struct offset_fetch_response *)response)->error_code;
+}
+
+static void note_commits(struct backup_worker *worker, void *arg, int index) {
+    struct point *point = arg;
+    struct point_group *group = &point->groups.at[index];
+    struct offset_fetch_request request;
+    struct offset_fetch_response response;
+    offset_fetch_request_init(&request);
+    request.group_id = kstr_of(group->name);
+    request.topics_n = -1;
+    if (admin_call(&worker->admin, &(struct client_call){.key = API_OFFSET_FETCH,
+                                                         .at_most = OFFSET_FETCH_ONE_GROUP,
+                                                         .target = CLIENT_GROUP,
+                                                         .name = group->name,
+                                                         .request = &request,
+                                                         .response = &response,
+                                                         .arena = &worker->admin.arena,
+                                                         .error = offset_fetch_error}))
+        return;
+
+    /* A group that has been deleted meanwhile has no commits. */
+    int16_t code = response.error_code == KERR_GROUP_ID_NOT_FOUND ? 0 : response.error_code;
+    for (int i = 0; i < response.topics_n && !code; i++) {
+        const struct point_topic *topic =
+            point_find_topic(point, admin_cstr(&worker->admin, response.topics[i].name));
+        for (int k = 0; topic && k < response.topics[i].partitions_n && !code; k++) {
+            typeof(response.topics->partitions) found = &response.topics[i].partitions[k];
+            bool is_saved = found->partition_index >= 0 && found->partition_index < topic->partitions.n;
+            code = found->error_code;
+            if (code || !is_saved || found->committed_offset < 0) continue;
+
+            mutex_lock(&worker->backup->lock);
+            struct kstr metadata = {point_keep(point, found->metadata), found->metadata.len};
+            mutex_unlock(&worker->backup->lock);
+            vec_push(&group->commits,
+                     (struct point_commit){topic->name, found->partition_index, found->committed_leader_epoch,
+                                           found->committed_offset, metadata});
+        }
+    }
+
+    if (code)
+        backup_fail(worker->backup, "cannot read the commits of group '%s': %s (%s)", group->name,
+                    kerr_message(code), kerr_name(code));
+    worker->backup->done++;
+}
+
+/* Like that of topics, the list of groups silently lacks those that the user may not describe, unless it may
+ * describe the cluster. */
+static int check_sees_all_groups(struct backup *backup, const struct backup_selection *selection) {
+    struct describe_acls_request request = {ACL_CLUSTER, KSTR_NULL, ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
+    struct describe_acls_response response;
+    if (admin_ask(&backup->main.admin, API_DESCRIBE_ACLS, &request, &response)) return BACKUP_FAILED;
+    if (response.error_code != KERR_CLUSTER_AUTHORIZATION_FAILED) return 0;
+
+    if (!selection->topics) return refuse_part(&backup->main, "groups", response.error_code, KSTR_NULL);
+    backup_warn(backup, "this user may not describe the cluster: only the groups that it sees are saved");
+    return 0;
+}
+
+static int note_groups(struct backup *backup, const struct backup_selection *selection, struct point *point) {
+    struct list_groups_response_listed_group *listed;
+    int32_t count, share_groups = 0;
+    if (check_sees_all_groups(backup, selection) || group_ask_list(&backup->main.admin, &listed, &count))
+        return BACKUP_FAILED;
+
+    for (int i = 0; i < count; i++) {
+        struct kstr name = listed[i].group_id;
+        bool is_repeated = i > 0 && kstr_equal(name, listed[i - 1].group_id); /* its coordinator has moved */
+        if (name.len > 0 && memchr(name.s, 0, (size_t)name.len))
+            backup_warn(backup, "the group '%.*s' is not saved: its name has a NUL", name.len, name.s);
+        else if (kstr_is(listed[i].protocol_type, "share"))
+            share_groups++;
+        else if (!is_repeated)
+            vec_push(&point->groups, (struct point_group){point_keep(point, name)});
+    }
+    if (share_groups)
+        backup_warn(backup, "the positions of share groups are not saved; the cluster has %d", share_groups);
+
+    int status = backup_run_tasks(backup, "reading groups", point->groups.n, note_commits, point, point->groups.n);
+    int kept = 0;
+    vec_each(group, &point->groups) {
+        if (group->commits.n) point->groups.at[kept++] = *group;
+    }
+    point->groups.n = kept;
+    return status;
+}
+
+/* ---- ACLs and quotas ---- */
+
+static int note_acls(struct backup_worker *worker, struct point *point) {
+    struct describe_acls_request request = {ACL_ANY, KSTR_NULL, ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
+    struct describe_acls_response response;
+    if (admin_ask(&worker->admin, API_DESCRIBE_ACLS, &request, &response)) return BACKUP_FAILED;
+    if (response.error_code == KERR_SECURITY_DISABLED) return 0;
+    if (response.error_code) return refuse_part(worker, "acls", response.error_code, response.error_message);
+
+    for (int i = 0; i < response.resources_n; i++) {
+        typeof(response.resources) resource = &response.resources[i];
+        for (int k = 0; k < resource->acls_n; k++)
+            vec_push(&point->acls, (struct acl_rule){.type = resource->resource_type,
+                                                     .resource = point_keep(point, resource->resource_name),
+                                                     .pattern = resource->pattern_type,
+                                                     .principal = point_keep(point, resource->acls[k].principal),
+                                                     .host = point_keep(point, resource->acls[k].host),
+                                                     .operation = resource->acls[k].operation,
+                                                     .permission = resource->acls[k].permission_type});
+    }
+    return 0;
+}
+
+static int note_quotas(struct backup_worker *worker, struct point *point) {
+    struct describe_client_quotas_request request = {0};
+    struct describe_client_quotas_response response;
+    int status = admin_call_own(&worker->admin, &(struct client_call){.key = API_DESCRIBE_CLIENT_QUOTAS,
+                                                                      .request = &request,
+                                                                      .response = &response,
+                                                                      .arena = &worker->admin.arena});
+    if (status == ADMIN_NOT_OFFERED) return refuse_part(worker, "quotas", KERR_UNSUPPORTED_VERSION, KSTR_NULL);
+    if (status) return status;
+    if (response.error_code) return refuse_part(worker, "quotas", response.error_code, response.error_message);
+
+    for (int i = 0; i < response.entries_n; i++) {
+        typeof(response.entries) entry = &response.entries[i];
+        for (int k = 0; k < entry->values_n; k++) {
+            struct point_quota quota = {.key = point_keep(point, entry->values[k].key),
+                                        .value = entry->values[k].value};
+            for (int e = 0; e < entry->entity_n; e++)
+                vec_push(&quota.entity, (struct point_config){point_keep(point, entry->entity[e].entity_type),
+                                                              point_keep(point, entry->entity[e].entity_name)});
+            vec_push(&point->quotas, quota);
+        }
+    }
+    return 0;
+}
+
+int survey_cluster(struct backup *backup, const struct backup_selection *selection, struct point *point,
+                   struct leaders *leaders) {
+    int status = check_sees_all_topics(backup, selection);
+    if (!status) status = note_topics(backup, selection, point, leaders);
+    for (int first = 0; first < point->topics.n && !status; first += TOPICS_PER_REQUEST) {
+        int left = point->topics.n - first;
+        status = note_configs(backup, point, first, left < TOPICS_PER_REQUEST ? left : TOPICS_PER_REQUEST);
+    }
+
+    if (!status && !(selection->without & BACKUP_ACLS)) status = note_acls(&backup->main, point);
+    if (!status && !(selection->without & BACKUP_QUOTAS)) status = note_quotas(&backup->main, point);
+    if (!status && !(selection->without & BACKUP_GROUPS)) status = note_groups(backup, selection, point);
+
+    if (!status) status = note_offsets(backup, point, leaders, OFFSET_EARLIEST);
+    if (!status) status = note_offsets(backup, point, leaders, OFFSET_LATEST);
+    point->time_ms = clock_wall_ms();
+    arena_reset(&backup->main.admin.arena);
+    return status;
+}

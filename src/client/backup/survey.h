@@ -1,0 +1,17 @@
+/* Notes what a cluster has, except its records. */
+#ifndef OTTLA_CLIENT_BACKUP_SURVEY_H
+#define OTTLA_CLIENT_BACKUP_SURVEY_H
+
+#include "client/backup/leader.h"
+#include "client/backup/verbs.h"
+
+struct leaders {
+    VEC_OF(struct leader);
+};
+
+/* Fills a fresh point, whose partitions then have a start and an end but no objects. *leaders gets one entry
+ * for each partition, in the point's order. Whatever cannot be read is a failure. */
+int survey_cluster(struct backup *backup, const struct backup_selection *selection, struct point *point,
+                   struct leaders *leaders);
+
+#endif

@@ -1,0 +1,69 @@
+/* The verbs of `ottla backup` (docs/backup.md). Each returns a status (backup.h); the owner's thread. */
+#ifndef OTTLA_CLIENT_BACKUP_VERBS_H
+#define OTTLA_CLIENT_BACKUP_VERBS_H
+
+#include "client/backup/backup.h"
+#include "client/backup/point.h"
+
+struct regex;
+
+/* Which topics and parts a verb concerns. */
+struct backup_selection {
+    const struct regex *topics; /* NULL: all */
+    unsigned without;           /* bits of enum backup_part */
+};
+
+bool backup_selects(const struct backup_selection *selection, const char *topic);
+
+struct backup_created {
+    int64_t time_ms;
+    struct point_totals totals;
+    int64_t new_objects, new_bytes;
+};
+
+int backup_create(struct backup *backup, const struct backup_selection *selection,
+                  struct backup_created *created);
+
+struct backup_verified {
+    int64_t points, objects, bytes;
+    int64_t damaged_points; /* that cannot be read, or name a damaged object */
+    int64_t damaged_objects;
+};
+
+/* Warns of each damage, and fails after it has read everything. */
+int backup_verify(struct backup *backup, struct backup_verified *verified);
+
+/* A point is deleted if neither rule keeps it. */
+struct prune_options {
+    int64_t keep;         /* so many of the newest; at least 1 */
+    int64_t keep_from_ms; /* and all from this time on */
+    bool dry_run;
+};
+
+struct backup_pruned {
+    int64_t points, objects, bytes; /* deleted */
+    int64_t kept_points;
+};
+
+int backup_prune(struct backup *backup, const struct prune_options *options, struct backup_pruned *pruned);
+
+struct restore_options {
+    struct backup_selection selection;
+    int64_t until_ms, point_ms;       /* -1: not given; at most one is */
+    VEC(struct point_config) renames; /* a topic and its new name */
+    const char *prefix;               /* for the names of all other topics; may be "" */
+    VEC(struct point_config) configs; /* replace the saved ones */
+    int16_t replicas;                 /* -1: the target's default */
+    bool single_pass, dry_run;
+};
+
+struct backup_restored {
+    int64_t time_ms; /* of the point */
+    struct point_totals totals;
+    int64_t acls, quotas;
+};
+
+int backup_restore(struct backup *backup, const struct restore_options *options,
+                   struct backup_restored *restored);
+
+#endif

@@ -1,0 +1,118 @@
+/* Points are read one at a time, oldest first. Most of their objects are shared, so each is read once, and
+ * its verdict is remembered under all that a point claims about it. */
+#include <openssl/sha.h>
+
+#include "base/err.h"
+#include "base/hashmap.h"
+#include "base/io/clock.h"
+#include "base/io/date.h"
+#include "client/backup/catalog.h"
+#include "client/backup/verbs.h"
+
+struct verdict {
+    uint8_t claim[POINT_SHA256];
+    bool is_damaged;
+};
+
+struct check {
+    const struct point_topic *topic;
+    int32_t partition;
+    const struct point_object *object;
+    struct verdict *verdict;
+};
+
+struct checks {
+    VEC_OF(struct check);
+};
+
+static void hash_claim(const struct check *check, uint8_t claim[POINT_SHA256]) {
+    struct {
+        struct point_object object;
+        char name[REMOTE_NAME_MAX];
+    } parts = {*check->object};
+    point_object_name(check->topic, check->partition, check->object, parts.name);
+    SHA256((const uint8_t *)&parts, sizeof parts.object + strlen(parts.name), claim);
+}
+
+static void check_object(struct backup_worker *worker, void *arg, int index) {
+    const struct check *check = &((struct checks *)arg)->at[index];
+    int err = catalog_read_object(worker, check->topic, check->partition, check->object, true);
+
+    check->verdict->is_damaged = err == OE_CORRUPT;
+    if (err == OE_CORRUPT)
+        backup_warn(worker->backup, "%s", strbuf_str(&worker->error));
+    else
+        backup_store_done(worker, err);
+    worker->backup->done += check->object->size;
+    worker->backup->bytes += check->object->size;
+}
+
+static int verify_point(struct backup *backup, const struct point *point, struct hashmap *verdicts,
+                        struct backup_verified *verified) {
+    struct checks checks = {0};
+    int64_t bytes = 0, damaged = 0;
+    vec_each(topic, &point->topics) vec_each(partition, &topic->partitions) {
+        vec_each(object, &partition->objects) {
+            struct check check = {topic, (int32_t)(partition - topic->partitions.at), object};
+            struct verdict wanted = {0};
+            hash_claim(&check, wanted.claim);
+
+            const struct verdict *known = hashmap_get(verdicts, wanted.claim, sizeof wanted.claim);
+            if (known) {
+                damaged += known->is_damaged;
+                continue;
+            }
+            *BACKUP_ALLOC(&backup->main, check.verdict, 1) = wanted;
+            hashmap_put(verdicts, check.verdict->claim, sizeof wanted.claim, check.verdict);
+            vec_push(&checks, check);
+            bytes += object->size;
+        }
+    }
+
+    int status = backup_run_tasks(backup, "verifying", bytes, check_object, &checks, checks.n);
+    vec_each(check, &checks) {
+        damaged += check->verdict->is_damaged;
+        verified->damaged_objects += check->verdict->is_damaged;
+    }
+    verified->objects += checks.n;
+    verified->bytes += bytes;
+    verified->damaged_points += damaged > 0;
+
+    char time[DATE_TEXT];
+    if (damaged) backup_warn(backup, "the point %s cannot be restored whole", date_utc(point->time_ms, time));
+    vec_free(&checks);
+    return status;
+}
+
+int backup_verify(struct backup *backup, struct backup_verified *verified) {
+    struct catalog catalog = {0};
+    struct hashmap verdicts;
+    hashmap_init(&verdicts, clock_entropy());
+    *verified = (struct backup_verified){0};
+
+    int status = catalog_list_some(backup, &catalog);
+    for (int i = 0; i < catalog.n && !status; i++) {
+        struct point point;
+        point_init(&point);
+        verified->points++;
+
+        int err = catalog_read_point(&backup->main, catalog.at[i], &point);
+        if (err == OE_CORRUPT) {
+            backup_warn(backup, "%s", strbuf_str(&backup->main.error));
+            verified->damaged_points++;
+        } else {
+            status = backup_store_done(&backup->main, err);
+            if (!status) status = verify_point(backup, &point, &verdicts, verified);
+        }
+        point_free(&point);
+    }
+
+    if (!status && verified->damaged_points)
+        status = backup_fail(backup,
+                             "the backup at %s is damaged, in %lld of %d points: delete the damaged objects, and "
+                             "the next `ottla backup create` saves their records again",
+                             backup->url, (long long)verified->damaged_points, catalog.n);
+    hashmap_free(&verdicts);
+    vec_free(&catalog);
+    return status;
+}
