@@ -28,6 +28,7 @@ const struct cli_command *const cli_tables[] = {
     &cli_feature_command,
     &cli_reassign_command,
     &cli_cluster_command,
+    &cli_backup_command,
     &cli_why_command,
     &cli_doctor_command,
     &cli_alert_command,

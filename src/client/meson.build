@@ -3,6 +3,7 @@ sources += files(
   'security.c',
 )
 subdir('admin')
+subdir('backup')
 subdir('consumer')
 subdir('producer')
 subdir('scan')
