@@ -27,6 +27,7 @@ subdir('node/coordinator/runtime')
 subdir('node/coordinator/txn')
 subdir('client')
 subdir('client/admin')
+subdir('client/backup')
 subdir('cli')
 subdir('services')
 foreach t : unit_tests

@@ -43,7 +43,8 @@ static void show_progress(struct backup *backup, const char *step, double fracti
     if (!progress_due(&session->progress)) return;
 
     if (bytes)
-        progress_show(&session->progress, "%s: %.0f %%, %s", step, 100 * fraction, format_bytes(size, (double)bytes));
+        progress_show(&session->progress, "%s: %.0f %%, %s", step, 100 * fraction,
+                      format_bytes(size, (double)bytes));
     else
         progress_show(&session->progress, "%s: %.0f %%", step, 100 * fraction);
 }
@@ -90,12 +91,14 @@ static int open_store(struct cli *c, struct backup *backup) {
     struct object_store_options options = {.url = backup->url,
                                            .takes_path = true,
                                            .endpoint = cli_get(c, "s3-endpoint"),
-                                           .retry_ms = (int)cli_number(c, "retry-ms", 0, INT32_MAX, STORE_RETRY_MS)};
+                                           .retry_ms =
+                                               (int)cli_number(c, "retry-ms", 0, INT32_MAX, STORE_RETRY_MS)};
     if (c->failed) return c->failed;
 
     struct strbuf error;
     strbuf_init(&error, BACKUP_LINE_MAX);
-    int status = object_store_open(&options, &backup->store, &error) ? cli_wrong_usage("%s", strbuf_str(&error)) : 0;
+    int status =
+        object_store_open(&options, &backup->store, &error) ? cli_wrong_usage("%s", strbuf_str(&error)) : 0;
     strbuf_free(&error);
     return status;
 }
@@ -110,7 +113,8 @@ static int session_begin(struct cli *c, const char *option, struct session *sess
                               .process = session->process,
                               .process_has_ended = process_has_ended};
     if (!backup->url || (c->args_n && cli_has(c, option)))
-        return cli_wrong_usage("say once where the backup is: --%s file:///DIR or s3://BUCKET/PREFIX", option);
+        return cli_wrong_usage("say once where the backup is: --%s file:///DIR or s3://BUCKET/PREFIX",
+                               option);
 
     char machine[MACHINE_MAX];
     name_machine(machine);
@@ -148,9 +152,10 @@ static int session_end(struct session *session, int status) {
 static int read_time(struct cli *c, const char *option, int64_t *ms) {
     const char *text = cli_get(c, option);
     if (!text || (!date_parse(text, clock_wall_ms(), ms) && *ms >= 0)) return 0;
-    return cli_wrong_usage("--%s: '%s' is not a time: write 2026-01-31T12:00:00Z, 2h for two hours ago, or ms "
-                           "since 1970",
-                           option, text);
+    return cli_wrong_usage(
+        "--%s: '%s' is not a time: write 2026-01-31T12:00:00Z, 2h for two hours ago, or ms "
+        "since 1970",
+        option, text);
 }
 
 /* ---- output ---- */
@@ -171,7 +176,8 @@ static void begin_point(struct json *j, int64_t time_ms, const struct point_tota
 static void print_point(const char *verb, int64_t time_ms, const struct point_totals *totals) {
     char time[DATE_TEXT], topics[COUNT_TEXT], partitions[COUNT_TEXT], groups[COUNT_TEXT], size[24];
     printf("%s the point %s: %s, %s, %s, %s", verb, date_utc(time_ms, time),
-           format_count(topics, totals->topics, "topic"), format_count(partitions, totals->partitions, "partition"),
+           format_count(topics, totals->topics, "topic"),
+           format_count(partitions, totals->partitions, "partition"),
            format_count(groups, totals->groups, "group"), format_bytes(size, (double)totals->bytes));
 }
 
@@ -227,7 +233,7 @@ static int run_list(struct cli *c) {
 
     struct listing listing;
     listing_init(&listing, headings, sizeof headings / sizeof *headings);
-    vec_each(time_ms, &catalog) {
+    vec_each (time_ms, &catalog) {
         struct point point;
         point_init(&point);
         int err = catalog_read_point(&backup->main, *time_ms, &point);
@@ -306,9 +312,11 @@ static int run_prune(struct cli *c) {
 }
 
 /* The texts are in the session's arena. */
-static int read_pair(struct session *session, const char *option, const char *text, struct point_config *pair) {
+static int read_pair(struct session *session, const char *option, const char *text,
+                     struct point_config *pair) {
     const char *equals = strchr(text, '=');
-    if (!equals || equals == text) return cli_wrong_usage("--%s: '%s' needs a name, '=' and a value", option, text);
+    if (!equals || equals == text)
+        return cli_wrong_usage("--%s: '%s' needs a name, '=' and a value", option, text);
 
     struct kstr name = {text, (int32_t)(equals - text)}, value = kstr_of(equals + 1);
     if (!strcmp(option, "config")) value = units_resolve(&session->admin.arena, name, value);
@@ -324,7 +332,8 @@ static int read_restore_options(struct cli *c, struct session *session, struct r
     options->dry_run = cli_has(c, "dry-run");
     if (c->failed || read_time(c, "until", &options->until_ms) || read_time(c, "point", &options->point_ms))
         return CLI_USAGE;
-    if (options->until_ms >= 0 && options->point_ms >= 0) return cli_wrong_usage("give --until or --point, not both");
+    if (options->until_ms >= 0 && options->point_ms >= 0)
+        return cli_wrong_usage("give --until or --point, not both");
 
     const char *text;
     struct point_config pair = {0};
@@ -364,7 +373,8 @@ static int run_restore(struct cli *c) {
 
     char acls[COUNT_TEXT], quotas[COUNT_TEXT], time[DATE_TEXT];
     print_point(options.dry_run ? "Would restore" : "Restored", restored.time_ms, &restored.totals);
-    printf(", %s, %s.\n", format_count(acls, restored.acls, "ACL"), format_count(quotas, restored.quotas, "quota"));
+    printf(", %s, %s.\n", format_count(acls, restored.acls, "ACL"),
+           format_count(quotas, restored.quotas, "quota"));
     if (options.until_ms >= 0)
         printf("The logs end at %s. A transaction that was ending then may be committed in one partition and "
                "aborted in another.\n",
@@ -408,7 +418,8 @@ static const struct cli_option restore_options[] = {
     {0, "prefix", "TEXT", "put this before the names of all other topics"},
     {0, "config", "KEY=VALUE", "set this for every restored topic; may be repeated"},
     {0, "replicas", "N", "the replication factor (default: the cluster's)"},
-    {0, "single-pass", NULL, "check objects while restoring them, not before; on damage, delete the new topics"},
+    {0, "single-pass", NULL,
+     "check objects while restoring them, not before; on damage, delete the new topics"},
     {0, "dry-run", NULL, "check everything; change nothing"},
     STORE_OPTIONS,
     {0},
@@ -429,7 +440,8 @@ static const struct cli_example verify_examples[] = {
 };
 static const struct cli_example prune_examples[] = {
     {"ottla backup prune s3://backups/kafka --keep 48", "keep the last 48 points"},
-    {"ottla backup prune s3://backups/kafka --older-than 30d --keep 3", "keep a month, and at least 3 points"},
+    {"ottla backup prune s3://backups/kafka --older-than 30d --keep 3",
+     "keep a month, and at least 3 points"},
     {0},
 };
 static const struct cli_example restore_examples[] = {
@@ -444,15 +456,15 @@ static const char details[] = "A URL is file:///DIR, the path of a folder, or s3
 static const struct cli_command commands[] = {
     {"create", "[URL]", "save the cluster, storing only what is new", run_create, NULL, create_options,
      create_examples, details, CLI_CLIENT | CLI_JSON, HINT_DIR, .most = 1},
-    {"list", "[URL]", "show the points of a backup", run_list, NULL, read_options, list_examples, details, CLI_JSON,
-     HINT_DIR, .most = 1},
+    {"list", "[URL]", "show the points of a backup", run_list, NULL, read_options, list_examples, details,
+     CLI_JSON, HINT_DIR, .most = 1},
     {"verify", "[URL]", "read and check a whole backup, without a cluster", run_verify, NULL, read_options,
      verify_examples, details, CLI_JSON, HINT_DIR, .most = 1},
-    {"prune", "[URL]", "delete old points, and the objects that only they need", run_prune, NULL, prune_options,
-     prune_examples, details, CLI_JSON, HINT_DIR, .most = 1},
+    {"prune", "[URL]", "delete old points, and the objects that only they need", run_prune, NULL,
+     prune_options, prune_examples, details, CLI_JSON, HINT_DIR, .most = 1},
     {"restore", "[URL]", "bring topics back with the same offsets", run_restore, NULL, restore_options,
      restore_examples, details, CLI_CLIENT | CLI_JSON, HINT_DIR, .most = 1},
     {0},
 };
-const struct cli_command cli_backup_command = {"backup", .summary = "save a cluster, and restore it to a point in time",
-                                               .commands = commands};
+const struct cli_command cli_backup_command = {
+    "backup", .summary = "save a cluster, and restore it to a point in time", .commands = commands};

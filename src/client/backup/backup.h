@@ -29,7 +29,7 @@ struct backup;
 /* What one thread has to itself. */
 struct backup_worker {
     struct backup *backup;
-    struct admin admin; /* its failures are the backup's */
+    struct admin admin;  /* its failures are the backup's */
     struct strbuf error; /* for calls of the store */
     uint8_t *buffer;     /* kept from task to task, since fresh pages cost more than filling them */
     size_t buffer_size;

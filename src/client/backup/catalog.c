@@ -59,8 +59,8 @@ int catalog_read_point(struct backup_worker *worker, int64_t time_ms, struct poi
     struct strbuf text;
     strbuf_init(&text, POINT_TEXT_MAX);
 
-    int err = object_store_get_all(worker->backup->store, catalog_point_name(time_ms, name), &text,
-                                   &worker->error);
+    int err =
+        object_store_get_all(worker->backup->store, catalog_point_name(time_ms, name), &text, &worker->error);
     const char *problem = err ? NULL : point_parse(strbuf_str(&text), text.len, point);
     if (!err && !problem && point->time_ms != time_ms) problem = "its name is not its time";
     if (err == OE_LIMIT) problem = "it is too large";

@@ -33,14 +33,15 @@ static int send_batches(struct backup_worker *worker, struct plan_log *log, uint
         const char *why = code ? NULL : admin_cstr(&worker->admin, response.partitions->error_message);
         if (!code) code = response.partitions->error_code;
         if (!code) break;
-        if (leader_retry(worker, &log->leader, &attempts, code, "restore its records", why)) return BACKUP_FAILED;
+        if (leader_retry(worker, &log->leader, &attempts, code, "restore its records", why))
+            return BACKUP_FAILED;
     }
 
     log->fed_end = end;
     if (response.partitions->log_end_offset == end) return 0;
-    return backup_fail(worker->backup, "topic '%s', partition %d: the log ends at offset %lld instead of %lld",
-                       log->leader.topic, log->partition, (long long)response.partitions->log_end_offset,
-                       (long long)end);
+    return backup_fail(
+        worker->backup, "topic '%s', partition %d: the log ends at offset %lld instead of %lld",
+        log->leader.topic, log->partition, (long long)response.partitions->log_end_offset, (long long)end);
 }
 
 static void feed_piece(struct backup_worker *worker, const struct plan *plan, struct plan_piece *piece) {
@@ -75,7 +76,8 @@ static void feed_empty_log(struct backup_worker *worker, void *arg, int index) {
 }
 
 int feed_records(struct backup *backup, const struct plan *plan) {
-    int status = backup_run_tasks(backup, "restoring", plan->logs_n, feed_empty_log, plan->logs, plan->logs_n);
+    int status =
+        backup_run_tasks(backup, "restoring", plan->logs_n, feed_empty_log, plan->logs, plan->logs_n);
     return status ? status : plan_run_pieces(backup, plan, "restoring", feed_piece, NULL);
 }
 

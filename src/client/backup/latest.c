@@ -25,7 +25,8 @@ static int16_t find_leader(struct admin *admin, int32_t *leader) {
 
     *leader = -1;
     for (int i = 0; i < response.topics->partitions_n; i++)
-        if (!response.topics->partitions[i].partition_index) *leader = response.topics->partitions[i].leader_id;
+        if (!response.topics->partitions[i].partition_index)
+            *leader = response.topics->partitions[i].leader_id;
     if (response.topics->error_code) return response.topics->error_code;
     return *leader < 0 ? KERR_LEADER_NOT_AVAILABLE : 0;
 }
@@ -93,7 +94,8 @@ static void read_note(void *ctx, const struct record *record) {
     struct arena tree;
     struct jvalue value;
     arena_init(&tree, 1 << 20);
-    if (record->value && !jvalue_parse((const char *)record->value, (size_t)record->value_len, &tree, &value, NULL))
+    if (record->value &&
+        !jvalue_parse((const char *)record->value, (size_t)record->value_len, &tree, &value, NULL))
         jvalue_integer(jvalue_get(&value, "time_ms"), 0, INT64_MAX, &time_ms);
     arena_free(&tree);
 

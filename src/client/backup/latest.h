@@ -12,8 +12,8 @@ enum { LATEST_BACKUPS_MAX = 32 };
 
 struct latest_backups {
     struct latest_backup {
-        const char *url; /* in the asker's arena. Whoever may write the topic has chosen it */
-        int64_t time_ms; /* of its last point */
+        const char *url;      /* in the asker's arena. Whoever may write the topic has chosen it */
+        int64_t time_ms;      /* of its last point */
     } at[LATEST_BACKUPS_MAX]; /* of more places, the oldest are left out */
     int n;
 };

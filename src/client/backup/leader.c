@@ -66,8 +66,10 @@ int16_t leader_fetch(struct backup_worker *worker, const struct leader *leader,
                      const struct fetch_response_partition_data **answer) {
     struct fetch_request request;
     struct fetch_response response;
-    struct fetch_request_fetch_topic topic = {
-        .topic = kstr_of(leader->topic), .topic_id = leader->topic_id, .partitions = asked, .partitions_n = 1};
+    struct fetch_request_fetch_topic topic = {.topic = kstr_of(leader->topic),
+                                              .topic_id = leader->topic_id,
+                                              .partitions = asked,
+                                              .partitions_n = 1};
     asked->partition = leader->partition;
     fetch_request_init(&request);
     request.topics = &topic;
@@ -76,12 +78,13 @@ int16_t leader_fetch(struct backup_worker *worker, const struct leader *leader,
     request.min_bytes = asked->partition_max_bytes > 0;
     request.max_wait_ms = request.min_bytes ? FETCH_WAIT_MS : 0;
 
-    int16_t code = leader_call(worker, leader,
-                               (struct client_call){.key = API_FETCH,
-                                                    .at_most = uuid_is_zero(&leader->topic_id) ? FETCH_BY_NAME : 0,
-                                                    .request = &request,
-                                                    .response = &response,
-                                                    .arena = arena});
+    int16_t code =
+        leader_call(worker, leader,
+                    (struct client_call){.key = API_FETCH,
+                                         .at_most = uuid_is_zero(&leader->topic_id) ? FETCH_BY_NAME : 0,
+                                         .request = &request,
+                                         .response = &response,
+                                         .arena = arena});
     if (code) return code;
     if (response.error_code) return response.error_code;
 

@@ -51,14 +51,14 @@ out:
 /* ---- topics ---- */
 
 static const char *new_name(struct plan *plan, const char *name) {
-    vec_each(rename, &plan->options->renames) {
+    point_each(rename, &plan->options->renames) {
         if (!strcmp(rename->name, name)) return rename->value;
     }
     return arena_printf(&plan->point.texts, "%s%s", plan->options->prefix, name);
 }
 
 static void set_config(struct plan_topic *topic, struct point_config config) {
-    vec_each(known, &topic->configs) {
+    point_each(known, &topic->configs) {
         if (strcmp(known->name, config.name) != 0) continue;
         known->value = config.value;
         return;
@@ -67,7 +67,7 @@ static void set_config(struct plan_topic *topic, struct point_config config) {
 }
 
 static int check_names(struct backup *backup, const struct plan *plan) {
-    vec_each(rename, &plan->options->renames) {
+    point_each(rename, &plan->options->renames) {
         if (!plan_find_topic(plan, rename->name))
             return backup_fail(backup, "--rename: '%s' is not among the topics to restore", rename->name);
     }
@@ -86,14 +86,15 @@ static int check_names(struct backup *backup, const struct plan *plan) {
 }
 
 static int choose_topics(struct backup *backup, struct plan *plan) {
-    vec_each(saved, &plan->point.topics) {
+    point_each(saved, &plan->point.topics) {
         if (!backup_selects(&plan->options->selection, saved->name)) continue;
 
         struct plan_topic topic = {.saved = saved, .name = new_name(plan, saved->name)};
-        vec_each(config, &saved->configs) {
-            if (config_copying_of(kstr_of(config->name)) != CONFIG_NOT_COPIED) vec_push(&topic.configs, *config);
+        point_each(config, &saved->configs) {
+            if (config_copying_of(kstr_of(config->name)) != CONFIG_NOT_COPIED)
+                vec_push(&topic.configs, *config);
         }
-        vec_each(config, &plan->options->configs) set_config(&topic, *config);
+        point_each(config, &plan->options->configs) set_config(&topic, *config);
         vec_push(&plan->topics, topic);
         plan->logs_n += saved->partitions.n;
     }
@@ -117,11 +118,12 @@ const struct plan_topic *plan_find_topic(const struct plan *plan, const char *sa
 
 /* ---- logs ---- */
 
-static void add_pieces(struct plan_log *log, const struct point_partition *saved, int64_t from, bool may_cut) {
-    vec_each(object, &saved->objects) {
+static void add_pieces(struct plan_log *log, const struct point_partition *saved, int64_t from,
+                       bool may_cut) {
+    point_each(object, &saved->objects) {
         if (object->end <= from) continue;
-        vec_push(&log->pieces, (struct plan_piece){log, object, log->pieces.n, from, may_cut, .producer_id = -1,
-                                                   .timestamp = -1});
+        vec_push(&log->pieces, (struct plan_piece){log, object, log->pieces.n, from, may_cut,
+                                                   .producer_id = -1, .timestamp = -1});
     }
     if (log->leader_epoch < saved->leader_epoch) log->leader_epoch = saved->leader_epoch;
 }
@@ -143,8 +145,10 @@ static void plan_log(struct backup *backup, const struct plan *plan, struct plan
     if (next && next->since_ms == saved->since_ms && next->start <= saved->end)
         add_pieces(log, next, saved->end, true);
     else
-        backup_warn(backup, "topic '%s', partition %d: the next point does not continue it, so it ends at offset %lld",
-                    log->saved->name, log->partition, (long long)saved->end);
+        backup_warn(
+            backup,
+            "topic '%s', partition %d: the next point does not continue it, so it ends at offset %lld",
+            log->saved->name, log->partition, (long long)saved->end);
 }
 
 int plan_make(struct backup *backup, const struct restore_options *options, struct plan *plan) {
@@ -157,7 +161,7 @@ int plan_make(struct backup *backup, const struct restore_options *options, stru
     struct plan_log *log = plan->logs = xcalloc((size_t)plan->logs_n + 1, sizeof *log);
     if (status) return status;
 
-    vec_each(topic, &plan->topics) {
+    point_each(topic, &plan->topics) {
         topic->logs = log;
         for (int32_t i = 0; i < topic->saved->partitions.n; i++, log++) {
             *log = (struct plan_log){topic->saved, i, .leader = {topic->name, .partition = i, .node = -1}};
@@ -169,7 +173,7 @@ int plan_make(struct backup *backup, const struct restore_options *options, stru
 
 void plan_free(struct plan *plan) {
     for (int i = 0; i < plan->logs_n; i++) vec_free(&plan->logs[i].pieces);
-    vec_each(topic, &plan->topics) vec_free(&topic->configs);
+    point_each(topic, &plan->topics) vec_free(&topic->configs);
     free(plan->logs);
     vec_free(&plan->topics);
     point_free(&plan->point);
@@ -194,7 +198,8 @@ static void measure_piece(struct plan_piece *piece, const uint8_t *bytes, int64_
         piece->end = batch_last_offset(batch) + 1;
         piece->epoch = batch_leader_epoch(batch);
         if (timestamp > piece->timestamp) piece->timestamp = timestamp;
-        if (producer_id > piece->producer_id && producer_id != SCHEMA_PRODUCER_ID) piece->producer_id = producer_id;
+        if (producer_id > piece->producer_id && producer_id != SCHEMA_PRODUCER_ID)
+            piece->producer_id = producer_id;
     }
 }
 
@@ -216,13 +221,15 @@ int plan_read_piece(struct backup_worker *worker, const struct plan *plan, struc
     return 0;
 }
 
+struct listed_piece {
+    int32_t round, order;
+    struct plan_piece *piece;
+};
+
 struct piece_list {
     const struct plan *plan;
     plan_task *task;
-    VEC(struct listed_piece {
-        int32_t round, order;
-        struct plan_piece *piece;
-    }) pieces;
+    VEC(struct listed_piece) pieces;
 };
 
 static void run_piece(struct backup_worker *worker, void *arg, int index) {
@@ -238,7 +245,7 @@ int plan_run_pieces(struct backup *backup, const struct plan *plan, const char *
     struct piece_list list = {plan, task};
     int64_t bytes = 0;
     for (int i = 0; i < plan->logs_n; i++) {
-        vec_each(piece, &plan->logs[i].pieces) {
+        point_each(piece, &plan->logs[i].pieces) {
             if (is_wanted && !is_wanted(piece)) continue;
             vec_push(&list.pieces, (struct listed_piece){piece->index, i, piece});
             bytes += piece->object->size;
@@ -258,8 +265,8 @@ static void check_piece(struct backup_worker *worker, const struct plan *plan, s
 static bool may_be_cut(const struct plan_piece *piece) { return piece->may_cut; }
 
 int plan_check_objects(struct backup *backup, struct plan *plan) {
-    int status =
-        plan_run_pieces(backup, plan, "checking", check_piece, plan->options->single_pass ? may_be_cut : NULL);
+    int status = plan_run_pieces(backup, plan, "checking", check_piece,
+                                 plan->options->single_pass ? may_be_cut : NULL);
 
     for (struct plan_log *log = plan->logs; log < plan->logs + plan->logs_n && !status; log++) {
         for (int i = 0; i < log->pieces.n; i++) {

@@ -47,7 +47,7 @@ struct plan_topic {
 
 struct plan {
     const struct restore_options *options;
-    struct point point, next; /* next: empty, unless --until goes on into it */
+    struct point point, next;      /* next: empty, unless --until goes on into it */
     VEC(struct plan_topic) topics; /* in the order of their saved names */
     struct plan_log *logs;
     int logs_n;

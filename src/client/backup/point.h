@@ -19,6 +19,9 @@ enum {
     POINT_OBJECT_MAX = 256 << 20, /* bytes: an object is read whole */
 };
 
+/* Like vec_each, also for the arrays of a const point. */
+#define point_each(item, v) for (typeof(&*(v)->at) item = (v)->at; item && item < (v)->at + (v)->n; item++)
+
 /* Whole batches, as a Fetch has returned them. */
 struct point_object {
     int64_t base, end; /* the first batch's base offset, and the offset after the last batch */

@@ -30,8 +30,9 @@ struct change {
     VEC(struct plan_topic *) topics;
 };
 
-static void describe_topic(struct backup_worker *worker, const struct plan *plan, enum mirrors_operation operation,
-                           const struct plan_topic *topic, struct alter_mirrors_request_topic *to) {
+static void describe_topic(struct backup_worker *worker, const struct plan *plan,
+                           enum mirrors_operation operation, const struct plan_topic *topic,
+                           struct alter_mirrors_request_topic *to) {
     alter_mirrors_request_topic_init(to);
     to->name = kstr_of(topic->name);
     to->topic_id = topic->id;
@@ -65,10 +66,11 @@ static int refuse_topic(struct backup *backup, const struct change *change, cons
     bool exists = code == KERR_TOPIC_ALREADY_EXISTS ||
                   (code == KERR_POLICY_VIOLATION && change->operation == MIRRORS_DELETE);
     if (exists && !strcmp(topic->name, BACKUP_SCHEMAS_TOPIC))
-        return backup_fail(backup,
-                           "the topic '%s' exists here, and its ids may mean other schemas than the records' do: "
-                           "delete it, or add `--without schemas`",
-                           topic->name);
+        return backup_fail(
+            backup,
+            "the topic '%s' exists here, and its ids may mean other schemas than the records' do: "
+            "delete it, or add `--without schemas`",
+            topic->name);
     if (exists)
         return backup_fail(backup,
                            "the topic '%s' exists here: delete it, leave it out with --topics, or give the "
@@ -92,7 +94,8 @@ static int send_change(struct backup *backup, const struct plan *plan, const str
     request.topics_n = count;
     BACKUP_ALLOC(&backup->main, request.topics, count);
     for (int i = 0; i < count; i++)
-        describe_topic(&backup->main, plan, change->operation, change->topics.at[first + i], &request.topics[i]);
+        describe_topic(&backup->main, plan, change->operation, change->topics.at[first + i],
+                       &request.topics[i]);
 
     do {
         int status = admin_call_own(admin, &(struct client_call){.key = API_ALTER_MIRRORS,
@@ -101,11 +104,14 @@ static int send_change(struct backup *backup, const struct plan *plan, const str
                                                                  .arena = &admin->arena,
                                                                  .error = alter_mirrors_error});
         if (status == ADMIN_NOT_OFFERED)
-            return backup_fail(backup, "this cluster cannot be restored into: Apache Kafka, like an older ottla, "
-                                       "has no request that keeps offsets. Restore into a current ottla");
+            return backup_fail(backup,
+                               "this cluster cannot be restored into: Apache Kafka, like an older ottla, "
+                               "has no request that keeps offsets. Restore into a current ottla");
         if (status) return status;
-        if (response.error_code) return admin_reject(admin, "restore", response.error_code, response.error_message);
-        if (response.topics_n != count) return backup_fail(backup, "the cluster does not answer for all topics");
+        if (response.error_code)
+            return admin_reject(admin, "restore", response.error_code, response.error_message);
+        if (response.topics_n != count)
+            return backup_fail(backup, "the cluster does not answer for all topics");
     } while (response.more && !change->validate_only);
 
     int status = 0;
@@ -126,7 +132,8 @@ static int apply_change(struct backup *backup, const struct plan *plan, struct c
     int status, first = 0;
     do {
         int left = change->topics.n - first;
-        status = send_change(backup, plan, change, first, left < TOPICS_PER_REQUEST ? left : TOPICS_PER_REQUEST);
+        status =
+            send_change(backup, plan, change, first, left < TOPICS_PER_REQUEST ? left : TOPICS_PER_REQUEST);
         first += TOPICS_PER_REQUEST;
     } while (!status && first < change->topics.n);
 
@@ -135,7 +142,7 @@ static int apply_change(struct backup *backup, const struct plan *plan, struct c
 }
 
 static int change_all(struct backup *backup, const struct plan *plan, struct change change) {
-    vec_each(topic, &plan->topics) vec_push(&change.topics, topic);
+    point_each(topic, &plan->topics) vec_push(&change.topics, topic);
     return apply_change(backup, plan, &change);
 }
 
@@ -210,7 +217,7 @@ static int find_leaders(struct backup *backup, const struct plan *plan, bool has
 /* ---- the restore ---- */
 
 static const char *planned_config(const struct plan_topic *topic, const char *name) {
-    vec_each(config, &topic->configs) {
+    point_each(config, &topic->configs) {
         if (!strcmp(config->name, name)) return config->value;
     }
     return "";
@@ -219,7 +226,7 @@ static const char *planned_config(const struct plan_topic *topic, const char *na
 /* Records keep their timestamps, so retention counts from when they were first written. */
 static void warn_of_retention(struct backup *backup, const struct plan *plan) {
     int warnings = 0;
-    vec_each(topic, &plan->topics) {
+    point_each(topic, &plan->topics) {
         int64_t retention_ms = -1;
         number_parse(kstr_of(planned_config(topic, "retention.ms")), 0, INT64_MAX, &retention_ms);
         if (retention_ms < 0 || !strstr(planned_config(topic, "cleanup.policy"), "delete")) continue;
@@ -227,23 +234,27 @@ static void warn_of_retention(struct backup *backup, const struct plan *plan) {
         bool has_expired = false;
         for (int i = 0; i < topic->saved->partitions.n; i++) {
             const struct plan_piece *first = topic->logs[i].pieces.n ? topic->logs[i].pieces.at : NULL;
-            has_expired |= first && first->timestamp >= 0 && clock_wall_ms() - first->timestamp > retention_ms;
+            has_expired |=
+                first && first->timestamp >= 0 && clock_wall_ms() - first->timestamp > retention_ms;
         }
         if (has_expired && ++warnings <= RETENTION_WARNINGS)
-            backup_warn(backup,
-                        "topic '%s' has records that are older than its retention.ms=%lld, which the cluster will "
-                        "delete within minutes; `--config retention.ms=-1` keeps them",
-                        topic->name, (long long)retention_ms);
+            backup_warn(
+                backup,
+                "topic '%s' has records that are older than its retention.ms=%lld, which the cluster will "
+                "delete within minutes; `--config retention.ms=-1` keeps them",
+                topic->name, (long long)retention_ms);
     }
-    if (warnings > RETENTION_WARNINGS) backup_warn(backup, "so have %d more topics", warnings - RETENTION_WARNINGS);
+    if (warnings > RETENTION_WARNINGS)
+        backup_warn(backup, "so have %d more topics", warnings - RETENTION_WARNINGS);
 }
 
 static int64_t largest_producer_id(const struct plan *plan) {
     int64_t largest = -1;
     for (int i = 0; i < plan->logs_n; i++) {
         /* An id that no controller has counted up to must not use up all that are left. */
-        vec_each(piece, &plan->logs[i].pieces) {
-            if (piece->producer_id > largest && piece->producer_id < INT64_MAX / 2) largest = piece->producer_id;
+        point_each(piece, &plan->logs[i].pieces) {
+            if (piece->producer_id > largest && piece->producer_id < INT64_MAX / 2)
+                largest = piece->producer_id;
         }
     }
     return largest;
@@ -256,17 +267,19 @@ static void count_records(const struct plan *plan, struct point_totals *totals) 
         if (__builtin_add_overflow(totals->offsets, log->end - log->start, &totals->offsets))
             totals->offsets = INT64_MAX;
         totals->objects += log->pieces.n;
-        vec_each(piece, &log->pieces) totals->bytes += piece->is_known ? piece->len : piece->object->size;
+        point_each(piece, &log->pieces) totals->bytes += piece->is_known ? piece->len : piece->object->size;
     }
 }
 
 static void delete_unfinished(struct backup *backup, const struct plan *plan) {
     struct change deleting = {MIRRORS_DELETE};
-    vec_each(topic, &plan->topics) {
+    point_each(topic, &plan->topics) {
         if (!uuid_is_zero(&topic->id)) vec_push(&deleting.topics, topic);
     }
     if (deleting.topics.n && apply_change(backup, plan, &deleting))
-        backup_warn(backup, "unfinished topics may be left. They take no records, and the next restore replaces them");
+        backup_warn(
+            backup,
+            "unfinished topics may be left. They take no records, and the next restore replaces them");
 }
 
 static int write_target(struct backup *backup, const struct plan *plan) {

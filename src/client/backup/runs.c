@@ -14,7 +14,7 @@
 
 static const uint8_t id_prefix[] = {0x6d, 0xa7, 0x24, 0xba}; /* "back" in base64, and six more bits */
 
-enum { FIELD_BYTES = 6, RUN_AT = sizeof id_prefix, NUMBER_AT = RUN_AT + FIELD_BYTES, PROCESS_MAX = 256 };
+enum { PART_BYTES = 6, RUN_AT = sizeof id_prefix, NUMBER_AT = RUN_AT + PART_BYTES, PROCESS_MAX = 256 };
 
 static char *marker_name(const struct run *run, char name[CATALOG_NAME_MAX]) {
     snprintf(name, CATALOG_NAME_MAX, RUNS "%" PRId64 "-%" PRId64, run->id, run->base_ms);
@@ -48,8 +48,8 @@ void run_end(struct backup *backup, const struct run *run) {
 struct uuid run_object_id(const struct run *run, int64_t number) {
     struct uuid id;
     memcpy(id.b, id_prefix, sizeof id_prefix);
-    for (int i = 0; i < FIELD_BYTES; i++) {
-        int shift = 8 * (FIELD_BYTES - 1 - i);
+    for (int i = 0; i < PART_BYTES; i++) {
+        int shift = 8 * (PART_BYTES - 1 - i);
         id.b[RUN_AT + i] = (uint8_t)(run->id >> shift);
         id.b[NUMBER_AT + i] = (uint8_t)(number >> shift);
     }
@@ -79,7 +79,8 @@ static int add_marker(void *arg, const struct object_entry *entry) {
 }
 
 int runs_list(struct backup *backup, struct run_markers *markers) {
-    int err = object_store_list(backup->store, RUNS, OBJECT_LIST_ALL, add_marker, markers, &backup->main.error);
+    int err =
+        object_store_list(backup->store, RUNS, OBJECT_LIST_ALL, add_marker, markers, &backup->main.error);
     return backup_store_done(&backup->main, err);
 }
 
@@ -88,8 +89,9 @@ bool run_has_died(struct backup *backup, const struct run *run) {
     struct strbuf process;
     strbuf_init(&process, PROCESS_MAX);
 
-    bool has_died = !object_store_get_all(backup->store, marker_name(run, name), &process, &backup->main.error) &&
-                    backup->process_has_ended(strbuf_str(&process));
+    bool has_died =
+        !object_store_get_all(backup->store, marker_name(run, name), &process, &backup->main.error) &&
+        backup->process_has_ended(strbuf_str(&process));
     strbuf_free(&process);
     return has_died;
 }

@@ -69,7 +69,8 @@ struct fetched {
 
 static int fetch_batches(struct backup_worker *worker, struct copy *copy, int64_t offset, int32_t size,
                          struct fetched *fetched) {
-    arena_init_with(&fetched->arena, backup_buffer(worker, 0), BACKUP_BUFFER_SIZE, 2 * (size_t)POINT_OBJECT_MAX);
+    arena_init_with(&fetched->arena, backup_buffer(worker, 0), BACKUP_BUFFER_SIZE,
+                    2 * (size_t)POINT_OBJECT_MAX);
     fetched->len = 0;
 
     for (struct attempts attempts = {0};;) {
@@ -177,10 +178,11 @@ static void plan_copy(struct backup_worker *worker, void *arg, int index) {
 
     enum likeness likeness = compare_with_base(worker, copy);
     if (likeness == OTHER_LOG) {
-        backup_warn(save->backup,
-                    "topic '%s', partition %d: the cluster has lost records before offset %lld, or has others "
-                    "there. It is saved again from its start; the lost records are only in earlier points",
-                    copy->topic->name, copy->leader.partition, (long long)base->end);
+        backup_warn(
+            save->backup,
+            "topic '%s', partition %d: the cluster has lost records before offset %lld, or has others "
+            "there. It is saved again from its start; the lost records are only in earlier points",
+            copy->topic->name, copy->leader.partition, (long long)base->end);
         return;
     }
     if (partition->start > base->end)
@@ -190,7 +192,8 @@ static void plan_copy(struct backup_worker *worker, void *arg, int index) {
                     (long long)partition->start - 1);
 
     int64_t bytes = point_partition_bytes(base);
-    bool is_bloated = copy->is_compacted && bytes > COMPACTED_MIN && bytes / COMPACTED_GROWTH > base->whole_bytes;
+    bool is_bloated =
+        copy->is_compacted && bytes > COMPACTED_MIN && bytes / COMPACTED_GROWTH > base->whole_bytes;
     /* What is fetched again may have lost the tombstones for the objects before it. */
     bool is_torn = copy->is_compacted && copy->present < base->objects.n;
     partition->since_ms = base->since_ms;
@@ -226,7 +229,8 @@ static int follow_start(struct backup_worker *worker, struct save *save, struct 
     if (start <= copy->next)
         return fail_copy(save, copy, "the cluster has lost these records during the backup; run it again");
 
-    backup_warn(save->backup, "topic '%s', partition %d: the records before offset %lld were deleted during the backup",
+    backup_warn(save->backup,
+                "topic '%s', partition %d: the records before offset %lld were deleted during the backup",
                 copy->topic->name, copy->leader.partition, (long long)start);
     start_over(save, copy, start);
     return 0;
@@ -242,22 +246,25 @@ static int take_batches(struct save *save, struct copy *copy, const struct fetch
     while (object->size < fetched->len && copy->next < partition->end) {
         const uint8_t *batch = fetched->bytes + object->size;
         if (batch_magic(batch) != 2)
-            return fail_copy(save, copy, "these records have the format of before Kafka 0.11, which cannot be "
-                                         "restored; leave the topic out with --topics");
+            return fail_copy(save, copy,
+                             "these records have the format of before Kafka 0.11, which cannot be "
+                             "restored; leave the topic out with --topics");
         if (batch_check(batch, (size_t)batch_size(batch)) || batch_last_offset_delta(batch) < 0)
             return fail_copy(save, copy, "the batch is damaged");
 
         /* Only the start of a log may lie within a batch. The CRC does not cover the base offset. */
         int64_t base = batch_base_offset(batch);
         bool is_first = copy->next == partition->start && !object->size;
-        if (base < (is_first ? 0 : copy->next) || base > INT64_MAX / 4 || batch_last_offset(batch) < copy->next)
+        if (base < (is_first ? 0 : copy->next) || base > INT64_MAX / 4 ||
+            batch_last_offset(batch) < copy->next)
             return fail_copy(save, copy, "the batch does not follow the one before it; run the backup again");
 
         int64_t end = batch_last_offset(batch) + 1;
         bool is_new = copy->base && end > copy->base->end;
         if (is_new && (base > copy->next || batch_count(batch) < end - base)) *has_gap = true;
 
-        partition->last = (struct point_batch){base, batch_leader_epoch(batch), batch_count(batch), batch_crc(batch)};
+        partition->last =
+            (struct point_batch){base, batch_leader_epoch(batch), batch_count(batch), batch_crc(batch)};
         copy->fetched_epoch = partition->last.epoch;
         if (partition->leader_epoch < copy->fetched_epoch) partition->leader_epoch = copy->fetched_epoch;
         save->backup->done += end - copy->next;
@@ -357,7 +364,8 @@ static void copy_partitions(struct backup_worker *worker, void *arg, int number)
 static void add_copies(struct save *save, struct point_topic *topic, const struct leader *leaders) {
     const struct point_topic *base = point_find_topic(save->base, topic->name);
     if (base && (!uuid_equal(&base->id, &topic->id) || base->partitions.n > topic->partitions.n)) {
-        backup_warn(save->backup, "topic '%s' has been made again; its old records are only in earlier points",
+        backup_warn(save->backup,
+                    "topic '%s' has been made again; its old records are only in earlier points",
                     topic->name);
         base = NULL;
     }
@@ -406,18 +414,19 @@ static int count_present_objects(struct save *save) {
     struct backup *backup = save->backup;
     struct hashmap unseen;
     hashmap_init(&unseen, clock_entropy());
-    vec_each(copy, &save->copies) {
+    point_each(copy, &save->copies) {
         if (!copy->base) continue;
-        vec_each(object, &copy->base->objects) hashmap_put(&unseen, &object->id, sizeof object->id, object);
+        point_each(object, &copy->base->objects) hashmap_put(&unseen, &object->id, sizeof object->id, object);
     }
 
     int err = !unseen.count ? 0
                             : object_store_list(backup->store, "", OBJECT_LIST_ALL, forget_present_object,
                                                 &unseen, &backup->main.error);
     if (!err && unseen.count)
-        backup_warn(backup, "the last point lacks %zu of its objects; their records are saved again", unseen.count);
+        backup_warn(backup, "the last point lacks %zu of its objects; their records are saved again",
+                    unseen.count);
 
-    vec_each(copy, &save->copies) {
+    point_each(copy, &save->copies) {
         while (copy->base && copy->present < copy->base->objects.n &&
                !hashmap_get(&unseen, &copy->base->objects.at[copy->present].id, sizeof(struct uuid)))
             copy->present++;
@@ -429,7 +438,7 @@ static int count_present_objects(struct save *save) {
 int save_records(struct backup *backup, const struct run *run, const struct point *base, struct point *point,
                  const struct leaders *leaders, struct backup_created *created) {
     struct save save = {backup, run, base, point};
-    vec_each(topic, &point->topics) add_copies(&save, topic, &leaders->at[save.copies.n]);
+    point_each(topic, &point->topics) add_copies(&save, topic, &leaders->at[save.copies.n]);
 
     int status = count_present_objects(&save);
     if (!status && base->topics.n)
@@ -444,7 +453,7 @@ int save_records(struct backup *backup, const struct run *run, const struct poin
     save.unfinished = save.queue.n;
     if (!status) status = backup_run_tasks(backup, "saving", offsets, copy_partitions, &save, BACKUP_WORKERS);
 
-    vec_each(copy, &save.copies) {
+    point_each(copy, &save.copies) {
         if (copy->is_whole) copy->partition->whole_bytes = point_partition_bytes(copy->partition);
     }
     created->new_objects = save.objects;

@@ -21,7 +21,7 @@ static bool restores_part(const struct plan *plan, enum backup_part part) {
 
 static bool restores_group(const struct plan *plan, const struct point_group *group) {
     if (!restores_part(plan, BACKUP_GROUPS)) return false;
-    vec_each(commit, &group->commits) {
+    point_each(commit, &group->commits) {
         if (plan_find_topic(plan, commit->topic)) return true;
     }
     return false;
@@ -36,18 +36,19 @@ static int check_groups(struct backup *backup, const struct plan *plan, int64_t 
     int32_t listed_n;
     if (group_ask_list(&backup->main.admin, &listed, &listed_n)) return BACKUP_FAILED;
 
-    vec_each(group, &plan->point.groups) {
+    point_each(group, &plan->point.groups) {
         if (!restores_group(plan, group)) continue;
         ++*count;
 
         const struct list_groups_response_listed_group *found =
-            listed_n ? bsearch(group->name, listed, (size_t)listed_n, sizeof *listed, compare_with_listed) : NULL;
+            listed_n ? bsearch(group->name, listed, (size_t)listed_n, sizeof *listed, compare_with_listed)
+                     : NULL;
         if (found && kstr_is(found->protocol_type, "share"))
             return backup_fail(backup, "'%s' is a share group here: delete it, or add `--without groups`",
                                group->name);
         if (found && !kstr_is(found->group_state, "Empty") && !kstr_is(found->group_state, "Dead"))
-            return backup_fail(backup, "the group '%s' has members here: stop them, or add `--without groups`",
-                               group->name);
+            return backup_fail(
+                backup, "the group '%s' has members here: stop them, or add `--without groups`", group->name);
     }
     return 0;
 }
@@ -56,7 +57,8 @@ static int16_t offset_commit_error(const void *answer) {
     const struct offset_commit_response *response = answer;
     for (int i = 0; i < response->topics_n; i++)
         for (int k = 0; k < response->topics[i].partitions_n; k++)
-            if (response->topics[i].partitions[k].error_code) return response->topics[i].partitions[k].error_code;
+            if (response->topics[i].partitions[k].error_code)
+                return response->topics[i].partitions[k].error_code;
     return response->topics_n ? 0 : KERR_UNKNOWN_SERVER_ERROR;
 }
 
@@ -75,7 +77,7 @@ static void commit_group(struct backup_worker *worker, void *arg, int index) {
     BACKUP_ALLOC(worker, next, group->commits.n);
 
     const struct plan_topic *previous = NULL;
-    vec_each(commit, &group->commits) {
+    point_each(commit, &group->commits) {
         const struct plan_topic *topic = plan_find_topic(plan, commit->topic);
         if (!topic) continue;
         if (topic != previous)
@@ -109,19 +111,22 @@ static void commit_group(struct backup_worker *worker, void *arg, int index) {
     int16_t code = offset_commit_error(&response);
     if (code)
         backup_fail(worker->backup, "cannot commit for the group '%s': %s (%s)", group->name,
-                    code == KERR_UNKNOWN_MEMBER_ID ? "it has members here" : kerr_message(code), kerr_name(code));
+                    code == KERR_UNKNOWN_MEMBER_ID ? "it has members here" : kerr_message(code),
+                    kerr_name(code));
 }
 
 /* ---- ACLs ---- */
 
 static int check_acls(struct backup *backup) {
-    struct describe_acls_request request = {ACL_CLUSTER, KSTR_NULL, ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
+    struct describe_acls_request request = {ACL_CLUSTER, KSTR_NULL, ACL_ANY, KSTR_NULL,
+                                            KSTR_NULL,   ACL_ANY,   ACL_ANY};
     struct describe_acls_response response;
     if (admin_ask(&backup->main.admin, API_DESCRIBE_ACLS, &request, &response)) return BACKUP_FAILED;
 
     if (response.error_code == KERR_SECURITY_DISABLED)
-        return backup_fail(backup, "the point has ACLs, but this cluster has no authorizer, so anybody could read "
-                                   "the topics: set authorizer.class.name, or add `--without acls`");
+        return backup_fail(backup,
+                           "the point has ACLs, but this cluster has no authorizer, so anybody could read "
+                           "the topics: set authorizer.class.name, or add `--without acls`");
     if (response.error_code)
         return admin_reject(&backup->main.admin, "ACLs", response.error_code, response.error_message);
     return 0;
@@ -130,7 +135,8 @@ static int check_acls(struct backup *backup) {
 static int send_acls(struct admin *admin, struct create_acls_request *request) {
     struct create_acls_response response;
     if (admin_ask(admin, API_CREATE_ACLS, request, &response)) return BACKUP_FAILED;
-    if (response.results_n != request->creations_n) return admin_fail(admin, "the cluster has not taken all ACLs");
+    if (response.results_n != request->creations_n)
+        return admin_fail(admin, "the cluster has not taken all ACLs");
 
     for (int i = 0; i < response.results_n; i++)
         if (response.results[i].error_code)
@@ -145,7 +151,7 @@ static int create_acls(struct backup *backup, const struct plan *plan, bool on_c
 
     struct create_acls_request request = {0};
     BACKUP_ALLOC(&backup->main, request.creations, ACLS_PER_REQUEST);
-    vec_each(rule, &plan->point.acls) {
+    point_each(rule, &plan->point.acls) {
         if ((rule->type == ACL_CLUSTER) != on_cluster) continue;
         request.creations[request.creations_n++] =
             (typeof(*request.creations)){.resource_type = rule->type,
@@ -189,9 +195,9 @@ static void set_quota(struct backup_worker *worker, void *arg, int index) {
     if (response.entries_n != 1)
         backup_fail(worker->backup, "the cluster has not taken the quota %s", quota->key);
     else if (response.entries->error_code)
-        backup_fail(worker->backup, "cannot restore the quota %s: %s; `--without quotas` leaves them out",
-                    quota->key,
-                    admin_error_text(&worker->admin, response.entries->error_code, response.entries->error_message));
+        backup_fail(
+            worker->backup, "cannot restore the quota %s: %s; `--without quotas` leaves them out", quota->key,
+            admin_error_text(&worker->admin, response.entries->error_code, response.entries->error_message));
 }
 
 static int set_quotas(struct backup *backup, const struct plan *plan, bool validate_only) {
@@ -207,7 +213,8 @@ int settings_check(struct backup *backup, const struct plan *plan, struct backup
     restored->quotas = restores_part(plan, BACKUP_QUOTAS) ? plan->point.quotas.n : 0;
     restored->totals.groups = 0;
 
-    int status = restores_part(plan, BACKUP_GROUPS) ? check_groups(backup, plan, &restored->totals.groups) : 0;
+    int status =
+        restores_part(plan, BACKUP_GROUPS) ? check_groups(backup, plan, &restored->totals.groups) : 0;
     if (!status && restored->acls) status = check_acls(backup);
     return status ? status : set_quotas(backup, plan, true);
 }

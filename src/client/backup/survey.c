@@ -78,7 +78,8 @@ static int note_topics(struct backup *backup, const struct backup_selection *sel
         sort_by(listed->partitions, listed->partitions_n, partition_index);
         for (int32_t k = 0; k < listed->partitions_n; k++) {
             int32_t epoch = listed->partitions[k].leader_epoch;
-            vec_push(leaders, (struct leader){topic.name, topic.id, k, listed->partitions[k].leader_id, epoch});
+            vec_push(leaders,
+                     (struct leader){topic.name, topic.id, k, listed->partitions[k].leader_id, epoch});
             vec_push(&topic.partitions, (struct point_partition){.leader_epoch = epoch, .last = {-1, -1}});
         }
         vec_push(&point->topics, topic);
@@ -123,12 +124,12 @@ static int note_configs(struct backup *backup, struct point *point, int first, i
 /* One request to each leader; a partition that it fails for is then followed by itself. */
 static int note_offsets(struct backup *backup, struct point *point, struct leaders *leaders, int64_t which) {
     VEC(struct offset_at) asked = {0};
-    vec_each(leader, leaders)
+    point_each(leader, leaders)
         vec_push(&asked, (struct offset_at){kstr_of(leader->topic), leader->partition, leader->node, which});
     int status = offsets_try(&backup->main.admin, asked.at, asked.n);
 
     int index = 0;
-    vec_each(topic, &point->topics) vec_each(partition, &topic->partitions) {
+    point_each(topic, &point->topics) point_each(partition, &topic->partitions) {
         int64_t *offset = which == OFFSET_LATEST ? &partition->end : &partition->start;
         *offset = asked.at[index].offset;
         if (!status && (asked.at[index].error || *offset < 0))
@@ -193,7 +194,8 @@ static void note_commits(struct backup_worker *worker, void *arg, int index) {
 /* Like that of topics, the list of groups silently lacks those that the user may not describe, unless it may
  * describe the cluster. */
 static int check_sees_all_groups(struct backup *backup, const struct backup_selection *selection) {
-    struct describe_acls_request request = {ACL_CLUSTER, KSTR_NULL, ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
+    struct describe_acls_request request = {ACL_CLUSTER, KSTR_NULL, ACL_ANY, KSTR_NULL,
+                                            KSTR_NULL,   ACL_ANY,   ACL_ANY};
     struct describe_acls_response response;
     if (admin_ask(&backup->main.admin, API_DESCRIBE_ACLS, &request, &response)) return BACKUP_FAILED;
     if (response.error_code != KERR_CLUSTER_AUTHORIZATION_FAILED) return 0;
@@ -222,9 +224,10 @@ static int note_groups(struct backup *backup, const struct backup_selection *sel
     if (share_groups)
         backup_warn(backup, "the positions of share groups are not saved; the cluster has %d", share_groups);
 
-    int status = backup_run_tasks(backup, "reading groups", point->groups.n, note_commits, point, point->groups.n);
+    int status =
+        backup_run_tasks(backup, "reading groups", point->groups.n, note_commits, point, point->groups.n);
     int kept = 0;
-    vec_each(group, &point->groups) {
+    point_each(group, &point->groups) {
         if (group->commits.n) point->groups.at[kept++] = *group;
     }
     point->groups.n = kept;
@@ -234,7 +237,8 @@ static int note_groups(struct backup *backup, const struct backup_selection *sel
 /* ---- ACLs and quotas ---- */
 
 static int note_acls(struct backup_worker *worker, struct point *point) {
-    struct describe_acls_request request = {ACL_ANY, KSTR_NULL, ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
+    struct describe_acls_request request = {ACL_ANY,   KSTR_NULL, ACL_ANY, KSTR_NULL,
+                                            KSTR_NULL, ACL_ANY,   ACL_ANY};
     struct describe_acls_response response;
     if (admin_ask(&worker->admin, API_DESCRIBE_ACLS, &request, &response)) return BACKUP_FAILED;
     if (response.error_code == KERR_SECURITY_DISABLED) return 0;
@@ -243,13 +247,14 @@ static int note_acls(struct backup_worker *worker, struct point *point) {
     for (int i = 0; i < response.resources_n; i++) {
         typeof(response.resources) resource = &response.resources[i];
         for (int k = 0; k < resource->acls_n; k++)
-            vec_push(&point->acls, (struct acl_rule){.type = resource->resource_type,
-                                                     .resource = point_keep(point, resource->resource_name),
-                                                     .pattern = resource->pattern_type,
-                                                     .principal = point_keep(point, resource->acls[k].principal),
-                                                     .host = point_keep(point, resource->acls[k].host),
-                                                     .operation = resource->acls[k].operation,
-                                                     .permission = resource->acls[k].permission_type});
+            vec_push(&point->acls,
+                     (struct acl_rule){.type = resource->resource_type,
+                                       .resource = point_keep(point, resource->resource_name),
+                                       .pattern = resource->pattern_type,
+                                       .principal = point_keep(point, resource->acls[k].principal),
+                                       .host = point_keep(point, resource->acls[k].host),
+                                       .operation = resource->acls[k].operation,
+                                       .permission = resource->acls[k].permission_type});
     }
     return 0;
 }
@@ -261,9 +266,11 @@ static int note_quotas(struct backup_worker *worker, struct point *point) {
                                                                       .request = &request,
                                                                       .response = &response,
                                                                       .arena = &worker->admin.arena});
-    if (status == ADMIN_NOT_OFFERED) return refuse_part(worker, "quotas", KERR_UNSUPPORTED_VERSION, KSTR_NULL);
+    if (status == ADMIN_NOT_OFFERED)
+        return refuse_part(worker, "quotas", KERR_UNSUPPORTED_VERSION, KSTR_NULL);
     if (status) return status;
-    if (response.error_code) return refuse_part(worker, "quotas", response.error_code, response.error_message);
+    if (response.error_code)
+        return refuse_part(worker, "quotas", response.error_code, response.error_message);
 
     for (int i = 0; i < response.entries_n; i++) {
         typeof(response.entries) entry = &response.entries[i];
@@ -271,8 +278,9 @@ static int note_quotas(struct backup_worker *worker, struct point *point) {
             struct point_quota quota = {.key = point_keep(point, entry->values[k].key),
                                         .value = entry->values[k].value};
             for (int e = 0; e < entry->entity_n; e++)
-                vec_push(&quota.entity, (struct point_config){point_keep(point, entry->entity[e].entity_type),
-                                                              point_keep(point, entry->entity[e].entity_name)});
+                vec_push(&quota.entity,
+                         (struct point_config){point_keep(point, entry->entity[e].entity_type),
+                                               point_keep(point, entry->entity[e].entity_name)});
             vec_push(&point->quotas, quota);
         }
     }

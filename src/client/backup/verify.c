@@ -51,8 +51,8 @@ static int verify_point(struct backup *backup, const struct point *point, struct
                         struct backup_verified *verified) {
     struct checks checks = {0};
     int64_t bytes = 0, damaged = 0;
-    vec_each(topic, &point->topics) vec_each(partition, &topic->partitions) {
-        vec_each(object, &partition->objects) {
+    point_each(topic, &point->topics) point_each(partition, &topic->partitions) {
+        point_each(object, &partition->objects) {
             struct check check = {topic, (int32_t)(partition - topic->partitions.at), object};
             struct verdict wanted = {0};
             hash_claim(&check, wanted.claim);
@@ -70,7 +70,7 @@ static int verify_point(struct backup *backup, const struct point *point, struct
     }
 
     int status = backup_run_tasks(backup, "verifying", bytes, check_object, &checks, checks.n);
-    vec_each(check, &checks) {
+    point_each(check, &checks) {
         damaged += check->verdict->is_damaged;
         verified->damaged_objects += check->verdict->is_damaged;
     }
@@ -108,10 +108,11 @@ int backup_verify(struct backup *backup, struct backup_verified *verified) {
     }
 
     if (!status && verified->damaged_points)
-        status = backup_fail(backup,
-                             "the backup at %s is damaged, in %lld of %d points: delete the damaged objects, and "
-                             "the next `ottla backup create` saves their records again",
-                             backup->url, (long long)verified->damaged_points, catalog.n);
+        status =
+            backup_fail(backup,
+                        "the backup at %s is damaged, in %lld of %d points: delete the damaged objects, and "
+                        "the next `ottla backup create` saves their records again",
+                        backup->url, (long long)verified->damaged_points, catalog.n);
     hashmap_free(&verdicts);
     vec_free(&catalog);
     return status;

@@ -21,6 +21,7 @@ const char *internal_topic_holds(const char *name, int32_t len) {
         {"_schemas", "all schemas, without which records that name them by id cannot be read"},
         {"__ottla_alerts", "the rules and silences of alerts, and what each receiver has been told"},
         {"__ottla_queries", "the definitions of all continuous queries"},
+        {"__ottla_backups", "the time and the place of the last backup"},
         {"__consumer_offsets", "the committed offsets of all groups"},
         {"__transaction_state", "the state of all transactions"},
         {"__share_group_state", "the progress of all share groups"},
