@@ -48,7 +48,7 @@ static int check_against_base(struct backup *backup, const struct backup_selecti
                     date_utc(last_ms, time));
     if (point->time_ms <= last_ms) point->time_ms = last_ms + 1;
 
-    point_each(topic, &base->topics) {
+    point_each (topic, &base->topics) {
         if (backup_selects(selection, topic->name) && !point_find_topic(point, topic->name))
             backup_warn(backup, "topic '%s' is gone; its records are only in earlier points", topic->name);
     }

@@ -4,8 +4,10 @@
 #include "client/backup/plan.h"
 
 #include "base/crc32c.h"
+#include "base/io/clock.h"
 #include "base/io/date.h"
 #include "base/mem.h"
+#include "base/random.h"
 #include "client/admin/sort.h"
 #include "client/schemas/schema_topic.h"
 #include "kafka/link/copied_configs.h"
@@ -51,14 +53,14 @@ out:
 /* ---- topics ---- */
 
 static const char *new_name(struct plan *plan, const char *name) {
-    point_each(rename, &plan->options->renames) {
+    point_each (rename, &plan->options->renames) {
         if (!strcmp(rename->name, name)) return rename->value;
     }
     return arena_printf(&plan->point.texts, "%s%s", plan->options->prefix, name);
 }
 
 static void set_config(struct plan_topic *topic, struct point_config config) {
-    point_each(known, &topic->configs) {
+    point_each (known, &topic->configs) {
         if (strcmp(known->name, config.name) != 0) continue;
         known->value = config.value;
         return;
@@ -67,7 +69,7 @@ static void set_config(struct plan_topic *topic, struct point_config config) {
 }
 
 static int check_names(struct backup *backup, const struct plan *plan) {
-    point_each(rename, &plan->options->renames) {
+    point_each (rename, &plan->options->renames) {
         if (!plan_find_topic(plan, rename->name))
             return backup_fail(backup, "--rename: '%s' is not among the topics to restore", rename->name);
     }
@@ -86,15 +88,15 @@ static int check_names(struct backup *backup, const struct plan *plan) {
 }
 
 static int choose_topics(struct backup *backup, struct plan *plan) {
-    point_each(saved, &plan->point.topics) {
+    point_each (saved, &plan->point.topics) {
         if (!backup_selects(&plan->options->selection, saved->name)) continue;
 
         struct plan_topic topic = {.saved = saved, .name = new_name(plan, saved->name)};
-        point_each(config, &saved->configs) {
+        point_each (config, &saved->configs) {
             if (config_copying_of(kstr_of(config->name)) != CONFIG_NOT_COPIED)
                 vec_push(&topic.configs, *config);
         }
-        point_each(config, &plan->options->configs) set_config(&topic, *config);
+        point_each (config, &plan->options->configs) set_config(&topic, *config);
         vec_push(&plan->topics, topic);
         plan->logs_n += saved->partitions.n;
     }
@@ -120,7 +122,7 @@ const struct plan_topic *plan_find_topic(const struct plan *plan, const char *sa
 
 static void add_pieces(struct plan_log *log, const struct point_partition *saved, int64_t from,
                        bool may_cut) {
-    point_each(object, &saved->objects) {
+    point_each (object, &saved->objects) {
         if (object->end <= from) continue;
         vec_push(&log->pieces, (struct plan_piece){log, object, log->pieces.n, from, may_cut,
                                                    .producer_id = -1, .timestamp = -1});
@@ -152,7 +154,9 @@ static void plan_log(struct backup *backup, const struct plan *plan, struct plan
 }
 
 int plan_make(struct backup *backup, const struct restore_options *options, struct plan *plan) {
-    *plan = (struct plan){.options = options};
+    struct random random;
+    random_seed(&random, clock_entropy());
+    *plan = (struct plan){.options = options, .id = uuid_random(&random)};
     point_init(&plan->point);
     point_init(&plan->next);
 
@@ -161,7 +165,7 @@ int plan_make(struct backup *backup, const struct restore_options *options, stru
     struct plan_log *log = plan->logs = xcalloc((size_t)plan->logs_n + 1, sizeof *log);
     if (status) return status;
 
-    point_each(topic, &plan->topics) {
+    point_each (topic, &plan->topics) {
         topic->logs = log;
         for (int32_t i = 0; i < topic->saved->partitions.n; i++, log++) {
             *log = (struct plan_log){topic->saved, i, .leader = {topic->name, .partition = i, .node = -1}};
@@ -173,7 +177,7 @@ int plan_make(struct backup *backup, const struct restore_options *options, stru
 
 void plan_free(struct plan *plan) {
     for (int i = 0; i < plan->logs_n; i++) vec_free(&plan->logs[i].pieces);
-    point_each(topic, &plan->topics) vec_free(&topic->configs);
+    point_each (topic, &plan->topics) vec_free(&topic->configs);
     free(plan->logs);
     vec_free(&plan->topics);
     point_free(&plan->point);
@@ -245,7 +249,7 @@ int plan_run_pieces(struct backup *backup, const struct plan *plan, const char *
     struct piece_list list = {plan, task};
     int64_t bytes = 0;
     for (int i = 0; i < plan->logs_n; i++) {
-        point_each(piece, &plan->logs[i].pieces) {
+        point_each (piece, &plan->logs[i].pieces) {
             if (is_wanted && !is_wanted(piece)) continue;
             vec_push(&list.pieces, (struct listed_piece){piece->index, i, piece});
             bytes += piece->object->size;

@@ -47,6 +47,7 @@ struct plan_topic {
 
 struct plan {
     const struct restore_options *options;
+    struct uuid id;                /* random */
     struct point point, next;      /* next: empty, unless --until goes on into it */
     VEC(struct plan_topic) topics; /* in the order of their saved names */
     struct plan_log *logs;

@@ -27,13 +27,13 @@ void point_init(struct point *point) {
 }
 
 void point_free(struct point *point) {
-    point_each(topic, &point->topics) {
-        point_each(partition, &topic->partitions) vec_free(&partition->objects);
+    point_each (topic, &point->topics) {
+        point_each (partition, &topic->partitions) vec_free(&partition->objects);
         vec_free(&topic->partitions);
         vec_free(&topic->configs);
     }
-    point_each(group, &point->groups) vec_free(&group->commits);
-    point_each(quota, &point->quotas) vec_free(&quota->entity);
+    point_each (group, &point->groups) vec_free(&group->commits);
+    point_each (quota, &point->quotas) vec_free(&quota->entity);
 
     vec_free(&point->topics);
     vec_free(&point->groups);
@@ -61,7 +61,7 @@ struct point_topic *point_find_topic(const struct point *point, const char *name
 }
 
 const char *point_topic_config(const struct point_topic *topic, const char *name) {
-    point_each(config, &topic->configs) {
+    point_each (config, &topic->configs) {
         if (!strcmp(config->name, name)) return config->value;
     }
     return NULL;
@@ -75,19 +75,20 @@ bool point_topic_name_is_legal(const char *name) {
 
 int64_t point_partition_bytes(const struct point_partition *partition) {
     int64_t bytes = 0;
-    point_each(object, &partition->objects) bytes += object->size;
+    point_each (object, &partition->objects) bytes += object->size;
     return bytes;
 }
 
 struct point_totals point_totals(const struct point *point) {
     struct point_totals totals = {.topics = point->topics.n, .groups = point->groups.n};
-    point_each(topic, &point->topics) point_each(partition, &topic->partitions) {
-        totals.partitions++;
-        totals.objects += partition->objects.n;
-        totals.bytes += point_partition_bytes(partition);
-        if (__builtin_add_overflow(totals.offsets, partition->end - partition->start, &totals.offsets))
-            totals.offsets = INT64_MAX;
-    }
+    point_each (topic, &point->topics)
+        point_each (partition, &topic->partitions) {
+            totals.partitions++;
+            totals.objects += partition->objects.n;
+            totals.bytes += point_partition_bytes(partition);
+            if (__builtin_add_overflow(totals.offsets, partition->end - partition->start, &totals.offsets))
+                totals.offsets = INT64_MAX;
+        }
     return totals;
 }
 
@@ -147,7 +148,7 @@ static void print_partition(struct json *j, const struct point_partition *partit
     json_close(j, ']');
 
     json_open_member(j, "objects", '[');
-    point_each(object, &partition->objects) {
+    point_each (object, &partition->objects) {
         char id[UUID_TEXT], sha256[SHA256_TEXT + 1];
         json_open(j, '[');
         json_int(j, NULL, object->base);
@@ -169,7 +170,7 @@ static void print_topic(struct json *j, const struct point_topic *topic) {
     print_pairs(j, "configs", topic->configs.at, topic->configs.n);
 
     json_open_member(j, "partitions", '[');
-    point_each(partition, &topic->partitions) print_partition(j, partition);
+    point_each (partition, &topic->partitions) print_partition(j, partition);
     json_close(j, ']');
     json_close(j, '}');
 }
@@ -178,7 +179,7 @@ static void print_group(struct json *j, const struct point_group *group) {
     json_open(j, '{');
     json_text(j, "name", group->name);
     json_open_member(j, "commits", '[');
-    point_each(commit, &group->commits) {
+    point_each (commit, &group->commits) {
         json_open(j, '[');
         json_text(j, NULL, commit->topic);
         json_int(j, NULL, commit->partition);
@@ -222,16 +223,16 @@ void point_print(const struct point *point, struct strbuf *text) {
     json_text(&j, "cluster_id", point->cluster_id);
 
     json_open_member(&j, "topics", '[');
-    point_each(topic, &point->topics) print_topic(&j, topic);
+    point_each (topic, &point->topics) print_topic(&j, topic);
     json_close(&j, ']');
     json_open_member(&j, "groups", '[');
-    point_each(group, &point->groups) print_group(&j, group);
+    point_each (group, &point->groups) print_group(&j, group);
     json_close(&j, ']');
     json_open_member(&j, "acls", '[');
-    point_each(rule, &point->acls) print_acl(&j, rule);
+    point_each (rule, &point->acls) print_acl(&j, rule);
     json_close(&j, ']');
     json_open_member(&j, "quotas", '[');
-    point_each(quota, &point->quotas) print_quota(&j, quota);
+    point_each (quota, &point->quotas) print_quota(&j, quota);
     json_close(&j, ']');
     json_close(&j, '}');
 

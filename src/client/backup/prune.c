@@ -39,7 +39,7 @@ static int respect_runs(struct backup *backup, struct stored_objects *objects, b
     for (int i = 0; i < markers.n && !status; i++) {
         const struct run *run = &markers.at[i].run;
         int64_t active_ms = markers.at[i].active_ms;
-        point_each(object, objects) {
+        point_each (object, objects) {
             if (object->run_id == run->id && object->modified_ms > active_ms) active_ms = object->modified_ms;
         }
 
@@ -48,7 +48,7 @@ static int respect_runs(struct backup *backup, struct stored_objects *objects, b
             continue;
         }
 
-        point_each(object, objects) object->is_needed |= object->run_id == run->id;
+        point_each (object, objects) object->is_needed |= object->run_id == run->id;
         if (run->base_ms < *keep_from_ms) *keep_from_ms = run->base_ms;
         backup_warn(backup, "a backup is running, or was killed within the last hour: what it needs is kept");
     }
@@ -61,7 +61,7 @@ static int mark_named_objects(struct backup *backup, const struct catalog *catal
                               struct stored_objects *objects) {
     struct hashmap by_id;
     hashmap_init(&by_id, clock_entropy());
-    point_each(object, objects) hashmap_put(&by_id, &object->id, sizeof object->id, object);
+    point_each (object, objects) hashmap_put(&by_id, &object->id, sizeof object->id, object);
 
     int status = 0;
     for (int i = first_kept; i < catalog->n && !status; i++) {
@@ -71,24 +71,27 @@ static int mark_named_objects(struct backup *backup, const struct catalog *catal
             status = backup_fail(backup, "%s; nothing is pruned, since its objects are not known",
                                  strbuf_str(&backup->main.error));
 
-        point_each(topic, &point.topics) point_each(partition, &topic->partitions) {
-            for (int k = 0; k < partition->objects.n && !status; k++) {
-                const struct point_object *named = &partition->objects.at[k];
-                struct stored_object *object = hashmap_get(&by_id, &named->id, sizeof named->id);
-                if (object) object->is_needed = true;
-                if (i < catalog->n - 1 || (object && object->size == named->size)) continue;
+        point_each (topic, &point.topics)
+            point_each (partition, &topic->partitions) {
+                for (int k = 0; k < partition->objects.n && !status; k++) {
+                    const struct point_object *named = &partition->objects.at[k];
+                    struct stored_object *object = hashmap_get(&by_id, &named->id, sizeof named->id);
+                    if (object) object->is_needed = true;
+                    if (i < catalog->n - 1 || (object && object->size == named->size)) continue;
 
-                /* It may have been written after the objects were listed. */
-                char name[REMOTE_NAME_MAX];
-                int64_t size = -1;
-                point_object_name(topic, (int32_t)(partition - topic->partitions.at), named, name);
-                if (object_store_size(backup->store, name, &size, &backup->main.error) || size != named->size)
-                    status = backup_fail(backup,
-                                         "%s of the last point is missing or damaged, so nothing is pruned: "
-                                         "run `ottla backup create` first",
-                                         name);
+                    /* It may have been written after the objects were listed. */
+                    char name[REMOTE_NAME_MAX];
+                    int64_t size = -1;
+                    point_object_name(topic, (int32_t)(partition - topic->partitions.at), named, name);
+                    if (object_store_size(backup->store, name, &size, &backup->main.error) ||
+                        size != named->size)
+                        status =
+                            backup_fail(backup,
+                                        "%s of the last point is missing or damaged, so nothing is pruned: "
+                                        "run `ottla backup create` first",
+                                        name);
+                }
             }
-        }
         point_free(&point);
     }
     hashmap_free(&by_id);
@@ -121,7 +124,7 @@ int backup_prune(struct backup *backup, const struct prune_options *options, str
     if (!status) status = mark_named_objects(backup, &catalog, old, &objects);
 
     *pruned = (struct backup_pruned){.points = old, .kept_points = catalog.n - old};
-    point_each(object, &objects) {
+    point_each (object, &objects) {
         pruned->objects += !object->is_needed;
         pruned->bytes += object->is_needed ? 0 : object->size;
     }
@@ -138,7 +141,7 @@ int backup_prune(struct backup *backup, const struct prune_options *options, str
         backup_warn(backup, "unfinished uploads stay: %s", strbuf_str(&worker->error));
 
 out:
-    point_each(object, &objects) free(object->name);
+    point_each (object, &objects) free(object->name);
     vec_free(&objects);
     vec_free(&catalog);
     return status;

@@ -46,7 +46,8 @@ static void describe_topic(struct backup_worker *worker, const struct plan *plan
     }
     if (operation == MIRRORS_END) return;
 
-    to->source_topic_id = topic->saved->id;
+    /* With an id of its own, it never shares a topic with another restore. */
+    to->source_topic_id = plan->id;
     to->partition_count = topic->saved->partitions.n;
     to->replication_factor = plan->options->replicas;
     to->configs_n = topic->configs.n;
@@ -142,7 +143,7 @@ static int apply_change(struct backup *backup, const struct plan *plan, struct c
 }
 
 static int change_all(struct backup *backup, const struct plan *plan, struct change change) {
-    point_each(topic, &plan->topics) vec_push(&change.topics, topic);
+    point_each (topic, &plan->topics) vec_push(&change.topics, topic);
     return apply_change(backup, plan, &change);
 }
 
@@ -217,7 +218,7 @@ static int find_leaders(struct backup *backup, const struct plan *plan, bool has
 /* ---- the restore ---- */
 
 static const char *planned_config(const struct plan_topic *topic, const char *name) {
-    point_each(config, &topic->configs) {
+    point_each (config, &topic->configs) {
         if (!strcmp(config->name, name)) return config->value;
     }
     return "";
@@ -226,7 +227,7 @@ static const char *planned_config(const struct plan_topic *topic, const char *na
 /* Records keep their timestamps, so retention counts from when they were first written. */
 static void warn_of_retention(struct backup *backup, const struct plan *plan) {
     int warnings = 0;
-    point_each(topic, &plan->topics) {
+    point_each (topic, &plan->topics) {
         int64_t retention_ms = -1;
         number_parse(kstr_of(planned_config(topic, "retention.ms")), 0, INT64_MAX, &retention_ms);
         if (retention_ms < 0 || !strstr(planned_config(topic, "cleanup.policy"), "delete")) continue;
@@ -252,7 +253,7 @@ static int64_t largest_producer_id(const struct plan *plan) {
     int64_t largest = -1;
     for (int i = 0; i < plan->logs_n; i++) {
         /* An id that no controller has counted up to must not use up all that are left. */
-        point_each(piece, &plan->logs[i].pieces) {
+        point_each (piece, &plan->logs[i].pieces) {
             if (piece->producer_id > largest && piece->producer_id < INT64_MAX / 2)
                 largest = piece->producer_id;
         }
@@ -267,13 +268,13 @@ static void count_records(const struct plan *plan, struct point_totals *totals) 
         if (__builtin_add_overflow(totals->offsets, log->end - log->start, &totals->offsets))
             totals->offsets = INT64_MAX;
         totals->objects += log->pieces.n;
-        point_each(piece, &log->pieces) totals->bytes += piece->is_known ? piece->len : piece->object->size;
+        point_each (piece, &log->pieces) totals->bytes += piece->is_known ? piece->len : piece->object->size;
     }
 }
 
 static void delete_unfinished(struct backup *backup, const struct plan *plan) {
     struct change deleting = {MIRRORS_DELETE};
-    point_each(topic, &plan->topics) {
+    point_each (topic, &plan->topics) {
         if (!uuid_is_zero(&topic->id)) vec_push(&deleting.topics, topic);
     }
     if (deleting.topics.n && apply_change(backup, plan, &deleting))

@@ -414,9 +414,10 @@ static int count_present_objects(struct save *save) {
     struct backup *backup = save->backup;
     struct hashmap unseen;
     hashmap_init(&unseen, clock_entropy());
-    point_each(copy, &save->copies) {
+    point_each (copy, &save->copies) {
         if (!copy->base) continue;
-        point_each(object, &copy->base->objects) hashmap_put(&unseen, &object->id, sizeof object->id, object);
+        point_each (object, &copy->base->objects)
+            hashmap_put(&unseen, &object->id, sizeof object->id, object);
     }
 
     int err = !unseen.count ? 0
@@ -426,7 +427,7 @@ static int count_present_objects(struct save *save) {
         backup_warn(backup, "the last point lacks %zu of its objects; their records are saved again",
                     unseen.count);
 
-    point_each(copy, &save->copies) {
+    point_each (copy, &save->copies) {
         while (copy->base && copy->present < copy->base->objects.n &&
                !hashmap_get(&unseen, &copy->base->objects.at[copy->present].id, sizeof(struct uuid)))
             copy->present++;
@@ -438,7 +439,7 @@ static int count_present_objects(struct save *save) {
 int save_records(struct backup *backup, const struct run *run, const struct point *base, struct point *point,
                  const struct leaders *leaders, struct backup_created *created) {
     struct save save = {backup, run, base, point};
-    point_each(topic, &point->topics) add_copies(&save, topic, &leaders->at[save.copies.n]);
+    point_each (topic, &point->topics) add_copies(&save, topic, &leaders->at[save.copies.n]);
 
     int status = count_present_objects(&save);
     if (!status && base->topics.n)
@@ -453,7 +454,7 @@ int save_records(struct backup *backup, const struct run *run, const struct poin
     save.unfinished = save.queue.n;
     if (!status) status = backup_run_tasks(backup, "saving", offsets, copy_partitions, &save, BACKUP_WORKERS);
 
-    point_each(copy, &save.copies) {
+    point_each (copy, &save.copies) {
         if (copy->is_whole) copy->partition->whole_bytes = point_partition_bytes(copy->partition);
     }
     created->new_objects = save.objects;

@@ -21,7 +21,7 @@ static bool restores_part(const struct plan *plan, enum backup_part part) {
 
 static bool restores_group(const struct plan *plan, const struct point_group *group) {
     if (!restores_part(plan, BACKUP_GROUPS)) return false;
-    point_each(commit, &group->commits) {
+    point_each (commit, &group->commits) {
         if (plan_find_topic(plan, commit->topic)) return true;
     }
     return false;
@@ -36,7 +36,7 @@ static int check_groups(struct backup *backup, const struct plan *plan, int64_t 
     int32_t listed_n;
     if (group_ask_list(&backup->main.admin, &listed, &listed_n)) return BACKUP_FAILED;
 
-    point_each(group, &plan->point.groups) {
+    point_each (group, &plan->point.groups) {
         if (!restores_group(plan, group)) continue;
         ++*count;
 
@@ -77,7 +77,7 @@ static void commit_group(struct backup_worker *worker, void *arg, int index) {
     BACKUP_ALLOC(worker, next, group->commits.n);
 
     const struct plan_topic *previous = NULL;
-    point_each(commit, &group->commits) {
+    point_each (commit, &group->commits) {
         const struct plan_topic *topic = plan_find_topic(plan, commit->topic);
         if (!topic) continue;
         if (topic != previous)
@@ -151,7 +151,7 @@ static int create_acls(struct backup *backup, const struct plan *plan, bool on_c
 
     struct create_acls_request request = {0};
     BACKUP_ALLOC(&backup->main, request.creations, ACLS_PER_REQUEST);
-    point_each(rule, &plan->point.acls) {
+    point_each (rule, &plan->point.acls) {
         if ((rule->type == ACL_CLUSTER) != on_cluster) continue;
         request.creations[request.creations_n++] =
             (typeof(*request.creations)){.resource_type = rule->type,

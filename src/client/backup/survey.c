@@ -124,19 +124,20 @@ static int note_configs(struct backup *backup, struct point *point, int first, i
 /* One request to each leader; a partition that it fails for is then followed by itself. */
 static int note_offsets(struct backup *backup, struct point *point, struct leaders *leaders, int64_t which) {
     VEC(struct offset_at) asked = {0};
-    point_each(leader, leaders)
+    point_each (leader, leaders)
         vec_push(&asked, (struct offset_at){kstr_of(leader->topic), leader->partition, leader->node, which});
     int status = offsets_try(&backup->main.admin, asked.at, asked.n);
 
     int index = 0;
-    point_each(topic, &point->topics) point_each(partition, &topic->partitions) {
-        int64_t *offset = which == OFFSET_LATEST ? &partition->end : &partition->start;
-        *offset = asked.at[index].offset;
-        if (!status && (asked.at[index].error || *offset < 0))
-            status = leader_ask_offset(&backup->main, &leaders->at[index], which, offset);
-        if (partition->end < partition->start) partition->end = partition->start;
-        index++;
-    }
+    point_each (topic, &point->topics)
+        point_each (partition, &topic->partitions) {
+            int64_t *offset = which == OFFSET_LATEST ? &partition->end : &partition->start;
+            *offset = asked.at[index].offset;
+            if (!status && (asked.at[index].error || *offset < 0))
+                status = leader_ask_offset(&backup->main, &leaders->at[index], which, offset);
+            if (partition->end < partition->start) partition->end = partition->start;
+            index++;
+        }
     vec_free(&asked);
     return status;
 }
@@ -227,7 +228,7 @@ static int note_groups(struct backup *backup, const struct backup_selection *sel
     int status =
         backup_run_tasks(backup, "reading groups", point->groups.n, note_commits, point, point->groups.n);
     int kept = 0;
-    point_each(group, &point->groups) {
+    point_each (group, &point->groups) {
         if (group->commits.n) point->groups.at[kept++] = *group;
     }
     point->groups.n = kept;

@@ -51,26 +51,27 @@ static int verify_point(struct backup *backup, const struct point *point, struct
                         struct backup_verified *verified) {
     struct checks checks = {0};
     int64_t bytes = 0, damaged = 0;
-    point_each(topic, &point->topics) point_each(partition, &topic->partitions) {
-        point_each(object, &partition->objects) {
-            struct check check = {topic, (int32_t)(partition - topic->partitions.at), object};
-            struct verdict wanted = {0};
-            hash_claim(&check, wanted.claim);
+    point_each (topic, &point->topics)
+        point_each (partition, &topic->partitions) {
+            point_each (object, &partition->objects) {
+                struct check check = {topic, (int32_t)(partition - topic->partitions.at), object};
+                struct verdict wanted = {0};
+                hash_claim(&check, wanted.claim);
 
-            const struct verdict *known = hashmap_get(verdicts, wanted.claim, sizeof wanted.claim);
-            if (known) {
-                damaged += known->is_damaged;
-                continue;
+                const struct verdict *known = hashmap_get(verdicts, wanted.claim, sizeof wanted.claim);
+                if (known) {
+                    damaged += known->is_damaged;
+                    continue;
+                }
+                *BACKUP_ALLOC(&backup->main, check.verdict, 1) = wanted;
+                hashmap_put(verdicts, check.verdict->claim, sizeof wanted.claim, check.verdict);
+                vec_push(&checks, check);
+                bytes += object->size;
             }
-            *BACKUP_ALLOC(&backup->main, check.verdict, 1) = wanted;
-            hashmap_put(verdicts, check.verdict->claim, sizeof wanted.claim, check.verdict);
-            vec_push(&checks, check);
-            bytes += object->size;
         }
-    }
 
     int status = backup_run_tasks(backup, "verifying", bytes, check_object, &checks, checks.n);
-    point_each(check, &checks) {
+    point_each (check, &checks) {
         damaged += check->verdict->is_damaged;
         verified->damaged_objects += check->verdict->is_damaged;
     }

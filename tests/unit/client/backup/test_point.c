@@ -56,13 +56,15 @@ static const char *problem_of(const struct strbuf *text) {
     point_init(&point);
     const char *problem = point_parse(text->s, text->len, &point);
 
-    point_each(topic, &point.topics) point_each(partition, &topic->partitions) {
-        for (int i = 0; !problem && i < partition->objects.n; i++) {
-            char name[REMOTE_NAME_MAX];
-            assert_true(object_name_is_valid(point_object_name(topic, 0, &partition->objects.at[i], name)));
-            assert_ptr_equal(strchr(name, '/') + 2, strrchr(name, '/'));
+    point_each (topic, &point.topics)
+        point_each (partition, &topic->partitions) {
+            for (int i = 0; !problem && i < partition->objects.n; i++) {
+                char name[REMOTE_NAME_MAX];
+                assert_true(
+                    object_name_is_valid(point_object_name(topic, 0, &partition->objects.at[i], name)));
+                assert_ptr_equal(strchr(name, '/') + 2, strrchr(name, '/'));
+            }
         }
-    }
     point_free(&point);
     return problem;
 }

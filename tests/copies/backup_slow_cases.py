@@ -1,0 +1,276 @@
+"""ottla backup with Apache Kafka, S3, several brokers, kills, and sources that change under it."""
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+import threading
+
+from lib import records, s3
+from lib.backups import POLICY_VIOLATION, SMALL, Backup, Cluster, cluster, folder_backup
+from lib.case import case, check, equal, main, unique, wait_for
+from lib.http_mock import response
+from lib.nodes import BOTH, Nodes
+
+URL = f"s3://{s3.BUCKET}/backups"
+
+
+def fill(source, topic, mib, partition=0):
+    batch = records.batch([os.urandom(256 << 10)])
+    for _ in range(4 * mib):
+        source.append(topic, batch, partition)
+
+
+class Stall:
+    """A fault of the mock: the request waits until it is released."""
+
+    def __init__(self):
+        self.reached, self.released = threading.Event(), threading.Event()
+
+    def __call__(self, work):
+        self.reached.set()
+        self.released.wait()
+        return work()
+
+    def wait(self):
+        check(self.reached.wait(120), "the request has not come")
+
+
+def passes(work):
+    return work()
+
+
+@case(seconds=300, needs=["reference"])
+def apache_kafka_is_saved_but_not_restored_into():
+    source, topic, group = Cluster(os.environ["REFERENCE"]), unique("orders"), unique("billing")
+    with cluster() as target, folder_backup() as backup:
+        source.create(topic, 2, retention_ms=-1)
+        source.produce(topic, b"a", b"b")
+        source.delete_records(topic, 1)
+        backup.create(source, "--topics", topic)
+        source.transact(unique("aborted"), topic, b"no", False)
+        fill(source, topic, 10)
+        source.commit(group, topic, 2, "note")
+        created = backup.create(source, "--topics", topic)
+        check(created["new_bytes"] < created["bytes"], "everything was saved again")
+        equal(json.loads(source.values("__ottla_backups")[-1]), {"time_ms": created["time_ms"]}, "the cluster's note")
+
+        backup.fails("Apache Kafka", "restore", "-b", source.bootstrap, "--prefix", "new.")
+        backup.restore(target, "--topics", topic)
+        check(target.log(topic) == source.log(topic), "the logs differ")
+        equal(target.commits(group), {topic: (2, "note")}, "the commits")
+
+
+@case(seconds=300, needs=())
+def three_brokers_and_large_logs():
+    with cluster(3, offsets_topic_num_partitions=6) as source, cluster(3) as target, folder_backup() as backup:
+        source.create("orders", 40, 3)
+        fill(source, "orders", 30)
+        for partition in range(1, 40):
+            source.produce("orders", b"%d" % partition, partition=partition)
+        for group in range(12):
+            source.commit(f"group-{group}", "orders", group)
+        equal(backup.create(source)["groups"], 12, "the groups of all brokers")
+
+        backup.restore(target, "--replicas", 3)
+        for partition in range(40):
+            check(target.log("orders", partition) == source.log("orders", partition), f"partition {partition} differs")
+        equal([target.commits(f"group-{group}")["orders"][0] for group in range(12)], list(range(12)), "the commits")
+
+        # A restored cluster can be saved and restored in turn.
+        target.produce("orders", b"in the new era")
+        with folder_backup() as again:
+            again.create(target)
+            again.restore(source, "--prefix", "again.", "--without", "groups")
+        check(source.log("again.orders") == target.log("orders"), "the logs differ")
+
+        target.insist("FindCoordinator", 3, key="group-1")
+        protocols = [{"name": "range", "metadata": b""}]
+        target.insist("JoinGroup", 3, groupId="group-1", sessionTimeoutMs=300000, rebalanceTimeoutMs=1000, memberId="",
+                      protocolType="other", protocols=protocols)  # fmt: skip
+        backup.fails("has members", "restore", "-b", target.bootstrap, "--prefix", "new.")
+        equal(target.topics(), ["orders"], "the topics")
+
+
+@case(seconds=120, needs=())
+def a_lost_tail_and_another_cluster():
+    with cluster() as source, folder_backup() as backup:
+        node = source.nodes[1]
+        source.create("orders")
+        source.produce("orders", b"kept")
+        node.freeze()
+        shutil.copytree(node.data, f"{node.data}.old")
+        node.signal(signal.SIGCONT)
+        source.produce("orders", b"lost")
+        first = backup.create(source)["time_ms"]
+
+        node.kill()
+        shutil.rmtree(node.data)
+        os.rename(f"{node.data}.old", node.data)
+        node.start()
+        source.nodes.complete()
+        source.produce("orders", b"else", now=first)
+        backup.create(source)
+        backup.said("has lost records")
+
+        backup.restore(source, "--until", first + 1, "--prefix", "old.")
+        backup.restore(source, "--prefix", "new.")
+        equal([source.values(f"{age}.orders") for age in ("old", "new")], [[b"kept", b"lost"], [b"kept", b"else"]], "both histories")
+
+        other = Nodes(BOTH, **SMALL)
+        shutil.rmtree(other[1].data)
+        other[1].format({}, cluster="AnotherClusterIdAAAAAA")
+        with other:
+            backup.fails("a URL of its own", "create", "-b", other[1].bootstrap)
+
+
+@case(seconds=120, needs=())
+def other_records_in_the_same_epoch():
+    with cluster() as source, folder_backup() as backup:
+        source.create("orders")
+        source.produce("orders", b"lost", now=1)
+        backup.create(source)
+
+        segment = next(pathlib.Path(source.nodes[1].data).glob("orders-0/*.log"))
+        with open(segment, "r+b") as file:
+            file.write(records.batch([b"else"], now=1, partitionLeaderEpoch=0))
+        backup.create(source)
+        backup.said("has lost records")
+
+
+@case(seconds=180, needs=())
+def a_missed_tombstone_brings_no_key_back():
+    with cluster(log_cleaner_backoff_ms=20) as source, folder_backup() as backup:
+        source.create("users", cleanup_policy="compact", delete_retention_ms=1, segment_ms=1, min_cleanable_dirty_ratio=0)
+        source.produce("users", (b"alice", b"here", []))
+        source.produce("users", (b"bob", b"here", []))
+        backup.create(source)
+
+        def keys(topic):
+            return [key for _, key, _, _ in records.records_of(b"".join(source.log(topic)[2]))]
+
+        source.produce("users", (b"alice", None, []))
+        wait_for(lambda: source.produce("users", (b"clock", b"", [])) and b"alice" not in keys("users"), "the tombstone to go", 120)
+        backup.create(source)
+        backup.restore(source, "--prefix", "new.", "--config", "min.compaction.lag.ms=1d")
+        equal(set(keys("new.users")), {b"bob", b"clock"}, "the keys")
+        equal(source.offset("new.users"), source.offset("users"), "the end")
+
+
+@case(seconds=120, needs=())
+def small_objects_are_merged_and_old_ones_dropped():
+    with cluster() as source, folder_backup() as backup:
+        source.create("orders")
+        for number in range(20):
+            source.produce("orders", b"%02d" % number)
+            backup.create(source)
+        backup.run("prune", "--keep", 1)
+        equal(len(backup.files()), 4, "the objects")
+
+        source.delete_records("orders", 18)
+        backup.create(source)
+        backup.run("prune", "--keep", 1)
+        equal(len(backup.files()), 2, "the objects after the start has moved")
+        backup.restore(source, "--prefix", "new.")
+        equal(source.log("new.orders"), source.log("orders"), "the log")
+
+
+@case(seconds=300, needs=())
+def prune_and_other_runs_during_a_run():
+    mock = s3.S3Mock()
+    backup = Backup(URL, mock.env)
+
+    def stalled_run(source, value):
+        """Its marker and its object are stored, and its point is not."""
+        source.produce("orders", value)
+        stall = Stall()
+        mock.faults = [passes, passes, stall]
+        process = backup.start("create", "-b", source.bootstrap)
+        stall.wait()
+        return process, stall
+
+    with cluster() as source:
+        source.create("orders")
+        source.produce("orders", b"first")
+        backup.create(source)
+
+        # The newest point needs none of the stalled run's objects.
+        process, stall = stalled_run(source, b"second")
+        source.delete_records("orders", 2)
+        backup.create(source)
+        equal(backup.run("prune", "--keep", 1)["deleted_objects"], 0, "what prune takes from a running backup")
+        stall.released.set()
+        backup.finish(process)
+        equal(backup.run("verify")["points"], 3, "the points")
+
+        # A run that looks dead, but is not.
+        process, stall = stalled_run(source, b"third")
+        mock.modified.update(dict.fromkeys(mock.modified, 0))
+        equal(backup.run("prune", "--keep", 1)["deleted_objects"], 3, "the deleted objects")
+        stall.released.set()
+        backup.finish(process, status=1)
+        equal(backup.run("verify")["points"], 1, "the points")
+
+        process, stall = stalled_run(source, b"fourth")
+        process.kill()
+        process.wait()
+        equal(backup.run("prune", "--keep", 1)["deleted_objects"], 1, "what a killed run has left")
+        backup.create(source)
+        backup.restore(source, "--prefix", "new.")
+        equal(source.values("new.orders"), [b"third", b"fourth"], "the records")
+
+
+@case(seconds=300, needs=())
+def a_killed_restore_is_run_again():
+    mock = s3.S3Mock()
+    backup = Backup(URL, mock.env)
+    with cluster() as source, cluster() as target:
+        source.create("orders")
+        source.commit("billing", "orders", 0)
+        for value in (b"one", b"two"):
+            source.produce("orders", value)
+            mock.faults = [lambda work: response(503), lambda work: work()[:0]]
+            backup.create(source)
+
+        # The point and both objects have been checked.
+        stall = Stall()
+        mock.faults_of["get"] = [passes, passes, passes, passes, stall]
+        process = backup.start("restore", "-b", target.bootstrap)
+        stall.wait()
+        process.kill()
+        process.wait()
+
+        data = [{"name": "orders", "partitionData": [{"index": 0, "records": records.batch([b"early"])}]}]
+        target.offset("orders")
+        answer = target.ask("Produce", 9, acks=-1, timeoutMs=30000, topicData=data)
+        equal(answer["responses"][0]["partitionResponses"][0]["errorCode"], POLICY_VIOLATION, "an unfinished topic's answer")
+
+        # An object that changes between the passes.
+        mock.faults_of["get"] = [passes, passes, passes, lambda work: work()[:-2] + b"XX"]
+        backup.fails("has changed", "restore", "-b", target.bootstrap)
+        wait_for(lambda: not target.topics(), "the unfinished topic to be deleted")
+
+        backup.restore(target)
+        equal((target.log("orders"), target.commits("billing")), (source.log("orders"), {"orders": (0, "")}), "the second restore")
+
+        mock.outage = lambda work: response(503)
+        backup.fails("503", "create", "-b", source.bootstrap, "--retry-ms", 0)
+
+
+@case(seconds=400, needs=())
+def seaweedfs():
+    with s3.seaweedfs() as url, cluster() as source:
+        backup = Backup(URL, s3.environment(url))
+        source.create("orders")
+        for _ in range(2):
+            fill(source, "orders", 9)
+            backup.create(source)
+        equal(backup.run("prune", "--keep", 1)["deleted_points"], 1, "the pruned points")
+        check(backup.run("verify")["ok"], "the backup")
+        backup.restore(source, "--prefix", "new.")
+        check(source.log("new.orders") == source.log("orders"), "the logs differ")
+
+
+if __name__ == "__main__":
+    main()
