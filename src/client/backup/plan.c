@@ -153,7 +153,7 @@ static void plan_log(struct backup *backup, const struct plan *plan, struct plan
             log->saved->name, log->partition, (long long)saved->end);
 }
 
-int plan_make(struct backup *backup, const struct restore_options *options, struct plan *plan) {
+int plan_choose(struct backup *backup, const struct restore_options *options, struct plan *plan) {
     struct random random;
     random_seed(&random, clock_entropy());
     *plan = (struct plan){.options = options, .id = uuid_random(&random)};
@@ -175,7 +175,7 @@ int plan_make(struct backup *backup, const struct restore_options *options, stru
     return 0;
 }
 
-void plan_free(struct plan *plan) {
+void plan_release(struct plan *plan) {
     for (int i = 0; i < plan->logs_n; i++) vec_free(&plan->logs[i].pieces);
     point_each (topic, &plan->topics) vec_free(&topic->configs);
     free(plan->logs);

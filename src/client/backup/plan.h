@@ -54,9 +54,9 @@ struct plan {
     int logs_n;
 };
 
-/* Call plan_free in any case. */
-int plan_make(struct backup *backup, const struct restore_options *options, struct plan *plan);
-void plan_free(struct plan *plan);
+/* Call plan_release in any case. */
+int plan_choose(struct backup *backup, const struct restore_options *options, struct plan *plan);
+void plan_release(struct plan *plan);
 /* NULL: the topic of that saved name is not restored. */
 const struct plan_topic *plan_find_topic(const struct plan *plan, const char *saved_name);
 

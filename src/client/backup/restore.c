@@ -308,7 +308,7 @@ int backup_restore(struct backup *backup, const struct restore_options *options,
     *restored = (struct backup_restored){0};
 
     /* The target comes first, since checking the objects may take hours. */
-    int status = plan_make(backup, options, &plan);
+    int status = plan_choose(backup, options, &plan);
     if (!status) status = check_topics(backup, &plan);
     if (!status) status = settings_check(backup, &plan, restored);
     if (!status) status = plan_check_objects(backup, &plan);
@@ -317,6 +317,6 @@ int backup_restore(struct backup *backup, const struct restore_options *options,
 
     restored->time_ms = plan.point.time_ms;
     if (!status) count_records(&plan, &restored->totals);
-    plan_free(&plan);
+    plan_release(&plan);
     return status;
 }
