@@ -54,10 +54,10 @@ static int read_header(struct log *log, int64_t offset, uint8_t header[BATCH_HEA
     if (err) return err;
     if (!slice.file) return OE_NOTFOUND;
 
-    err =
-        slice.len < BATCH_HEADER ? OE_CORRUPT : file_pread(slice.file, header, BATCH_HEADER, slice.position);
+    int64_t got = slice.len < BATCH_HEADER ? 0 : file_pread(slice.file, header, BATCH_HEADER, slice.position);
     file_unref(slice.file);
-    return !err && batch_magic(header) != 2 ? OE_CORRUPT : err;
+    if (got < 0) return (int)got;
+    return got == BATCH_HEADER && batch_magic(header) == 2 ? 0 : OE_CORRUPT;
 }
 
 int64_t compare_batch_base(struct log *log, int64_t offset) {
