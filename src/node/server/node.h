@@ -16,6 +16,7 @@ struct client_metrics;
 struct connection;
 struct control;
 struct coordinators;
+struct copier;
 struct event_log;
 struct format;
 struct image_delta;
@@ -100,6 +101,7 @@ struct node {
     struct coordinators *coordinators;
     struct shares *shares;
     struct tiering *tiering; /* NULL: tiered storage is off */
+    struct copier *copier;
     struct recorder *recorder;
     struct validator *validator;
 };

@@ -19,6 +19,7 @@
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/repairer.h"
+#include "node/server/links/copy/copier.h"
 #include "node/server/tiering/tiering.h"
 #include "node/storage/logdir.h"
 
@@ -38,6 +39,7 @@ void node_start_broker_parts(struct node *n) {
     n->partitions->cleaners = cleaners_start(n);
     n->coordinators = coordinators_start(n, n->image);
     if (n->tiering) tiering_start(n->tiering, n->partitions->replicas);
+    copier_load(n->copier, n->image);
     n->partitions->open = true;
 
     if (has_found_damage(n)) repairer_wake(n->partitions->repairer);

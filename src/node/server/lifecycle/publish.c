@@ -23,6 +23,7 @@
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/share_fetch/shares.h"
+#include "node/server/links/copy/copier.h"
 #include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
 
@@ -91,6 +92,7 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     if (n->coordinators) coordinators_apply(n->coordinators, delta);
     if (n->shares) shares_apply(n->shares, delta);
     validator_apply(n->validator, delta);
+    copier_apply(n->copier, delta);
     if (n->tiering) tiering_metadata_changed(n->tiering);
     if (partitions->housekeeping && delta->configs_n)
         housekeeping_wake(partitions->housekeeping); /* flush.ms may be less */

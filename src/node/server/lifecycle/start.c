@@ -61,6 +61,7 @@
 #include "node/server/partitions/repairer.h"
 #include "node/server/partitions/scrubber.h"
 #include "node/server/share_fetch/shares.h"
+#include "node/server/links/copy/copier.h"
 #include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
 
@@ -123,6 +124,7 @@ static void create_parts(struct node *n) {
     partitions->follower_sessions = follower_sessions_create(n, SESSION_ITEMS, n->seed + 5);
     n->shares = shares_create(n);
     n->validator = validator_create(n);
+    n->copier = copier_create(n);
 
     n->control = control_create(n);
     partitions->repairer = repairer_create(n);

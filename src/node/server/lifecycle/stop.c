@@ -40,6 +40,7 @@
 #include "node/server/partitions/repairer.h"
 #include "node/server/partitions/scrubber.h"
 #include "node/server/share_fetch/shares.h"
+#include "node/server/links/copy/copier.h"
 #include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
 #include "node/storage/logdir.h"
@@ -56,6 +57,7 @@ static void destroy_active_parts(struct node *n) {
 
     recorder_free(n->recorder);
     validator_destroy(n->validator);
+    copier_destroy(n->copier);
     if (n->network->acceptors) acceptors_destroy(n->network->acceptors);
     hosts_free(n->network->hosts);
 
@@ -179,6 +181,7 @@ void node_stop(struct node *n) {
     control_stop(n->control);
     stop_guard_done(g, STOP_CONTROL);
 
+    copier_stop(n->copier);
     tiering_stop(n->tiering);
     node_dirs_unwatch(n);
     scrubber_stop(n->partitions->scrubber);

@@ -26,14 +26,14 @@ static const struct part {
     bool replicas; /* only of a broker whose replicas are open */
     int aliases;   /* the most that one of its families has (spec/metrics): it runs again for each */
 } parts[] = {
-    {scrape_traffic, false, 1},     {scrape_waits, false, 1},       {scrape_requests, false, 1},
-    {scrape_errors, false, 1},      {scrape_threads, false, 2},     {scrape_replicas, true, 0},
-    {scrape_following, true, 1},    {scrape_logs, true, 0},         {scrape_directories, false, 0},
-    {scrape_cluster, false, 1},     {scrape_groups, true, 0},       {scrape_causes, true, 0},
-    {scrape_coordinators, true, 0}, {scrape_shares, true, 0},       {scrape_quotas, false, 0},
-    {scrape_clients, false, 0},     {scrape_events, false, 0},      {scrape_validation, true, 0},
-    {scrape_damage, false, 0},      {scrape_process, false, 0},     {scrape_connections, false, 1},
-    {scrape_tiers, true, 0},        {scrape_remote_reads, true, 0},
+    {scrape_traffic, false, 1},     {scrape_waits, false, 1},   {scrape_requests, false, 1},
+    {scrape_errors, false, 1},      {scrape_threads, false, 2}, {scrape_replicas, true, 0},
+    {scrape_following, true, 1},    {scrape_logs, true, 0},     {scrape_directories, false, 0},
+    {scrape_cluster, false, 1},     {scrape_groups, true, 0},   {scrape_causes, true, 0},
+    {scrape_coordinators, true, 0}, {scrape_shares, true, 0},   {scrape_quotas, false, 0},
+    {scrape_clients, false, 0},     {scrape_events, false, 0},  {scrape_validation, true, 0},
+    {scrape_damage, false, 0},      {scrape_process, false, 0}, {scrape_connections, false, 1},
+    {scrape_tiers, true, 0},        {scrape_mirrors, true, 0},  {scrape_remote_reads, true, 0},
 };
 enum { PARTS = sizeof parts / sizeof *parts };
 

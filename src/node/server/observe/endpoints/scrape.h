@@ -102,6 +102,7 @@ bool scrape_following(struct scrape *s);
 bool scrape_logs(struct scrape *s);
 bool scrape_directories(struct scrape *s);
 bool scrape_damage(struct scrape *s);
+bool scrape_mirrors(struct scrape *s);
 bool scrape_cluster(struct scrape *s);
 bool scrape_groups(struct scrape *s);
 bool scrape_coordinators(struct scrape *s);
