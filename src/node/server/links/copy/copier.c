@@ -59,6 +59,10 @@ static void set_copy(struct copied_topic *t, int32_t index, struct copy *copy) {
 
     mutex_lock(lock);
     t->copies.at[index] = copy;
+    if (old) {
+        t->former_bytes += old->report.bytes;
+        t->former_lost += old->report.lost;
+    }
     mutex_unlock(lock);
 
     t->led_n += !!copy - !!old;
@@ -460,7 +464,9 @@ bool copier_progress(struct copier *c, const struct uuid *topic, int32_t partiti
 static struct copy_totals add_up(struct copied_topic *t, int64_t now_ms) {
     struct copy_totals totals = {.link = xstrdup(t->mirror.link),
                                  .topic = xstrdup(t->name),
-                                 .stopped = t->mirror.state == MIRROR_STOPPED};
+                                 .stopped = t->mirror.state == MIRROR_STOPPED,
+                                 .bytes = t->former_bytes,
+                                 .lost = t->former_lost};
 
     vec_each (copy, &t->copies) {
         struct copy_progress p;

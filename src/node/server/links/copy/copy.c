@@ -4,9 +4,9 @@
  *     IDLE, WAITS ──► ASKS ──► COMPARES ──► FETCHES ◄──► CATCHES_UP
  *
  * Records are appended only in the last two states, which last as long as one connection to one leader in one
- * epoch. Whatever ends that leads back to ASKS. There the source tells where its log starts, and where the
- * mirror's last epoch ends in it. COMPARES then reads the mirror's last batches from the source, because a
- * source that has lost its tail may have written other records in the same epoch.
+ * epoch. Whatever ends that leads back to ASKS, once new metadata has come. There the source tells where its
+ * log starts, and where the mirror's last epoch ends in it. COMPARES then reads the mirror's last batches
+ * from the source, because a source that has lost its tail may have written other records in the same epoch.
  *
  *     what the source says                        what it means
  *     its log starts beyond the mirror's end      records were deleted first: start over, and count them
@@ -32,6 +32,8 @@
 #include "node/storage/log.h"
 
 enum { FIRST_BACKOFF_MS = 20, LONGEST_BACKOFF_MS = 1000, FIRST_REACH = 64 };
+
+#define NOT_COMMITTED "the source's high watermark is below the mirror's end"
 
 static struct mutex *report_lock(const struct copy *c) { return &c->topic->upstream->copier->lock; }
 static int64_t wall_ms(const struct copy *c) { return loop_wall(copy_loop(c)); }
@@ -87,6 +89,9 @@ static void leave(struct copy *c, enum copy_state state) {
     session_place(NULL, c, state);
 }
 
+/* The questions of COPY_ASKS name the topic, so they cannot tell that it has become another. */
+static void await_metadata(struct copy *c) { c->must_locate_by = c->topic->upstream->requests + 1; }
+
 void copy_explain(struct copy *c, const char *problem) {
     if (c->state == COPY_IDLE) report_problem(c, problem);
 }
@@ -99,6 +104,7 @@ void copy_retry(struct copy *c, const char *format, ...) {
     va_end(args);
 
     leave(c, COPY_WAITS);
+    await_metadata(c);
     report_problem(c, problem);
     LOG_LIMITED(LOG_INFO, "link", "%s: %s", log_name(c->replica->log), problem);
 
@@ -147,6 +153,7 @@ static int lock_log(struct copy *c) {
 void copy_begin(struct copy *c) {
     leave(c, COPY_IDLE);
     if (!topic_is_copied(c->topic)) {
+        await_metadata(c);
         report_problem(c, mirror_reason_text(c->topic->stop_reason));
         return;
     }
@@ -162,7 +169,8 @@ void copy_begin(struct copy *c) {
         return;
     }
 
-    struct session *s = c->leader >= 0 ? upstream_session(c->topic->upstream, c->leader) : NULL;
+    bool located = c->leader >= 0 && c->located_by >= c->must_locate_by;
+    struct session *s = located ? upstream_session(c->topic->upstream, c->leader) : NULL;
     if (!s) {
         upstream_refresh(c->topic->upstream);
         return;
@@ -199,18 +207,24 @@ void copy_locate(struct copy *c, int32_t leader, int32_t leader_epoch) {
     }
 
     bool same = leader == c->leader && (leader < 0 || leader_epoch == c->leader_epoch);
+    c->located_by = c->topic->upstream->requests;
     if (same && c->state != COPY_IDLE) return;
 
-    c->leader = leader;
-    if (leader >= 0) c->leader_epoch = leader_epoch;
-    c->refused_offset = -1;
-    c->backoff_ms = 0;
+    if (!same) {
+        c->leader = leader;
+        if (leader >= 0) c->leader_epoch = leader_epoch;
+        c->refused_offset = -1;
+        c->backoff_ms = 0;
+    }
     copy_begin(c);
-    if (topic_is_copied(c->topic)) copy_explain(c, "the partition has no leader at the source");
+
+    bool leaderless = leader < 0 || !upstream_session(c->topic->upstream, leader);
+    if (leaderless && topic_is_copied(c->topic)) copy_explain(c, "the partition has no leader at the source");
 }
 
 static void fetch_from(struct copy *c, int64_t offset, enum copy_state state) {
     c->offset = c->joined_at = offset;
+    c->probes_end = false;
     session_place(c->session, c, state);
 }
 
@@ -370,7 +384,7 @@ void copy_answered(struct copy *c) {
     /* A start never goes back under one leader, so that offset was not below it: it was beyond the end. */
     c->refused_offset = -1;
     if (refused > c->source_start) {
-        diverge(c, MIRROR_SOURCE_TRUNCATED, refused);
+        diverge(c, MIRROR_SOURCE_TRUNCATED, c->probes_end ? c->source_end : refused);
         return;
     }
 
@@ -454,12 +468,14 @@ static void take_comparison(struct copy *c, const struct fetch_response_partitio
     }
     if (answer->high_watermark >= c->end) return;
 
-    /* Without epochs, a tail that is lost looks like one that is not committed yet. Whatever is cut in vain
-     * is copied again. */
-    if (rewinds(c) && c->source_epoch < 0)
-        diverge(c, MIRROR_SOURCE_TRUNCATED, answer->high_watermark);
-    else
-        report_problem(c, "the source's high watermark is below the mirror's end");
+    report_problem(c, NOT_COMMITTED);
+    if (c->source_epoch >= 0 || c->offset < answer->high_watermark) return;
+
+    /* Without epochs, a tail that is lost looks like one that is not committed yet. Only a fetch at the
+     * mirror's end can tell them apart. */
+    c->source_end = answer->high_watermark;
+    fetch_from(c, c->end, COPY_COMPARES);
+    c->probes_end = true;
 }
 
 void copy_take(struct copy *c, const struct fetch_response_partition_data *answer) {
@@ -471,6 +487,8 @@ void copy_take(struct copy *c, const struct fetch_response_partition_data *answe
         retry_after_refusal(c, answer->error_code);
     else if (answer->diverging_epoch.epoch >= 0)
         copy_retry(c, "the source's log diverges from the mirror's");
+    else if (c->probes_end)
+        copy_retry(c, NOT_COMMITTED);
     else if (c->state == COPY_COMPARES)
         take_comparison(c, answer);
     else

@@ -27,6 +27,7 @@ struct replica;
 
 enum {
     SOURCE_TIMEOUT_MS = 10000, /* a broker that is silent for this long is given up */
+    SILENT_MS = 2000,          /* an answer that takes longer is late */
     LONG_LINE_MS = 20,         /* from this round trip on, one request in flight is not enough */
     /* One broker of the source may have old metadata. Bad news count once they have lasted this long. */
     DOUBT_MS = 3000,
@@ -68,6 +69,7 @@ struct copy {
 
     /* The source's partition; -1: not known. */
     int32_t leader, leader_epoch;
+    int64_t located_by, must_locate_by; /* the metadata request that told them; the first one that counts */
     int64_t source_start, source_end;
     int64_t older_since_ms; /* since when its leader epoch is said to be lower than it was; 0: it is not */
     int32_t wanted_epoch;   /* the mirror's epoch must be raised to this one first; -1: no need */
@@ -86,13 +88,14 @@ struct copy {
     int64_t refused_offset; /* this leader has said that it is out of range; -1: none */
     int64_t damaged_offset; /* the batch there has arrived damaged; -1: none */
     int64_t reach;          /* it searches for the last common batch this many offsets below its end */
+    bool probes_end;        /* it only wants to know whether its end is out of range */
     bool has_common;        /* the comparison has found a batch that both have */
     bool must_start_over;   /* the user has agreed to give up all its records */
 
     /* Tombstones that it may have missed. */
     int64_t in_touch_ms; /* when it last continued the source's log; wall clock, -1: not known */
     int64_t empty_ms;    /* when the mirror last had no records; wall clock */
-    bool was_away;       /* for longer than delete.retention.ms; the next answer sets suspect_end */
+    int64_t away_ms;     /* for how long it was out of touch; the next answer may set suspect_end */
     int64_t suspect_end; /* a record that is missing below this offset may have been a tombstone */
 
     struct lag_clock lag;
@@ -105,6 +108,7 @@ struct copied_topic {
     struct mirror_config mirror;
     VEC(struct copy *) copies; /* by index; NULL: another broker leads it. Changed with the copier's lock */
     int led_n;
+    int64_t former_bytes, former_lost; /* of the partitions that it has led. Changed with the copier's lock */
     int64_t doubted_since_ms; /* since when the source says that it is gone or another; 0: it does not */
     /* The controller is asked to stop it, and nothing is copied meanwhile. */
     enum mirror_reason stop_reason;
@@ -135,7 +139,9 @@ struct session {
     int fetches_n, questions_n;   /* in flight */
     int64_t round_trip_ms;        /* the shortest so far */
     int64_t sent_ms, answered_ms, not_before_ms;
-    int64_t trickles_until_ms; /* a few records have come lately */
+    int32_t response_bytes;    /* what the line carries in about a second */
+    int64_t trickles_from_ms;  /* many records have come lately */
+    int64_t trickles_until_ms; /* a few have */
     _Atomic int64_t heard_ms;  /* when a fetch was last answered; wall clock; any thread */
 };
 
@@ -159,6 +165,7 @@ struct upstream {
     struct channel_call call;
     struct metadata_request request;
     struct arena request_arena;
+    int64_t requests; /* numbered from 1 */
     bool asking, failed;
     int64_t asked_ms, refresh_ms; /* when it last asked, and when it must again */
     int32_t pause_ms;             /* between two requests; grows while there is trouble */
@@ -246,6 +253,8 @@ void copy_follow(struct copy *c);
 
 /* With the log's lock held, when a copy has checked its source: was it away for too long? */
 void tombstones_resume(struct copy *c, int64_t now_ms);
+/* The copy has heard nothing of its source for this long. */
+void tombstones_note_absence(struct copy *c, int64_t away_ms);
 /* With the log's lock held: does the answer lack a record that may have been a tombstone or a marker? */
 bool tombstones_missed(struct copy *c, const struct fetch_response_partition_data *answer, int64_t now_ms);
 

@@ -25,7 +25,10 @@
 
 enum {
     WAIT_MS = 500,
-    RESPONSE_BYTES = 32 << 20,
+    RESPONSE_BYTES_MIN = 256 << 10,
+    RESPONSE_BYTES_FIRST = 2 << 20,
+    RESPONSE_BYTES_MAX = 32 << 20,
+    RESPONSE_MS = 1000,
     PARTITION_BYTES = 8 << 20,
     NEAR_PARTITION_BYTES = 1 << 20, /* on a short line: what is appended is still in the processor's cache */
     THROTTLED_BYTES_MIN = 4 << 10,
@@ -34,6 +37,7 @@ enum {
 
     TRICKLE_BYTES = 16 << 10, /* the largest answer that is worth getting several times */
     TRICKLE_MS = 500,
+    TRICKLE_REST_MS = 2000, /* after a larger answer, which may have come several times */
     TRICKLE_EVERY_MS = 10,
     TRICKLE_FETCHES = 16,
 
@@ -311,6 +315,24 @@ static int32_t trickle_interval_ms(const struct session *s) {
     return spread > TRICKLE_EVERY_MS ? (int32_t)spread : TRICKLE_EVERY_MS;
 }
 
+/* Other partitions wait for the end of a large answer, so on a thin line it must be smaller. */
+static void adapt_to_answer(const struct request *r, int64_t bytes) {
+    struct session *s = r->session;
+    int64_t now = loop_now(loop_of(s));
+
+    if (bytes > TRICKLE_BYTES) {
+        s->trickles_until_ms = 0;
+        s->trickles_from_ms = now + TRICKLE_REST_MS;
+    } else if (bytes && now >= s->trickles_from_ms) {
+        s->trickles_until_ms = now + TRICKLE_MS;
+    }
+
+    if (bytes < s->response_bytes / 2) return;
+    int64_t fitting = bytes * (RESPONSE_MS + 4 * s->round_trip_ms) / (now - r->sent_ms + 1);
+    if (fitting < RESPONSE_BYTES_MIN) fitting = RESPONSE_BYTES_MIN;
+    s->response_bytes = fitting < RESPONSE_BYTES_MAX ? (int32_t)fitting : RESPONSE_BYTES_MAX;
+}
+
 static void take_partitions(struct request *r, const struct fetch_response *answer) {
     struct session *s = r->session;
     int64_t bytes = 0, now = loop_now(loop_of(s));
@@ -324,8 +346,15 @@ static void take_partitions(struct request *r, const struct fetch_response *answ
             if (c && is_fetched(c->state)) copy_take(c, p);
         }
 
-    if (bytes) s->trickles_until_ms = bytes <= TRICKLE_BYTES ? now + TRICKLE_MS : 0;
+    adapt_to_answer(r, bytes);
     if (is_throttled(s)) pace_take(&s->upstream->pace, bytes, now);
+}
+
+/* The line, or this whole process, may have stood still without an end of the connection. */
+static void note_lateness(const struct request *r) {
+    int64_t took_ms = loop_now(loop_of(r->session)) - r->sent_ms;
+    if (took_ms <= SILENT_MS) return;
+    vec_each (c, &r->session->members) tombstones_note_absence(*c, took_ms);
 }
 
 static void take_answer(struct request *r, const struct fetch_response *answer, bool named_all) {
@@ -345,7 +374,11 @@ static void take_answer(struct request *r, const struct fetch_response *answer, 
         s->id = answer->session_id;
         s->epoch = s->id ? 1 : 0; /* without an id the broker keeps no session */
     }
+
+    /* A late answer may have been put together before the absence, or after it. */
+    note_lateness(r);
     take_partitions(r, answer);
+    note_lateness(r);
 
     /* An answer that a quota has emptied says nothing about the partitions. */
     if (answer->throttle_time_ms > 0)
@@ -368,7 +401,7 @@ static void on_fetched(struct channel_call *call, int err, struct reader *body) 
 static void set_limits(const struct session *s, struct fetch_request *fetch) {
     fetch->min_bytes = 1;
     fetch->max_wait_ms = WAIT_MS;
-    fetch->max_bytes = RESPONSE_BYTES;
+    fetch->max_bytes = s->response_bytes;
 
     if (trickles(s)) {
         /* The broker answers in order, so each must be over before the next arrives. */
@@ -376,7 +409,7 @@ static void set_limits(const struct session *s, struct fetch_request *fetch) {
         fetch->max_bytes = 2 * TRICKLE_BYTES;
     } else if (is_throttled(s)) {
         int64_t share = atomic_load(&s->upstream->pace.rate) / 4;
-        if (share < RESPONSE_BYTES)
+        if (share < s->response_bytes)
             fetch->max_bytes = share > THROTTLED_BYTES_MIN ? (int32_t)share : THROTTLED_BYTES_MIN;
     }
 }
@@ -503,6 +536,7 @@ static void open_session(struct session *s) {
     struct request *r = new_request(s, 0);
     s->channel = upstream_connect(s->upstream, &s->address, on_lost, s);
     s->round_trip_ms = INT64_MAX;
+    s->response_bytes = RESPONSE_BYTES_FIRST;
     upstream_greet(s->upstream, s->channel, &r->call, &r->greeting, on_greeted);
 }
 

@@ -38,13 +38,14 @@ static int64_t estimate_in_touch(const struct copy *c, int64_t now_ms) {
     return is_new && mirror->since_ms > written_ms ? mirror->since_ms : written_ms;
 }
 
+void tombstones_note_absence(struct copy *c, int64_t away_ms) {
+    if (away_ms > c->away_ms) c->away_ms = away_ms;
+}
+
 void tombstones_resume(struct copy *c, int64_t now_ms) {
     if (c->in_touch_ms < 0) c->in_touch_ms = estimate_in_touch(c, now_ms);
     if (c->lag.complete_ms < 0) c->lag.complete_ms = c->in_touch_ms;
-
-    int64_t away_ms = now_ms - c->in_touch_ms;
-    if (away_ms > AWAY_MIN_MS && away_ms > log_config(c->replica->log)->delete_retention_ms)
-        c->was_away = true;
+    tombstones_note_absence(c, now_ms - c->in_touch_ms);
 }
 
 static bool has_hole(const struct krecords *records, int64_t from, int64_t to) {
@@ -66,8 +67,8 @@ static bool has_hole(const struct krecords *records, int64_t from, int64_t to) {
 
 bool tombstones_missed(struct copy *c, const struct fetch_response_partition_data *answer, int64_t now_ms) {
     const struct log_config *config = log_config(c->replica->log);
-    bool was_away = c->was_away;
-    c->was_away = false;
+    bool was_away = c->away_ms > AWAY_MIN_MS && c->away_ms > config->delete_retention_ms;
+    c->away_ms = 0;
 
     /* An empty mirror has nothing that a tombstone would delete. */
     if (!config->cleanup_compact || c->start == c->end || answer->log_start_offset > c->end) {

@@ -22,7 +22,6 @@ enum {
     LONGEST_PAUSE_MS = 500,
     TICK_MS = 1000,
     REFRESH_MS = 10000,
-    SILENT_MS = 2000, /* a leader that has not answered for this long may have been replaced */
     CONNECT_MS = 5000,
     RESPONSE_MAX = 256 << 20, /* a batch comes whole, whatever the request's limit */
     BROKERS_MAX = 4096,
@@ -335,16 +334,18 @@ static void ask(struct upstream *u) {
     u->address_at %= u->addresses.n;
     if (!u->channel) u->channel = upstream_connect(u, &u->addresses.at[u->address_at], NULL, NULL);
     u->asking = true;
+    u->requests++;
     send_metadata(u, u->channel, &u->call, &u->request, on_metadata);
 }
 
-static bool has_silent_session(struct upstream *u, int64_t now) {
+/* Its broker may have been replaced as a leader. NULL: there is none. */
+static const struct session *silent_session(struct upstream *u, int64_t now) {
     vec_each (slot, &u->sessions) {
         const struct session *s = *slot;
         bool waits = s->channel && (!s->greeted || s->fetches_n || s->questions_n);
-        if (waits && now - s->answered_ms > SILENT_MS) return true;
+        if (waits && now - s->answered_ms > SILENT_MS) return s;
     }
-    return false;
+    return NULL;
 }
 
 static void on_due(struct timer *timer) {
@@ -352,7 +353,11 @@ static void on_due(struct timer *timer) {
     int64_t now = loop_now(u->copier->loop);
     if (u->asking) return;
 
-    if (now >= u->refresh_ms || (now - u->asked_ms >= TICK_MS && has_silent_session(u, now)))
+    const struct session *silent = now - u->asked_ms >= TICK_MS ? silent_session(u, now) : NULL;
+    if (silent && u->channel && is_same_address(channel_address(u->channel), &silent->address))
+        u->failed = true;
+
+    if (now >= u->refresh_ms || silent)
         ask(u);
     else
         loop_timer_set(u->copier->loop, timer, u->refresh_ms < now + TICK_MS ? u->refresh_ms : now + TICK_MS);
