@@ -12,6 +12,10 @@ import time
 Request = collections.namedtuple("Request", "method target headers body connection time")
 
 
+class Last(bytes):
+    """A response, or a part of one, after which the connection is closed."""
+
+
 def response(status=200, body=b"", **headers):
     """In the names of headers, _ stands for a hyphen."""
     lines = [f"HTTP/1.1 {status} X", f"Content-Length: {len(body)}", *(f"{k.replace('_', '-')}: {v}" for k, v in headers.items())]
@@ -40,7 +44,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def answer(self):
         mock = self.server.mock
         with contextlib.suppress(OSError):
-            self.wfile.write(mock.answer(self.note()))
+            sent = mock.answer(self.note())
+            if isinstance(sent, Last):
+                sent, self.close_connection = sent.replace(b"\r\n", b"\r\nConnection: close\r\n", 1), True
+            self.wfile.write(sent)
         self.close_connection |= mock.closes
 
     do_GET = do_HEAD = do_POST = do_PUT = do_DELETE = answer
