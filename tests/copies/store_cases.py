@@ -85,7 +85,8 @@ def bucket():
         equal(list(mock.objects), ["pp"], "the bucket")
         check(len({request.connection for request in mock.requests}) <= 3, "connections are not used again")
 
-        mock.uploads = {str(n): s3.Upload(name, begun, {}) for n, (name, begun) in enumerate([("p/a", 1), ("p/a", 2), ("p/b", 3), ("p/c", 9), ("pp", 1)])}
+        uploads = [("p/a", 1), ("p/a", 2), ("p/b", 3), ("p/c", 9), ("pp", 1)]
+        mock.uploads = {str(n): s3.Upload(name, begun, {}) for n, (name, begun) in enumerate(uploads)}
         store.expect("ok", "clean", 5000)
         equal(list(mock.uploads), ["3", "4"], "the uploads that cleaning leaves")
 
@@ -96,8 +97,12 @@ def a_failure_is_not_an_absence():
         store.open("s3://another", PATIENT).expect_all_fail("refused", "404 NoSuchBucket: create the bucket")
         store.expect("refused", "prepare", saying="create the bucket")
 
-        for fault, code, saying in ((response(404, b"<html>"), "refused", "answers 404"), (s3.error(403, "AccessDenied"), "refused", "403 AccessDenied"),
-                                    (s3.error(503, "SlowDown"), "failed", "503 SlowDown"), (b"", "failed", "does not answer with HTTP")):  # fmt: skip
+        for fault, code, saying in (
+            (response(404, b"<html>"), "refused", "answers 404"),
+            (s3.error(403, "AccessDenied"), "refused", "403 AccessDenied"),
+            (s3.error(503, "SlowDown"), "failed", "503 SlowDown"),
+            (b"", "failed", "does not answer with HTTP"),
+        ):
             mock.outage = lambda _, fault=fault: fault
             store.open().expect_all_fail(code, saying)
 
@@ -194,7 +199,8 @@ def the_first_source_of_credentials_counts():
         token.write_text("a+b\n")
         aws.mkdir()
         (aws / "credentials").write_text("[other]\naws_access_key_id=no\n[default]\r\n# c\naws_access_key_id = file\r\naws_secret_access_key= s\n")
-        (aws / "config").write_text("[profile two]\naws_access_key_id=two\naws_secret_access_key=s\naws_session_token=t=\n[profile sso]\nsso_session=x\n")
+        two = "[profile two]\naws_access_key_id=two\naws_secret_access_key=s\naws_session_token=t=\n"
+        (aws / "config").write_text(two + "[profile sso]\nsso_session=x\n")
 
         base = {"AWS_ENDPOINT_URL_STS": mock.url, "AWS_EC2_METADATA_SERVICE_ENDPOINT": instance.url}
         container = {**base, "AWS_CONTAINER_CREDENTIALS_FULL_URI": mock.url + "/keys", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": str(token)}

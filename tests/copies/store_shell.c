@@ -1,5 +1,6 @@
 /* The calls of an object store, for store_cases.py. Each line of the input is a call and its arguments, with
- * tabs between them. Each gets the lines of its result, and then "= CODE MESSAGE". SIGUSR1 cancels the store. */
+ * tabs between them. Each gets the lines of its result, and then "= CODE MESSAGE". SIGUSR1 cancels the
+ * store. */
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -104,8 +105,14 @@ static int call(const char *verb, char **words) {
 
 int main(void) {
     static const char *const codes[] = {
-        [0] = "ok",           [-OE_NOTFOUND] = "absent", [-OE_EXISTS] = "exists", [-OE_SHORT] = "short",
-        [-OE_LIMIT] = "limit", [-OE_INVALID] = "refused", [-OE_CLOSED] = "failed", [-OE_AGAIN] = "again",
+        [0] = "ok",
+        [-OE_NOTFOUND] = "absent",
+        [-OE_EXISTS] = "exists",
+        [-OE_SHORT] = "short",
+        [-OE_LIMIT] = "limit",
+        [-OE_INVALID] = "refused",
+        [-OE_CLOSED] = "failed",
+        [-OE_AGAIN] = "again",
     };
     static atomic_bool never;
     credentials = credentials_create(&never);

@@ -39,7 +39,8 @@ def encode_query(query):
 def signature(method, path, headers, scope, query=None):
     """path and query: not encoded. headers: the signed ones, in lower case."""
     names = sorted(headers)
-    lines = [method, quote(path), encode_query(query or {}), *(f"{n}:{headers[n]}" for n in names), "", ";".join(names), headers["x-amz-content-sha256"]]
+    lines = [method, quote(path), encode_query(query or {}), *(f"{n}:{headers[n]}" for n in names), ""]
+    lines += [";".join(names), headers["x-amz-content-sha256"]]
     text = "\n".join(["AWS4-HMAC-SHA256", headers["x-amz-date"], scope, hashlib.sha256("\n".join(lines).encode()).hexdigest()])
     key = f"AWS4{SECRET}".encode()
     for part in (*scope.split("/"), text):

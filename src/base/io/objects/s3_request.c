@@ -22,7 +22,7 @@
 enum {
     STALL_MS = 20000,
     CONNECT_MS = 20000,
-    /* A server that sends a byte now and then must not hold a request for ever either. */
+    /* A server that sends a byte now and then must not hold a request forever either. */
     TIMEOUT_MS = 5 * 60000,
     TIMEOUT_MAX_MS = 24 * 3600000,
     SLOWEST_BYTES_PER_MS = 10,
