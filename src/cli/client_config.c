@@ -96,15 +96,19 @@ static int add(struct client_config *f, const char *name, const char *value, boo
     return 0;
 }
 
+int client_config_add(struct client_config *f, const char *name, const char *value) {
+    return add(f, name, value, false);
+}
+
 /* ---- where they come from ---- */
 
-static int read_file(struct client_config *f, const char *path) {
+int client_config_read_file(struct client_config *f, const char *option, const char *path) {
     struct properties p;
     struct strbuf error;
     uint8_t *text;
     size_t n;
     if (input_read_text(path, PROPERTIES_MAX_BYTES, &text, &n))
-        return cli_fail("--config-file %s cannot be read: %s", path, strerror(errno));
+        return cli_fail("%s %s cannot be read: %s", option, path, strerror(errno));
     strbuf_init(&error, SENTENCE_MAX);
     int status = properties_parse(&p, (char *)text, n, path, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
     if (!status) input_warn_of_utf8(&p);
@@ -153,7 +157,7 @@ int client_config_of(struct cli *c, struct client_config **out) {
     if (*out) return 0;
     struct client_config *f = xcalloc(1, sizeof *f);
     if (!path) path = getenv("OTTLA_CONFIG");
-    if (path && *path) status = read_file(f, path);
+    if (path && *path) status = client_config_read_file(f, "--config-file", path);
     for (int at = 0; !status && (option = cli_next(c, "client-option", &at));)
         status = read_option(c, f, option);
     if (!status && authority) trust(c, f, authority);

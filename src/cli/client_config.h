@@ -25,6 +25,10 @@ int client_config_of(struct cli *c, struct client_config **out);
 void client_config_free(struct client_config *f); /* wipes it; NULL is allowed */
 /* value NULL: takes it out. */
 void client_config_set(struct client_config *f, const char *name, const char *value, bool from_file);
+/* Both take librdkafka's names too, and return 0, or an exit status after one line. option: the one that
+ * names the file. */
+int client_config_add(struct client_config *f, const char *name, const char *value);
+int client_config_read_file(struct client_config *f, const char *option, const char *path);
 /* A value or NULL; takes a struct client_config, as client_security_read wants it. */
 const char *client_config_get(const void *f, const char *name);
 

@@ -8,9 +8,9 @@
 #include "cli/terminal.h"
 #include "kafka/record/own_topics.h"
 
-static bool has_terminal(void) { return isatty(STDIN_FILENO) && isatty(STDERR_FILENO); }
+bool confirm_can_ask(void) { return isatty(STDIN_FILENO) && isatty(STDERR_FILENO); }
 
-static int ask_to_go_on(void) {
+int confirm_ask(void) {
     char answer[16] = "";
     fputs("Go on? [y/N] ", stderr);
     if (fgets(answer, sizeof answer, stdin)) answer[strcspn(answer, " \r\n")] = 0;
@@ -20,11 +20,11 @@ static int ask_to_go_on(void) {
 int confirm_warning(const struct cli *c, const char *warning) {
     fprint_escaped(stderr, "warning: %s\n", warning);
     bool changes_nothing = cli_has(c, "validate-only");
-    return changes_nothing || cli_has(c, "force") || !has_terminal() ? 0 : ask_to_go_on();
+    return changes_nothing || cli_has(c, "force") || !confirm_can_ask() ? 0 : confirm_ask();
 }
 
 int confirm_action(const struct cli *c, const char *format, ...) {
-    if (cli_has(c, "force") || !has_terminal()) return 0;
+    if (cli_has(c, "force") || !confirm_can_ask()) return 0;
 
     va_list args;
     va_start(args, format);
@@ -32,7 +32,7 @@ int confirm_action(const struct cli *c, const char *format, ...) {
     vfprint_escaped(stderr, format, args);
     fputs("\n", stderr);
     va_end(args);
-    return ask_to_go_on();
+    return confirm_ask();
 }
 
 int confirm_internal_topic(const struct cli *c, const char *topic, const char *action) {
@@ -40,10 +40,10 @@ int confirm_internal_topic(const struct cli *c, const char *topic, const char *a
     const char *holds = internal_topic_holds(topic, len);
     if (!holds || cli_has(c, "force") || cli_has(c, "validate-only")) return 0;
 
-    if (has_terminal()) {
+    if (confirm_can_ask()) {
         fprint_escaped(stderr, "warning: %s is an internal topic, and holds %s; %s can lose that\n", topic,
                        holds, action);
-        return ask_to_go_on();
+        return confirm_ask();
     }
     if (!topic_is_own(topic, len)) return 0;
     return cli_fail("%s is an internal topic, and holds %s; %s can lose that, and needs --force", topic,
@@ -56,5 +56,5 @@ int confirm_records(const struct cli *c, const char *topic) {
 
     fprint_escaped(stderr, "warning: %s is an internal topic, and holds %s; new records can replace that\n",
                    topic, internal_topic_holds(topic, len));
-    return has_terminal() ? ask_to_go_on() : 0;
+    return confirm_can_ask() ? confirm_ask() : 0;
 }

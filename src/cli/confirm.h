@@ -8,6 +8,11 @@
 #define CONFIRM_OPTION                                                                                       \
     { 0, "force", NULL, "ask no question, and change internal topics, too" }
 
+/* For a command with rules of its own: is there a terminal, and does the user want to go on? 0, or CLI_FAILED
+ * after a line. */
+bool confirm_can_ask(void);
+int confirm_ask(void);
+
 /* Prints the warning, and asks whether to go on. A script goes on. 0, or CLI_FAILED after a line. */
 int confirm_warning(const struct cli *c, const char *warning);
 /* The same, but a script gets no warning: for what the command's name says already. */

@@ -29,6 +29,7 @@ const struct cli_command *const cli_tables[] = {
     &cli_reassign_command,
     &cli_cluster_command,
     &cli_backup_command,
+    &cli_link_command,
     &cli_why_command,
     &cli_doctor_command,
     &cli_alert_command,

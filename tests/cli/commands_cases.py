@@ -17,7 +17,7 @@ from lib.case import bootstrap, case, check, equal, main, run, unique, wait_for
 from lib.records import batch
 
 VERBS = ["server", "topic", "produce", "consume", "collect", "sql", "schema", "group", "txn", "config", "quota", "user", "acl",
-         "connector", "secure", "client-metrics", "feature", "reassign", "cluster", "storage", "log", "bench", "completion"]
+         "connector", "link", "secure", "client-metrics", "feature", "reassign", "cluster", "storage", "log", "bench", "completion"]
 
 
 def ottla(*args, **options):

@@ -1,0 +1,285 @@
+/* ottla link create|alter|pause|resume|promote|failover|reverse|delete. Each is one AlterLink request; the
+ * broker does the work. What is left here is the user's consent:
+ *
+ *                                       in a terminal          in a script
+ *     failover, reverse                 preview, then ask      go on
+ *     resume that cuts records,
+ *     delete of a link with mirrors     preview, then ask      preview, then fail
+ *
+ * With --yes they all go on. A preview is always printed before records are cut. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "cli/admin.h"
+#include "cli/confirm.h"
+#include "cli/link/commands.h"
+#include "cli/link/source.h"
+#include "cli/output.h"
+#include "cli/terminal.h"
+#include "client/admin/links.h"
+#include "kafka/link/state.h"
+#include "kafka/wire/kerr.h"
+
+struct change {
+    struct cli *cli;
+    struct admin admin;
+    enum link_verb verb;
+    const char *name;
+    struct link_source source;
+    struct alter_link_request request;
+    struct alter_link_response answer; /* the latest */
+};
+
+/* ---- the request ---- */
+
+static enum link_verb verb_of(const struct cli *c) {
+    enum link_verb verb = 0;
+    while (verb < LINK_VERBS && strcmp(link_verb_name(verb), c->command->name) != 0) verb++;
+    ASSERT(verb < LINK_VERBS);
+    return verb;
+}
+
+static struct kstr option_or_null(const struct cli *c, const char *option) {
+    const char *value = cli_get(c, option);
+    return value ? kstr_of(value) : KSTR_NULL;
+}
+
+static int add_topics(struct change *x) {
+    struct alter_link_request *q = &x->request;
+    q->topics = arena_calloc(&x->admin.arena, (size_t)x->cli->settings_n + 1, sizeof *q->topics);
+    if (!q->topics) return cli_fail("there are too many topics");
+
+    const char *topic;
+    for (int at = 0; (topic = cli_next(x->cli, "topic", &at));) {
+        /* An unset variable of a script must not come to mean the whole link. */
+        if (!*topic) return cli_wrong_usage("--topic: the name is empty");
+
+        bool is_repeated = false;
+        for (int32_t i = 0; i < q->topics_n; i++) is_repeated |= kstr_is(q->topics[i], topic);
+        if (!is_repeated) q->topics[q->topics_n++] = kstr_of(topic);
+    }
+    return 0;
+}
+
+static int add_source(struct change *x) {
+    struct alter_link_request *q = &x->request;
+    int status = link_source_read(x->cli, &x->source);
+    if (status) return status;
+
+    if (x->source.address) q->source = kstr_of(x->source.address);
+    if (x->verb == LINK_VERB_CREATE && !x->source.address)
+        return cli_wrong_usage("link create: --from HOST:PORT is missing; see `ottla link create --help`");
+
+    const struct client_config *given = x->source.properties;
+    if (!given) return 0;
+
+    q->properties = arena_calloc(&x->admin.arena, (size_t)given->n + 1, sizeof *q->properties);
+    if (!q->properties) return cli_fail("there are too many properties");
+    q->properties_n = given->n;
+    for (int i = 0; i < given->n; i++)
+        q->properties[i] =
+            (struct alter_link_request_property){kstr_of(given->at[i].name), kstr_of(given->at[i].value)};
+    return 0;
+}
+
+static int add_settings(struct change *x) {
+    struct cli *c = x->cli;
+    struct alter_link_request *q = &x->request;
+    q->source_cluster_id = option_or_null(c, "source-cluster-id");
+    q->topic_pattern = option_or_null(c, "topics");
+    q->group_pattern = option_or_null(c, "groups");
+    q->throttle = cli_size(c, "throttle", 0, INT64_MAX / 2, -1);
+    if (c->failed) return c->failed;
+
+    if (cli_has(c, "acls") && cli_has(c, "no-acls"))
+        return cli_wrong_usage("--acls and --no-acls exclude each other");
+    if (cli_has(c, "acls")) q->acls = 1;
+    if (cli_has(c, "no-acls")) q->acls = 0;
+    return 0;
+}
+
+static bool changes_a_setting(const struct alter_link_request *q) {
+    return q->source.len >= 0 || q->topic_pattern.len >= 0 || q->group_pattern.len >= 0 || q->acls >= 0 ||
+           q->throttle >= 0 || q->properties_n >= 0;
+}
+
+/* An option that the command does not have is never set, so all commands can take the same steps. */
+static int build_request(struct change *x) {
+    const char *problem = link_name_problem(kstr_of(x->name));
+    if (problem && x->verb == LINK_VERB_CREATE) return cli_wrong_usage("'%s': %s", x->name, problem);
+
+    link_request_init(&x->admin, x->verb, x->name, &x->request);
+    int status = add_topics(x);
+    if (!status) status = add_settings(x);
+    if (!status) status = add_source(x);
+    if (status) return status;
+
+    if (x->verb == LINK_VERB_ALTER && !changes_a_setting(&x->request))
+        return cli_wrong_usage("link alter: no setting is given; see `ottla link alter --help`");
+    return 0;
+}
+
+/* 0 also if the answer asks for consent. */
+static int send_request(struct change *x, bool validate_only, bool force) {
+    x->request.validate_only = validate_only;
+    x->request.force = force;
+    int status = link_call_status(&x->admin, link_alter(&x->admin, &x->request, &x->answer));
+    if (status || !x->answer.error_code || x->answer.needs_force) return status;
+
+    if (x->answer.error_code == KERR_RESOURCE_NOT_FOUND && x->answer.error_message.len <= 0)
+        return cli_fail("there is no link '%s' in this cluster; `ottla link list` shows its links", x->name);
+
+    const char *what = arena_printf(&x->admin.arena, "link %s", x->name);
+    return admin_refused(what ? what : "link", x->answer.error_code, x->answer.error_message);
+}
+
+/* ---- the answer ---- */
+
+static void print_effect(struct change *x, FILE *to, const struct alter_link_response_effect *effect) {
+    char count[COUNT_TEXT], time[DURATION_TEXT];
+    bool is_preview = x->request.validate_only || x->answer.needs_force;
+    bool gives_up_source = x->verb == LINK_VERB_FAILOVER || x->verb == LINK_VERB_DELETE;
+    const char *separator = ": ";
+    fprint_escaped(to, "  %s", admin_cstr(&x->admin, effect->name));
+
+    if (effect->lost_records > 0) {
+        fprintf(to, ": lacks %s of the source", format_count(count, effect->lost_records, "record"));
+        separator = "; ";
+    } else if (gives_up_source) {
+        fputs(effect->lost_records ? ": the source's end is not known"
+                                   : ": has all records seen at the source",
+              to);
+        separator = "; ";
+    }
+    if (effect->lost_ms > 0) {
+        fprintf(to, "%scomplete until %s ago", separator, format_duration(time, effect->lost_ms));
+        separator = "; ";
+    }
+
+    if (effect->cut_records > 0) {
+        fprintf(to, "%s%s %s %s", separator, is_preview ? "would lose" : "loses",
+                format_count(count, effect->cut_records, "record"),
+                x->verb == LINK_VERB_REVERSE ? "on the other cluster" : "here");
+        separator = "; ";
+    }
+    if (effect->note.len > 0) fprint_escaped(to, "%s%s", separator, admin_cstr(&x->admin, effect->note));
+    fputc('\n', to);
+}
+
+static void print_effects(struct change *x, FILE *to) {
+    for (int32_t i = 0; i < x->answer.topics_n; i++) print_effect(x, to, &x->answer.topics[i]);
+}
+
+static void print_warnings(struct change *x) {
+    for (int32_t i = 0; i < x->answer.warnings_n; i++)
+        fprint_escaped(stderr, "warning: %s\n", admin_cstr(&x->admin, x->answer.warnings[i]));
+}
+
+static void print_json(struct change *x) {
+    struct json j;
+    json_init(&j);
+    link_outcome_json(&x->request, &x->answer, &j);
+    json_print(&j);
+}
+
+static void print_outcome(struct change *x) {
+    static const struct {
+        const char *did, *result;
+    } words[LINK_VERBS] = {
+        [LINK_VERB_CREATE] = {"created", ""},
+        [LINK_VERB_ALTER] = {"altered", ""},
+        [LINK_VERB_PAUSE] = {"paused", "; the mirrors stay read-only"},
+        [LINK_VERB_RESUME] = {"resumed", ""},
+        [LINK_VERB_PROMOTE] = {"promoted", "; the topics are complete, and take records"},
+        [LINK_VERB_FAILOVER] = {"failed over", "; the topics take records"},
+        [LINK_VERB_REVERSE] = {"reversed",
+                               "; the topics take records here, and the other cluster mirrors them"},
+        [LINK_VERB_DELETE] = {"deleted", "; its topics stay"},
+    };
+
+    if (x->cli->json) {
+        print_json(x);
+        return;
+    }
+
+    char count[COUNT_TEXT];
+    if (x->request.validate_only)
+        print_escaped("dry run of `link %s %s`; nothing was changed\n", link_verb_name(x->verb), x->name);
+    else if (x->request.topics_n > 0)
+        print_escaped("%s %s of link %s\n", words[x->verb].did,
+                      format_count(count, x->request.topics_n, "topic"), x->name);
+    else
+        print_escaped("%s link %s%s\n", words[x->verb].did, x->name, words[x->verb].result);
+
+    print_effects(x, stdout);
+    fflush(stdout);
+    print_warnings(x);
+}
+
+/* ---- consent ---- */
+
+/* On stderr: stdout is for the outcome alone. */
+static void print_preview(struct change *x) {
+    static const char *const consequences[LINK_VERBS] = {
+        [LINK_VERB_RESUME] = "cuts these mirrors back to what the source has",
+        [LINK_VERB_FAILOVER] = "ends these mirrors for good, without waiting for the source",
+        [LINK_VERB_REVERSE] = "makes these topics read-only mirrors on the other cluster",
+        [LINK_VERB_DELETE] = "ends these mirrors for good, without waiting for the source",
+    };
+    const char *consequence = consequences[x->verb] ? consequences[x->verb] : "changes these topics";
+
+    if (x->answer.topics_n > 0)
+        fprint_escaped(stderr, "`link %s %s` %s:\n", link_verb_name(x->verb), x->name, consequence);
+    print_effects(x, stderr);
+}
+
+/* The latest answer is a preview. 0: the request may be forced. */
+static int get_consent(struct change *x) {
+    print_preview(x);
+    if (cli_has(x->cli, "yes")) return 0;
+
+    if (confirm_can_ask()) {
+        print_warnings(x);
+        return confirm_ask();
+    }
+    if (x->verb == LINK_VERB_FAILOVER || x->verb == LINK_VERB_REVERSE) return 0;
+
+    if (x->cli->json) print_json(x);
+    if (x->verb == LINK_VERB_DELETE)
+        return cli_fail("link %s has mirrors, so deleting it is a failover: add --yes, or promote it first",
+                        x->name);
+    return cli_fail(
+        "link %s: this would remove records that may be the only copy: add --yes, or keep them with "
+        "`ottla link failover`",
+        x->name);
+}
+
+static int run(struct change *x) {
+    bool is_dry = cli_has(x->cli, "dry-run");
+    bool is_drastic = x->verb == LINK_VERB_FAILOVER || x->verb == LINK_VERB_REVERSE;
+    bool asks_first = !is_dry && is_drastic && !cli_has(x->cli, "yes") && confirm_can_ask();
+
+    /* A dry run is forced, so that it shows what --yes would do. */
+    int status = send_request(x, is_dry || asks_first, is_dry || asks_first);
+    if (!status && !is_dry && (asks_first || x->answer.needs_force)) {
+        status = get_consent(x);
+        if (!status) status = send_request(x, false, true);
+        if (!status && x->answer.error_code)
+            status = admin_refused("link", x->answer.error_code, x->answer.error_message);
+    }
+
+    if (!status) print_outcome(x);
+    return status;
+}
+
+int link_change_command(struct cli *c) {
+    struct change x = {.cli = c, .verb = verb_of(c), .name = c->args[0]};
+    int status = admin_begin(c, &x.admin);
+    if (!status) status = build_request(&x);
+    if (!status) status = run(&x);
+
+    link_source_free(&x.source);
+    admin_end(&x.admin);
+    return status;
+}

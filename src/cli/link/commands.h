@@ -1,0 +1,17 @@
+/* The commands of `ottla link`, for its table (link.c). Each returns the exit status. */
+#ifndef OTTLA_CLI_LINK_COMMANDS_H
+#define OTTLA_CLI_LINK_COMMANDS_H
+
+struct admin;
+struct cli;
+
+/* show.c */
+int link_list_command(struct cli *c, struct admin *a);
+int link_describe_command(struct cli *c, struct admin *a);
+/* The exit status for a result of links_ask or link_alter, after one line unless that is 0. */
+int link_call_status(struct admin *a, int err);
+
+/* change.c: all other commands; the command's name is the verb. */
+int link_change_command(struct cli *c);
+
+#endif

@@ -1,0 +1,1 @@
+sources += files('change.c', 'link.c', 'show.c', 'source.c')

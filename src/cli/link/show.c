@@ -1,0 +1,193 @@
+/* ottla link list|describe */
+#include <stdio.h>
+
+#include "base/err.h"
+#include "cli/admin.h"
+#include "cli/link/commands.h"
+#include "cli/output.h"
+#include "cli/terminal.h"
+#include "client/admin/links.h"
+#include "kafka/link/state.h"
+#include "kafka/wire/kerr.h"
+
+typedef struct describe_links_response_link link_view;
+typedef struct describe_links_response_topic topic_view;
+
+int link_call_status(struct admin *a, int err) {
+    if (err != OE_UNSUPPORTED) return admin_done(a, err);
+    return cli_fail(
+        "this broker knows no links: it runs Apache Kafka or an older ottla. Links are managed at "
+        "their target, so -b must name the ottla cluster that has the mirrors");
+}
+
+static int ask(struct admin *a, const char *name, bool with_partitions,
+               struct describe_links_response *answer) {
+    int status = link_call_status(a, links_ask(a, name, with_partitions, answer));
+    if (status) return status;
+
+    if (name && (answer->error_code == KERR_RESOURCE_NOT_FOUND || (!answer->error_code && !answer->links_n)))
+        return cli_fail("there is no link '%s' in this cluster; `ottla link list` shows its links", name);
+    return answer->error_code ? admin_refused("links", answer->error_code, answer->error_message) : 0;
+}
+
+static void add_duration(struct table *t, int64_t ms) {
+    char text[DURATION_TEXT];
+    table_add(t, "%s", format_duration(text, ms));
+}
+
+/* ---- list ---- */
+
+static void add_link_row(struct table *t, const link_view *link) {
+    struct link_summary sum = link_summarize(link);
+    table_adds(t, link->name);
+    table_adds(t, link->state);
+    table_adds(t, link->source);
+    table_add(t, "%d", sum.mirrors);
+    table_add_known(t, sum.mirrors ? sum.lag_records : -1);
+    add_duration(t, sum.mirrors ? sum.lag_ms : -1);
+
+    char count[COUNT_TEXT];
+    if (link->error.len > 0)
+        table_adds(t, link->error);
+    else if (sum.stopped)
+        table_add(t, "%s stopped", format_count(count, sum.stopped, "mirror"));
+    else
+        table_add(t, "-");
+}
+
+int link_list_command(struct cli *c, struct admin *a) {
+    static const char *const headings[] = {"LINK", "STATE",   "SOURCE", "-MIRRORS",
+                                           "-LAG", "-BEHIND", "PROBLEM"};
+    struct describe_links_response answer;
+    int status = ask(a, NULL, false, &answer);
+    if (status) return status;
+
+    struct table t;
+    struct json j;
+    table_init(&t, headings, sizeof headings / sizeof *headings);
+    json_init(&j);
+    json_open(&j, '[');
+    for (int32_t i = 0; i < answer.links_n; i++) {
+        add_link_row(&t, &answer.links[i]);
+        link_json(&answer.links[i], &j);
+    }
+    json_close(&j, ']');
+    output_print(c->json, &j, &t);
+
+    /* They belong to a link of the other side, so nothing else here would explain why they refuse records. */
+    char count[COUNT_TEXT];
+    if (answer.read_only_topics_n > 0)
+        fprint_escaped(stderr,
+                       "warning: a link that is being reversed keeps %s read-only, such as %s; if that was "
+                       "interrupted, run `ottla link reverse` on the other cluster again\n",
+                       format_count(count, answer.read_only_topics_n, "topic"),
+                       admin_cstr(a, answer.read_only_topics[0]));
+    return 0;
+}
+
+/* ---- describe ---- */
+
+static const char *pattern_text(struct admin *a, struct kstr pattern) {
+    return pattern.len > 0 ? admin_cstr(a, pattern) : "all but __*";
+}
+
+static void print_settings(struct admin *a, const link_view *link) {
+    char bytes[24], time[DURATION_TEXT];
+    print_escaped("link:      %s\n", admin_cstr(a, link->name));
+    print_escaped("state:     %s\n", admin_cstr(a, link->state));
+    print_escaped("source:    %s (cluster %s)\n", admin_cstr(a, link->source),
+                  admin_cstr(a, link->source_cluster_id));
+    print_escaped("topics:    %s\n", pattern_text(a, link->topic_pattern));
+    print_escaped("groups:    %s\n", pattern_text(a, link->group_pattern));
+    printf("acls:      %s\n", link->acls ? "copied" : "not copied");
+
+    if (link->throttle > 0) printf("throttle:  %s a second\n", format_bytes(bytes, (double)link->throttle));
+    if (link->driver >= 0) printf("driver:    broker %d\n", link->driver);
+    if (link->synced_ago_ms >= 0)
+        printf("synced:    topics and commits, %s ago\n", format_duration(time, link->synced_ago_ms));
+    if (link->error.len > 0) print_escaped("error:     %s\n", admin_cstr(a, link->error));
+}
+
+static void print_topics(const link_view *link) {
+    static const char *const headings[] = {"TOPIC", "STATE", "-LAG", "-BEHIND", "REASON"};
+    struct table t;
+    table_init(&t, headings, sizeof headings / sizeof *headings);
+
+    for (const topic_view *topic = link->topics; topic != link->topics + link->topics_n; topic++) {
+        table_adds(&t, topic->name);
+        table_adds(&t, topic->state);
+        table_add_known(&t, topic->lag_records);
+        add_duration(&t, topic->lag_ms);
+        table_adds(&t, topic->reason.len > 0 ? topic->reason : KSTR_NULL);
+    }
+    putchar('\n');
+    table_print(&t);
+}
+
+static void print_partitions(const link_view *link) {
+    static const char *const headings[] = {"TOPIC",       "-PARTITION", "-LEADER", "-END",
+                                           "-SOURCE-END", "-LAG",       "-BEHIND", "PROBLEM"};
+    struct table t;
+    table_init(&t, headings, sizeof headings / sizeof *headings);
+
+    for (const topic_view *topic = link->topics; topic != link->topics + link->topics_n; topic++) {
+        for (int32_t i = 0; i < topic->partitions_n; i++) {
+            const struct describe_links_response_partition *partition = &topic->partitions[i];
+            table_adds(&t, topic->name);
+            table_add(&t, "%d", partition->partition_index);
+            table_add_known(&t, partition->leader);
+            table_add_known(&t, partition->end_offset);
+            table_add_known(&t, partition->source_end_offset);
+            table_add_known(&t, partition->lag_records);
+            add_duration(&t, partition->lag_ms);
+            table_adds(&t, partition->problem.len > 0 ? partition->problem : KSTR_NULL);
+        }
+    }
+    putchar('\n');
+    table_print(&t);
+}
+
+/* What needs a decision, with the commands that make it. */
+static void print_advice(struct admin *a, const link_view *link) {
+    const char *name = format_shell_word(&a->arena, link->name);
+    const topic_view *stopped = NULL;
+    char count[COUNT_TEXT];
+
+    for (const topic_view *topic = link->topics; topic != link->topics + link->topics_n; topic++) {
+        if (!stopped && kstr_is(topic->state, mirror_state_name(MIRROR_STOPPED))) stopped = topic;
+        if (topic->lost_records > 0)
+            print_escaped("\n%s lacks %s that the source deleted before they were copied.\n",
+                          admin_cstr(a, topic->name), format_count(count, topic->lost_records, "record"));
+    }
+    if (!stopped) return;
+
+    const char *topic = format_shell_word(&a->arena, stopped->name);
+    printf("\nA stopped mirror may hold the only copy of its records. Keep them, or drop what the source "
+           "lacks:\n");
+    print_escaped("  ottla link failover %s --topic %s\n", name, topic);
+    print_escaped("  ottla link resume %s --topic %s --yes\n", name, topic);
+}
+
+int link_describe_command(struct cli *c, struct admin *a) {
+    bool with_partitions = cli_has(c, "partitions");
+    struct describe_links_response answer;
+    int status = ask(a, c->args[0], with_partitions, &answer);
+    if (status) return status;
+
+    const link_view *link = &answer.links[0];
+    if (c->json) {
+        struct json j;
+        json_init(&j);
+        link_json(link, &j);
+        json_print(&j);
+        return 0;
+    }
+
+    print_settings(a, link);
+    if (link->topics_n <= 0) return 0;
+
+    print_topics(link);
+    if (with_partitions) print_partitions(link);
+    print_advice(a, link);
+    return 0;
+}
