@@ -4,16 +4,17 @@
 #include "base/err.h"
 #include "kafka/config/def.h"
 #include "kafka/features/version.h"
+#include "kafka/link/state.h"
 #include "node/cluster/image/family.h"
 
 #include <string.h>
 
 /* An old log may have keys that this release does not know. They are left out, because a resource with such a
  * key refuses every change. Keys of brokers are kept: they may belong to a plug-in
- * (DefaultSupportedConfigChecker). */
+ * (DefaultSupportedConfigChecker). A mirror's key is kept too, though it is no setting. */
 static bool supported(int8_t type, const char *name) {
     switch (type) {
-    case CONFIG_TOPIC: return topic_config_find(name) >= 0;
+    case CONFIG_TOPIC: return topic_config_find(name) >= 0 || !strcmp(name, MIRROR_KEY);
     case CONFIG_GROUP: return group_config_find(name) >= 0;
     case CONFIG_CLIENT_METRICS: return client_metrics_find(name) >= 0;
     default: return type == CONFIG_BROKER;
