@@ -5,11 +5,12 @@
 
 #include "api/fetch.h"
 #include "client/admin/damage.h"
+#include "client/admin/offsets.h"
 #include "client/admin/sort.h"
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 
-enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20, REPAIR_MS = 2000 };
+enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20, PATIENCE_MS = 2000 };
 
 typedef struct fetch_response_aborted_transaction aborted;
 
@@ -161,14 +162,36 @@ static bool leader_repairs(const struct admin *a, int32_t leader) {
     return node.reply != DAMAGE_NOT_OFFERED;
 }
 
-/* ottla lets a consumer wait at a damaged batch, which must not pass for the end of the log. From Apache
- * Kafka the same answer means that compaction has left no batch there. */
+/* 0, or a retriable error. A broker that knows no remote storage refuses the question, or takes it for one
+ * about a time and names its first record. */
+static int16_t ask_whether_remote(const struct admin *a, const struct admin_fetch *f, bool *is_remote) {
+    struct admin brief = *a;
+    struct offset_at local = {f->topic, f->partition, f->leader, OFFSET_EARLIEST_LOCAL};
+    arena_init(&brief.arena, MEMORY_MAX);
+    int failed = offsets_try(&brief, &local, 1);
+    arena_free(&brief.arena);
+    if (failed) return KERR_NETWORK_EXCEPTION;
+
+    *is_remote = !local.error && f->from < local.offset;
+    return local.error && client_retriable(local.error) ? local.error : 0;
+}
+
+/* An answer with neither records nor an error must not pass for the end of the log. It has three causes:
+ *   - remote storage is slower than the fetch's wait, or its quota is used up;
+ *   - ottla lets a consumer wait at a damaged batch;
+ *   - on Apache Kafka's own disk, compaction has left no later batch. Only then the log does end there. */
 int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
     int16_t code = fetch_once(a, f, f->wait_ms);
-    if (code || !is_empty_too_early(f) || !leader_repairs(a, f->leader)) return code;
-
-    code = fetch_once(a, f, a->timeout_ms / 2 < REPAIR_MS ? a->timeout_ms / 2 : REPAIR_MS);
     if (code || !is_empty_too_early(f)) return code;
+
+    bool is_remote;
+    if ((code = ask_whether_remote(a, f, &is_remote))) return code;
+    if (!is_remote && !leader_repairs(a, f->leader)) return 0;
+
+    code = fetch_once(a, f, a->timeout_ms / 2 < PATIENCE_MS ? a->timeout_ms / 2 : PATIENCE_MS);
+    if (code || !is_empty_too_early(f)) return code;
+    if (is_remote) return KERR_REQUEST_TIMED_OUT;
+
     note_damage(f, f->from);
     f->withheld = true;
     return 0;

@@ -4,7 +4,7 @@
 
 #include "client/admin/admin.h"
 
-enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, OFFSET_MAX_TIMESTAMP = -3 };
+enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, OFFSET_MAX_TIMESTAMP = -3, OFFSET_EARLIEST_LOCAL = -4 };
 
 struct offset_at {
     struct kstr topic;

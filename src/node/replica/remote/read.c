@@ -149,7 +149,7 @@ static void order_chunks(struct replica *p, const struct stored *segment, int64_
     }
 
     const struct chunk_starts *chunks = &layout->layout.chunks;
-    for (int number = chunk_number(layout, offset); number<chunks->n && * count> 0; number++) {
+    for (int number = chunk_number(layout, offset); *count > 0 && number < chunks->n; number++) {
         if (chunks->at[number].position <= after) continue;
         if (!get_chunk(p, segment, layout, number, NEEDED_LATER, &chunk))
             cache_release(p, chunk, ITEM_UNTOUCHED);

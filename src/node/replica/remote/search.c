@@ -106,18 +106,17 @@ int remote_offset_for_timestamp(struct replica *p, int64_t timestamp, struct rem
     }
 }
 
-/* The first remote segment with the largest timestamp, among those up to `most`. Its
- * max_timestamp is -1 if there is none. */
-static int find_latest_segment(struct replica *p, int64_t most, struct stored *latest) {
+/* The first remote segment with the largest timestamp, among those from `least` to `most`. Its max_timestamp
+ * is -1 if there is none. */
+static int find_latest_segment(struct replica *p, int64_t least, int64_t most, struct stored *latest) {
     struct stored segment;
     latest->max_timestamp = -1;
 
-    for (int64_t at = log_start_offset(p->log); at < log_local_start_offset(p->log); at = segment.until) {
-        int err = stored_find(p, at, &segment);
-        if (err) return err;
+    for (int64_t at = log_start_offset(p->log);; at = segment.until) {
+        int err = stored_find_time(p, at, least, &segment);
+        if (err) return err == OE_RANGE ? 0 : err;
         if (segment.max_timestamp > latest->max_timestamp && segment.max_timestamp <= most) *latest = segment;
     }
-    return 0;
 }
 
 int remote_max_timestamp(struct replica *p, struct codec *codec, struct log_position *found) {
@@ -128,8 +127,8 @@ int remote_max_timestamp(struct replica *p, struct codec *codec, struct log_posi
      * Then the segment with the next smaller timestamp is tried. */
     struct stored latest;
     for (int64_t most = INT64_MAX; !err; most = latest.max_timestamp - 1) {
-        if ((err = find_latest_segment(p, most, &latest))) break;
-        if (latest.max_timestamp < 0 || latest.max_timestamp < found->timestamp) break;
+        if ((err = find_latest_segment(p, found->timestamp, most, &latest))) break;
+        if (latest.max_timestamp < 0) break;
 
         /* As in a local log, it may lie below the log start. */
         struct log_position remote = NOT_FOUND;

@@ -15,7 +15,6 @@ enum {
     KEPT_RECORDS_ENOUGH = 1 << 18,
     KEPT_BYTES_MAX = 512 << 20,
     THROTTLED_PAUSE_MS = 20,
-    OFFSET_EARLIEST_LOCAL = -4, /* of ListOffsets (KIP-405) */
 };
 
 struct attempt {
@@ -109,8 +108,7 @@ static void note_batch(void *context, const uint8_t *batch) {
 
 /* ---- fetching ---- */
 
-/* Takes over a broker's answer. 0; or a retriable code of Kafka's, if it has brought nothing.
- * KERR_REQUEST_TIMED_OUT: it should have. */
+/* Takes over a broker's answer. 0; or a retriable code of Kafka's, if it has brought nothing. */
 static int16_t advance(struct sql_reader *reader, const struct admin_fetch *fetch) {
     if (fetch->next > fetch->from) {
         reader->next = fetch->next < fetch->to ? fetch->next : fetch->to;
@@ -125,23 +123,9 @@ static int16_t advance(struct sql_reader *reader, const struct admin_fetch *fetc
     }
 
     /* A new leader does not know at once how much is committed. */
-    return fetch->last_stable < reader->to ? KERR_OFFSET_NOT_AVAILABLE : KERR_REQUEST_TIMED_OUT;
-}
+    if (fetch->last_stable < reader->to) return KERR_OFFSET_NOT_AVAILABLE;
 
-/* Apache Kafka sends neither records nor an error in two cases. From its own disk: compaction has left no
- * later batch, so the range ends. From remote storage: the read has outlasted the fetch's wait. A broker that
- * knows no remote storage takes the question for one about a time, and names its first record. */
-static int explain_empty_answer(struct sql_reader *reader, struct sql_retry *retry, int call_ms,
-                                struct sql_error *error) {
-    struct offset_at local = {kstr_of(reader->topic->name), reader->partition, reader->leader,
-                              OFFSET_EARLIEST_LOCAL};
-    if (sql_topic_ask_offsets(retry, &local, 1, error)) return OE_INVALID;
-
-    /* Another leader may have more on its disk than the one that has answered. */
-    if (local.offset <= reader->next && local.leader == reader->leader)
-        reader->next = reader->to;
-    else
-        reader->wait_ms = call_ms / 2;
+    reader->next = reader->to; /* compaction has left no later batch (admin_fetch) */
     return 0;
 }
 
@@ -157,7 +141,6 @@ static int fetch_with(struct sql_reader *reader, struct sql_link *link, struct s
                                              .from = reader->next,
                                              .to = reader->to,
                                              .bytes = reader->fetch_bytes,
-                                             .wait_ms = reader->wait_ms,
                                              .each = keep_record,
                                              .ctx = &attempt,
                                              .each_batch = note_batch,
@@ -173,13 +156,8 @@ static int fetch_with(struct sql_reader *reader, struct sql_link *link, struct s
         if (!code && fetch->unreadable)
             return sql_fail(error, "XX001", ADMIN_DAMAGED, topic->name, reader->partition,
                             (long long)fetch->damaged_offset);
-        if (!code) {
-            code = advance(reader, fetch);
-            if (code == KERR_REQUEST_TIMED_OUT &&
-                explain_empty_answer(reader, &retry, link->admin.timeout_ms, error))
-                return OE_INVALID;
-            if (!code || reader->next == reader->to) return 0;
-        }
+        if (!code) code = advance(reader, fetch);
+        if (!code) return 0;
 
         struct offset_at partition = {.partition = reader->partition, .leader = reader->leader};
         if (sql_retry_prepare(&retry, link, code, &partition, 1, error)) return OE_INVALID;

@@ -38,7 +38,6 @@ struct sql_reader {
     /* private */
     int records_cap;
     int32_t leader, fetch_bytes;
-    int wait_ms;
     struct arena arena;
     void *memory; /* the arena's first block, which outlives a fetch */
     size_t memory_bytes;
