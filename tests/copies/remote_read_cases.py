@@ -6,13 +6,13 @@ import json
 import os
 import struct
 import sys
-import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from lib import records, wire
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.nodes import BOTH, Nodes
+from lib.nodes import BOTH
+from lib.tiering import stop
 from remote_reading import (
     EARLIEST,
     EARLIEST_LOCAL,
@@ -20,21 +20,23 @@ from remote_reading import (
     LATEST_TIERED,
     MAX_TIMESTAMP,
     MOVED,
+    NOT_LEADER,
     OUT_OF_RANGE,
     PENDING_UPLOAD,
-    SETTINGS,
     STORAGE_ERROR,
     T0,
-    TIMED_OUT,
     batches,
     call,
     configure,
+    counted,
     create,
     fetch,
+    in_sync,
     move,
     offsets,
     patch,
     tiered_broker,
+    tiered_nodes,
     write_transactions,
 )
 
@@ -55,6 +57,7 @@ def fetches_keep_their_limits():
         equal([offsets(a) for a in answers], [[0, 1]] * 3, "all partitions, though the client would not wait")
         marks = [answers[0][name] for name in ("logStartOffset", "highWatermark", "lastStableOffset")]
         equal(marks, [0, 7, 7], "the marks")
+        equal(counted(broker.http, "remotefetchbytes"), 6 * BATCH, "the bytes that were sent from the store")
 
         # KAFKA-19795: only the first partition may exceed the limit.
         equal([offsets(a) for a in fetch(broker, dict.fromkeys(logs, 2), maxBytes=1)], [[2], [], []], "one batch")
@@ -94,6 +97,9 @@ def aborted_transactions_are_found_in_later_segments():
             equal(log.read(committed=True, limit=limit), committed, f"the committed records, {limit} bytes at a time")
         equal(log.read(3, committed=True), committed, "the same from within a transaction")
         equal(len(log.read()), len(committed) + 3, "the number of all records")
+
+        configure(broker, 32, "g", share_auto_offset_reset="earliest", share_isolation_level="read_committed")
+        equal(log.share("g", len(committed)), committed, "the committed records for a share group")
 
 
 @case(needs=())
@@ -164,35 +170,13 @@ def damage_is_an_error_that_clients_retry():
             equal(log.ask(T0 + offset)["errorCode"], STORAGE_ERROR, f"a search if the object {what}")
         equal(offsets(log.fetch(2)), [2], "the batch before the damage")
         equal(log.read(12), [12, 13, 14], "the records after it")
+        equal(log.fetch(0, maxWaitMs=3600_000)["errorCode"], STORAGE_ERROR, "the answer to a client that waits long")
+        equal(log.wait_for_answer(0, version=5)["errorCode"], NOT_LEADER, "the answer to one that is too old for that error")
+        check(counted(broker.http, "remotefetcherrors") >= 6, "the errors are counted")
         broker.wait_for_log("is damaged at byte")
 
         os.rename(gone + "-away", gone)
         wait_for(lambda: offsets(log.wait_for_answer(0)) == [0, 1], "the object that is back")
-
-
-@case(needs=())
-def a_store_that_hangs_holds_up_nothing():
-    with tiered_broker(remote_log_reader_threads=1, remote_fetch_max_wait_ms=20) as broker:
-        remote, local = create(broker, "t", 2)
-        remote.write(3)
-        remote.wait_until_remote(2)
-
-        # Opening a pipe blocks until somebody opens its other end.
-        manifest = remote.object(broker.store, 0, "rsm-manifest")
-        os.rename(manifest, manifest + "-away")
-        os.mkfifo(manifest)
-        answer = remote.fetch(0, maxWaitMs=0)
-        equal((offsets(answer), answer["errorCode"] in (0, STORAGE_ERROR)), ([], True), "the answer after the wait")
-        check(remote.ask(T0, timeoutMs=20)["errorCode"] in (TIMED_OUT, STORAGE_ERROR), "a search has an answer")
-
-        local.write()
-        answers = fetch(broker, {remote: 0, local: 0}, maxWaitMs=3600_000)
-        equal([offsets(a) for a in answers], [[], [0]], "local records in the same fetch")
-
-        pipe = os.open(manifest, os.O_RDWR)
-        os.rename(manifest + "-away", manifest)
-        os.close(pipe)
-        wait_for(lambda: offsets(remote.wait_for_answer(0)) == [0, 1], "the store that is back")
 
 
 @case(needs=())
@@ -213,79 +197,56 @@ def share_groups_and_tools_reach_remote_records():
         wait_for(lambda: age() == T0 + 2, "the time of a remote record")
 
         configure(broker, 32, "g", share_auto_offset_reset="earliest")
-        member, got = {"groupId": "g", "memberId": "m" * 22}, []
-
-        def has_all():
-            call(broker, "FindCoordinator", 6, keyType=0, coordinatorKeys=["g"])
-            call(broker, "ShareGroupHeartbeat", 1, **member, memberEpoch=0, subscribedTopicNames=["t"])
-            topics = [{"topicId": log.topic_id, "partitions": [{"partitionIndex": 0}]}]
-            limits = {"maxWaitMs": 50, "minBytes": 1, "maxBytes": 1 << 20, "maxRecords": 100, "batchSize": 100}
-            with wire.Connection(broker.bootstrap) as connection:
-                for epoch in range(6):
-                    answer = connection.call("ShareFetch", 1, **member, shareSessionEpoch=epoch, topics=topics, **limits)
-                    got.extend(o for t in answer["responses"] for p in t["partitions"] for o in offsets(p))
-                    if len(set(got)) == 7:
-                        return True
-            return False
-
-        wait_for(has_all, "a share group to get all records")
-
-
-def in_sync(node):
-    return sorted(node.partitions("t")[0]["isrNodes"])
+        equal(log.share("g", 7), list(range(7)), "what a share group gets")
 
 
 @case(needs=())
 def a_new_replica_copies_only_the_local_part():
-    with tempfile.TemporaryDirectory(prefix="ottla-store-") as store:
-        settings = {**SETTINGS, "ottla.remote.storage.url": f"file://{store}", "replica.fetch.backoff.ms": 50}
-        with Nodes(BOTH, "broker", **settings) as nodes:
-            (log,) = create(nodes[1], "t")
-            repeated = records.batch([b"once"], producerId=7, producerEpoch=0, baseSequence=0)
-            equal(log.produce(repeated), 0, "the offset of an idempotent batch")
-            log.write(2)
-            nodes[1].signal(15)  # for a second leader epoch
-            nodes[1].ended()
-            nodes[1].start()
-            nodes.complete()
-            log.wait_until_led()
+    with tiered_nodes(BOTH, "broker") as nodes:
+        (log,) = create(nodes[1], "t")
+        repeated = records.batch([b"once"], producerId=7, producerEpoch=0, baseSequence=0)
+        equal(log.produce(repeated), 0, "the offset of an idempotent batch")
+        log.write(2)
+        stop(nodes[1])  # for a second leader epoch
+        nodes[1].start()
+        nodes.complete()
+        log.wait_until_led()
 
-            # The transaction begins in the remote part, and ends in the local one.
-            aborted = log.write(producer=8)
-            log.write(size=900)
-            local_start = log.write()
-            log.end(8, False)
-            log.wait_until_remote(local_start)
-            epochs = [h["partitionLeaderEpoch"] for at in (0, aborted) for h, _ in batches(log.fetch(at, limit=1))]
+        # The transaction begins in the remote part, and ends in the local one.
+        aborted = log.write(producer=8)
+        log.write(size=900)
+        local_start = log.write()
+        log.end(8, False)
+        log.wait_until_remote(local_start)
+        epochs = [h["partitionLeaderEpoch"] for at in (0, aborted) for h, _ in batches(log.fetch(at, limit=1))]
 
-            # Without the remote segment it must stay out of the ISR.
-            indexes = log.object(store, local_start - 1, "indexes")
-            os.rename(indexes, indexes + "-away")
-            move(nodes[1], [1, 2])
-            wait_for(lambda: nodes[2].says("cannot start over"), "the follower to say what it lacks")
-            equal(in_sync(nodes[1]), [1], "the ISR meanwhile")
-            answer = log.fetch(0, replicaId=2)
-            equal((answer["errorCode"], answer["logStartOffset"]), (MOVED, 0), "the answer to a follower")
+        # Without the remote segment it must stay out of the ISR.
+        indexes = log.object(nodes.store, local_start - 1, "indexes")
+        os.rename(indexes, indexes + "-away")
+        move(nodes[1], [1, 2])
+        wait_for(lambda: nodes[2].says("cannot start over"), "the follower to say what it lacks")
+        equal(in_sync(nodes[1]), [1], "the ISR meanwhile")
+        answer = log.fetch(0, replicaId=2)
+        equal((answer["errorCode"], answer["logStartOffset"]), (MOVED, 0), "the answer to a follower")
 
-            os.rename(indexes + "-away", indexes)
-            wait_for(lambda: in_sync(nodes[1]) == [1, 2], "the follower to join")
-            copied = sorted(glob.glob(os.path.join(nodes[2].data, "t-0", "*.log")))
-            equal([int(os.path.basename(path)[:20]) for path in copied], [local_start], "its segments")
-            log.node = nodes[2]
-            wait_for(lambda: offsets(log.wait_for_answer(0))[:1] == [0], "a fetch from the follower")
+        os.rename(indexes + "-away", indexes)
+        wait_for(lambda: in_sync(nodes[1]) == [1, 2], "the follower to join")
+        copied = sorted(glob.glob(os.path.join(nodes[2].data, "t-0", "*.log")))
+        equal([int(os.path.basename(path)[:20]) for path in copied], [local_start], "its segments")
+        log.node = nodes[2]
+        wait_for(lambda: offsets(log.wait_for_answer(0))[:1] == [0], "a fetch from the follower")
 
-            # What it has taken from the store outlasts a restart. Apache Kafka 4.3.1 forgets the producers.
-            nodes[2].signal(15)
-            nodes[2].ended()
-            nodes[2].start()
-            nodes.complete()
-            move(nodes[1], [2])
-            log.wait_until_led()
-            equal(log.produce(repeated), 0, "the offset of the batch when it is sent again")
-            equal([log.offset(EARLIEST), log.ask(EARLIEST)["leaderEpoch"]], [0, epochs[0]], "the start and its epoch")
-            check(epochs[0] < epochs[1], f"the remote part has two epochs: {epochs}")
-            wait_for(lambda: log.ask(LATEST_TIERED)["errorCode"] == 0, "the metadata")
-            equal(log.read(committed=True), [0, 1, 2, 4, 5], "the committed records")
+        # What it has taken from the store outlasts a restart. Apache Kafka 4.3.1 forgets the producers.
+        stop(nodes[2])
+        nodes[2].start()
+        nodes.complete()
+        move(nodes[1], [2])
+        log.wait_until_led()
+        equal(log.produce(repeated), 0, "the offset of the batch when it is sent again")
+        equal([log.offset(EARLIEST), log.ask(EARLIEST)["leaderEpoch"]], [0, epochs[0]], "the start and its epoch")
+        check(epochs[0] < epochs[1], f"the remote part has two epochs: {epochs}")
+        wait_for(lambda: log.ask(LATEST_TIERED)["errorCode"] == 0, "the metadata")
+        equal(log.read(committed=True), [0, 1, 2, 4, 5], "the committed records")
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 """Reading from tiered storage: large segments, many readers, and the comparison with Apache Kafka."""
 
 import concurrent.futures
+import glob
 import json
 import os
 import struct
@@ -9,10 +10,11 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from lib import records
-from lib.broker import Broker, reference
+from lib import records, wire
+from lib.broker import Broker, free_port, reference
 from lib.case import Skip, case, check, equal, main, wait_for
-from lib.nodes import BOTH, Nodes
+from lib.nodes import BOTH
+from lib.tiering import stop
 from remote_reading import (
     EARLIEST,
     EARLIEST_LOCAL,
@@ -23,11 +25,16 @@ from remote_reading import (
     STORAGE_ERROR,
     T0,
     batches,
+    call,
+    configure,
+    counted,
     create,
+    in_sync,
     move,
     offsets,
     patch,
     tiered_broker,
+    tiered_nodes,
     write_transactions,
 )
 
@@ -36,6 +43,7 @@ import tiered_plugin  # isort: skip  pylint: disable=wrong-import-order
 SIZE = 100_000
 BATCH = len(records.batch([b"v" * SIZE]))
 PER_SEGMENT = 150  # four chunks
+FOR_REPAIR = -3  # as the id of a replica
 
 
 def write_large(log, segments):
@@ -126,43 +134,137 @@ def readers_take_turns_in_bounded_memory():
 @case(seconds=300, needs=())
 def a_new_replica_takes_no_record_that_an_unclean_election_has_lost():
     """The only segment with the offset before the leader's local start goes on with records of the former leader."""
-    with tempfile.TemporaryDirectory(prefix="ottla-store-") as store:
-        settings = {**SETTINGS, "ottla.remote.storage.url": f"file://{store}", "replica.fetch.backoff.ms": 50}
-        with Nodes(BOTH, "broker", "broker", later=2, **settings) as nodes:
-            # The metadata of the store must outlast brokers 2 and 3.
-            nodes[3].signal(15)
-            nodes[3].ended()
-            create(nodes[1], "first")[0].write(3)
-            wait_for(lambda: nodes[1].partitions("__remote_log_metadata"), "the topic of the metadata")
-            nodes[2].start()
-            nodes[3].start()
-            nodes.complete()
+    with tiered_nodes(BOTH, "broker", "broker", later=2) as nodes:
+        # The metadata of the store must outlast brokers 2 and 3.
+        stop(nodes[3])
+        create(nodes[1], "first")[0].write(3)
+        wait_for(lambda: nodes[1].partitions("__remote_log_metadata"), "the topic of the metadata")
+        nodes[2].start()
+        nodes[3].start()
+        nodes.complete()
 
-            (log,) = create(nodes[2], "t", replicas=[2, 3], unclean_leader_election_enable="true")
-            once = records.batch([b"v" * 400], producerId=7, producerEpoch=0, baseSequence=0)
-            log.write(2)
-            equal(log.produce(once), 2, "the offset of an idempotent batch")
-            nodes[3].signal(15)
-            nodes[3].ended()
-            log.write(2, key=b"lost")
-            log.wait_until_remote(4)
-            nodes[2].signal(15)
-            nodes[2].ended()
+        (log,) = create(nodes[2], "t", replicas=[2, 3], unclean_leader_election_enable="true")
+        once = records.batch([b"v" * 400], producerId=7, producerEpoch=0, baseSequence=0)
+        log.write(2)
+        equal(log.produce(once), 2, "the offset of an idempotent batch")
+        stop(nodes[3])
+        log.write(2, key=b"lost")
+        log.wait_until_remote(4)
+        stop(nodes[2])
 
-            nodes[3].start()
-            log.node = nodes[3]
-            log.wait_until_led()
-            equal(log.write(size=900, key=b"kept"), 3, "the offset of the new leader's first record")
-            log.wait_until_remote(3)
+        nodes[3].start()
+        log.node = nodes[3]
+        log.wait_until_led()
+        equal(log.write(size=900, key=b"kept"), 3, "the offset of the new leader's first record")
+        log.wait_until_remote(3)
 
-            move(nodes[1], [1])
-            log.node = nodes[1]
-            log.wait_until_led()
-            wait_for(lambda: log.ask(LATEST_TIERED)["errorCode"] == 0, "the metadata")
-            keys = [next(records.records_of(log.fetch(at)["records"]))[:2] for at in (0, 2, 3)]
-            equal(keys, [(0, None), (2, None), (3, b"kept")], "the records")
-            equal(log.produce(once), 2, "the offset of the batch when it is sent again")
-            check(nodes[1].says("starts over at offset 4") and nodes[1].says("starts over at offset 2"), "it took both ways")
+        move(nodes[1], [1])
+        log.node = nodes[1]
+        log.wait_until_led()
+        wait_for(lambda: log.ask(LATEST_TIERED)["errorCode"] == 0, "the metadata")
+        keys = [next(records.records_of(log.fetch(at)["records"]))[:2] for at in (0, 2, 3)]
+        equal(keys, [(0, None), (2, None), (3, b"kept")], "the records")
+        equal(log.produce(once), 2, "the offset of the batch when it is sent again")
+        check(nodes[1].says("starts over at offset 4") and nodes[1].says("starts over at offset 2"), "it took both ways")
+
+
+def local_bases(node, folder=None):
+    return sorted(int(os.path.basename(path)[:20]) for path in glob.glob(f"{folder or node.data}/t-0/*.log"))
+
+
+@case(seconds=180, needs=())
+def an_empty_replica_may_start_after_the_last_copy():
+    http = f"127.0.0.1:{free_port()}"
+    listeners = (f"HTTP://127.0.0.1:{free_port()}", f"HTTP://{http}")
+    with tiered_nodes(BOTH, "broker", follower_fetch_last_tiered_offset_enable="true", ottla_http_listeners=listeners) as nodes:
+        (log,) = create(nodes[1], "t", local_retention_bytes=2000)
+        log.write(11)
+        log.wait_until_remote(6)
+        wait_for(lambda: log.offset(PENDING_UPLOAD) == 10, "all closed segments to be copied", 60)
+
+        move(nodes[1], [1, 2])
+        wait_for(lambda: in_sync(nodes[1]) == [1, 2], "the follower to join", 60)
+        equal((local_bases(nodes[1]), local_bases(nodes[2])), ([6, 8, 10], [10]), "the segments of leader and follower")
+        attempts, errors = (counted(http, f"buildremotelogauxstate{name}") for name in ("requests", "errors"))
+        equal(attempts - errors, 1, "the times that it has started over")
+
+
+@case(seconds=180, needs=())
+def a_replica_that_was_away_starts_over():
+    with tiered_nodes(BOTH, "broker") as nodes:
+        (log,) = create(nodes[1], "t", replicas=[1, 2])
+        log.write(3)
+        log.wait_until_remote(2)
+        stop(nodes[2])
+
+        # The log start passes the follower's end, and the local start passes that.
+        log.write(10)
+        log.wait_until_remote(12)
+        asked = [{"name": "t", "partitions": [{"partitionIndex": 0, "offset": 5}]}]
+        equal(wire.errors_in(call(nodes[1], "DeleteRecords", 2, topics=asked, timeoutMs=30000)), {0}, "DeleteRecords")
+
+        nodes[2].start()
+        nodes.complete()
+        wait_for(lambda: in_sync(nodes[1]) == [1, 2], "the follower to join", 60)
+        move(nodes[1], [2])
+        log.node = nodes[2]
+        log.wait_until_led().wait_until_remote(12)
+        equal((log.offset(EARLIEST), local_bases(nodes[2])), (5, [12]), "its log start and its segments")
+        equal(log.read(5), list(range(5, 13)), "the records")
+
+
+@case(seconds=180, needs=())
+def a_repair_is_served_from_the_store():
+    """Only the other replica's store has the records, and it must not tell the damaged one that they are gone."""
+    with tiered_broker() as broker:
+        (log,) = create(broker, "t")
+        log.write(5)
+        log.wait_until_remote(4)
+
+        gone = log.object(broker.store, 2, "log")
+        os.rename(gone, gone + "-away")
+        for offset, wanted in ((2, (STORAGE_ERROR, [])), (0, (0, [0, 1]))):
+
+            def is_answered(offset=offset, wanted=wanted):
+                answer = log.fetch(offset, replicaId=FOR_REPAIR, maxWaitMs=0, minBytes=0)
+                got = (answer["errorCode"], offsets(answer))
+                check(got in (wanted, (STORAGE_ERROR, [])), f"the answer at offset {offset} is {got}")
+                return got == wanted
+
+            wait_for(is_answered, f"the answer at offset {offset}")
+
+        configure(broker, 4, "", remote_log_manager_fetch_max_bytes_per_second=1)
+        wait_for(lambda: not log.fetch(0, maxWaitMs=0)["records"], "the quota to be used up")
+        equal(log.fetch(0, replicaId=FOR_REPAIR, maxWaitMs=0)["errorCode"], STORAGE_ERROR, "the answer beyond the quota")
+
+
+@case(seconds=180, needs=())
+def remote_records_outlast_a_move_to_another_disk():
+    with tempfile.TemporaryDirectory(prefix="ottla-disks-") as disks:
+        folders = [os.path.join(disks, name) for name in "ab"]
+        with tiered_broker(log_dirs=",".join(folders)) as broker:
+            (log,) = create(broker, "t")
+            committed, local_start = write_transactions(log)
+            log.wait_until_remote(local_start)
+
+            (other,) = (folder for folder in folders if not local_bases(broker, folder))
+            asked = [{"path": other, "topics": [{"name": "t", "partitions": [0]}]}]
+            equal(wire.errors_in(call(broker, "AlterReplicaLogDirs", 2, dirs=asked)), {0}, "the errors of a move")
+            wait_for(lambda: local_bases(broker, other), "the move", 60)
+            equal((log.wait_until_led().offset(EARLIEST), log.read(committed=True)), (0, committed), "the start and the records")
+
+
+# ---- with Apache Kafka ----
+
+# At the pace of the other cases its tasks would keep a processor busy.
+KAFKAS_PACE = {"remote.log.manager.task.interval.ms": 200, "log.retention.check.interval.ms": 200, "remote.fetch.max.wait.ms": 30000}
+
+
+def kafka_settings(store):
+    try:
+        return {**tiered_plugin.settings(store), **KAFKAS_PACE}
+    except reference.Unavailable as e:
+        raise Skip(str(e)) from None
 
 
 def answers(log):
@@ -189,12 +291,7 @@ def kafka_answers_alike_and_takes_the_store_back():
         expected = answers(log)
 
     with tempfile.TemporaryDirectory(prefix="ottla-store-") as store:
-        try:
-            plugin = tiered_plugin.settings(store)
-        except reference.Unavailable as e:
-            raise Skip(str(e)) from None
-        paced = {"remote.log.manager.task.interval.ms": 200, "log.retention.check.interval.ms": 200, "remote.fetch.max.wait.ms": 30000}
-        with Broker("kafka", extra={**SETTINGS, **plugin, **paced, "ottla.remote.storage.url": f"file://{store}"}) as broker:
+        with Broker("kafka", extra={**SETTINGS, **kafka_settings(store), "ottla.remote.storage.url": f"file://{store}"}) as broker:
 
             def switch(kind):
                 check(broker.stop(), broker.log_tail)
@@ -221,6 +318,28 @@ def kafka_answers_alike_and_takes_the_store_back():
             switch("kafka")
             log.wait_until_remote(expected[EARLIEST_LOCAL][1])
             equal(answers(log), expected, "Kafka's answers from what ottla has added")
+
+
+@case(seconds=600, needs=("java",))
+def replicas_of_both_kinds_start_over_after_each_others_segments():
+    with tiered_nodes(BOTH, "broker", "broker", kafka=2, later=2, more=kafka_settings) as nodes:
+        (log,) = create(nodes[1], "t")
+        committed, local_start = write_transactions(log)
+        log.wait_until_remote(local_start)
+        nodes[2].start()
+        nodes.complete(180)
+
+        for node in (nodes[2], nodes[3]):
+            move(nodes[1], [node.id])
+            log.node = node
+            log.wait_until_led().wait_until_remote(local_start)
+            check(local_bases(node)[0] >= local_start, f"node {node.id} has copied remote records: {local_bases(node)}")
+            equal(log.read(committed=True), committed, f"the committed records at node {node.id}")
+
+            log.write(producer=10 + node.id)
+            committed += [log.write(size=900), local_start := log.write()]
+            log.end(10 + node.id, False)
+            log.wait_until_remote(local_start)
 
 
 if __name__ == "__main__":

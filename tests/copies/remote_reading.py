@@ -4,13 +4,15 @@ import contextlib
 import glob
 import os
 import tempfile
+import urllib.request
 
 from lib import records, wire
-from lib.broker import Broker
+from lib.broker import Broker, free_port
 from lib.case import check, equal, wait_for
+from lib.nodes import Nodes
 
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = range(-1, -7, -1)
-OUT_OF_RANGE, TIMED_OUT, STORAGE_ERROR, MOVED = 1, 7, 56, 109
+OUT_OF_RANGE, NOT_LEADER, TIMED_OUT, STORAGE_ERROR, MOVED = 1, 6, 7, 56, 109
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 T0 = 1_700_000_000_000
 
@@ -36,17 +38,37 @@ TIERED = {"remote.storage.enable": "true", "retention.ms": -1, "local.retention.
 
 @contextlib.contextmanager
 def tiered_broker(**settings):
-    """A running broker, whose `store` is a folder. Settings have _ for a dot."""
+    """A running broker. Its `store` is a folder, unless the settings name another; they have _ for a dot."""
     with tempfile.TemporaryDirectory(prefix="ottla-store-") as store:
-        own = {key.replace("_", "."): value for key, value in settings.items()}
-        with Broker("ottla", extra={**SETTINGS, "ottla.remote.storage.url": f"file://{store}", **own}) as broker:
-            broker.store = store
+        http = f"127.0.0.1:{free_port()}"
+        own = {"ottla.remote.storage.url": f"file://{store}", "ottla.http.listeners": f"HTTP://{http}"}
+        own.update((key.replace("_", "."), value) for key, value in settings.items())
+        with Broker("ottla", extra={**SETTINGS, **own}) as broker:
+            broker.store, broker.http = store, http
             try:
                 yield broker.start()
             except Exception:
                 print(broker.log_tail())
                 raise
             check(broker.stop(), lambda: f"the broker did not stop cleanly:\n{broker.log_tail()}")
+
+
+@contextlib.contextmanager
+def tiered_nodes(*roles, more=lambda store: {}, **options):
+    """Running nodes with one folder, their `store`. more: gives further settings for that folder."""
+    with tempfile.TemporaryDirectory(prefix="ottla-store-") as store:
+        own = {"ottla.remote.storage.url": f"file://{store}", "replica.fetch.backoff.ms": 50, **more(store)}
+        with Nodes(*roles, **{**SETTINGS, **own}, **options) as nodes:
+            nodes.store = store
+            yield nodes
+
+
+def counted(http, name, topic="t"):
+    """A counter of BrokerTopicMetrics."""
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{http}/metrics") as answer:
+        lines = answer.read().decode().splitlines()
+    wanted = f"kafka_server_brokertopicmetrics_{name}"
+    return sum(int(line.split()[-1]) for line in lines if line.startswith(wanted) and f'topic="{topic}"' in line)
 
 
 def call(node, name, version, **fields):
@@ -83,6 +105,10 @@ def move(node, replicas):
     equal(wire.errors_in(answer), {0}, "the errors of a reassignment")
 
 
+def in_sync(node):
+    return sorted(node.partitions("t")[0]["isrNodes"])
+
+
 def fetch(node, positions, limit=1 << 20, version=12, **fields):
     """positions: {log: offset}. Returns the answers for them, in that order."""
     topics = [
@@ -111,7 +137,12 @@ class Log:
         self.sequences = {}
 
     def wait_until_led(self):
-        wait_for(lambda: self.ask(LATEST)["errorCode"] == 0, f"a leader of {self.topic}", 60)
+        def leads():
+            with contextlib.suppress(ConnectionError):  # the node is starting
+                return self.ask(LATEST)["errorCode"] == 0
+            return False
+
+        wait_for(leads, f"a leader of {self.topic}", 120)
         return self
 
     def produce(self, batch, transactional=False):
@@ -186,6 +217,29 @@ class Log:
                     got += [offset for offset, *_ in records.records_of(raw) if offset >= at]
                 at = last + 1
         return got
+
+    def share(self, group, count):
+        """The offsets that a new share group acquires, until they are so many."""
+        member, got = {"groupId": group, "memberId": "m" * 22}, set()
+        topics = [{"topicId": self.topic_id, "partitions": [{"partitionIndex": self.index}]}]
+        limits = {"maxWaitMs": 50, "minBytes": 1, "maxBytes": 1 << 20, "maxRecords": 100, "batchSize": 100}
+
+        def has_all():
+            call(self.node, "FindCoordinator", 6, keyType=0, coordinatorKeys=[group])
+            call(self.node, "ShareGroupHeartbeat", 1, **member, memberEpoch=0, subscribedTopicNames=[self.topic])
+            with wire.Connection(self.node.bootstrap) as connection:
+                for epoch in range(20):
+                    answer = connection.call("ShareFetch", 1, **member, shareSessionEpoch=epoch, topics=topics, **limits)
+                    for part in (p for t in answer["responses"] for p in t["partitions"]):
+                        taken = [range(r["firstOffset"], r["lastOffset"] + 1) for r in part["acquiredRecords"]]
+                        data = (raw for header, raw in batches(part) if not header["attributes"] & CONTROL)
+                        got.update(o for raw in data for o, *_ in records.records_of(raw) if any(o in r for r in taken))
+                    if len(got) >= count:
+                        return True
+            return False
+
+        wait_for(has_all, f"a share group to get {count} records", 60)
+        return sorted(got)
 
     def object(self, store, base, suffix):
         (path,) = glob.glob(os.path.join(store, f"{self.topic}-*", str(self.index), f"{base:020}-*.{suffix}"))

@@ -50,6 +50,7 @@ enum {
     /* in which followers identify themselves: server/partitions/follower_fetch */
     FIRST_VERSION_OF_FOLLOWERS = 15,
     LAST_VERSION_WITHOUT_STORAGE_ERROR = 5,
+    REMOTE_ERROR_MS = 200, /* before a fetch is told that remote storage has failed */
     READ_UNCOMMITTED = 0,
     READ_COMMITTED = 1,
     CONSUMER = -1,
@@ -336,13 +337,14 @@ static bool has_enough(const struct fetch *f) {
     if (read->at_once) return true;
     if (read->bytes > read->remote.bytes) return read->bytes >= f->min_bytes;
     if (read->remote.bytes) return !read->remote.soon;
-    return !read->remote.missing && f->min_bytes <= 0;
+    return !read->remote.pending && !read->remote.failed && f->min_bytes <= 0;
 }
 
 /* While there are no local records to send, a load from the store is waited for remote.fetch.max.wait.ms, even
- * if the client has allowed less (KIP-1018). */
+ * if the client has allowed less (KIP-1018). An error of the store is sent after a short pause. */
 static int64_t wait_until(const struct fetch *f) {
     const struct fetch_read *read = &f->read;
+    if (read->remote.failed && f->began + REMOTE_ERROR_MS < f->deadline) return f->began + REMOTE_ERROR_MS;
     if (!read->remote.pending || read->bytes > read->remote.bytes) return f->deadline;
 
     int64_t until = f->began + remote_fetch_wait_ms(f->request->node->partitions->remote);

@@ -123,7 +123,7 @@ static int16_t read_remote(struct fetch_read *f, struct fetched *p, uint32_t lim
 
     p->remote = true;
     f->remote.bytes += p->slice.len;
-    f->remote.missing |= result != 0;
+    f->remote.failed |= result < 0;
     f->remote.pending |= result > 0;
     f->remote.soon |= result == REMOTE_SOON;
 
@@ -225,7 +225,7 @@ static void read_part(struct fetch_read *f, struct fetched *p, int64_t *left, bo
         f->failed = true;
     }
 
-    /* An error of the store waits with the fetch. Clients ask again without a pause, and would spin. */
+    /* An error of the store waits a little. Clients ask again without a pause, and would spin. */
     if ((p->error && !p->remote) || p->diverging_epoch >= 0 || p->preferred >= 0 || p->slice.segment_ends)
         f->at_once = true;
 

@@ -56,7 +56,7 @@ struct fetch_read {
     int64_t bytes;
     struct fetch_remote {
         int64_t bytes;      /* of `bytes` */
-        bool missing;       /* records are being loaded, or cannot be read */
+        bool failed;        /* records cannot be read */
         bool pending, soon; /* REMOTE_PENDING or REMOTE_SOON; the second */
     } remote;
     const struct logdir *cold; /* something has to come from the disk, first in this directory */
