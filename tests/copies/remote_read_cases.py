@@ -164,7 +164,8 @@ def damage_is_an_error_that_clients_retry():
             f.truncate()
             json.dump(manifest, f)
 
-        for offset, what in {0: "is missing", 3: "has a wrong CRC", 4: "has a wrong offset", 6: "has a wrong epoch", 9: "is cut", 10: "is compressed"}.items():
+        harm = {0: "is missing", 3: "has a wrong CRC", 4: "has a wrong offset", 6: "has a wrong epoch", 9: "is cut", 10: "is compressed"}
+        for offset, what in harm.items():
             answer = log.wait_for_answer(offset, limit=2000)
             equal((answer["errorCode"], offsets(answer)), (STORAGE_ERROR, []), f"the answer if the object {what}")
             equal(log.ask(T0 + offset)["errorCode"], STORAGE_ERROR, f"a search if the object {what}")

@@ -121,15 +121,15 @@ def each_object_is_read_once_and_ahead():
         log.write(size=900)
         log.wait_until_remote(log.write(size=900))
         segments = sorted(name for name in mock.objects if name.endswith(".log"))
+        mock.calls.clear()
 
         # KAFKA-16780: of the later segments, only the one with the marker is asked for aborted transactions.
         answer = log.fetch(0, isolationLevel=1, limit=1)
         equal([(t["producerId"], t["firstOffset"]) for t in answer["abortedTransactions"]], [(1, 0)], "the aborted transactions")
         equal([len(gets(mock, suffix)) for suffix in (".log", ".indexes", ".rsm-manifest")], [1, 1, 2], "the requests")
 
-        for offset in (0, 2, 4):
-            log.fetch(offset)
-        wait_for(lambda: segments[3] in gets(mock), "a segment to be read before it is asked for")
+        log.fetch(0)
+        wait_for(lambda: log.fetch(2) and segments[6] in gets(mock), "segments to be read before they are asked for")
         for _ in range(2):
             equal(log.read(committed=True), [*range(1, 40), 41, 42], "the committed records")
         equal(sorted(gets(mock, ".log")), segments, "the segments that were read")
@@ -154,8 +154,8 @@ def tools_wait_for_a_slow_store():
         def fetches():
             return counted(broker.http, "totalfetchrequests")
 
-        # Each has had more empty answers than it would take for damage.
         def outlasts(start):
+            """Starts a tool on an empty cache. The store hangs until it has had more empty answers than damage causes."""
             broker.stop()
             broker.start()
             log.wait_until_led().wait_until_remote(6)
@@ -182,8 +182,8 @@ def tools_wait_for_a_slow_store():
 
             equal(list(map(tuple, outlasts(lambda: pool.submit(select)).result())), [("7", "21")], "the result of SQL")
             *found, end = outlasts(lambda: pool.submit(web.messages, "t", **{"from": "start"})).result()
-            equal([line["offset"] for line in found], list(range(7)), f"the console's records, which end with {end}")
-            equal([line["offset"] for line in web.messages("t", key="odd")[:-1]], [5, 3, 1], "its search for a key")
+            equal([int(line["offset"]) for line in found], list(range(7)), f"the console's records, which end with {end}")
+            equal([int(line["offset"]) for line in web.messages("t", key="odd")[:-1]], [5, 3, 1], "its search for a key")
 
         configure(broker, 32, "g", share_auto_offset_reset="by_duration:P36500D")
         equal(log.share("g", 7), list(range(7)), "what a share group gets that starts at a time")

@@ -131,14 +131,18 @@ def readers_take_turns_in_bounded_memory():
         check(most - before < 400 << 20, f"reading 512 MB took {most - before >> 20} MiB of memory")
 
 
+def keep_metadata_at(node):
+    """While it is the only broker, so that the metadata of the store outlasts the others."""
+    create(node, "first")[0].write(3)
+    wait_for(lambda: node.partitions("__remote_log_metadata"), "the topic of the metadata")
+
+
 @case(seconds=300, needs=())
 def a_new_replica_takes_no_record_that_an_unclean_election_has_lost():
     """The only segment with the offset before the leader's local start goes on with records of the former leader."""
     with tiered_nodes(BOTH, "broker", "broker", later=2) as nodes:
-        # The metadata of the store must outlast brokers 2 and 3.
         stop(nodes[3])
-        create(nodes[1], "first")[0].write(3)
-        wait_for(lambda: nodes[1].partitions("__remote_log_metadata"), "the topic of the metadata")
+        keep_metadata_at(nodes[1])
         nodes[2].start()
         nodes[3].start()
         nodes.complete()
@@ -191,7 +195,10 @@ def an_empty_replica_may_start_after_the_last_copy():
 
 @case(seconds=180, needs=())
 def a_replica_that_was_away_starts_over():
-    with tiered_nodes(BOTH, "broker") as nodes:
+    with tiered_nodes(BOTH, "broker", later=2) as nodes:
+        keep_metadata_at(nodes[1])
+        nodes[2].start()
+        nodes.complete()
         (log,) = create(nodes[1], "t", replicas=[1, 2])
         log.write(3)
         log.wait_until_remote(2)
@@ -215,7 +222,7 @@ def a_replica_that_was_away_starts_over():
 
 @case(seconds=180, needs=())
 def a_repair_is_served_from_the_store():
-    """Only the other replica's store has the records, and it must not tell the damaged one that they are gone."""
+    """A replica that is told that another has no copy would give the records up."""
     with tiered_broker() as broker:
         (log,) = create(broker, "t")
         log.write(5)
@@ -324,22 +331,26 @@ def kafka_answers_alike_and_takes_the_store_back():
 def replicas_of_both_kinds_start_over_after_each_others_segments():
     with tiered_nodes(BOTH, "broker", "broker", kafka=2, later=2, more=kafka_settings) as nodes:
         (log,) = create(nodes[1], "t")
-        committed, local_start = write_transactions(log)
-        log.wait_until_remote(local_start)
-        nodes[2].start()
-        nodes.complete(180)
+        committed, _ = write_transactions(log)
 
-        for node in (nodes[2], nodes[3]):
+        def hand_over(node, local_start):
+            log.wait_until_remote(local_start)
             move(nodes[1], [node.id])
             log.node = node
             log.wait_until_led().wait_until_remote(local_start)
             check(local_bases(node)[0] >= local_start, f"node {node.id} has copied remote records: {local_bases(node)}")
             equal(log.read(committed=True), committed, f"the committed records at node {node.id}")
 
-            log.write(producer=10 + node.id)
-            committed += [log.write(size=900), local_start := log.write()]
-            log.end(10 + node.id, False)
-            log.wait_until_remote(local_start)
+        # No transaction is open at the local start: Apache Kafka 4.3.1 would forget it, and show its aborted records.
+        committed += [log.write(size=900), log.write()]
+        nodes[2].start()
+        nodes.complete(180)
+        hand_over(nodes[2], committed[-1])
+
+        log.write(producer=5)
+        committed += [log.write(size=900), log.write()]
+        log.end(5, False)
+        hand_over(nodes[3], committed[-1])
 
 
 if __name__ == "__main__":

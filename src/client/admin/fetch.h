@@ -36,7 +36,8 @@ struct admin_fetch {
 };
 
 /* One Fetch, or two if the records wait for a repair or for remote storage. 0, or Kafka's error code; a node
- * that does not answer is KERR_NETWORK_EXCEPTION, and remote storage that has not is KERR_REQUEST_TIMED_OUT. */
+ * that does not answer is KERR_NETWORK_EXCEPTION, and remote storage that has not is
+ * KERR_REQUEST_TIMED_OUT. */
 int16_t admin_fetch(struct admin *a, struct admin_fetch *f);
 /* For callers that fetch by themselves: reads a partition's answer, and sets `next` and the damage. `each`
  * may lower `to`; `next` may then lie beyond it. */

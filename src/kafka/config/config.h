@@ -84,7 +84,7 @@ int config_check_dynamic(const struct config *c, bool per_broker, const struct c
  * surrounding words are the reference's, which nests one exception as the value of another. */
 int config_refuse_change(struct strbuf *error, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Can ottla do what this configuration relies on? Returns 0, or OE_UNSUPPORTED with one line in *error: a
- * node must not start with a setting that it cannot honour, such as tiered storage. */
+ * node must not start with a setting that it cannot honour. */
 int config_check_served(const struct config *c, struct strbuf *error);
 
 struct config *config_ref(const struct config *c);

@@ -132,7 +132,8 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
 /* The leader's log start and end are known. */
 void follow_reset(struct follow *f);
 void follow_timer(struct timer *t);
-/* Cancels everything that it waits for. true: the mail of a flush or a load is still to come, and frees it. */
+/* Cancels everything that it waits for. true: the mail of a flush or a load is still to come, and frees
+ * it. */
 bool follow_end(struct follow *f);
 /* It fetches again after a pause, which grows with each failure. */
 void follow_back_off(struct follow *f);

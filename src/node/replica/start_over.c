@@ -1,20 +1,21 @@
-/* A follower whose next offset the leader has only in remote storage (OFFSET_MOVED_TO_TIERED_STORAGE, KIP-405).
- * It does not copy those records. It throws its log away, and begins an empty one after a remote segment:
+/* A follower whose next offset the leader has only in remote storage (OFFSET_MOVED_TO_TIERED_STORAGE,
+ * KIP-405). It does not copy those records. It throws its log away, and begins an empty one after a remote
+ * segment:
  *
  *   FOLLOW_RESETS      the leader says where its log starts, and from where on to copy: its local start, or
  *                      the first offset that is not in the store
- *   FOLLOW_ASKS_EPOCH  it says which epoch has the offset before that. Only both together name a record: after
- *                      an unclean election the store has several segments with that offset.
+ *   FOLLOW_ASKS_EPOCH  it says which epoch has the offset before that. Only both together name a record:
+ *                      after an unclean election the store has several segments with that offset.
  *   FOLLOW_LOADS       a thread of the remote reader gets the leader epochs and the producers from the
  *                      segment with that record, and replaces the log
  *
  * The segment may go on beyond that offset, because each leader rolls its own. Usually those records are the
- * leader's too, and need not be copied. After an unclean election they may not be: then the next fetch finds the
- * divergence, the log is cut, and the follower is sent to the same segment again. This time it starts over
- * before that segment, and takes the records up to the offset from the store.
+ * leader's too, and need not be copied. After an unclean election they may not be: then the next fetch finds
+ * the divergence, the log is cut, and the follower is sent to the same segment again. This time it starts
+ * over before that segment, and takes the records up to the offset from the store.
  *
- * After any failure the follower fetches again, and begins anew. Until it succeeds the leader does not count
- * its fetches, so it cannot join the ISR with a gap. Reference: TierStateMachine. */
+ * After any failure the follower fetches again, and so repeats these steps. Until it succeeds the leader does
+ * not count its fetches, so it cannot join the ISR with a gap. Reference: TierStateMachine. */
 #include <stdatomic.h>
 #include <stdlib.h>
 

@@ -140,15 +140,15 @@ struct item_order order_of_chunk(const struct item *layout, int number);
 /* After load_item, whatever it returned. */
 void item_free_contents(struct item *item);
 int load_item(struct object_store *store, struct item *item, struct strbuf *error);
-/* What a follower needs to go on after the segment. Both are files in memory, or NULL; the caller has them even
- * after an error. */
+/* What a follower needs to go on after the segment. Both are files in memory, or NULL; the caller has them
+ * even after an error. */
 int load_follower_state(struct object_store *store, const struct remote_found *segment, struct file **epochs,
                         struct file **producers, struct strbuf *error);
 
 /* ---- read.c; with the log's lock held. Results as in reader.h. ---- */
 
-/* Finds the first batch of the segment whose last offset is at least this. *chunk NULL: it has none. Otherwise
- * release that. */
+/* Finds the first batch of the segment whose last offset is at least this. *chunk NULL: it has none.
+ * Otherwise release that. */
 int find_batch(struct replica *p, const struct stored *segment, int64_t offset, enum urgency urgency,
                struct item **chunk, uint32_t *position);
 /* The segment's time or transaction index. *index NULL: it has none. */

@@ -2,7 +2,7 @@
  *
  *   offsets       relative last offset of a batch 4 | its position 4
  *   times         timestamp 8 | relative offset 4
- *   transactions  version 2 | producer id 8 | first offset 8 | offset of the marker 8 | last stable offset 8 */
+ *   transactions  version 2 | producer id 8 | first offset 8 | the marker's offset 8 | last stable offset 8 */
 #include "node/replica/remote/chunk.h"
 
 #include "base/search.h"
@@ -73,8 +73,8 @@ bool chunk_scan_add(struct chunk_scan *scan, const struct segment_bounds *segmen
 
 /* ---- their batches ---- */
 
-/* Gaps between offsets are legal: compaction leaves them. But a base offset that was damaged upwards looks the
- * same, until the batch after it overlaps. */
+/* Gaps between offsets are legal: compaction leaves them. But a base offset that was damaged upwards looks
+ * the same, until the batch after it overlaps. */
 static bool overlaps_next(const uint8_t *batch, int64_t size, size_t left) {
     return left >= (size_t)size + sizeof(int64_t) &&
            batch_base_offset(batch + size) <= batch_last_offset(batch);

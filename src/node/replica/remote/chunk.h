@@ -64,8 +64,8 @@ struct chunk {
     VEC(struct chunk_mark) marks;
 };
 
-/* Verifies the len bytes at `start`: checksums, and offsets and epochs, which no checksum covers. `more` bytes
- * of the next chunk follow them. Free the marks afterwards. */
+/* Verifies the len bytes at `start`: checksums, and offsets and epochs, which no checksum covers. `more`
+ * bytes of the next chunk follow them. Free the marks afterwards. */
 void chunk_verify(struct chunk *chunk, const struct segment_bounds *segment, const struct chunk_start *start,
                   const uint8_t *bytes, uint32_t len, uint32_t more);
 /* The position of the first batch whose last offset is at least this; chunk->good if there is none. */

@@ -1,5 +1,5 @@
-/* The remote reader's requests to the store. They block, on the reader's threads, and touch only the item that
- * is being loaded.
+/* The remote reader's requests to the store. They block, on the reader's threads, and touch only the item
+ * that is being loaded.
  *
  * A segment of one chunk costs two requests: the manifest, which says whether the objects are plain, and the
  * records. A larger one also needs its offset index, of which only the starts of the chunks are kept. */

@@ -158,9 +158,21 @@ static void order_chunks(struct replica *p, const struct stored *segment, int64_
     cache_release(p, layout, ITEM_UNTOUCHED);
 }
 
+/* Has the reader come to something that was ordered ahead of it? Of the next segment, that may be only the
+ * layout, without which no chunk can be ordered. */
+static bool reads_on(struct replica *p, const struct stored *segment, const struct item *chunk) {
+    struct item *layout;
+    if (chunk->read_ahead) return true;
+    if (chunk->order.start.position || find_layout(p, segment, NEEDED_LATER, &layout)) return false;
+
+    bool expected = layout->read_ahead;
+    cache_release(p, layout, ITEM_UNTOUCHED);
+    return expected;
+}
+
 static void read_ahead(struct replica *p, const struct stored *first, const struct item *chunk,
                        int64_t offset) {
-    int count = chunk->read_ahead ? AHEAD_CHUNKS : 1;
+    int count = reads_on(p, first, chunk) ? AHEAD_CHUNKS : 1;
     order_chunks(p, first, offset, chunk->order.start.position, &count);
 
     struct stored segment;

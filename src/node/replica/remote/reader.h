@@ -74,9 +74,9 @@ int remote_max_timestamp(struct replica *p, struct codec *codec, struct log_posi
 /* The last offset that is in the store, or -1. 0, or OE_IO while the metadata is not loaded. */
 int remote_last_offset(struct replica *p, int64_t *offset);
 
-/* For figures about lag: the slice of the one batch at this offset, if it is in the cache. Otherwise the slice
- * is empty, the batch is loaded if the threads are not busy, and *latest is the largest timestamp of its
- * segment, or -1. */
+/* For figures about lag: the slice of the one batch at this offset, if it is in the cache. Otherwise the
+ * slice is empty, the batch is loaded if the threads are not busy, and *latest is the largest timestamp of
+ * its segment, or -1. */
 void remote_peek(struct replica *p, int64_t offset, struct log_slice *slice, int64_t *latest);
 
 #endif

@@ -340,8 +340,8 @@ static bool has_enough(const struct fetch *f) {
     return !read->remote.pending && !read->remote.failed && f->min_bytes <= 0;
 }
 
-/* While there are no local records to send, a load from the store is waited for remote.fetch.max.wait.ms, even
- * if the client has allowed less (KIP-1018). An error of the store is sent after a short pause. */
+/* While there are no local records to send, a load from the store is waited for remote.fetch.max.wait.ms,
+ * even if the client has allowed less (KIP-1018). An error of the store is sent after a short pause. */
 static int64_t wait_until(const struct fetch *f) {
     const struct fetch_read *read = &f->read;
     if (read->remote.failed && f->began + REMOTE_ERROR_MS < f->deadline) return f->began + REMOTE_ERROR_MS;
