@@ -10,7 +10,7 @@ import sys
 import threading
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from lib import bound, records, s3
+from lib import bound, records, s3, wire
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.sql import Sql
@@ -18,13 +18,18 @@ from remote_reading import (
     EARLIEST,
     LATEST,
     MAX_TIMESTAMP,
+    NOT_LEADER,
+    OUT_OF_RANGE,
     STORAGE_ERROR,
     T0,
     TIMED_OUT,
+    UNKNOWN_TOPIC,
+    call,
     configure,
     counted,
     create,
     fetch,
+    measured,
     offsets,
     tiered_broker,
     write_transactions,
@@ -54,7 +59,7 @@ def hanging(mock):
 
 
 def gets(mock, suffix=""):
-    return [call.name for call in mock.calls if call.action == "get" and call.name.endswith(suffix)]
+    return [asked.name for asked in mock.calls if asked.action == "get" and asked.name.endswith(suffix)]
 
 
 @case(seconds=180, needs=())
@@ -84,6 +89,28 @@ def a_store_that_hangs_holds_up_nothing():
             wait_for(lambda: len(gets(mock)) > asked, "a request to the store")
             check(broker.stop(), broker.log_tail)
         broker.start()
+
+
+@case(seconds=180, needs=())
+def those_who_wait_hear_that_the_records_are_deleted():
+    with s3.S3Mock() as mock, broker_on(mock.url) as broker, concurrent.futures.ThreadPoolExecutor() as pool:
+        logs = create(broker, "t", 2)
+        for log in logs:
+            log.write(5)
+            log.wait_until_remote(4)
+
+        with hanging(mock):
+            asked = len(gets(mock))
+            reads = [pool.submit(log.fetch, 0, maxWaitMs=3600_000) for log in logs]
+            search = pool.submit(logs[1].ask, T0, timeoutMs=3600_000)
+            wait_for(lambda: len(gets(mock)) >= asked + 2, "the requests to the store")
+
+            below = [{"name": "t", "partitions": [{"partitionIndex": 0, "offset": 3}]}]
+            equal(wire.errors_in(call(broker, "DeleteRecords", 2, topics=below, timeoutMs=30000)), {0}, "DeleteRecords")
+            equal(reads[0].result()["errorCode"], OUT_OF_RANGE, "the answer after DeleteRecords")
+
+            equal(wire.errors_in(call(broker, "DeleteTopics", 5, topicNames=["t"], timeoutMs=30000)), {0}, "DeleteTopics")
+            check({reads[1].result()["errorCode"], search.result()["errorCode"]} <= {UNKNOWN_TOPIC, NOT_LEADER}, "the answers after that")
 
 
 @case(seconds=300, needs=())
@@ -151,17 +178,20 @@ def tools_wait_for_a_slow_store():
             log.produce(records.batch([(b"odd" if n % 2 else b"even", json.dumps({"n": n, "text": "v" * 380}).encode(), ())], now=T0 + n))
         log.wait_until_remote(6)
 
-        def fetches():
-            return counted(broker.http, "totalfetchrequests")
+        def has_fetched_again():
+            return counted(broker.http, "totalfetchrequests") >= 4  # two empty answers would mean damage on a disk
 
-        def outlasts(start):
-            """Starts a tool on an empty cache. The store hangs until it has had more empty answers than damage causes."""
+        def has_searched_in_vain():
+            return measured(broker.http, "kafka_network_requestmetrics_errors", 'error="REQUEST_TIMED_OUT"')
+
+        def outlasts(start, has_waited=has_fetched_again):
+            """Starts a tool on an empty cache, and lets the store hang for a while."""
             broker.stop()
             broker.start()
             log.wait_until_led().wait_until_remote(6)
             with hanging(mock):
                 result = start()
-                wait_for(lambda: fetches() >= 4, "the tool to ask again", 60)
+                wait_for(has_waited, "the tool to be kept waiting", 60)
             return result
 
         def started(*words):
@@ -183,6 +213,9 @@ def tools_wait_for_a_slow_store():
             equal(list(map(tuple, outlasts(lambda: pool.submit(select)).result())), [("7", "21")], "the result of SQL")
             *found, end = outlasts(lambda: pool.submit(web.messages, "t", **{"from": "start"})).result()
             equal([int(line["offset"]) for line in found], list(range(7)), f"the console's records, which end with {end}")
+            since = {"from": "2023-11-14T22:13:20.003Z"}  # T0 + 3
+            *found, end = outlasts(lambda: pool.submit(web.messages, "t", **since), has_searched_in_vain).result()
+            equal([int(line["offset"]) for line in found], [3, 4, 5, 6], f"those from a time on, which end with {end}")
             equal([int(line["offset"]) for line in web.messages("t", key="odd")[:-1]], [5, 3, 1], "its search for a key")
 
         configure(broker, 32, "g", share_auto_offset_reset="by_duration:P36500D")

@@ -5,6 +5,7 @@ import concurrent.futures
 import glob
 import json
 import os
+import shutil
 import struct
 import sys
 import tempfile
@@ -29,6 +30,7 @@ from remote_reading import (
     configure,
     counted,
     create,
+    fetch,
     in_sync,
     move,
     offsets,
@@ -259,6 +261,43 @@ def remote_records_outlast_a_move_to_another_disk():
             equal(wire.errors_in(call(broker, "AlterReplicaLogDirs", 2, dirs=asked)), {0}, "the errors of a move")
             wait_for(lambda: local_bases(broker, other), "the move", 60)
             equal((log.wait_until_led().offset(EARLIEST), log.read(committed=True)), (0, committed), "the start and the records")
+
+
+@case(seconds=600, needs=())
+def readers_see_one_history_while_brokers_are_killed():
+    """Transactions go on, segments leave the disks, and each broker in turn is killed and loses its replica."""
+    quick = {"broker.session.timeout.ms": 3000, "broker.heartbeat.interval.ms": 300}
+    quick["rlmm.config.remote.log.metadata.topic.replication.factor"] = 3
+    with tiered_nodes(BOTH, BOTH, BOTH, more=lambda _: quick) as nodes:
+        (log,) = create(nodes[1], "t", replicas=[1, 2, 3])
+        committed = []
+
+        for turn in range(6):
+            log.write(producer=turn)
+            committed += [log.write(size=300 + 100 * n) for n in range(6)]
+            log.end(turn, False)
+            log.wait_until_remote(committed[-1])
+
+            # Another transaction is open while the replica starts over.
+            victim = log.node
+            log.write(producer=100 + turn)
+            victim.kill()
+            shutil.rmtree(os.path.join(victim.data, "t-0"))
+            log.node = wait_for(lambda: next((n for n in nodes.all if n.alive() and n.leads("t", [0])), None), "a new leader", 120)
+            victim.start()
+            nodes.complete(120)
+            nodes.in_sync(log.node, "t", 3)
+            log.end(100 + turn, False)
+
+            end = log.offset(LATEST)
+            for node in nodes.all:
+                wait_for(lambda node=node, end=end: has_committed(log, node, end), f"node {node.id} to serve all offsets", 120)
+                equal(log.read(committed=True, at_node=node), committed, f"the committed records at node {node.id} in turn {turn}")
+
+
+def has_committed(log, node, end):
+    answers_of = (fetch(node, {log: at}, maxWaitMs=10, isolationLevel=1, limit=1)[0] for at in range(end))
+    return all(answer["records"] for answer in answers_of)
 
 
 # ---- with Apache Kafka ----

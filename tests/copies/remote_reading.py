@@ -12,7 +12,7 @@ from lib.case import check, equal, wait_for
 from lib.nodes import Nodes
 
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = range(-1, -7, -1)
-OUT_OF_RANGE, NOT_LEADER, TIMED_OUT, STORAGE_ERROR, MOVED = 1, 6, 7, 56, 109
+OUT_OF_RANGE, UNKNOWN_TOPIC, NOT_LEADER, TIMED_OUT, STORAGE_ERROR, MOVED = 1, 3, 6, 7, 56, 109
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 T0 = 1_700_000_000_000
 
@@ -63,12 +63,16 @@ def tiered_nodes(*roles, more=lambda store: {}, **options):
             yield nodes
 
 
-def counted(http, name, topic="t"):
-    """A counter of BrokerTopicMetrics."""
+def measured(http, family, label):
+    """The sum of the series whose name begins so, and that have the label."""
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{http}/metrics") as answer:
         lines = answer.read().decode().splitlines()
-    wanted = f"kafka_server_brokertopicmetrics_{name}"
-    return sum(int(line.split()[-1]) for line in lines if line.startswith(wanted) and f'topic="{topic}"' in line)
+    return sum(int(line.split()[-1]) for line in lines if line.startswith(family) and label in line)
+
+
+def counted(http, name):
+    """A counter of BrokerTopicMetrics, for the topic t."""
+    return measured(http, f"kafka_server_brokertopicmetrics_{name}", 'topic="t"')
 
 
 def call(node, name, version, **fields):
@@ -198,11 +202,11 @@ class Log:
 
         return wait_for(answered, f"an answer at offset {offset}", 60, 0)
 
-    def read(self, start=0, committed=False, **fields):
-        """The offsets of the records that a consumer gets from there to the end."""
+    def read(self, start=0, committed=False, at_node=None, **fields):
+        """The offsets of the records that a consumer gets from there to the end; at_node: from a follower."""
         got, at, end = [], start, self.offset(LATEST, isolationLevel=int(committed))
         while at < end:
-            answer = self.fetch(at, isolationLevel=int(committed), **fields)
+            (answer,) = fetch(at_node or self.node, {self: at}, isolationLevel=int(committed), **fields)
             equal(answer["errorCode"], 0, f"the error of a fetch at {at}")
             coming = sorted((t["firstOffset"], t["producerId"]) for t in answer["abortedTransactions"] or [])
             aborted = set()

@@ -63,11 +63,18 @@ static int ask_leader(struct admin *a, struct offset_at **q, int n, enum latest 
     list_offsets_request_init(&request);
     request.replica_id = latest == LOG_END ? DEBUGGING_CONSUMER : CONSUMER;
     request.isolation_level = latest == LAST_STABLE;
-    request.timeout_ms = timeout_ms;
+    request.timeout_ms = timeout_ms - timeout_ms / 4; /* for remote storage; its answer must still arrive */
     int err = fill(a, &request, q, n);
     if (!err) err = admin_send_node(a, q[0]->leader, timeout_ms, API_LIST_OFFSETS, &request, &response);
     if (!err) keep(&response, q, n);
     return err;
+}
+
+/* Has the leader answered that remote storage takes longer? */
+static bool waits_for_store(struct offset_at *const *q, int n) {
+    for (int i = 0; i < n; i++)
+        if (q[i]->error == KERR_REQUEST_TIMED_OUT) return true;
+    return false;
 }
 
 static int ask(struct admin *a, struct offset_at *q, int n, enum latest latest, bool all_must_answer) {
@@ -84,6 +91,8 @@ static int ask(struct admin *a, struct offset_at *q, int n, enum latest latest, 
     for (int i = 0, end; i < n && !err; i = end) {
         for (end = i; end < n && sorted[end]->leader == sorted[i]->leader;) end++;
         if (sorted[i]->leader >= 0) err = ask_leader(a, sorted + i, end - i, latest, timeout_ms);
+        if (!err && timeout_ms < a->timeout_ms && waits_for_store(sorted + i, end - i))
+            err = ask_leader(a, sorted + i, end - i, latest, a->timeout_ms);
         if (err != OE_LIMIT && !all_must_answer) err = 0;
     }
     return err;

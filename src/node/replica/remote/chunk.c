@@ -2,7 +2,7 @@
  *
  *   offsets       relative last offset of a batch 4 | its position 4
  *   times         timestamp 8 | relative offset 4
- *   transactions  version 2 | producer id 8 | first offset 8 | the marker's offset 8 | last stable offset 8 */
+ *   transactions  version 2 | producer id 8 | first offset 8 | marker's offset 8 | last stable offset 8 */
 #include "node/replica/remote/chunk.h"
 
 #include "base/search.h"
