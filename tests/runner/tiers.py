@@ -38,6 +38,7 @@ ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts")
 ALWAYS_QUICK += tuple(f"crash/crash-{fault}" for fault in ("clean-cut", "clean-kill", "eio", "nospc", "short", "unplug"))
 ALWAYS_SLOW = ("collect/slow", "packages", "connect/faults", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
 ALWAYS_SLOW += ("copies/tiering_slow",)
+ALWAYS_SLOW += ("copies/mirror_slow",)
 ALWAYS_SLOW += ("copies/backup_slow",)
 ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
     "http/a-server-that-is-away", "objects/s3-that-is-away", "objects/kills-around-the-upload", "objects/kills-under-load", "objects/seaweedfs",

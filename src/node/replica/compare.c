@@ -9,6 +9,7 @@
 #include "node/replica/compare.h"
 
 #include "base/err.h"
+#include "base/search.h"
 #include "kafka/link/state.h"
 #include "kafka/record/hole.h"
 #include "node/storage/log.h"
@@ -60,10 +61,17 @@ static int read_header(struct log *log, int64_t offset, uint8_t header[BATCH_HEA
     return got == BATCH_HEADER && batch_magic(header) == 2 ? 0 : OE_CORRUPT;
 }
 
-int64_t compare_batch_base(struct log *log, int64_t offset) {
+/* Does a batch that ends at or below `limit` hold this offset, or a later one? In doubt it does. */
+static bool has_batch_within(struct log *log, int64_t offset, int64_t limit) {
     uint8_t own[BATCH_HEADER];
-    return !read_header(log, offset, own) && batch_base_offset(own) < offset ? batch_base_offset(own)
-                                                                             : offset;
+    int err = read_header(log, offset, own);
+    return err ? err != OE_NOTFOUND : batch_last_offset(own) < limit;
+}
+
+int64_t compare_cut_offset(struct log *log, int64_t offset) {
+    int64_t start = log_local_start_offset(log);
+    if (offset <= start || has_batch_within(log, offset - 1, offset)) return offset;
+    return start + lower_bound(i, offset - start, has_batch_within(log, start + i, offset));
 }
 
 /* Compaction keeps a batch's offsets, epoch and producer. It changes the CRC only if it removes records or
@@ -141,22 +149,17 @@ int comparison_take(struct comparison *c, struct log *log, const uint8_t *bytes,
     if (leader_start > c->agreed) c->agreed = leader_start;
     if (match.agreed > c->agreed) c->agreed = match.agreed;
     if (match.next > c->offset) c->offset = match.next;
-    if (match.differs >= 0) {
-        *cut = match.differs;
-        return 0;
-    }
-    if (c->offset < log_end_offset(log) && c->agreed < log_end_offset(log)) return 0;
 
-    /* The leader has a gap where this log ends with batches. Its cleaner may have removed the same ones, but
-     * they may as well be of another history. Either way they are not needed. */
-    uint8_t own[BATCH_HEADER];
-    err = read_header(log, c->agreed, own);
-    if (err == OE_NOTFOUND || err == OE_CORRUPT) {
+    /* What the leader has not confirmed by the end of a round goes. Its cleaner may have removed those
+     * batches, but they may as well be of another history. Either way they are not needed. */
+    int64_t end = log_end_offset(log);
+    if (match.differs >= 0)
+        *cut = match.differs < c->agreed ? match.differs : c->agreed;
+    else if (c->agreed >= end)
         comparison_end(c);
-        return 0;
-    }
-    if (!err) *cut = batch_base_offset(own);
-    return err;
+    else if (c->offset >= end)
+        *cut = c->agreed;
+    return 0;
 }
 
 void comparison_restart(struct comparison *c) {

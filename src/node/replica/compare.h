@@ -30,8 +30,9 @@ int32_t compare_last_epoch(const struct log *log);
 int64_t compare_begin(const struct log *log, int64_t offset, int round);
 /* As mirror_compare. 0, OE_MALFORMED, or an error of the disk. */
 int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mirror_match *match);
-/* The base of the batch that holds the offset; the offset itself if none does. */
-int64_t compare_batch_base(struct log *log, int64_t offset);
+/* Where to cut so that nothing from `offset` on stays: right after the last batch that ends below it. A log
+ * that ended in a gap, or within a batch that was removed, would never get the other log's records there. */
+int64_t compare_cut_offset(struct log *log, int64_t offset);
 
 /* ---- a follower's comparison with its leader ---- */
 

@@ -1,4 +1,4 @@
-/* One partition that is followed. Rules R-220 to R-224, R-235, R-244.
+/* One partition that is followed. Rules R-220 to R-224, R-235, R-244, R-404, R-405, R-407.
  *
  * The log may end with records that the leader does not have, if this node was the leader before or followed
  * another one. They are found by epochs: a fetch names the epoch of the last record, and the answer says
@@ -202,25 +202,37 @@ void follow_begin(struct follow *f) {
 
 /* ---- truncation ---- */
 
+/* May the leader's batches begin and end elsewhere than ours, even below the offset where the logs part? */
+static bool may_have_other_batches(const struct follow *f) {
+    return f->comparison.running || replica_is_mirror(f->replica);
+}
+
 /* With the log's lock held. */
-static int truncate_log(struct follow *f, int64_t to, const char *why) {
+static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, const char *why) {
     struct log *log = f->replica->log;
+    int64_t now_ms = loop_wall(f->fetcher->loop);
     ASSERT(still_follows(f) && to <= log_end_offset(log));
-    if (to < log_end_offset(log))
+    int err = log_open(log, now_ms);
+    if (err) return err;
+
+    bool cuts = to < log_end_offset(log), realigns = cuts && may_have_other_batches(f);
+    if (realigns) to = compare_cut_offset(log, to);
+    if (cuts)
         LOG_INFO("replica", "%s: truncated from offset %lld to %lld: %s", log_name(log),
                  (long long)log_end_offset(log), (long long)to, why);
 
     /* A producer with acks=1 was told that they are safe. After an unclean election, so was any other. */
-    int64_t now_ms = loop_wall(f->fetcher->loop);
-    int err = log_open(log, now_ms);
-    if (!err) log_put_aside(log, to, now_ms, why);
+    log_put_aside(log, to, now_ms, why);
 
-    /* Behind the cut, the log may still differ within an epoch. */
-    if (to < log_end_offset(log) || !f->comparison.running)
+    /* Below the cut, the log may still differ within an epoch. */
+    if (cuts || !f->comparison.running)
         comparison_restart(&f->comparison);
     else
         comparison_end(&f->comparison);
-    return err ? err : log_truncate_to(log, to, now_ms);
+
+    /* Nothing is left, and the leader has started over further back: begin as a new replica does. */
+    bool lacks_beginning = realigns && to <= log_start_offset(log) && leader_start < to;
+    return lacks_beginning ? log_truncate_fully(log, 0, now_ms) : log_truncate_to(log, to, now_ms);
 }
 
 /* ---- records ---- */
@@ -287,37 +299,48 @@ static bool may_truncate(const struct log *log, const struct fetch_response_part
 }
 
 /* With the log's lock held. */
-static int truncate_at_divergence(struct follow *f, int32_t epoch, int64_t end_offset) {
+static int truncate_at_divergence(struct follow *f, const struct fetch_response_partition_data *r) {
+    int64_t end_offset = r->diverging_epoch.end_offset;
     if (end_offset < 0) return OE_INVALID; /* no leader says that */
 
     /* An idle log may have been closed in the meantime. */
     int err = replica_open(f->replica, loop_wall(f->fetcher->loop));
     if (err) return err;
-    return truncate_log(f, compare_epochs(f->replica->log, epoch, end_offset),
-                        "the leader's log diverges there");
+    int64_t to = compare_epochs(f->replica->log, r->diverging_epoch.epoch, end_offset);
+    return truncate_log(f, to, r->log_start_offset, "the leader's log diverges there");
+}
+
+/* An empty log has nothing to compare, so it does not notice that the mirror was cut below it. */
+static bool starts_too_late(const struct follow *f, int64_t leader_start) {
+    const struct log *log = f->replica->log;
+    if (!replica_is_mirror(f->replica) || leader_start < 0) return false;
+    return log_start_offset(log) == log_end_offset(log) && leader_start < log_start_offset(log);
+}
+
+/* The new era may not have a record for long. A failure takes the directory offline. */
+static void enter_era(struct follow *f, int64_t high_watermark) {
+    struct log *log = f->replica->log;
+    bool has_all = log_is_open(log) && log_end_offset(log) >= high_watermark;
+    if (has_all && !replica_is_mirror(f->replica)) log_enter_era(log, f->epoch);
 }
 
 /* With the log's lock held. */
 static int apply_to_log(struct follow *f, const struct fetch_response_partition_data *r) {
-    if (r->diverging_epoch.epoch >= 0)
-        return truncate_at_divergence(f, r->diverging_epoch.epoch, r->diverging_epoch.end_offset);
+    if (r->diverging_epoch.epoch >= 0) return truncate_at_divergence(f, r);
+
+    if (starts_too_late(f, r->log_start_offset))
+        return log_truncate_fully(f->replica->log, r->log_start_offset, loop_wall(f->fetcher->loop));
 
     int err = r->records.len > 0 ? append_records(f, &r->records) : 0;
     if (err) return err;
     adopt_leader_offsets(f, r->high_watermark, r->log_start_offset);
-
-    /* The new era may not have a record for long. */
-    struct log *log = f->replica->log;
-    if (era_of(f->epoch) && !replica_is_mirror(f->replica) && log_is_open(log) &&
-        log_end_offset(log) >= r->high_watermark)
-        log_enter_era(log, f->epoch);
+    if (era_of(f->epoch)) enter_era(f, r->high_watermark);
     return 0;
 }
 
 /* With the log's lock held. R-404 */
 static int compare_with_leader(struct follow *f, const struct fetch_response_partition_data *r) {
-    if (r->diverging_epoch.epoch >= 0)
-        return truncate_at_divergence(f, r->diverging_epoch.epoch, r->diverging_epoch.end_offset);
+    if (r->diverging_epoch.epoch >= 0) return truncate_at_divergence(f, r);
 
     int64_t cut = -1;
     size_t len = r->records.len > 0 ? (size_t)r->records.len : 0;
@@ -325,7 +348,7 @@ static int compare_with_leader(struct follow *f, const struct fetch_response_par
     if (!err)
         err = comparison_take(&f->comparison, f->replica->log, r->records.p, len, r->log_start_offset, &cut);
     if (err) return err == OE_MALFORMED ? OE_INVALID : err;
-    return cut < 0 ? 0 : truncate_log(f, cut, "the leader has other records there");
+    return cut < 0 ? 0 : truncate_log(f, cut, r->log_start_offset, "the leader has other records there");
 }
 
 static void handle_compared(struct follow *f, const struct fetch_response_partition_data *r) {
@@ -444,8 +467,9 @@ static int fit_to_leader(struct follow *f, int64_t now_ms) {
     int64_t end = log_end_offset(log);
 
     int64_t impossible = find_impossible_batch(f, now_ms);
-    if (impossible >= 0) return truncate_log(f, impossible, "its leader epoch is damaged");
-    if (f->leader_end < end) return truncate_log(f, f->leader_end, "the leader's log ends there");
+    if (impossible >= 0) return truncate_log(f, impossible, f->leader_start, "its leader epoch is damaged");
+    if (f->leader_end < end)
+        return truncate_log(f, f->leader_end, f->leader_start, "the leader's log ends there");
     if (f->leader_start <= end) return 0;
 
     LOG_INFO("replica", "%s: starts over at offset %lld, where the leader's log starts", log_name(log),

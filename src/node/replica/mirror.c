@@ -261,11 +261,11 @@ int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why
     int64_t end = log_end_offset(log), start = log_start_offset(log);
     if (offset >= end) return 0;
 
-    offset = compare_batch_base(log, offset);
+    offset = compare_cut_offset(log, offset);
     LOG_WARN("replica", "%s: the mirror is cut back from offset %lld to %lld: %s", log_name(log),
              (long long)end, (long long)offset, why);
     log_put_aside(log, offset > start ? offset : start, now_ms, why);
-    err = offset < start ? log_truncate_fully(log, offset, now_ms) : log_truncate_to(log, offset, now_ms);
+    err = offset <= start ? log_truncate_fully(log, offset, now_ms) : log_truncate_to(log, offset, now_ms);
 
     /* Also after an error: some of it may have happened. */
     waits_fail(&p->commits, OE_NOT_LEADER);

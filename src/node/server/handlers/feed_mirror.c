@@ -36,6 +36,7 @@ struct feeding {
     struct request *request;
     struct feed_mirror_response out;
     struct commit_wait wait;
+    bool start_moved; /* of any partition */
 };
 
 static void finish(struct request *r) {
@@ -98,7 +99,9 @@ static int16_t append(struct feeding *feeding, struct replica *p,
                                .log_start = in->log_start_offset,
                                .bytes = in->records.p,
                                .len = in->records.len > 0 ? (size_t)in->records.len : 0};
-    int err = mirror_append(p, &feed, now_ms, &fed);
+    int err = mirror_position(p, now_ms, &position);
+    if (!err) err = mirror_append(p, &feed, now_ms, &fed);
+    if (!err) feeding->start_moved |= log_start_offset(p->log) != position.start;
     if (!err) err = mirror_position(p, now_ms, &position);
     if (err) return kerr_of_storage(err);
 
@@ -169,6 +172,8 @@ void handle_feed_mirror(struct request *r, const struct feed_mirror_request *in)
     }
     loop_return(r->net->loop, left);
 
+    /* As after DeleteRecords: nobody will tell the start again, so it goes into the checkpoint now. */
+    if (feeding->start_moved) housekeeping_wake(r->node->partitions->housekeeping);
     commit_wait_limit(&feeding->wait, in->timeout_ms);
     commit_wait_settle(&feeding->wait);
 }
