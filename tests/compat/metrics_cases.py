@@ -6,6 +6,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 import threading
 import urllib.request
 
@@ -18,6 +19,8 @@ from share import ack, filled, group_coordinator, member_of
 sys.path.insert(0, os.path.join(ROOT, "gen"))
 import metrics  # noqa: E402  pylint: disable=wrong-import-position
 
+# The reference has these only with a plug-in for tiered storage.
+TIERED = r"name=(Remote(Copy|Delete|Fetch|Log)|BuildRemoteLog|(Local)?RetentionSizeInPercent)"
 JMX = (
     "-Dcom.sun.management.jmxremote.port={} -Dcom.sun.management.jmxremote.authenticate=false "
     "-Dcom.sun.management.jmxremote.ssl=false -Djava.rmi.server.hostname=127.0.0.1"
@@ -112,10 +115,14 @@ def names():
     ours = [f for f in metrics.families(os.path.join(ROOT, "spec", "metrics")) if not f["id"].startswith("COLLECT_")]
     absent = metrics.absent(os.path.join(ROOT, "spec", "metrics-absent"))
     jmx, http = free_port(), free_port()
-    with Broker("ottla", extra={"ottla.http.listeners": f"HTTP://127.0.0.1:{http}", **AUTHORIZER}) as broker:
-        work(Peer("ottla", broker.start().bootstrap, "metrics"))
-        shown = wait_for(lambda: scraped(http), "the HTTP listener")
-        equal(shown, {name for f in ours for name in (f["name"], *f["aliases"])}, "families that are shown, and those of spec/metrics")
+    with tempfile.TemporaryDirectory(prefix="ottla-store-") as store:
+        tiered = {"remote.log.storage.system.enable": "true", "ottla.remote.storage.url": f"file://{store}"}
+        with Broker("ottla", extra={"ottla.http.listeners": f"HTTP://127.0.0.1:{http}", **tiered, **AUTHORIZER}) as broker:
+            work(Peer("ottla", broker.start().bootstrap, "metrics"))
+            shown = wait_for(lambda: scraped(http), "the HTTP listener")
+    listed = {name for f in ours for name in (f["name"], *f["aliases"]) if not name.startswith("ottla_link_")}  # it has no link
+    equal(shown ^ listed, set(), "families that are either shown or in spec/metrics, but not both")
+
     with Broker("kafka", extra=AUTHORIZER) as broker:
         os.environ["JAVA_TOOL_OPTIONS"] = JMX.format(jmx)
         try:
@@ -126,7 +133,7 @@ def names():
         found = beans(jmx)
     check(len(found) > 200, f"only {len(found)} MBeans")
     families = {f["mbean"] for f in ours if f["mbean"].startswith("kafka.")}
-    missing = [m for m in families if not has(found, m) and m not in LATE]
+    missing = [m for m in families if not has(found, m) and m not in LATE and not re.search(TIERED, m)]
     check(not missing, "the reference has none of these:\n" + "\n".join(sorted(missing)))
     rest = {f for f in found if f not in families and re.sub(WINDOWED, "", f) not in families}
     unsaid = [f for f in rest if not any(fnmatch.fnmatchcase(f, pattern) for pattern in absent)]
