@@ -132,6 +132,23 @@ def turning_off_and_deleting():
 
 
 @case(needs=())
+def odd_topics():
+    with tiered(rlmm_config_remote_log_metadata_topic_num_partitions=1) as nodes:
+        node, dotted = nodes[1], Partition(nodes, ".dotted", remote_storage_enable=" true")
+        equal(configure(node, ".dotted", remote_storage_enable="false"), INVALID_CONFIG, "turning off without deleting")
+
+        # Nothing could find the segments of this one in the store.
+        wait_for(lambda: node.partitions(tiering.METADATA), "the metadata topic")
+        equal(configure(node, tiering.METADATA, **tiering.TIERED), 0, "tiering the metadata")
+
+        for p in (dotted, Partition(nodes, "x" * 249)):
+            p.write(11)
+            p.wait_until(localStartOffset=10, problem=None)
+        equal(node.ask("DescribeTiers", 0, topics=[tiering.METADATA])["partitions"], [], "the tiers of the metadata")
+        equal((len(objects(nodes.store)), len(objects(nodes.store, "_dotted"))), (30, 15), "the objects")
+
+
+@case(needs=())
 def what_a_node_does_not_start_with():
     def refusal(node, *overrides):
         command = [ottla_binary(), "server", node.properties, *(word for o in overrides for word in ("--override", o))]
@@ -149,14 +166,16 @@ def what_a_node_does_not_start_with():
             ("remote.log.storage.system.enable=false", "topic t has remote.storage.enable=true"),
             ("ottla.remote.storage.url=", "needs ottla.remote.storage.url"),
             ("ottla.remote.storage.url=ftp://x", "ottla.remote.storage.url: "),
+            (f"ottla.remote.storage.url=file://{node.data}/remote-1", "lies in a log directory"),
             ("remote.log.metadata.manager.class.name=a.B", "is a Java class"),
             ("rlmm.config.remote.log.metadata.topic.num.partitions=0", "write a number from 1"),
         ):
             said = refusal(node, override)
             check(words in said, f"{override}: {said}")
 
-        start(node)
-        p.wait_until(remoteSegments=2, problem=None)
+        start(node, ottla_remote_storage_url=f"file://{nodes.store} ")
+        p.write(2)
+        p.wait_until(remoteSegments=3, problem=None)
         equal(p.start(), 0, "the start after all that")
 
     with Nodes(tiering.BOTH) as nodes:

@@ -7,12 +7,13 @@ import signal
 import tempfile
 import threading
 
-from lib import records, s3, tiering
+from lib import records, s3, tiering, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, frozen, main, run, wait_for
 from lib.http_mock import response
 from lib.nodes import Nodes
 from lib.tiering import BATCH_BYTES, Partition, configure, events, objects, read_folder, start, stop, tiered, value_of
+from remote_reading import Log
 
 os.environ.update(AWS_ACCESS_KEY_ID=s3.KEY_ID, AWS_SECRET_ACCESS_KEY=s3.SECRET, AWS_REGION=s3.REGION, AWS_EC2_METADATA_DISABLED="true")
 QUICK_ELECTIONS = {"broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 300, "replica_lag_time_max_ms": 3000}
@@ -150,36 +151,143 @@ def a_wrong_store_deletes_nothing():
 
 
 @case(needs=(), seconds=120)
-def lost_metadata_deletes_nothing():
+def a_new_topic_does_not_go_to_a_wrong_store():
+    """Its broker has never read the metadata of the other topic."""
+    with tiered(3, rlmm_config_remote_log_metadata_topic_num_partitions=50, **QUICK_ELECTIONS) as nodes:
+        old = Partition(nodes, "old")
+        old.write(3)
+        old.wait_until(localStartOffset=2)
+        node, unmounted, wrong = nodes[2], nodes.store + "-unmounted", nodes.store + "-wrong"
+        os.makedirs(os.path.join(wrong, "something"))
+
+        for topic, folder, saying in (("a", unmounted, "does not exist"), ("b", wrong, "check ottla.remote.storage.url")):
+            stop(node)
+            start(node, ottla_remote_storage_url=f"file://{folder}")
+            nodes.complete()
+            new = Partition(nodes, topic, replicas=(2,))
+            new.write(3)
+            new.wait_for_problem(saying)
+            equal((new.local_bases(node), objects(folder)), ([0, 2], []), "the segments and the objects")
+
+        stop(node)
+        start(node, ottla_remote_storage_url=f"file://{nodes.store}")
+        new.wait_until(localStartOffset=2, problem=None)
+
+
+@case(needs=(), seconds=300)
+def lost_metadata_is_rebuilt_from_the_store():
+    with tiered(3, **QUICK_ELECTIONS) as nodes:
+        p = Partition(nodes, replicas=(1, 2, 3))
+        p.write(5)
+        stop(nodes[1])
+        p.write(4)
+        start(nodes[1])
+        for node in nodes.all:
+            p.wait_until(node, localStartOffset=8)
+        before = objects(nodes.store)
+
+        tiering.delete_topic(nodes[2], tiering.METADATA)
+        wait_for(lambda: any(node.says("it lists them again") for node in nodes.all), "the rebuilding", 120)
+        p.write(2)
+        for node in nodes.all:
+            p.wait_until(node, localStartOffset=10, problem=None)
+        check(set(before) < set(objects(nodes.store)), "objects were deleted")
+        equal(Log(p.leader(), "t", 0, None).read(), list(range(11)), "what a consumer reads")
+
+        p.delete_records(10)
+        wait_for(lambda: not objects(nodes.store), "the objects to go", 60)
+
+
+def cut_metadata(node, batches):
+    """Leaves so many batches in its only partition, as a power cut does if the topic is not flushed."""
+    path = os.path.join(node.data, f"{tiering.METADATA}-0", f"{0:020}.log")
+    with open(path, "rb") as f:
+        kept = sum(len(raw) for _, raw in list(records.headers_of(f.read()))[:batches])
+    os.truncate(path, kept)
+
+
+@case(needs=(), seconds=120)
+def the_end_of_a_copy_is_lost():
+    """A segment that has left the disk then looks like a failed copy, in a gap at the start of the log."""
+    with tiered(rlmm_config_remote_log_metadata_topic_num_partitions=1) as nodes:
+        node, p = nodes[1], Partition(nodes)
+        p.write(3)
+        p.wait_until(localStartOffset=2)
+        node.kill()
+        cut_metadata(node, 1)
+
+        start(node)
+        p.wait_until(remoteBytes=2 * BATCH_BYTES, problem=None)
+        equal(Log(node, "t", 0, None).read(), [0, 1, 2], "what a consumer reads")
+
+
+@case(needs=(), seconds=120)
+def lost_metadata_and_a_damaged_manifest():
     with tiered() as nodes:
         node, p = nodes[1], Partition(nodes)
         p.write(5)
         p.wait_until(localStartOffset=4)
         before = objects(nodes.store)
+        os.truncate(before[2], 10)
 
         tiering.delete_topic(node, tiering.METADATA)
-        p.wait_for_problem("has lost records")
-        check(node.says("__remote_log_metadata was deleted"), "the log does not say it")
+        p.wait_for_problem("whose manifest cannot be read")
         equal(configure(node, "t", retention_bytes=1), 0, "a short retention")
         p.write(4)
         stop(node)
         start(node)
-        p.wait_for_problem("has lost records")
+        p.wait_for_problem(os.path.basename(before[2]))
         equal((p.start(), p.local_bases(node), objects(nodes.store)), (0, [4, 6, 8], before), "the log and the store")
 
         equal(configure(node, "t", retention_bytes=-1), 0, "no retention")
-        p.delete_records(4)
-        p.wait_until(localStartOffset=8, problem=None)
-        check(set(before) < set(objects(nodes.store)), "objects that the metadata does not list were deleted")
+        os.remove(before[2])
+        p.wait_until(localStartOffset=8, remoteSegments=3, problem=None)
+        wait_for(lambda: p.start() == 2, "the log to start with the second segment")
 
-        # They do not count against a later gap.
-        stop(node)
-        start(node)
-        p.delete_records(6)
-        p.wait_until(remoteSegments=1)
+
+@case(needs=(), seconds=120)
+def a_broker_with_another_number_of_metadata_partitions():
+    with tiered(rlmm_config_remote_log_metadata_topic_num_partitions=50) as nodes:
+        node, p = nodes[1], Partition(nodes)
+        p.write(5)
+        p.wait_until(localStartOffset=4)
+
+        for count, end in ((7, 7), (50, 9)):
+            stop(node)
+            start(node, rlmm_config_remote_log_metadata_topic_num_partitions=count)
+            p.write(2)
+            p.wait_until(localStartOffset=end - 1, remoteSegments=end // 2, problem=None)
+            equal(Log(node, "t", 0, None).read(), list(range(end)), f"what a consumer reads with {count}")
+
+
+@case(needs=(), seconds=120)
+def a_broker_without_tiered_storage_says_so():
+    with tiered(3, remote_log_storage_system_enable=("true", "true", "false"), later=3) as nodes:
+        start(nodes[3])
+        nodes.complete()
+        Partition(nodes, replicas=(1, 3))
+        wait_for(lambda: nodes[3].says("topic t has remote.storage.enable=true, so this broker needs"), "the error", 60)
+
+
+@case(needs=(), seconds=120)
+def a_log_moves_to_another_directory():
+    with tempfile.TemporaryDirectory() as disks, tiered(log_dirs=f"{disks}/a,{disks}/b") as nodes:
+        node, p = nodes[1], Partition(nodes)
+        p.write(7)
+        p.delete_records(1)
+        p.wait_until(localStartOffset=6)
+
+        other = f"{disks}/b" if os.path.exists(f"{disks}/a/t-0") else f"{disks}/a"
+        answer = node.ask("AlterReplicaLogDirs", 2, dirs=[{"path": other, "topics": [{"name": "t", "partitions": [0]}]}])
+        equal(wire.errors_in(answer), {0}, "the errors of the move")
+        wait_for(lambda: os.path.exists(f"{other}/t-0"), "the move", 60)
+        equal(p.start(), 1, "the start after the move")
+
         node.kill()
         start(node)
-        wait_for(lambda: p.start() == 6, "the start to be where it was")
+        p.write(2)
+        p.wait_until(localStartOffset=8, remoteSegments=4, problem=None)
+        equal(Log(node, "t", 0, None).read(1), list(range(1, 9)), "what a consumer reads")
 
 
 @case(needs=(), seconds=300)

@@ -100,11 +100,7 @@ char *point_object_name(const struct point_topic *topic, int32_t partition, cons
                                      .id = object->id,
                                      .start_offset = object->base};
     char key[REMOTE_KEY_MAX];
-    remote_name(remote_key(&segment, key), REMOTE_LOG, name);
-
-    /* A topic's name may begin with a dot, but an object's may not. */
-    if (name[0] == '.') name[0] = '_';
-    return name;
+    return remote_name(remote_key(&segment, key), REMOTE_LOG, name);
 }
 
 /* ---- printing ---- */

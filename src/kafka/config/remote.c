@@ -41,6 +41,25 @@ struct remote_metadata_config config_remote_metadata(const struct config *c) {
                                            (int16_t)values[MIN_ISR], values[RETENTION_MS]};
 }
 
+/* By their text. A relative log directory is not found. */
+static bool lies_in(const char *url, const char *directory) {
+    if (strncasecmp(url, "file:", 5) != 0 || !directory || *directory != '/') return false;
+
+    const char *path = url + 5 + strspn(url + 5, "/");
+    directory += strspn(directory, "/");
+    size_t len = strlen(directory);
+    while (len && directory[len - 1] == '/') len--;
+    return !strncmp(path, directory, len) && (path[len] == '/' || (unsigned char)path[len] <= ' ');
+}
+
+/* There, a folder whose name looks like a partition's is put aside, and a new disk replaces all of it. */
+static bool lies_in_log_directory(const struct config *c, const char *url) {
+    const struct config_node *node = config_node(c);
+    bool found = lies_in(url, node->metadata_log_dir);
+    for (int32_t i = 0; i < node->log_dirs.n; i++) found |= lies_in(url, node->log_dirs.items[i]);
+    return found;
+}
+
 int config_check_remote(const struct config *c, struct strbuf *error) {
     const char *url = config_raw(c, CONFIG_REMOTE_URL);
     const char *manager = config_string(c, CFG_REMOTE_LOG_METADATA_MANAGER_CLASS_NAME);
@@ -51,6 +70,10 @@ int config_check_remote(const struct config *c, struct strbuf *error) {
     if (!url || !*url) {
         strbuf_adds(error, "remote.log.storage.system.enable=true needs " CONFIG_REMOTE_URL
                            "=file:///DIR or s3://BUCKET/PREFIX: ottla loads no storage plug-in");
+        return OE_INVALID;
+    }
+    if (lies_in_log_directory(c, url)) {
+        strbuf_adds(error, CONFIG_REMOTE_URL " lies in a log directory: name a folder outside of log.dirs");
         return OE_INVALID;
     }
     if (strcmp(manager, config_def(CFG_REMOTE_LOG_METADATA_MANAGER_CLASS_NAME)->fallback) != 0) {

@@ -1,13 +1,13 @@
 #include "kafka/config/topic_config.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/strbuf.h"
+#include "kafka/config/remote.h"
 #include "kafka/config/text.h"
 
 enum { SENTENCE_MAX = 1 << 20 };
@@ -237,7 +237,7 @@ static int validate_together(const struct config *c, const struct config_value *
         if (validate_strategies(v, part_keys[i].strategy, error)) return OE_INVALID;
     if (v[TCFG_REMOTE_STORAGE_ENABLE].b) return validate_remote(c, v, error);
     const char *was = pair_get(old, old_n, "remote.storage.enable");
-    if (was && !strcasecmp(was, "true") && !v[TCFG_REMOTE_LOG_DELETE_ON_DISABLE].b) {
+    if (config_is_true(was) && !v[TCFG_REMOTE_LOG_DELETE_ON_DISABLE].b) {
         strbuf_adds(error, "It is invalid to disable remote storage without deleting remote data. If you "
                            "want to keep the remote "
                            "data and turn to read only, please set "

@@ -3,11 +3,13 @@
 #include "kafka/remote/manifest.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/err.h"
 #include "base/json/value.h"
+#include "base/number.h"
 
-enum { CHUNK_BYTES = 4 << 20, TREE_MAX = 16 * REMOTE_MANIFEST_MAX };
+enum { CHUNK_BYTES = 4 << 20 };
 
 static const char *const index_names[REMOTE_INDEX_KINDS] = {"offset", "timestamp", "producerSnapshot",
                                                             "leaderEpoch", "transaction"};
@@ -112,7 +114,7 @@ int remote_manifest_parse(const char *text, size_t len, struct remote_manifest *
     struct arena arena;
     char why[JVALUE_WHY];
     *manifest = (struct remote_manifest){0};
-    arena_init(&arena, TREE_MAX);
+    arena_init(&arena, REMOTE_MANIFEST_TREE_MAX);
 
     const struct jvalue *root = jvalue_load(text, len, (struct jvalue_rules){0}, &arena, why);
     if (!root) strbuf_addf(error, "the manifest is not JSON: %s", why);
@@ -121,15 +123,50 @@ int remote_manifest_parse(const char *text, size_t len, struct remote_manifest *
     return err;
 }
 
-int64_t remote_manifest_end_offset(const char *text, size_t len) {
-    struct arena arena;
-    int64_t end = INT64_MAX;
-    arena_init(&arena, TREE_MAX);
+static int by_epoch(const void *a, const void *b) {
+    int32_t x = ((const struct remote_epoch *)a)->epoch, y = ((const struct remote_epoch *)b)->epoch;
+    return (x > y) - (x < y);
+}
 
-    const struct jvalue *root = jvalue_load(text, len, (struct jvalue_rules){0}, &arena, NULL);
-    jvalue_integer(jvalue_get(jvalue_get(root, "remoteLogSegmentMetadata"), "endOffset"), 0, INT64_MAX, &end);
-    arena_free(&arena);
-    return end;
+/* From an object that has the first offset of each epoch. */
+static bool read_epochs(const struct jvalue *object, struct arena *arena, struct remote_segment *segment) {
+    uint32_t count = jvalue_is(object, J_OBJECT) ? object->len : 0;
+    struct remote_epoch *epochs = count ? arena_calloc(arena, count, sizeof *epochs) : NULL;
+    if (!epochs) return false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct jmember *member = jvalue_member_at(object, i);
+        int64_t epoch;
+        if (number_parse(jvalue_kstr(&member->name), 0, INT32_MAX, &epoch) ||
+            !jvalue_integer(&member->value, 0, INT64_MAX, &epochs[i].offset))
+            return false;
+        epochs[i].epoch = (int32_t)epoch;
+    }
+
+    qsort(epochs, count, sizeof *epochs, by_epoch);
+    for (uint32_t i = 1; i < count; i++)
+        if (epochs[i].offset < epochs[i - 1].offset) return false;
+    segment->epochs = epochs;
+    segment->epochs_n = (int32_t)count;
+    return true;
+}
+
+int remote_manifest_read_segment(const char *text, size_t len, struct arena *arena,
+                                 struct remote_segment *segment) {
+    const struct jvalue *root = jvalue_load(text, len, (struct jvalue_rules){0}, arena, NULL);
+    const struct jvalue *metadata = jvalue_get(root, "remoteLogSegmentMetadata");
+    int64_t start = segment->start_offset;
+    segment->no_aborts =
+        jvalue_is_absent(jvalue_get(jvalue_get(root, "segmentIndexes"), index_names[REMOTE_TXN_INDEX]));
+
+    bool whole =
+        jvalue_integer(jvalue_get(metadata, "startOffset"), start, start, &start) &&
+        jvalue_integer(jvalue_get(metadata, "endOffset"), start, INT64_MAX - 1, &segment->end_offset) &&
+        jvalue_integer(jvalue_get(metadata, "maxTimestampMs"), INT64_MIN, INT64_MAX,
+                       &segment->max_timestamp) &&
+        read_size(jvalue_get(root, "chunkIndex"), "originalFileSize", &segment->size) &&
+        read_epochs(jvalue_get(metadata, "segmentLeaderEpochs"), arena, segment);
+    return whole ? 0 : OE_MALFORMED;
 }
 
 int64_t remote_indexes_size(const struct remote_manifest *manifest) {

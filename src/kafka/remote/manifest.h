@@ -3,6 +3,7 @@
 #ifndef OTTLA_KAFKA_REMOTE_MANIFEST_H
 #define OTTLA_KAFKA_REMOTE_MANIFEST_H
 
+#include "base/arena.h"
 #include "base/strbuf.h"
 #include "kafka/remote/segment.h"
 
@@ -16,7 +17,7 @@ enum remote_index {
     REMOTE_INDEX_KINDS
 };
 
-enum { REMOTE_MANIFEST_MAX = 4 << 20 }; /* bytes */
+enum { REMOTE_MANIFEST_MAX = 4 << 20, REMOTE_MANIFEST_TREE_MAX = 64 << 20 }; /* bytes, as text and parsed */
 
 struct remote_manifest {
     int32_t log_size;
@@ -33,8 +34,11 @@ void remote_manifest_print(const struct remote_manifest *manifest, const struct 
 int remote_manifest_parse(const char *text, size_t len, struct remote_manifest *manifest,
                           struct strbuf *error);
 
-/* The last offset of its segment; INT64_MAX: the text does not say. */
-int64_t remote_manifest_end_offset(const char *text, size_t len);
+/* Reads what a manifest repeats of its segment's metadata: the end offset, timestamp, size, epochs and
+ * no_aborts. The epochs are in the arena. The caller has set the start offset, from the object's name. 0, or
+ * OE_MALFORMED. */
+int remote_manifest_read_segment(const char *text, size_t len, struct arena *arena,
+                                 struct remote_segment *segment);
 
 /* The bytes that the .indexes must have. */
 int64_t remote_indexes_size(const struct remote_manifest *manifest);

@@ -7,14 +7,19 @@
 
 #include "kafka/wire/reader.h"
 
-enum { OFFSET_DIGITS = 20 };
+enum {
+    OFFSET_DIGITS = 20,
+    TOPIC_PART_MAX = 255 - UUID_TEXT, /* with a hyphen and the id, it is the longest name of a file */
+};
 
 static const char *const suffixes[REMOTE_OBJECTS] = {".log", ".indexes", ".rsm-manifest"};
 
 char *remote_folder(const char *topic, const struct uuid *topic_id, int32_t partition,
                     char folder[REMOTE_KEY_MAX]) {
     char id[UUID_TEXT];
-    snprintf(folder, REMOTE_KEY_MAX, "%.255s-%s/%d/", topic, uuid_format(topic_id, id), partition);
+    snprintf(folder, REMOTE_KEY_MAX, "%.*s-%s/%d/", TOPIC_PART_MAX, topic, uuid_format(topic_id, id),
+             partition);
+    if (*folder == '.') *folder = '_';
     return folder;
 }
 

@@ -5,7 +5,8 @@
  *                                                           .indexes        manifest.h
  *                                                           .rsm-manifest   manifest.h; written last
  *
- * Names are relative to the store's URL. Pure. */
+ * Names are relative to the store's URL. Unlike the plug-in's, they fit a folder too: TOPIC has at most 232
+ * characters, and "_" in the place of a leading dot. Pure. */
 #ifndef OTTLA_KAFKA_REMOTE_SEGMENT_H
 #define OTTLA_KAFKA_REMOTE_SEGMENT_H
 

@@ -293,18 +293,17 @@ int remote_segments_state(struct remote_segments *all, const struct uuid *topic_
     return index >= 0 ? 0 : OE_NOTFOUND;
 }
 
-static bool any_copied(const struct remote_segments *all) {
-    hashmap_each (const struct tiered_partition, p, &all->partitions)
-        for (int i = 0; i < p->entries.n; i++)
-            if (p->entries.at[i]->state == REMOTE_COPY_FINISHED) return true;
-    return false;
-}
-
-bool remote_segments_any_copied(struct remote_segments *all) {
+void remote_segments_sample(struct remote_segments *all, int most, struct remote_list *copied) {
     mutex_lock(&all->lock);
-    bool any = any_copied(all);
+    hashmap_each (const struct tiered_partition, p, &all->partitions) {
+        int last = p->entries.n - 1;
+        while (last >= 0 && p->entries.at[last]->state != REMOTE_COPY_FINISHED) last--;
+        if (last < 0 || most-- <= 0) continue;
+
+        vec_reserve(copied, 1);
+        copy_out(p, p->entries.at[last], p->entries.at[last]->start, &copied->at[copied->n++]);
+    }
     mutex_unlock(&all->lock);
-    return any;
 }
 
 void remote_segments_take_missed(struct remote_segments *all, struct remote_partitions *partitions) {

@@ -71,12 +71,13 @@ int64_t remote_segments_reach(struct remote_segments *all, const struct lineage 
 /* 0, or OE_NOTFOUND. */
 int remote_segments_state(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
                           const struct uuid *id, enum remote_state *state);
-/* Does any partition have a finished segment? */
-bool remote_segments_any_copied(struct remote_segments *all);
 
 struct remote_list {
     VEC_OF(struct remote_found);
 };
+/* Appends the last finished segment of each of up to `most` partitions. */
+void remote_segments_sample(struct remote_segments *all, int most, struct remote_list *copied);
+
 struct remote_totals {
     int64_t count, bytes; /* count: in any state; bytes: without copies that are not finished */
     int64_t obsolete_count, obsolete_bytes;

@@ -7,7 +7,13 @@
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "kafka/config/topic_config.h"
+#include "kafka/remote/record.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/image/topic_name.h"
+
+bool topic_may_be_tiered(const char *topic) {
+    return !topic_name_is_internal(topic, strlen(topic)) && strcmp(topic, REMOTE_METADATA_TOPIC) != 0;
+}
 
 struct log_config *topic_settings(const struct config *c, const struct image *image, const char *topic) {
     const struct config_set *set = image ? image_configs(image, CONFIG_TOPIC, topic, strlen(topic)) : NULL;
@@ -17,6 +23,7 @@ struct log_config *topic_settings(const struct config *c, const struct image *im
         pairs[i] = (struct config_pair){set->entries[i].name, set->entries[i].value};
     struct log_config *l = xmalloc(sizeof *l);
     topic_config_resolve(c, pairs, n, l);
+    l->remote_storage &= topic_may_be_tiered(topic);
     free(pairs);
     return l;
 }

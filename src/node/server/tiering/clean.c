@@ -147,10 +147,12 @@ static int sweep_partition(struct tiering *t, const struct remote_partition *p, 
     struct remote_totals totals;
     remote_segments_survey(t->segments, &nothing, SEGMENTS_AT_ONCE, &all, &totals);
 
-    /* The topic may be newer than the image. It is older than its segments, so after this it is known. */
-    int err = tiering_await_controller(t, problem), deleted = 0;
-    while (!err && deleted < all.n && is_orphan(t, p))
-        if (!(err = tiering_delete_segment(t, p, &all.at[deleted], problem))) deleted++;
+    /* The topic may be newer than the image: it is older than its segments, so after the wait it is known. Or
+     * its tiering may be turned on again at any moment, and then its replicas rely on these segments. */
+    int err = 0, deleted = 0;
+    while (deleted < all.n && !(err = tiering_await_controller(t, problem)) && is_orphan(t, p) &&
+           !(err = tiering_delete_segment(t, p, &all.at[deleted], problem)))
+        deleted++;
 
     if (deleted)
         LOG_INFO("tiering", "%s-%d: deleted %d remote segments: the topic is gone, or no longer tiered",

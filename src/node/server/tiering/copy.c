@@ -28,10 +28,11 @@ static int delete_failed_copy(struct tiering *t, struct tier *tier, struct strbu
     int err = metadata_read(t, &partition.topic_id, partition.partition, clock_mono_ns(), problem);
     if (err) return err;
 
-    /* Step 2 may have failed, or another node may have deleted it while objects were still arriving. */
+    /* Step 2 may have failed, or another node may have deleted it while objects were still arriving. Or one
+     * has found it whole, needs it, and has finished it (gaps.c). */
     if (remote_segments_state(t->segments, &partition.topic_id, partition.partition, &copy->id, &copy->state))
         err = tiering_delete_objects(t, copy->key, problem);
-    else
+    else if (copy->state != REMOTE_COPY_FINISHED)
         err = tiering_delete_segment(t, &partition, copy, problem);
     tier->has_failed_copy = err != 0;
     return err;
@@ -49,7 +50,7 @@ static int check_store(struct tiering *t, const struct tier_view *view, int64_t 
             object_store_size(t->store, remote_name(previous.key, REMOTE_MANIFEST, name), &size, problem);
         return err == OE_NOTFOUND ? tiering_confirm_objects(t, &previous, problem) : err;
     }
-    return tiering_prepare_store(t, problem);
+    return tiering_check_store(t, problem);
 }
 
 /* 0: the bytes may be copied now. Otherwise how long to wait, in ms. */

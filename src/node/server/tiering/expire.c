@@ -1,128 +1,14 @@
-/* The first job of each round. It brings the partition's metadata up to date, checks that it is whole, and on
- * the leader applies retention.bytes and retention.ms. That only moves the log start, which needs no store,
- * so expired segments leave the disk even while the store is away (KAFKA-19952). clean.c deletes the objects.
- *
- * A *gap* is a range below the local start that no known segment has. The store tells why it is there:
- *
- *   the store has there        the gap is     cause                      done
- *   -------------------------+--------------+--------------------------+----------------------------
- *   segments that are not    | anywhere     | the metadata has lost    | an error; nothing is
- *   known                    |              | records                  | copied or deleted
- *   nothing                  | at the start | a crash has set the log  | the start moves past it
- *                            |              | start back               |
- *   nothing                  | elsewhere    | the records are gone     | an error; the rest goes on
- *   segments of other epochs | anywhere     | not known                | the same */
-#include <stdio.h>
-
-#include "base/err.h"
+/* The first job of each round. It brings the partition's metadata up to date, checks that it is whole
+ * (gaps.c), and on the leader applies retention.bytes and retention.ms. That only moves the log start, which
+ * needs no store, so expired segments leave the disk even while the store is away (KAFKA-19952). clean.c
+ * deletes the objects. */
 #include "base/io/clock.h"
-#include "base/io/objects/store.h"
 #include "base/log.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/tiering/internal.h"
 
 enum { LOCAL_SEGMENTS_AT_ONCE = 64 }; /* whose age is looked up while the log's lock is held */
-
-/* ---- gaps ---- */
-
-struct gap {
-    struct tiering *tiering;
-    const struct lineage *log;
-    int64_t from, to;
-};
-
-/* The first one at or after the offset. false: there is none. */
-static bool find_gap(struct gap *gap, int64_t offset) {
-    struct remote_segments *segments = gap->tiering->segments;
-    struct remote_found next;
-    if (offset >= gap->log->local_start) return false;
-
-    gap->from = remote_segments_reach(segments, gap->log, offset);
-    if (remote_segments_next(segments, gap->log, gap->from, &gap->to, &next) ||
-        gap->to > gap->log->local_start)
-        gap->to = gap->log->local_start;
-    return gap->from < gap->to;
-}
-
-struct search {
-    const struct gap *span;        /* from the first gap to the last */
-    char earlier[REMOTE_NAME_MAX]; /* the last unknown manifest before that, or "" */
-};
-
-static int stop_at_unknown(void *arg, const struct object_entry *entry) {
-    struct search *search = arg;
-    const struct gap *span = search->span;
-    struct uuid id;
-    enum remote_state state;
-    int64_t start;
-    if (!remote_name_parse(entry->name, REMOTE_MANIFEST, &start, &id) || start >= span->to) return 0;
-    if (!remote_segments_state(span->tiering->segments, &span->log->topic_id, span->log->partition, &id,
-                               &state))
-        return 0;
-
-    snprintf(search->earlier, sizeof search->earlier, "%s", entry->name);
-    return start >= span->from ? OE_EXISTS : 0;
-}
-
-/* OE_EXISTS: the store has a whole segment there that the metadata does not list. */
-static int search_store(const struct gap *span, const char *topic, struct strbuf *problem) {
-    struct tiering *t = span->tiering;
-    struct search search = {span};
-    char folder[REMOTE_KEY_MAX];
-    remote_folder(topic, &span->log->topic_id, span->log->partition, folder);
-
-    int err = tiering_prepare_store(t, problem);
-    if (!err) err = object_store_list(t->store, folder, OBJECT_LIST_ALL, stop_at_unknown, &search, problem);
-    if (err || !*search.earlier) return err;
-
-    /* A name does not say where its segment ends. Records that were given up must not count again. */
-    struct strbuf text;
-    strbuf_init(&text, REMOTE_MANIFEST_MAX);
-    err = object_store_get_all(t->store, search.earlier, &text, problem);
-    if (!err && remote_manifest_end_offset(strbuf_str(&text), text.len) >= span->from) err = OE_EXISTS;
-    strbuf_free(&text);
-    return err;
-}
-
-/* Does a segment of whatever epochs have offsets of the gap? */
-static bool has_other_history(const struct gap *gap) {
-    struct lineage any = {.topic_id = gap->log->topic_id, .partition = gap->log->partition, .end = INT64_MAX};
-    struct remote_found found;
-    int64_t first;
-    return !remote_segments_next(gap->tiering->segments, &any, gap->from, &first, &found) && first < gap->to;
-}
-
-/* *start: where the log really starts. A gap that stays is reported in *problem, but is no error. */
-static int check_gaps(struct tiering *t, struct tier *tier, const struct lineage *log, int64_t *start,
-                      struct strbuf *problem) {
-    struct gap gap = {t, log};
-    *start = log->start;
-    if (!find_gap(&gap, log->start)) return 0;
-
-    struct gap span = gap, last = gap;
-    if (gap.from == log->start && !has_other_history(&gap)) *start = gap.to;
-    while (find_gap(&gap, last.to)) last = gap;
-    span.to = last.to;
-
-    int err = search_store(&span, tier->replica->topic->name, problem);
-    if (err && err != OE_EXISTS) return err;
-
-    strbuf_reset(problem);
-    if (err)
-        strbuf_addf(
-            problem,
-            "__remote_log_metadata has lost records: the store has segments below offset %lld that it "
-            "does not list. They cannot be read, and nothing is copied or deleted. Restore that topic, "
-            "or give the records up with kafka-delete-records.sh",
-            (long long)last.to);
-    else if (last.to > *start)
-        strbuf_addf(problem, "offsets %lld to %lld of this log are neither here nor in remote storage",
-                    (long long)last.from, (long long)last.to - 1);
-    return err;
-}
-
-/* ---- retention ---- */
 
 struct expiry {
     int64_t start;     /* all below it has expired */
@@ -255,7 +141,7 @@ enum outcome tier_expire(struct tier_job *job) {
     /* The log first: whatever it has deleted by then is in the metadata that is read after that. */
     if (!tier_look(tier, &view)) return JOB_FAILED;
     int err = metadata_read(t, &view.log.topic_id, view.log.partition, clock_mono_ns(), &job->problem);
-    if (!err) err = check_gaps(t, tier, &view.log, &start, &job->problem);
+    if (!err) err = tier_check_gaps(t, tier, &view.log, &start, &job->problem);
     tier->sound_in = err ? -1 : view.leader_epoch;
 
     if (!err && view.leads && start > view.log.start) {

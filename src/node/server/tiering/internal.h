@@ -110,6 +110,7 @@ struct tiering {
     int64_t topic_seen_at; /* the offset of the image that has told its id */
     struct shard *shards;
     int32_t shards_n;
+    _Atomic int sampling; /* jobs that need all shards to stay in the cache */
 };
 
 /* ---- the jobs ---- */
@@ -141,8 +142,8 @@ void tier_measure(struct tiering *t, struct tier *tier);
 
 /* Each returns 0, or an error with a line in *problem. */
 
-/* Makes the store's folder, unless segments are known to be there. */
-int tiering_prepare_store(struct tiering *t, struct strbuf *problem);
+/* Is it the store that has the cluster's segments? If there are none yet, it makes the store's folder. */
+int tiering_check_store(struct tiering *t, struct strbuf *problem);
 /* Does the store have all objects of the segment, with the right sizes? */
 int tiering_confirm_objects(struct tiering *t, const struct remote_found *segment, struct strbuf *problem);
 int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *problem);
@@ -153,6 +154,13 @@ int tiering_delete_segment(struct tiering *t, const struct remote_partition *of,
 struct remote_partition tier_partition(const struct tier *tier);
 void tiering_count(struct tiering *t, const char *topic, enum tier_counter counter, int64_t amount);
 
+/* ---- gaps.c ---- */
+
+/* Looks for records below the local start that no known segment has. *start: where the log really starts. A
+ * gap that stays is reported in *problem, but is no error. OE_AGAIN: lost metadata was restored. */
+int tier_check_gaps(struct tiering *t, struct tier *tier, const struct lineage *log, int64_t *start,
+                    struct strbuf *problem);
+
 /* ---- metadata.c; on a job's thread. Errors as above; the line is empty if a short wait will do. ---- */
 
 /* Reads the shard of a partition to its end, unless a read that began at or after `since_ns` (monotonic) has.
@@ -161,6 +169,8 @@ int metadata_read(struct tiering *t, const struct uuid *topic_id, int32_t partit
                   struct strbuf *problem);
 /* Commits a record, and reads it back. After an error it may be committed or not. */
 int metadata_write(struct tiering *t, const struct remote_segment *record, struct strbuf *problem);
+/* Reads all shards to their ends, and then calls remote_segments_sample. */
+int metadata_sample_all(struct tiering *t, int most, struct remote_list *copied, struct strbuf *problem);
 /* Reads the shards that this node leads, and forgets those that it does not need. */
 void metadata_read_led(struct tiering *t);
 bool metadata_leads_shard_of(struct tiering *t, const struct uuid *topic_id, int32_t partition);

@@ -86,7 +86,7 @@ void metadata_free(struct tiering *t) {
 static void change_topic(struct tiering *t, struct uuid id, int32_t shards) {
     if (t->shards_n)
         LOG_ERROR("tiering", REMOTE_METADATA_TOPIC " was deleted: records that are only in remote storage "
-                                                   "cannot be read. Their objects are kept");
+                                                   "cannot be read until it has been rebuilt from the store");
     metadata_free(t);
 
     t->topic_id = id;
@@ -300,7 +300,7 @@ static void unload(struct tiering *t, int32_t index) {
     t->shards[index].position = t->shards[index].read_ns = 0;
 }
 
-/* Whatever is missing shows as a gap among a partition's segments, and expire.c deals with that. */
+/* Whatever is missing shows as a gap among a partition's segments, and gaps.c deals with that. */
 static void skip_lost_records(struct tiering *t, int32_t index, int64_t log_start) {
     struct shard *shard = &t->shards[index];
     bool at_end = shard->position >= log_start;
@@ -377,8 +377,23 @@ int metadata_read(struct tiering *t, const struct uuid *topic_id, int32_t partit
         struct auto_create *creation = auto_create_begin_own(t->node);
         auto_create_add(creation, KSTR(REMOTE_METADATA_TOPIC));
         auto_create_submit(creation);
-        strbuf_adds(problem, REMOTE_METADATA_TOPIC " has not been created yet");
+        strbuf_adds(problem,
+                    REMOTE_METADATA_TOPIC " has not been created yet. If that lasts, see the log: it may "
+                                          "need more brokers than there are");
     }
+    return err;
+}
+
+int metadata_sample_all(struct tiering *t, int most, struct remote_list *copied, struct strbuf *problem) {
+    int64_t now_ns = clock_mono_ns();
+    t->sampling++;
+    int err = enter_topic(t, problem);
+
+    for (int32_t i = 0; !err && i < t->shards_n; i++) err = read_shard(t, i, now_ns, problem);
+    if (!err) remote_segments_sample(t->segments, most, copied);
+
+    rwlock_unlock(&t->topic_lock);
+    t->sampling--;
     return err;
 }
 
@@ -402,7 +417,7 @@ void metadata_read_led(struct tiering *t) {
             read_shard(t, i, now_ns, &ignored);
         } else if (!needed[i] && mutex_trylock(&shard->lock)) {
             /* One that was read a moment ago may be of a replica that has just come. */
-            if (shard->position && shard->read_ns < now_ns) unload(t, i);
+            if (shard->position && shard->read_ns < now_ns && !t->sampling) unload(t, i);
             mutex_unlock(&shard->lock);
         }
     }

@@ -11,6 +11,8 @@
 #include "node/server/tiering/internal.h"
 #include "node/storage/damage.h"
 
+enum { SAMPLES = 4 }; /* partitions of which a store must have at least one */
+
 /* ---- the replica ---- */
 
 struct remote_partition tier_partition(const struct tier *tier) {
@@ -130,8 +132,11 @@ void tiering_count(struct tiering *t, const char *topic, enum tier_counter count
 
 /* ---- the store ---- */
 
-int tiering_prepare_store(struct tiering *t, struct strbuf *problem) {
-    return remote_segments_any_copied(t->segments) ? 0 : object_store_prepare(t->store, problem);
+static int report_missing(const char *name, struct strbuf *problem) {
+    strbuf_reset(problem);
+    strbuf_addf(problem, "the store does not have %s, which was copied; check ottla.remote.storage.url",
+                name);
+    return OE_NOTFOUND;
 }
 
 static int confirm_size(struct tiering *t, const char *name, int64_t expected, struct strbuf *problem) {
@@ -161,11 +166,34 @@ int tiering_confirm_objects(struct tiering *t, const struct remote_found *segmen
         err = confirm_size(t, remote_name(segment->key, REMOTE_INDEXES, name), remote_indexes_size(&manifest),
                            problem);
 
-    if (err == OE_NOTFOUND) {
-        strbuf_reset(problem);
-        strbuf_addf(problem, "the store does not have %s, which was copied; check ottla.remote.storage.url",
-                    name);
+    return err == OE_NOTFOUND ? report_missing(name, problem) : err;
+}
+
+/* OE_NOTFOUND: the store has none of them. */
+static int find_any(struct tiering *t, struct remote_list *copied, struct strbuf *problem) {
+    char name[REMOTE_NAME_MAX];
+    int64_t size;
+
+    vec_each (segment, copied) {
+        int err =
+            object_store_size(t->store, remote_name(segment->key, REMOTE_MANIFEST, name), &size, problem);
+        if (err != OE_NOTFOUND) return err;
     }
+    return copied->n ? report_missing(name, problem) : OE_NOTFOUND;
+}
+
+int tiering_check_store(struct tiering *t, struct strbuf *problem) {
+    struct remote_list copied = {0};
+    remote_segments_sample(t->segments, SAMPLES, &copied);
+    int err = find_any(t, &copied, problem);
+    vec_free(&copied);
+    if (err != OE_NOTFOUND) return err;
+
+    /* The cache has only some shards, and may be behind. */
+    strbuf_reset(problem);
+    err = metadata_sample_all(t, SAMPLES, &copied, problem);
+    if (!err) err = copied.n ? find_any(t, &copied, problem) : object_store_prepare(t->store, problem);
+    vec_free(&copied);
     return err;
 }
 

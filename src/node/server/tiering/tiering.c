@@ -13,12 +13,19 @@
 #include "base/io/objects/store.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kafka/config/text.h"
+#include "node/cluster/image/delta.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
+#include "node/server/control/topic_settings.h"
 #include "node/server/coordination/peers.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/damage.h"
+
+#define NEEDS_TIERING                                                                                        \
+    "topic %s has remote.storage.enable=true, so this broker needs remote.log.storage.system.enable=true "   \
+    "and " CONFIG_REMOTE_URL
 
 enum {
     TICK_MS = 100,
@@ -137,7 +144,8 @@ static void init_job(struct tier_job *job, struct tiering *t, struct tier *tier,
 /* ---- tiers ---- */
 
 static bool is_tiered(const struct image *image, const char *topic) {
-    return config_is_true(image_config(image, CONFIG_TOPIC, topic, "remote.storage.enable"));
+    return config_is_true(image_config(image, CONFIG_TOPIC, topic, "remote.storage.enable")) &&
+           topic_may_be_tiered(topic);
 }
 
 static struct tier *add_tier(struct tiering *t, struct replica *replica) {
@@ -276,20 +284,32 @@ static void on_tick(struct timer *timer) {
 
 /* ---- the part ---- */
 
+/* A blank at the end of the line would name another folder or prefix, which nobody could see. */
+static int open_store(const struct config *config, struct object_store **store, struct strbuf *error) {
+    struct arena arena;
+    struct strbuf why;
+    arena_init(&arena, SIZE_MAX);
+    strbuf_init(&why, TIER_PROBLEM_MAX);
+
+    struct object_store_options options = {
+        .url = text_trim(&arena, config_raw(config, CONFIG_REMOTE_URL)),
+        .endpoint = text_trim(&arena, config_raw(config, CONFIG_REMOTE_ENDPOINT) ?: ""),
+        .retry_ms = STORE_RETRY_MS};
+    int err = object_store_open(&options, store, &why);
+    if (err)
+        strbuf_addf(error, CONFIG_REMOTE_URL "%s: %s",
+                    *options.endpoint ? " and " CONFIG_REMOTE_ENDPOINT : "", strbuf_str(&why));
+
+    strbuf_free(&why);
+    arena_free(&arena);
+    return err;
+}
+
 int tiering_create(struct node *node, struct strbuf *error) {
     const struct config *config = node->config;
-    if (!node->is_broker || !config_bool(config, CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE)) return 0;
-
-    struct object_store_options options = {.url = config_raw(config, CONFIG_REMOTE_URL),
-                                           .endpoint = config_raw(config, CONFIG_REMOTE_ENDPOINT),
-                                           .retry_ms = STORE_RETRY_MS};
     struct object_store *store;
-    struct strbuf why;
-    strbuf_init(&why, TIER_PROBLEM_MAX);
-    int err = object_store_open(&options, &store, &why);
-    if (err) strbuf_addf(error, CONFIG_REMOTE_URL ": %s", strbuf_str(&why));
-    strbuf_free(&why);
-    if (err) return OE_INVALID;
+    if (!node->is_broker || !config_bool(config, CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE)) return 0;
+    if (open_store(config, &store, error)) return OE_INVALID;
 
     struct tiering *t = node->tiering = xcalloc(1, sizeof *t);
     t->node = node;
@@ -315,21 +335,33 @@ static bool has_replica(const struct node *node, const struct topic *topic) {
     return false;
 }
 
+static bool needs_tiering(const struct node *node, const struct image *image, const char *topic) {
+    return is_tiered(image, topic) && has_replica(node, image_topic_by_name(image, topic, strlen(topic)));
+}
+
 int tiering_check_topics(const struct node *node, const struct image *image, struct strbuf *error) {
     if (node->tiering) return 0;
 
     pmap_each (const struct config_set, set, &image->configs) {
-        if (set->type != CONFIG_TOPIC || !config_is_true(config_set_get(set, "remote.storage.enable")))
-            continue;
-        if (!has_replica(node, image_topic_by_name(image, set->resource, strlen(set->resource)))) continue;
-
-        strbuf_addf(error,
-                    "topic %s has remote.storage.enable=true, so this broker needs "
-                    "remote.log.storage.system.enable=true and " CONFIG_REMOTE_URL,
-                    set->resource);
+        if (set->type != CONFIG_TOPIC || !needs_tiering(node, image, set->resource)) continue;
+        strbuf_addf(error, NEEDS_TIERING, set->resource);
         return OE_INVALID;
     }
     return 0;
+}
+
+static void warn_of_topic(const struct node *node, const struct image *image, const char *topic) {
+    if (needs_tiering(node, image, topic))
+        LOG_LIMITED(LOG_ERROR, "tiering", NEEDS_TIERING ". Until then it copies and deletes nothing of it",
+                    topic);
+}
+
+void tiering_warn_of_topics(const struct node *node, const struct image_delta *delta) {
+    for (int32_t i = 0; i < delta->topics_n; i++)
+        if (delta->topics[i].after) warn_of_topic(node, delta->after, delta->topics[i].after->name);
+    for (int32_t i = 0; i < delta->configs_n; i++)
+        if (delta->configs[i].type == CONFIG_TOPIC)
+            warn_of_topic(node, delta->after, delta->configs[i].resource);
 }
 
 static void *run_loop(void *arg) {

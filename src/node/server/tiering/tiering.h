@@ -12,6 +12,7 @@
 #include "base/strbuf.h"
 
 struct image;
+struct image_delta;
 struct node;
 struct object_store;
 struct remote_segments;
@@ -27,6 +28,8 @@ void tiering_metadata_changed(struct tiering *t);
 /* A broker without tiered storage must not open the replicas of tiered topics: it could serve only a part of
  * their records. 0, or OE_INVALID with a line in *error. */
 int tiering_check_topics(const struct node *node, const struct image *image, struct strbuf *error);
+/* Control thread of such a broker: logs an error if it gets one while it runs. */
+void tiering_warn_of_topics(const struct node *node, const struct image_delta *delta);
 
 /* The steps of a stop; each takes NULL. The first cancels all calls of the store, also those of readers. The
  * second ends the threads, after the control thread has ended. */

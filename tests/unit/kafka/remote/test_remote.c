@@ -70,6 +70,27 @@ static void only_plain_manifests_are_read(void **state) {
     strbuf_free(&text);
 }
 
+static void a_manifest_has_the_metadata_of_its_segment(void **state) {
+    struct remote_segment written = segment, read = {.start_offset = segment.start_offset};
+    struct strbuf text;
+    struct arena arena;
+    written.epochs = (struct remote_epoch[]){{1234, 9}, {1300, 10}}; /* as text, 10 comes first */
+    strbuf_init(&text, REMOTE_MANIFEST_MAX);
+    arena_init(&arena, REMOTE_MANIFEST_TREE_MAX);
+    remote_manifest_print(&(struct remote_manifest){.log_size = segment.size}, &written, &text);
+
+    assert_int_equal(remote_manifest_read_segment(text.s, text.len, &arena, &read), 0);
+    assert_true(read.end_offset == 1999 && read.max_timestamp == 99 && read.size == 8 << 20 &&
+                read.no_aborts);
+    assert_true(read.epochs_n == 2 && read.epochs[0].epoch == 9 && read.epochs[1].offset == 1300);
+
+    assert_int_equal(remote_manifest_read_segment(text.s, text.len - 1, &arena, &read), OE_MALFORMED);
+    read.start_offset++;
+    assert_int_equal(remote_manifest_read_segment(text.s, text.len, &arena, &read), OE_MALFORMED);
+    arena_free(&arena);
+    strbuf_free(&text);
+}
+
 static void records_are_read_back_whole_or_not_at_all(void **state) {
     struct remote_segment written = segment, read;
     struct writer w;
@@ -98,6 +119,7 @@ static void records_are_read_back_whole_or_not_at_all(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(names_are_those_of_the_plug_in),
                                        cmocka_unit_test(only_plain_manifests_are_read),
+                                       cmocka_unit_test(a_manifest_has_the_metadata_of_its_segment),
                                        cmocka_unit_test(records_are_read_back_whole_or_not_at_all)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
