@@ -20,8 +20,8 @@ struct log;
  * as its progress. */
 enum { FOLLOWER_COMPARES = -2 };
 
-/* Where to cut when the other log's `epoch` ends at `end`: at the lower of the two ends of that epoch. If this
- * log does not know the epoch, cut at the end of the next lower one, and ask again. */
+/* Where to cut when the other log's `epoch` ends at `end`: at the lower of the two ends of that epoch. If
+ * this log does not know the epoch, cut at the end of the next lower one, and ask again. */
 int64_t compare_epochs(const struct log *log, int32_t epoch, int64_t end);
 
 /* The epoch of the last record; -1: the log is empty. */
@@ -37,7 +37,7 @@ int64_t compare_cut_offset(struct log *log, int64_t offset);
 /* ---- a follower's comparison with its leader ---- */
 
 struct comparison {
-    int32_t epoch; /* of the leader; in another one it begins anew */
+    int32_t epoch; /* of the leader; in another one it starts over */
     bool running, done;
     int round;      /* how often it has cut the log */
     int64_t offset; /* where the next fetch begins */

@@ -64,8 +64,8 @@ void leading_begin(struct replica *p);
  * broker was last heard from: a follower that has everything says so once, and later says only that it is
  * alive. */
 void leading_appended(struct replica *p);
-/* The mirror's log has been cut back to its present end. Nothing that the followers have said counts any more,
- * and each has to cut its log before its fetches count again (R-405). Does nothing without followers. */
+/* The mirror's log has been cut back to its present end. Nothing that the followers have said counts any
+ * more, and each has to cut its log before its fetches count again (R-405). Does nothing without any. */
 void leading_cut(struct replica *p);
 /* Where that follower has to cut its log first, if it fetches at this offset; -1: nowhere. */
 int64_t leading_pending_cut(struct replica *p, int32_t id, int64_t offset);

@@ -2,7 +2,7 @@
  *
  * A feed takes these steps:
  *   1. The headers of its batches are checked, up to the first one that cannot be taken.
- *   2. The log starts over, if the source's start has passed its end or the first batch lies across its start.
+ *   2. The log starts over, if the source's start is beyond its end or the first batch spans its start.
  *   3. The batches are appended as a follower does it, which checks their CRCs.
  *   4. The log start follows the source's. */
 #include "node/replica/mirror.h"

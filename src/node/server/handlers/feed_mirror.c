@@ -1,6 +1,6 @@
 /* FeedMirror, a request of ottla's own: a restore hands batches to the leader of a topic that it is filling.
- * They keep their offsets, epochs and bytes (replica/mirror.h), and are written straight from the connection's
- * buffer.
+ * They keep their offsets, epochs and bytes (replica/mirror.h), and are written straight from the
+ * connection's buffer.
  *
  * Requests may be pipelined. Each names the offset where the one before it ended, so none can overtake one
  * that has failed, and a repeated one writes nothing. A partition is answered when its records are committed
