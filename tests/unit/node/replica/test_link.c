@@ -41,11 +41,12 @@ static void very_many_begin_anew(void **state) {
         link_add(l, f);
         follow_set(f, FOLLOW_RESETS);
     }
-    for (int32_t i = 0; i < VERY_MANY; i++) assert_ptr_equal(resetting(l, KSTR("t"), i), &all[i]);
+    for (int32_t i = 0; i < VERY_MANY; i++)
+        assert_ptr_equal(find_follow(l, KSTR("t"), i, FOLLOW_RESETS), &all[i]);
     follow_set(&all[7], FOLLOW_FAILED);
-    assert_null(resetting(l, KSTR("t"), 7));
-    assert_null(resetting(l, KSTR("t"), VERY_MANY));
-    assert_null(resetting(l, KSTR("u"), 0));
+    assert_null(find_follow(l, KSTR("t"), 7, FOLLOW_RESETS));
+    assert_null(find_follow(l, KSTR("t"), VERY_MANY, FOLLOW_RESETS));
+    assert_null(find_follow(l, KSTR("u"), 0, FOLLOW_RESETS));
     for (int32_t i = 0; i < VERY_MANY; i++) {
         link_remove(&all[i]);
         replica_unref(all[i].replica);
