@@ -16,6 +16,7 @@
 #include "cli/terminal.h"
 #include "client/admin/units.h"
 #include "client/backup/catalog.h"
+#include "client/backup/latest.h"
 #include "client/backup/verbs.h"
 
 enum { STORE_RETRY_MS = 60000, MACHINE_MAX = 96, PROCESS_MAX = 128 };
@@ -237,9 +238,11 @@ static int run_list(struct cli *c) {
         struct point point;
         point_init(&point);
         int err = catalog_read_point(&backup->main, *time_ms, &point);
-        if (!backup_store_done(&backup->main, err)) list_point(&listing, &point);
+        if (!err) list_point(&listing, &point);
         point_free(&point);
-        if (err && err != OE_CORRUPT) break;
+
+        /* A damaged point does not hide the others. */
+        if (err != OE_NOTFOUND && backup_store_done(&backup->main, err) && err != OE_CORRUPT) break;
     }
     listing_print(&listing, c->json);
 
@@ -311,6 +314,31 @@ static int run_prune(struct cli *c) {
     return 0;
 }
 
+static int run_forget(struct cli *c) {
+    const char *url = c->args[0];
+    struct admin admin;
+    int status = admin_begin(c, &admin);
+    if (!status) status = admin_done(&admin, client_reach(admin.client, false));
+
+    const char *problem = status ? NULL : latest_backup_forget(&admin, url);
+    if (problem) status = cli_fail("cannot forget %s: %s", url, problem);
+    admin_end(&admin);
+    if (status) return status;
+
+    if (c->json) {
+        struct json j;
+        json_init(&j);
+        json_open(&j, '{');
+        json_text(&j, "forgotten", url);
+        json_close(&j, '}');
+        json_print(&j);
+    } else {
+        fprint_escaped(stdout, "The cluster no longer expects backups at %s. Nothing is deleted there.\n",
+                       url);
+    }
+    return 0;
+}
+
 /* The texts are in the session's arena. */
 static int read_pair(struct session *session, const char *option, const char *text,
                      struct point_config *pair) {
@@ -376,8 +404,8 @@ static int run_restore(struct cli *c) {
     printf(", %s, %s.\n", format_count(acls, restored.acls, "ACL"),
            format_count(quotas, restored.quotas, "quota"));
     if (options.until_ms >= 0)
-        printf("The logs end at %s. A transaction that was ending then may be committed in one partition and "
-               "aborted in another.\n",
+        printf("The logs are cut at %s. A transaction that was ending then may be committed in one partition "
+               "and aborted in another.\n",
                date_utc(options.until_ms, time));
     return 0;
 }
@@ -450,6 +478,10 @@ static const struct cli_example restore_examples[] = {
      "orders as it was two hours ago, as old.orders"},
     {0},
 };
+static const struct cli_example forget_examples[] = {
+    {"ottla backup forget s3://backups/kafka", "no alert for this place any more; its points stay"},
+    {0},
+};
 
 static const char details[] = "A URL is file:///DIR, the path of a folder, or s3://BUCKET/PREFIX.";
 
@@ -464,6 +496,8 @@ static const struct cli_command commands[] = {
      prune_options, prune_examples, details, CLI_JSON, HINT_DIR, .most = 1},
     {"restore", "[URL]", "bring topics back with the same offsets", run_restore, NULL, restore_options,
      restore_examples, details, CLI_CLIENT | CLI_JSON, HINT_DIR, .most = 1},
+    {"forget", "URL", "tell the cluster that a place is no longer used for backups", run_forget, NULL, NULL,
+     forget_examples, details, CLI_CLIENT | CLI_JSON, HINT_DIR, .least = 1, .most = 1},
     {0},
 };
 const struct cli_command cli_backup_command = {

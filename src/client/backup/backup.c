@@ -70,6 +70,7 @@ static void worker_free(struct backup_worker *worker) {
 int backup_begin(struct backup *backup) {
     mutex_init(&backup->lock);
     cond_init(&backup->changed);
+    hasher_init(&backup->hasher);
 
     int status = worker_init(&backup->main, backup);
     for (int i = 0; i < BACKUP_WORKERS; i++) status |= worker_init(&backup->workers[i], backup);
@@ -79,6 +80,7 @@ int backup_begin(struct backup *backup) {
 void backup_end(struct backup *backup) {
     worker_free(&backup->main);
     for (int i = 0; i < BACKUP_WORKERS; i++) worker_free(&backup->workers[i]);
+    hasher_destroy(&backup->hasher);
     cond_destroy(&backup->changed);
     mutex_destroy(&backup->lock);
 }

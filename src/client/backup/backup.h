@@ -11,6 +11,7 @@
 #include "base/io/objects/store.h"
 #include "base/io/thread.h"
 #include "client/admin/admin.h"
+#include "client/backup/hasher.h"
 
 enum {
     BACKUP_FAILED = ADMIN_FAILED,
@@ -51,6 +52,7 @@ struct backup {
 
     /* ---- the rest ---- */
     struct backup_worker main, workers[BACKUP_WORKERS];
+    struct hasher hasher;
     struct mutex lock;
     struct cond changed; /* a task is done, or there is a failure */
     atomic_bool failed;

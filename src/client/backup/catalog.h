@@ -2,6 +2,7 @@
 #ifndef OTTLA_CLIENT_BACKUP_CATALOG_H
 #define OTTLA_CLIENT_BACKUP_CATALOG_H
 
+#include "base/hashmap.h"
 #include "client/backup/backup.h"
 #include "client/backup/point.h"
 
@@ -17,14 +18,30 @@ char *catalog_point_name(int64_t time_ms, char name[CATALOG_NAME_MAX]);
 int catalog_list(struct backup *backup, struct catalog *catalog);
 int catalog_list_some(struct backup *backup, struct catalog *catalog);
 
+/* Has a point that was listed been deleted since, as by a prune? Overwrites the main worker's `error`. */
+bool catalog_point_is_gone(struct backup *backup, int64_t time_ms);
+
+/* The sizes of objects by their names. One list is much cheaper than a request for each. */
+struct inventory {
+    struct hashmap sizes;
+    struct arena arena;
+};
+
+/* Of the objects whose names begin with the prefix. Call inventory_free in any case. */
+int inventory_list(struct backup *backup, const char *prefix, struct inventory *inventory);
+void inventory_free(struct inventory *inventory);
+
 /* The following return 0; OE_CORRUPT if the thing is missing or damaged; or another error of the store. The
  * line is then in the worker's `error`, and the backup has not failed yet. */
 
-/* Into a point that is fresh from point_init. */
+/* Into a point that is fresh from point_init. OE_NOTFOUND: it has been pruned since it was listed. */
 int catalog_read_point(struct backup_worker *worker, int64_t time_ms, struct point *point);
-/* Reads an object into the worker's buffer. `prove`: also checks its size, its SHA-256, and that it consists
- * of batches with the offsets that the point says. */
-int catalog_read_object(struct backup_worker *worker, const struct point_topic *topic, int32_t partition,
-                        const struct point_object *object, bool prove);
+/* Is the object there, with the size that its point says? Reading it would not notice bytes behind that. */
+int inventory_check(struct backup_worker *worker, const struct inventory *inventory, const char *name,
+                    const struct point_object *object);
+/* Reads an object into the worker's buffer, and checks that it consists of batches with the offsets that its
+ * point says. `prove`: also checks its SHA-256, and the CRC of each batch. */
+int catalog_read_object(struct backup_worker *worker, const char *name, const struct point_object *object,
+                        bool prove);
 
 #endif

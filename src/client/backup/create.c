@@ -28,7 +28,7 @@ static int read_base(struct backup *backup, const struct catalog *catalog, struc
         }
         if (!err) base->cluster_id = point_keep(base, kstr_of(point.cluster_id));
         point_free(&point);
-        if (err != OE_CORRUPT) return backup_store_done(&backup->main, err);
+        if (err != OE_CORRUPT && err != OE_NOTFOUND) return backup_store_done(&backup->main, err);
         if (is_last) backup_warn(backup, "%s; everything is saved again", strbuf_str(&backup->main.error));
     }
     return 0;

@@ -9,6 +9,26 @@
 
 enum { FEED_SIZE = 2 << 20 }; /* bytes of a request, unless one batch is larger */
 
+/* Any broker checks the rights before it finds that no topic has the id zero. */
+static void check_rights(struct backup_worker *worker, void *arg, int index) {
+    const struct plan_topic *topic = &((const struct plan *)arg)->topics.at[index];
+    struct feed_mirror_response response;
+    struct feed_mirror_request request = {.topic = kstr_of(topic->name), .partitions_n = 1};
+    typeof(*request.partitions) nothing = {.log_start_offset = -1, .records.len = -1};
+    request.partitions = &nothing;
+
+    worker->backup->done++;
+    if (admin_ask(&worker->admin, API_FEED_MIRROR, &request, &response)) return;
+    if (response.partitions_n == 1 && response.partitions->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+        backup_fail(worker->backup, "this user needs Create and Write on the topic '%s' (%s)", topic->name,
+                    kerr_name(KERR_TOPIC_AUTHORIZATION_FAILED));
+}
+
+int feed_check(struct backup *backup, const struct plan *plan) {
+    return backup_run_tasks(backup, "checking rights", plan->topics.n, check_rights, (void *)plan,
+                            plan->topics.n);
+}
+
 /* Sends the batches up to the offset `end`, or only the log's start. */
 static int send_batches(struct backup_worker *worker, struct plan_log *log, uint8_t *bytes, int64_t len,
                         int64_t end) {
@@ -101,7 +121,7 @@ static int16_t ask_if_ready(struct backup_worker *worker, const struct plan_log 
 static void await_leader(struct backup_worker *worker, void *arg, int index) {
     struct plan_log *log = &((struct plan_log *)arg)[index];
     struct attempts attempts = {0};
-    for (int16_t code; (code = ask_if_ready(worker, log));)
+    for (int16_t code; !attempts.is_hidden && (code = ask_if_ready(worker, log));)
         if (leader_retry(worker, &log->leader, &attempts, code, "be read yet, though it is restored", NULL))
             return;
     worker->backup->done++;

@@ -4,6 +4,8 @@
 
 #include "client/backup/plan.h"
 
+/* Changes nothing. Fails if this user may not feed one of the topics. */
+int feed_check(struct backup *backup, const struct plan *plan);
 /* The topics are being restored, and the logs' leaders have their ids. On success every log has its start and
  * its end, and is replicated. */
 int feed_records(struct backup *backup, const struct plan *plan);

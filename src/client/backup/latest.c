@@ -63,11 +63,10 @@ static int16_t append_note(struct admin *admin, const struct producer_records *r
                                                                            : append.error;
 }
 
-const char *latest_backup_note(struct admin *admin, const char *url, int64_t time_ms) {
-    char value[48];
+/* value NULL: a tombstone. */
+static const char *write_note(struct admin *admin, const char *key, const char *value) {
     struct producer_records records = {0};
-    snprintf(value, sizeof value, "{\"time_ms\":%lld}", (long long)time_ms);
-    producer_records_add_text(&records, url, value);
+    producer_records_add_text(&records, key, value);
 
     int64_t deadline_ms = clock_mono_ms() + (admin->timeout_ms < NOTE_MS ? admin->timeout_ms : NOTE_MS);
     int16_t code;
@@ -76,6 +75,36 @@ const char *latest_backup_note(struct admin *admin, const char *url, int64_t tim
 
     vec_free(&records);
     return code ? kerr_name(code) : NULL;
+}
+
+/* Two spellings of one place would make one of them look old. */
+static const char *key_of(struct admin *admin, const char *url) {
+    struct kstr key = kstr_of(url);
+    while (key.len > 1 && key.s[key.len - 1] == '/') key.len--;
+    return admin_cstr(admin, key);
+}
+
+const char *latest_backup_note(struct admin *admin, const char *url, int64_t time_ms) {
+    char value[48];
+    snprintf(value, sizeof value, "{\"time_ms\":%lld}", (long long)time_ms);
+    return write_note(admin, key_of(admin, url), value);
+}
+
+const char *latest_backup_forget(struct admin *admin, const char *url) {
+    struct latest_backups backups;
+    int16_t code = latest_backups_read(admin, &backups);
+    if (code) return kerr_name(code);
+
+    const char *key = key_of(admin, url), *known = "none";
+    for (int i = 0; i < backups.n; i++) {
+        const char *noted = backups.at[i].url;
+        if (!strcmp(noted, url) || !strcmp(noted, key)) return write_note(admin, noted, NULL);
+        known = i ? arena_printf(&admin->arena, "%s, %s", known, noted) : noted;
+    }
+
+    /* A full list may have left it out. */
+    if (backups.n == LATEST_BACKUPS_MAX) return write_note(admin, key, NULL);
+    return arena_printf(&admin->arena, "the cluster knows of no backup there; it knows of %s", known);
 }
 
 /* ---- reading ---- */

@@ -8,8 +8,8 @@
 
 enum { PAUSE_FIRST_MS = 5, PAUSE_DOUBLINGS = 7, FETCH_BY_NAME = 12, FETCH_WAIT_MS = 500 };
 
-/* Returns false if the topic is another one now. Without an answer, the leader stays as it is. */
-static bool find_leader(struct backup_worker *worker, struct leader *leader) {
+/* Returns false if the topic is unknown, or another one now. Without an answer, the leader stays as it is. */
+static bool find_leader(struct backup_worker *worker, struct leader *leader, bool *is_hidden) {
     struct metadata_request request;
     struct metadata_response response;
     typeof(*request.topics) asked = {.name = kstr_of(leader->topic)};
@@ -22,7 +22,8 @@ static bool find_leader(struct backup_worker *worker, struct leader *leader) {
     if (admin_send(&worker->admin, API_METADATA, &request, &response) || response.topics_n != 1) return true;
 
     const typeof(*response.topics) *topic = response.topics;
-    if (topic->error_code) return true;
+    *is_hidden = topic->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
+    if (topic->error_code) return topic->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (!uuid_equal(&topic->topic_id, &leader->topic_id)) return false;
     for (int i = 0; i < topic->partitions_n; i++) {
         if (topic->partitions[i].partition_index != leader->partition) continue;
@@ -38,6 +39,9 @@ int leader_retry(struct backup_worker *worker, struct leader *leader, struct att
     if (!attempts->count) attempts->deadline_ms = clock_mono_ms() + worker->admin.timeout_ms;
     if (code == KERR_NETWORK_EXCEPTION) why = client_why(worker->admin.client);
 
+    if (attempts->is_hidden) code = KERR_TOPIC_AUTHORIZATION_FAILED;
+    if (attempts->without_topic) why = "the topic has been deleted";
+
     bool may_pass = client_retriable(code) && code != KERR_CORRUPT_MESSAGE;
     if (backup->failed || !may_pass || clock_mono_ms() >= attempts->deadline_ms)
         return backup_fail(backup, "topic '%s', partition %d: cannot %s: %s (%s)", leader->topic,
@@ -49,7 +53,9 @@ int leader_retry(struct backup_worker *worker, struct leader *leader, struct att
     attempts->count++;
 
     /* Another id may only be the old news of a broker that is behind. */
-    if (!find_leader(worker, leader)) leader->node = -1;
+    bool is_known = find_leader(worker, leader, &attempts->is_hidden);
+    if (!is_known) leader->node = -1;
+    attempts->without_topic = is_known ? 0 : attempts->without_topic + 1;
     return 0;
 }
 

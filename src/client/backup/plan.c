@@ -11,6 +11,7 @@
 #include "client/admin/sort.h"
 #include "client/schemas/schema_topic.h"
 #include "kafka/link/copied_configs.h"
+#include "kafka/link/state.h"
 #include "kafka/record/batch.h"
 
 /* ---- points ---- */
@@ -170,6 +171,9 @@ int plan_choose(struct backup *backup, const struct restore_options *options, st
         for (int32_t i = 0; i < topic->saved->partitions.n; i++, log++) {
             *log = (struct plan_log){topic->saved, i, .leader = {topic->name, .partition = i, .node = -1}};
             plan_log(backup, plan, log);
+            if (era_next(log->leader_epoch) < 0)
+                return backup_fail(backup, "topic '%s', partition %d: no leader epoch is left after %d",
+                                   topic->saved->name, i, log->leader_epoch);
         }
     }
     return 0;
@@ -187,6 +191,9 @@ void plan_release(struct plan *plan) {
 /* ---- pieces ---- */
 
 static void measure_piece(struct plan_piece *piece, const uint8_t *bytes, int64_t until_ms) {
+    piece->at = piece->len = piece->crc = 0;
+    piece->epoch = -1;
+
     for (int64_t at = 0; at < piece->object->size; at += batch_size(bytes + at)) {
         const uint8_t *batch = bytes + at;
         if (batch_last_offset(batch) < piece->from) {
@@ -200,28 +207,31 @@ static void measure_piece(struct plan_piece *piece, const uint8_t *bytes, int64_
 
         piece->len += batch_size(batch);
         piece->end = batch_last_offset(batch) + 1;
-        piece->epoch = batch_leader_epoch(batch);
+        piece->crc = crc32c(piece->crc, batch, BATCH_HEADER);
+        if (batch_leader_epoch(batch) > piece->epoch) piece->epoch = batch_leader_epoch(batch);
         if (timestamp > piece->timestamp) piece->timestamp = timestamp;
         if (producer_id > piece->producer_id && producer_id != SCHEMA_PRODUCER_ID)
             piece->producer_id = producer_id;
     }
 }
 
+static char *name_piece(const struct plan_piece *piece, char name[REMOTE_NAME_MAX]) {
+    return point_object_name(piece->log->saved, piece->log->partition, piece->object, name);
+}
+
 int plan_read_piece(struct backup_worker *worker, const struct plan *plan, struct plan_piece *piece) {
-    const struct plan_log *log = piece->log;
-    int err = catalog_read_object(worker, log->saved, log->partition, piece->object, !piece->is_known);
+    const struct plan_piece before = *piece;
+    char name[REMOTE_NAME_MAX];
+    int err = catalog_read_object(worker, name_piece(piece, name), piece->object, !before.is_known);
     if (err) return backup_store_done(worker, err);
 
-    if (!piece->is_known) measure_piece(piece, worker->buffer, plan->options->until_ms);
-    bool is_read_once = plan->options->single_pass && !piece->may_cut;
-    uint32_t crc = is_read_once ? 0 : crc32c(0, worker->buffer + piece->at, (size_t)piece->len);
-
-    char name[REMOTE_NAME_MAX];
-    if (piece->is_known && crc != piece->crc)
-        return backup_fail(worker->backup, "%s has changed since it was checked",
-                           point_object_name(log->saved, log->partition, piece->object, name));
-    piece->crc = crc;
+    measure_piece(piece, worker->buffer, plan->options->until_ms);
     piece->is_known = true;
+    if (before.is_known && piece->crc != before.crc)
+        return backup_fail(worker->backup, "%s has changed since it was checked", name);
+    if (piece->epoch > piece->log->leader_epoch)
+        return backup_fail(worker->backup, "%s is damaged: a batch has a later leader epoch than its point",
+                           name);
     return 0;
 }
 
@@ -268,8 +278,28 @@ static void check_piece(struct backup_worker *worker, const struct plan *plan, s
 
 static bool may_be_cut(const struct plan_piece *piece) { return piece->may_cut; }
 
+/* A missing object should not take hours of reading to be noticed. */
+static int check_inventory(struct backup *backup, const struct plan *plan) {
+    /* The names of a topic's objects begin with its own, so a restore of one topic lists little else. */
+    const char *topic = plan->topics.n == 1 ? plan->topics.at[0].saved->name : "";
+    struct inventory inventory;
+    int status = inventory_list(backup, *topic == '.' ? "" : topic, &inventory);
+
+    for (int i = 0; i < plan->logs_n && !status; i++) {
+        point_each (piece, &plan->logs[i].pieces) {
+            char name[REMOTE_NAME_MAX];
+            int err = inventory_check(&backup->main, &inventory, name_piece(piece, name), piece->object);
+            if (err) status = backup_store_done(&backup->main, err);
+        }
+    }
+    inventory_free(&inventory);
+    return status;
+}
+
 int plan_check_objects(struct backup *backup, struct plan *plan) {
-    int status = plan_run_pieces(backup, plan, "checking", check_piece,
+    int status = check_inventory(backup, plan);
+    if (!status)
+        status = plan_run_pieces(backup, plan, "checking", check_piece,
                                  plan->options->single_pass ? may_be_cut : NULL);
 
     for (struct plan_log *log = plan->logs; log < plan->logs + plan->logs_n && !status; log++) {

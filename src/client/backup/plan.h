@@ -18,10 +18,12 @@ struct plan_piece {
     bool may_cut;  /* it ends before the first batch with a time after --until */
     bool is_known; /* its SHA-256 has been checked, and the following are set */
     bool is_cut;
-    uint32_t crc;    /* of the bytes that are used: it lets the second pass do without SHA-256 */
-    int64_t at, len; /* bytes of the object */
-    int64_t end;     /* the offset after its last batch, if it has one */
-    int32_t epoch;   /* of that batch */
+    /* Of the headers of the batches that are used. These have the CRCs of the rest, which the leader checks, so
+     * the second pass needs no SHA-256. */
+    uint32_t crc;
+    int64_t at, len;                /* bytes of the object */
+    int64_t end;                    /* the offset after its last batch, if it has one */
+    int32_t epoch;                  /* the highest of its batches */
     int64_t producer_id, timestamp; /* the largest; -1: none */
 };
 
@@ -60,8 +62,8 @@ void plan_release(struct plan *plan);
 /* NULL: the topic of that saved name is not restored. */
 const struct plan_topic *plan_find_topic(const struct plan *plan, const char *saved_name);
 
-/* The first pass: proves the objects, and finds where --until ends each log. With single_pass it reads only
- * what the latter needs. */
+/* The first pass: proves the objects, and finds where --until ends each log. With single_pass it checks that
+ * they are there, and reads only what --until needs. */
 int plan_check_objects(struct backup *backup, struct plan *plan);
 /* Reads a piece's object into the worker's buffer, and checks it. Any worker. */
 int plan_read_piece(struct backup_worker *worker, const struct plan *plan, struct plan_piece *piece);

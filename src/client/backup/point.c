@@ -26,12 +26,14 @@ void point_init(struct point *point) {
     arena_init(&point->texts, SIZE_MAX / 2);
 }
 
+static void free_topic(struct point_topic *topic) {
+    point_each (partition, &topic->partitions) vec_free(&partition->objects);
+    vec_free(&topic->partitions);
+    vec_free(&topic->configs);
+}
+
 void point_free(struct point *point) {
-    point_each (topic, &point->topics) {
-        point_each (partition, &topic->partitions) vec_free(&partition->objects);
-        vec_free(&topic->partitions);
-        vec_free(&topic->configs);
-    }
+    point_each (topic, &point->topics) free_topic(topic);
     point_each (group, &point->groups) vec_free(&group->commits);
     point_each (quota, &point->quotas) vec_free(&quota->entity);
 
@@ -48,6 +50,21 @@ const char *point_keep(struct point *point, struct kstr text) {
     const char *copy = arena_strndup(&point->texts, text.s, (size_t)text.len);
     ASSERT(copy);
     return copy;
+}
+
+void point_remove_topic(struct point *point, int index) {
+    struct point_topic *topic = &point->topics.at[index];
+    point_each (group, &point->groups) {
+        int kept = 0;
+        point_each (commit, &group->commits) {
+            if (strcmp(commit->topic, topic->name) != 0) group->commits.at[kept++] = *commit;
+        }
+        group->commits.n = kept;
+    }
+
+    free_topic(topic);
+    point->topics.n--;
+    memmove(topic, topic + 1, (size_t)(point->topics.n - index) * sizeof *topic);
 }
 
 static int compare_with_topic(const void *name, const void *topic) {

@@ -97,6 +97,9 @@ void point_free(struct point *point);
 /* A NUL-ended copy that lives as long as the point; NULL for a null text. */
 const char *point_keep(struct point *point, struct kstr text);
 
+/* With its commits. Later topics move up. */
+void point_remove_topic(struct point *point, int index);
+
 /* Overwrites *text. Check the buffer for errors. */
 void point_print(const struct point *point, struct strbuf *text);
 /* Into a point that is fresh from point_init, and has to be freed in any case. It trusts nothing: after

@@ -116,6 +116,11 @@ int backup_prune(struct backup *backup, const struct prune_options *options, str
 
     int err = object_store_list(backup->store, "", OBJECT_LIST_ALL, add_object, &objects, &worker->error);
     int status = backup_store_done(worker, err);
+    if (!status) status = catalog_list(backup, &catalog);
+
+    /* Other runs may begin and end between any two of these lists. */
+    int64_t last_ms = catalog.n ? catalog.at[catalog.n - 1] : 0;
+    if (last_ms < keep_from_ms) keep_from_ms = last_ms;
     if (!status) status = respect_runs(backup, &objects, options->dry_run, &keep_from_ms);
     if (!status) status = catalog_list_some(backup, &catalog);
 

@@ -297,7 +297,13 @@ static int write_target(struct backup *backup, const struct plan *plan) {
 
     struct change ending = {MIRRORS_END, .next_producer_id = largest_producer_id(plan) + 1};
     status = change_all(backup, plan, ending);
-    if (!status) status = settings_restore_cluster_acls(backup, plan);
+    if (status) {
+        backup_warn(backup, "some topics may be finished: delete them before you restore again");
+        return status;
+    }
+
+    status = settings_restore_cluster_acls(backup, plan);
+    if (status) backup_warn(backup, "all is restored except the ACLs on the cluster itself");
     if (!status) status = find_leaders(backup, plan, true);
     return status ? status : feed_await_leaders(backup, plan);
 }
@@ -310,6 +316,7 @@ int backup_restore(struct backup *backup, const struct restore_options *options,
     /* The target comes first, since checking the objects may take hours. */
     int status = plan_choose(backup, options, &plan);
     if (!status) status = check_topics(backup, &plan);
+    if (!status) status = feed_check(backup, &plan);
     if (!status) status = settings_check(backup, &plan, restored);
     if (!status) status = plan_check_objects(backup, &plan);
     if (!status && !options->single_pass) warn_of_retention(backup, &plan);

@@ -2,15 +2,16 @@
  * nothing, and no clock decides about safety.
  *
  * A run leaves a marker before it reads its base point, and the ids of its objects begin with its own id.
- * Prune lists objects, then markers, then points:
+ * Prune lists objects, then points, then markers, then the points again:
  *
  *   - A run that has ended before the markers are listed has its point among the points.
- *   - A run that begins later has no object in the list, and builds on the last point, which always stays.
+ *   - A run that begins later has no object in the list, and builds on the last point of the first list or
+ *     on a later one. All these stay.
  *   - For a run with a marker, prune keeps its objects, and its base point with all later ones.
  *
- * Prune revokes a run that looks dead by deleting its marker, before it lists the points. A run checks its
- * marker after it has written its point, and withdraws the point if it is gone. So one of them notices the
- * other, even if the run was only stalled. */
+ * Prune revokes a run that looks dead by deleting its marker, before its second list of points. A run
+ * checks its marker after it has written its point, and withdraws the point if it is gone. So one of them
+ * notices the other, even if the run was only stalled. */
 #ifndef OTTLA_CLIENT_BACKUP_RUNS_H
 #define OTTLA_CLIENT_BACKUP_RUNS_H
 

@@ -13,7 +13,6 @@
  * keeps all workers busy. */
 #include "client/backup/save.h"
 
-#include <openssl/sha.h>
 #include <stdio.h>
 
 #include "base/hashmap.h"
@@ -26,6 +25,8 @@
 
 enum {
     MERGED_OBJECTS = 16,
+    DELETED_AFTER =
+        10, /* answers in a row without the topic: they take seconds, and come from several brokers */
     COMPACTED_GROWTH = 4,
     COMPACTED_MIN = 64 << 20, /* bytes below which growth does not matter */
 };
@@ -35,6 +36,7 @@ enum {
 struct copy {
     struct leader leader;
     const struct point_topic *topic;
+    atomic_bool *is_deleted; /* the topic, during this run; shared by its partitions */
     struct point_partition *partition;
     const struct point_partition *base; /* NULL: the base point does not have it */
     int present;                        /* so many of the base's objects come before the first vanished one */
@@ -52,6 +54,7 @@ struct save {
     const struct point *base;
     struct point *point;
     VEC(struct copy) copies;
+    atomic_bool *is_deleted; /* for each topic of the point */
     /* under the lock */
     VEC(struct copy *) queue; /* a stack: a partition that has more goes on at once */
     int unfinished;
@@ -64,7 +67,7 @@ struct save {
 struct fetched {
     struct arena arena;
     const uint8_t *bytes;
-    int64_t len; /* 0: the offset is out of range */
+    int64_t len; /* 0: the offset is out of range, or the topic is deleted */
 };
 
 static int fetch_batches(struct backup_worker *worker, struct copy *copy, int64_t offset, int32_t size,
@@ -74,6 +77,9 @@ static int fetch_batches(struct backup_worker *worker, struct copy *copy, int64_
     fetched->len = 0;
 
     for (struct attempts attempts = {0};;) {
+        if (attempts.without_topic >= DELETED_AFTER) *copy->is_deleted = true;
+        if (*copy->is_deleted) return 0;
+
         /* A new leader is asked whether it has what the old one has sent. */
         struct fetch_request_fetch_partition asked;
         fetch_request_fetch_partition_init(&asked);
@@ -100,8 +106,10 @@ static int fetch_batches(struct backup_worker *worker, struct copy *copy, int64_
         /* Compaction always leaves the last batch, so an empty answer is never the end of a log. */
         char what[64];
         snprintf(what, sizeof what, "read offset %lld", (long long)offset);
-        if (leader_retry(worker, &copy->leader, &attempts, code ? code : KERR_OFFSET_NOT_AVAILABLE, what,
-                         code ? NULL : "the leader sends no records there; is a batch damaged?"))
+        if (leader_retry(
+                worker, &copy->leader, &attempts, code ? code : KERR_OFFSET_NOT_AVAILABLE, what,
+                code ? NULL
+                     : "the leader sends no records there: a batch is damaged, or its remote store is slow"))
             return BACKUP_FAILED;
     }
 }
@@ -282,6 +290,7 @@ static int take_batches(struct save *save, struct copy *copy, const struct fetch
 static int fetch_object(struct backup_worker *worker, struct save *save, struct copy *copy,
                         struct fetched *fetched, struct point_object *object, int *index) {
     if (fetch_batches(worker, copy, copy->next, BACKUP_OBJECT_SIZE, fetched)) return BACKUP_FAILED;
+    if (*copy->is_deleted) return 0;
     if (!fetched->len) return follow_start(worker, save, copy);
 
     bool has_gap = false;
@@ -309,7 +318,7 @@ static void write_object(struct backup_worker *worker, const struct copy *copy, 
                          int index, const uint8_t *bytes) {
     struct backup *backup = worker->backup;
     char name[REMOTE_NAME_MAX];
-    SHA256(bytes, (size_t)object->size, object->sha256);
+    hasher_sha256(&backup->hasher, bytes, (size_t)object->size, object->sha256);
     struct object put = {.name = point_object_name(copy->topic, copy->leader.partition, object, name),
                          .bytes = (const char *)bytes,
                          .len = (size_t)object->size,
@@ -337,7 +346,7 @@ static struct copy *take_from_queue(struct save *save) {
 
 static void hand_on(struct save *save, struct copy *copy) {
     mutex_lock(&save->backup->lock);
-    if (copy->next < copy->partition->end)
+    if (copy->next < copy->partition->end && !*copy->is_deleted)
         vec_push(&save->queue, copy);
     else
         save->unfinished--;
@@ -388,6 +397,7 @@ static void add_copies(struct save *save, struct point_topic *topic, const struc
         vec_push(&save->copies,
                  (struct copy){.leader = leaders[i],
                                .topic = topic,
+                               .is_deleted = &save->is_deleted[topic - save->point->topics.at],
                                .partition = &topic->partitions.at[i],
                                .base = base && i < base->partitions.n ? &base->partitions.at[i] : NULL,
                                .next = topic->partitions.at[i].start,
@@ -398,50 +408,50 @@ static void add_copies(struct save *save, struct point_topic *topic, const struc
     }
 }
 
-static int forget_present_object(void *arg, const struct object_entry *entry) {
-    struct hashmap *unseen = arg;
-    struct uuid id;
-    int64_t run_id;
-    if (!run_parse_object(entry->name, &id, &run_id)) return 0;
-
-    const struct point_object *object = hashmap_get(unseen, &id, sizeof id);
-    if (object && object->size == entry->size) hashmap_del(unseen, &id, sizeof id);
-    return 0;
-}
-
 /* A lifecycle rule or a careless hand may have deleted objects. */
 static int count_present_objects(struct save *save) {
     struct backup *backup = save->backup;
-    struct hashmap unseen;
-    hashmap_init(&unseen, clock_entropy());
-    point_each (copy, &save->copies) {
-        if (!copy->base) continue;
-        point_each (object, &copy->base->objects)
-            hashmap_put(&unseen, &object->id, sizeof object->id, object);
+    struct inventory inventory;
+    int64_t lacking = 0;
+    int status = inventory_list(backup, "", &inventory);
+
+    for (struct copy *copy = save->copies.at; copy < save->copies.at + save->copies.n && !status; copy++) {
+        for (int i = 0; copy->base && i < copy->base->objects.n; i++) {
+            const struct point_object *object = &copy->base->objects.at[i];
+            char name[REMOTE_NAME_MAX];
+            point_object_name(copy->topic, copy->leader.partition, object, name);
+            if (inventory_check(&backup->main, &inventory, name, object))
+                lacking++;
+            else if (copy->present == i)
+                copy->present++;
+        }
     }
 
-    int err = !unseen.count ? 0
-                            : object_store_list(backup->store, "", OBJECT_LIST_ALL, forget_present_object,
-                                                &unseen, &backup->main.error);
-    if (!err && unseen.count)
-        backup_warn(backup, "the last point lacks %zu of its objects; their records are saved again",
-                    unseen.count);
+    if (lacking)
+        backup_warn(backup, "the last point lacks %lld of its objects; their records are saved again",
+                    (long long)lacking);
+    inventory_free(&inventory);
+    return status;
+}
 
-    point_each (copy, &save->copies) {
-        while (copy->base && copy->present < copy->base->objects.n &&
-               !hashmap_get(&unseen, &copy->base->objects.at[copy->present].id, sizeof(struct uuid)))
-            copy->present++;
+/* Where topics come and go, a long run would otherwise never succeed. */
+static void drop_deleted_topics(struct save *save) {
+    for (int i = save->point->topics.n - 1; i >= 0; i--) {
+        if (!save->is_deleted[i]) continue;
+        backup_warn(save->backup,
+                    "topic '%s' has been deleted during the backup, so the point does not have it",
+                    save->point->topics.at[i].name);
+        point_remove_topic(save->point, i);
     }
-    hashmap_free(&unseen);
-    return backup_store_done(&backup->main, err);
 }
 
 int save_records(struct backup *backup, const struct run *run, const struct point *base, struct point *point,
                  const struct leaders *leaders, struct backup_created *created) {
     struct save save = {backup, run, base, point};
+    save.is_deleted = xcalloc((size_t)point->topics.n + 1, sizeof *save.is_deleted);
     point_each (topic, &point->topics) add_copies(&save, topic, &leaders->at[save.copies.n]);
 
-    int status = count_present_objects(&save);
+    int status = base->topics.n && save.copies.n ? count_present_objects(&save) : 0;
     if (!status && base->topics.n)
         status = backup_run_tasks(backup, "comparing", save.copies.n, plan_copy, &save, save.copies.n);
 
@@ -457,8 +467,11 @@ int save_records(struct backup *backup, const struct run *run, const struct poin
     point_each (copy, &save.copies) {
         if (copy->is_whole) copy->partition->whole_bytes = point_partition_bytes(copy->partition);
     }
+    if (!status) drop_deleted_topics(&save);
+
     created->new_objects = save.objects;
     created->new_bytes = backup->bytes;
+    free(save.is_deleted);
     vec_free(&save.queue);
     vec_free(&save.copies);
     return status;

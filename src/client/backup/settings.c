@@ -62,14 +62,10 @@ static int16_t offset_commit_error(const void *answer) {
     return response->topics_n ? 0 : KERR_UNKNOWN_SERVER_ERROR;
 }
 
-static void commit_group(struct backup_worker *worker, void *arg, int index) {
-    const struct plan *plan = arg;
-    const struct point_group *group = &plan->point.groups.at[index];
-    worker->backup->done++;
-    if (!restores_group(plan, group)) return;
-
+/* The request is in the worker's arena. */
+static struct offset_commit_request make_commits(struct backup_worker *worker, const struct plan *plan,
+                                                 const struct point_group *group) {
     struct offset_commit_request request;
-    struct offset_commit_response response;
     typeof(request.topics->partitions) next;
     offset_commit_request_init(&request);
     request.group_id = kstr_of(group->name);
@@ -97,7 +93,47 @@ static void commit_group(struct backup_worker *worker, void *arg, int index) {
         next++;
         request.topics[request.topics_n - 1].partitions_n++;
     }
+    return request;
+}
 
+/* Any broker checks the rights before it finds that no topic has the partition -1. */
+static void check_commit_rights(struct backup_worker *worker, void *arg, int index) {
+    const struct plan *plan = arg;
+    const struct point_group *group = &plan->point.groups.at[index];
+    worker->backup->done++;
+    if (!restores_group(plan, group)) return;
+
+    struct offset_commit_request request = make_commits(worker, plan, group);
+    struct offset_commit_response response;
+    for (int i = 0; i < request.topics_n; i++) {
+        request.topics[i].partitions_n = 1;
+        request.topics[i].partitions->partition_index = -1;
+    }
+    if (admin_call(&worker->admin, &(struct client_call){.key = API_OFFSET_COMMIT,
+                                                         .at_most = COMMIT_BY_NAME,
+                                                         .request = &request,
+                                                         .response = &response,
+                                                         .arena = &worker->admin.arena}))
+        return;
+
+    for (int i = 0; i < response.topics_n; i++) {
+        int16_t code = response.topics[i].partitions_n ? response.topics[i].partitions->error_code : 0;
+        if (code == KERR_GROUP_AUTHORIZATION_FAILED || code == KERR_TOPIC_AUTHORIZATION_FAILED)
+            backup_fail(worker->backup,
+                        "this user needs Read on the group '%s' and the topic '%s' (%s); `--without groups` "
+                        "leaves the commits out",
+                        group->name, admin_cstr(&worker->admin, response.topics[i].name), kerr_name(code));
+    }
+}
+
+static void commit_group(struct backup_worker *worker, void *arg, int index) {
+    const struct plan *plan = arg;
+    const struct point_group *group = &plan->point.groups.at[index];
+    worker->backup->done++;
+    if (!restores_group(plan, group)) return;
+
+    struct offset_commit_request request = make_commits(worker, plan, group);
+    struct offset_commit_response response;
     if (admin_call(&worker->admin, &(struct client_call){.key = API_OFFSET_COMMIT,
                                                          .at_most = COMMIT_BY_NAME,
                                                          .target = CLIENT_GROUP,
@@ -215,6 +251,10 @@ int settings_check(struct backup *backup, const struct plan *plan, struct backup
 
     int status =
         restores_part(plan, BACKUP_GROUPS) ? check_groups(backup, plan, &restored->totals.groups) : 0;
+    int groups = plan->point.groups.n;
+    if (!status)
+        status =
+            backup_run_tasks(backup, "checking rights", groups, check_commit_rights, (void *)plan, groups);
     if (!status && restored->acls) status = check_acls(backup);
     return status ? status : set_quotas(backup, plan, true);
 }

@@ -23,6 +23,7 @@ struct check {
 
 struct checks {
     VEC_OF(struct check);
+    const struct inventory *inventory;
 };
 
 static void hash_claim(const struct check *check, uint8_t claim[POINT_SHA256]) {
@@ -35,8 +36,12 @@ static void hash_claim(const struct check *check, uint8_t claim[POINT_SHA256]) {
 }
 
 static void check_object(struct backup_worker *worker, void *arg, int index) {
-    const struct check *check = &((struct checks *)arg)->at[index];
-    int err = catalog_read_object(worker, check->topic, check->partition, check->object, true);
+    const struct checks *checks = arg;
+    const struct check *check = &checks->at[index];
+    char name[REMOTE_NAME_MAX];
+    point_object_name(check->topic, check->partition, check->object, name);
+    int err = inventory_check(worker, checks->inventory, name, check->object);
+    if (!err) err = catalog_read_object(worker, name, check->object, true);
 
     check->verdict->is_damaged = err == OE_CORRUPT;
     if (err == OE_CORRUPT)
@@ -47,9 +52,9 @@ static void check_object(struct backup_worker *worker, void *arg, int index) {
     worker->backup->bytes += check->object->size;
 }
 
-static int verify_point(struct backup *backup, const struct point *point, struct hashmap *verdicts,
-                        struct backup_verified *verified) {
-    struct checks checks = {0};
+static int verify_point(struct backup *backup, const struct point *point, const struct inventory *inventory,
+                        struct hashmap *verdicts, struct backup_verified *verified) {
+    struct checks checks = {.inventory = inventory};
     int64_t bytes = 0, damaged = 0;
     point_each (topic, &point->topics)
         point_each (partition, &topic->partitions) {
@@ -71,16 +76,23 @@ static int verify_point(struct backup *backup, const struct point *point, struct
         }
 
     int status = backup_run_tasks(backup, "verifying", bytes, check_object, &checks, checks.n);
-    point_each (check, &checks) {
-        damaged += check->verdict->is_damaged;
-        verified->damaged_objects += check->verdict->is_damaged;
-    }
+    int64_t newly_damaged = 0;
+    point_each (check, &checks) newly_damaged += check->verdict->is_damaged;
     verified->objects += checks.n;
     verified->bytes += bytes;
-    verified->damaged_points += damaged > 0;
 
     char time[DATE_TEXT];
-    if (damaged) backup_warn(backup, "the point %s cannot be restored whole", date_utc(point->time_ms, time));
+    date_utc(point->time_ms, time);
+    if (damaged + newly_damaged == 0) {
+        verified->points++;
+    } else if (catalog_point_is_gone(backup, point->time_ms)) {
+        backup_warn(backup, "the point %s has been pruned meanwhile, so its objects do not matter", time);
+    } else {
+        backup_warn(backup, "the point %s cannot be restored whole", time);
+        verified->points++;
+        verified->damaged_points++;
+        verified->damaged_objects += newly_damaged;
+    }
     vec_free(&checks);
     return status;
 }
@@ -91,29 +103,35 @@ int backup_verify(struct backup *backup, struct backup_verified *verified) {
     hashmap_init(&verdicts, clock_entropy());
     *verified = (struct backup_verified){0};
 
+    /* Objects are listed after the points, since they were written before them. */
+    struct inventory inventory = {0};
     int status = catalog_list_some(backup, &catalog);
+    if (!status) status = inventory_list(backup, "", &inventory);
+
     for (int i = 0; i < catalog.n && !status; i++) {
         struct point point;
         point_init(&point);
-        verified->points++;
-
         int err = catalog_read_point(&backup->main, catalog.at[i], &point);
         if (err == OE_CORRUPT) {
             backup_warn(backup, "%s", strbuf_str(&backup->main.error));
+            verified->points++;
             verified->damaged_points++;
-        } else {
+        } else if (err != OE_NOTFOUND) {
             status = backup_store_done(&backup->main, err);
-            if (!status) status = verify_point(backup, &point, &verdicts, verified);
+            if (!status) status = verify_point(backup, &point, &inventory, &verdicts, verified);
         }
         point_free(&point);
     }
 
+    if (!status && !verified->points)
+        status = backup_fail(backup, "all points at %s have been deleted meanwhile", backup->url);
     if (!status && verified->damaged_points)
-        status =
-            backup_fail(backup,
-                        "the backup at %s is damaged, in %lld of %d points: delete the damaged objects, and "
-                        "the next `ottla backup create` saves their records again",
-                        backup->url, (long long)verified->damaged_points, catalog.n);
+        status = backup_fail(
+            backup,
+            "the backup at %s is damaged, in %lld of %lld points: delete the damaged objects, and "
+            "the next `ottla backup create` saves their records again",
+            backup->url, (long long)verified->damaged_points, (long long)verified->points);
+    inventory_free(&inventory);
     hashmap_free(&verdicts);
     vec_free(&catalog);
     return status;
