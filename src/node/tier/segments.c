@@ -170,31 +170,28 @@ static void note_miss(struct remote_segments *all, const struct lineage *log) {
                  (struct remote_partition){.topic_id = log->topic_id, .partition = log->partition});
 }
 
-enum wish { IN_EPOCH, ANY, LATE_ENOUGH, WITH_ABORTS, LATEST };
+enum wish { IN_EPOCH, ANY, LATE_ENOUGH, WITH_ABORTS };
 
 static int walk(struct remote_segments *all, const struct lineage *log, int64_t offset, enum wish wish,
                 int64_t timestamp, struct remote_found *found) {
     const struct tiered_partition *p;
-    const struct entry *e, *best = NULL;
-    int64_t until, best_until = offset;
+    const struct entry *e = NULL;
+    int64_t until;
     int err = enter(all, &log->topic_id, log->partition, &p);
 
     for (; !err && (e = find(p, log, offset, &until)); offset = until) {
-        if (wish == LATE_ENOUGH && e->max_timestamp < timestamp) continue;
-        if (wish == WITH_ABORTS && e->no_aborts) continue;
-        if (wish == LATEST && best && e->max_timestamp <= best->max_timestamp) continue;
-        best = e;
-        best_until = until;
-        if (wish != LATEST) break;
+        bool is_passed =
+            wish == LATE_ENOUGH ? e->max_timestamp < timestamp : wish == WITH_ABORTS && e->no_aborts;
+        if (!is_passed) break;
     }
 
-    if (best)
-        copy_out(p, best, best_until, found);
+    if (e)
+        copy_out(p, e, until, found);
     else
         found->valid_to = offset;
-    if (!best && wish == IN_EPOCH) note_miss(all, log);
+    if (!e && wish == IN_EPOCH) note_miss(all, log);
     mutex_unlock(&all->lock);
-    return err || best ? err : OE_NOTFOUND;
+    return err || e ? err : OE_NOTFOUND;
 }
 
 int remote_segments_find(struct remote_segments *all, const struct lineage *log, int64_t offset,
@@ -219,11 +216,6 @@ int remote_segments_find_time(struct remote_segments *all, const struct lineage 
 int remote_segments_find_aborts(struct remote_segments *all, const struct lineage *log, int64_t from,
                                 struct remote_found *found) {
     return walk(all, log, from, WITH_ABORTS, 0, found);
-}
-
-int remote_segments_find_latest(struct remote_segments *all, const struct lineage *log, int64_t from,
-                                struct remote_found *found) {
-    return walk(all, log, from, LATEST, 0, found);
 }
 
 int remote_segments_last_copied(struct remote_segments *all, const struct lineage *log, int64_t *offset) {

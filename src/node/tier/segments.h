@@ -44,7 +44,7 @@ int remote_segments_find(struct remote_segments *all, const struct lineage *log,
 int remote_segments_find_in_epoch(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
                                   int32_t epoch, int64_t offset, struct remote_found *found);
 
-/* The next three walk from an offset upwards, each segment to its valid_to, and end at the first offset that
+/* The next two walk from an offset upwards, each segment to its valid_to, and end at the first offset that
  * no segment has. With OE_NOTFOUND, found->valid_to is that offset. If it lies below the local start, then
  * records were not seen, and the caller must not conclude anything about them. */
 
@@ -53,9 +53,6 @@ int remote_segments_find_time(struct remote_segments *all, const struct lineage 
                               int64_t timestamp, struct remote_found *found);
 /* The first segment that may have aborted transactions. */
 int remote_segments_find_aborts(struct remote_segments *all, const struct lineage *log, int64_t from,
-                                struct remote_found *found);
-/* The first of the segments with the largest timestamp. */
-int remote_segments_find_latest(struct remote_segments *all, const struct lineage *log, int64_t from,
                                 struct remote_found *found);
 
 /* The highest offset of the log that is copied. OE_NOTFOUND: none from its start on. */

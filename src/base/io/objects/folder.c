@@ -1,12 +1,12 @@
-/* An object is written as .partial/HASH-RANDOM, synced, and then renamed. RANDOM keeps two writers of one name
- * out of each other's file. No object's name begins with a dot, and readers such as Spark skip such names.
+/* An object is written as .partial/HASH-RANDOM, synced, and then renamed. RANDOM keeps two writers of one
+ * name out of each other's file. No object's name begins with a dot, and readers such as Spark skip those.
  *
  * A disk that is not mounted leaves an empty folder, or none. So nothing is written to such a folder, and no
  * object is called absent in it. A store that is in use is never empty, because .partial stays.
  *
  * A connector's folder differs in three ways, since its readers take objects away and nobody cleans it: it
- * may be empty, it is waited for if it is missing, and a put removes what a killed writer of the same name has
- * left, which it knows by HASH. */
+ * may be empty, it is waited for if it is missing, and a put removes what a killed writer of the same name
+ * has left, which it knows by HASH. */
 #include "base/io/objects/folder.h"
 
 #include <inttypes.h>
@@ -320,7 +320,7 @@ out:
     return err == OE_NOTFOUND ? 0 : err;
 }
 
-/* Removes the folders that a deleted file has left empty, and makes all that durable. It shortens the path. */
+/* Removes the folders that a deleted file has left empty, and makes that durable. It shortens the path. */
 static int remove_folders(struct folder_store *folder, char *path, struct strbuf *error) {
     for (;;) {
         *strrchr(path, '/') = 0;

@@ -1,7 +1,7 @@
 /* The calls of a store as requests to S3 (s3_request.h); s3_upload.c has the writing.
  *
- * An object is absent only if the server says NoSuchKey. Any other 404 may come from a missing bucket, or from
- * something that is not S3. The answer to a HEAD has no code, so a size is asked for by a GET of one byte. */
+ * An object is absent only if the server says NoSuchKey. Any other 404 may come from a missing bucket, or
+ * from something that is not S3. The answer to a HEAD has no code, so a GET of one byte asks for a size. */
 #include "base/io/objects/s3.h"
 
 #include <inttypes.h>

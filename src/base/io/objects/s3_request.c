@@ -1,5 +1,5 @@
-/* An attempt ends in one of four ways: with success; with a refusal; with a passing failure, after which it is
- * repeated by the rules of store.c; or with a lesson (the bucket's region, keys that have expired), after
+/* An attempt ends in one of four ways: with success; with a refusal; with a passing failure, after which it
+ * is repeated by the rules of store.c; or with a lesson (the bucket's region, keys that have expired), after
  * which it is repeated at once.
  *
  * A connector's messages have an answer's status and nothing of its body, which its user may not be meant to

@@ -3,8 +3,8 @@
  * object; some servers ignore that header, or refuse it.
  *
  * The server finds any damage on the way, because the signature covers a checksum of each body. Every server
- * knows SHA-256, but that can take longer than the transfer. So large bodies carry a CRC-32C too, and once the
- * server has shown that it checks this, by repeating it in its answer, they carry nothing else. */
+ * knows SHA-256, but that can take longer than the transfer. So large bodies carry a CRC-32C too, and once
+ * the server has shown that it checks this, by repeating it in its answer, they carry nothing else. */
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
