@@ -124,7 +124,8 @@ class Nodes:
     connect: how the listeners are reached."""
 
     def __init__(
-        self, *roles, release=None, users=(), later=None, kafka=None, joins=False, connect=wire.Connection, **settings
+        self, *roles, release=None, users=(), later=None, kafka=None, joins=False, connect=wire.Connection,
+        cluster_id=reference.CLUSTER_ID, **settings
     ):
         self.connect, self.users, self.kafka, self.joins = connect, users, kafka, joins
         self.folder, self.release, self.later = tempfile.mkdtemp(prefix="ottla-nodes-"), release, later
@@ -132,7 +133,7 @@ class Nodes:
         self.voters = ",".join(f"{n.id}@{n.controller}" for n in self.all if "controller" in n.roles)
         for node in self.all:
             own = {k: v[node.id - 1] if isinstance(v, tuple) else v for k, v in settings.items()}
-            node.format({k.replace("_", "."): v for k, v in own.items()})
+            node.format({k.replace("_", "."): v for k, v in own.items()}, cluster_id)
 
     def __enter__(self):
         for node in self.all:

@@ -322,7 +322,7 @@ class Connection:
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.client_id, self.numbers, self.waiting = client_id, itertools.count(1), []
 
-    def send(self, name, version, **fields):
+    def send(self, name, version, /, **fields):
         """Sends a request; receive() returns its response."""
         api, number = ALL[name], next(self.numbers)
         flexible = schema.within(api.request.flexible, version)
@@ -368,7 +368,7 @@ class Connection:
             count -= len(part)
         return b"".join(parts)
 
-    def call(self, name, version, **fields):
+    def call(self, name, version, /, **fields):
         self.send(name, version, **fields)
         return self.receive()
 

@@ -20,6 +20,7 @@ struct copier;
 struct event_log;
 struct format;
 struct image_delta;
+struct links;
 struct network;
 struct node;
 struct node_dirs;
@@ -102,6 +103,7 @@ struct node {
     struct shares *shares;
     struct tiering *tiering; /* NULL: tiered storage is off */
     struct copier *copier;
+    struct links *links;
     struct recorder *recorder;
     struct validator *validator;
 };

@@ -212,6 +212,7 @@ void *group_error_response(enum group_api api, int16_t version, const void *requ
     case GROUP_API_STREAMS_DESCRIBE: return modern_describe_error(api, request, error, arena);
     case GROUP_API_STREAMS_HEARTBEAT: return streams_heartbeat_error(error, arena);
     case GROUP_API_PROGRESS: return progress_error(error, arena);
+    case GROUP_API_COPY_COMMITS: return arena_memdup(arena, &error, sizeof error);
     }
     return NULL;
 }

@@ -9,3 +9,4 @@ sources += files(
   'streams_record.c', 'streams_request.c', 'streams_target.c', 'target.c', 'task_assignor.c', 'tasks.c',
   'topic_regex.c', 'topology.c', 'topology_configure.c', 'uncommitted.c',
 )
+sources += files('copied_commits.c')

@@ -15,6 +15,7 @@
 #include "api/sync_group.h"
 #include "base/assert.h"
 #include "kafka/wire/kerr.h"
+#include "node/coordinator/group/copied_commits.h"
 #include "node/coordinator/group/shard.h"
 #include "node/coordinator/group/share_answer.h"
 #include "node/coordinator/runtime/coord.h"
@@ -112,6 +113,7 @@ static struct kstr key_of(const struct coord_op *op) {
     case GROUP_API_STREAMS_DESCRIBE:
     case GROUP_API_PROGRESS:
     case GROUP_API_DELETE: return *(const struct kstr *)op->request;
+    case GROUP_API_COPY_COMMITS: return ((const struct group_copied_commits *)op->request)->group_id;
     case GROUP_API_LIST: break;
     }
     return KSTR_NULL;

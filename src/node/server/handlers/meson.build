@@ -16,3 +16,4 @@ sources += files(
 )
 sources += files('describe_tiers.c')
 sources += files('feed_mirror.c')
+sources += files('alter_link.c', 'describe_links.c', 'mirror_commits.c')

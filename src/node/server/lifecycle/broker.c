@@ -9,6 +9,7 @@
 #include "node/server/control/node_dirs.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/lifecycle/listeners.h"
+#include "node/server/links/links.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
@@ -40,6 +41,7 @@ void node_start_broker_parts(struct node *n) {
     n->coordinators = coordinators_start(n, n->image);
     if (n->tiering) tiering_start(n->tiering, n->partitions->replicas);
     copier_load(n->copier, n->image);
+    links_load(n->links, n->image);
     n->partitions->open = true;
 
     if (has_found_damage(n)) repairer_wake(n->partitions->repairer);

@@ -13,6 +13,7 @@
 #include "node/server/control/isr_story.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/lifecycle/listeners.h"
+#include "node/server/links/links.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
 #include "node/server/network/throttle.h"
@@ -92,6 +93,7 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     if (n->coordinators) coordinators_apply(n->coordinators, delta);
     if (n->shares) shares_apply(n->shares, delta);
     validator_apply(n->validator, delta);
+    links_apply(n->links, delta);
     copier_apply(n->copier, delta);
     if (n->tiering) tiering_metadata_changed(n->tiering);
     if (!n->tiering && partitions->replicas) tiering_warn_of_topics(n, delta);

@@ -43,6 +43,7 @@
 #include "node/server/lifecycle/listeners.h"
 #include "node/server/lifecycle/metadata_log.h"
 #include "node/server/lifecycle/stop.h"
+#include "node/server/links/links.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
 #include "node/server/network/arrivals.h"
@@ -122,6 +123,7 @@ static void create_parts(struct node *n) {
     int slots = (int)config_int(c, CFG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
     partitions->fetch_sessions = fetch_sessions_create(slots, SESSION_ITEMS, SESSION_EVICTION_MS, n->seed);
     partitions->follower_sessions = follower_sessions_create(n, SESSION_ITEMS, n->seed + 5);
+    n->links = links_create(n);
     n->shares = shares_create(n);
     n->validator = validator_create(n);
     n->copier = copier_create(n);

@@ -20,6 +20,7 @@
 #include "node/server/coordination/coordinators.h"
 #include "node/server/lifecycle/lifecycle.h"
 #include "node/server/lifecycle/stop_guard.h"
+#include "node/server/links/links.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
 #include "node/server/network/arrivals.h"
@@ -103,6 +104,7 @@ static void free_node(struct node *n) {
     remote_reader_destroy(n->partitions->remote);
     if (n->producer_ids) producer_ids_destroy(n->producer_ids);
     tiering_destroy(n->tiering);
+    links_destroy(n->links);
     if (n->partitions->fetch_sessions) fetch_sessions_destroy(n->partitions->fetch_sessions);
     client_metrics_destroy(n->client_metrics);
     arrivals_free(n->network->arrivals);
@@ -171,6 +173,7 @@ void node_stop(struct node *n) {
     tiering_cancel(n->tiering);
     if (n->partitions->replicas) replicas_quiet(n->partitions->replicas);
     if (n->coordinators) coordinators_quiet(n->coordinators);
+    links_stop(n->links);
     for (int i = 0; i < n->network->nets_n; i++) net_stop(n->network->nets[i]);
     for (int i = 0; i < n->network->nets_n; i++) net_join(n->network->nets[i]);
     validator_stop(n->validator);

@@ -1,0 +1,113 @@
+/* Decides which of a link's commits replace those that a group has here. The decision and the write are one
+ * step, so no member can join, and no failover can end the mirror, in between.
+ *
+ * Groups may read a mirror and commit, so a commit here may be the group's own:
+ *
+ *     the commit here                                the source's commit
+ *     is missing, or is what the link wrote last     is written
+ *     moved after the source's did                   is left out: the group has moved over
+ *     moved before                                   is written, also if it is lower
+ *
+ * A driver that has just begun does not know when the source's commit moved. Then a commit here stays only if
+ * it is further, and if the group has had members here since the link was created. */
+#include "node/coordinator/group/copied_commits.h"
+
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/links.h"
+#include "node/coordinator/group/classic.h"
+#include "node/coordinator/group/modern.h"
+#include "node/coordinator/group/record.h"
+#include "node/coordinator/group/state.h"
+
+typedef struct mirror_commits_request_commit copied_commit;
+
+static int16_t check_group(const struct group *g) {
+    if (!g) return KERR_NONE;
+    if (g->type == GROUP_KIND_SHARE) return KERR_GROUP_ID_NOT_FOUND;
+    if (g->classic) return g->classic->state == CLASSIC_EMPTY ? KERR_NONE : KERR_NON_EMPTY_GROUP;
+    return g->modern && g->modern->members.count ? KERR_NON_EMPTY_GROUP : KERR_NONE;
+}
+
+static int16_t check_topic(const struct group_shard *s, const struct group_copied_commits *q,
+                           const struct topic *topic) {
+    if (!topic) return KERR_UNKNOWN_TOPIC_ID;
+
+    struct mirror_config mirror = image_mirror(s->image, topic);
+    enum mirror_state wanted = q->are_limits ? MIRROR_REWINDING : MIRROR_FOLLOWING;
+    return mirror.state == wanted && uuid_equal(&mirror.link_id, &q->link_id) ? KERR_NONE
+                                                                              : KERR_POLICY_VIOLATION;
+}
+
+/* Java's consumer ignores metadata with an epoch below that of its commit, and would get no records. */
+static int16_t check_partition(const struct topic *topic, const copied_commit *commit) {
+    const struct partition *partition = topic_partition(topic, commit->partition_index);
+    if (!partition) return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    return commit->leader_epoch > partition->leader_epoch ? KERR_UNKNOWN_LEADER_EPOCH : KERR_NONE;
+}
+
+static bool has_had_members(const struct group *g, int64_t since_ms) {
+    const struct classic *c = g->classic;
+    return !c || (c->protocol_type.len > 0 && (c->state_since_ms < 0 || c->state_since_ms >= since_ms));
+}
+
+static bool is_replaced(const struct group_shard *s, const struct group_copied_commits *q,
+                        const struct group *g, const struct committed *here, const copied_commit *commit) {
+    if (q->are_limits) return here && here->offset > commit->offset;
+    if (!here) return true;
+
+    /* An unchanged commit is written again before it can expire, for as long as the source has it. */
+    if (here->offset == commit->offset)
+        return here->leader_epoch != commit->leader_epoch || !kstr_equal(here->metadata, commit->metadata) ||
+               group_elapsed(s->now, here->commit_ms, s->config->offsets.retention_ms / 2);
+
+    if (here->offset == commit->previous_offset || here->moved_ms < q->link_created_ms) return true;
+    if (commit->age_ms >= 0) return s->now.wall - here->moved_ms >= commit->age_ms;
+    return here->offset < commit->offset || !has_had_members(g, q->link_created_ms);
+}
+
+static void copy_commit(struct group_shard *s, const struct group_copied_commits *q, const struct group *g,
+                        const struct topic *topic, const copied_commit *commit) {
+    struct kstr name = {topic->name, topic->name_len};
+    const struct committed *here = g ? offsets_get(&g->offsets, name, commit->partition_index) : NULL;
+    if (!is_replaced(s, q, g, here, commit)) return;
+
+    record_offset(s, q->group_id, name,
+                  &(struct committed){.offset = commit->offset,
+                                      .commit_ms = s->now.wall,
+                                      .expire_ms = -1,
+                                      .partition = commit->partition_index,
+                                      .leader_epoch = commit->leader_epoch,
+                                      .topic_id = topic->id,
+                                      .metadata = q->are_limits ? here->metadata : commit->metadata});
+}
+
+void copy_commits_step(struct group_shard *s, const struct group_event *e) {
+    const struct group_copied_commits *q = e->request;
+    const struct group *g = group_existing(s, q->group_id);
+    int16_t *result = arena_calloc(e->arena, 1, sizeof *result);
+
+    int16_t refusal = s->image ? check_group(g) : KERR_COORDINATOR_LOAD_IN_PROGRESS;
+    if (refusal || !result) {
+        step_fail(s, refusal ? refusal : KERR_UNKNOWN_SERVER_ERROR);
+        return;
+    }
+
+    const struct topic *topic = NULL;
+    int16_t topic_error = KERR_NONE;
+    for (int32_t i = 0; i < q->commits_n; i++) {
+        const copied_commit *commit = &q->commits[i];
+        if (!topic || !uuid_equal(&topic->id, &commit->topic_id)) {
+            topic = image_topic_by_id(s->image, &commit->topic_id);
+            topic_error = check_topic(s, q, topic);
+        }
+
+        int16_t error = topic_error ? topic_error : check_partition(topic, commit);
+        if (error)
+            *result = error;
+        else
+            copy_commit(s, q, g, topic, commit);
+    }
+
+    group_count(s, GROUP_COUNT_COMMITTED, s->result->records_n);
+    step_answer(s, result);
+}

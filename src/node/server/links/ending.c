@@ -1,0 +1,305 @@
+/* The verbs `failover` and `promote`. Both end with the same change of the metadata; a promotion first waits
+ * until the mirrors have everything:
+ *
+ *     1. topics, partitions and configurations      3. commits, which may have moved on meanwhile
+ *     2. records, up to the source's ends           4. records again, so that no commit is beyond its mirror
+ *
+ * Up to then it only does what the driver does, too. So a promotion that fails has changed nothing. */
+#include "base/io/clock.h"
+#include "node/server/links/verb.h"
+
+enum {
+    POLL_MS = 20,
+    GROUPS_MS = 10000,
+    /* A producer hears that its transaction is committed before the markers are written. They get this long. */
+    MARKERS_MS = 2000,
+    /* The copier goes on between the report of the largest producer id and the end. */
+    PRODUCER_ID_MARGIN = 1000,
+};
+
+static bool is_ending(const struct verb *v, const struct linked_topic *t) {
+    return mirror_state_is_mirror(t->mirror.state) && verb_concerns(v, t);
+}
+
+/* ---- failover ---- */
+
+static const char *explain_unknown_loss(struct verb *v, const struct linked_topic *t) {
+    int64_t missing = 0;
+    for (int32_t i = 0; i < t->topic->partitions_n; i++) {
+        const partition_report *p = progress_of(&v->work, t, i);
+        if (p->source_end_offset < 0 || p->end_offset < 0) return "what the source has is not known";
+        if (p->source_end_offset > p->end_offset) missing += p->source_end_offset - p->end_offset;
+    }
+    return arena_printf(&v->arena,
+                        "it lacked %lld record(s) when the source was last seen; later ones are not known",
+                        (long long)missing);
+}
+
+void ending_preview(struct verb *v) {
+    struct work *w = &v->work;
+    progress_gather(w, false);
+
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++) {
+        if (!is_ending(v, t)) continue;
+        topic_report sum = progress_sum(w, t);
+        struct alter_link_response_effect *effect = verb_add_effect(v, sum.name);
+        effect->lost_records = sum.lag_records;
+        effect->lost_ms = sum.lag_ms;
+
+        if (t->mirror.state == MIRROR_STOPPED)
+            effect->note = kstr_of(arena_printf(&v->arena, "it has stopped: %s", sum.reason.s));
+        else if (sum.lag_records < 0)
+            effect->note = kstr_of(explain_unknown_loss(v, t));
+    }
+}
+
+/* The driver does this when a rewind is over. Nothing may keep a failover from happening. */
+static void limit_commits(struct verb *v) {
+    struct work *w = &v->work;
+    const struct linked_topic **rewinding = work_array(&w->scratch, w->topics_n, sizeof *rewinding);
+    int32_t n = 0;
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++)
+        if (is_ending(v, t) && t->mirror.state == MIRROR_REWINDING) rewinding[n++] = t;
+
+    if (!commits_limit(w, rewinding, n))
+        verb_warn(v, "Commits may lie beyond the end of a mirror that was being cut back. %s", w->problem);
+    work_clear(w);
+}
+
+bool ending_end(struct verb *v) {
+    struct work *w = &v->work;
+    limit_commits(v);
+
+    struct alter_mirrors_request *q = change_begin(w, MIRRORS_END, v->named.count ? w->topics_n : -1);
+    for (const struct linked_topic *t = w->topics; v->named.count && t < w->topics + w->topics_n; t++)
+        if (is_ending(v, t)) change_add(q, t)->revision = -1;
+
+    int64_t next = progress_next_producer_id(w);
+    if (next) q->next_producer_id = next + PRODUCER_ID_MARGIN;
+    return change_apply(w, q);
+}
+
+bool verb_failover(struct verb *v) {
+    ending_preview(v);
+    return v->in->validate_only || ending_end(v);
+}
+
+/* ---- promotion ---- */
+
+static bool check_mirror(struct verb *v, const struct linked_topic *t) {
+    struct work *w = &v->work;
+    if (t->mirror.state == MIRROR_STOPPED)
+        return work_fail(w, KERR_POLICY_VIOLATION,
+                         "The mirror '%s' has stopped: %s. Resume it, or fail it over first.", t->topic->name,
+                         mirror_reason_text(t->mirror.reason));
+    if (work_source_of(w, t)) return true;
+
+    return work_fail(w, KERR_POLICY_VIOLATION,
+                     "The source does not show the topic that '%s' mirrors. Fail that mirror over first.",
+                     t->topic->name);
+}
+
+bool ending_check(struct verb *v) {
+    struct work *w = &v->work;
+    if (w->link.state == LINK_PAUSED)
+        return work_fail(w, KERR_POLICY_VIOLATION, "The link '%s' is paused. Resume it first, or fail over.",
+                         w->name);
+    if (w->link.state != LINK_RUNNING)
+        return work_fail(w, KERR_POLICY_VIOLATION, "The link '%s' has ended already, and copies nothing.",
+                         w->name);
+
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++)
+        if (is_ending(v, t) && !check_mirror(v, t)) return false;
+    return true;
+}
+
+static bool has_all_topics(struct verb *v) {
+    struct work *w = &v->work;
+    struct left_topics left = {0};
+    bool complete = topics_sync(w, true, &left);
+    vec_each (t, &left)
+        if (!t->is_own && !v->named.count)
+            complete = work_fail(w, KERR_POLICY_VIOLATION, "'%s' has no mirror: %s", t->name, t->reason);
+    vec_free(&left);
+
+    /* This broker may not have heard yet of what it has just asked for. */
+    hashmap_each (const source_topic, source, &w->source_topics) {
+        const struct topic *own = image_topic_by_name(w->image, source->name.s, (size_t)source->name.len);
+        const struct linked_topic *t = work_topic(w, source->name);
+        bool missing = !own && !v->named.count && topics_chooses(w, source);
+        if (missing || (t && is_ending(v, t) && own->partitions_n < source->partitions_n))
+            complete = work_fail(w, KERR_REQUEST_TIMED_OUT, "'%.*s' has not got its partitions here yet.",
+                                 source->name.len, source->name.s);
+    }
+    return complete;
+}
+
+bool ending_copy_topics(struct verb *v) {
+    struct work *w = &v->work;
+    for (int refusals = 0; !has_all_topics(v);) {
+        enum { REFUSALS_MAX = 20 };
+        if (w->error != KERR_REQUEST_TIMED_OUT && ++refusals == REFUSALS_MAX) return false;
+        arena_reset(&w->scratch);
+        if (!work_retry(w) || !verb_reach_source(v) || !ending_check(v)) return false;
+    }
+    return ending_check(v);
+}
+
+/* Waits for the transactions that are open below `end`, until `until_ms`. *open: the first partition that still
+ * has one, or NULL. */
+static bool await_transactions(struct verb *v, struct source_partitions *ends, enum source_offset_kind end,
+                               int64_t until_ms, const struct source_partition **open) {
+    do {
+        if (!source_partitions_ask(v, ends, SOURCE_STABLE)) return false;
+        *open = NULL;
+        vec_each (p, ends)
+            if (!*open && p->offsets[SOURCE_STABLE] < p->offsets[end]) *open = p;
+    } while (*open && clock_mono_ms() < until_ms && task_sleep(v->work.task, 5 * POLL_MS));
+    return true;
+}
+
+static bool has_records(struct verb *v, struct source_partitions *ends, enum source_offset_kind end) {
+    struct work *w = &v->work;
+    progress_gather(w, false);
+
+    vec_each (p, ends) {
+        const struct linked_topic *t = work_topic(w, kstr_of(p->topic));
+        if (!t)
+            return work_fail(w, KERR_UNKNOWN_TOPIC_OR_PARTITION, "The mirror '%s' has been deleted.",
+                             p->topic);
+        if (t->mirror.state == MIRROR_ENDED)
+            return work_fail(w, KERR_POLICY_VIOLATION, "The mirror '%s' has been ended meanwhile.", p->topic);
+
+        const partition_report *report = progress_of(w, t, p->index);
+        if (t->mirror.state == MIRROR_FOLLOWING && report->complete_to >= p->offsets[end]) continue;
+        return work_fail(
+            w, KERR_REQUEST_TIMED_OUT,
+            "The time is over, and partition %d of '%s' has reached offset %lld of %lld%s%s. The link "
+            "goes on copying.",
+            p->index, p->topic, (long long)report->committed_offset, (long long)p->offsets[end],
+            report->problem.len > 0 ? ": " : "", work_text(&w->scratch, report->problem));
+    }
+    return true;
+}
+
+static bool await_records(struct verb *v, struct source_partitions *ends, enum source_offset_kind end) {
+    enum { LOOK_MS = 1000 };
+    struct work *w = &v->work;
+    if (!source_partitions_ask(v, ends, end)) return false;
+
+    for (int64_t looked_ms = clock_mono_ms(); work_refresh(w) && ending_check(v);) {
+        arena_reset(&w->scratch);
+        if (has_records(v, ends, end)) return true;
+        if (w->error != KERR_REQUEST_TIMED_OUT || !work_retry(w)) break;
+
+        /* A source that has gone is not waited for. */
+        if (clock_mono_ms() - looked_ms < LOOK_MS || w->deadline_ms - clock_mono_ms() < LOOK_MS) continue;
+        if (!verb_reach_source(v)) break;
+        looked_ms = clock_mono_ms();
+    }
+    return false;
+}
+
+static bool read_commits(struct verb *v) {
+    struct work *w = &v->work;
+    int64_t began = clock_mono_ms();
+
+    for (;;) {
+        bool stable = clock_mono_ms() - began < MARKERS_MS;
+        if (groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began) break;
+
+        work_fail(w, KERR_REQUEST_TIMED_OUT, "The source has not told all of its commits in time.");
+        if (!work_retry(w) || !verb_reach_source(v)) return false;
+    }
+    work_clear(w);
+    return true;
+}
+
+static bool write_commits(struct verb *v) {
+    struct work *w = &v->work;
+    struct commits_outcome outcome;
+
+    while (!commits_write(w, false, &outcome)) {
+        if (!work_retry(w) || !work_refresh(w) || !ending_check(v)) return false;
+        arena_reset(&w->scratch);
+        progress_gather(w, false);
+    }
+
+    if (outcome.busy_groups)
+        verb_warn(v,
+                  "%d group(s), such as '%.200s', have members in this cluster, and keep their commits here.",
+                  outcome.busy_groups, outcome.busy_example);
+    return true;
+}
+
+static bool drain(struct verb *v, struct source_partitions *ends, bool frozen) {
+    struct work *w = &v->work;
+    enum source_offset_kind end = frozen ? SOURCE_LOG_END : SOURCE_HIGH_WATERMARK;
+    int64_t until_ms =
+        frozen ? w->deadline_ms - MARKERS_MS / 4 : clock_mono_ms() + work_timeout(w, 2 * MARKERS_MS) / 2;
+    const struct source_partition *open;
+    if (!source_partitions_ask(v, ends, end) || !await_transactions(v, ends, end, until_ms, &open))
+        return false;
+
+    if (open && frozen)
+        return work_fail(
+            w, KERR_REQUEST_TIMED_OUT,
+            "A transaction is still open in partition %d of '%s' at the source. Try again when it has "
+            "ended or timed out.",
+            open->index, open->topic);
+    if (open)
+        verb_warn(v,
+                  "Transactions are open at the source, for example in partition %d of '%s'. They are "
+                  "aborted here.",
+                  open->index, open->topic);
+
+    uint64_t acls = 0;
+    return await_records(v, ends, end) && read_commits(v) && await_records(v, ends, end) &&
+           write_commits(v) && (!w->link.acls || acls_sync(w, &acls));
+}
+
+bool ending_drain(struct verb *v, bool frozen) {
+    struct work *w = &v->work;
+    struct source_partitions ends = {0};
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++)
+        if (is_ending(v, t)) source_partitions_add(v, &ends, linked_name(t), t->topic->partitions_n);
+
+    bool drained = drain(v, &ends, frozen);
+
+    int moving = 0;
+    vec_each (p, &ends) {
+        const struct linked_topic *t = drained ? work_topic(w, kstr_of(p->topic)) : NULL;
+        if (!t) continue;
+        moving += progress_of(w, t, p->index)->source_end_offset > p->offsets[SOURCE_HIGH_WATERMARK];
+    }
+    if (moving && !frozen)
+        verb_warn(v, "Producers still write to the source. What they write from now on is not copied.");
+
+    vec_free(&ends);
+    return drained;
+}
+
+bool verb_promote(struct verb *v) {
+    struct work *w = &v->work;
+    if (w->link.state != LINK_RUNNING) return ending_check(v);
+    for (const struct linked_topic *t = w->topics; v->named.count && t < w->topics + w->topics_n; t++)
+        if (verb_concerns(v, t) && !is_ending(v, t))
+            return work_fail(w, KERR_POLICY_VIOLATION, "'%s' has ended already, and copies nothing.",
+                             t->topic->name);
+
+    if (!verb_reach_source(v) || !ending_check(v)) return false;
+    if (!v->in->validate_only && (!ending_copy_topics(v) || !ending_drain(v, false))) return false;
+
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++) {
+        if (!is_ending(v, t)) continue;
+        struct alter_link_response_effect *effect = verb_add_effect(v, linked_name(t));
+        effect->lost_records = effect->lost_ms = 0;
+    }
+
+    hashmap_each (const source_topic, source, &w->source_topics)
+        if (!v->named.count && topics_chooses(w, source) && !work_topic(w, source->name) &&
+            image_topic_by_name(w->image, source->name.s, (size_t)source->name.len))
+            verb_warn(v, "'%.*s' was not copied: this cluster has a topic of this name.", source->name.len,
+                      source->name.s);
+    return v->in->validate_only || ending_end(v);
+}

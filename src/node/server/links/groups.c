@@ -1,0 +1,395 @@
+/* Reads the commits of the source's groups. A broker lists the groups that it coordinates, so nobody has to
+ * look for coordinators. Each broker has a reader of its own, which the loop drives:
+ *
+ *     idle ──► ListGroups ──► OffsetFetch, for many groups at once ──► idle
+ *
+ * So a slow or dead broker delays only its own groups. Answers wait in the reader until the task takes them in,
+ * between its other steps. */
+#include "node/server/links/groups.h"
+
+#include <stdio.h>
+
+#include "api/list_groups.h"
+#include "api/offset_fetch.h"
+#include "base/container_of.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "node/server/node.h"
+
+typedef struct offset_fetch_response_offset_fetch_response_group fetched_group;
+
+enum {
+    TIMEOUT_MS = 30000,
+    GROUPS_AT_ONCE = 500,
+    IN_FLIGHT = 256,      /* requests to one broker; before Kafka 3.0 each has one group */
+    FETCH_ALL_TOPICS = 2, /* versions of OffsetFetch */
+    FETCH_MANY_GROUPS = 8,
+    FETCH_LAST_WITH_NAMES = 9,
+};
+
+struct group_fetch {
+    struct broker_call call;
+    struct offset_fetch_request request;
+    struct group_reader *reader;
+};
+
+struct group_reader {
+    struct source_groups *groups;
+    int32_t broker;
+    bool listed;     /* in the source's metadata */
+    bool one_by_one; /* the broker cannot fetch several groups at once */
+    int64_t read_ms; /* when the last pass began that has read everything; 0: none has */
+    char problem[WORK_PROBLEM_MAX];
+
+    /* The pass that is under way, or that waits to be taken in. */
+    int64_t began_ms; /* 0: there is none */
+    bool stable;
+    struct arena arena;
+    struct list_groups_request list_request;
+    struct broker_call list;
+    struct group_fetch *fetches;
+    int32_t fetches_n, sent, answered;
+};
+
+/* ---- a pass; the loop ---- */
+
+static bool is_busy(const struct group_reader *r) { return r->list.pending || r->answered < r->sent; }
+
+static void send_fetches(struct group_reader *r) {
+    while (r->sent < r->fetches_n && r->sent - r->answered < IN_FLIGHT) {
+        if (!link_brokers_send(r->groups->work->source, r->broker, &r->fetches[r->sent].call, TIMEOUT_MS))
+            return;
+        r->sent++;
+    }
+}
+
+static void on_fetched(struct broker_call *call) {
+    struct group_reader *r = container_of(call, struct group_fetch, call)->reader;
+    r->answered++;
+    if (call->err)
+        r->fetches_n = r->sent;
+    else
+        send_fetches(r);
+}
+
+static struct group_fetch *add_fetch(struct group_reader *r) {
+    struct group_fetch *f = &r->fetches[r->fetches_n++];
+    f->reader = r;
+    f->request = (struct offset_fetch_request){.topics_n = -1, .require_stable = r->stable};
+    f->call = (struct broker_call){.key = API_OFFSET_FETCH,
+                                   .at_least = r->one_by_one ? FETCH_ALL_TOPICS : FETCH_MANY_GROUPS,
+                                   .at_most = r->one_by_one ? FETCH_MANY_GROUPS - 1 : FETCH_LAST_WITH_NAMES,
+                                   .request = &f->request,
+                                   .arena = &r->arena,
+                                   .done = on_fetched};
+    if (!r->one_by_one) f->request.groups = work_array(&r->arena, GROUPS_AT_ONCE, sizeof *f->request.groups);
+    return f;
+}
+
+static void on_listed(struct broker_call *call) {
+    struct group_reader *r = container_of(call, struct group_reader, list);
+    const struct list_groups_response *listed = call->response;
+    if (!listed) return;
+
+    int32_t most = r->one_by_one ? listed->groups_n : listed->groups_n / GROUPS_AT_ONCE + 1;
+    r->fetches = work_array(&r->arena, most, sizeof *r->fetches);
+    struct group_fetch *f = NULL;
+
+    for (int32_t i = 0; i < listed->groups_n; i++) {
+        struct kstr id = listed->groups[i].group_id;
+        if (kstr_is(listed->groups[i].protocol_type, "share")) continue;
+        if (!pattern_chooses(r->groups->work->group_pattern, id)) continue;
+
+        if (!f || r->one_by_one || f->request.groups_n == GROUPS_AT_ONCE) f = add_fetch(r);
+        f->request.group_id = id;
+        if (!r->one_by_one)
+            f->request.groups[f->request.groups_n++] =
+                (struct offset_fetch_request_offset_fetch_request_group){
+                    .group_id = id, .member_id = KSTR_NULL, .member_epoch = -1, .topics_n = -1};
+    }
+    send_fetches(r);
+}
+
+static void begin_pass(struct group_reader *r, bool stable) {
+    arena_reset(&r->arena);
+    r->began_ms = clock_mono_ms();
+    r->stable = stable;
+    r->fetches_n = r->sent = r->answered = 0;
+    r->list = (struct broker_call){
+        .key = API_LIST_GROUPS, .request = &r->list_request, .arena = &r->arena, .done = on_listed};
+    link_brokers_send(r->groups->work->source, r->broker, &r->list, TIMEOUT_MS);
+}
+
+/* ---- the table ---- */
+
+static int compare_commits(const void *a, const void *b) {
+    const struct source_commit *x = a, *y = b;
+    int order = memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
+    return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+static void free_commits(struct source_group *g) {
+    vec_each (commit, &g->commits) free(commit->metadata);
+    vec_free(&g->commits);
+}
+
+static void free_group(struct source_group *g) {
+    if (g) free_commits(g);
+    free(g);
+}
+
+/* Carries over what is known of the commit before it, which may be NULL. */
+static void follow_commit(struct source_commit *now, const struct source_commit *before, int64_t seen_ms) {
+    now->moved_ms = before && before->offset == now->offset ? before->moved_ms : seen_ms;
+    now->written_offset = before ? before->written_offset : -1;
+    if (!before) return;
+
+    now->written_epoch = before->written_epoch;
+    now->written_revision = before->written_revision;
+    now->is_written = before->is_written && kstr_equal((struct kstr){now->metadata, now->metadata_len},
+                                                       (struct kstr){before->metadata, before->metadata_len});
+}
+
+/* Returns the first error of a partition. Such a partition keeps the commit that it had. */
+static int16_t take_topic(struct group_reader *r, struct source_group *g, const struct source_group *old,
+                          const struct offset_fetch_response_offset_fetch_response_topics *topic) {
+    const struct linked_topic *t = work_topic(r->groups->work, topic->name);
+    int16_t error = KERR_NONE;
+    if (!t || !mirror_state_is_mirror(t->mirror.state)) return error;
+
+    for (int32_t i = 0; i < topic->partitions_n; i++) {
+        const struct offset_fetch_response_offset_fetch_response_partitions *p = &topic->partitions[i];
+        struct source_commit commit = {.topic_id = t->topic->id,
+                                       .partition = p->partition_index,
+                                       .offset = p->committed_offset,
+                                       .epoch = p->committed_leader_epoch};
+        const struct source_commit *before =
+            old ? bsearch(&commit, old->commits.at, (size_t)old->commits.n, sizeof commit, compare_commits)
+                : NULL;
+        struct kstr metadata = p->metadata.len > 0 ? p->metadata : KSTR("");
+
+        if (p->error_code) error = p->error_code;
+        if (p->error_code && before) {
+            commit = *before;
+            metadata = (struct kstr){before->metadata, before->metadata_len};
+        }
+        if (commit.offset < 0 || commit.partition < 0) continue;
+
+        commit.metadata_len = metadata.len;
+        commit.metadata =
+            metadata.len ? memcpy(xmalloc((size_t)metadata.len), metadata.s, (size_t)metadata.len) : NULL;
+        follow_commit(&commit, before, before || r->read_ms ? r->began_ms : 0);
+        vec_push(&g->commits, commit);
+    }
+    return error;
+}
+
+static int16_t take_group(struct group_reader *r, const fetched_group *fetched) {
+    struct hashmap *by_id = &r->groups->by_id;
+    struct kstr id = fetched->group_id;
+    if (fetched->error_code == KERR_GROUP_ID_NOT_FOUND || id.len <= 0) return KERR_NONE;
+    if (fetched->error_code) return fetched->error_code;
+
+    /* A broker that answers late may have coordinated the group before another one did. */
+    struct source_group *old = hashmap_get(by_id, id.s, (size_t)id.len);
+    if (old && old->seen_ms > r->began_ms) return KERR_NONE;
+
+    struct source_group *g = xcalloc(1, sizeof *g + (size_t)id.len + 1);
+    g->seen_ms = r->began_ms;
+    g->id_len = id.len;
+    memcpy(g->id, id.s, (size_t)id.len);
+
+    int16_t error = KERR_NONE;
+    for (int32_t i = 0; i < fetched->topics_n; i++) {
+        int16_t topic_error = take_topic(r, g, old, &fetched->topics[i]);
+        if (topic_error) error = topic_error;
+    }
+
+    free_group(hashmap_del(by_id, id.s, (size_t)id.len));
+    if (g->commits.n) {
+        qsort(g->commits.at, (size_t)g->commits.n, sizeof *g->commits.at, compare_commits);
+        hashmap_put(by_id, g->id, (size_t)g->id_len, g);
+    } else {
+        free_group(g);
+    }
+    return error;
+}
+
+/* The answer for a single group, in the shape of the later versions. */
+static fetched_group *reshape(struct group_reader *r, const struct group_fetch *f) {
+    const struct offset_fetch_response *old = f->call.response;
+    fetched_group *g = work_array(&r->arena, 1, sizeof *g);
+    *g = (fetched_group){.group_id = f->request.group_id,
+                         .error_code = old->error_code,
+                         .topics = work_array(&r->arena, old->topics_n, sizeof *g->topics),
+                         .topics_n = old->topics_n};
+
+    for (int32_t t = 0; t < old->topics_n; t++) {
+        struct offset_fetch_response_offset_fetch_response_topics *topic = &g->topics[t];
+        topic->name = old->topics[t].name;
+        topic->partitions_n = old->topics[t].partitions_n;
+        topic->partitions = work_array(&r->arena, topic->partitions_n, sizeof *topic->partitions);
+
+        for (int32_t i = 0; i < topic->partitions_n; i++) {
+            const struct offset_fetch_response_offset_fetch_response_partition *p =
+                &old->topics[t].partitions[i];
+            topic->partitions[i] = (struct offset_fetch_response_offset_fetch_response_partitions){
+                .partition_index = p->partition_index,
+                .committed_offset = p->committed_offset,
+                .committed_leader_epoch = p->committed_leader_epoch,
+                .metadata = p->metadata,
+                .error_code = p->error_code};
+        }
+    }
+    return g;
+}
+
+/* Returns why not all of its groups were read, or NULL. */
+static const char *take_fetch(struct group_reader *r, const struct group_fetch *f) {
+    const struct offset_fetch_response *response = f->call.response;
+    if (!response) return f->call.why ? f->call.why : "it is not running";
+
+    bool single = f->call.at_most < FETCH_MANY_GROUPS;
+    const fetched_group *fetched = single ? reshape(r, f) : response->groups;
+    const char *why = NULL;
+
+    for (int32_t i = 0; i < (single ? 1 : response->groups_n); i++) {
+        int16_t error = take_group(r, &fetched[i]);
+        if (error && !why)
+            why = arena_printf(&r->arena, "%s for the group '%.200s'", kerr_name(error),
+                               work_text(&r->arena, fetched[i].group_id));
+    }
+    return why;
+}
+
+static void end_pass(struct group_reader *r) {
+    const struct list_groups_response *listed = r->list.response;
+    const char *why = listed ? NULL : r->list.why;
+    if (listed && listed->error_code) why = kerr_name(listed->error_code);
+
+    for (int32_t i = 0; i < r->fetches_n; i++) {
+        const char *fetch_why = take_fetch(r, &r->fetches[i]);
+        if (!why) why = fetch_why;
+    }
+
+    if (r->fetches_n && r->fetches[0].call.err == OE_UNSUPPORTED) r->one_by_one = true;
+
+    snprintf(r->problem, sizeof r->problem, "%s", why ? why : "");
+    if (!why) r->read_ms = r->began_ms;
+    r->began_ms = 0;
+    arena_reset(&r->arena);
+}
+
+/* ---- all brokers ---- */
+
+static void free_reader(struct group_reader *r) {
+    arena_free(&r->arena);
+    free(r);
+}
+
+static struct group_reader *reader_of_broker(struct source_groups *groups, int32_t broker) {
+    vec_each (r, &groups->readers)
+        if ((*r)->broker == broker) return *r;
+
+    struct group_reader *r = xcalloc(1, sizeof *r);
+    r->groups = groups;
+    r->broker = broker;
+    work_arena_init(&r->arena);
+    vec_push(&groups->readers, r);
+    return r;
+}
+
+static void begin_passes(struct source_groups *groups, bool stable) {
+    const struct metadata_response *metadata = groups->work->metadata;
+    vec_each (r, &groups->readers) (*r)->listed = false;
+    for (int32_t i = 0; i < metadata->brokers_n; i++)
+        reader_of_broker(groups, metadata->brokers[i].node_id)->listed = true;
+
+    for (int i = groups->readers.n - 1; i >= 0; i--) {
+        struct group_reader *r = groups->readers.at[i];
+        if (is_busy(r)) continue;
+        if (r->began_ms) end_pass(r);
+
+        if (r->listed) {
+            begin_pass(r, stable);
+        } else {
+            free_reader(r);
+            vec_swap_remove(&groups->readers, i);
+        }
+    }
+}
+
+static bool is_reading_since(struct source_groups *groups, int64_t since_ms) {
+    vec_each (r, &groups->readers)
+        if (is_busy(*r) && (*r)->began_ms >= since_ms) return true;
+    return false;
+}
+
+/* Groups whose partition has no leader are in nobody's list. */
+static bool all_groups_have_coordinators(struct work *w) {
+    const source_topic *offsets = work_source_topic(w, KSTR("__consumer_offsets"));
+    for (int32_t i = 0; offsets && i < offsets->partitions_n; i++)
+        if (offsets->partitions[i].leader_id < 0)
+            return work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE,
+                             "Some groups of the source have no coordinator.");
+    return true;
+}
+
+static void forget_groups_before(struct source_groups *groups, int64_t ms) {
+    VEC(struct source_group *) gone = {0};
+    hashmap_each (struct source_group, g, &groups->by_id)
+        if (g->seen_ms < ms) vec_push(&gone, g);
+
+    vec_each (g, &gone) free_group(hashmap_del(&groups->by_id, (*g)->id, (size_t)(*g)->id_len));
+    vec_free(&gone);
+}
+
+int64_t groups_read(struct work *w, int wait_ms, bool stable) {
+    enum { LATE_MS = 5000, FORGET_MS = 10000 };
+    if (!w->groups) {
+        w->groups = xcalloc(1, sizeof *w->groups);
+        w->groups->work = w;
+        hashmap_init(&w->groups->by_id, w->task->node->seed);
+    }
+
+    struct source_groups *groups = w->groups;
+    int64_t began = clock_mono_ms(), until = began + wait_ms, complete_ms = began;
+    begin_passes(groups, stable);
+    while (is_reading_since(groups, began) && clock_mono_ms() < until && !task_is_stopping(w->task))
+        task_wait(w->task, until);
+
+    vec_each (slot, &groups->readers) {
+        struct group_reader *r = *slot;
+        if (!is_busy(r) && r->began_ms) end_pass(r);
+        if (!r->listed) continue;
+
+        bool is_late = r->began_ms && clock_mono_ms() - r->began_ms > LATE_MS;
+        if (is_late || r->problem[0])
+            work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE,
+                      "The commits at broker %d of the source cannot be read: %s.", r->broker,
+                      is_late ? "it does not answer" : r->problem);
+        if (r->read_ms < complete_ms) complete_ms = r->read_ms;
+    }
+
+    /* A group that changes its coordinator is in no list for a moment. */
+    if (all_groups_have_coordinators(w)) groups->complete_ms = complete_ms;
+    forget_groups_before(groups, groups->complete_ms - FORGET_MS);
+    return groups->complete_ms;
+}
+
+bool groups_have_prefix(const struct source_groups *groups, struct kstr prefix) {
+    if (!groups) return false;
+    hashmap_each (const struct source_group, g, &groups->by_id)
+        if (g->id_len >= prefix.len && !memcmp(g->id, prefix.s, (size_t)prefix.len)) return true;
+    return false;
+}
+
+void groups_free(struct source_groups *groups) {
+    if (!groups) return;
+    vec_each (r, &groups->readers) free_reader(*r);
+    vec_free(&groups->readers);
+    hashmap_each (struct source_group, g, &groups->by_id) free_group(g);
+    hashmap_free(&groups->by_id);
+    free(groups);
+}

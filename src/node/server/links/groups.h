@@ -1,0 +1,37 @@
+/* Private to links/: the source's commits for the mirrors, as groups.c has read them, and what commits.c has
+ * made of each. */
+#ifndef OTTLA_NODE_SERVER_LINKS_GROUPS_H
+#define OTTLA_NODE_SERVER_LINKS_GROUPS_H
+
+#include "node/server/links/work.h"
+
+struct source_commit {
+    struct uuid topic_id; /* the mirror's */
+    int32_t partition;
+    int32_t epoch;
+    int64_t offset;
+    char *metadata;
+    int32_t metadata_len;
+    int64_t moved_ms; /* monotonic: when this offset was first seen; 0: not known */
+    /* of commits.c */
+    int64_t written_offset; /* -1: none */
+    int32_t written_epoch;
+    int32_t written_revision; /* the mirror's: after a rewind everything is written again */
+    bool is_written;          /* with this metadata */
+};
+
+struct source_group {
+    VEC(struct source_commit) commits; /* by topic and partition */
+    int64_t seen_ms;                   /* when a coordinator last told them */
+    int32_t id_len;
+    char id[];
+};
+
+struct source_groups {
+    struct work *work;
+    struct hashmap by_id; /* struct source_group; only those with commits for a mirror */
+    VEC(struct group_reader *) readers;
+    int64_t complete_ms; /* as groups_read returns it */
+};
+
+#endif

@@ -1,0 +1,388 @@
+/* The verb `reverse`: the source becomes the mirror of this cluster. Below, "there" is the old source.
+ *
+ *     1. check that it is ottla, and that it can reach this cluster; count what it would lose
+ *     2. make its topics read-only
+ *     3. drain and end this link, if it runs
+ *     4. create the link there, and give it those topics
+ *
+ * A failure before the link has ended makes the topics writable again. After that, the same verb finishes the
+ * work: it then finds an ended link whose source has nothing to lose. So at no time do both sides take records. */
+#include <stdio.h>
+
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/secret.h"
+#include "kafka/config/properties.h"
+#include "kafka/link/verbs.h"
+#include "node/server/links/verb.h"
+#include "node/server/node.h"
+
+enum { CALL_MS = 30000, UNDO_MS = 10000, FOLLOW_MS = 30000, BROKERS_GIVEN = 16 };
+
+struct reversal {
+    struct verb *verb;
+    struct link_config link; /* the one there; its texts are the verb's */
+    bool exists;             /* an earlier try has created it */
+    struct arena secrets;
+};
+
+/* Will the topic there become this one's mirror? Not if it was made again, and so is another's. */
+static bool is_adopted(const struct work *w, const struct linked_topic *t) { return work_source_of(w, t); }
+
+/* ---- the other side ---- */
+
+static const struct describe_links_response *describe_there(struct work *w) {
+    struct describe_links_request q = {.name = kstr_of(w->name), .own_only = true};
+    const struct describe_links_response *r = work_ask_source(w, API_DESCRIBE_LINKS, &q);
+
+    if (w->error == KERR_UNSUPPORTED_VERSION) {
+        work_clear(w);
+        work_fail(w, KERR_UNSUPPORTED_VERSION,
+                  "The source is not ottla, so it cannot hold a mirror. Nothing was changed.");
+    }
+    if (r && r->error_code)
+        work_fail(w, r->error_code, "The link's login needs DESCRIBE and ALTER on the source cluster: %s.",
+                  kerr_name(r->error_code));
+    return r && !r->error_code ? r : NULL;
+}
+
+/* The addresses of this cluster on the request's listener. *secured: it needs TLS or a login. */
+static const char *own_addresses(struct verb *v, bool *secured) {
+    const struct image *image = v->work.image;
+    const char *list = "";
+
+    for (int32_t i = 0, n = 0; i < image_brokers_n(image) && n < BROKERS_GIVEN; i++) {
+        const struct endpoint *e = broker_endpoint(image_broker_at(image, i), v->listener);
+        if (!e) continue;
+
+        bool is_ipv6 = strchr(e->host, ':');
+        list = arena_printf(&v->arena, "%s%s%s%s%s:%d", list, n++ ? "," : "", is_ipv6 ? "[" : "", e->host,
+                            is_ipv6 ? "]" : "", e->port);
+        *secured = e->security_protocol != PROTOCOL_PLAINTEXT;
+    }
+    return list;
+}
+
+static bool plan_link(struct reversal *r) {
+    struct verb *v = r->verb;
+    struct work *w = &v->work;
+    bool secured = false;
+    const char *addresses = own_addresses(v, &secured);
+    const char *properties = secured ? w->link.properties : "";
+    if (v->in->properties_n >= 0) properties = verb_properties(v);
+    if (!properties) return false;
+
+    r->link = (struct link_config){.name = w->name,
+                                   .id = verb_new_id(v),
+                                   .state = LINK_RUNNING,
+                                   .source = v->in->source.len >= 0 ? work_text(&v->arena, v->in->source)
+                                                                    : addresses,
+                                   .source_cluster_id = w->task->node->cluster_id,
+                                   .topics = work_text(&v->arena, kstr_of(w->link.topics)),
+                                   .groups = work_text(&v->arena, kstr_of(w->link.groups)),
+                                   .acls = w->link.acls,
+                                   .throttle = w->link.throttle,
+                                   .properties = work_text(&r->secrets, kstr_of(properties))};
+    return true;
+}
+
+/* Lets the other side try the new link's settings, without creating it. */
+static bool try_link_there(struct reversal *r) {
+    struct work *w = &r->verb->work;
+    struct alter_link_request q;
+    alter_link_request_init(&q);
+    q.name = kstr_of(w->name);
+    q.verb = LINK_VERB_CREATE;
+    q.validate_only = q.force = true;
+    q.timeout_ms = work_timeout(w, CALL_MS) * 3 / 4;
+    q.source = kstr_of(r->link.source);
+    q.source_cluster_id = kstr_of(r->link.source_cluster_id);
+
+    struct properties given;
+    struct strbuf unshown;
+    strbuf_init(&unshown, WORK_PROBLEM_MAX);
+    properties_parse(&given, r->link.properties, strlen(r->link.properties), "", &unshown);
+    strbuf_free(&unshown);
+    q.properties = work_array(&w->scratch, given.n, sizeof *q.properties);
+    for (q.properties_n = 0; q.properties_n < given.n; q.properties_n++)
+        q.properties[q.properties_n] = (struct alter_link_request_property){
+            kstr_of(given.items[q.properties_n].name), kstr_of(given.items[q.properties_n].value)};
+
+    struct broker_call call = {.key = API_ALTER_LINK, .request = &q, .arena = &w->scratch};
+    for (int32_t i = 0; !call.response && i < w->metadata->brokers_n; i++) {
+        link_brokers_send(w->source, w->metadata->brokers[i].node_id, &call, work_timeout(w, CALL_MS));
+        link_brokers_await(w->source, &call, 1);
+    }
+    properties_free(&given);
+
+    const struct alter_link_response *answer = call.response;
+    if (!answer)
+        return work_fail(w, KERR_BROKER_NOT_AVAILABLE, "The source cannot be reached: %s.", call.why);
+    if (!answer->error_code) return true;
+    return work_fail(w, answer->error_code,
+                     "Nothing was changed, because the other side cannot follow %.100s: %s", r->link.source,
+                     work_text(&w->scratch, answer->error_message));
+}
+
+static bool check_other_side(struct reversal *r) {
+    struct work *w = &r->verb->work;
+    const struct describe_links_response *there = describe_there(w);
+    if (!there || !plan_link(r)) return false;
+
+    const struct describe_links_response_link *link = there->links_n ? there->links : NULL;
+    r->exists = link && !kstr_is(link->state, link_state_name(LINK_ENDED)) &&
+                kstr_is(link->source_cluster_id, r->link.source_cluster_id);
+    if (!r->exists) return try_link_there(r);
+
+    r->link.id = link->link_id;
+    return w->link.state == LINK_ENDED ||
+           work_fail(w, KERR_DUPLICATE_RESOURCE, "The other side has a link '%s' of its own.", w->name);
+}
+
+/* ---- what the other side loses ---- */
+
+/* Is it a mirror there already? */
+static bool was_adopted(const struct describe_links_response *there, struct kstr name) {
+    for (int32_t i = 0; there && there->links_n && i < there->links->topics_n; i++)
+        if (kstr_equal(there->links->topics[i].name, name))
+            return !kstr_is(there->links->topics[i].state, LINK_TOPIC_LEFT_ALONE);
+    return false;
+}
+
+/* What it has beyond the point where this cluster's own era begins, or where the last common epoch ends there. */
+static int64_t count_cut(const partition_report *own, const struct source_partition *there) {
+    int64_t common = there->offsets[SOURCE_START];
+    if (own->epochs_n == 2) {
+        int64_t end = own->epochs[1].start_offset, epoch_end = there->offsets[SOURCE_EPOCH_END];
+        if (epoch_end >= 0 && epoch_end < end) end = epoch_end;
+        if (end > common) common = end;
+    }
+    return there->offsets[SOURCE_LOG_END] > common ? there->offsets[SOURCE_LOG_END] - common : 0;
+}
+
+static bool list_ended_partitions(struct reversal *r, struct source_partitions *all, int *first_of) {
+    struct work *w = &r->verb->work;
+    const struct describe_links_response *there = r->exists ? describe_there(w) : NULL;
+    if (r->exists && !there) return false;
+
+    for (int32_t i = 0; i < w->topics_n; i++) {
+        const struct linked_topic *t = &w->topics[i];
+        const source_topic *source = work_source_of(w, t);
+        bool counts = source && t->mirror.state == MIRROR_ENDED && !was_adopted(there, linked_name(t));
+        first_of[i] = counts ? all->n : -1;
+        if (!counts) continue;
+
+        if (source->partitions_n > t->topic->partitions_n)
+            return work_fail(w, KERR_INVALID_PARTITIONS,
+                             "'%s' has %d partitions on the other side. Add them here first.", t->topic->name,
+                             source->partitions_n);
+
+        source_partitions_add(r->verb, all, linked_name(t), source->partitions_n);
+        for (int32_t p = 0; p < source->partitions_n; p++) {
+            const partition_report *own = progress_of(w, t, p);
+            if (own->end_offset < 0)
+                return work_fail(w, KERR_LEADER_NOT_AVAILABLE,
+                                 "Partition %d of '%s' is not available in this cluster.", p, t->topic->name);
+            if (own->epochs_n == 2) all->at[first_of[i] + p].epoch = own->epochs[0].leader_epoch;
+        }
+    }
+    return true;
+}
+
+/* Fills the response's topics. *total: the records that would be cut. */
+static bool count_losses(struct reversal *r, int64_t *total) {
+    struct verb *v = r->verb;
+    struct work *w = &v->work;
+    struct source_partitions all = {0};
+    int *first_of = work_array(&v->arena, w->topics_n, sizeof *first_of);
+    progress_gather(w, true);
+
+    bool known = list_ended_partitions(r, &all, first_of) && source_partitions_ask(v, &all, SOURCE_START) &&
+                 source_partitions_ask(v, &all, SOURCE_LOG_END) &&
+                 source_partitions_ask(v, &all, SOURCE_EPOCH_END);
+    v->effects.n = 0;
+    *total = 0;
+
+    for (int32_t i = 0; known && i < w->topics_n; i++) {
+        const struct linked_topic *t = &w->topics[i];
+        struct alter_link_response_effect *effect = verb_add_effect(v, linked_name(t));
+        effect->cut_records = 0;
+        if (!is_adopted(w, t) && work_source_topic(w, linked_name(t)))
+            effect->note = KSTR("left alone: the other side has another topic of this name");
+
+        for (int at = first_of[i]; at >= 0 && at < all.n && all.at[at].topic == all.at[first_of[i]].topic;
+             at++)
+            effect->cut_records += count_cut(progress_of(w, t, all.at[at].index), &all.at[at]);
+        *total += effect->cut_records;
+    }
+
+    vec_free(&all);
+    return known;
+}
+
+static bool may_cut(struct reversal *r) {
+    int64_t total;
+    if (!count_losses(r, &total)) return false;
+    if (!total || r->verb->in->force) return true;
+
+    return verb_ask_for_force(r->verb,
+                              arena_printf(&r->verb->arena,
+                                           "The other side has %lld record(s) that this cluster lacks, and "
+                                           "would lose them.",
+                                           (long long)total));
+}
+
+/* ---- read-only ---- */
+
+/* A request for the other side about all topics that it is to mirror. */
+static struct alter_mirrors_request *change_there(struct reversal *r, enum mirrors_operation operation) {
+    struct work *w = &r->verb->work;
+    struct alter_mirrors_request *q = change_begin(w, operation, w->topics_n);
+    q->link_id = r->link.id;
+
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++) {
+        if (!is_adopted(w, t)) continue;
+        struct alter_mirrors_request_topic *topic = change_add_name(q, linked_name(t));
+        topic->topic_id = work_source_of(w, t)->topic_id;
+        topic->source_topic_id = t->topic->id;
+    }
+    return q;
+}
+
+/* Each leader must know it before the end of its log is final. */
+static bool is_read_only_everywhere(struct work *w, int32_t topics_n) {
+    struct describe_links_request q = {.name = kstr_of(w->name), .own_only = true};
+    int32_t n = w->metadata->brokers_n;
+    struct broker_call *calls = work_array(&w->scratch, n, sizeof *calls);
+    for (int32_t i = 0; i < n; i++) {
+        calls[i] = (struct broker_call){.key = API_DESCRIBE_LINKS, .request = &q, .arena = &w->scratch};
+        link_brokers_send(w->source, w->metadata->brokers[i].node_id, &calls[i], work_timeout(w, UNDO_MS));
+    }
+    link_brokers_await(w->source, calls, n);
+
+    for (int32_t i = 0; i < n; i++) {
+        const struct describe_links_response *r = calls[i].response;
+        if (!r || r->read_only_topics_n < topics_n)
+            return work_fail(w, KERR_REQUEST_TIMED_OUT,
+                             "Broker %d of the source does not confirm that it is read-only.",
+                             w->metadata->brokers[i].node_id);
+    }
+    return true;
+}
+
+static bool make_read_only(struct reversal *r) {
+    struct work *w = &r->verb->work;
+    struct alter_mirrors_request *q = change_there(r, MIRRORS_MAKE_READ_ONLY);
+    int32_t n = q->topics_n;
+    if (!change_succeeded(w, change_send_to_source(w, q))) return false;
+
+    while (!is_read_only_everywhere(w, n))
+        if (!work_retry(w) || !verb_reach_source(r->verb)) return false;
+    return verb_reach_source(r->verb);
+}
+
+static void make_writable(struct reversal *r) {
+    struct work *w = &r->verb->work;
+    w->deadline_ms = clock_mono_ms() + UNDO_MS;
+    if (!change_send_to_source(w, change_begin(w, MIRRORS_MAKE_WRITABLE, -1)))
+        verb_warn(
+            r->verb,
+            "Topics of the source may still be read-only. Reverse again, or delete the link '%s' there.",
+            w->name);
+}
+
+/* Up to the point of no return. A topic may be created there while the others are frozen, so it takes turns. */
+static bool freeze_and_drain(struct reversal *r) {
+    struct verb *v = r->verb;
+    struct work *w = &v->work;
+    bool runs = w->link.state == LINK_RUNNING;
+
+    for (int32_t frozen = -1; frozen != w->topics_n;) {
+        frozen = w->topics_n;
+        if (!make_read_only(r) || (runs && !ending_copy_topics(v))) return false;
+    }
+
+    int32_t frozen = w->topics_n;
+    if (!may_cut(r) || (runs && !ending_drain(v, true))) return false;
+    return frozen == w->topics_n ||
+           work_fail(w, KERR_REQUEST_TIMED_OUT, "A topic was created at the source meanwhile. Try again.");
+}
+
+/* ---- the new link ---- */
+
+static bool hand_over(struct reversal *r) {
+    struct work *w = &r->verb->work;
+    if (!r->exists) {
+        struct alter_mirrors_request *q = change_begin(w, MIRRORS_CREATE_LINK, -1);
+        change_set_link(w, q, &r->link);
+        q->replace = true;
+        if (!change_send_to_source(w, q)) return false;
+    }
+    return change_succeeded(w, change_send_to_source(w, change_there(r, MIRRORS_ADOPT)));
+}
+
+static bool follows_there(struct reversal *r) {
+    struct work *w = &r->verb->work;
+    const struct describe_links_response *there = describe_there(w);
+    if (!there || !there->links_n || !uuid_equal(&there->links->link_id, &r->link.id)) return false;
+
+    int32_t waiting = 0;
+    for (int32_t i = 0; i < w->topics_n; i++) waiting += is_adopted(w, &w->topics[i]);
+    for (const topic_report *t = there->links->topics; t < there->links->topics + there->links->topics_n;
+         t++) {
+        const struct linked_topic *own = work_topic(w, t->name);
+        waiting -= own && is_adopted(w, own) && kstr_is(t->state, mirror_state_name(MIRROR_FOLLOWING));
+    }
+    return waiting <= 0;
+}
+
+static void await_following(struct reversal *r) {
+    struct work *w = &r->verb->work;
+    w->deadline_ms = clock_mono_ms() + work_timeout(w, FOLLOW_MS);
+
+    bool follows;
+    do {
+        arena_reset(&w->scratch);
+        follows = follows_there(r);
+    } while (!follows && work_retry(w));
+
+    work_clear(w);
+    if (!follows)
+        verb_warn(r->verb, "Not all mirrors on the other side follow yet. Describe the link there.");
+}
+
+static bool reverse(struct reversal *r) {
+    struct verb *v = r->verb;
+    struct work *w = &v->work;
+    bool ended = w->link.state == LINK_ENDED;
+
+    if (!verb_reach_source(v) || !check_other_side(r) || (!ended && !ending_check(v)) || !may_cut(r))
+        return false;
+    if (v->in->validate_only) return true;
+
+    if (!r->exists && !freeze_and_drain(r)) {
+        make_writable(r);
+        return false;
+    }
+
+    /* An end that was not answered may still happen, so the source stays read-only from here on. */
+    bool done = ended || ending_end(v);
+    if (done && !ended) verb_await_brokers(v);
+    w->deadline_ms = clock_mono_ms() + UNDO_MS > w->deadline_ms ? clock_mono_ms() + UNDO_MS : w->deadline_ms;
+    if (!done || !hand_over(r)) {
+        verb_warn(v, "The other side is read-only, and does not follow yet. Reverse again to finish.");
+        return false;
+    }
+
+    await_following(r);
+    w->deadline_ms = clock_mono_ms() + UNDO_MS;
+    return true;
+}
+
+bool verb_reverse(struct verb *v) {
+    struct reversal r = {.verb = v};
+    secret_arena_init(&r.secrets);
+    bool done = reverse(&r);
+    secret_arena_free(&r.secrets);
+    return done;
+}

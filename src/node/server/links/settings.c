@@ -1,0 +1,134 @@
+/* The verbs `create` and `alter`. No settings are stored before the source has answered with them. */
+#include "base/secret.h"
+#include "node/server/links/verb.h"
+#include "node/server/node.h"
+
+enum { TEXT_MAX = 8000 }; /* of an address list or an expression */
+
+static bool take_text(struct verb *v, struct kstr given, const char **to) {
+    if (given.len > TEXT_MAX)
+        return work_fail(&v->work, KERR_INVALID_REQUEST,
+                         "An address list or expression is longer than %d bytes.", TEXT_MAX);
+    if (given.len >= 0) *to = work_text(&v->arena, given);
+    return true;
+}
+
+static bool check_addresses(struct work *w, const char *list) {
+    int n = 0;
+    for (; *(list += strspn(list, ", ")); n++) {
+        size_t len = strcspn(list, ", ");
+        struct client_address address;
+        if (client_address_parse(list, len, &address))
+            return work_fail(w, KERR_INVALID_REQUEST,
+                             "'%.*s' is not an address: write HOST:PORT, or several separated by commas.",
+                             len < CLIENT_HOST_MAX ? (int)len : CLIENT_HOST_MAX, list);
+        list += len;
+    }
+    return n || work_fail(w, KERR_INVALID_REQUEST, "The link needs the address of its source, as HOST:PORT.");
+}
+
+static bool take_settings(struct verb *v, struct link_config *link) {
+    const struct alter_link_request *in = v->in;
+    if (in->acls >= 0) link->acls = in->acls;
+    if (in->throttle >= 0) link->throttle = in->throttle;
+    if (in->properties_n >= 0) link->properties = verb_properties(v);
+
+    /* The remembered brokers would answer in the place of a wrong address, or belong to another listener. */
+    if (in->source.len >= 0) link->brokers = "";
+
+    return link->properties && take_text(v, in->source, &link->source) &&
+           take_text(v, in->topic_pattern, &link->topics) && take_text(v, in->group_pattern, &link->groups) &&
+           check_addresses(&v->work, link->source);
+}
+
+/* Whichever cluster answers is compared here, to be able to say what is wrong with it. */
+static bool try_source(struct verb *v, struct link_config *link) {
+    struct work *w = &v->work;
+    struct link_config any_cluster = *link;
+    any_cluster.source_cluster_id = "";
+    if (!work_open_source(w, &any_cluster) || !verb_reach_source(v)) return false;
+
+    const char *id = work_text(&v->arena, w->metadata->cluster_id);
+    const char *wanted =
+        *link->source_cluster_id ? link->source_cluster_id : work_text(&v->arena, v->in->source_cluster_id);
+    if (!strcmp(id, w->task->node->cluster_id))
+        return work_fail(w, KERR_INVALID_REQUEST,
+                         "The source has this cluster's own id, %s. A link needs another cluster.", id);
+    if (*wanted && strcmp(id, wanted) != 0)
+        return work_fail(w, KERR_INCONSISTENT_CLUSTER_ID, "%.200s is the cluster %.100s, not %.100s.",
+                         link->source, id, wanted);
+
+    const char *brokers = work_source_brokers(w, link->brokers);
+    if (brokers) link->brokers = brokers;
+    link->source_cluster_id = id;
+    return true;
+}
+
+/* Says what the link will copy. */
+static void list_topics(struct verb *v) {
+    struct work *w = &v->work;
+    struct image *image = node_image(w->task->node);
+
+    for (const source_topic *t = w->metadata->topics; t < w->metadata->topics + w->metadata->topics_n; t++) {
+        if (!topics_chooses(w, t)) continue;
+        struct alter_link_response_effect *effect = verb_add_effect(v, t->name);
+        if (image_topic_by_name(image, t->name.s, (size_t)t->name.len))
+            effect->note = KSTR("left alone: this cluster has a topic of this name already");
+    }
+
+    image_unref(image);
+    if (!v->effects.n)
+        verb_warn(v, "The source shows no topic that the link would copy. Later ones are copied.");
+}
+
+bool verb_create(struct verb *v) {
+    struct work *w = &v->work;
+    struct link_config link = {.name = w->name,
+                               .id = verb_new_id(v),
+                               .state = LINK_RUNNING,
+                               .source = "",
+                               .source_cluster_id = "",
+                               .brokers = "",
+                               .topics = "",
+                               .groups = "",
+                               .properties = ""};
+
+    /* `reverse` puts the new link in the place of the ended one that it leaves behind. */
+    bool exists = work_refresh(w);
+    bool replaces = exists && w->link.state == LINK_ENDED && v->in->force && v->in->source_cluster_id.len > 0;
+    work_clear(w);
+    if (exists && !replaces)
+        return work_fail(w, KERR_DUPLICATE_RESOURCE, "There is already a link named '%s'.", w->name);
+    if (!take_settings(v, &link) || !try_source(v, &link)) return false;
+    list_topics(v);
+
+    struct alter_mirrors_request *q = change_begin(w, MIRRORS_CREATE_LINK, -1);
+    change_set_link(w, q, &link);
+    q->replace = replaces;
+    q->validate_only = v->in->validate_only;
+    w->link.id = link.id;
+    return change_apply(w, q);
+}
+
+bool verb_alter(struct verb *v) {
+    struct work *w = &v->work;
+    bool moves = v->in->source.len >= 0 || v->in->properties_n >= 0;
+
+    for (;;) {
+        struct link_config link = w->link;
+        if (!take_settings(v, &link)) return false;
+
+        /* Other settings can change while the source is away. Opening it checks the expressions. */
+        if (!(moves ? try_source(v, &link) : work_open_source(w, &link))) return false;
+
+        struct alter_mirrors_request *q = change_begin(w, MIRRORS_CHANGE_LINK, -1);
+        change_set_link(w, q, &link);
+        q->validate_only = v->in->validate_only;
+        bool same = link.acls == w->link.acls && link.throttle == w->link.throttle &&
+                    !strcmp(link.source, w->link.source) && !strcmp(link.topics, w->link.topics) &&
+                    !strcmp(link.groups, w->link.groups) && !strcmp(link.properties, w->link.properties);
+
+        if (same || change_apply(w, q)) return true;
+        if (w->error != KERR_INVALID_UPDATE_VERSION || !work_retry(w) || !work_refresh(w)) return false;
+    }
+}

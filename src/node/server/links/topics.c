@@ -1,0 +1,251 @@
+/* Compares the source's topics with this cluster's, and asks the controller for what is missing: mirrors,
+ * partitions, epochs, configurations. It only adds. Whether a topic is gone at the source, or was made again,
+ * is for the copier to judge, because one broker's metadata may be out of date. */
+#include "api/describe_configs.h"
+#include "kafka/link/copied_configs.h"
+#include "node/cluster/image/topic_name.h"
+#include "node/server/links/work.h"
+
+typedef struct describe_configs_response_describe_configs_result described_topic;
+typedef struct describe_configs_response_describe_configs_resource_result described_config;
+
+enum { TOPICS_AT_ONCE = 500, KEYS_MAX = 32, SET_FOR_TOPIC = 1 /* a ConfigSource */ };
+
+/* Before Kafka 3.6 one key bounds timestamps in both directions. */
+#define TIMESTAMP_DIFFERENCE "message.timestamp.difference.max.ms"
+
+struct candidate {
+    const source_topic *source;
+    const struct linked_topic *mirror; /* NULL: it is to be created */
+    const described_topic *configs;    /* NULL: the source has not told them */
+};
+
+static void leave(struct work *w, struct left_topics *left, struct kstr name, const char *reason,
+                  bool is_own) {
+    vec_push(left, (struct left_topic){work_text(&w->scratch, name), reason, is_own});
+}
+
+static bool is_copied(const struct linked_topic *t) {
+    return t->mirror.state == MIRROR_FOLLOWING || t->mirror.state == MIRROR_REWINDING;
+}
+
+bool topics_chooses(const struct work *w, const source_topic *source) {
+    struct kstr name = source->name;
+    return pattern_chooses(w->topic_pattern, name) && !topic_name_is_internal(name.s, (size_t)name.len) &&
+           !kstr_is(name, "__remote_log_metadata");
+}
+
+/* ---- epochs and partitions ---- */
+
+/* Lists the source's epochs that are above those of `own`, which may be NULL. */
+static void add_epochs(struct work *w, struct alter_mirrors_request_topic *to, const source_topic *source,
+                       const struct topic *own) {
+    for (int32_t i = 0; i < source->partitions_n; i++) {
+        int32_t index = source->partitions[i].partition_index, epoch = source->partitions[i].leader_epoch;
+        const struct partition *p = own ? topic_partition(own, index) : NULL;
+        if (epoch <= (p ? p->leader_epoch : 0) || era_of(epoch) == ERA_LAST) continue;
+
+        if (!to->epochs) to->epochs = work_array(&w->scratch, source->partitions_n, sizeof *to->epochs);
+        to->epochs[to->epochs_n++] = (struct alter_mirrors_request_epoch){index, epoch};
+    }
+}
+
+static bool extend_mirrors(struct work *w) {
+    struct alter_mirrors_request *partitions = change_begin(w, MIRRORS_ADD_PARTITIONS, w->topics_n);
+    struct alter_mirrors_request *epochs = change_begin(w, MIRRORS_RAISE_EPOCHS, w->topics_n);
+
+    for (int32_t i = 0; i < w->topics_n; i++) {
+        const struct linked_topic *t = &w->topics[i];
+        const source_topic *source = is_copied(t) ? work_source_of(w, t) : NULL;
+        if (!source) continue;
+
+        bool grows = source->partitions_n > t->topic->partitions_n;
+        struct alter_mirrors_request_topic *change = change_add(grows ? partitions : epochs, t);
+        change->partition_count = source->partitions_n;
+        add_epochs(w, change, source, t->topic);
+        if (!grows && !change->epochs_n) epochs->topics_n--;
+    }
+
+    bool extended = change_apply(w, partitions);
+    return change_apply(w, epochs) && extended;
+}
+
+/* ---- configurations ---- */
+
+static bool describe_configs(struct work *w, struct candidate *candidates, int32_t n) {
+    struct kstr keys[KEYS_MAX];
+    int32_t keys_n = 0;
+    for (; copied_config_name(keys_n); keys_n++) keys[keys_n] = kstr_of(copied_config_name(keys_n));
+    keys[keys_n++] = KSTR(TIMESTAMP_DIFFERENCE);
+    ASSERT(keys_n <= KEYS_MAX);
+
+    struct describe_configs_request q = {.resources = work_array(&w->scratch, n, sizeof *q.resources),
+                                         .resources_n = n};
+    struct hashmap asked;
+    hashmap_init(&asked, 0);
+    for (int32_t i = 0; i < n; i++) {
+        struct kstr name = candidates[i].source->name;
+        hashmap_put(&asked, name.s, (size_t)name.len, &candidates[i]);
+        q.resources[i] =
+            (struct describe_configs_request_describe_configs_resource){.resource_type = CONFIG_TOPIC,
+                                                                        .resource_name = name,
+                                                                        .configuration_keys = keys,
+                                                                        .configuration_keys_n = keys_n};
+    }
+
+    const struct describe_configs_response *r = work_ask_source(w, API_DESCRIBE_CONFIGS, &q);
+    for (int32_t i = 0; r && i < r->results_n; i++) {
+        struct kstr name = r->results[i].resource_name;
+        struct candidate *c = hashmap_get(&asked, name.s, (size_t)name.len);
+        if (c) c->configs = &r->results[i];
+    }
+    hashmap_free(&asked);
+    return r;
+}
+
+static const described_config *find_config(const described_topic *described, const char *name) {
+    for (int32_t i = 0; i < described->configs_n; i++)
+        if (kstr_is(described->configs[i].name, name)) return &described->configs[i];
+    return NULL;
+}
+
+/* What the mirror should have for this key; null: no value of its own. */
+static struct kstr wanted_value(const described_topic *described, const char *name) {
+    const described_config *config = find_config(described, name);
+    bool bounds_timestamps =
+        !strcmp(name, "message.timestamp.after.max.ms") || !strcmp(name, "message.timestamp.before.max.ms");
+    if (!config && bounds_timestamps) config = find_config(described, TIMESTAMP_DIFFERENCE);
+    if (!config) return KSTR_NULL;
+
+    bool in_force = config_copying_of(kstr_of(name)) == CONFIG_COPIED_IN_FORCE;
+    return in_force || config->config_source == SET_FOR_TOPIC ? config->value : KSTR_NULL;
+}
+
+/* Lists what differs from the mirror's configuration. */
+static void add_configs(struct work *w, struct alter_mirrors_request_topic *to, const struct candidate *c) {
+    const struct config_set *own =
+        c->mirror ? image_configs(w->image, CONFIG_TOPIC, to->name.s, (size_t)to->name.len) : NULL;
+
+    const char *name;
+    for (int i = 0; (name = copied_config_name(i)); i++) {
+        struct kstr value = wanted_value(c->configs, name);
+        if (kstr_is(value, own ? config_set_get(own, name) : NULL)) continue;
+
+        if (!to->configs) to->configs = work_array(&w->scratch, KEYS_MAX, sizeof *to->configs);
+        to->configs[to->configs_n++] = (struct alter_mirrors_request_config){kstr_of(name), value};
+    }
+}
+
+/* An older source allows values that are refused here, such as tiny segments. The keys that are copied only if
+ * they are set decide nothing about which records a topic keeps, so the mirror does without them. */
+static bool drop_optional_configs(struct alter_mirrors_request_topic *topic) {
+    int32_t kept = 0, before = topic->configs_n;
+    for (int32_t i = 0; i < before; i++)
+        if (config_copying_of(topic->configs[i].name) == CONFIG_COPIED_IN_FORCE)
+            topic->configs[kept++] = topic->configs[i];
+    topic->configs_n = kept;
+    return kept < before;
+}
+
+/* The response lists the request's topics in their order. */
+static const struct alter_mirrors_response *send_with_configs(struct work *w,
+                                                              struct alter_mirrors_request *q) {
+    const struct alter_mirrors_response *r = change_send(w, q);
+    if (!r || r->topics_n != q->topics_n) return NULL;
+
+    bool again = false;
+    for (int32_t i = 0; i < r->topics_n; i++)
+        if (r->topics[i].error_code == KERR_INVALID_CONFIG) again |= drop_optional_configs(&q->topics[i]);
+    return again ? change_send(w, q) : r;
+}
+
+/* ---- mirrors ---- */
+
+static bool create_mirrors(struct work *w, struct alter_mirrors_request *q, struct left_topics *left) {
+    if (!q->topics_n) return true;
+    const struct alter_mirrors_response *r = send_with_configs(w, q);
+    if (!r) return false;
+
+    int32_t created = 0;
+    for (int32_t i = 0; i < r->topics_n && i < q->topics_n; i++) {
+        const struct alter_mirrors_response_topic *answer = &r->topics[i];
+        if (answer->error_code)
+            leave(w, left, answer->name, work_text(&w->scratch, answer->error_message),
+                  answer->error_code == KERR_TOPIC_ALREADY_EXISTS);
+        else
+            q->topics[created++] = q->topics[i];
+    }
+
+    q->topics_n = created;
+    change_await(w, q);
+    return true;
+}
+
+static bool sync_candidates(struct work *w, struct candidate *candidates, int32_t n,
+                            struct left_topics *left) {
+    if (!describe_configs(w, candidates, n)) return false;
+    struct alter_mirrors_request *creations = change_begin(w, MIRRORS_CREATE, n);
+    struct alter_mirrors_request *settings = change_begin(w, MIRRORS_SET_CONFIGS, n);
+    bool complete = true;
+
+    for (const struct candidate *c = candidates; c < candidates + n; c++) {
+        int16_t error = c->configs ? c->configs->error_code : KERR_UNKNOWN_SERVER_ERROR;
+        if (error == KERR_UNKNOWN_TOPIC_OR_PARTITION) continue; /* deleted just now */
+
+        if (error && c->mirror) {
+            complete = work_fail(w, error, "The source does not tell the configuration of '%s': %s.",
+                                 c->mirror->topic->name, kerr_name(error));
+        } else if (error) {
+            leave(
+                w, left, c->source->name,
+                arena_printf(&w->scratch, "the source does not tell its configuration: %s", kerr_name(error)),
+                false);
+        } else if (c->mirror) {
+            struct alter_mirrors_request_topic *change = change_add(settings, c->mirror);
+            add_configs(w, change, c);
+            if (!change->configs_n) settings->topics_n--;
+        } else {
+            struct alter_mirrors_request_topic *change = change_add_name(creations, c->source->name);
+            change->source_topic_id = c->source->topic_id;
+            change->partition_count = c->source->partitions_n;
+            add_configs(w, change, c);
+            add_epochs(w, change, c->source, NULL);
+        }
+    }
+
+    complete &= create_mirrors(w, creations, left);
+    return (!settings->topics_n || change_succeeded(w, send_with_configs(w, settings))) && complete;
+}
+
+/* New topics come first: they are the more urgent. */
+static int32_t find_candidates(struct work *w, bool configs, struct candidate *candidates,
+                               struct left_topics *left) {
+    int32_t n = 0;
+    hashmap_each (const source_topic, source, &w->source_topics) {
+        if (!topics_chooses(w, source) || work_topic(w, source->name)) continue;
+
+        if (image_topic_by_name(w->image, source->name.s, (size_t)source->name.len))
+            leave(w, left, source->name, "this cluster has a topic of this name already", true);
+        else if (source->error_code || source->partitions_n <= 0)
+            leave(w, left, source->name, "the source does not describe it yet", false);
+        else
+            candidates[n++] = (struct candidate){.source = source};
+    }
+
+    for (int32_t i = 0; configs && i < w->topics_n; i++) {
+        const source_topic *source = is_copied(&w->topics[i]) ? work_source_of(w, &w->topics[i]) : NULL;
+        if (source) candidates[n++] = (struct candidate){.source = source, .mirror = &w->topics[i]};
+    }
+    return n;
+}
+
+bool topics_sync(struct work *w, bool configs, struct left_topics *left) {
+    struct candidate *candidates = work_array(&w->scratch, w->metadata->topics_n, sizeof *candidates);
+    int32_t n = find_candidates(w, configs, candidates, left);
+
+    bool complete = extend_mirrors(w);
+    for (int32_t at = 0; at < n && !task_is_stopping(w->task); at += TOPICS_AT_ONCE)
+        complete &=
+            sync_candidates(w, candidates + at, n - at < TOPICS_AT_ONCE ? n - at : TOPICS_AT_ONCE, left);
+    return work_refresh(w) && complete;
+}

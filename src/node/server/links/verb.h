@@ -1,0 +1,96 @@
+/* Private to links/: one AlterLink request while its task works on it (kafka/link/verbs.h). Functions return
+ * false with the problem in v->work, which becomes the response's error. */
+#ifndef OTTLA_NODE_SERVER_LINKS_VERB_H
+#define OTTLA_NODE_SERVER_LINKS_VERB_H
+
+#include "api/alter_link.h"
+#include "node/server/links/work.h"
+
+struct verb {
+    struct work work;
+    const struct alter_link_request *in;
+    const char *listener; /* that the request came through */
+    struct hashmap named; /* the request's topics */
+    struct arena arena;   /* lasts until the answer */
+    bool needs_force;
+    VEC(struct alter_link_response_effect) effects;
+    VEC(struct kstr) warnings;
+};
+
+/* ---- verbs.c ---- */
+
+/* Is it named in the request, or does the request name none? */
+bool verb_concerns(const struct verb *v, const struct linked_topic *t);
+/* A new entry of the response, valid until the next one is added. */
+struct alter_link_response_effect *verb_add_effect(struct verb *v, struct kstr topic);
+void verb_warn(struct verb *v, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Fails with needsForce. */
+bool verb_ask_for_force(struct verb *v, const char *why);
+/* Waits some seconds at most until all running brokers know what this one knows of the link. Refreshes. */
+void verb_await_brokers(struct verb *v);
+/* Opens the source and reads its metadata. */
+bool verb_reach_source(struct verb *v);
+/* The request's properties as the text of a file, among the link's secrets. NULL: they are too long. */
+const char *verb_properties(struct verb *v);
+/* Pauses or resumes the link. */
+bool verb_set_state(struct verb *v, enum link_state state);
+struct uuid verb_new_id(struct verb *v);
+
+/* ---- settings.c ---- */
+
+bool verb_create(struct verb *v);
+bool verb_alter(struct verb *v);
+
+/* ---- resume.c ---- */
+
+bool verb_resume(struct verb *v);
+
+/* ---- offsets.c: offsets at the source's leaders ---- */
+
+enum source_offset_kind {
+    SOURCE_START,
+    SOURCE_STABLE,
+    SOURCE_HIGH_WATERMARK,
+    SOURCE_LOG_END,
+    SOURCE_EPOCH_END,
+    SOURCE_OFFSET_KINDS,
+};
+
+struct source_partition {
+    const char *topic;
+    int32_t index;
+    int32_t epoch;                        /* for SOURCE_EPOCH_END; -1: it is not asked */
+    int64_t offsets[SOURCE_OFFSET_KINDS]; /* -1: not asked, or the source does not know the epoch */
+};
+
+/* Those of a topic are adjacent, and share the pointer to its name. */
+struct source_partitions {
+    VEC_OF(struct source_partition);
+};
+
+/* Adds the first `count` partitions of a topic. */
+void source_partitions_add(struct verb *v, struct source_partitions *all, struct kstr topic, int32_t count);
+/* Asks all leaders at once, and again while leaders move. Reads the source's metadata anew when it retries. */
+bool source_partitions_ask(struct verb *v, struct source_partitions *all, enum source_offset_kind kind);
+
+/* ---- ending.c ---- */
+
+bool verb_promote(struct verb *v);
+bool verb_failover(struct verb *v);
+/* Gathers the progress, and lists what each mirror would lose. */
+void ending_preview(struct verb *v);
+/* Waits until the source's topics, partitions and configurations are here. */
+bool ending_copy_topics(struct verb *v);
+/* After verb_reach_source: fails unless the link runs, and its mirrors follow topics that the source has. */
+bool ending_check(struct verb *v);
+/* Waits until the mirrors have all records and commits that the source has. frozen: it takes no more, so its
+ * logs count to their very ends, and open transactions are waited for. */
+bool ending_drain(struct verb *v, bool frozen);
+/* After progress_gather: makes the mirrors topics of their own. */
+bool ending_end(struct verb *v);
+
+/* ---- reverse.c ---- */
+
+bool verb_reverse(struct verb *v);
+
+#endif

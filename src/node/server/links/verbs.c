@@ -1,0 +1,265 @@
+/* Serves AlterLink: the checks that all verbs share, the simplest verbs, and the answer. The broker that gets a
+ * verb carries it out itself, whichever broker drives the link, so no verb depends on the driver being alive. */
+#include "kafka/link/verbs.h"
+
+#include <stdio.h>
+
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "base/secret.h"
+#include "kafka/config/properties.h"
+#include "node/server/links/links.h"
+#include "node/server/links/verb.h"
+#include "node/server/network/request.h"
+#include "node/server/node.h"
+
+enum { SHORTEST_MS = 1000, BROKERS_MS = 5000, POLL_MS = 10, SOURCE_TRIES = 3 };
+
+/* What the task gets from the network loop. */
+struct order {
+    const struct alter_link_request *in;
+    const char *listener;
+};
+
+/* ---- for all verbs ---- */
+
+bool verb_concerns(const struct verb *v, const struct linked_topic *t) {
+    return !v->named.count || hashmap_get(&v->named, t->topic->name, (size_t)t->topic->name_len);
+}
+
+struct alter_link_response_effect *verb_add_effect(struct verb *v, struct kstr topic) {
+    struct alter_link_response_effect effect;
+    alter_link_response_effect_init(&effect);
+    effect.name = kstr_of(work_text(&v->arena, topic));
+    vec_push(&v->effects, effect);
+    return &v->effects.at[v->effects.n - 1];
+}
+
+void verb_warn(struct verb *v, const char *format, ...) {
+    char text[WORK_PROBLEM_MAX];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    vec_push(&v->warnings, work_sentence(&v->arena, text));
+}
+
+bool verb_ask_for_force(struct verb *v, const char *why) {
+    v->needs_force = true;
+    return work_fail(&v->work, KERR_POLICY_VIOLATION, "%s Nothing was changed: confirm it with --yes.", why);
+}
+
+void verb_await_brokers(struct verb *v) {
+    struct work *w = &v->work;
+    int64_t until = clock_mono_ms() + work_timeout(w, BROKERS_MS);
+
+    do {
+        if (!work_refresh(w)) w->link.id = (struct uuid){0}; /* they are to have none */
+        work_clear(w);
+        progress_gather(w, false);
+    } while (!w->brokers_agree && clock_mono_ms() < until && task_sleep(w->task, POLL_MS));
+
+    vec_each (broker, &w->silent)
+        verb_warn(v, "Broker %d does not answer. It learns of the change when it is back.", *broker);
+    if (!w->brokers_agree) verb_warn(v, "Some brokers have not heard of the change yet.");
+}
+
+bool verb_reach_source(struct verb *v) {
+    struct work *w = &v->work;
+    if (!w->source && !work_open_source(w, &w->link)) return false;
+
+    /* A refused connection is soon final, because a human waits. Silence gets more time with each try. */
+    for (int tries = 1; !work_read_source(w); tries++) {
+        bool hopeless = w->error != KERR_REQUEST_TIMED_OUT || tries == SOURCE_TRIES;
+        if (hopeless || !work_retry(w)) return false;
+    }
+    return true;
+}
+
+const char *verb_properties(struct verb *v) {
+    struct work *w = &v->work;
+    struct strbuf text; /* it never moves, so one wipe reaches every copy of the secrets */
+    strbuf_init(&text, 2 * LINK_VALUE_MAX);
+    strbuf_reserve(&text, 2 * LINK_VALUE_MAX - 1);
+    if (!w->secrets.limit) secret_arena_init(&w->secrets);
+
+    for (int32_t i = 0; i < v->in->properties_n && strbuf_ok(&text); i++)
+        properties_write(&text, work_text(&w->secrets, v->in->properties[i].name),
+                         work_text(&w->secrets, v->in->properties[i].value));
+
+    bool fits = strbuf_ok(&text) && text.len < LINK_VALUE_MAX;
+    const char *properties = fits ? work_text(&w->secrets, (struct kstr){text.s, (int32_t)text.len}) : NULL;
+    if (text.s) explicit_bzero(text.s, text.cap);
+    strbuf_free(&text);
+
+    if (!fits)
+        work_fail(
+            w, KERR_INVALID_CONFIG,
+            "The properties of a link can take at most 32 kB. If they include a trust store, keep only the "
+            "source's certificate authority in it.");
+    return properties;
+}
+
+struct uuid verb_new_id(struct verb *v) {
+    struct links *links = v->work.task->links;
+    mutex_lock(&links->lock);
+    struct uuid id = uuid_random(&links->random);
+    mutex_unlock(&links->lock);
+    return id;
+}
+
+bool verb_set_state(struct verb *v, enum link_state state) {
+    struct work *w = &v->work;
+    for (;;) {
+        if (w->link.state >= LINK_ENDING)
+            return work_fail(w, KERR_POLICY_VIOLATION,
+                             "The link '%s' has ended. It can be reversed or deleted.", w->name);
+        if (w->link.state == state) return true;
+
+        struct link_config changed = w->link;
+        changed.state = state;
+        struct alter_mirrors_request *q = change_begin(w, MIRRORS_CHANGE_LINK, -1);
+        change_set_link(w, q, &changed);
+        q->validate_only = v->in->validate_only;
+
+        if (change_apply(w, q)) return work_refresh(w);
+        if (w->error != KERR_INVALID_UPDATE_VERSION || !work_retry(w) || !work_refresh(w)) return false;
+    }
+}
+
+/* ---- pause, delete ---- */
+
+static bool verb_pause(struct verb *v) { return verb_set_state(v, LINK_PAUSED); }
+
+static bool verb_delete(struct verb *v) {
+    struct work *w = &v->work;
+    bool has_mirrors = false;
+    for (int32_t i = 0; i < w->topics_n; i++)
+        has_mirrors |= mirror_state_is_mirror(w->topics[i].mirror.state);
+
+    if (has_mirrors && !v->in->force) {
+        ending_preview(v);
+        return verb_ask_for_force(v, "The link has mirrors, which would stop following and take records.");
+    }
+
+    /* It ends first also if it has no mirror, or its driver could create one in between. */
+    if (w->link.state != LINK_ENDED && !verb_failover(v)) return false;
+    return v->in->validate_only || change_apply(w, change_begin(w, MIRRORS_DELETE_LINK, -1));
+}
+
+/* The source of a `reverse` that was interrupted has no link, but its topics are still held for one. */
+static bool release_read_only(struct verb *v) {
+    struct work *w = &v->work;
+    struct describe_links_response own;
+    report_own(w->task->node, &(struct describe_links_request){.name = v->in->name, .own_only = true},
+               &v->arena, &own);
+    if (!own.read_only_topics_n) return false;
+
+    work_clear(w);
+    for (int32_t i = 0; i < own.read_only_topics_n; i++)
+        verb_add_effect(v, own.read_only_topics[i])->note =
+            KSTR("was read-only for a reverse, and takes records again");
+    if (!v->in->force)
+        return verb_ask_for_force(v, "A reverse has made topics read-only, and may still be running.");
+    return v->in->validate_only || change_apply(w, change_begin(w, MIRRORS_MAKE_WRITABLE, -1));
+}
+
+/* ---- the request ---- */
+
+static const struct {
+    const char *name;
+    bool (*run)(struct verb *v);
+    bool takes_topics;
+} verbs[LINK_VERBS] = {
+    [LINK_VERB_CREATE] = {"create", verb_create, false},
+    [LINK_VERB_ALTER] = {"alter", verb_alter, false},
+    [LINK_VERB_PAUSE] = {"pause", verb_pause, false},
+    [LINK_VERB_RESUME] = {"resume", verb_resume, true},
+    [LINK_VERB_PROMOTE] = {"promote", verb_promote, true},
+    [LINK_VERB_FAILOVER] = {"failover", verb_failover, true},
+    [LINK_VERB_REVERSE] = {"reverse", verb_reverse, false},
+    [LINK_VERB_DELETE] = {"delete", verb_delete, false},
+};
+
+static bool has_nul(struct kstr text) { return text.len > 0 && memchr(text.s, 0, (size_t)text.len); }
+
+static bool check_request(struct verb *v) {
+    const struct alter_link_request *in = v->in;
+    struct work *w = &v->work;
+    const char *problem = link_name_problem(in->name);
+    if (problem) return work_fail(w, KERR_INVALID_REQUEST, "%s", problem);
+    if (in->verb < 0 || in->verb >= LINK_VERBS)
+        return work_fail(w, KERR_INVALID_REQUEST, "This broker does not know the verb %d.", in->verb);
+    if (in->topics_n > 0 && !verbs[in->verb].takes_topics)
+        return work_fail(w, KERR_INVALID_REQUEST, "'%s' concerns the whole link, and takes no topics.",
+                         verbs[in->verb].name);
+
+    bool nul = has_nul(in->source) || has_nul(in->source_cluster_id) || has_nul(in->topic_pattern) ||
+               has_nul(in->group_pattern);
+    for (int32_t i = 0; i < in->properties_n; i++)
+        nul |= has_nul(in->properties[i].name) || has_nul(in->properties[i].value);
+    if (nul) return work_fail(w, KERR_INVALID_REQUEST, "A setting contains a NUL character.");
+    return in->throttle >= -1 || work_fail(w, KERR_INVALID_REQUEST, "The throttle cannot be negative.");
+}
+
+static bool check_topics(struct verb *v) {
+    for (int32_t i = 0; i < v->in->topics_n; i++) {
+        struct kstr name = v->in->topics[i];
+        if (name.len <= 0 || !work_topic(&v->work, name))
+            return work_fail(&v->work, KERR_UNKNOWN_TOPIC_OR_PARTITION,
+                             "'%.300s' is not a mirror of the link '%s'.", work_text(&v->arena, name),
+                             v->work.name);
+        hashmap_put(&v->named, name.s, (size_t)name.len, v);
+    }
+    return true;
+}
+
+static bool carry_out(struct verb *v) {
+    const struct alter_link_request *in = v->in;
+    if (!check_request(v)) return false;
+
+    bool exists = in->verb == LINK_VERB_CREATE || work_refresh(&v->work);
+    if (!exists) return in->verb == LINK_VERB_DELETE && release_read_only(v);
+    if (!check_topics(v) || !verbs[in->verb].run(v)) return false;
+    if (in->validate_only) return true;
+
+    LOG_INFO("link", "link %s: %s is done", v->work.name, verbs[in->verb].name);
+    verb_await_brokers(v);
+    return true;
+}
+
+static void run_verb(struct task *task) {
+    struct request *r = task->arg;
+    const struct order *order = r->state;
+    struct verb v = {.in = order->in, .listener = order->listener};
+    int timeout_ms = v.in->timeout_ms > SHORTEST_MS ? v.in->timeout_ms : SHORTEST_MS;
+    work_arena_init(&v.arena);
+    hashmap_init(&v.named, task->node->seed);
+    work_init(&v.work, task, work_text(&v.arena, v.in->name), clock_mono_ms() + timeout_ms);
+
+    bool done = carry_out(&v);
+    if (!done) work_fail(&v.work, KERR_REQUEST_TIMED_OUT, "The broker is stopping.");
+
+    answer_with_copy(r, &(struct alter_link_response){
+                            .error_code = done ? KERR_NONE : v.work.error,
+                            .error_message = done ? KSTR_NULL : work_sentence(&v.arena, v.work.problem),
+                            .needs_force = v.needs_force,
+                            .topics = v.effects.at,
+                            .topics_n = v.effects.n,
+                            .warnings = v.warnings.at,
+                            .warnings_n = v.warnings.n});
+
+    work_free(&v.work);
+    hashmap_free(&v.named);
+    vec_free(&v.effects);
+    vec_free(&v.warnings);
+    arena_free(&v.arena);
+}
+
+void links_alter(struct request *r, const struct alter_link_request *in) {
+    const char *listener = request_listener(r);
+    struct order *order = request_alloc(r, sizeof *order);
+    order->in = in;
+    order->listener = strcpy(request_alloc(r, strlen(listener) + 1), listener);
+    task_start_for(r, order, TASK_VERB, run_verb);
+}

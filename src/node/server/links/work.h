@@ -1,0 +1,198 @@
+/* Private to links/: what a task knows of one link, and the steps that its driver and the verbs share. The
+ * task's thread.
+ *
+ * A step returns false if it has not done all of its work. `problem` then says why, unless an earlier step has
+ * left one there. Every step can be repeated. */
+#ifndef OTTLA_NODE_SERVER_LINKS_WORK_H
+#define OTTLA_NODE_SERVER_LINKS_WORK_H
+
+#include "api/alter_mirrors.h"
+#include "api/describe_links.h"
+#include "api/metadata.h"
+#include "base/hashmap.h"
+#include "kafka/link/operations.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/links.h"
+#include "node/server/links/brokers.h"
+
+struct mirror_commits_request;
+struct mirror_commits_response;
+struct re2_pattern;
+struct source_groups;
+
+typedef struct metadata_response_metadata_response_topic source_topic;
+typedef struct describe_links_response_partition partition_report;
+typedef struct describe_links_response_topic topic_report;
+
+enum { WORK_PROBLEM_MAX = 700 };
+
+struct work {
+    struct task *task;
+    const char *name;     /* of the link; borrowed */
+    int64_t deadline_ms;  /* monotonic: no step waits much longer */
+    struct arena scratch; /* for requests and responses; the owner resets it between steps */
+    int16_t error;        /* the Kafka error code that goes with `problem` */
+    char problem[WORK_PROBLEM_MAX];
+
+    /* This cluster, until the next work_refresh. */
+    struct image *image;
+    struct link_config link;
+    struct linked_topic *topics; /* all that have the link's key, also the ended ones; by name */
+    int32_t topics_n;
+    struct arena view, secrets;
+    struct link_brokers *own;
+
+    /* What its brokers have reported, until the next progress_gather. */
+    struct hashmap reports;                            /* a topic's name → topic_report */
+    const struct describe_links_response_link *driven; /* the report of the link's driver, or NULL */
+    VEC(int32_t) silent;                               /* brokers that have not answered */
+    bool brokers_agree; /* the others know the same states of the link and of its topics */
+    struct arena reports_arena;
+
+    /* The source; its topics last until the next work_read_source. */
+    struct link_brokers *source;
+    struct re2_pattern *topic_pattern, *group_pattern; /* NULL: the default */
+    const struct metadata_response *metadata;          /* NULL: not read */
+    struct hashmap source_topics;                      /* name → source_topic */
+    struct arena source_arena;
+    struct source_groups *groups;
+};
+
+static inline struct kstr linked_name(const struct linked_topic *t) {
+    return (struct kstr){t->topic->name, t->topic->name_len};
+}
+
+/* ---- work.c ---- */
+
+void work_init(struct work *w, struct task *task, const char *name, int64_t deadline_ms);
+void work_free(struct work *w);
+
+/* Keeps the first problem. Returns false. */
+bool work_fail(struct work *w, int16_t error, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* A copy of a problem for a response, without a character that its buffer has cut in two. */
+struct kstr work_sentence(struct arena *a, const char *text);
+/* Forgets the problem. */
+void work_clear(struct work *w);
+/* After a step that failed: pauses and forgets the problem. False: the time is over, or the node stops. */
+bool work_retry(struct work *w);
+/* `most_ms`, or the time until the deadline if that is less. */
+int work_timeout(const struct work *w, int most_ms);
+
+/* Takes the newest metadata. False: it has no link of this name, or one with another id than before. */
+bool work_refresh(struct work *w);
+const struct linked_topic *work_topic(const struct work *w, struct kstr name); /* NULL: none */
+
+/* Prepares the connections to the source, and the expressions, by these settings. Connects later. */
+bool work_open_source(struct work *w, const struct link_config *link);
+void work_close_source(struct work *w);
+/* Reads the source's brokers and all of its topics. */
+bool work_read_source(struct work *w);
+const source_topic *work_source_topic(const struct work *w, struct kstr name); /* NULL: none */
+/* The same, but only if it is the topic that has been mirrored, as far as ids tell. */
+const source_topic *work_source_of(const struct work *w, const struct linked_topic *t);
+/* Asks any broker of the source. NULL: none answers. The response is in `scratch`. */
+void *work_ask_source(struct work *w, int16_t key, const void *request);
+/* The source's brokers as for struct link_config, followed by some of the `earlier` ones; in `scratch`. NULL:
+ * `earlier` has them all. */
+const char *work_source_brokers(struct work *w, const char *earlier);
+/* Does the link's expression choose this name? */
+bool pattern_chooses(const struct re2_pattern *pattern, struct kstr name);
+
+/* ---- changes.c: AlterMirrors ---- */
+
+/* A request about w->link with room for so many topics, in `scratch`; -1: it is about all topics. */
+struct alter_mirrors_request *change_begin(struct work *w, enum mirrors_operation operation, int32_t room);
+/* Adds a topic of the link, in the state in which it is now. */
+struct alter_mirrors_request_topic *change_add(struct alter_mirrors_request *q, const struct linked_topic *t);
+struct alter_mirrors_request_topic *change_add_name(struct alter_mirrors_request *q, struct kstr name);
+/* Sets the request's link, its id and its value. */
+void change_set_link(struct work *w, struct alter_mirrors_request *q, const struct link_config *link);
+/* Sends it to this cluster's controller, or to that of the source, until all is done. NULL: the request as a
+ * whole has failed. The caller looks at the topics' errors. */
+const struct alter_mirrors_response *change_send(struct work *w, const struct alter_mirrors_request *q);
+const struct alter_mirrors_response *change_send_to_source(struct work *w,
+                                                           const struct alter_mirrors_request *q);
+/* Is there a response, and no error in it? */
+bool change_succeeded(struct work *w, const struct alter_mirrors_response *r);
+/* Waits a few seconds at most until node_image has a change that the controller has made. */
+void change_await(struct work *w, const struct alter_mirrors_request *q);
+/* Sends it unless it lists no topic, fails at any error, and awaits it. */
+bool change_apply(struct work *w, const struct alter_mirrors_request *q);
+
+/* ---- report.c, progress.c: DescribeLinks ---- */
+
+/* Any thread that may wait for a log's lock. What this broker knows itself; in the arena. */
+void report_own(struct node *n, const struct describe_links_request *in, struct arena *a,
+                struct describe_links_response *out);
+/* Asks all running brokers at once. What a silent one would have told stays unknown. */
+void progress_gather(struct work *w, bool with_epochs);
+/* What the partition's leader has reported; never NULL. */
+const partition_report *progress_of(const struct work *w, const struct linked_topic *t, int32_t partition);
+/* A topic's state, and the sums over its partitions; in `scratch`. */
+topic_report progress_sum(struct work *w, const struct linked_topic *t);
+/* Above all producer ids in the mirrors; 0: there is none. */
+int64_t progress_next_producer_id(const struct work *w);
+bool progress_is_silent(const struct work *w, int32_t broker);
+
+/* ---- topics.c ---- */
+
+/* A topic that the link would copy but cannot. */
+struct left_topic {
+    const char *name, *reason;
+    bool is_own; /* this cluster has a topic of that name, which is no fault of the link */
+};
+
+struct left_topics {
+    VEC_OF(struct left_topic);
+};
+
+/* Is it one that the link is to copy? */
+bool topics_chooses(const struct work *w, const source_topic *source);
+/* After work_read_source: creates mirrors, adds partitions and raises epochs, and with `configs` compares the
+ * configurations of all mirrors. Adds to *left, whose texts are in `scratch`. Refreshes. */
+bool topics_sync(struct work *w, bool configs, struct left_topics *left);
+
+/* ---- groups.c, commits.c ---- */
+
+/* After work_read_source: reads the commits at every broker of the source that is not still being read, and
+ * waits at most this long. Later answers count when they come. With `stable`, it is a failure if a transaction
+ * has commits pending. Returns the monotonic time before which all commits are known; 0: none is. */
+int64_t groups_read(struct work *w, int wait_ms, bool stable);
+/* After the source's connections were closed. NULL is allowed. */
+void groups_free(struct source_groups *groups);
+/* Has a group whose name begins so got commits for a mirror? */
+bool groups_have_prefix(const struct source_groups *groups, struct kstr prefix);
+
+struct commits_outcome {
+    int32_t busy_groups; /* left alone, because they have members here */
+    const char *busy_example;
+    bool held_back; /* a commit is beyond what its mirror has so far */
+};
+
+/* After progress_gather: writes the commits that have changed, or with `all` offers every one again. */
+bool commits_write(struct work *w, bool all, struct commits_outcome *outcome);
+/* After progress_gather: brings the commits of all groups here back to where these mirrors were cut. */
+bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, int32_t n);
+
+/* ---- coordinator.c ---- */
+
+/* Any thread. Serves MirrorCommits for the groups that this broker coordinates, and calls `done` on any thread.
+ * Until then the arena is not the caller's. out NULL: the arena is full. */
+void coordinator_take_commits(struct node *n, const struct mirror_commits_request *in, struct arena *a,
+                              void (*done)(void *arg, const struct mirror_commits_response *out), void *arg);
+
+/* ---- acls.c ---- */
+
+/* Copies the source's ACLs, unless their digest is still *copied. */
+bool acls_sync(struct work *w, uint64_t *copied);
+
+/* ---- driver.c; any thread ---- */
+
+/* The broker that drives the link; -1: none runs. */
+int32_t driver_of(const struct image *image, const struct link_config *link);
+/* Starts the drivers that this broker lacks. Each ends by itself. */
+void drivers_start(struct links *links, const struct image *image);
+/* If this broker drives the link: sets syncedAgoMs and error, and appends the topics that are left alone. */
+void driver_report(struct links *links, struct arena *a, struct describe_links_response_link *link);
+
+#endif
