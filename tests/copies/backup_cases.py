@@ -1,9 +1,10 @@
 """ottla backup, between single nodes and a folder."""
 
+import hashlib
 import json
 
 from lib import records
-from lib.backups import AUTHORIZER, SECURED, cluster, folder_backup, now_ms
+from lib.backups import AUTHORIZER, SECURED, Backup, cluster, folder_backup, now_ms
 from lib.case import case, check, equal, main
 
 
@@ -141,6 +142,36 @@ def prune_keeps_what_points_name():
         backup.restore(source, "--prefix", "new.")
         equal(source.values("new.orders"), [b"new"], "the records")
 
+        Backup(f"{backup.url}/").run("forget", "-b", source.bootstrap)
+        equal(source.values("__ottla_backups")[-1], None, "the cluster's note")
+        backup.fails("knows of no backup", "forget", "-b", source.bootstrap)
+
+
+@case(needs=())
+def forged_points_restore_nothing():
+    with cluster() as source, folder_backup() as backup:
+        source.create("orders")
+        source.produce("orders", b"one")
+        backup.create(source)
+        log, point = backup.files()[0], backup.files("points/*")[0]
+        batch, text = log.read_bytes(), point.read_text()
+
+        def refused(problem, old="", new="", content=batch):
+            """The checksums are right."""
+            forged = text.replace(old, new).replace(hashlib.sha256(batch).hexdigest(), hashlib.sha256(content).hexdigest())
+            point.write_text(forged[:11] + hashlib.sha256(forged[75:].encode()).hexdigest() + forged[75:])
+            log.write_bytes(content)
+            backup.fails(problem, "restore", "-b", source.bootstrap, "--prefix", "new.", "--dry-run")
+
+        refused("illegal name", '"name":"orders"', '"name":"../orders"')
+        refused("out of range", f",{len(batch)},", f",{1 << 40},")
+        refused("size is wrong", f",{len(batch)},", f",{1 << 27},")
+        refused("no leader epoch is left", '"leader_epoch":0', f'"leader_epoch":{2**31 - 1}')
+        refused("does not hold the batches", content=batch[:8] + b"\x7f" + batch[9:])
+        refused("later leader epoch", content=batch[:12] + b"\x01" + batch[13:])
+        refused("CRC is wrong", content=batch[:-2] + b"X" + batch[-1:])
+        backup.fails("CRC is wrong", "verify")
+
 
 @case(needs=())
 def what_may_not_be_read_is_an_error():
@@ -161,6 +192,14 @@ def what_may_not_be_read_is_an_error():
         backup.fails("no authorizer", "restore", "-b", target.bootstrap)
         backup.restore(target, "--without", "acls")
         equal(target.values("orders"), [b"secret"], "the records")
+
+        # A dry run shows that rights are checked before anything is made.
+        source.ottla("acl", "add", "ANONYMOUS", "all", "topic", "new.*")
+        source.commit("billing", "orders", 1)
+        backup.create(source, "--topics", "orders")
+        source.ottla("acl", "add", "alice", "read", "group", "billing")
+        backup.fails("Create and Write on the topic", "restore", "-b", source.bootstrap, "--prefix", "other.", "--dry-run")
+        backup.fails("Read on the group", "restore", "-b", source.bootstrap, "--prefix", "new.", "--dry-run")
 
 
 if __name__ == "__main__":

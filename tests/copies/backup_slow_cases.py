@@ -1,5 +1,6 @@
 """ottla backup with Apache Kafka, S3, several brokers, kills, and sources that change under it."""
 
+import hashlib
 import json
 import os
 import pathlib
@@ -7,13 +8,14 @@ import shutil
 import signal
 import threading
 
-from lib import records, s3
+from lib import records, s3, tiering
 from lib.backups import POLICY_VIOLATION, SMALL, Backup, Cluster, cluster, folder_backup
 from lib.case import case, check, equal, main, unique, wait_for
 from lib.http_mock import response
 from lib.nodes import BOTH, Nodes
 
 URL = f"s3://{s3.BUCKET}/backups"
+LOCAL_START = [{"name": "t", "partitions": [{"partitionIndex": 0, "timestamp": -4}]}]
 
 
 def fill(source, topic, mib, partition=0):
@@ -72,6 +74,9 @@ def three_brokers_and_large_logs():
         for group in range(12):
             source.commit(f"group-{group}", "orders", group)
         equal(backup.create(source)["groups"], 12, "the groups of all brokers")
+
+        point = backup.files("points/*")[0].read_text()
+        check(all(hashlib.sha256(log.read_bytes()).hexdigest() in point for log in backup.files()), "a SHA-256 is wrong")
 
         backup.restore(target, "--replicas", 3)
         for partition in range(40):
@@ -246,16 +251,115 @@ def a_killed_restore_is_run_again():
         answer = target.ask("Produce", 9, acks=-1, timeoutMs=30000, topicData=data)
         equal(answer["responses"][0]["partitionResponses"][0]["errorCode"], POLICY_VIOLATION, "an unfinished topic's answer")
 
-        # An object that changes between the passes.
-        mock.faults_of["get"] = [passes, passes, passes, lambda work: work()[:-2] + b"XX"]
-        backup.fails("has changed", "restore", "-b", target.bootstrap)
-        wait_for(lambda: not target.topics(), "the unfinished topic to be deleted")
+        # An object that changes between the passes: in its record, and in the header before that.
+        for problem, at in (("CORRUPT_MESSAGE", -2), ("has changed", -12)):
+            mock.faults_of["get"] = [passes, passes, passes, lambda work, at=at: work()[:at] + b"X" + work()[at + 1 :]]
+            backup.fails(problem, "restore", "-b", target.bootstrap)
+            wait_for(lambda: not target.topics(), "the unfinished topic to be deleted")
 
         backup.restore(target)
         equal((target.log("orders"), target.commits("billing")), (source.log("orders"), {"orders": (0, "")}), "the second restore")
 
         mock.outage = lambda work: response(503)
         backup.fails("503", "create", "-b", source.bootstrap, "--retry-ms", 0)
+
+
+@case(seconds=300, needs=())
+def runs_that_begin_during_a_prune():
+    mock = s3.S3Mock()
+    backup = Backup(URL, mock.env)
+    with cluster() as source:
+        source.create("orders")
+        source.produce("orders", b"old")
+        backup.create(source)
+
+        # Prune has seen no marker. One run then builds on the first point, and a later one needs nothing of it.
+        listing, publishing = Stall(), Stall()
+        mock.faults_of["list"] = [passes, passes, passes, listing]
+        prune = backup.start("prune", "--keep", 1)
+        listing.wait()
+        mock.faults = [passes, publishing]
+        run = backup.start("create", "-b", source.bootstrap)
+        publishing.wait()
+        source.delete_records("orders", 1)
+        backup.create(source)
+
+        listing.released.set()
+        equal(backup.finish(prune)["deleted_objects"], 0, "the deleted objects")
+        publishing.released.set()
+        backup.finish(run)
+        equal(backup.run("verify")["points"], 3, "the points")
+
+        # What a prune takes away during a verify is no damage.
+        reading = Stall()
+        mock.faults_of["get"] = [passes, reading]
+        verify = backup.start("verify")
+        reading.wait()
+        backup.run("prune", "--keep", 1)
+        reading.released.set()
+        equal(backup.finish(verify)["points"], 1, "the points that are left")
+
+
+@case(seconds=300, needs=())
+def a_topic_is_deleted_during_a_run():
+    mock = s3.S3Mock()
+    backup = Backup(URL, mock.env)
+    with cluster() as source:
+        for topic in ("brief", "orders"):
+            source.create(topic)
+        backup.create(source)
+        for topic in ("brief", "orders"):
+            source.produce(topic, b"one")
+            source.commit("billing", topic, 1)
+
+        # The fourth list comes after the survey of the cluster.
+        stall = Stall()
+        mock.faults_of["list"] = [passes, passes, passes, stall]
+        process = backup.start("create", "-b", source.bootstrap)
+        stall.wait()
+        source.delete("brief")
+        stall.released.set()
+        equal(backup.finish(process)["topics"], 1, "the topics")
+        backup.said("deleted during the backup")
+        backup.restore(source, "--prefix", "new.")
+        equal(source.commits("billing"), {"orders": (1, ""), "new.orders": (1, "")}, "the commits")
+
+
+@case(seconds=300, needs=())
+def remote_records_are_saved():
+    with tiering.tiered() as nodes, cluster() as target, folder_backup() as backup:
+        partition = tiering.Partition(nodes)
+        partition.write(21)
+        wait_for(lambda: partition.ask_leader("ListOffsets", 8, replicaId=-1, topics=LOCAL_START)["topics"][0]["partitions"][0]["offset"] >= 18,
+                 "the records to leave the disk", 120)  # fmt: skip
+        backup.create(nodes[1])
+        partition.write(1)
+        equal(backup.create(nodes[1])["new_objects"], 1, "what is new")
+
+        backup.restore(target)
+        equal(target.values("t"), [tiering.value_of(offset) for offset in range(22)], "the records")
+
+
+@case(seconds=600, needs=())
+def many_partitions_and_large_batches():
+    def peak_mib(verb, *words):
+        process = backup.start(verb, "-b", source.bootstrap, *words)
+        _, status, usage = os.wait4(process.pid, 0)
+        equal(status, 0, f"the status of {verb}, which said {process.stderr.read()!r}")
+        return usage.ru_maxrss >> 10
+
+    with cluster() as source, folder_backup() as backup:
+        source.create("wide", 300)
+        source.create("large", max_message_bytes=16 << 20)
+        batch = records.batch([os.urandom(900 << 10)])
+        for partition in range(300):
+            source.append("wide", batch, partition)
+        source.produce("large", os.urandom(10 << 20))
+
+        peaks = [peak_mib("create"), peak_mib("restore", "--prefix", "new.")]
+        check(max(peaks) < 200, f"280 MiB of records took {peaks} MiB of memory")
+        for log in (("large", 0), ("wide", 0), ("wide", 299)):
+            check(source.log(f"new.{log[0]}", log[1]) == source.log(*log), f"{log} differs")
 
 
 @case(seconds=400, needs=())
