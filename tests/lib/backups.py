@@ -148,6 +148,9 @@ class Cluster:
         """Its start, its end, and the bytes of its batches."""
         start, end, batches = self.offset(topic, partition, -2), self.offset(topic, partition), []
         offset = start
+
+        # The broker that answers may be a follower.
+        wait_for(lambda: self.fetch(topic, partition, end)["highWatermark"] >= end, "the high watermark", 60, 0.02)
         while offset < end:
             for fields, raw in records.headers_of(self.fetch(topic, partition, offset)["records"] or b""):
                 batches.append(bytes(raw))
