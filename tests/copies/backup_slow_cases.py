@@ -362,6 +362,19 @@ def many_partitions_and_large_batches():
             check(source.log(f"new.{log[0]}", log[1]) == source.log(*log), f"{log} differs")
 
 
+@case(seconds=120, needs=())
+def followers_learn_where_a_restored_log_ends():
+    with cluster() as source, cluster(3) as target, folder_backup() as backup:
+        source.create("orders")
+        fill(source, "orders", 10)
+        backup.create(source)
+        backup.restore(target, "--replicas", 3)
+
+        asked = [{"topic": "orders", "partitions": [{"partition": 0, "fetchOffset": 0, "partitionMaxBytes": 1}]}]
+        for node in target.nodes.all:
+            wait_for(lambda n=node: n.ask("Fetch", 12, topics=asked)["responses"][0]["partitions"][0]["highWatermark"] == 40, "the end", 60)
+
+
 @case(seconds=400, needs=())
 def seaweedfs():
     with s3.seaweedfs() as url, cluster() as source:

@@ -18,7 +18,7 @@ struct latest_backups {
     int n;
 };
 
-/* Makes the topic if it is missing. NULL, or why it failed, in the arena; nothing goes to the asker's `fail`. */
+/* Makes the topic if it is missing. NULL, or why it failed; nothing goes to the asker's `fail`. */
 const char *latest_backup_note(struct admin *admin, const char *url, int64_t time_ms);
 /* Writes the tombstone for a place, and returns the same. It also fails if the place is not noted. */
 const char *latest_backup_forget(struct admin *admin, const char *url);

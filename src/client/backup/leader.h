@@ -16,8 +16,8 @@ struct leader {
 struct attempts {
     int count;
     int64_t deadline_ms;
-    bool is_hidden; /* this user may not describe the topic */
-    int without_topic; /* how often in a row the cluster has not known the topic, or has had another of its name */
+    bool is_hidden;    /* this user may not describe the topic */
+    int without_topic; /* answers in a row that lacked the topic, or had another of its name */
 };
 
 /* Call it after an attempt has failed with this code of Kafka's. 0: try again; it has paused, and has looked

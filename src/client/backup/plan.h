@@ -18,8 +18,8 @@ struct plan_piece {
     bool may_cut;  /* it ends before the first batch with a time after --until */
     bool is_known; /* its SHA-256 has been checked, and the following are set */
     bool is_cut;
-    /* Of the headers of the batches that are used. These have the CRCs of the rest, which the leader checks, so
-     * the second pass needs no SHA-256. */
+    /* Of the headers of the batches that are used. They have the CRCs of the rest, which the leader
+     * checks, so the second pass needs no SHA-256. */
     uint32_t crc;
     int64_t at, len;                /* bytes of the object */
     int64_t end;                    /* the offset after its last batch, if it has one */

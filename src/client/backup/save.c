@@ -3,7 +3,7 @@
  *   the topic is new, or has another id                nothing
  *   the source ends earlier, or has another last batch nothing: it has lost its tail
  *   compaction has removed the last batch              nothing: the source cannot be recognized
- *   compacted, and grown to several times its size     nothing, or dead records would pile up for ever
+ *   compacted, and grown to several times its size     nothing, or dead records would pile up forever
  *   objects before the source's start                  are dropped
  *   an object has vanished from the store              it and all later ones are fetched again
  *   many small objects at the end                      are fetched again as one, so that points stay small

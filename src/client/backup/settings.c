@@ -82,7 +82,7 @@ static struct offset_commit_request make_commits(struct backup_worker *worker, c
         previous = topic;
 
         /* Beyond the end, a group would skip new records. With an epoch above the partition's, Java's
-         * consumer would wait for ever. */
+         * consumer would wait forever. */
         const struct plan_log *log = &topic->logs[commit->partition];
         bool is_beyond = commit->offset > log->end;
         bool has_later_epoch = commit->epoch > log->last_epoch;
