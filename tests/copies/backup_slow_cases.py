@@ -375,6 +375,23 @@ def followers_learn_where_a_restored_log_ends():
             wait_for(lambda n=node: n.ask("Fetch", 12, topics=asked)["responses"][0]["partitions"][0]["highWatermark"] == 40, "the end", 60)
 
 
+@case(seconds=120, needs=())
+def schemas_keep_their_ids():
+    with cluster() as source, cluster() as target, folder_backup() as backup:
+
+        def register(where, subject, kind):
+            file = backup.folder.with_name(f"{subject}.avsc")
+            file.write_text(f'{{"type": "{kind}"}}')
+            return json.loads(where.ottla("schema", "register", subject, str(file), "--json"))["id"]
+
+        ids = [register(source, "a", "string"), register(source, "b", "int")]
+        backup.create(source)
+        backup.restore(target)
+        equal(target.ottla("schema", "get", "b", "--json"), source.ottla("schema", "get", "b", "--json"), "the schema")
+        check(register(target, "c", "long") > max(ids), "an id is used again")
+        check("long" in target.ottla("schema", "get", "c"), "the new schema is lost")
+
+
 @case(seconds=400, needs=())
 def seaweedfs():
     with s3.seaweedfs() as url, cluster() as source:
