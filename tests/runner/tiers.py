@@ -40,6 +40,7 @@ ALWAYS_SLOW = ("collect/slow", "packages", "connect/faults", "cluster/mixtures",
 ALWAYS_SLOW += ("copies/tiering_slow",)
 ALWAYS_SLOW += ("copies/mirror_slow",)
 ALWAYS_SLOW += ("copies/backup_slow",)
+ALWAYS_SLOW += ("copies/link_cli_slow",)
 ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
     "http/a-server-that-is-away", "objects/s3-that-is-away", "objects/kills-around-the-upload", "objects/kills-under-load", "objects/seaweedfs",
     "people/alerts-for-a-slot", "postgres_copy", "postgres_sink/database-changes-or-is-away",
