@@ -227,7 +227,7 @@ def no_client_changes_the_keys_of_a_link():
         asked = {"name": "made", "numPartitions": 1, "replicationFactor": 1, "configs": [{"name": "ottla.link", "value": "state=following"}]}
         equal(call(target, "CreateTopics", 5, topics=[asked], timeoutMs=30000)["topics"][0]["errorCode"], INVALID_CONFIG, "CreateTopics")
         equal(alter_incrementally(target, TOPIC, "t", "remote.storage.enable", 0, "true"), INVALID_CONFIG, "tiering a mirror")
-        command(target, "feature", "upgrade", "--feature", "ottla.links=1", status=1)  # Apache Kafka could not read that record
+        command(target, "feature", "upgrade", "ottla.links=1", status=1)  # Apache Kafka could not read that record
 
         more = call(target, "CreatePartitions", 3, topics=[{"name": "t", "count": 2, "assignments": None}], timeoutMs=30000)["results"][0]
         check(more["errorCode"] == POLICY_VIOLATION and "'dr'" in more["errorMessage"], f"CreatePartitions: {more}")
