@@ -129,7 +129,8 @@ def passwords():
 def tokens():
     with tempfile.TemporaryDirectory() as folder:
         provider = identity.Provider(folder, key="ES256")
-        settings = {"sasl.enabled.mechanisms": "OAUTHBEARER", "listener.name.guarded.oauthbearer.sasl.jaas.config": f"{OAUTH_MODULE} required;",
+        settings = {"sasl.enabled.mechanisms": "OAUTHBEARER",
+                    "listener.name.guarded.oauthbearer.sasl.jaas.config": f"{OAUTH_MODULE} required;",
                     "sasl.oauthbearer.jwks.endpoint.url": f"file:{provider.publish('key')}", "sasl.oauthbearer.expected.audience": "kafka"}  # fmt: skip
 
         with identity.token_endpoint(provider, "key", "key") as url:

@@ -5,13 +5,14 @@
 
 /* clang-format off */
 #define SETTING_OPTIONS \
-    {0, "from", "HOST:PORT", "the source's address, as this cluster's brokers reach it; or several, with commas"}, \
+    {0, "from", "HOST:PORT", "the source, as this cluster's brokers reach it; commas between several"}, \
     {0, "topics", "REGEX", "copy the topics whose whole name matches (default: all but __*)"}, \
-    {0, "groups", "REGEX", "copy the commits of the groups whose whole name matches (default: all but __*)"}, \
+    {0, "groups", "REGEX", "copy the commits of groups whose whole name matches (default: all but __*)"}, \
     {0, "acls", NULL, "copy the ACLs of those topics and groups, too"}, \
     {0, "throttle", "BYTES", "copy at most this much a second, such as 50m; 0: no limit"}, \
     {0, "source-cluster-id", "ID", "refuse a source that is not this cluster"}
-#define TOPIC_OPTION {0, "topic", "TOPIC", "only this mirror, not the whole link; may be repeated", NULL, HINT_TOPIC}
+#define TOPIC_OPTION \
+    {0, "topic", "TOPIC", "only this mirror, not the whole link; may be repeated", NULL, HINT_TOPIC}
 #define DRY_RUN_OPTION {0, "dry-run", NULL, "check, and show what would happen; change nothing"}
 #define YES_OPTION(help) {'y', "yes", NULL, help}
 /* clang-format on */

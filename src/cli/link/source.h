@@ -1,8 +1,8 @@
 /* How a link's brokers reach its source, from the --source-… options. Later ones win: --source-config, then
  * --source-option, then the short forms.
  *
- * The brokers do not have this machine's files. So key and trust stores of any format are opened here, and are
- * sent as PEM, unless --broker-files says that their paths are the brokers'. */
+ * The brokers do not have this machine's files. So key and trust stores of any format are opened here, and
+ * are sent as PEM, unless --broker-files says that their paths are the brokers'. */
 #ifndef OTTLA_CLI_LINK_SOURCE_H
 #define OTTLA_CLI_LINK_SOURCE_H
 
@@ -10,15 +10,16 @@
 
 /* clang-format off */
 #define LINK_SOURCE_OPTIONS \
-    {0, "source-config", "FILE", "a client's properties for the source: security.protocol, ssl.…, sasl.…", NULL, HINT_FILE}, \
+    {0, "source-config", "FILE", "a client's properties, with TLS and login for the source", NULL, HINT_FILE}, \
     {0, "source-option", "NAME=VALUE", "one such property; may be repeated"}, \
     {0, "source-tls", NULL, "use TLS, and trust the authorities that the brokers' machines trust"}, \
-    {0, "source-ca", "FILE", "use TLS, and trust the certificate authority in this PEM file", NULL, HINT_FILE}, \
-    {0, "source-cert", "FILE", "use TLS, and show the client certificate in this PEM file", NULL, HINT_FILE}, \
+    {0, "source-ca", "FILE", "use TLS, and trust the authority in this PEM file", NULL, HINT_FILE}, \
+    {0, "source-cert", "FILE", "use TLS, with the client certificate in this PEM file", NULL, HINT_FILE}, \
     {0, "source-key", "FILE", "its private key, if that is in a file of its own", NULL, HINT_FILE}, \
-    {0, "source-login", "USER", "log in as this user; the password comes from $OTTLA_SOURCE_PASSWORD or a prompt"}, \
+    {0, "source-login", "USER", "log in as this user, with $OTTLA_SOURCE_PASSWORD or a prompt"}, \
     {0, "source-login-file", "FILE", "read the password from the first line of this file", NULL, HINT_FILE}, \
-    {0, "source-mechanism", "NAME", "how to log in (default: SCRAM-SHA-512)", "SCRAM-SHA-512 SCRAM-SHA-256 PLAIN"}, \
+    {0, "source-mechanism", "NAME", "how to log in (default: SCRAM-SHA-512)", \
+     "SCRAM-SHA-512 SCRAM-SHA-256 PLAIN"}, \
     {0, "broker-files", NULL, "the key and trust stores are files on the brokers, not on this machine"}
 /* clang-format on */
 

@@ -53,7 +53,7 @@ static struct kbytes key_of(const creation *in, struct arena *a) {
     return acl_key(&exact, a);
 }
 
-/* An ACL that a link has copied has an id that begins as the link's does. That is all it needs to remember. */
+/* An ACL that a link has copied has an id that begins as the link's does. That is its only record. */
 enum { LINK_MARK = 8 };
 
 /* link: the id of the link that copies it, or NULL. False: no memory. */

@@ -89,7 +89,7 @@ static struct api_error check_nodes(const struct link_step *s) {
                                 b->id);
     }
 
-    /* A controller's registration stays for ever, so only those of the voters count. */
+    /* A controller's registration stays forever, so only those of the voters count. */
     for (int32_t k = 0; k < image_controllers_n(i); k++) {
         const struct controller_node *node = image_controller_at(i, k);
         if (!id_list_has(s->x->voters, s->x->voters_n, node->id)) continue;

@@ -114,7 +114,7 @@ static struct api_error source_epochs(const struct topic_step *t, int32_t partit
 
 enum epoch_change {
     COVER_SOURCE, /* only as far as the source's epoch needs it */
-    NEW_EPOCH,    /* the same, but at least by one: leaders and followers begin anew */
+    NEW_EPOCH,    /* the same, but at least by one: leaders and followers start over */
     NEW_ERA,
 };
 
