@@ -120,18 +120,32 @@ static int build_request(struct change *x) {
     return 0;
 }
 
-/* 0 also if the answer asks for consent. */
-static int send_request(struct change *x, bool validate_only, bool force) {
-    x->request.validate_only = validate_only;
-    x->request.force = force;
+static void print_warnings(struct change *x) {
+    for (int32_t i = 0; i < x->answer.warnings_n; i++)
+        fprint_escaped(stderr, "warning: %s\n", admin_cstr(&x->admin, x->answer.warnings[i]));
+}
+
+/* The warnings of a verb that has failed say what it has left behind. */
+static int report_refusal(struct change *x) {
+    int16_t code = x->answer.error_code;
+    print_warnings(x);
+    return cli_fail("link %s: %s (%s)", x->name, admin_error_text(&x->admin, code, x->answer.error_message),
+                    kerr_name(code));
+}
+
+enum attempt {
+    UNFORCED, /* the answer may ask for consent, which is no failure yet */
+    PREVIEW,  /* what FORCED would do */
+    FORCED,
+};
+
+static int send_request(struct change *x, enum attempt attempt) {
+    x->request.validate_only = attempt == PREVIEW;
+    x->request.force = attempt != UNFORCED && x->verb != LINK_VERB_CREATE;
     int status = link_call_status(&x->admin, link_alter(&x->admin, &x->request, &x->answer));
-    if (status || !x->answer.error_code || x->answer.needs_force) return status;
 
-    if (x->answer.error_code == KERR_RESOURCE_NOT_FOUND && x->answer.error_message.len <= 0)
-        return cli_fail("there is no link '%s' in this cluster; `ottla link list` shows its links", x->name);
-
-    const char *what = arena_printf(&x->admin.arena, "link %s", x->name);
-    return admin_refused(what ? what : "link", x->answer.error_code, x->answer.error_message);
+    bool asks_consent = attempt == UNFORCED && !status && x->answer.needs_force;
+    return status || asks_consent || !x->answer.error_code ? status : report_refusal(x);
 }
 
 /* ---- the answer ---- */
@@ -146,13 +160,11 @@ static void print_effect(struct change *x, FILE *to, const struct alter_link_res
     if (effect->lost_records > 0) {
         fprintf(to, ": lacks %s of the source", format_count(count, effect->lost_records, "record"));
         separator = "; ";
-    } else if (gives_up_source) {
-        fputs(effect->lost_records ? ": the source's end is not known"
-                                   : ": has all records seen at the source",
-              to);
+    } else if (gives_up_source && effect->lost_records == 0) {
+        fputs(": has all records that were seen at the source", to);
         separator = "; ";
     }
-    if (effect->lost_ms > 0) {
+    if (effect->lost_ms > 0 && effect->lost_records != 0) {
         fprintf(to, "%scomplete until %s ago", separator, format_duration(time, effect->lost_ms));
         separator = "; ";
     }
@@ -169,11 +181,6 @@ static void print_effect(struct change *x, FILE *to, const struct alter_link_res
 
 static void print_effects(struct change *x, FILE *to) {
     for (int32_t i = 0; i < x->answer.topics_n; i++) print_effect(x, to, &x->answer.topics[i]);
-}
-
-static void print_warnings(struct change *x) {
-    for (int32_t i = 0; i < x->answer.warnings_n; i++)
-        fprint_escaped(stderr, "warning: %s\n", admin_cstr(&x->admin, x->answer.warnings[i]));
 }
 
 static void print_json(struct change *x) {
@@ -225,7 +232,7 @@ static void print_preview(struct change *x) {
         [LINK_VERB_RESUME] = "cuts these mirrors back to what the source has",
         [LINK_VERB_FAILOVER] = "ends these mirrors for good, without waiting for the source",
         [LINK_VERB_REVERSE] = "makes these topics read-only mirrors on the other cluster",
-        [LINK_VERB_DELETE] = "ends these mirrors for good, without waiting for the source",
+        [LINK_VERB_DELETE] = "makes these topics writable at once",
     };
     const char *consequence = consequences[x->verb] ? consequences[x->verb] : "changes these topics";
 
@@ -243,30 +250,34 @@ static int get_consent(struct change *x) {
         print_warnings(x);
         return confirm_ask();
     }
-    if (x->verb == LINK_VERB_FAILOVER || x->verb == LINK_VERB_REVERSE) return 0;
+    if (x->verb == LINK_VERB_REVERSE) return 0;
 
     if (x->cli->json) print_json(x);
-    if (x->verb == LINK_VERB_DELETE)
-        return cli_fail("link %s has mirrors, so deleting it is a failover: add --yes, or promote it first",
-                        x->name);
-    return cli_fail(
-        "link %s: this would remove records that may be the only copy: add --yes, or keep them with "
-        "`ottla link failover`",
-        x->name);
+    return report_refusal(x);
+}
+
+static enum attempt first_attempt(const struct change *x) {
+    bool has_yes = cli_has(x->cli, "yes");
+    bool will_ask = !has_yes && confirm_can_ask();
+
+    switch (x->verb) {
+    case LINK_VERB_FAILOVER: return will_ask ? PREVIEW : FORCED;
+    case LINK_VERB_REVERSE: return will_ask ? PREVIEW : UNFORCED;
+    case LINK_VERB_DELETE: return has_yes ? FORCED : UNFORCED;
+    /* Unforced, it would end a pause and succeed, and leave the stopped mirrors as they are. */
+    case LINK_VERB_RESUME: return has_yes ? PREVIEW : UNFORCED;
+    default: return UNFORCED;
+    }
 }
 
 static int run(struct change *x) {
     bool is_dry = cli_has(x->cli, "dry-run");
-    bool is_drastic = x->verb == LINK_VERB_FAILOVER || x->verb == LINK_VERB_REVERSE;
-    bool asks_first = !is_dry && is_drastic && !cli_has(x->cli, "yes") && confirm_can_ask();
+    enum attempt first = is_dry ? PREVIEW : first_attempt(x);
+    int status = send_request(x, first);
 
-    /* A dry run is forced, so that it shows what --yes would do. */
-    int status = send_request(x, is_dry || asks_first, is_dry || asks_first);
-    if (!status && !is_dry && (asks_first || x->answer.needs_force)) {
+    if (!status && !is_dry && (first == PREVIEW || x->answer.needs_force)) {
         status = get_consent(x);
-        if (!status) status = send_request(x, false, true);
-        if (!status && x->answer.error_code)
-            status = admin_refused("link", x->answer.error_code, x->answer.error_message);
+        if (!status) status = send_request(x, FORCED);
     }
 
     if (!status) print_outcome(x);

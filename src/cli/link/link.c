@@ -50,7 +50,7 @@ static const struct cli_example alter_examples[] = {
 static const char alter_details[] = "Settings that are not given stay. The --source-… options replace TLS "
                                     "and login as a whole: give all of them.";
 
-static const struct cli_option pause_options[] = {TOPIC_OPTION, DRY_RUN_OPTION, {0}};
+static const struct cli_option pause_options[] = {DRY_RUN_OPTION, {0}};
 static const struct cli_example pause_examples[] = {{"ottla link pause dr", "until `ottla link resume dr`"},
                                                     {0}};
 

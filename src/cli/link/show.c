@@ -7,6 +7,7 @@
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/admin/links.h"
+#include "client/admin/send.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
 
@@ -55,6 +56,20 @@ static void add_link_row(struct table *t, const link_view *link) {
         table_add(t, "-");
 }
 
+/* Such topics are held for a link of the other cluster, so nothing else here explains their refusals. */
+static void warn_of_read_only(struct admin *a) {
+    struct describe_links_request request = {.name = KSTR_NULL, .own_only = true};
+    struct describe_links_response answer;
+    if (admin_send(a, API_DESCRIBE_LINKS, &request, &answer) || answer.read_only_topics_n <= 0) return;
+
+    char count[COUNT_TEXT];
+    fprint_escaped(
+        stderr,
+        "warning: a reversal keeps %s read-only, such as %s. If it was interrupted, run `ottla link "
+        "reverse` on the other cluster again, or undo it with `ottla link delete` here\n",
+        format_count(count, answer.read_only_topics_n, "topic"), admin_cstr(a, answer.read_only_topics[0]));
+}
+
 int link_list_command(struct cli *c, struct admin *a) {
     static const char *const headings[] = {"LINK", "STATE",   "SOURCE", "-MIRRORS",
                                            "-LAG", "-BEHIND", "PROBLEM"};
@@ -74,14 +89,7 @@ int link_list_command(struct cli *c, struct admin *a) {
     json_close(&j, ']');
     output_print(c->json, &j, &t);
 
-    /* They belong to a link of the other side, so nothing else here would explain why they refuse records. */
-    char count[COUNT_TEXT];
-    if (answer.read_only_topics_n > 0)
-        fprint_escaped(stderr,
-                       "warning: a link that is being reversed keeps %s read-only, such as %s; if that was "
-                       "interrupted, run `ottla link reverse` on the other cluster again\n",
-                       format_count(count, answer.read_only_topics_n, "topic"),
-                       admin_cstr(a, answer.read_only_topics[0]));
+    warn_of_read_only(a);
     return 0;
 }
 
