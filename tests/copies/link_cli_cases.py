@@ -56,10 +56,10 @@ def wrong_inputs():
         for words, says in (
             (("link", "create", "dr", "--from", nobody, "--timeout-ms", 300), nobody),
             (("link", "create", "dr", "--from", "9092"), "9092"),
-            (("link", "create", "dr", "--from", target.bootstrap), "cluster"),
-            ((*make, "--topics", "a("), "a("),
-            ((*make, "--groups", "*"), "*"),
-            ((*make, "--source-cluster-id", "another"), "another"),
+            (("link", "create", "dr", "--from", target.bootstrap), "needs another cluster"),
+            ((*make, "--topics", "a("), "expression for topics"),
+            ((*make, "--groups", "*"), "expression for groups"),
+            ((*make, "--source-cluster-id", "another"), "not another"),
             ((*make, "--source-config", "missing.properties"), "--source-config missing.properties cannot be read"),
             ((*make, "--source-ca", "missing.pem"), "missing.pem cannot be read"),
             ((*make, "--source-ca", target.properties, "--broker-files"), "ottla.links.allowed.locations"),
@@ -72,7 +72,7 @@ def wrong_inputs():
 
         link(source, target, t="a")
         refused(target, *make, says="already")
-        refused(target, "link", "failover", "dr", "--topic", "t", "--topic", "other", says="other")
+        refused(target, "link", "failover", "dr", "--topic", "t", "--topic", "other", says="'other' is not a mirror")
         equal(states(target), {"t": "following"}, "after a failover with one wrong topic")
 
 
@@ -158,7 +158,8 @@ def a_stopped_mirror_is_cut_only_with_yes():
 
         check("2 records" in refused(target, "link", "resume", "dr", "--topic", "t", says="--yes"), "what would be cut")
         equal(read(target, "t"), ["a", "b"], "the mirror")
-        command(target, "link", "resume", "dr", "--topic", "t", "--yes")
+        command(target, "link", "pause", "dr")
+        check("would lose 2 records" in command(target, "link", "resume", "dr", "--yes").stderr, "it says first what goes")
         comes_to_have(target, "t", "new")
 
 

@@ -104,7 +104,7 @@ def passwords():
     """PLAIN and SCRAM. When the password changes, the link says so, and goes on after `alter`."""
     with running(Guarded(), new_target()) as (source, target):
         alice, secret = ("--from", source.guarded, "--source-login", "alice"), {"OTTLA_SOURCE_PASSWORD": "secret"}
-        refused(target, "link", "create", "dr", *alice, says="alice", env={"OTTLA_SOURCE_PASSWORD": "wrong"})
+        refused(target, "link", "create", "dr", *alice, says="invalid credentials", env={"OTTLA_SOURCE_PASSWORD": "wrong"})
         refused(target, "link", "create", "dr", "--from", source.guarded, "--timeout-ms", 2000, says=source.guarded)
 
         in_the_clear = ("--source-option", "security.protocol=SASL_PLAINTEXT")
@@ -112,13 +112,16 @@ def passwords():
         copies_with(source, target, "sha256", *alice, "--source-mechanism", "SCRAM-SHA-256", env=secret)
         copies_with(source, target, "dr", *alice, env=secret)
 
+        # Whoever listens at a new address would learn the stored password.
+        refused(target, "link", "alter", "plain", "--from", source.bootstrap, says="Give the login again")
+
         awkward = ' p\\a"ß=#${x} '
         run([ottla_binary(), "user", "add", "alice", "-b", source.bootstrap], stdin=f"{awkward}\n".encode())
         source.stop()
         source.start()
-        wait_for(lambda: "alice" in (as_json(target, "link", "describe", "dr")["error"] or ""), "the link to tell of its login", 60)
+        wait_for(lambda: "invalid credentials" in (as_json(target, "link", "describe", "dr")["error"] or ""), "the link to tell of its login", 60)
 
-        refused(target, "link", "alter", "dr", *alice, says="alice", env=secret)
+        refused(target, "link", "alter", "dr", *alice, says="invalid credentials", env=secret)
         command(target, "link", "alter", "dr", *alice, "--source-login-file", file_with(target.folder, "password", f"{awkward}\n"))
         write(source, "dr", "b")
         comes_to_have(target, "dr", "a", "b")
@@ -158,7 +161,7 @@ def a_reversal_logs_in_the_other_way():
     with running(Broker("ottla"), guarded) as (source, target):
         link(source, target, t="a")
         reverse = ("link", "reverse", "dr", "--from", target.guarded, "--source-login", "back")
-        refused(target, *reverse, says="back", env={"OTTLA_SOURCE_PASSWORD": "wrong"})
+        refused(target, *reverse, says="invalid credentials", env={"OTTLA_SOURCE_PASSWORD": "wrong"})
         write(source, "t", "b")
         equal((states(target), as_json(source, "link", "list")), ({"t": "following"}, []), "after the refusal")
 

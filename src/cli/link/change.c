@@ -128,9 +128,15 @@ static void print_warnings(struct change *x) {
 /* The warnings of a verb that has failed say what it has left behind. */
 static int report_refusal(struct change *x) {
     int16_t code = x->answer.error_code;
+    const char *why = admin_error_text(&x->admin, code, x->answer.error_message);
+
+    /* That is all that a listener with TLS or logins tells a client without them. */
+    bool is_turned_away = x->verb == LINK_VERB_CREATE && strstr(why, "closed the connection");
+    const char *hint =
+        is_turned_away ? "; if the source wants TLS or a login, see `ottla link create --help`" : "";
+
     print_warnings(x);
-    return cli_fail("link %s: %s (%s)", x->name, admin_error_text(&x->admin, code, x->answer.error_message),
-                    kerr_name(code));
+    return cli_fail("link %s: %s (%s)%s", x->name, why, kerr_name(code), hint);
 }
 
 enum attempt {

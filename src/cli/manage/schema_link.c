@@ -71,7 +71,7 @@ const char *schema_link_why(struct schema_link *l) {
     struct strbuf why;
     strbuf_init(&why, SIZE_MAX / 2);
     add_printable(&why, l->answer.message, strnlen(l->answer.message, WHY_MAX), "");
-    if (!l->url && l->answer.code == REGISTRY_STORE_FAILED)
+    if (!l->url && l->answer.code == REGISTRY_STORE_FAILED && strstr(l->answer.message, "rights"))
         strbuf_adds(&why, "; with --registry URL you need no rights on " SCHEMAS_TOPIC);
     const char *kept = arena_printf(&l->answer.arena, "%s", strbuf_str(&why));
     strbuf_free(&why);

@@ -51,6 +51,10 @@ int16_t schema_refused(struct schema_client *c, int16_t code) {
         return schema_fail(
             c, code,
             "the registry's login needs the rights Read, Write and Create on the topic " SCHEMAS_TOPIC);
+    if (code == KERR_POLICY_VIOLATION)
+        return schema_fail(c, code,
+                           "the topic " SCHEMAS_TOPIC
+                           " is a read-only mirror; change schemas at the link's source");
     /* a broker may hear of a topic, or of its end, later than the one that was asked for the leader */
     bool is_late = code == KERR_UNKNOWN_TOPIC_OR_PARTITION || code == KERR_UNKNOWN_TOPIC_ID ||
                    code == KERR_INCONSISTENT_TOPIC_ID;

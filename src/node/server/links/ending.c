@@ -35,6 +35,47 @@ static const char *explain_unknown_loss(struct verb *v, const struct linked_topi
                         (long long)missing);
 }
 
+/* A paused link does not know how far the source has got. A dry run may take a moment to ask; a real failover
+ * never waits for the source. */
+static void ask_source_for_losses(struct verb *v) {
+    enum { PATIENCE_MS = 2000 };
+    struct work *w = &v->work;
+    int64_t deadline_ms = w->deadline_ms;
+    w->deadline_ms = clock_mono_ms() + work_timeout(w, PATIENCE_MS);
+
+    struct source_partitions ends = {0};
+    bool known = verb_reach_source(v);
+    vec_each (effect, &v->effects) {
+        const struct linked_topic *t = work_topic(w, effect->name);
+        if (known && t->mirror.state == MIRROR_FOLLOWING && work_source_of(w, t))
+            source_partitions_add(v, &ends, effect->name, t->topic->partitions_n);
+    }
+    known = known && source_partitions_ask(v, &ends, SOURCE_HIGH_WATERMARK);
+
+    /* The partitions are in the order of the effects. */
+    int at = 0;
+    vec_each (effect, &v->effects) {
+        if (!known || at == ends.n || !kstr_is(effect->name, ends.at[at].topic)) continue;
+
+        int64_t lost = 0;
+        bool counted = true;
+        for (; at < ends.n && kstr_is(effect->name, ends.at[at].topic); at++) {
+            int64_t own = progress_of(w, work_topic(w, effect->name), ends.at[at].index)->end_offset;
+            int64_t theirs = ends.at[at].offsets[SOURCE_HIGH_WATERMARK];
+            counted &= own >= 0 && theirs >= 0;
+            if (theirs > own) lost += theirs - own;
+        }
+
+        if (!counted) continue;
+        effect->lost_records = lost;
+        effect->note = KSTR_NULL;
+    }
+
+    vec_free(&ends);
+    work_clear(w);
+    w->deadline_ms = deadline_ms;
+}
+
 void ending_preview(struct verb *v) {
     struct work *w = &v->work;
     progress_gather(w, false);
@@ -51,6 +92,8 @@ void ending_preview(struct verb *v) {
         else if (sum.lag_records < 0)
             effect->note = kstr_of(explain_unknown_loss(v, t));
     }
+
+    if (v->in->validate_only && w->link.state == LINK_PAUSED) ask_source_for_losses(v);
 }
 
 /* The driver does this when a rewind is over. Nothing may keep a failover from happening. */

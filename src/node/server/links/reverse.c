@@ -70,7 +70,7 @@ static bool plan_link(struct reversal *r) {
     const char *addresses = own_addresses(v, &secured);
     const char *properties = secured ? w->link.properties : "";
     if (v->in->properties_n >= 0) properties = verb_properties(v);
-    if (!properties) return false;
+    if (!properties || (secured && !verb_check_login_stays(v, addresses))) return false;
 
     r->link = (struct link_config){.name = w->name,
                                    .id = verb_new_id(v),

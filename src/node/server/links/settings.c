@@ -110,12 +110,22 @@ bool verb_create(struct verb *v) {
     return change_apply(w, q);
 }
 
+bool verb_check_login_stays(struct verb *v, const char *usual) {
+    const struct alter_link_request *in = v->in;
+    bool goes_elsewhere = in->source.len >= 0 && !kstr_is(in->source, usual);
+    if (!goes_elsewhere || in->properties_n >= 0 || !strstr(v->work.link.properties, "sasl.")) return true;
+
+    return work_fail(&v->work, KERR_POLICY_VIOLATION,
+                     "The link's stored login is not sent to another address. Give the login again with it.");
+}
+
 bool verb_alter(struct verb *v) {
     struct work *w = &v->work;
     bool moves = v->in->source.len >= 0 || v->in->properties_n >= 0;
 
     for (;;) {
         struct link_config link = w->link;
+        if (!verb_check_login_stays(v, link.source)) return false;
         if (!take_settings(v, &link)) return false;
 
         /* Other settings can change while the source is away. Opening it checks the expressions. */

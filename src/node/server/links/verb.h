@@ -40,6 +40,9 @@ struct uuid verb_new_id(struct verb *v);
 
 bool verb_create(struct verb *v);
 bool verb_alter(struct verb *v);
+/* Refuses a request that names another address than `usual` and brings no login of its own: whoever listens
+ * there would get the stored password, which nobody may see. */
+bool verb_check_login_stays(struct verb *v, const char *usual);
 
 /* ---- resume.c ---- */
 
