@@ -39,6 +39,7 @@ ALWAYS_QUICK += tuple(f"crash/crash-{fault}" for fault in ("clean-cut", "clean-k
 ALWAYS_SLOW = ("collect/slow", "packages", "connect/faults", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
 ALWAYS_SLOW += ("copies/tiering_slow",)
 ALWAYS_SLOW += ("copies/mirror_slow",)
+ALWAYS_SLOW += ("copies/links_slow",)
 ALWAYS_SLOW += ("copies/backup_slow",)
 ALWAYS_SLOW += ("copies/link_cli_slow",)
 ALWAYS_SLOW += tuple(f"connect/{name}" for name in (

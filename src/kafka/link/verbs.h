@@ -6,18 +6,23 @@
  *   force         the user's --yes. Without it, a verb that would cut records or end mirrors by the way changes
  *                 nothing: it answers POLICY_VIOLATION with needsForce, and with `topics` as a preview has them
  *   timeoutMs     for the whole verb; the client should wait a few seconds longer
- *   topics        pause, resume, promote and failover concern only these mirrors; empty: the whole link
+ *   topics        resume, promote and failover concern only these mirrors; empty: the whole link
  *   source, topicPattern, groupPattern, acls, throttle, properties
  *                 create: the link's settings; alter: those that change. Null and -1 mean "not given". The
- *                 throttle is in bytes a second for each broker, and 0 is none. The properties are those of a
- *                 client, and replace all earlier ones.
+ *                 throttle is in bytes a second for the whole link, and 0 is none. The properties are those
+ *                 of a client, and replace all earlier ones.
  *                 reverse: `source` and `properties` are what the other side uses to reach this cluster. By
  *                 default these are the brokers' addresses on the listener of the request and, unless that is
  *                 PLAINTEXT, the link's own properties.
- *   sourceClusterId  create, alter: if given, the source must be this cluster
+ *   sourceClusterId  create, alter: if given, the source must be this cluster. With it and force, create
+ *                 replaces an ended link of that name, as reverse needs.
  *
- * Its response has one entry for each topic that the verb concerns. lostRecords and lostMs: what the source has
- * and the mirror lacks (failover, delete). cutRecords: what is removed here (resume) or on the other side
+ * promote and reverse refuse a paused link and stopped mirrors. resume without force lets a paused link run,
+ * and leaves its stopped mirrors as they are. delete with force, at the source of a reverse that was
+ * interrupted, lets its topics take records again.
+ *
+ * Its response has one entry for each topic that the verb concerns. lostRecords and lostMs: what the source
+ * has and the mirror lacks (failover, delete). cutRecords: what is removed here (resume) or on the other side
  * (reverse). A figure that is not known, or does not apply, is -1. `note` and `warnings` are for a human.
  *
  * DescribeLinks: a null name asks for all links; an unknown one gets RESOURCE_NOT_FOUND. Again -1 is "not

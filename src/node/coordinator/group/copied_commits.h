@@ -1,7 +1,7 @@
 /* Commits that a link brings from another cluster: the request of GROUP_API_COPY_COMMITS. Its response is an
  * int16_t, a Kafka error code:
  *
- *     NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND   the group has members here, or is a share group; nothing was written
+ *     NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND   it has members here, or is a share group; nothing was written
  *     POLICY_VIOLATION, UNKNOWN_TOPIC_ID    a topic is not, or no longer, such a mirror; the rest was written
  *     UNKNOWN_LEADER_EPOCH                  a mirror's epoch is below its commit's; the rest was written */
 #ifndef OTTLA_NODE_COORDINATOR_GROUP_COPIED_COMMITS_H

@@ -1,5 +1,5 @@
-/* Chooses the source's ACLs whose pattern matches a mirrored topic or a copied group. The controller knows which
- * ACLs the link has created, and deletes those of them that are no longer chosen. */
+/* Chooses the source's ACLs whose pattern matches a mirrored topic or a copied group. The controller knows
+ * which ACLs the link has created, and deletes those of them that are no longer chosen. */
 #include "api/describe_acls.h"
 #include "base/search.h"
 #include "node/server/links/work.h"

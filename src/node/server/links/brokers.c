@@ -23,7 +23,7 @@ enum {
     BACKOFF_MAX_MS = 200,
     /* A silent broker is given up soon, as long as there is hope of a better one. */
     FIRST_PATIENCE_MS = 2000,
-    LAST_PATIENCE_MS = 32000,
+    LAST_PATIENCE_MS = 8000,
     METADATA_WITHOUT_CREATION = 4, /* the first version that can forbid the creation of topics */
 };
 

@@ -1,6 +1,6 @@
-/* Private to links/. A task's connections to the brokers of one cluster: the source of a link, or this broker's
- * own. No answer of a source counts before its connection has shown the expected cluster id, because an address
- * may have passed to another cluster. The task's thread. */
+/* Private to links/. A task's connections to the brokers of one cluster: the source of a link, or this
+ * broker's own. No answer of a source counts before its connection has shown the expected cluster id, because
+ * an address may have passed to another cluster. The task's thread. */
 #ifndef OTTLA_NODE_SERVER_LINKS_BROKERS_H
 #define OTTLA_NODE_SERVER_LINKS_BROKERS_H
 
@@ -19,7 +19,7 @@ struct broker_call {
     void (*done)(struct broker_call *call); /* from the loop; may be NULL. The task is woken anyway. */
     /* the result */
     bool pending;
-    int err; /* as in client/channel.h; OE_MALFORMED; OE_NOTFOUND: no such broker, or one of another cluster */
+    int err; /* as in client/channel.h; OE_MALFORMED; OE_NOTFOUND: the cluster has no such broker */
     const char *why;
     void *response;
     /* private */
@@ -45,8 +45,8 @@ void link_brokers_move_on(struct link_brokers *b);
 bool link_brokers_send(struct link_brokers *b, int32_t broker, struct broker_call *call, int timeout_ms);
 /* Waits until none of these is pending. If the node stops, it ends them. */
 void link_brokers_await(struct link_brokers *b, const struct broker_call *calls, int n);
-/* Asks one broker of a source after the other, until one answers, all have failed, or the deadline has passed.
- * Returns call->err. */
+/* Asks one broker of a source after the other, until one answers, all have failed, or the deadline has
+ * passed. Returns call->err. */
 int link_brokers_ask_any(struct link_brokers *b, struct broker_call *call, int64_t deadline_ms);
 
 #endif

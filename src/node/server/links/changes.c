@@ -1,5 +1,5 @@
-/* Builds and sends AlterMirrors (kafka/link/operations.h). The controller's answer may come before this broker's
- * metadata has the change, so whoever builds on a change waits for that. */
+/* Builds and sends AlterMirrors (kafka/link/operations.h). The controller's answer may come before this
+ * broker's metadata has the change, so whoever builds on a change waits for that. */
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/secret.h"
@@ -35,8 +35,8 @@ struct alter_mirrors_request_topic *change_add(struct alter_mirrors_request *q,
 }
 
 void change_set_link(struct work *w, struct alter_mirrors_request *q, const struct link_config *link) {
-    /* The buffer never moves, so one wipe reaches every copy of the secrets. A value that is cut short here is
-     * still too long for the controller, which says so. */
+    /* The buffer never moves, so one wipe reaches every copy of the secrets. A value that is cut short here
+     * is still too long for the controller, which says so. */
     struct strbuf text;
     strbuf_init(&text, 2 * LINK_VALUE_MAX);
     strbuf_reserve(&text, 2 * LINK_VALUE_MAX - 1);

@@ -1,8 +1,8 @@
 /* Brings the source's commits to their coordinators here, with one MirrorCommits for each broker. The
  * coordinator has the last word (node/coordinator/group/copied_commits.c).
  *
- * 1. A commit is never beyond the mirror's high watermark, so no leader that may follow lacks its records. One
- *    that is further at the source moves up with the mirror.
+ * 1. A commit is never beyond the mirror's high watermark, so no leader that may follow lacks its records.
+ *    One that is further at the source moves up with the mirror.
  * 2. The mirror's epoch is raised before a commit with a higher one is written.
  * 3. Commits are copied only while a mirror follows. One that rewinds gets limits instead, which hold for all
  *    groups here, whoever has committed. */
@@ -166,13 +166,16 @@ static void look_up_topic(struct plan *plan, const struct uuid *id) {
     const struct topic *topic = image_topic_by_id(plan->work->image, id);
     const struct linked_topic *t = topic ? work_topic(plan->work, kstr_of(topic->name)) : NULL;
     plan->topic_id = *id;
-    plan->source = t && t->mirror.state == MIRROR_FOLLOWING ? work_source_of(plan->work, t) : NULL;
-    plan->mirror = plan->source ? t : NULL;
+    plan->source = t ? work_source_of(plan->work, t) : NULL;
+
+    /* While the source is away, the commits that were read last still move up with their mirrors. */
+    bool is_same_topic = plan->source || !plan->work->metadata;
+    plan->mirror = t && t->mirror.state == MIRROR_FOLLOWING && is_same_topic ? t : NULL;
 }
 
 static int32_t source_era(const source_topic *source) {
     int32_t epoch = 0;
-    for (int32_t i = 0; i < source->partitions_n; i++)
+    for (int32_t i = 0; source && i < source->partitions_n; i++)
         if (source->partitions[i].leader_epoch > epoch) epoch = source->partitions[i].leader_epoch;
     return era_of(epoch);
 }
@@ -212,7 +215,8 @@ static bool translate(struct plan *plan, struct source_commit *from, copied_comm
                           .previous_offset = from->written_offset,
                           .age_ms = from->moved_ms ? clock_mono_ms() - from->moved_ms : COMMIT_AGE_UNKNOWN};
 
-    /* A client can commit any epoch. It must not push the mirror into an era that the source has not reached. */
+    /* A client can commit any epoch. It must not push the mirror into an era that the source has not
+     * reached. */
     if (to->leader_epoch > own->leader_epoch) {
         if (era_of(to->leader_epoch) > source_era(plan->source) || era_of(to->leader_epoch) == ERA_LAST)
             to->leader_epoch = -1;

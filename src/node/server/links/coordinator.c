@@ -1,5 +1,5 @@
-/* The receiving side of MirrorCommits: one operation of the group coordinator for each entry of the request. A
- * request with limits has no entries. It concerns all groups of this broker, so they are listed first. */
+/* The receiving side of MirrorCommits: one operation of the group coordinator for each entry of the request.
+ * A request with limits has no entries. It concerns all groups of this broker, so they are listed first. */
 #include "api/list_groups.h"
 #include "api/mirror_commits.h"
 #include "base/secret.h"

@@ -1,6 +1,7 @@
-/* The driver of a link: one task on one broker, which keeps everything but the records in line with the source.
- * It works in rounds, and keeps nothing that another broker could not find out again. Two drivers may overlap for
- * a moment. That is harmless, because controller and coordinators check each change against the link's state. */
+/* The driver of a link: one task on one broker, which keeps everything but the records in line with the
+ * source. It works in rounds, and keeps nothing that another broker could not find out again. Two drivers may
+ * overlap for a moment. That is harmless, because controller and coordinators check each change against the
+ * link's state. */
 #include <stdio.h>
 
 #include "base/io/clock.h"
@@ -33,6 +34,7 @@ struct driver {
     uint64_t acls;
     int64_t configs_ms, repeated_ms, troubled_ms;
     bool complained;
+    bool holds_commits; /* some that it has read are not here as the source has them */
 
     /* What it reports; under the lock. */
     int64_t synced_ms; /* monotonic; 0: never */
@@ -43,8 +45,8 @@ struct driver {
 
 /* ---- who drives ---- */
 
-/* Each link ranks the brokers in its own way, so links spread, and one moves only if its broker goes or a broker
- * of a higher rank comes. */
+/* Each link ranks the brokers in its own way, so links spread, and one moves only if its broker goes or a
+ * broker of a higher rank comes. */
 int32_t driver_of(const struct image *image, const struct link_config *link) {
     int32_t chosen = -1;
     uint64_t best = 0;
@@ -65,8 +67,8 @@ static struct driver *find_driver(struct links *links, const struct uuid *link_i
     return NULL;
 }
 
-/* Takes the newest metadata. False: the driver has to end, and is no longer listed. With the lock held, a later
- * change that makes this broker the driver again finds none, and starts one. */
+/* Takes the newest metadata. False: the driver has to end, and is no longer listed. With the lock held, a
+ * later change that makes this broker the driver again finds none, and starts one. */
 static bool stays_in_office(struct driver *d) {
     struct work *w = &d->work;
     struct links *links = w->task->links;
@@ -192,7 +194,10 @@ static void reserve_producer_ids(struct work *w) {
 static void run_round(struct driver *d) {
     struct work *w = &d->work;
     int64_t began = clock_mono_ms();
+    struct commits_outcome outcome;
     if (!open_source(d) || !work_read_source(w)) {
+        if (d->holds_commits) progress_gather(w, false);
+        if (d->holds_commits && commits_write(w, false, &outcome)) d->holds_commits = outcome.held_back;
         publish(d, 0, NULL);
         return;
     }
@@ -209,10 +214,11 @@ static void run_round(struct driver *d) {
         if (!t->is_own)
             complete = work_fail(w, KERR_POLICY_VIOLATION, "'%s' has no mirror: %s", t->name, t->reason);
 
-    struct commits_outcome outcome;
     int64_t read_ms = groups_read(w, GROUPS_MS, false);
     progress_gather(w, false);
-    complete &= commits_write(w, repeats, &outcome);
+    bool written = commits_write(w, repeats, &outcome);
+    d->holds_commits = !written || outcome.held_back;
+    complete &= written;
     if (w->link.acls) complete &= acls_sync(w, &d->acls);
 
     finish_rewinds(w);

@@ -11,7 +11,8 @@
 enum {
     POLL_MS = 20,
     GROUPS_MS = 10000,
-    /* A producer hears that its transaction is committed before the markers are written. They get this long. */
+    /* A producer hears that its transaction is committed before the markers are written. They get this
+     * long. */
     MARKERS_MS = 2000,
     /* The copier goes on between the report of the largest producer id and the end. */
     PRODUCER_ID_MARGIN = 1000,
@@ -188,8 +189,8 @@ bool ending_copy_topics(struct verb *v) {
     return ending_check(v);
 }
 
-/* Waits for the transactions that are open below `end`, until `until_ms`. *open: the first partition that still
- * has one, or NULL. */
+/* Waits for the transactions that are open below `end`, until `until_ms`. *open: the first partition that
+ * still has one, or NULL. */
 static bool await_transactions(struct verb *v, struct source_partitions *ends, enum source_offset_kind end,
                                int64_t until_ms, const struct source_partition **open) {
     do {

@@ -3,8 +3,8 @@
  *
  *     idle ──► ListGroups ──► OffsetFetch, for many groups at once ──► idle
  *
- * So a slow or dead broker delays only its own groups. Answers wait in the reader until the task takes them in,
- * between its other steps. */
+ * So a slow or dead broker delays only its own groups. Answers wait in the reader until the task takes them
+ * in, between its other steps. */
 #include "node/server/links/groups.h"
 
 #include <stdio.h>
@@ -20,7 +20,8 @@
 typedef struct offset_fetch_response_offset_fetch_response_group fetched_group;
 
 enum {
-    TIMEOUT_MS = 30000,
+    TIMEOUT_MS = 10000,
+    UNWATCHED_MS = 15000,
     GROUPS_AT_ONCE = 500,
     IN_FLIGHT = 256,      /* requests to one broker; before Kafka 3.0 each has one group */
     FETCH_ALL_TOPICS = 2, /* versions of OffsetFetch */
@@ -158,6 +159,10 @@ static int16_t take_topic(struct group_reader *r, struct source_group *g, const 
     int16_t error = KERR_NONE;
     if (!t || !mirror_state_is_mirror(t->mirror.state)) return error;
 
+    /* After a pause or an outage, a change may be older than what a group has done here since. */
+    int64_t looked_ms = old ? old->seen_ms : r->read_ms;
+    bool was_watching = looked_ms && r->began_ms - looked_ms < UNWATCHED_MS;
+
     for (int32_t i = 0; i < topic->partitions_n; i++) {
         const struct offset_fetch_response_offset_fetch_response_partitions *p = &topic->partitions[i];
         struct source_commit commit = {.topic_id = t->topic->id,
@@ -179,7 +184,7 @@ static int16_t take_topic(struct group_reader *r, struct source_group *g, const 
         commit.metadata_len = metadata.len;
         commit.metadata =
             metadata.len ? memcpy(xmalloc((size_t)metadata.len), metadata.s, (size_t)metadata.len) : NULL;
-        follow_commit(&commit, before, before || r->read_ms ? r->began_ms : 0);
+        follow_commit(&commit, before, was_watching ? r->began_ms : 0);
         vec_push(&g->commits, commit);
     }
     return error;

@@ -22,7 +22,8 @@ void links_apply(struct links *links, const struct image_delta *delta);
 
 /* ---- the thread that stops the node; NULL is allowed ---- */
 
-/* After coordinators_quiet, while the network loops still run: ends all threads, and answers their requests. */
+/* After coordinators_quiet, while the network loops still run: ends all threads, and answers their
+ * requests. */
 void links_stop(struct links *links);
 /* After the control thread and the workers have ended. */
 void links_destroy(struct links *links);

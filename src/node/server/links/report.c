@@ -1,5 +1,5 @@
-/* What one broker knows of the links by itself: their settings and states, the partitions that it leads, and what
- * its drivers report. That is the answer to DescribeLinks with ownOnly. */
+/* What one broker knows of the links by itself: their settings and states, the partitions that it leads, and
+ * what its drivers report. That is the answer to DescribeLinks with ownOnly. */
 #include "base/io/clock.h"
 #include "base/secret.h"
 #include "node/replica/replica.h"

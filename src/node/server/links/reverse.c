@@ -6,7 +6,8 @@
  *     4. create the link there, and give it those topics
  *
  * A failure before the link has ended makes the topics writable again. After that, the same verb finishes the
- * work: it then finds an ended link whose source has nothing to lose. So at no time do both sides take records. */
+ * work: it then finds an ended link whose source has nothing to lose. So at no time do both sides take
+ * records. */
 #include <stdio.h>
 
 #include "base/err.h"
@@ -149,7 +150,8 @@ static bool was_adopted(const struct describe_links_response *there, struct kstr
     return false;
 }
 
-/* What it has beyond the point where this cluster's own era begins, or where the last common epoch ends there. */
+/* What it has beyond the point where this cluster's own era begins, or where the last common epoch ends
+ * there. */
 static int64_t count_cut(const partition_report *own, const struct source_partition *there) {
     int64_t common = there->offsets[SOURCE_START];
     if (own->epochs_n == 2) {
@@ -291,7 +293,7 @@ static void make_writable(struct reversal *r) {
             w->name);
 }
 
-/* Up to the point of no return. A topic may be created there while the others are frozen, so it takes turns. */
+/* Everything that can be undone. A topic that turns up meanwhile is made read-only, too. */
 static bool freeze_and_drain(struct reversal *r) {
     struct verb *v = r->verb;
     struct work *w = &v->work;
@@ -368,7 +370,7 @@ static bool reverse(struct reversal *r) {
     /* An end that was not answered may still happen, so the source stays read-only from here on. */
     bool done = ended || ending_end(v);
     if (done && !ended) verb_await_brokers(v);
-    w->deadline_ms = clock_mono_ms() + UNDO_MS > w->deadline_ms ? clock_mono_ms() + UNDO_MS : w->deadline_ms;
+    if (work_timeout(w, UNDO_MS) < UNDO_MS) w->deadline_ms = clock_mono_ms() + UNDO_MS;
     if (!done || !hand_over(r)) {
         verb_warn(v, "The other side is read-only, and does not follow yet. Reverse again to finish.");
         return false;

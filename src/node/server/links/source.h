@@ -1,8 +1,9 @@
 /* From a link's properties to the way in which this broker connects and logs in to the link's source.
  *
- * The properties come from a user, who may not be allowed to see this machine's files. So they hold their keys
- * and certificates themselves, no variable in them is replaced, and a file or URL that they name must be one
- * that the operator has listed in ottla.links.allowed.locations. Every broker checks that at every use. */
+ * The properties come from a user, who may not be allowed to see this machine's files. So they hold their
+ * keys and certificates themselves, no variable in them is replaced, and a file or URL that they name must be
+ * one that the operator has listed in ottla.links.allowed.locations. Every broker checks that at every
+ * use. */
 #ifndef OTTLA_NODE_SERVER_LINKS_SOURCE_H
 #define OTTLA_NODE_SERVER_LINKS_SOURCE_H
 

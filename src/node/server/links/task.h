@@ -1,6 +1,6 @@
-/* Private to links/. A task is a thread with a loop of its own: the driver of a link, or one request. Its code
- * reads from top to bottom. The loop runs only while the task waits, and then serves all of its connections,
- * so a task can ask many brokers at once, and the node can stop it at any wait. */
+/* Private to links/. A task is a thread with a loop of its own: the driver of a link, or one request. Its
+ * code reads from top to bottom. The loop runs only while the task waits, and then serves all of its
+ * connections, so a task can ask many brokers at once, and the node can stop it at any wait. */
 #ifndef OTTLA_NODE_SERVER_LINKS_TASK_H
 #define OTTLA_NODE_SERVER_LINKS_TASK_H
 

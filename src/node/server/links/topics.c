@@ -136,8 +136,8 @@ static void add_configs(struct work *w, struct alter_mirrors_request_topic *to, 
     }
 }
 
-/* An older source allows values that are refused here, such as tiny segments. The keys that are copied only if
- * they are set decide nothing about which records a topic keeps, so the mirror does without them. */
+/* An older source allows values that are refused here, such as tiny segments. The keys that are copied only
+ * if they are set decide nothing about which records a topic keeps, so the mirror does without them. */
 static bool drop_optional_configs(struct alter_mirrors_request_topic *topic) {
     int32_t kept = 0, before = topic->configs_n;
     for (int32_t i = 0; i < before; i++)

@@ -73,7 +73,7 @@ struct source_partitions {
 
 /* Adds the first `count` partitions of a topic. */
 void source_partitions_add(struct verb *v, struct source_partitions *all, struct kstr topic, int32_t count);
-/* Asks all leaders at once, and again while leaders move. Reads the source's metadata anew when it retries. */
+/* Asks all leaders at once, and again while leaders move. A retry reads the source's metadata again. */
 bool source_partitions_ask(struct verb *v, struct source_partitions *all, enum source_offset_kind kind);
 
 /* ---- ending.c ---- */

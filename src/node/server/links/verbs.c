@@ -1,5 +1,6 @@
-/* Serves AlterLink: the checks that all verbs share, the simplest verbs, and the answer. The broker that gets a
- * verb carries it out itself, whichever broker drives the link, so no verb depends on the driver being alive. */
+/* Serves AlterLink: the checks that all verbs share, the simplest verbs, and the answer. The broker that gets
+ * a verb carries it out itself, whichever broker drives the link, so no verb depends on the driver being
+ * alive. */
 #include "kafka/link/verbs.h"
 
 #include <stdio.h>
@@ -260,6 +261,6 @@ void links_alter(struct request *r, const struct alter_link_request *in) {
     const char *listener = request_listener(r);
     struct order *order = request_alloc(r, sizeof *order);
     order->in = in;
-    order->listener = strcpy(request_alloc(r, strlen(listener) + 1), listener);
+    order->listener = memcpy(request_alloc(r, strlen(listener) + 1), listener, strlen(listener));
     task_start_for(r, order, TASK_VERB, run_verb);
 }

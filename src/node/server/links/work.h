@@ -1,8 +1,8 @@
 /* Private to links/: what a task knows of one link, and the steps that its driver and the verbs share. The
  * task's thread.
  *
- * A step returns false if it has not done all of its work. `problem` then says why, unless an earlier step has
- * left one there. Every step can be repeated. */
+ * A step returns false if it has not done all of its work. `problem` then says why, unless an earlier step
+ * has left one there. Every step can be repeated. */
 #ifndef OTTLA_NODE_SERVER_LINKS_WORK_H
 #define OTTLA_NODE_SERVER_LINKS_WORK_H
 
@@ -155,8 +155,9 @@ bool topics_sync(struct work *w, bool configs, struct left_topics *left);
 /* ---- groups.c, commits.c ---- */
 
 /* After work_read_source: reads the commits at every broker of the source that is not still being read, and
- * waits at most this long. Later answers count when they come. With `stable`, it is a failure if a transaction
- * has commits pending. Returns the monotonic time before which all commits are known; 0: none is. */
+ * waits at most this long. Later answers count when they come. With `stable`, it is a failure if a
+ * transaction has commits pending. Returns the monotonic time before which all commits are known; 0: none
+ * is. */
 int64_t groups_read(struct work *w, int wait_ms, bool stable);
 /* After the source's connections were closed. NULL is allowed. */
 void groups_free(struct source_groups *groups);
@@ -176,8 +177,8 @@ bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, 
 
 /* ---- coordinator.c ---- */
 
-/* Any thread. Serves MirrorCommits for the groups that this broker coordinates, and calls `done` on any thread.
- * Until then the arena is not the caller's. out NULL: the arena is full. */
+/* Any thread. Serves MirrorCommits for the groups that this broker coordinates, and calls `done` on any
+ * thread. Until then the arena is not the caller's. out NULL: the arena is full. */
 void coordinator_take_commits(struct node *n, const struct mirror_commits_request *in, struct arena *a,
                               void (*done)(void *arg, const struct mirror_commits_response *out), void *arg);
 
