@@ -39,7 +39,7 @@ def a_link_copies_and_fails_over():
 
         a.create_topic("_schemas", cleanup_policy="compact")
         a.ask("CreatePartitions", 3, topics=[{"name": "t", "count": 3, "assignments": None}], timeoutMs=10000)
-        a.produce("t", [b"d"], 2)
+        a.produce("t", [b"d"], 2, producerId=5000, producerEpoch=0, baseSequence=0)
         a.configure("t", retention_ms=None, segment_ms=None, max_message_bytes=5000000)
         a.commit("g", "t", 1, epoch=700, metadata="back")
         a.commit("far", "t", 99, epoch=0)
@@ -61,6 +61,8 @@ def a_link_copies_and_fails_over():
         b.do("failover")
         equal(b.produce("t", [b"own"]), 3, "the first offset after the failover")
         equal((b.link()["state"], b.broker.partitions("t")[0]["leaderEpoch"]), ("ended", ERA), "the end")
+        new_producer = lambda: b.ask("InitProducerId", 4, transactionalId=None, transactionTimeoutMs=1000)["producerId"] + 1
+        check(wait_for(new_producer, "a producer id") > 5001, "a new producer may get a mirrored id")
         b.do("failover")
         refused(b.verb("resume"), POLICY_VIOLATION, "has ended")
         b.do("delete")

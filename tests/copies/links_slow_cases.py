@@ -37,7 +37,7 @@ def another_broker_drives_when_the_driver_dies():
 
         driver = b[b.link()["driver"]]
         driver.kill()
-        a.create_topic("later", replicas=1)
+        a.create_topic("later")
         for group in groups:
             a.commit(group, "t", 2)
         for group in groups:
@@ -45,6 +45,7 @@ def another_broker_drives_when_the_driver_dies():
         check(b.link()["driver"] not in (-1, driver.id), "the driver is the dead broker")
 
         driver.start()
+        b.complete()
         b.await_state("later", "following")
         b.await_synced()
 
@@ -150,8 +151,22 @@ def commits_follow_a_mirror_that_catches_up_and_one_that_starts_over():
         equal((b.values("t"), b.committed("g", "t")), ([b"new"] * 50, 0), "the mirror, and the forgotten group")
 
 
+@case(200, needs=())
+def a_commit_that_was_held_back_ends_where_the_mirror_ends():
+    with clusters() as (a, b):
+        a.create_topic("t")
+        for _ in range(80):
+            a.produce("t", [bytes(500000)])
+        a.commit("g", "t", 80)
+        b.do("create", source=a.bootstrap, throttle=2000000)
+        first = wait_for(lambda: b.committed("g", "t"), "a commit", 60)
+        wait_for(lambda: b.offset("t") > first, "the mirror to grow", 60)
+        a[1].kill()
+        wait_for(lambda: b.link()["error"] and b.committed("g", "t") == b.offset("t"), "the commit to be at the end", 60)
+
+
 def transactional_producer(bootstrap, name):
-    producer = librdkafka.Producer({"bootstrap.servers": bootstrap, "transactional.id": name, "transaction.timeout.ms": 600000})
+    producer = librdkafka.Producer({"bootstrap.servers": bootstrap, "transactional.id": name, "transaction.timeout.ms": 600000, "log_level": 0})
     producer.init_transactions(60)
     return producer
 

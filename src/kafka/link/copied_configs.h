@@ -1,8 +1,8 @@
 /* Which of a topic's configurations a copy takes from its source: links and backups agree on this.
  *
- * A copy takes the values in force, not only the topic's overrides, because the target's defaults would delete
- * or refuse records that the source keeps. It never takes what describes the source's brokers and disks:
- * replication, throttles, tiering. */
+ * A copy takes the values in force, not only the topic's overrides, because the target's defaults would
+ * delete or refuse records that the source keeps. It never takes what describes the source's brokers and
+ * disks: replication, throttles, tiering. */
 #ifndef OTTLA_KAFKA_LINK_COPIED_CONFIGS_H
 #define OTTLA_KAFKA_LINK_COPIED_CONFIGS_H
 

@@ -3,8 +3,8 @@
  *
  * AlterLink:
  *   validateOnly  checks everything, changes nothing, and says in `topics` what would be lost or cut
- *   force         the user's --yes. Without it, a verb that would cut records or end mirrors by the way changes
- *                 nothing: it answers POLICY_VIOLATION with needsForce, and with `topics` as a preview has them
+ *   force         the user's --yes. Without it, a verb that would cut records, or end mirrors as a side
+ *                 effect, changes nothing: it answers POLICY_VIOLATION with needsForce and a preview
  *   timeoutMs     for the whole verb; the client should wait a few seconds longer
  *   topics        resume, promote and failover concern only these mirrors; empty: the whole link
  *   source, topicPattern, groupPattern, acls, throttle, properties
