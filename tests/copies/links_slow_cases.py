@@ -6,11 +6,12 @@ import signal
 
 import confluent_kafka as librdkafka
 
-from lib import wire
+from lib import records, wire
 from lib.broker import reference
 from lib.case import case, check, equal, main, run, wait_for
 from lib.links import POLICY_VIOLATION, Cluster, clusters
 from lib.nodes import BOTH
+from lib.old_kafka import OldKafka
 
 THREE = (BOTH,) * 3
 QUICK_FENCING = {"broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 300}
@@ -269,6 +270,32 @@ def applications_move_over_from_apache_kafka_exactly_once():
         for topic in "java-out", "librdkafka-out":
             equal(sorted(read_committed(here.bootstrap, topic)), sorted(values), f"the records of {topic}")
         equal(read_committed(here.bootstrap, "open"), [b"behind it"], "the records around an open transaction")
+
+
+@case(1200, needs=("java",))
+def a_link_from_apache_kafka_2_1_is_promoted():
+    """It has no topic ids, tells the commits of one group at a time, and has other configurations."""
+    groups = [f"g{i}" for i in range(600)]
+    with OldKafka() as kafka, wire.Connection(kafka.bootstrap, seconds=60) as c, Cluster() as here:
+
+        def until_accepted(api, version, **fields):
+            wait_for(lambda: wire.errors_in(c.call(api, version, **fields)) == {0}, f"{api} to succeed", 120)
+
+        configs = [{"name": "segment.bytes", "value": "1000"}, {"name": "message.timestamp.difference.max.ms", "value": "86400000"}]
+        until_accepted("CreateTopics", 3, topics=[{"name": "t", "numPartitions": 1, "replicationFactor": 1, "configs": configs}], timeoutMs=30000)
+        data = [{"name": "t", "partitionData": [{"index": 0, "records": records.batch([b"a", b"b", b"c"])}]}]
+        until_accepted("Produce", 7, acks=-1, timeoutMs=30000, topicData=data)
+        until_accepted("FindCoordinator", 2, key="g0")
+        for group in groups:
+            commit = {"committedOffset": 2, "committedLeaderEpoch": 0, "committedMetadata": group}
+            until_accepted("OffsetCommit", 6, groupId=group, topics=[{"name": "t", "partitions": [commit]}])
+
+        here.do("create", source=kafka.bootstrap, acls=1)
+        here.await_synced()
+        here.do("promote")
+        equal(here.values("t"), [b"a", b"b", b"c"], "the records")
+        equal([here.commits(group) for group in groups], [{("t", 0): (2, 0, group)} for group in groups], "the commits")
+        equal(here.configs("t")["message.timestamp.after.max.ms"], "86400000", "the bound on timestamps")
 
 
 if __name__ == "__main__":
