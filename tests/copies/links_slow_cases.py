@@ -1,6 +1,7 @@
 """Links with several nodes, many topics and groups, and Apache Kafka as the source."""
 
 import concurrent.futures
+import contextlib
 import os
 import signal
 
@@ -9,7 +10,7 @@ import confluent_kafka as librdkafka
 from lib import records, wire
 from lib.broker import reference
 from lib.case import case, check, equal, main, run, wait_for
-from lib.links import POLICY_VIOLATION, Cluster, clusters
+from lib.links import POLICY_VIOLATION, VERBS, Cluster, clusters
 from lib.nodes import BOTH
 from lib.old_kafka import OldKafka
 
@@ -164,6 +165,24 @@ def a_commit_that_was_held_back_ends_where_the_mirror_ends():
         wait_for(lambda: b.offset("t") > first, "the mirror to grow", 60)
         a[1].kill()
         wait_for(lambda: b.link()["error"] and b.committed("g", "t") == b.offset("t"), "the commit to be at the end", 60)
+
+
+@case(200, needs=())
+def a_node_stops_while_verbs_wait():
+    with clusters() as (a, b), contextlib.ExitStack() as connections:
+        a.create_topic("t")
+        b.do("create", source=a.bootstrap)
+        b.await_synced()
+        a[1].freeze()
+        for verb in "promote", "reverse", "promote":
+            connections.enter_context(wire.Connection(b.bootstrap)).send("AlterLink", 0, name="dr", verb=VERBS.index(verb))
+        equal(b.link()["state"], "running", "the link while they wait")
+
+        b[1].process.terminate()
+        equal(b[1].ended(), 0, "the exit status of a stop")
+        b[1].start()
+        b.complete()
+        equal(b.link()["state"], "running", "the link afterwards")
 
 
 def transactional_producer(bootstrap, name):
