@@ -40,6 +40,7 @@ ALWAYS_SLOW = ("collect/slow", "packages", "connect/faults", "cluster/mixtures",
 ALWAYS_SLOW += ("copies/tiering_slow",)
 ALWAYS_SLOW += ("copies/mirror_slow",)
 ALWAYS_SLOW += ("copies/links_slow",)
+ALWAYS_SLOW += ("copies/copier_slow",)
 ALWAYS_SLOW += ("copies/backup_slow",)
 ALWAYS_SLOW += ("copies/link_cli_slow",)
 ALWAYS_SLOW += tuple(f"connect/{name}" for name in (

@@ -1,0 +1,433 @@
+"""Links copy records through deaths, long and silent lines and compaction, and from Apache Kafka."""
+
+import os
+import shutil
+import signal
+import threading
+import time
+
+from lib import records, wire
+from lib.broker import Broker
+from lib.case import case, check, equal, frozen, main, wait_for
+from lib.line import Line
+from lib.mirrors import ALTER, CREATE, PAUSE, RESUME, SOURCE_ID, STRANGER_ID, TARGET_ID, Side
+from lib.mirrors import becomes_equal, cluster, compact, follows, lose_tail, metric, rewinds, side_of, stops
+from lib.old_kafka import OldKafka
+
+COMPACTED = {"cleanup_policy": "compact", "segment_ms": 50, "min_cleanable_dirty_ratio": 0, "delete_retention_ms": 1000}
+QUICK_FENCING = {"broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 300}
+
+
+def problem_of(target, topic):
+    return "".join(p["problem"] or "" for p in target.mirror(topic).get("partitions", []))
+
+
+@case(400, needs=())
+def mirrors_survive_the_death_of_every_node_on_either_side():
+    with cluster(SOURCE_ID, 3, **QUICK_FENCING) as there, cluster(TARGET_ID, 3, default_replication_factor=3, **QUICK_FENCING) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders", 3, 3, min_insync_replicas=2)
+        target.link(CREATE, source=there[1].bootstrap)
+
+        for nodes in there, here:
+            for node in nodes.all:
+                nodes.in_sync(node, "orders", 3)
+                for step in node.kill, node.start:
+                    step()
+                    for partition in range(3):
+                        source.write("orders", [os.urandom(100)] * 3, partition)
+                    for partition in range(3):
+                        follows(source, target, "orders", partition)
+
+        for partition in range(3):
+            becomes_equal(source, target, "orders", partition)
+        equal(target.mirror("orders")["state"], "following", "the mirror's state")
+
+
+@case(600, needs=())
+def nodes_that_die_or_stand_still_under_load_lose_nothing():
+    with cluster(SOURCE_ID, 3, **QUICK_FENCING) as there, cluster(TARGET_ID, 3, default_replication_factor=3, **QUICK_FENCING) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders", 1, 3, min_insync_replicas=2)
+        target.link(CREATE, source=there[1].bootstrap)
+        done = threading.Event()
+
+        def write():
+            while not done.wait(0.01):
+                source.write("orders", [os.urandom(1000)] * 3)
+
+        def goes_on(nodes, without):
+            ours = Side(*[node.bootstrap for node in here.all if node is not without])
+            theirs = Side(*[node.bootstrap for node in there.all if node is not without])
+            side = theirs if nodes is there else ours
+            wait_for(lambda: side.leader("orders") not in (None, without.bootstrap), "another leader", 90)
+            end = wait_for(lambda: theirs.ends("orders")[1], "the source's end", 90)
+            wait_for(lambda: (ours.ends("orders")[1] or 0) > end, "newer records in the mirror", 90)
+
+        def leader(nodes):
+            return nodes[nodes.in_sync(nodes[1], "orders", 3)[0]["leaderId"]]
+
+        writer = threading.Thread(target=write, daemon=True)
+        writer.start()
+        for nodes in there, here:
+            for number in signal.SIGKILL, signal.SIGTERM:
+                node = leader(nodes)
+                node.signal(number)
+                equal(node.ended(), 0 if number == signal.SIGTERM else -number, "the exit status")
+                goes_on(nodes, node)
+                node.start()
+
+            node = leader(nodes)
+            with frozen(node.process):
+                goes_on(nodes, node)
+
+        done.set()
+        writer.join()
+        becomes_equal(source, target, "orders")
+        equal(target.mirror("orders")["state"], "following", "the mirror's state")
+
+
+@case(300, needs=())
+def the_start_follows_on_a_quiet_topic_under_every_leader():
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID, 3, default_replication_factor=3, **QUICK_FENCING) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders")
+        for _ in range(3):
+            source.write("orders", [b"a", b"b", b"c"])
+        target.link(CREATE, source=there[1].bootstrap)
+
+        for start in 2, 4, 9:
+            source.delete_records("orders", start)
+            follows(source, target, "orders")
+            node = here[here.in_sync(here[1], "orders", 3)[0]["leaderId"]]
+            node.kill()
+            becomes_equal(source, target, "orders")
+            node.start()
+
+        source.write("orders", [b"d"])
+        becomes_equal(source, target, "orders")
+
+
+@case(300, needs=())
+def an_unclean_election_at_the_source_stops_the_mirror():
+    with cluster(SOURCE_ID, 3, **QUICK_FENCING) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders", 1, 2, unclean_leader_election_enable="true", min_insync_replicas=1)
+        ahead, behind = (there[number] for number in there.in_sync(there[1], "orders", 2)[0]["replicaNodes"])
+        source.write("orders", [b"both"])
+        target.link(CREATE, source=ahead.bootstrap)
+
+        behind.signal(signal.SIGTERM)
+        behind.ended()
+        source.write("orders", [b"lost", b"lost"])
+        follows(source, target, "orders")
+        kept = target.batches("orders")
+
+        # The source grows past the mirror's end before the link sees it again.
+        with frozen(here[1].process):
+            ahead.kill()
+            behind.start()
+            source.write("orders", [b"new"] * 5)
+        stops(target, "orders", "has lost records")
+        check(target.batches("orders") == kept, "the stopped mirror has changed")
+        rewinds(source, target, "orders")
+
+
+@case(200, needs=())
+def a_tail_that_was_written_again_in_the_same_epoch_is_noticed():
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders")
+        for i in range(100):
+            source.write("orders", [b"old %d" % i])
+        target.link(CREATE, source=there[1].bootstrap)
+        follows(source, target, "orders")
+        kept = target.batches("orders")
+
+        # A restart begins a new epoch, so the other records are put into the file.
+        there[1].kill()
+        lose_tail(there[1].data, "orders", 90)
+        epoch = next(records.headers_of(kept[0]))[0]["partitionLeaderEpoch"]
+        with open(os.path.join(there[1].data, "orders-0", f"{0:020}.log"), "ab") as segment:
+            for offset in range(10, 105):
+                segment.write(records.batch([b"new %d" % offset], baseOffset=offset, partitionLeaderEpoch=epoch))
+        there[1].start()
+
+        stops(target, "orders", "other records")
+        check(target.batches("orders") == kept, "the stopped mirror has changed")
+        rewinds(source, target, "orders")
+
+
+@case(300, needs=())
+def a_mirror_that_has_missed_tombstones_stops_and_a_quiet_one_does_not():
+    with cluster(SOURCE_ID, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID, log_cleaner_enable="false") as here:
+        source, target = side_of(there), side_of(here)
+        for topic in "busy", "quiet":
+            source.create(topic, **COMPACTED)
+            source.write(topic, [(b"kept", b"1", ()), (b"gone", b"1", ())])
+        target.link(CREATE, source=there[1].bootstrap)
+        for topic in "busy", "quiet":
+            follows(source, target, topic)
+
+        here[1].kill()
+        source.write("busy", [(b"gone", None, ())])
+        compact(source, "busy")
+        source.write("quiet", [(b"late", b"1", ())])
+        here[1].start()
+
+        stops(target, "busy", "delete.retention.ms")
+        equal(target.ends("busy"), (0, 2), "the stopped mirror")
+        follows(source, target, "quiet")
+
+        # It is copied afresh, with its holes.
+        target.link(RESUME, topics=["busy"], force=True)
+        follows(source, target, "busy")
+        equal(set(target.keys("busy")), {b"kept", b"filler"}, "the keys")
+
+
+@case(300, needs=())
+def a_mirror_that_stood_still_with_its_connection_open_has_missed_tombstones_too():
+    with cluster(SOURCE_ID, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("busy", **COMPACTED)
+        source.write("busy", [(b"kept", b"1", ()), (b"gone", b"1", ())])
+        target.link(CREATE, source=there[1].bootstrap)
+        follows(source, target, "busy")
+
+        with frozen(here[1].process):
+            time.sleep(3)  # the absence itself; the fetch that was waiting is answered without records
+            source.write("busy", [(b"gone", None, ())])
+            compact(source, "busy")
+        stops(target, "busy", "delete.retention.ms")
+
+
+@case(300, needs=())
+def a_mirror_gets_tombstones_and_compacts_itself():
+    with cluster(SOURCE_ID, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID, log_cleaner_backoff_ms=100, log_roll_ms=50) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("busy", **COMPACTED | {"delete_retention_ms": 3600000})
+        source.write("busy", [(b"kept", b"1", ()), (b"gone", b"1", ())])
+        target.link(CREATE, source=there[1].bootstrap)
+        follows(source, target, "busy")
+        source.write("busy", [(b"gone", None, ())])
+
+        def only_the_tombstone_is_left():
+            source.write("busy", [(b"filler", bytes(1000), ())])
+            follows(source, target, "busy")
+            return source.keys("busy").count(b"gone") == target.keys("busy").count(b"gone") == 1
+
+        wait_for(only_the_tombstone_is_left, "both cleaners", 90, pause=0.1)
+
+        # Each has cleaned at its own time, which is no difference between the logs.
+        here[1].kill()
+        here[1].start()
+        source.write("busy", [(b"late", b"1", ())])
+        follows(source, target, "busy")
+        equal(set(target.keys("busy")), {b"kept", b"gone", b"filler", b"late"}, "the keys")
+
+
+@case(200, needs=())
+def a_topic_that_is_deleted_or_made_again_is_kept():
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        for topic in "deleted", "again":
+            source.create(topic)
+            source.write(topic, [b"old"])
+        target.link(CREATE, source=there[1].bootstrap)
+        for topic in "deleted", "again":
+            follows(source, target, topic)
+
+        source.ask("DeleteTopics", 3, topicNames=["deleted", "again"], timeoutMs=20000)
+        source.create("again")
+        source.write("again", [b"new", b"newer"])
+        for topic in "deleted", "again":
+            stops(target, topic, "deleted")
+            equal(target.ends(topic), (0, 1), f"the mirror of {topic}")
+        rewinds(source, target, "again")
+
+
+@case(200, needs=())
+def another_cluster_at_the_address_is_never_copied():
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders")
+        source.write("orders", [b"ours"])
+        target.link(CREATE, source=there[1].bootstrap)
+        follows(source, target, "orders")
+
+        there[1].kill()
+        os.rename(there[1].data, there[1].data + ".kept")
+        there[1].format({}, STRANGER_ID)
+        there[1].start()
+        there.complete()
+        source.create("orders")
+        source.write("orders", [b"theirs", b"theirs"])
+        wait_for(lambda: "another cluster" in problem_of(target, "orders"), "the problem to be named", 60)
+        equal(target.ends("orders"), (0, 1), "the mirror")
+        equal(target.mirror("orders")["lagRecords"], -1, "the lag")
+
+        there[1].kill()
+        shutil.rmtree(there[1].data)
+        os.rename(there[1].data + ".kept", there[1].data)
+        there[1].start()
+        source.write("orders", [b"ours again"])
+        becomes_equal(source, target, "orders")
+
+
+@case(400, needs=())
+def a_long_line_carries_a_backlog_and_a_trickle_and_may_fall_silent():
+    line = Line(0.1)
+    with cluster(SOURCE_ID, line=line) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders", segment_bytes=15 << 20)
+        # The size of records changes, so that guesses of offsets fail in both directions.
+        for count, size in [(50, 10000)] * 60 + [(2, 400000)] * 30 + [(500, 1000)] * 40:
+            source.write("orders", [os.urandom(size)] * count)
+        target.link(CREATE, source=line.address)
+        becomes_equal(source, target, "orders", seconds=200)
+        check(line.connections >= 8, f"only {line.connections} connections were used")
+
+        for i in range(200):
+            source.write("orders", [b"%d" % i])
+            time.sleep(0.005)
+        follows(source, target, "orders")
+
+        line.cut()
+        source.write("orders", [b"late"])
+        wait_for(lambda: target.mirror("orders")["lagRecords"] == -1, "the lag to be unknown", 60)
+        line.mend()
+        becomes_equal(source, target, "orders", seconds=120)
+
+
+@case(600, needs=())
+def a_fetch_does_not_name_thousands_of_quiet_partitions():
+    line, partitions = Line(), 3000
+    with cluster(SOURCE_ID, line=line) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("wide", partitions)
+        for partition in range(0, partitions, 500):
+            source.write("wide", [b"a"], partition)
+        target.link(CREATE, source=line.address)
+        wait_for(lambda: metric(here[1], "lag_records", "wide") == 0, "every partition to be copied", 200, pause=0.5)
+
+        # A request that named them all would have 100 KB.
+        costs = []
+        for partition in range(0, partitions, 500):
+            before = line.request_bytes
+            source.write("wide", [b"b"], partition)
+            becomes_equal(source, target, "wide", partition)
+            costs.append(line.request_bytes - before)
+        check(sorted(costs)[len(costs) // 2] < 5000, f"bytes of requests for each record: {costs}")
+
+
+@case(600, needs=())
+def a_backlog_is_copied_in_bounded_memory():
+    line = Line(0.1)
+    with cluster(SOURCE_ID, line=line) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders", 4)
+        for i in range(440):
+            source.write("orders", [bytes(100000)] * 9, i % 4)
+        target.link(CREATE, source=line.address)
+        for partition in range(4):
+            follows(source, target, "orders", partition, seconds=300)
+
+        with open(f"/proc/{here[1].process.pid}/status", encoding="utf-8") as status:
+            peak_kib = next(int(row.split()[1]) for row in status if row.startswith("VmHWM"))
+        check(peak_kib < 160 << 10, f"400 MB were copied with {peak_kib} KiB")
+
+
+@case(200, needs=())
+def a_throttle_holds_the_link_back_until_it_is_lifted():
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders")
+        for _ in range(100):
+            source.write("orders", [bytes(20000)])
+
+        began = time.monotonic()
+        target.link(CREATE, source=there[1].bootstrap, throttle=20000)
+        end = wait_for(lambda: (end := target.ends("orders")[1] or 0) >= 4 and end, "some records", 60)
+        check(end <= time.monotonic() - began + 3, f"{end} batches have come, of which one is allowed in a second")
+        mirror = target.mirror("orders")
+        check(mirror["lagRecords"] > 0 and mirror["lagMs"] > 0, f"no lag is told: {mirror}")
+
+        target.link(ALTER, throttle=0)
+        becomes_equal(source, target, "orders")
+
+
+@case(400, needs=("java",))
+def apache_kafka_is_a_source():
+    with Broker("kafka", extra={"log.cleaner.backoff.ms": 100}).start() as kafka, cluster(TARGET_ID, log_cleaner_enable="false") as here:
+        source, target = Side(kafka.bootstrap), side_of(here)
+        source.create("orders")
+        source.create("compacted", **COMPACTED)
+        source.write("compacted", [(b"kept", b"1", ()), (b"gone", b"1", ())])
+        source.write("compacted", [(b"gone", None, ())])
+        compact(source, "compacted")
+        source.write("orders", [b"a", b"b", b"c"], codec="lz4")
+
+        target.link(CREATE, source=kafka.bootstrap)
+        for commit in True, False:
+            source.transact("orders", [b"t"], commit)
+        wait_for(lambda: source.ends("orders") == (0, 7), "both markers")
+        source.delete_records("orders", 1)
+        for i in range(4):
+            source.write("orders", [b"%d" % i])
+        becomes_equal(source, target, "orders")
+
+        follows(source, target, "compacted")
+        target.link(PAUSE)
+        target.link(RESUME)
+        source.write("compacted", [(b"kept", b"2", ())])
+        follows(source, target, "compacted")
+
+        kafka.kill()
+        lose_tail(kafka.data, "orders", 2)
+        kafka.start()
+        source.delete_records("orders", 1)  # it may have forgotten its start, too
+        stops(target, "orders", "source")
+        rewinds(source, target, "orders")
+        equal(target.mirror("compacted")["state"], "following", "the other mirror")
+
+
+@case(1200, needs=("java",))
+def kafka_of_the_zookeeper_era_is_a_source():
+    with OldKafka() as kafka, cluster(TARGET_ID) as here:
+        source, target = Side(kafka.bootstrap), side_of(here)
+        for topic in "orders", "again":
+            source.create(topic)
+            source.write(topic, [b"a", b"b", b"c"], codec="gzip")
+        source.create("ancient", message_format_version="0.10.2")
+        source.write("ancient", [b"a"])
+
+        target.link(CREATE, source=kafka.bootstrap)
+        for commit in True, False:
+            source.transact("orders", [b"t"], commit)
+        wait_for(lambda: source.ends("orders") == (0, 7), "both markers")
+        source.delete_records("orders", 1)
+        for i in range(4):
+            source.write("orders", [b"%d" % i])
+        for topic in "orders", "again":
+            becomes_equal(source, target, topic)
+        stops(target, "ancient", "0.11")
+
+        # Without topic ids, only its records tell that a topic is another.
+        here[1].kill()
+        source.ask("DeleteTopics", 3, topicNames=["again"], timeoutMs=20000)
+        again = {"name": "again", "numPartitions": 1, "replicationFactor": 1}
+        wait_for(lambda: not any(wire.errors_in(source.ask("CreateTopics", 3, topics=[again], timeoutMs=20000))), "the deletion", 60)
+        for _ in range(2):
+            source.write("again", [b"x", b"y", b"z"], codec="gzip")
+
+        kafka.stop()
+        lose_tail(kafka.data, "orders", 2)
+        kafka.start()
+        here[1].start()
+        for topic in "orders", "again":
+            stops(target, topic, "source")
+            rewinds(source, target, topic)
+
+
+if __name__ == "__main__":
+    main()
