@@ -91,7 +91,7 @@ static bool is_same_batch(const uint8_t *a, const uint8_t *b) {
 }
 
 int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mirror_match *match) {
-    *match = (struct mirror_match){.agreed = -1, .differs = -1, .next = -1};
+    *match = (struct mirror_match){.agreed = -1, .differs = -1, .lost = -1, .next = -1};
 
     for (size_t at = 0; at < len;) {
         const uint8_t *other = bytes + at;
@@ -110,6 +110,8 @@ int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mi
         if (err == OE_NOTFOUND || (!err && batch_base_offset(own) >= match->next)) continue;
         if (err && err != OE_CORRUPT) return err;
 
+        if (!err && match->lost < 0 && batch_is_hole(other) && batch_count(own))
+            match->lost = batch_base_offset(own);
         if (err || is_same_batch(own, other))
             match->agreed = match->next;
         else

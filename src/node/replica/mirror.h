@@ -89,6 +89,7 @@ int64_t mirror_compare_from(const struct replica *p);
 struct mirror_match {
     int64_t agreed;  /* the end of the last batch that both have, before any difference; -1: none */
     int64_t differs; /* the base of the first batch here that the source contradicts; -1: none */
+    int64_t lost;    /* the same for records that the source has given up (kafka/record/hole.h) */
     int64_t next;    /* where to go on comparing: after the last whole batch that was given; -1: none was */
 };
 

@@ -12,6 +12,7 @@
  *     its log starts beyond the mirror's end      records were deleted first: start over, and count them
  *     the epoch ends below the mirror's end       it has lost its tail
  *     an offset above its start is out of range   the same
+ *     a hole where the mirror has records         the same: ottla keeps the offsets of what it has lost
  *     another batch at the same offsets           it has lost its tail, and was written again
  *     a high watermark below the mirror's end     nothing: a new leader does not know yet what is committed
  *
@@ -419,13 +420,14 @@ void copy_answered(struct copy *c) {
 
 /* False: it has left its state. */
 static bool compare(struct copy *c, const struct krecords *records, struct mirror_match *match) {
-    *match = (struct mirror_match){.agreed = -1, .differs = -1, .next = -1};
+    *match = (struct mirror_match){.agreed = -1, .differs = -1, .lost = -1, .next = -1};
     if (records->len <= 0) return true;
 
     int err = lock_log(c);
     if (!err) {
         err = mirror_compare(c->replica, records->p, (size_t)records->len, wall_ms(c), match);
-        if (!err && c->state == COPY_COMPARES && match->differs < 0 && match->next >= c->end) end_check(c);
+        bool agrees = !err && match->differs < 0 && match->lost < 0;
+        if (agrees && c->state == COPY_COMPARES && match->next >= c->end) end_check(c);
         log_unlock(c->replica->log);
     }
 
@@ -450,6 +452,10 @@ static void take_comparison(struct copy *c, const struct fetch_response_partitio
     if (!compare(c, &answer->records, &match)) return;
     c->has_common |= match.agreed >= 0;
 
+    if (match.lost >= 0) {
+        diverge(c, MIRROR_SOURCE_TRUNCATED, match.lost);
+        return;
+    }
     if (match.differs >= 0) {
         /* If the first batch differs, so may earlier ones: each round looks further back. */
         if (!c->has_common && rewinds(c) && c->reach < c->end) c->reach = 4 * c->reach + FIRST_REACH;
