@@ -134,7 +134,8 @@ def tokens():
         provider = identity.Provider(folder, key="ES256")
         settings = {"sasl.enabled.mechanisms": "OAUTHBEARER",
                     "listener.name.guarded.oauthbearer.sasl.jaas.config": f"{OAUTH_MODULE} required;",
-                    "sasl.oauthbearer.jwks.endpoint.url": f"file:{provider.publish('key')}", "sasl.oauthbearer.expected.audience": "kafka"}  # fmt: skip
+                    "sasl.oauthbearer.jwks.endpoint.url": f"file:{provider.publish('key')}",
+                    "sasl.oauthbearer.expected.audience": "kafka"}  # fmt: skip
 
         with identity.token_endpoint(provider, "key", "key") as url:
             allowed = {"ottla.links.allowed.locations": f"{url}/valid,{url}/forged"}
