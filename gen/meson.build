@@ -49,6 +49,7 @@ foreach name : [
     'history.js',
     'icon.svg',
     'index.html',
+    'links.js',
     'live.js',
     'messages.js',
     'moves.js',

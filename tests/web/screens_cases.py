@@ -135,7 +135,7 @@ def in_front_of_apache_kafka():
 
 
 @case(needs=())
-def under_103_kb():
+def under_110_kb():
     """All files of the console together, as a browser gets them."""
     names = os.listdir(os.path.join(ROOT, "src", "services", "console", "pages"))
     size = 0
@@ -144,7 +144,7 @@ def under_103_kb():
             path = "/" if name == "index.html" else f"/ui/{name}"
             with web.open(path, headers={"Accept": "text/html", "Accept-Encoding": "gzip"}) as answer:
                 size += len(answer.read())
-    check(size < 103000, f"the console has {size} bytes")
+    check(size < 110000, f"the console has {size} bytes")
 
 
 if __name__ == "__main__":

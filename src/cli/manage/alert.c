@@ -278,8 +278,9 @@ static int alert_unsilence(struct cli *c) {
 }
 
 static int alert_silences(struct cli *c) {
-    static const char *const headings[] = {"RULE",    "NODE",      "DIRECTORY", "TOPIC", "GROUP", "PARTITION",
-                                           "OFFSETS", "CONNECTOR", "UNTIL",     "BY",    "REASON"};
+    static const char *const headings[] = {"RULE",      "NODE",    "DIRECTORY", "TOPIC", "GROUP",
+                                           "PARTITION", "OFFSETS", "CONNECTOR", "LINK",  "BACKUP",
+                                           "UNTIL",     "BY",      "REASON"};
     struct session s;
     struct board b = {&s.admin, .is_own = true};
     struct table t;
@@ -320,7 +321,9 @@ static int alert_silences(struct cli *c) {
     {0, "group", "GROUP", "only alerts about this group; likewise", NULL, HINT_GROUP}, \
     {0, "partition", "N", "only alerts about damage in this partition"}, \
     {0, "offsets", "FIRST-LAST", "only alerts about damage at exactly these offsets"}, \
-    {0, "connector", "NAME", "only alerts about this connector; a final * makes it a prefix"}
+    {0, "connector", "NAME", "only alerts about this connector; a final * makes it a prefix"}, \
+    {0, "link", "NAME", "only alerts about this link; likewise"}, \
+    {0, "backup", "URL", "only alerts about this backup; likewise"}
 /* clang-format on */
 
 static const struct cli_option silence_options[] = {

@@ -10,8 +10,8 @@
 #include "services/alerts/rules.h"
 
 const char *const severity_names[] = {"critical", "warning", "info"};
-const char *const label_names[] = {"node",      "directory", "topic",    "group",
-                                   "partition", "offsets",   "connector"};
+const char *const label_names[] = {"node",    "directory", "topic", "group", "partition",
+                                   "offsets", "connector", "link",  "backup"};
 
 int alert_name_index(const char *const *names, int n, const char *name) {
     for (int i = 0; name && i < n; i++)

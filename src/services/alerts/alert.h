@@ -15,6 +15,8 @@ enum label {
     LABEL_PARTITION,
     LABEL_OFFSETS, /* the first and the last: "10-19" */
     LABEL_CONNECTOR,
+    LABEL_LINK,
+    LABEL_BACKUP, /* its URL */
     LABELS
 };
 extern const char *const label_names[]; /* "node", … */

@@ -11,21 +11,6 @@ enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS, M
 
 /* ---- words ---- */
 
-static const char *counted(struct look *l, int64_t n, const char *noun) {
-    char text[COUNT_TEXT];
-    return look_text(l, "%s", format_count(text, n, noun));
-}
-
-static const char *sized(struct look *l, double bytes) {
-    char text[24];
-    return look_text(l, "%s", format_bytes(text, bytes));
-}
-
-static const char *lasting(struct look *l, int64_t ms) {
-    char text[DURATION_TEXT];
-    return look_text(l, "%s", format_duration(text, ms));
-}
-
 static struct subject of_node(struct look *l, int32_t id) {
     return (struct subject){.labels[LABEL_NODE] = look_text(l, "%d", id)};
 }
@@ -141,7 +126,7 @@ void check_offline(struct look *l) {
         if (!t->offline) continue;
         look_found(
             l, OF_TOPIC(t),
-            look_text(l, "%s has %s without a leader", t->name, counted(l, t->offline, "partition")),
+            look_text(l, "%s has %s without a leader", t->name, look_count(l, t->offline, "partition")),
             look_text(l, "no running replica of partition %d has all the records; its replicas are on %s",
                       t->first_offline, t->offline_replicas),
             look_text(l,
@@ -158,7 +143,7 @@ void check_under_min_isr(struct look *l) {
         if (t->refusing <= 0) continue;
         look_found(l, OF_TOPIC(t),
                    look_text(l, "%s refuses writes with acks=all in %s", t->name,
-                             counted(l, t->refusing, "partition")),
+                             look_count(l, t->refusing, "partition")),
                    look_text(l, "min.insync.replicas is %d, and the replicas on %s are not in sync",
                              t->min_isr, t->refusing_lack),
                    NULL);
@@ -178,7 +163,7 @@ void check_unclean(struct look *l) {
             *p = (struct loss){l->now.mono_ms, p->records + t->lost, t->lost_partition, t->lost_leader};
         if (!p->records) continue;
         look_found(l, OF_TOPIC(t),
-                   look_text(l, "%s has lost at least %s", t->name, counted(l, p->records, "record")),
+                   look_text(l, "%s has lost at least %s", t->name, look_count(l, p->records, "record")),
                    look_text(l, "broker %d became the leader of partition %d although it was not in sync",
                              p->leader, p->partition),
                    NULL);
@@ -224,9 +209,10 @@ void check_silent(struct look *l) {
         double rate = (double)(p->last.value - p->first.value) * MINUTE_MS / (double)busy_ms;
         if (rate < (double)l->values->threshold) continue;
         look_found(
-            l, OF_TOPIC(t), look_text(l, "%s has had no new records for %s", t->name, lasting(l, silent_ms)),
+            l, OF_TOPIC(t),
+            look_text(l, "%s has had no new records for %s", t->name, look_duration(l, silent_ms)),
             look_text(l, "before, it got %.0f a minute for %s: its producers have stopped, or are refused",
-                      rate, lasting(l, busy_ms)),
+                      rate, look_duration(l, busy_ms)),
             NULL);
     }
 }
@@ -239,7 +225,7 @@ void check_under_replicated(struct look *l) {
         if (!b->behind) continue;
         found_on_node(
             l, b->id,
-            look_text(l, "broker %d is not in sync in %s", b->id, counted(l, b->behind, "partition")),
+            look_text(l, "broker %d is not in sync in %s", b->id, look_count(l, b->behind, "partition")),
             b->up ? "it runs, but has not caught up: its disk or network is too slow, or replication is "
                     "throttled"
                   : "it is down",
@@ -261,8 +247,8 @@ void check_flapping(struct look *l) {
             times += l->now.mono_ms - p->at_ms[k] < l->values->window_ms;
         if (!times || times < l->values->threshold) continue;
         look_found(l, &s,
-                   look_text(l, "broker %d has left an ISR %s in %s", b->id, counted(l, times, "time"),
-                             lasting(l, l->values->window_ms)),
+                   look_text(l, "broker %d has left an ISR %s in %s", b->id, look_count(l, times, "time"),
+                             look_duration(l, l->values->window_ms)),
                    "it keeps falling behind by more than replica.lag.time.max.ms: its disk or network stalls",
                    NULL);
     }
@@ -274,7 +260,7 @@ void check_unbalanced(struct look *l) {
         if ((int64_t)b->displaced * 100 <= l->values->threshold * b->preferred) continue;
         found_on_node(l, b->id,
                       look_text(l, "broker %d does not lead %d of its %s", b->id, b->displaced,
-                                counted(l, b->preferred, "preferred partition")),
+                                look_count(l, b->preferred, "preferred partition")),
                       "it is in sync again, but other brokers still do its work", NULL);
     }
 }
@@ -307,7 +293,7 @@ static void judge_room(struct look *l, const struct seen_directory *d, const str
     if (percent >= (double)l->values->threshold) return;
     look_found(l, s, look_text(l, "broker %d has %.0f %% of its disk left", d->node, percent),
                look_text(l, "%s of %s are free in %s; a log directory goes offline when it is full",
-                         sized(l, (double)d->free), sized(l, (double)d->total), d->path),
+                         look_bytes(l, (double)d->free), look_bytes(l, (double)d->total), d->path),
                NULL);
 }
 
@@ -322,9 +308,9 @@ static void judge_trend(struct look *l, const struct seen_directory *d, const st
     if (rate <= 0 || d->free < 0 || (double)d->free / rate >= (double)l->values->threshold * HOUR_MS) return;
     look_found(l, s,
                look_text(l, "the disk of broker %d will be full in %s", d->node,
-                         lasting(l, (int64_t)((double)d->free / rate))),
-               look_text(l, "%s loses %s an hour, and has %s left", d->path, sized(l, rate * HOUR_MS),
-                         sized(l, (double)d->free)),
+                         look_duration(l, (int64_t)((double)d->free / rate))),
+               look_text(l, "%s loses %s an hour, and has %s left", d->path, look_bytes(l, rate * HOUR_MS),
+                         look_bytes(l, (double)d->free)),
                NULL);
 }
 
@@ -393,8 +379,8 @@ static void judge_age(struct look *l, const struct seen_reader *r, const struct 
     if (r->lag_ms < 0) look_blind(l, LABEL_GROUP, r->group);
     if (r->lag_ms <= l->values->threshold * 1000) return;
     found_reader(l, r, s,
-                 look_text(l, "is %s behind in %s (%s)", lasting(l, r->lag_ms), r->topic,
-                           counted(l, r->lag, "record")),
+                 look_text(l, "is %s behind in %s (%s)", look_duration(l, r->lag_ms), r->topic,
+                           look_count(l, r->lag, "record")),
                  "it reads more slowly than records arrive");
 }
 
@@ -403,8 +389,8 @@ static void judge_growth(struct look *l, const struct seen_reader *r, const stru
     if (r->lag < l->values->threshold || !keeps_rising(l, s, t, r->lag)) return;
     found_reader(l, r, s,
                  look_text(l, "falls behind in %s: from %lld to %s in %s", r->topic,
-                           (long long)t->marks[0].value, counted(l, r->lag, "record"),
-                           lasting(l, l->now.mono_ms - t->marks[0].at_ms)),
+                           (long long)t->marks[0].value, look_count(l, r->lag, "record"),
+                           look_duration(l, l->now.mono_ms - t->marks[0].at_ms)),
                  "it reads more slowly than records arrive");
 }
 
@@ -430,7 +416,7 @@ static void judge_commits(struct look *l, const struct seen_reader *r, const str
     found_reader(l, r, s,
                  look_text(l, "has been stuck at offset %lld of %s:%d for %s",
                            (long long)longest->at.committed, r->topic, longest->at.partition,
-                           lasting(l, l->now.mono_ms - longest->since_ms)),
+                           look_duration(l, l->now.mono_ms - longest->since_ms)),
                  "records arrive, but it commits nothing: a consumer hangs, or fails on that record");
 }
 
@@ -456,7 +442,7 @@ static void judge_failed_connector(struct look *l, const struct seen_connector *
     const char *cause = "it cannot run here, or not as it is configured";
     if (c->failed_tasks)
         cause = look_text(l, "%d of its %s met an error that does not pass by itself, and will not try again",
-                          c->failed_tasks, counted(l, c->tasks, "task"));
+                          c->failed_tasks, look_count(l, c->tasks, "task"));
     if (c->has_slot)
         cause = look_text(l, "%s; meanwhile PostgreSQL keeps all new WAL for its replication slot", cause);
     look_found(l, s, look_text(l, "connector %.200s has failed", c->name), cause, NULL);
@@ -497,8 +483,8 @@ static void judge_slot_size(struct look *l, const struct seen_connector *c, cons
             "FROM pg_stat_activity WHERE backend_xid IS NOT NULL";
     look_found(l, s,
                look_text(l, "the replication slot of connector %.200s has grown from %s to %s in %s", c->name,
-                         sized(l, (double)t->marks[0].value), sized(l, (double)c->slot_bytes),
-                         lasting(l, l->now.mono_ms - t->marks[0].at_ms)),
+                         look_bytes(l, (double)t->marks[0].value), look_bytes(l, (double)c->slot_bytes),
+                         look_duration(l, l->now.mono_ms - t->marks[0].at_ms)),
                cause, NULL);
 }
 
@@ -516,7 +502,7 @@ static void judge_slot_use(struct look *l, const struct seen_connector *c, const
     look_found(
         l, s,
         look_text(l, "connector %.200s has not read its replication slot for %s", c->name,
-                  lasting(l, l->now.mono_ms - p->since_ms)),
+                  look_duration(l, l->now.mono_ms - p->since_ms)),
         "it is paused or stopped, and PostgreSQL keeps all new WAL for the slot until its disk is full",
         NULL);
 }

@@ -14,5 +14,7 @@ rule_check check_directory_failed, check_disk_low, check_disk_filling, check_dam
 rule_check check_behind, check_lag_growing, check_stuck;
 rule_check check_connector_failed, check_connector_waiting, check_connector_skipping;
 rule_check check_slot_growing, check_slot_unread;
+/* in checks_copies.c: */
+rule_check check_link_behind, check_link_paused, check_mirror_stopped, check_tier_behind, check_backup_old;
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "client/admin/words.h"
 #include "services/alerts/advice.h"
 
 enum {
@@ -79,6 +80,21 @@ const char *look_text(struct look *l, const char *format, ...) {
     va_end(args);
     const char *text = arena_strndup(&l->texts, line, strlen(line));
     return text ? text : "";
+}
+
+const char *look_count(struct look *l, int64_t n, const char *noun) {
+    char text[COUNT_TEXT];
+    return look_text(l, "%s", format_count(text, n, noun));
+}
+
+const char *look_bytes(struct look *l, double bytes) {
+    char text[24];
+    return look_text(l, "%s", format_bytes(text, bytes));
+}
+
+const char *look_duration(struct look *l, int64_t ms) {
+    char text[DURATION_TEXT];
+    return look_text(l, "%s", format_duration(text, ms));
 }
 
 static struct past *touch(struct look *l, struct hashmap *pasts, const struct subject *s, size_t size,

@@ -84,6 +84,10 @@ struct look {
 
 /* A text that lives as long as the look. */
 const char *look_text(struct look *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Such texts for "3 records", "1.5 GiB" and "2 min". */
+const char *look_count(struct look *l, int64_t n, const char *noun);
+const char *look_bytes(struct look *l, double bytes);
+const char *look_duration(struct look *l, int64_t ms);
 /* The rule holds for the subject. mend NULL: the usual command of the rule. */
 void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
                 const char *mend);

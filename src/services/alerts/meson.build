@@ -1,5 +1,5 @@
 sources += files(
-  'advice.c', 'alert.c', 'board.c', 'book.c', 'checks.c', 'judge.c', 'ledger.c', 'options.c', 'prober.c', 'receiver.c',
-  'rules.c', 'store.c', 'survey.c', 'survey_groups.c', 'watch.c', 'watch_cluster.c', 'watch_sender.c', 'watch_state.c',
+  'advice.c', 'alert.c', 'board.c', 'book.c', 'checks.c', 'checks_copies.c', 'judge.c', 'ledger.c', 'options.c', 'prober.c', 'receiver.c',
+  'rules.c', 'store.c', 'survey.c', 'survey_copies.c', 'survey_groups.c', 'watch.c', 'watch_cluster.c', 'watch_sender.c', 'watch_state.c',
   'watch_topic.c',
 )

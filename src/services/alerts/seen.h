@@ -101,6 +101,42 @@ struct seen_damage {
     bool lost;           /* else they wait for a repair */
 };
 
+struct seen_mirror {
+    const char *topic;
+    const char *reason; /* why it has stopped */
+};
+
+struct seen_link {
+    const char *name;
+    bool runs, is_paused;
+    int64_t lag_ms;      /* of its records, topics or commits, whichever is oldest; -1: unknown */
+    const char *slowest; /* the mirror that is furthest behind, or whose lag is unknown; may be NULL */
+    const char *failure; /* of its last attempt to read the source; NULL: none */
+    struct seen_mirror *stopped;
+    int stopped_n;
+};
+
+/* A tiered topic, by the leaders of its partitions. */
+struct seen_tier {
+    const char *topic;
+    int64_t lag_ms, lag_bytes; /* of the closed segments that are not in the store; ms: of the oldest */
+    int32_t failing;           /* partitions whose last copy or deletion has failed */
+};
+
+struct seen_backup {
+    const char *url;
+    int64_t time_ms; /* wall clock: of its last point */
+};
+
+/* Each `has_…` is false if the cluster has not told all of it. */
+struct seen_copies {
+    struct seen_link *links;
+    struct seen_tier *tiers;
+    struct seen_backup *backups;
+    int links_n, tiers_n, backups_n;
+    bool has_links, has_tiers, has_backups;
+};
+
 struct survey {
     struct seen_broker *brokers;
     struct seen_directory *directories;
@@ -112,6 +148,7 @@ struct survey {
     int invalid_n;
     struct seen_damage *damage;
     int damage_n;
+    struct seen_copies copies;
 };
 
 /* ---- the connectors ---- */

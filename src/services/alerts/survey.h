@@ -1,5 +1,5 @@
-/* Surveys a cluster: partitions, disks and groups, with a few requests to each broker. It remembers the
- * partitions from one survey to the next, to see what has changed. Blocks. One owner, one thread. */
+/* Surveys a cluster: partitions, disks, copies and groups, with a few requests to each broker. It remembers
+ * the partitions from one survey to the next, to see what has changed. Blocks. One owner, one thread. */
 #ifndef OTTLA_SERVICES_ALERTS_SURVEY_H
 #define OTTLA_SERVICES_ALERTS_SURVEY_H
 
@@ -53,7 +53,8 @@ const char *surveyor_notice(const struct surveyor *s);
  * or ADMIN_FAILED if the topics cannot be listed; what else fails is marked as unknown in the result. */
 int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nodes, int nodes_n,
                 const struct group_choice *groups, struct survey *out);
-/* Its last step, in survey_groups.c. */
+/* Its last two steps, in survey_copies.c and survey_groups.c. */
+void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *groups,
                    struct survey *out);
 

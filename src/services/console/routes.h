@@ -59,6 +59,12 @@
     ROUTE(POST, "/api/sql", api_sql, 0, "run a statement of SQL") \
     ROUTE(GET, "/api/sql/statements", api_sql_statements, 0, "the user's statements that run now") \
     ROUTE(DELETE, "/api/sql/statements/{process}", api_cancel_sql, 0, "cancel one of them") \
+    /* ---- links ---- */ \
+    ROUTE(GET, "/api/links", api_links, 0, "the links to other clusters, with their lags") \
+    ROUTE(POST, "/api/links", api_create_link, 0, "create a link") \
+    ROUTE(GET, "/api/links/{link}", api_link, 0, "a link and its mirrors") \
+    ROUTE(POST, "/api/links/{link}/{verb}", api_change_link, 0, \
+          "preview or execute pause, resume, promote, failover, reverse or delete") \
     /* ---- alerts ---- */ \
     ROUTE(GET, "/api/alerts", api_alerts, 0, "the alerts, the silences, and the receivers") \
     ROUTE(GET, "/api/alerts/rules", api_alert_rules, 0, "the rules and their settings") \

@@ -33,6 +33,10 @@ static struct {
     struct seen_position position;
     struct seen_reader reader;
     struct seen_connector connector;
+    struct seen_link link;
+    struct seen_mirror mirror;
+    struct seen_tier tier;
+    struct seen_backup backup;
     struct probe_result probe;
     struct survey survey;
     void (*each_second)(void);
@@ -70,6 +74,11 @@ static void be_well(void) {
     w.connector = (struct seen_connector){"shop", .tasks = 1, .is_started = true, .has_slot = true};
     w.probe = (struct probe_result){true, "refused", QUORUM_ANSWERS, 1, w.nodes, 2};
     w.survey = (struct survey){&w.broker, &w.disk, w.topics, &w.reader, 1, 1, 1, 1, true};
+    w.link = (struct seen_link){"east", .runs = true, .stopped = &w.mirror};
+    w.mirror = (struct seen_mirror){"orders", "the topic was deleted at the source"};
+    w.tier = (struct seen_tier){"orders"};
+    w.backup = (struct seen_backup){"s3://bucket/daily", TIME_MOST_MS};
+    w.survey.copies = (struct seen_copies){&w.link, &w.tier, &w.backup, 1, 1, 1, true, true, true};
     w.each_second = NULL;
 }
 
@@ -212,6 +221,13 @@ static void fault(int which) {
     case 13: w.connector.has_failed = true, w.connector.failed_tasks = 1; break;
     case 14: w.connector.waits_for = "its target is away"; break;
     case 15: w.connector.is_started = false; break;
+    case 16: w.link.lag_ms = 61 * SECOND; break;
+    case 17: w.link.lag_ms = -1; break;
+    case 18: w.link = (struct seen_link){"east", .is_paused = true, .lag_ms = -1}; break;
+    case 19: w.link.stopped_n = 1; break;
+    case 20: w.tier.lag_ms = 601 * SECOND; break;
+    case 21: w.tier.failing = 1; break;
+    case 22: w.backup.time_ms = w.now - 27 * (int64_t)HOUR; break;
     default: w.reader.lag = 1, w.reader.lag_ms = 301 * SECOND; break;
     }
 }
@@ -237,6 +253,13 @@ static void test_states(void **state) {
                  {"ConnectorFailed", 0},
                  {"ConnectorWaiting", 5 * MINUTE},
                  {"SlotUnread", HOUR},
+                 {"LinkBehind", MINUTE},
+                 {"LinkBehind", MINUTE},
+                 {"LinkPaused", HOUR},
+                 {"MirrorStopped", 0},
+                 {"TierBehind", 5 * MINUTE},
+                 {"TierBehind", 5 * MINUTE},
+                 {"BackupOld", 0},
                  {"GroupBehind", MINUTE}};
     AFTER(MINUTE, "");
     assert_int_equal(w.records_n, 0);
@@ -260,6 +283,9 @@ static void test_just_below_the_thresholds(void **state) {
     w.reader.lag_ms = 300 * SECOND;
     w.nodes[0].certificate_end = "1970-01-15";
     w.nodes[0].certificate_days = 14;
+    w.link.lag_ms = 60 * SECOND;
+    w.tier.lag_ms = 600 * SECOND;
+    w.backup.time_ms = w.now - 25 * (int64_t)HOUR;
     AFTER(HOUR, "");
 }
 

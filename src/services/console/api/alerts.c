@@ -61,8 +61,7 @@ void api_silence(struct web_request *q) {
 
     const char *wrong;
     if (!subject_read(&s.subject, jvalue_get(body, "labels")))
-        wrong = "labels must be an object with a node, directory, topic, group, partition or offsets, each a "
-                "text";
+        wrong = "labels must be an object of texts, with the names that alerts have, such as node or topic";
     else if (reason.len > ALERT_TEXT_MAX)
         wrong = "the reason is too long";
     else

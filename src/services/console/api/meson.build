@@ -1,4 +1,4 @@
 sources += files(
-  'alerts.c', 'configs.c', 'ends.c', 'groups.c', 'history.c', 'messages.c', 'moves.c', 'nodes.c', 'overview.c',
-  'security.c', 'sql.c', 'sql_lines.c', 'subjects.c', 'topic.c', 'topics.c', 'why.c',
+  'alerts.c', 'configs.c', 'ends.c', 'groups.c', 'history.c', 'links.c', 'messages.c', 'moves.c', 'nodes.c',
+  'overview.c', 'security.c', 'sql.c', 'sql_lines.c', 'subjects.c', 'topic.c', 'topics.c', 'why.c',
 )

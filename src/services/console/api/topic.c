@@ -3,6 +3,7 @@
 
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
+#include "client/admin/tiers.h"
 #include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
 #include "client/admin/sort.h"
@@ -47,6 +48,25 @@ static void add_sizes(struct web_request *q, int32_t node, const struct metadata
             }
 }
 
+/* Only a tiered partition gets the member. Its figures are its leader's; -1: not known. */
+static void add_tier(struct json *j, const struct cluster_tiers *tiers, struct kstr topic, int32_t index) {
+    int32_t count;
+    const struct tier_replica *replicas = tiers_of(tiers, topic, index, &count);
+    if (!count) return;
+
+    const struct describe_tiers_response_partition *first = &replicas->told;
+    json_open_member(j, "tier", '{');
+    json_int(j, "remote_size", first->leads ? first->remote_bytes : -1);
+    json_int(j, "waiting_size", first->leads ? first->copy_lag_bytes : -1);
+    json_int(j, "waiting_ms", first->leads ? first->copy_lag_ms : -1);
+
+    json_open_member(j, "problems", '[');
+    for (int32_t i = 0; i < count; i++)
+        if (replicas[i].told.problem.len >= 0) json_str(j, NULL, replicas[i].told.problem);
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
 void api_partitions(struct web_request *q) {
     struct metadata_response m;
     struct json *j = &q->json;
@@ -60,6 +80,10 @@ void api_partitions(struct web_request *q) {
     if (!sizes || !last) return;
     for (int32_t i = 0; i < n; i++) sizes[i] = -1;
     for (int32_t i = 0; i < m.brokers_n; i++) add_sizes(q, m.brokers[i].node_id, &m, sizes);
+
+    struct cluster_tiers tiers;
+    if (admin_done(&q->admin, tiers_ask(&q->admin, &m.topics[0].name, 1, &tiers))) return;
+
     json_open(j, '[');
     for (int32_t i = 0; i < n; i++) {
         json_open(j, '{');
@@ -70,6 +94,7 @@ void api_partitions(struct web_request *q) {
         add_offset(q, "start", &first[i]);
         add_offset(q, "end", &last[i]);
         json_int(j, "size", sizes[i]);
+        add_tier(j, &tiers, m.topics[0].name, p[i].partition_index);
         json_close(j, '}');
     }
     json_close(j, ']');

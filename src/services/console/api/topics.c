@@ -3,6 +3,7 @@
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "client/admin/brokers.h"
+#include "client/admin/tiers.h"
 #include "kafka/record/own_topics.h"
 #include "services/console/routes.h"
 #include "client/admin/sort.h"
@@ -25,7 +26,24 @@ static void add_sizes(struct web_request *q, int32_t node, const struct hashmap 
         }
 }
 
-static void add_topic(struct json *j, const topic *t, int64_t size) {
+/* Only a tiered topic gets the member. -1: the leader of a partition has not told its part. */
+static void add_remote_size(struct json *j, const topic *t, const struct cluster_tiers *tiers) {
+    int64_t size = 0;
+    bool is_tiered = false, is_known = true;
+
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        int32_t count;
+        const struct tier_replica *first = tiers_of(tiers, t->name, t->partitions[i].partition_index, &count);
+        is_tiered |= count > 0;
+        if (count && first->told.leads && first->told.remote_bytes >= 0)
+            size += first->told.remote_bytes;
+        else
+            is_known = false;
+    }
+    if (is_tiered) json_int(j, "remote_size", is_known ? size : -1);
+}
+
+static void add_topic(struct json *j, const topic *t, int64_t size, const struct cluster_tiers *tiers) {
     int32_t leaderless = 0, behind = 0;
     for (int32_t i = 0; i < t->partitions_n; i++) {
         leaderless += t->partitions[i].leader_id < 0;
@@ -39,6 +57,7 @@ static void add_topic(struct json *j, const topic *t, int64_t size) {
     json_int(j, "leaderless", leaderless);
     json_int(j, "behind", behind);
     json_int(j, "size", size);
+    add_remote_size(j, t, tiers);
     json_close(j, '}');
 }
 
@@ -54,7 +73,11 @@ void api_topics(struct web_request *q) {
         hashmap_put(&places, m.topics[i].name.s, (size_t)m.topics[i].name.len, &sizes[i]);
     for (int32_t i = 0; i < m.brokers_n; i++) add_sizes(q, m.brokers[i].node_id, &places);
     hashmap_free(&places);
+
+    struct cluster_tiers tiers;
+    if (admin_done(&q->admin, tiers_ask(&q->admin, NULL, -1, &tiers))) return;
+
     json_open(&q->json, '[');
-    for (int32_t i = 0; i < m.topics_n; i++) add_topic(&q->json, &m.topics[i], sizes[i]);
+    for (int32_t i = 0; i < m.topics_n; i++) add_topic(&q->json, &m.topics[i], sizes[i], &tiers);
     json_close(&q->json, ']');
 }

@@ -4,7 +4,7 @@ import { ask, attempt, choice, count, dialog, field, h, number, redraw, table, t
 
 const SIGN_PAUSE = 10000; // ms
 const TONES = { critical: "bad", warning: "warn", info: "" };
-const PAGES = { node: "nodes", topic: "topics", group: "groups", connector: "connectors" };
+const PAGES = { node: "nodes", topic: "topics", group: "groups", connector: "connectors", link: "links" };
 const DURATIONS = [["1h", "1 hour"], ["4h", "4 hours"], ["1d", "1 day"], ["7d", "7 days"], ["forever", "until it is removed"]];
 const SETTINGS = { for: "For: how long it must hold (30s, 5m, 2h)", window: "Window: how far it looks back", threshold: "Threshold" };
 

@@ -3,6 +3,7 @@
 import { ask, attempt, h } from "./ui.js";
 import { alerts, sign } from "./alerts.js";
 import { connector, connectors } from "./connectors.js";
+import { link, links } from "./links.js";
 import { refresh } from "./live.js";
 import { moves } from "./moves.js";
 import { node, nodes } from "./nodes.js";
@@ -26,8 +27,9 @@ const screens = [
   ["Schemas", "schemas", (path, query, left) => (path.length ? subject(path, query, left) : subjects(query, left))],
   ["SQL", "sql", (path, query, left) => sql(path[0], query, left)],
   ["Connectors", "connectors", (path, query, left) => (path.length ? connector(path, left) : connectors(query, left))],
+  ["Links", "links", (path, _, left) => (path.length ? link(path[0], left) : links(left))],
 ];
-const DIGITS = [..."1234567890"]; // the key of each screen
+const KEYS = [..."1234567890l"]; // the key of each screen
 const main = document.getElementById("main");
 const nav = document.getElementById("nav");
 let leave = null;
@@ -114,7 +116,7 @@ async function start() {
 }
 
 function keys() {
-  const all = [["/", "go to the search field"], ["r", "refresh the figures now"], ...screens.map(([name], i) => [DIGITS[i], name]), ["Esc", "close a dialog"], ["?", "show this list"]];
+  const all = [["/", "go to the search field"], ["r", "refresh the figures now"], ...screens.map(([name], i) => [KEYS[i], name]), ["Esc", "close a dialog"], ["?", "show this list"]];
   const box = h("dialog", { class: "keys", "aria-label": "Keys", onclose: () => box.remove() }, h("form", { method: "dialog" }, h("h1", {}, "Keys"),
     h("dl", {}, all.map(([key, what]) => [h("dt", {}, h("kbd", {}, key)), h("dd", {}, what)])), h("div", { class: "bar" }, h("button", {}, "Close"))));
   document.body.append(box);
@@ -131,8 +133,8 @@ document.addEventListener("keydown", (event) => {
     refresh();
   } else if (event.key === "?") {
     keys();
-  } else if (DIGITS.includes(event.key)) {
-    location.hash = `#/${screens[DIGITS.indexOf(event.key)][1]}`;
+  } else if (KEYS.includes(event.key)) {
+    location.hash = `#/${screens[KEYS.indexOf(event.key)][1]}`;
   }
 });
 document.addEventListener("logged-out", login);

@@ -9,10 +9,18 @@ import { acls } from "./security.js";
 import { linkToTopic } from "./sql.js";
 import { INTERNAL, create, remove } from "./topics.js";
 import { ask, attempt, bytes, count, dialog, field, h, number, redraw, refusal, table, tabs, url, v3 } from "./ui.js";
-import { why } from "./why.js";
+import { duration, why } from "./why.js";
+
+const waiting = (tier) => (tier?.waiting_size > 0 ? `${bytes(tier.waiting_size)}, for ${duration(tier.waiting_ms / 1000)}` : bytes(tier?.waiting_size ?? -1));
+const TIER_COLUMNS = [
+  { name: "In the store", number: true, sort: (r) => r.tier?.remote_size ?? -1, cell: (r) => bytes(r.tier?.remote_size ?? -1) },
+  { name: "Waiting for the store", number: true, sort: (r) => r.tier?.waiting_size ?? -1, cell: (r) => waiting(r.tier) },
+];
 
 async function partitions(name, left) {
-  let rows;
+  const read = () => ask(`/api/topics/${url(name)}/partitions`);
+  let rows = await read(), isFresh = true;
+  const isTiered = rows.some((r) => r.tier), problems = h("div");
   const add = () => dialog("Add partitions", "Add", [
     h("p", {}, "Records with a key may go to a different partition than before. Partitions cannot be removed later."),
     field("New number of partitions", { name: "n", type: "number", min: rows.length + 1, value: rows.length + 1, required: true }),
@@ -28,11 +36,18 @@ async function partitions(name, left) {
     { name: "In sync", class: "ids", sort: (r) => late(r).length, cell: (r) => [r.in_sync.join(", "), late(r).length ? [" ", h("span", { class: "tag warn" }, `not ${late(r).join(", ")}`)] : null] },
     { name: "First offset", number: true, cell: (r) => (r.start === null ? "–" : number(r.start)) },
     { name: "Next offset", number: true, sort: (r) => BigInt(r.end ?? -1), cell: (r) => (r.end === null ? "–" : number(r.end)) },
-    { name: "Size", number: true, sort: (r) => r.size, cell: (r) => bytes(r.size) },
+    { name: isTiered ? "On disk" : "Size", number: true, sort: (r) => r.size, cell: (r) => bytes(r.size) },
+    ...(isTiered ? TIER_COLUMNS : []),
     { class: "fit", cell: (r) => h("button", { class: "plain", onclick: () => moveOne(name, r), "aria-label": `move partition ${r.partition}` }, "Move") },
   ], [], "This topic has no partitions.");
-  await live(left, async () => list.update((rows = await ask(`/api/topics/${url(name)}/partitions`))));
-  return [h("div", { class: "bar" }, h("button", { onclick: add }, "Add partitions")), list.box];
+  await live(left, async () => {
+    if (!isFresh) rows = await read();
+    isFresh = false;
+    list.update(rows);
+    const failing = rows.filter((r) => r.tier?.problems.length);
+    redraw(problems, failing.length ? h("p", { class: "note error" }, `Tiered storage fails in ${count(failing.length, "partition")}: ${failing[0].tier.problems[0]}`) : null);
+  });
+  return [problems, h("div", { class: "bar" }, h("button", { onclick: add }, "Add partitions")), list.box];
 }
 
 async function readers(name, left) {

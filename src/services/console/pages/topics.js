@@ -91,7 +91,7 @@ export function remove(names, gone, internal = false) {
 
 export async function topics(query, left) {
   const chosen = new Set();
-  let all = [], fit = [], rates = null;
+  let all = await ask("/api/topics"), isFresh = true, fit = [], rates = null;
   // An internal topic is deleted only on its own page, never along with others.
   const ordinary = (some) => some.filter((t) => !t.internal);
   const choose = (some, yes) => {
@@ -113,8 +113,9 @@ export async function topics(query, left) {
     { name: "Replicas", number: true, class: "wide", sort: (t) => t.replicas, cell: (t) => number(t.replicas) },
     { name: "Records/s", number: true, sort: (t) => rates?.get(t.name) ?? -1, cell: (t) => rate(rates?.get(t.name)) },
     { name: "On disks", number: true, sort: (t) => t.size, cell: (t) => bytes(t.size) },
+    all.some((t) => "remote_size" in t) && { name: "In the store", number: true, sort: (t) => t.remote_size ?? -1, cell: (t) => bytes(t.remote_size ?? -1) },
     { class: "fit wide", cell: (t) => h("button", { class: "plain", onclick: () => attempt(() => create(t)), "aria-label": `clone ${t.name}` }, "Clone") },
-  ], [], () => (all.some((t) => !t.internal) ? "No topic matches." : "No topics yet, or none that you may see."));
+  ].filter(Boolean), [], () => (all.some((t) => !t.internal) ? "No topic matches." : "No topics yet, or none that you may see."));
   const total = h("small");
 
   function draw() {
@@ -127,7 +128,8 @@ export async function topics(query, left) {
   }
 
   await live(left, async () => {
-    all = await ask("/api/topics");
+    if (!isFresh) all = await ask("/api/topics");
+    isFresh = false;
     draw();
   });
   const meter = meterOfRates();

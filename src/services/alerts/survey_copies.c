@@ -1,0 +1,118 @@
+/* The survey's step for links, tiered storage and backups. Apache Kafka tells of backups only. */
+#include "api/describe_links.h"
+#include "api/describe_tiers.h"
+#include "base/io/clock.h"
+#include "client/backup/latest.h"
+#include "kafka/link/state.h"
+#include "kafka/link/verbs.h"
+#include "services/alerts/alert.h"
+#include "services/alerts/survey.h"
+
+static bool fits_label(struct kstr name) { return name.len > 0 && name.len <= LABEL_MAX; }
+
+/* ---- links ---- */
+
+static void see_mirror(struct admin *a, const struct describe_links_response_topic *told,
+                       struct seen_link *link) {
+    if (kstr_is(told->state, mirror_state_name(MIRROR_STOPPED)) && fits_label(told->name))
+        link->stopped[link->stopped_n++] =
+            (struct seen_mirror){admin_cstr(a, told->name), admin_cstr(a, told->reason)};
+
+    bool is_copied = kstr_is(told->state, mirror_state_name(MIRROR_FOLLOWING)) ||
+                     kstr_is(told->state, mirror_state_name(MIRROR_REWINDING));
+    if (!is_copied || link->lag_ms < 0 || (told->lag_ms >= 0 && told->lag_ms <= link->lag_ms)) return;
+    link->lag_ms = told->lag_ms;
+    link->slowest = admin_cstr(a, told->name);
+}
+
+static bool see_links(const struct surveyor *s, struct admin *a, struct seen_copies *out) {
+    struct describe_links_request q;
+    struct describe_links_response r;
+    describe_links_request_init(&q);
+    if (!survey_ask(s, a, -1, API_DESCRIBE_LINKS, 0, &q, &r) || r.error_code) return false;
+
+    out->links = arena_calloc(&a->arena, (size_t)r.links_n + 1, sizeof *out->links);
+    if (!out->links) return false;
+
+    for (const struct describe_links_response_link *told = r.links; told < r.links + r.links_n; told++) {
+        struct seen_link link = {
+            .name = admin_cstr(a, told->name),
+            .runs = kstr_is(told->state, link_state_name(LINK_RUNNING)),
+            .is_paused = kstr_is(told->state, link_state_name(LINK_PAUSED)),
+            .lag_ms = told->synced_ago_ms,
+            .failure = told->error.len > 0 ? admin_cstr(a, told->error) : NULL,
+            .stopped = arena_calloc(&a->arena, (size_t)told->topics_n + 1, sizeof *link.stopped)};
+        if (!link.stopped) return false;
+
+        for (int32_t i = 0; i < told->topics_n; i++) see_mirror(a, &told->topics[i], &link);
+        if (fits_label(told->name)) out->links[out->links_n++] = link;
+    }
+    return true;
+}
+
+/* ---- tiered storage ---- */
+
+static void add_partition(struct seen_tier *tier, const struct describe_tiers_response_partition *told) {
+    if (told->copy_lag_ms > tier->lag_ms) tier->lag_ms = told->copy_lag_ms;
+    if (told->copy_lag_bytes > 0) tier->lag_bytes += told->copy_lag_bytes;
+    tier->failing += told->problem.len >= 0;
+}
+
+/* tiers: topic → its entry in `out`. */
+static bool see_tiers_of(const struct surveyor *s, struct admin *a, int32_t broker, struct hashmap *tiers,
+                         struct survey *out) {
+    struct seen_copies *copies = &out->copies;
+    struct describe_tiers_request q;
+    struct describe_tiers_response r;
+    describe_tiers_request_init(&q);
+    if (!survey_ask(s, a, broker, API_DESCRIBE_TIERS, 0, &q, &r) || r.error_code) return false;
+
+    for (int32_t i = 0; i < r.partitions_n; i++) {
+        const struct describe_tiers_response_partition *told = &r.partitions[i];
+        if (!told->leads || !fits_label(told->topic)) continue;
+
+        struct seen_tier *tier = hashmap_get(tiers, told->topic.s, (size_t)told->topic.len);
+        if (!tier && copies->tiers_n == out->topics_n) return false; /* topics were added meanwhile */
+        if (!tier) {
+            tier = &copies->tiers[copies->tiers_n++];
+            tier->topic = admin_cstr(a, told->topic);
+            hashmap_put(tiers, told->topic.s, (size_t)told->topic.len, tier);
+        }
+        add_partition(tier, told);
+    }
+    return true;
+}
+
+/* A broker that is down leads nothing for long, so it is not missed. */
+static bool see_tiers(const struct surveyor *s, struct admin *a, struct survey *out) {
+    out->copies.tiers = arena_calloc(&a->arena, (size_t)out->topics_n + 1, sizeof *out->copies.tiers);
+    if (!out->copies.tiers) return false;
+
+    struct hashmap tiers;
+    bool has_all = true;
+    hashmap_init(&tiers, clock_entropy());
+    for (const struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++)
+        if (b->up && !see_tiers_of(s, a, b->id, &tiers, out)) has_all = false;
+    hashmap_free(&tiers);
+    return has_all;
+}
+
+/* ---- backups ---- */
+
+static bool see_backups(const struct surveyor *s, struct admin *a, struct seen_copies *out) {
+    struct latest_backups latest;
+    if (!hashmap_get(&s->topics, LATEST_BACKUP_TOPIC, strlen(LATEST_BACKUP_TOPIC))) return true;
+    if (latest_backups_read(a, &latest)) return false;
+
+    out->backups = arena_calloc(&a->arena, (size_t)latest.n + 1, sizeof *out->backups);
+    for (int i = 0; out->backups && i < latest.n; i++)
+        if (fits_label(kstr_of(latest.at[i].url)))
+            out->backups[out->backups_n++] = (struct seen_backup){latest.at[i].url, latest.at[i].time_ms};
+    return out->backups != NULL;
+}
+
+void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out) {
+    out->copies.has_links = see_links(s, a, &out->copies);
+    out->copies.has_tiers = see_tiers(s, a, out);
+    out->copies.has_backups = see_backups(s, a, &out->copies);
+}

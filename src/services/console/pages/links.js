@@ -1,0 +1,141 @@
+// Links to other clusters: how far each mirror is behind, and the verbs of `ottla link`, each with a preview of what it would cost.
+import { changed, live } from "./live.js";
+import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, search, table, tick, url } from "./ui.js";
+import { duration } from "./why.js";
+
+const TONES = { running: "good", following: "good", paused: "warn", ending: "warn", rewinding: "warn", "left alone": "warn", stopped: "bad" };
+const CUT_TRANSACTIONS = "Open transactions are aborted, and one that was being committed may be whole in some partitions only.";
+/** Each verb: its button, what it does, and what is said when it is done. */
+const VERBS = {
+  pause: ["Pause", "Nothing is copied until you resume. The mirrors stay read-only.", "Paused"],
+  resume: ["Resume", "Copying goes on. A mirror that has stopped is first cut back to what the source has.", "Resumed"],
+  promote: ["Promote", "Waits for all that the source has now; then the mirrors take writes. Stop the source's producers first.", "Promoted"],
+  failover: ["Fail over", `The mirrors take writes at once, without the source. This cannot be undone. ${CUT_TRANSACTIONS}`, "Failed over"],
+  reverse: ["Reverse", "This cluster takes the writes, and the other one mirrors it. What only the other one has after a failover is cut off.", "Reversed"],
+  delete: ["Delete", "The topics stay. Those that are still mirrors fail over first.", "Deleted"],
+};
+
+const route = (name, rest = "") => `/api/links/${url(name)}${rest}`;
+const tag = (state) => h("span", { class: `tag ${TONES[state] ?? ""}` }, state);
+const unknown = () => h("span", { class: "tag warn" }, "unknown");
+const hasLag = (x) => !["ended", "left alone"].includes(x.state);
+/** A column whose figure may be unknown; those rows are the worst. */
+const figure = (name, key, format, applies = () => true) => ({ name, number: true, sort: (x) => (applies(x) ? x[key] ?? Infinity : -1), cell: (x) => (!applies(x) ? "–" : x[key] === null ? unknown() : format(x[key])) });
+const lags = [figure("Behind", "lag_seconds", duration, hasLag), figure("Records behind", "lag", number, hasLag)];
+
+// ---- verbs ----
+
+/** What a verb would lose or cut, topic by topic. */
+function preview(verb, { topics, warnings }) {
+  const loses = verb === "failover" || verb === "delete";
+  const key = loses ? "lost" : "cut";
+  const rows = topics.filter((t) => t[key] !== 0 && (loses || t.cut !== null || t.note));
+  const sum = rows.reduce((n, t) => n + BigInt(t[key] ?? 0), 0n), blind = rows.filter((t) => t[key] === null).length;
+  const total = sum ? `${loses ? "At least " : ""}${count(Number(sum), "record")} would be ${loses ? "lost" : "cut off"}.` : "";
+  const doubt = loses && blind ? `For ${count(blind, "topic")} nobody can tell what would be lost.` : "";
+  return [
+    total || doubt ? h("p", { class: "note error" }, `${total} ${doubt}`) : null,
+    loses && topics.length && !rows.length ? h("p", { class: "note" }, "The mirrors have all that the source had when it last answered.") : null,
+    warnings.map((text) => h("p", { class: "note warning" }, text)),
+    rows.length ? table("What it costs", [
+      { name: "Topic", class: "name", cell: (t) => t.name },
+      ...(loses ? [figure("Records lost", "lost", number), figure("Behind", "lost_seconds", duration)] : [figure("Records cut", "cut", number, (t) => t.cut !== null)]),
+      { name: "Note", class: "name", cell: (t) => t.note ?? "–" },
+    ], rows, "").box : null,
+  ];
+}
+
+/** Shows the preview, and acts if the reader agrees. topic: only this one. */
+async function confirm(link, verb, topic) {
+  const [button, what, done] = VERBS[verb], subject = topic ?? link;
+  const send = (execute) => ask(route(link, `/${verb}`), "POST", { topics: topic && [topic], execute });
+  const outcome = await send(false);
+  const isFinal = verb !== "pause" && (verb !== "resume" || outcome.topics.some((t) => t.cut !== 0));
+  dialog(`${button} ${subject}?`, button, [
+    h("p", {}, what), preview(verb, outcome),
+    isFinal && field(`Type ${subject} to go on`, { name: "sure", required: true, autocomplete: "off" }),
+  ], async (form) => {
+    if (isFinal && form.get("sure") !== subject) throw new Error("The confirmation does not match; nothing was changed.");
+    const { warnings } = await send(true);
+    for (const text of warnings.filter((w) => !outcome.warnings.includes(w))) note(text, "error");
+    if (verb === "delete" || verb === "reverse") location.hash = "#/links";
+    changed(`${done} ${subject}`);
+  }, isFinal);
+}
+
+const verbButton = (link, verb, topic) => h("button", {
+  class: [topic && "plain", (verb === "failover" || verb === "delete") && "danger"].filter(Boolean).join(" ") || null,
+  "aria-label": topic && `${VERBS[verb][0]} ${topic}`,
+  onclick: () => attempt(() => confirm(link, verb, topic)),
+}, VERBS[verb][0]);
+
+// ---- the list ----
+
+function create() {
+  dialog("New link", "Create", [
+    h("p", {}, "This cluster gets read-only mirrors of the source's topics, with the same offsets."),
+    field("Name", { name: "name", required: true, autocomplete: "off" }),
+    field("Source", { name: "from", required: true, placeholder: "host:9092" }),
+    field("Topics, as a regular expression", { name: "topics", class: "mono", placeholder: "all but __*" }),
+    field("Groups, as a regular expression", { name: "groups", class: "mono", placeholder: "all but __*" }),
+    tick("Copy their ACLs", { name: "acls" }),
+    field("Client settings for the source, a line each", { name: "client", class: "mono", spellcheck: "false", placeholder: "security.protocol=SASL_SSL" }, "textarea"),
+  ], async (form) => {
+    const name = form.get("name"), lines = form.get("client").split("\n").map((l) => l.trim()).filter(Boolean);
+    if (lines.some((l) => !l.includes("="))) throw new Error("Each line of the client settings needs the form key=value.");
+    const client = Object.fromEntries(lines.map((l) => [l.split("=")[0].trim(), l.slice(l.indexOf("=") + 1).trim()]));
+    const made = await ask("/api/links", "POST", { name, from: form.get("from"), topics: form.get("topics") || null, groups: form.get("groups") || null, acls: form.has("acls"), client });
+    for (const text of made.warnings) note(text, "error");
+    location.hash = `#/links/${url(name)}`;
+  });
+}
+
+export async function links(left) {
+  const list = table("Links", [
+    { name: "Link", class: "name", sort: (l) => l.name, cell: (l) => h("a", { href: `#/links/${url(l.name)}` }, l.name) },
+    { name: "Source", class: "name wide", cell: (l) => l.source },
+    { name: "State", sort: (l) => l.state, cell: (l) => [l.error && l.state === "running" ? h("span", { class: "tag bad", title: l.error }, "failing") : tag(l.state), l.stopped ? [" ", h("span", { class: "tag bad" }, `${number(l.stopped)} stopped`)] : null] },
+    { name: "Mirrors", number: true, class: "wide", sort: (l) => l.mirrors, cell: (l) => number(l.mirrors) },
+    ...lags,
+  ], [], "There are no links yet. A link keeps mirrors of another cluster's topics here, with the same offsets.");
+  await live(left, async () => list.update(await ask("/api/links", "GET", undefined, left)));
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Links"), h("button", { class: "main", onclick: create }, "New link")), list.box);
+}
+
+// ---- one link ----
+
+function cards(l) {
+  const card = (name, value) => h("div", { class: "card" }, h("b", {}, value), h("span", { class: "quiet" }, name));
+  const known = (value, format) => (value === null ? "unknown" : format(value));
+  return [card(l.mirrors === 1 ? "mirror" : "mirrors", number(l.mirrors)), card("behind the source", known(l.lag_seconds, duration)), card("records behind", known(l.lag, number)),
+    card("since topics and commits were copied", known(l.synced_seconds_ago, duration))];
+}
+
+export async function link(name, left) {
+  let now;
+  const head = h("div", { class: "bar" }), about = h("div"), figures = h("div", { class: "cards" });
+  const shown = () => now.topics.filter((t) => words.fits(`${t.name} ${t.state}`));
+  const words = search("Search the topics", () => list.show(shown()));
+  const list = table("Topics", [
+    { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => h("a", { href: `#/topics/${url(t.name)}` }, t.name) },
+    { name: "State", sort: (t) => t.state, cell: (t) => tag(t.state) },
+    ...lags,
+    { name: "Reason", class: "name", cell: (t) => t.reason ?? "–" },
+    { class: "fit", cell: (t) => hasLag(t) && [verbButton(name, t.state === "stopped" ? "resume" : "promote", t.name), verbButton(name, "failover", t.name)] },
+  ], [], () => (now?.topics.length ? "No topic fits the search." : "No topic of the source matches yet."));
+
+  await live(left, async () => {
+    now = await ask(route(name), "GET", undefined, left);
+    const verbs = { running: ["pause", "promote", "reverse", "failover"], paused: ["resume", "failover"], ending: ["failover"], ended: ["reverse"] }[now.state] ?? [];
+    redraw(head, h("h1", {}, name, " ", h("small", {}, `from ${now.source}`), tag(now.state)), [...verbs, "delete"].map((verb) => verbButton(name, verb)));
+    redraw(about,
+      now.error && h("p", { class: "note error" }, now.error),
+      now.stopped ? h("p", { class: "note error" }, `${count(now.stopped, "mirror has", "mirrors have")} stopped, and may hold the only copy of some records. Fail over to keep them, or resume to follow the source again.`) : null,
+      now.lost ? h("p", { class: "note warning" }, `The source deleted ${count(now.lost, "record")} before the link could copy them.`) : null,
+      h("p", { class: "quiet" }, "Topics ", h("code", {}, now.topic_pattern ?? "all but __*"), ", groups ", h("code", {}, now.group_pattern ?? "all but __*"),
+        now.acls && ", with ACLs", now.throttle && `, at most ${bytes(now.throttle)}/s`));
+    redraw(figures, now.state !== "ended" && cards(now));
+    list.update(shown());
+  });
+  return h("section", {}, head, about, figures, h("div", { class: "bar" }, h("h2", {}, "Topics"), words.input), list.box);
+}
