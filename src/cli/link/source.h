@@ -10,7 +10,7 @@
 
 /* clang-format off */
 #define LINK_SOURCE_OPTIONS \
-    {0, "source-config", "FILE", "a client's properties, with TLS and login for the source", NULL, HINT_FILE}, \
+    {0, "source-config", "FILE", "client properties, with TLS and login for the source", NULL, HINT_FILE}, \
     {0, "source-option", "NAME=VALUE", "one such property; may be repeated"}, \
     {0, "source-tls", NULL, "use TLS, and trust the authorities that the brokers' machines trust"}, \
     {0, "source-ca", "FILE", "use TLS, and trust the authority in this PEM file", NULL, HINT_FILE}, \

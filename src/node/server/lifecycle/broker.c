@@ -4,11 +4,13 @@
 #include "base/assert.h"
 #include "base/io/process.h"
 #include "base/log.h"
+#include "node/replica/remote/reader.h"
 #include "node/server/control/broker_life.h"
 #include "node/server/control/control.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/lifecycle/listeners.h"
+#include "node/server/links/copy/copier.h"
 #include "node/server/links/links.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/network.h"
@@ -20,9 +22,14 @@
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/repairer.h"
-#include "node/server/links/copy/copier.h"
 #include "node/server/tiering/tiering.h"
 #include "node/storage/logdir.h"
+
+void node_open_replicas(struct node *n) {
+    struct remote_reader *remote = NULL;
+    if (n->tiering) remote = remote_reader_create(tiering_store(n->tiering), tiering_segments(n->tiering));
+    node_replicas_open(n, remote);
+}
 
 /* In a log that was opened before there were replicas. */
 static bool has_found_damage(const struct node *n) {
@@ -56,7 +63,7 @@ void node_open_broker(struct node *n) {
         process_exit(1);
     }
 
-    node_replicas_open(n);
+    node_open_replicas(n);
     node_start_broker_parts(n);
 }
 

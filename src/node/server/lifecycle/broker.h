@@ -5,6 +5,8 @@
 
 struct node;
 
+/* Creates the replicas and, with tiered storage, the reader of their remote records. */
+void node_open_replicas(struct node *n);
 /* The replicas exist: starts the parts that work on them, and tells broker_life that the broker is ready. */
 void node_start_broker_parts(struct node *n);
 /* The metadata is there: opens the replicas, then starts those parts. */

@@ -141,7 +141,7 @@ static void create_parts(struct node *n) {
 static int begin_broker(struct node *n, struct strbuf *error) {
     bool only_voter = n->control->active;
     if (only_voter && tiering_check_topics(n, n->image, error)) return OE_INVALID;
-    if (only_voter) node_replicas_open(n);
+    if (only_voter) node_open_replicas(n);
 
     char *why = NULL;
     n->control->life = broker_life_create(n);

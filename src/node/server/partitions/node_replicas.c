@@ -33,7 +33,6 @@
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
-#include "node/server/tiering/tiering.h"
 #include "node/storage/log.h"
 #include "node/storage/logdir.h"
 
@@ -310,14 +309,12 @@ static struct fetcher_settings fetcher_settings(const struct node *n, const stru
     };
 }
 
-void node_replicas_open(struct node *n) {
+void node_replicas_open(struct node *n, struct remote_reader *remote) {
     put_strays_aside(n);
     struct config *now = node_config(n);
     struct fetcher_settings fetching = fetcher_settings(n, now);
-    if (n->tiering) {
-        n->partitions->remote = remote_reader_create(tiering_store(n->tiering), tiering_segments(n->tiering));
-        remote_reader_configure(n->partitions->remote, now);
-    }
+    n->partitions->remote = remote;
+    if (remote) remote_reader_configure(remote, now);
 
     struct replicas_ops ops = {.arg = n,
                                .control = n->control->loop,

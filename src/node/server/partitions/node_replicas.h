@@ -5,10 +5,11 @@
 
 struct config;
 struct node;
+struct remote_reader;
 
 /* Creates the replicas that the image places on this node, in memory only. Logs that the image does not know
- * are put aside. */
-void node_replicas_open(struct node *n);
+ * are put aside. The node takes over `remote`, which is NULL if tiered storage is off. */
+void node_replicas_open(struct node *n, struct remote_reader *remote);
 /* The settings of throttles and fetchers have changed. */
 void node_replicas_reconfigure(struct node *n, const struct config *now);
 
