@@ -3,7 +3,10 @@
  *
  * In a cluster, it sometimes deletes the records that it has read. So replicas begin at various offsets, and
  * nothing else may disappear. On a single node it deletes nothing, because after a power cut it may have to
- * read them again. */
+ * read them again.
+ *
+ * With tiered storage it often goes back to a mark that it has left, so that it reads from the store. Then it
+ * deletes only below that mark. */
 #include "api/delete_records.h"
 #include "api/fetch.h"
 #include "base/assert.h"
@@ -15,11 +18,17 @@
 
 enum { ANSWER_MS = 6000, PAUSE_MS = 300, LIMIT = 64 << 20, END_MS = 180000, ABORTED_MAX = 64 };
 
+struct mark {
+    int64_t offset;
+    int32_t due;
+};
+
 struct auditor {
     struct sim_client *c;
     int cuts;                                /* power cuts before it read the first record */
     int64_t offset[TRANSACTIONS_PARTITIONS]; /* the next one to read */
     int32_t due[TRANSACTIONS_PARTITIONS];    /* the number that must come next */
+    struct mark marks[TRANSACTIONS_PARTITIONS];
 };
 
 static bool is_aborted(const struct fetch_response_partition_data *r, int64_t producer, int64_t offset,
@@ -108,11 +117,24 @@ static void read_some(struct auditor *a, int32_t partition, struct arena *memory
         audit_records(a, partition, response.responses[0].partitions);
 }
 
+static bool goes_back(const struct auditor *a) { return a->c->cluster->tiered.store; }
+
+static void go_back(struct auditor *a, int32_t partition) {
+    a->offset[partition] = a->marks[partition].offset;
+    a->due[partition] = a->marks[partition].due;
+}
+
+static void use_mark(struct auditor *a, int32_t partition) {
+    uint64_t what = sim_client_below(a->c, 60);
+    if (!what) a->marks[partition] = (struct mark){a->offset[partition], a->due[partition]};
+    if (what > 50 && !a->c->cluster->finishing) go_back(a, partition);
+}
+
 static void delete_some(struct auditor *a, int32_t partition, struct arena *memory) {
     struct client_connection *k = sim_client_leader(a->c, partition);
+    int64_t most = goes_back(a) ? a->marks[partition].offset : a->offset[partition];
     struct delete_records_request_delete_records_partition part = {
-        .partition_index = partition,
-        .offset = (int64_t)sim_client_below(a->c, (uint64_t)a->offset[partition] + 1)};
+        .partition_index = partition, .offset = (int64_t)sim_client_below(a->c, (uint64_t)most + 1)};
     struct delete_records_request_delete_records_topic topic = {
         .name = KSTR(CLUSTER_TRANSACTIONS), .partitions = &part, .partitions_n = 1};
     struct delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = ANSWER_MS / 2};
@@ -147,6 +169,7 @@ void sim_auditor(struct sim_client *c) {
         else
             read_some(&a, partition, &memory);
         arena_free(&memory);
+        if (goes_back(&a)) use_mark(&a, partition);
         sim_client_pause(c, c->cluster->finishing ? PAUSE_MS / 10 : PAUSE_MS);
         if (c->cluster->finishing && until == INT64_MAX) until = clock_mono_ms() + END_MS;
         if (clock_mono_ms() > until)

@@ -6,15 +6,26 @@
 
 #include "api/create_topics.h"
 #include "api/find_coordinator.h"
+#include "api/init_producer_id.h"
+#include "api/list_offsets.h"
 #include "api/metadata.h"
 #include "api/offset_commit.h"
 #include "api/offset_fetch.h"
+#include "api/produce.h"
+#include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/io/sim/sim_host.h"
 #include "base/log.h"
 #include "kafka/wire/kerr.h"
 
-enum { CONNECT_MS = 3000, MAX_RESPONSE = 64 << 20, RETRY_MS = 300 };
+enum {
+    CONNECT_MS = 3000,
+    ANSWER_MS = 6000,
+    CONFIGS_MAX = 8,
+    MAX_RESPONSE = 64 << 20,
+    RETRY_MS = 300,
+    NO_ID_MS = 200
+};
 
 static void *run(void *arg) {
     struct sim_client *c = arg;
@@ -56,6 +67,10 @@ struct client_connection *sim_client_connect(struct sim_client *c, int member) {
     return NULL;
 }
 
+struct client_connection *sim_client_any(struct sim_client *c) {
+    return sim_client_connect(c, (int)sim_client_below(c, (uint64_t)c->cluster->brokers_n));
+}
+
 int sim_client_call(struct sim_client *c, struct client_connection *k, int16_t key, int16_t at_most,
                     const void *request, void *response, struct arena *a, int ms) {
     int version = client_version(k, key, at_most);
@@ -90,8 +105,7 @@ static void keep_leaders(struct sim_client *c, const struct metadata_response *r
 }
 
 static void ask_leaders(struct sim_client *c) {
-    int member = (int)sim_client_below(c, (uint64_t)c->cluster->brokers_n);
-    struct client_connection *k = sim_client_connect(c, member);
+    struct client_connection *k = sim_client_any(c);
     struct metadata_request_metadata_request_topic topic;
     struct metadata_request request;
     struct metadata_response response;
@@ -131,7 +145,9 @@ void sim_client_forget(struct sim_client *c, int32_t partition) { c->leaders[par
 
 /* ---- the topic ---- */
 
-static bool create(struct sim_client *c, struct client_connection *k, const char *name, int32_t partitions) {
+static bool create(struct sim_client *c, struct client_connection *k, const char *name, int32_t partitions,
+                   const char *const *configs) {
+    struct create_topics_request_creatable_topic_config pairs[CONFIGS_MAX];
     struct create_topics_request_creatable_topic topic;
     struct create_topics_request request;
     struct create_topics_response response;
@@ -141,6 +157,12 @@ static bool create(struct sim_client *c, struct client_connection *k, const char
     topic.name = kstr_of(name);
     topic.num_partitions = partitions;
     topic.replication_factor = (int16_t)(c->cluster->brokers_n < 3 ? c->cluster->brokers_n : 3);
+    for (topic.configs = pairs; configs && *configs; configs++) {
+        const char *sign = strchr(*configs, '=');
+        ASSERT(topic.configs_n < CONFIGS_MAX);
+        pairs[topic.configs_n].name = (struct kstr){.s = *configs, .len = (int32_t)(sign - *configs)};
+        pairs[topic.configs_n++].value = kstr_of(sign + 1);
+    }
     create_topics_request_init(&request);
     request.topics = &topic;
     request.topics_n = 1;
@@ -152,17 +174,24 @@ static bool create(struct sim_client *c, struct client_connection *k, const char
     return code == KERR_NONE || code == KERR_TOPIC_ALREADY_EXISTS;
 }
 
-void sim_client_create(struct sim_client *c, const char *name, int32_t partitions) {
+void sim_client_create(struct sim_client *c, const char *name, int32_t partitions,
+                       const char *const *configs) {
     for (;;) {
-        int member = (int)sim_client_below(c, (uint64_t)c->cluster->brokers_n);
-        struct client_connection *k = sim_client_connect(c, member);
-        if (k && create(c, k, name, partitions)) return;
+        struct client_connection *k = sim_client_any(c);
+        if (k && create(c, k, name, partitions, configs)) return;
         sim_client_pause(c, RETRY_MS);
     }
 }
 
 void sim_creator(struct sim_client *c) {
-    sim_client_create(c, CLUSTER_TOPIC, c->cluster->partitions);
+    static const char *const local_sizes[] = {"local.retention.bytes=0", "local.retention.bytes=30000",
+                                              "local.retention.bytes=300000"};
+    const char *configs[3] = {0};
+    if (c->cluster->tiered.store) {
+        configs[0] = "remote.storage.enable=true";
+        configs[1] = local_sizes[sim_client_below(c, 3)];
+    }
+    sim_client_create(c, CLUSTER_TOPIC, c->cluster->partitions, configs);
     c->cluster->ready = true;
 }
 
@@ -184,6 +213,75 @@ int sim_client_coordinator(struct sim_client *c, const char *key, bool transacti
         sim_client_pause(c, RETRY_MS);
     arena_free(&a);
     return found;
+}
+
+/* ---- records ---- */
+
+bool sim_client_producer_id(struct sim_client *c, int64_t *id) {
+    struct client_connection *k = sim_client_any(c);
+    struct init_producer_id_request request;
+    struct init_producer_id_response response;
+    struct arena a;
+    if (!k) return false;
+
+    arena_init(&a, MAX_RESPONSE);
+    init_producer_id_request_init(&request);
+    request.transactional_id = KSTR_NULL;
+    int err = sim_client_call(c, k, API_INIT_PRODUCER_ID, -1, &request, &response, &a, ANSWER_MS);
+    arena_free(&a);
+    if (err || sim_client_code(c, API_INIT_PRODUCER_ID, response.error_code)) {
+        sim_client_pause(c, NO_ID_MS);
+        return false;
+    }
+    *id = response.producer_id;
+    return true;
+}
+
+int16_t sim_client_produce(struct sim_client *c, struct client_connection *k, int32_t partition,
+                           uint8_t *batch, size_t size, int64_t *offset) {
+    struct produce_request_partition_produce_data part = {.index = partition,
+                                                          .records = {.p = batch, .len = (int32_t)size}};
+    struct produce_request_topic_produce_data topic = {
+        .name = kstr_of(c->topic), .partition_data = &part, .partition_data_n = 1};
+    struct produce_request request = {.transactional_id = KSTR_NULL,
+                                      .acks = -1,
+                                      .timeout_ms = ANSWER_MS,
+                                      .topic_data = &topic,
+                                      .topic_data_n = 1};
+    struct produce_response response;
+    struct arena a;
+    int16_t code = SIM_NO_ANSWER;
+
+    arena_init(&a, MAX_RESPONSE);
+    if (!sim_client_call(c, k, API_PRODUCE, 12, &request, &response, &a, ANSWER_MS) &&
+        response.responses_n == 1 && response.responses[0].partition_responses_n == 1) {
+        code = sim_client_code(c, API_PRODUCE, response.responses[0].partition_responses->error_code);
+        *offset = response.responses[0].partition_responses->base_offset;
+    }
+    arena_free(&a);
+    return code;
+}
+
+int16_t sim_client_list_offset(struct sim_client *c, struct client_connection *k, int32_t partition,
+                               int64_t timestamp, int64_t *offset) {
+    struct list_offsets_request_list_offsets_partition part = {
+        .partition_index = partition, .current_leader_epoch = c->epochs[partition], .timestamp = timestamp};
+    struct list_offsets_request_list_offsets_topic topic = {
+        .name = kstr_of(c->topic), .partitions = &part, .partitions_n = 1};
+    struct list_offsets_request request = {
+        .replica_id = -1, .topics = &topic, .topics_n = 1, .timeout_ms = ANSWER_MS / 2};
+    struct list_offsets_response response;
+    struct arena a;
+    int16_t code = SIM_NO_ANSWER;
+
+    arena_init(&a, MAX_RESPONSE);
+    if (!sim_client_call(c, k, API_LIST_OFFSETS, 10, &request, &response, &a, ANSWER_MS) &&
+        response.topics_n == 1 && response.topics[0].partitions_n == 1) {
+        code = sim_client_code(c, API_LIST_OFFSETS, response.topics[0].partitions->error_code);
+        *offset = response.topics[0].partitions->offset;
+    }
+    arena_free(&a);
+    return code;
 }
 
 /* ---- offsets ---- */

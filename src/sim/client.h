@@ -8,7 +8,8 @@
 #include "client/connection.h"
 #include "sim/cluster.h"
 
-enum { SIM_NO_ANSWER = -2 }; /* returned in place of an error code */
+enum { SIM_NO_ANSWER = -2 };                 /* returned in place of an error code */
+enum { SIM_LATEST = -1, SIM_EARLIEST = -2 }; /* timestamps of ListOffsets */
 
 struct sim_client {
     struct cluster *cluster;
@@ -30,14 +31,25 @@ void sim_client_start(struct sim_client *c, struct cluster *cluster, const char 
 uint64_t sim_client_below(struct sim_client *c, uint64_t n);
 /* The open connection to a member; NULL, after a short pause, if there is none. */
 struct client_connection *sim_client_connect(struct sim_client *c, int member);
+/* The same for any broker. */
+struct client_connection *sim_client_any(struct sim_client *c);
 /* The open connection to the partition's leader, or NULL. */
 struct client_connection *sim_client_leader(struct sim_client *c, int32_t partition);
 /* The open connection to the replica that a consumer should read from: the leader, or now and then any other,
  * because followers serve consumers, too (R-243). *member: its index. */
 struct client_connection *sim_client_replica(struct sim_client *c, int32_t partition, bool anywhere,
                                              int *member);
-/* Creates a topic; tries until it succeeds. */
-void sim_client_create(struct sim_client *c, const char *name, int32_t partitions);
+/* Creates a topic; tries until it succeeds. configs: "KEY=VALUE", up to a NULL; may be NULL. */
+void sim_client_create(struct sim_client *c, const char *name, int32_t partitions,
+                       const char *const *configs);
+/* Asks for the id of a new idempotent producer, whose epoch is 0. false: not possible now. */
+bool sim_client_producer_id(struct sim_client *c, int64_t *id);
+/* Both concern the client's topic, and return an error code or SIM_NO_ANSWER. The first sends one batch with
+ * acks=all. The second names the leader epoch. */
+int16_t sim_client_produce(struct sim_client *c, struct client_connection *k, int32_t partition,
+                           uint8_t *batch, size_t size, int64_t *offset);
+int16_t sim_client_list_offset(struct sim_client *c, struct client_connection *k, int32_t partition,
+                               int64_t timestamp, int64_t *offset);
 /* The member that coordinates a group or a transactional id; -1: unknown for now. */
 int sim_client_coordinator(struct sim_client *c, const char *key, bool transactions);
 /* Forgets the leader, because it has changed or does not answer. The next call looks for the new one. */
@@ -75,6 +87,7 @@ void sim_sharer(struct sim_client *c);         /* a member of the share group */
 void sim_operator(struct sim_client *c);       /* moves partitions, elects leaders, changes configurations */
 void sim_security_admin(struct sim_client *c); /* gives and takes rights, changes passwords */
 void sim_admin(struct sim_client *c);          /* creates, deletes and lists topics */
+void sim_retainer(struct sim_client *c);       /* checks the retention of tiered topics of its own */
 /* Reads every record once. A missing one breaks a promise. */
 void sim_read_whole(struct sim_client *c);
 /* Creates the topic. */

@@ -12,12 +12,14 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "base/strbuf.h"
+#include "kafka/remote/record.h"
 #include "node/cluster/image/image.h"
 #include "node/server/lifecycle/lifecycle.h"
 #include "node/server/node.h"
 #include "sim/settings.h"
+#include "sim/store.h"
 
-enum { LOOK_MS = 20, WATCH_MS = 500, STOP_MS = 120000, EXIT_NO_START = 3 };
+enum { LOOK_MS = 20, TIERED_MS = 100, WATCH_MS = 500, STOP_MS = 120000, EXIT_NO_START = 3 };
 
 void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options *o) {
     struct random r;
@@ -44,6 +46,7 @@ void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options
         m->directory = uuid_random(&r);
     }
     if (o->secured) secured_init(c);
+    if (o->tiered) c->tiered.store = sim_store_create(c);
     for (int i = 0; i < c->members_n; i++) {
         random_seed(&r, seeds[i] + 1);
         member_configure(&c->members[i], &r);
@@ -56,6 +59,7 @@ void cluster_free(struct cluster *c) {
     watch_free(&c->watch);
     sharing_free(&c->sharing);
     secured_free(&c->secured);
+    sim_store_destroy(c->tiered.store);
 }
 
 /* ---- what the nodes say ---- */
@@ -84,8 +88,8 @@ static bool all_serve(const struct cluster *c, const struct image *i) {
 /* Is it true of every partition that has records? */
 static bool every(const struct image *i, bool (*is)(const struct partition *p, const struct member *m),
                   const struct member *m) {
-    static const char *const topics[] = {CLUSTER_TOPIC, CLUSTER_TRANSACTIONS, "__consumer_offsets",
-                                         "__transaction_state", "__share_group_state"};
+    static const char *const topics[] = {CLUSTER_TOPIC,         CLUSTER_TRANSACTIONS,  "__consumer_offsets",
+                                         "__transaction_state", "__share_group_state", REMOTE_METADATA_TOPIC};
     for (size_t k = 0; k < sizeof topics / sizeof *topics; k++) {
         const struct topic *t = image_topic_by_name(i, topics[k], strlen(topics[k]));
         for (int32_t p = 0; t && p < t->partitions_n; p++)
@@ -129,7 +133,11 @@ bool member_disk_failed(const struct member *m) { return m->fault && sim_disk_fa
 static void watch(struct member *m) {
     struct watch_place *at = xcalloc(1, sizeof *at);
     int spots = 0;
-    for (int64_t next = 0; !m->stop; clock_sleep_ms(LOOK_MS)) {
+    for (int64_t next = 0, next_tiered = 0; !m->stop; clock_sleep_ms(LOOK_MS)) {
+        if (m->cluster->tiered.store && clock_mono_ms() >= next_tiered) {
+            tiered_look(m);
+            next_tiered = clock_mono_ms() + TIERED_MS;
+        }
         if (m->cluster->members_n == 1) continue;
         watch_quorum(m);
         if (clock_mono_ms() < next) continue;
@@ -171,6 +179,7 @@ void member_start(struct member *m) {
     sim_host_power_on(m->host);
     m->stop = false;
     m->starts++;
+    tiered_forget(m);
     sim_host_start(m->host, "main", run, m);
 }
 

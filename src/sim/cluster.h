@@ -13,14 +13,16 @@
 #include "sim/history.h"
 #include "sim/secured.h"
 #include "sim/sharing.h"
+#include "sim/tiered.h"
 #include "sim/watch.h"
 
 enum {
     CLUSTER_MEMBERS = 6,
     CLUSTER_NAME = 24,
-    MEMBER_OVERRIDES = 64,
+    MEMBER_OVERRIDES = 80,
     CLUSTER_PORT = 9092,
     CONTROLLER_PORT = 9093,
+    CLUSTER_SKEW_PPM = 20000, /* of each host's clocks */
     TRANSACTIONS_PARTITIONS = 2
 };
 #define CLUSTER_TOPIC "records"
@@ -50,6 +52,7 @@ struct member {
     bool few_descriptors; /* its host has a low limit on descriptors */
     bool spare;           /* the others have all its data, so it may lose some before it starts */
     bool killed;          /* its process was killed, but its machine did not lose power */
+    int64_t ahead_ms;     /* the sum of the jumps of its wall clock */
     char name[CLUSTER_NAME];
     char overrides[MEMBER_OVERRIDES][128];
     int overrides_n;
@@ -70,9 +73,11 @@ struct cluster {
     struct sharing sharing;
     struct classic_group classic;
     struct secured secured;
-    bool ready;     /* its topic exists */
-    bool finishing; /* producers send nothing new */
-    int clients;    /* clients that have not finished */
+    struct tiered tiered;
+    int64_t most_ahead_ms; /* the highest ahead_ms that a member has had */
+    bool ready;            /* its topic exists */
+    bool finishing;        /* producers send nothing new */
+    int clients;           /* clients that have not finished */
     char name[CLUSTER_NAME];
 };
 
@@ -83,6 +88,7 @@ struct cluster_options {
     int dirs;
     bool flushes, dynamic_voters;
     bool secured; /* everybody speaks TLS */
+    bool tiered;  /* at most one cluster of a simulation */
 };
 
 void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options *o);

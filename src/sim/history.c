@@ -150,6 +150,7 @@ void history_read(struct history *h, const struct history_seen *r) {
     set(h, r->partition, r->offset, (uint32_t)number);
     check_once(h, (uint32_t)number, r);
     if (r->whole) check_whole(h, r);
+    if (r->offset >= h->partitions[r->partition].read_to) h->partitions[r->partition].read_to = r->offset + 1;
     h->read++;
 }
 

@@ -52,6 +52,7 @@ struct history_sequence {
 struct history_partition {
     VEC(uint32_t) numbers; /* by offset: the record's number + 1; 0: unknown */
     int64_t end;           /* the offset after the last acknowledged record */
+    int64_t read_to;       /* the offset after the last one that was read */
     /* While the whole partition is read: */
     int64_t next; /* the next offset */
     VEC(struct history_sequence) sequences;

@@ -9,7 +9,6 @@
  * that was cut off and still believes that it leads may send this error, too; the next leader will not. */
 #include <stdlib.h>
 
-#include "api/init_producer_id.h"
 #include "api/produce.h"
 #include "base/assert.h"
 #include "base/crc32c.h"
@@ -45,7 +44,7 @@ struct producer {
     struct sim_client *c;
     int32_t partition, next_sequence;
     int64_t id;
-    int16_t epoch, at_most;
+    int16_t at_most;
     struct flight flights[WINDOW];
     int n, window;
     bool lost_order;
@@ -60,31 +59,8 @@ static int starts(const struct producer *p) {
     return n;
 }
 
-static bool get_id(struct producer *p) {
-    struct sim_client *c = p->c;
-    struct init_producer_id_request request;
-    struct init_producer_id_response response;
-    struct arena a;
-    int member = (int)sim_client_below(c, (uint64_t)c->cluster->brokers_n);
-    struct client_connection *k = sim_client_connect(c, member);
-    if (!k) return false;
-    arena_init(&a, LIMIT);
-    init_producer_id_request_init(&request);
-    request.transactional_id = KSTR_NULL;
-    int err = sim_client_call(c, k, API_INIT_PRODUCER_ID, -1, &request, &response, &a, ANSWER_MS);
-    arena_free(&a);
-    if (err || sim_client_code(c, API_INIT_PRODUCER_ID, response.error_code)) {
-        sim_client_pause(c, PAUSE_MS);
-        return false;
-    }
-    p->id = response.producer_id;
-    p->epoch = response.producer_epoch;
-    return true;
-}
-
-static void sign(uint8_t *b, size_t n, int64_t id, int16_t epoch, int32_t sequence) {
+static void sign(uint8_t *b, size_t n, int64_t id, int32_t sequence) {
     put_i64(b + 43, id);
-    put_i16(b + 51, epoch);
     put_i32(b + 53, sequence);
     put_u32(b + BATCH_AT_CRC, crc32c(0, b + BATCH_AT_ATTRIBUTES, n - BATCH_AT_ATTRIBUTES));
 }
@@ -99,7 +75,7 @@ static void make_batch(struct producer *p) {
                          .count = 1 + (int)sim_client_below(p->c, RECORDS_MOST)};
     if (idempotent(p)) {
         o.producer_id = p->id;
-        o.producer_epoch = p->epoch;
+        o.producer_epoch = 0;
         o.base_sequence = p->next_sequence;
     }
     batch_builder_init(&f->builder, &o, LIMIT);
@@ -146,12 +122,12 @@ static void pop(struct producer *p) {
 /* The batches are out of order, though none is missing: sends all in flight again with a new producer id. */
 static bool be_another(struct producer *p) {
     struct history *h = &p->c->cluster->history;
-    if (!get_id(p)) return false;
+    if (!sim_client_producer_id(p->c, &p->id)) return false;
     p->next_sequence = 0;
     for (int i = 0; i < p->n; i++) {
         struct flight *f = &p->flights[i];
         for (int k = 0; k < f->count; k++) history_send_as(h, f->first + (uint32_t)k, p->id);
-        sign(f->bytes, f->n, p->id, p->epoch, p->next_sequence);
+        sign(f->bytes, f->n, p->id, p->next_sequence);
         p->next_sequence += f->count;
     }
     return true;
@@ -233,6 +209,6 @@ void sim_producer(struct sim_client *c) {
                          .window = c->number % 4 == 1 ? 1 : WINDOW,
                          .at_most = (int16_t)(3 + sim_client_below(c, 10))};
     while (!c->cluster->ready) sim_client_pause(c, PAUSE_MS);
-    while (idempotent(&p) && !get_id(&p)) {}
+    while (idempotent(&p) && !sim_client_producer_id(c, &p.id)) {}
     while (p.n || !c->cluster->finishing) turn(&p);
 }

@@ -23,6 +23,7 @@ struct asked {
     int64_t offset;
     bool whole;
     int32_t epoch; /* the leader epoch in the request; INT32_MAX: none */
+    bool remote;   /* the node has the offset only in the store */
     /* The response: */
     int64_t next, high_watermark;
     int16_t code;
@@ -34,6 +35,9 @@ static void read_batch(struct history *h, struct asked *q, const uint8_t *batch,
     int err = record_iter_start(&it, NULL, batch, n, LIMIT), got = 0;
     while (!err && (got = record_iter_next(&it, &r)) > 0) {
         if (r.offset < q->next) continue;
+        if (r.offset > q->next && q->remote)
+            history_broken(h, "T3: a fetch at offset %lld of partition %d skips from %lld to %lld",
+                           (long long)q->offset, q->partition, (long long)q->next, (long long)r.offset);
         history_read(h, &(struct history_seen){.partition = q->partition,
                                                .offset = r.offset,
                                                .value = r.value,
@@ -84,6 +88,7 @@ static bool fetch_once(struct sim_client *c, struct asked *q, int16_t at_most, s
     int64_t end = h->partitions[q->partition].end;
     if (!k) return false;
     const struct member *from = &c->cluster->members[member];
+    q->remote = tiered_is_remote(from, q->partition, q->offset);
     fetch_request_fetch_partition_init(&part);
     part.partition = q->partition;
     part.fetch_offset = q->offset;
@@ -115,6 +120,12 @@ static bool fetch_once(struct sim_client *c, struct asked *q, int16_t at_most, s
     if (q->code == KERR_OFFSET_OUT_OF_RANGE && q->offset < end && (!h->replicated || q->whole))
         history_broken(h, "H6: offset %lld of partition %d is out of range, %lld is acknowledged",
                        (long long)q->offset, q->partition, (long long)end - 1);
+    /* A follower may have started over since. */
+    bool leads = member == c->leaders[q->partition] && q->epoch == c->epochs[q->partition];
+    if (q->code == KERR_OFFSET_OUT_OF_RANGE && q->remote && leads)
+        history_broken(h, "T3: offset %lld of partition %d is in the store, and out of range",
+                       (long long)q->offset, q->partition);
+    c->cluster->tiered.remote_reads += q->remote && r->records.len > 0;
     if (q->whole)
         LOG_INFO("sim", "partition %d from %lld: %s, %d bytes, high watermark %lld, start %lld", q->partition,
                  (long long)q->offset, kerr_name(q->code), r->records.len, (long long)q->high_watermark,
@@ -150,6 +161,11 @@ static int64_t where_to_look(struct sim_client *c, int32_t partition) {
     return (int64_t)sim_client_below(c, (uint64_t)c->cluster->history.partitions[partition].end + 1);
 }
 
+static int64_t near_the_end(struct sim_client *c, int32_t partition) {
+    int64_t end = c->cluster->history.partitions[partition].end;
+    return end ? end - 1 : 0;
+}
+
 void sim_reader(struct sim_client *c) {
     int64_t position[HISTORY_PARTITIONS] = {0};
     int16_t at_most = (int16_t)(4 + sim_client_below(c, 9));
@@ -159,6 +175,8 @@ void sim_reader(struct sim_client *c) {
         struct asked q = {.partition = p, .offset = position[p]};
         bool follows = sim_client_below(c, 4);
         if (!follows) q.offset = where_to_look(c, p);
+        /* One reader does not wait for a store that is away. */
+        if (c->cluster->tiered.store && c->number && follows) q.offset = near_the_end(c, p);
         if (read_once(c, &q, at_most) && follows) position[p] = q.code ? 0 : q.next;
         sim_client_pause(c, PAUSE_MS);
     }

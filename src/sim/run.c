@@ -11,11 +11,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sim/client.h"
+#include "sim/store.h"
 #include "sim/trouble.h"
 
 enum {
     CLUSTERS_MAX = 5,
-    CLIENTS_MAX = 17,
+    CLIENTS_MAX = 18,
     PRODUCERS = 4,
     GROUP_MEMBERS = SHARERS,
     FINISH_MS = 300000, /* a single member of a share group may have to read 30,000 records */
@@ -79,6 +80,7 @@ static void start_clients(struct run *r, struct cluster *c) {
     start_client(r, c, "auditor", 0, sim_auditor);
     if (c->members_n > 1) start_client(r, c, "operator", 0, sim_operator);
     if (c->secured.asks_for_login) start_client(r, c, "security", 0, sim_security_admin);
+    if (c->tiered.store) start_client(r, c, "retainer", 0, sim_retainer);
 }
 
 /* Clients begin nothing new. What they have begun must finish, now that there are no faults. */
@@ -124,8 +126,13 @@ static void *conduct(void *arg) {
     trouble_until(&r->trouble, clock_mono_ms() + (int64_t)r->options->seconds * 1000);
     for (int i = 0; i < r->clusters_n; i++) {
         struct cluster *c = &r->clusters[i];
+        if (c->tiered.store) {
+            wait_in_sync(c);
+            tiered_check_hanging_store(c);
+        }
         finish(r, c);
         wait_in_sync(c);
+        if (c->tiered.store) tiered_check_tidy(c);
         read_all(r, c);
         start_anew(c);
         read_all(r, c);
@@ -157,7 +164,7 @@ static void build(struct run *r) {
         struct cluster *c = &r->clusters[i];
         char name[CLUSTER_NAME];
         snprintf(name, sizeof name, "k%d", i + 1);
-        struct cluster_options o = {.name = name, .partitions = 2};
+        struct cluster_options o = {.name = name, .partitions = 2, .tiered = r->options->tiering};
         choose_world(r, &o);
         cluster_init(c, r->sim, &o);
         for (int k = 0; k < c->members_n; k++) {
@@ -184,9 +191,22 @@ static const char *broken(const struct run *r) {
     return r->over ? NULL : "deadlock: every task waits forever";
 }
 
+enum { COPIES_TEXT = 160 };
+
+static const char *describe_copies(const struct run *r, char text[COPIES_TEXT]) {
+    const struct tiered *tiered = &r->clusters->tiered;
+    text[0] = 0;
+    if (tiered->store)
+        snprintf(text, COPIES_TEXT, "%d segments copied, %lld remote reads, %d faults of the store; ",
+                 sim_store_segments(tiered->store)->n, (long long)tiered->remote_reads,
+                 r->trouble.counts.store_faults);
+    return text;
+}
+
 static void describe(const struct run *r, char line[SIM_LINE]) {
     const struct trouble_counts *t = &r->trouble.counts;
     const char *why = broken(r);
+    char copies[COPIES_TEXT];
     int64_t acknowledged = 0, read = 0, commits = 0, topics = 0, transactions = 0, found = 0, shared = 0,
             operations = 0;
     for (int i = 0; i < r->clusters_n; i++) {
@@ -205,14 +225,14 @@ static void describe(const struct run *r, char line[SIM_LINE]) {
              "and %d cuts by the disk, %d disk errors, %d starts; %d pauses, %d jumps, %d resets, %d blocks, "
              "%d slow nets; %d slow and %d full disks, %d limits of descriptors, %d losses, %d flipped bits, "
              "found %lld times, %d failed background writes; "
-             "%llu switches, hash %016llx",
+             "%s%llu switches, hash %016llx",
              (unsigned long long)r->options->seed, why ? "BROKEN: " : "ok", why ? why : "",
              (double)sim_now_ns(r->sim) / 1e9, (long long)acknowledged, (long long)read, (long long)commits,
              (long long)topics, (long long)transactions, (long long)shared, (long long)operations, t->kills,
              t->cuts, t->stops, t->disk_kills, t->disk_cuts, t->disk_errors, t->starts, t->pauses, t->jumps,
              t->resets, t->blocks, t->slow, t->slow_disks, t->full_disks, t->few_descriptors, t->lost,
-             t->flips, (long long)found, t->failed_writes, (unsigned long long)sim_switches(r->sim),
-             (unsigned long long)sim_hash(r->sim));
+             t->flips, (long long)found, t->failed_writes, describe_copies(r, copies),
+             (unsigned long long)sim_switches(r->sim), (unsigned long long)sim_hash(r->sim));
 }
 
 bool sim_run_seed(const struct sim_run_options *o, char line[SIM_LINE]) {
@@ -220,7 +240,7 @@ bool sim_run_seed(const struct sim_run_options *o, char line[SIM_LINE]) {
                                     .preempt = 16,
                                     .sync_ns = 3000000,
                                     .wall_start_ms = WALL_START_S * INT64_C(1000),
-                                    .skew_ppm = 20000};
+                                    .skew_ppm = CLUSTER_SKEW_PPM};
     struct run *r = xcalloc(1, sizeof *r);
     r->options = o;
     r->sim = sim_create(&settings);

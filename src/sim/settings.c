@@ -14,6 +14,7 @@
 #include "kafka/config/config.h"
 #include "node/cluster/log/format.h"
 #include "sim/cluster.h"
+#include "sim/store.h"
 
 enum { VOTERS_TEXT = 400 };
 #define CLUSTER_ID "b3R0bGEtc2ltdWxhdGlvbg"
@@ -91,6 +92,18 @@ static void configure_cluster(struct member *m) {
     override(m, "leader.imbalance.check.interval.seconds=%d", 5 + m->id * 3);
 }
 
+static void configure_tiering(struct member *m, struct random *r) {
+    override(m, "remote.log.storage.system.enable=true");
+    override(m, "ottla.remote.storage.url=file://" STORE_FOLDER);
+    override(m, "remote.log.manager.task.interval.ms=%d", 500 << random_below(r, 3));
+    override(m, "remote.log.manager.copier.thread.pool.size=%d", 1 << random_below(r, 3));
+    override(m, "remote.log.reader.threads=%d", 1 << random_below(r, 3));
+    override(m, "follower.fetch.last.tiered.offset.enable=%s", random_below(r, 2) ? "true" : "false");
+    override(m, "rlmm.config.remote.log.metadata.topic.num.partitions=2");
+    if (m->cluster->brokers_n < 3) return;
+    override(m, "rlmm.config.remote.log.metadata.topic.replication.factor=3");
+}
+
 /* Small files, so that a short run rolls, indexes and checkpoints often. */
 void member_configure(struct member *m, struct random *r) {
     override(m, "node.id=%d", m->id);
@@ -128,6 +141,7 @@ void member_configure(struct member *m, struct random *r) {
     override(m, "metadata.log.max.record.bytes.between.snapshots=%d", 512 << random_below(r, 11));
     override(m, "metadata.max.retention.bytes=%d", 1024 << random_below(r, 11));
     override(m, "ottla.scrub.interval.ms=%d", 20000 << random_below(r, 6));
+    if (m->cluster->tiered.store) configure_tiering(m, r);
     if (m->cluster->members_n > 1) {
         configure_cluster(m);
         return;

@@ -268,9 +268,11 @@ static void turn(struct transactor *t) {
 }
 
 void sim_transactor(struct sim_client *c) {
+    static const char *const tiered[] = {"remote.storage.enable=true", "local.retention.ms=500", NULL};
     struct transactor t = {.c = c, .coordinator = -1, .group = -1, .id = -1};
     while (!c->cluster->ready) sim_client_pause(c, PAUSE_MS);
-    sim_client_create(c, CLUSTER_TRANSACTIONS, TRANSACTIONS_PARTITIONS);
+    sim_client_create(c, CLUSTER_TRANSACTIONS, TRANSACTIONS_PARTITIONS,
+                      c->cluster->tiered.store ? tiered : NULL);
     c->topic = CLUSTER_TRANSACTIONS;
     while (!c->cluster->finishing) {
         turn(&t);

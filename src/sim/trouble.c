@@ -12,6 +12,7 @@
 #include "sim/client.h"
 #include "sim/loss.h"
 #include "sim/settings.h"
+#include "sim/store.h"
 
 enum {
     ROUND_MS = 50,
@@ -104,7 +105,10 @@ static void pause_it(struct trouble *t, struct member *m) {
 }
 
 static void jump_it(struct trouble *t, struct member *m) {
-    sim_host_jump(m->host, (int64_t)below(t, 2000000) - 1000000);
+    int64_t ms = (int64_t)below(t, 2000000) - 1000000;
+    sim_host_jump(m->host, ms);
+    m->ahead_ms += ms;
+    if (m->ahead_ms > m->cluster->most_ahead_ms) m->cluster->most_ahead_ms = m->ahead_ms;
     t->counts.jumps++;
 }
 
@@ -242,6 +246,13 @@ static void something(struct trouble *t) {
     kinds[i].happen(t, some_member(t));
 }
 
+static void trouble_store(struct trouble *t, struct sim_store *store) {
+    sim_store_mend(store, false);
+    if (below(t, 80)) return;
+    sim_store_cause_fault(store, &t->random);
+    t->counts.store_faults++;
+}
+
 /* ---- after it ---- */
 
 static void make_space(struct member *m) {
@@ -318,6 +329,7 @@ static void await_repairs(struct trouble *t, struct member *m) {
 /* Clears all faults, and restarts what has failed. */
 static void mend(struct trouble *t) {
     good_network(t);
+    if (t->clusters->tiered.store) sim_store_mend(t->clusters->tiered.store, true);
     for (int i = 0; i < t->clusters_n; i++)
         for (int k = 0; k < t->clusters[i].members_n; k++) {
             struct member *m = &t->clusters[i].members[k];
@@ -346,6 +358,7 @@ void trouble_until(struct trouble *t, int64_t ms) {
         clock_sleep_ms(ROUND_MS);
         round_of(t, false);
         if (!t->calm && !below(t, 30)) something(t);
+        if (!t->calm && t->clusters->tiered.store) trouble_store(t, t->clusters->tiered.store);
     }
     mend(t);
 }

@@ -8,7 +8,7 @@
 
 struct trouble_counts {
     int kills, cuts, stops, pauses, jumps, resets, blocks, slow, disk_kills, disk_cuts, disk_errors, starts,
-        slow_disks, full_disks, few_descriptors, flips, failed_writes, lost;
+        slow_disks, full_disks, few_descriptors, flips, failed_writes, lost, store_faults;
 };
 
 struct trouble {

@@ -181,13 +181,22 @@ void watch_deletion(struct watch *w, int32_t index, int64_t offset) {
     if (offset > p->deletable) p->deletable = offset;
 }
 
+/* A deletion that timed out may have reached only the replicas that a repair asks. The hole keeps its
+ * markers. */
+static bool may_fill_a_hole(const struct watch_partition *p, const uint8_t *batch) {
+    return (batch_is_hole(batch) || batch_is_control(batch)) && batch_last_offset(batch) < p->deletable;
+}
+
+bool watch_contradicts(const struct watch *w, int t, int32_t index, const uint8_t *batch, size_t size) {
+    const struct watch_partition *p = &w->partitions[t][index];
+    int64_t offset = batch_base_offset(batch);
+    uint64_t known = offset < p->batches.n ? p->batches.at[offset] : 0;
+    return known && known != (hash_bytes(batch, size, 0) | 1) && !may_fill_a_hole(p, batch);
+}
+
 static void check_batch(const struct look *l, int t, int32_t index, const uint8_t *batch, size_t size) {
     if (damage_remains(l->m, t, index)) return; /* it may have been done during the read */
-
-    /* A deletion that timed out may have reached only the replicas that a repair asks. The hole keeps its
-     * markers. */
-    bool may_fill_a_hole = batch_is_hole(batch) || batch_is_control(batch);
-    if (may_fill_a_hole && batch_last_offset(batch) < l->w->partitions[t][index].deletable) return;
+    if (may_fill_a_hole(&l->w->partitions[t][index], batch)) return;
 
     if (watch_is_compacted[t])
         check_records(l, t, index, batch, size);
@@ -250,7 +259,7 @@ static void check_log(const struct look *l, int t, int32_t index, struct log *lo
     if (mark > p->end) p->end = mark;
     if (damage_remains(l->m, t, index)) return; /* what the repair has written is compared afterwards */
     /* Nobody deletes records of the first topic, so a later start is a gap, too. */
-    if (!t && has_gap(l, t, index, *compared, log_local_start_offset(log))) return;
+    if (!t && has_gap(l, t, index, *compared, log_start_offset(log))) return;
     if (*compared < log_local_start_offset(log)) *compared = log_local_start_offset(log);
     for (int64_t next; *compared < mark; *compared = next) {
         next = check_some(l, t, index, log, *compared, mark);

@@ -14,6 +14,7 @@
 #ifndef OTTLA_SIM_WATCH_H
 #define OTTLA_SIM_WATCH_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -23,9 +24,13 @@
 struct cluster;
 struct member;
 
-enum { WATCH_TOPICS = 5, WATCH_NODES = 6 };
+enum {
+    WATCH_TOPICS = 5,
+    WATCH_CLIENT_TOPICS = 2, /* the first of them: CLUSTER_TOPIC and CLUSTER_TRANSACTIONS */
+    WATCH_NODES = 6
+};
 
-extern const char *const watch_topics[WATCH_TOPICS]; /* CLUSTER_TOPIC is the first */
+extern const char *const watch_topics[WATCH_TOPICS];
 extern const bool watch_is_compacted[WATCH_TOPICS];
 
 struct watch_hashes {
@@ -68,6 +73,8 @@ void watch_look(struct member *m, struct watch_place *at);
 /* Checks C5. Call it often, because a node that has forgotten a vote may soon have the current epoch
  * again. */
 void watch_quorum(struct member *m);
+/* Was another batch committed at its offset? t: one of the clients' topics. */
+bool watch_contradicts(const struct watch *w, int t, int32_t index, const uint8_t *batch, size_t size);
 /* A client is about to delete the records of a partition of CLUSTER_TRANSACTIONS below this offset. */
 void watch_deletion(struct watch *w, int32_t index, int64_t offset);
 

@@ -85,6 +85,7 @@ static int run_seeds(struct cli *c) {
     s->options.seconds = (int)cli_number(c, "seconds", 0, 86400, 60);
     s->options.nodes = (int)cli_number(c, "nodes", 0, 5, 0);
     s->options.clusters = (int)cli_number(c, "clusters", 1, 5, 1);
+    s->options.tiering = cli_has(c, "tiering");
     s->options.calm = cli_has(c, "calm");
     s->options.trace = cli_has(c, "trace");
     s->options.lie = cli_has(c, "lie");
@@ -92,6 +93,8 @@ static int run_seeds(struct cli *c) {
     s->json = c->json;
     s->limit_s = REAL_SECONDS_LEAST + 2 * s->options.seconds * s->options.clusters * 5;
     int status = c->failed;
+    if (!status && s->options.tiering && s->options.clusters > 1)
+        status = cli_wrong_usage("--tiering simulates one cluster: leave out --clusters");
     while (!status && (s->left || s->running)) {
         if (s->left && s->running < s->jobs)
             status = start_one(s);
@@ -111,6 +114,7 @@ static const struct cli_option options[] = {
     {'t', "seconds", "S", "how long faults are injected, in simulated time (60)"},
     {0, "nodes", "N", "nodes of the cluster (0: three to five, as the seed says)"},
     {0, "clusters", "N", "independent clusters per seed (1)"},
+    {0, "tiering", NULL, "with tiered storage, and a store that fails"},
     {'j', "jobs", "N", "seeds to run in parallel (1)"},
     {0, "trace", NULL, "every line of every node, to standard error"},
     {0, "calm", NULL, "inject no faults"},
@@ -122,6 +126,7 @@ static const struct cli_example examples[] = {
     {"ottla sim --seed 7", "one run; the same line each time"},
     {"ottla sim --seeds 1000 -j 4 -q", "a thousand, four at once"},
     {"ottla sim --nodes 1 --seed 7", "one node, on its own"},
+    {"ottla sim --tiering --seeds 10", "ten clusters with tiered storage"},
     {"ottla sim --seed 7 --trace 2>trace", "what happened in it"},
     {0},
 };

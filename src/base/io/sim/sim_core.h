@@ -71,7 +71,7 @@ struct sim {
     uint32_t next_task;
     uint64_t hash, switches;
     struct sim_net *net;
-    struct sim_disk *shared_disk; /* or NULL */
+    struct fs *shared_fs; /* or NULL */
     bool over;
 };
 

@@ -113,14 +113,14 @@ static int64_t shared_disk_clock(void *arg) {
     return s->settings.wall_start_ms + s->now / MILLION;
 }
 
-void sim_share_disk(struct sim *s, struct sim_disk *disk) {
-    s->shared_disk = disk;
+void sim_share_disk(struct sim *s, struct sim_disk *disk, struct fs *fs) {
+    s->shared_fs = fs;
     sim_disk_in_machine(
         disk, &(struct sim_disk_machine){.takes = shared_disk_takes, .clock = shared_disk_clock, .arg = s});
 }
 
 struct fs *sim_shared_fs(void) {
-    return sim_running->shared_disk ? sim_disk_fs(sim_running->shared_disk) : sim_fs();
+    return sim_running->shared_fs ? sim_running->shared_fs : sim_fs();
 }
 
 /* ---- hosts ---- */
