@@ -97,9 +97,10 @@ struct tiering {
     _Atomic bool changed; /* the metadata */
 
     struct mutex lock;
-    struct cond wake;        /* a call has its answer, or the part stops */
-    struct hashmap tiers;    /* by replica; only the loop changes it */
-    struct hashmap counters; /* struct topic_counters, by name */
+    struct cond wake;         /* a call has its answer, or the part stops */
+    struct hashmap tiers;     /* by replica; only the loop changes it */
+    VEC(struct tier *) turns; /* the loop's: the same, in an order that does not depend on addresses */
+    struct hashmap counters;  /* struct topic_counters, by name */
     int64_t totals[TIER_COUNTERS];
     struct random random;
     bool stopped; /* the loop starts no more jobs */

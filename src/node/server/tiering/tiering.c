@@ -158,6 +158,7 @@ static struct tier *add_tier(struct tiering *t, struct replica *replica) {
     for (int i = 0; i < TIER_FIGURES; i++) tier->status.figures[i] = -1;
     for (int kind = 0; kind < JOB_KINDS; kind++) init_job(&tier->jobs[kind], t, tier, (enum job_kind)kind);
 
+    vec_push(&t->turns, tier);
     mutex_lock(&t->lock);
     hashmap_put(&t->tiers, &tier->replica, sizeof tier->replica, tier);
     if (!hashmap_get(&t->counters, topic, strlen(topic))) {
@@ -251,7 +252,6 @@ static bool tick_tier(struct tier *tier, int64_t now, bool missed) {
 static void on_tick(struct timer *timer) {
     struct tiering *t = container_of(timer, struct tiering, tick);
     struct remote_partitions missed = {0};
-    struct hashmap_entry *entry;
     int64_t now = clock_mono_ms();
     if (t->stopping) return;
 
@@ -263,8 +263,8 @@ static void on_tick(struct timer *timer) {
     if (t->sweep.due_ms <= now) ask_for(&t->sweep);
 
     remote_segments_take_missed(t->segments, &missed);
-    for (size_t at = 0; (entry = hashmap_next(&t->tiers, &at));) {
-        struct tier *tier = entry->value;
+    for (int at = 0; at < t->turns.n; at++) {
+        struct tier *tier = t->turns.at[at];
         bool was_missed = false;
         vec_each (p, &missed)
             was_missed |=
@@ -275,6 +275,7 @@ static void on_tick(struct timer *timer) {
         hashmap_del(&t->tiers, &tier->replica, sizeof tier->replica);
         mutex_unlock(&t->lock);
         free_tier(tier);
+        vec_swap_remove(&t->turns, at);
         at--;
     }
 
@@ -426,11 +427,11 @@ void tiering_stop(struct tiering *t) {
     while (loop_deliver(t->loop)) continue;
 
     mutex_lock(&t->lock);
-    struct hashmap tiers = t->tiers;
+    hashmap_free(&t->tiers);
     hashmap_init(&t->tiers, 0);
     mutex_unlock(&t->lock);
-    hashmap_each (struct tier, tier, &tiers) free_tier(tier);
-    hashmap_free(&tiers);
+    vec_each (tier, &t->turns) free_tier(*tier);
+    vec_free(&t->turns);
 }
 
 void tiering_destroy(struct tiering *t) {
