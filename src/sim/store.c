@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/arena.h"
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
@@ -109,17 +110,21 @@ static bool is_whole(struct sim_store *s, struct stored_segment *segment) {
     const uint8_t *log = bytes_of(s, segment, REMOTE_LOG, &log_len);
     const char *text = (const char *)bytes_of(s, segment, REMOTE_MANIFEST, &text_len);
     if (!log || !text || !bytes_of(s, segment, REMOTE_INDEXES, &indexes_len)) return false;
+    if (!has_committed_batches(s, segment, log, log_len)) return false;
 
+    struct remote_segment told = {.start_offset = strtoll(strrchr(segment->key, '/') + 1, NULL, 10)};
     struct remote_manifest manifest;
+    struct arena arena;
     struct strbuf error;
     strbuf_init(&error, REMOTE_NAME_MAX);
+    arena_init(&arena, SIZE_MAX);
     int err = remote_manifest_parse(text, text_len, &manifest, &error);
+    if (!err) err = remote_manifest_read_segment(text, text_len, &arena, &told);
+    arena_free(&arena);
     strbuf_free(&error);
 
     return !err && (size_t)manifest.log_size == log_len &&
-           (size_t)remote_indexes_size(&manifest) == indexes_len &&
-           has_committed_batches(s, segment, log, log_len) &&
-           remote_manifest_end_offset(text, text_len) == segment->to - 1;
+           (size_t)remote_indexes_size(&manifest) == indexes_len && told.end_offset == segment->to - 1;
 }
 
 static void note_put(struct sim_store *s, const char *path) {
