@@ -5,8 +5,8 @@
  * nothing else may disappear. On a single node it deletes nothing, because after a power cut it may have to
  * read them again.
  *
- * With tiered storage it often goes back to a mark that it has left, so that it reads from the store. Then it
- * deletes only below that mark. */
+ * With tiered storage or a link it often goes back to a mark that it has left, so that it reads from the store,
+ * or from the cluster that was the mirror. Then it deletes only below that mark. */
 #include "api/delete_records.h"
 #include "api/fetch.h"
 #include "base/assert.h"
@@ -51,6 +51,10 @@ static void end_abort(const struct fetch_response_partition_data *r, int64_t pro
         }
 }
 
+static int32_t next_kept(const struct auditor *a, int32_t number) {
+    return a->c->roams ? linked_next_kept(a->c->cluster->linked, number) : number;
+}
+
 static void count(struct auditor *a, int32_t partition, const uint8_t *batch, size_t n) {
     struct record_iter it;
     struct record r;
@@ -58,6 +62,7 @@ static void count(struct auditor *a, int32_t partition, const uint8_t *batch, si
     int err = record_iter_start(&it, NULL, batch, n, LIMIT);
     while (!err && record_iter_next(&it, &r) > 0) {
         int32_t number = r.value_len == 4 ? get_i32(r.value) : -1;
+        if (number > *due && number <= next_kept(a, *due)) *due = number;
         if (number != *due)
             history_broken(&a->c->cluster->history,
                            "H10: offset %lld of " CLUSTER_TRANSACTIONS "-%d has number %d, due is %d",
@@ -78,7 +83,8 @@ static void audit_records(struct auditor *a, int32_t partition,
         if (last < a->offset[partition]) continue;
         bool aborted = is_aborted(r, producer, last, ended);
         if (batch_is_control(p) && aborted) end_abort(r, producer, last, ended);
-        if (!batch_is_control(p) && !aborted) count(a, partition, p, (size_t)size);
+        bool is_probe = a->c->roams && !batch_is_transactional(p);
+        if (!batch_is_control(p) && !aborted && !is_probe) count(a, partition, p, (size_t)size);
         a->offset[partition] = last + 1;
     }
 }
@@ -117,11 +123,20 @@ static void read_some(struct auditor *a, int32_t partition, struct arena *memory
         audit_records(a, partition, response.responses[0].partitions);
 }
 
-static bool goes_back(const struct auditor *a) { return a->c->cluster->tiered.store; }
+static bool goes_back(const struct auditor *a) { return a->c->cluster->tiered.store || a->c->roams; }
 
 static void go_back(struct auditor *a, int32_t partition) {
     a->offset[partition] = a->marks[partition].offset;
     a->due[partition] = a->marks[partition].due;
+}
+
+static void move_on(struct auditor *a) {
+    const struct linked *l = a->c->cluster->linked;
+    for (int32_t p = 0; p < TRANSACTIONS_PARTITIONS; p++) {
+        int64_t cut = l->cuts.at[1][p];
+        if (a->marks[p].offset > cut) a->marks[p] = (struct mark){cut, l->count_from};
+        go_back(a, p);
+    }
 }
 
 static void use_mark(struct auditor *a, int32_t partition) {
@@ -139,7 +154,8 @@ static void delete_some(struct auditor *a, int32_t partition, struct arena *memo
         .name = KSTR(CLUSTER_TRANSACTIONS), .partitions = &part, .partitions_n = 1};
     struct delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = ANSWER_MS / 2};
     struct delete_records_response response;
-    watch_deletion(&a->c->cluster->watch, partition, part.offset);
+    watch_deletion(&a->c->site->watch, partition, part.offset);
+    if (a->c->roams) watch_deletion(&a->c->cluster->linked->standby->watch, partition, part.offset);
     if (!k || sim_client_call(a->c, k, API_DELETE_RECORDS, -1, &request, &response, memory, ANSWER_MS) ||
         response.topics_n != 1 || response.topics[0].partitions_n != 1)
         return;
@@ -151,7 +167,7 @@ static void delete_some(struct auditor *a, int32_t partition, struct arena *memo
 static bool has_all(const struct auditor *a) {
     const struct history *h = &a->c->cluster->history;
     for (int32_t p = 0; p < TRANSACTIONS_PARTITIONS; p++)
-        if (!h->counted_all || a->due[p] < h->counted) return false;
+        if (!h->counted_all || next_kept(a, a->due[p]) < h->counted) return false;
     return true;
 }
 
@@ -170,7 +186,7 @@ void sim_auditor(struct sim_client *c) {
             read_some(&a, partition, &memory);
         arena_free(&memory);
         if (goes_back(&a)) use_mark(&a, partition);
-        sim_client_pause(c, c->cluster->finishing ? PAUSE_MS / 10 : PAUSE_MS);
+        if (sim_client_rest(c, c->cluster->finishing ? PAUSE_MS / 10 : PAUSE_MS)) move_on(&a);
         if (c->cluster->finishing && until == INT64_MAX) until = clock_mono_ms() + END_MS;
         if (clock_mono_ms() > until)
             history_broken(&c->cluster->history,

@@ -24,25 +24,39 @@ enum {
     CONFIGS_MAX = 8,
     MAX_RESPONSE = 64 << 20,
     RETRY_MS = 300,
-    NO_ID_MS = 200
+    NO_ID_MS = 200,
+    HELD_MS = 50
 };
+
+static void disconnect(struct sim_client *c) {
+    for (int i = 0; i < c->site->members_n; i++) client_connection_close(&c->connections[i]);
+    for (int i = 0; i < HISTORY_PARTITIONS; i++) c->leaders[i] = -1;
+}
 
 static void *run(void *arg) {
     struct sim_client *c = arg;
     c->run(c);
-    for (int i = 0; i < c->cluster->members_n; i++) client_connection_close(&c->connections[i]);
+    disconnect(c);
+    if (c->roams) c->cluster->linked->busy--;
     c->cluster->clients--;
     return NULL;
 }
 
 void sim_client_start(struct sim_client *c, struct cluster *cluster, const char *kind, int number,
                       void (*run_client)(struct sim_client *c)) {
-    *c = (struct sim_client){.cluster = cluster, .number = number, .run = run_client, .topic = CLUSTER_TOPIC};
+    *c = (struct sim_client){
+        .cluster = cluster, .site = cluster, .number = number, .run = run_client, .topic = CLUSTER_TOPIC};
     snprintf(c->name, sizeof c->name, "%s-%s%d", cluster->name, kind, number);
     random_seed(&c->random, sim_draw(cluster->sim));
     for (int i = 0; i < HISTORY_PARTITIONS; i++) c->leaders[i] = -1;
     for (int i = 0; i < cluster->members_n; i++)
         client_connection_init(&c->connections[i], c->name, MAX_RESPONSE, cluster->secured.client);
+    c->roams = cluster->linked && run_client != sim_director && run_client != sim_operator;
+    if (c->roams) {
+        c->site = cluster->linked->active;
+        c->moves = cluster->linked->moves;
+        cluster->linked->busy++;
+    }
     cluster->clients++;
     c->host = sim_host_add(cluster->sim, c->name, NULL);
     sim_host_start(c->host, kind, run, c);
@@ -54,11 +68,31 @@ void sim_client_pause(struct sim_client *c, int most_ms) {
     clock_sleep_ms((int)sim_client_below(c, (uint64_t)most_ms) + 1);
 }
 
+void sim_client_go_to(struct sim_client *c, struct cluster *site) {
+    if (site != c->site) disconnect(c);
+    c->site = site;
+}
+
+bool sim_client_rest(struct sim_client *c, int most_ms) {
+    struct linked *l = c->roams ? c->cluster->linked : NULL;
+    if (l) l->busy--;
+    if (most_ms) sim_client_pause(c, most_ms);
+    if (!l) return false;
+
+    while (l->held) clock_sleep_ms(HELD_MS);
+    l->busy++;
+    if (c->moves == l->moves) return false;
+    c->moves = l->moves;
+    disconnect(c);
+    c->site = l->active;
+    return true;
+}
+
 struct client_connection *sim_client_connect(struct sim_client *c, int member) {
     struct client_connection *k = &c->connections[member];
     struct client_address to = {.port = CLUSTER_PORT};
     if (client_connection_is_open(k)) return k;
-    snprintf(to.host, sizeof to.host, "%s", c->cluster->members[member].name);
+    snprintf(to.host, sizeof to.host, "%s", c->site->members[member].name);
     c->opened[member]++;
     if (!client_connection_open(k, &to, clock_mono_ms() + CONNECT_MS)) return k;
     LOG_INFO("sim", "no connection: %s", k->why);
@@ -191,6 +225,7 @@ void sim_creator(struct sim_client *c) {
         configs[0] = "remote.storage.enable=true";
         configs[1] = local_sizes[sim_client_below(c, 3)];
     }
+    if (c->cluster->linked && !c->cluster->flushes) configs[0] = "flush.messages=1000000000";
     sim_client_create(c, CLUSTER_TOPIC, c->cluster->partitions, configs);
     c->cluster->ready = true;
 }

@@ -12,7 +12,10 @@ enum { SIM_NO_ANSWER = -2 };                 /* returned in place of an error co
 enum { SIM_LATEST = -1, SIM_EARLIEST = -2 }; /* timestamps of ListOffsets */
 
 struct sim_client {
-    struct cluster *cluster;
+    struct cluster *cluster; /* has what the clients know */
+    struct cluster *site;    /* has the nodes that it talks to: the same, unless there is a link */
+    bool roams;              /* it moves with the clients of a link (sim_client_rest) */
+    int moves;               /* that it has made */
     struct sim_host *host;
     struct random random;
     struct client_connection connections[CLUSTER_MEMBERS];
@@ -28,6 +31,8 @@ struct sim_client {
 /* Starts a client on a host of its own. It counts as one of cluster->clients until run() returns. */
 void sim_client_start(struct sim_client *c, struct cluster *cluster, const char *kind, int number,
                       void (*run)(struct sim_client *c));
+/* Closes its connections if they are to another cluster. */
+void sim_client_go_to(struct sim_client *c, struct cluster *site);
 uint64_t sim_client_below(struct sim_client *c, uint64_t n);
 /* The open connection to a member; NULL, after a short pause, if there is none. */
 struct client_connection *sim_client_connect(struct sim_client *c, int member);
@@ -72,6 +77,9 @@ int16_t sim_client_committed(struct sim_client *c, struct client_connection *k, 
 /* Checks an error code against H13 and returns it. */
 int16_t sim_client_code(struct sim_client *c, int16_t key, int16_t code);
 void sim_client_pause(struct sim_client *c, int most_ms);
+/* The same between two pieces of work; most_ms may be 0. With a link, the client also waits here while the
+ * director moves the clients. True: that has happened, so coordinators and offsets are void (sim/linked.h). */
+bool sim_client_rest(struct sim_client *c, int most_ms);
 /* Reads and checks some records of a partition, and moves *offset forward. false: not possible now. */
 bool sim_read(struct sim_client *c, int32_t partition, int64_t *offset);
 
@@ -88,6 +96,7 @@ void sim_operator(struct sim_client *c);       /* moves partitions, elects leade
 void sim_security_admin(struct sim_client *c); /* gives and takes rights, changes passwords */
 void sim_admin(struct sim_client *c);          /* creates, deletes and lists topics */
 void sim_retainer(struct sim_client *c);       /* checks the retention of tiered topics of its own */
+void sim_director(struct sim_client *c);       /* promotes, fails over and reverses a link */
 /* Reads every record once. A missing one breaks a promise. */
 void sim_read_whole(struct sim_client *c);
 /* Creates the topic. */

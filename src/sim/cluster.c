@@ -31,6 +31,7 @@ void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options
                           .dirs_n = o->dirs,
                           .partitions = o->partitions,
                           .flushes = o->flushes,
+                          .linked = o->linked,
                           .dynamic_voters = o->dynamic_voters};
     snprintf(c->name, sizeof c->name, "%s", o->name);
     history_init(&c->history, c->name, o->partitions);
@@ -71,6 +72,12 @@ static const struct image *newest_image(const struct cluster *c) {
         if (n && n->image && (!newest || n->image->offset > newest->offset)) newest = n->image;
     }
     return newest;
+}
+
+const struct image *cluster_image(struct cluster *c) {
+    const struct image *newest = newest_image(c);
+    watch_note(c);
+    return newest && newest->offset >= c->watch.newest ? newest : NULL;
 }
 
 /* Is every node running, in the process that the controller has registered? */

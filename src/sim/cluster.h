@@ -11,6 +11,7 @@
 #include "sim/classic.h"
 #include "sim/damage.h"
 #include "sim/history.h"
+#include "sim/linked.h"
 #include "sim/secured.h"
 #include "sim/sharing.h"
 #include "sim/tiered.h"
@@ -27,8 +28,10 @@ enum {
 };
 #define CLUSTER_TOPIC "records"
 #define CLUSTER_TRANSACTIONS "transactions"
+#define COMMITTERS_GROUP "group-0"
 #define MEMBER_DATA "/data" /* the first log directory */
 
+struct image;
 struct node;
 struct sim;
 struct sim_host;
@@ -74,6 +77,7 @@ struct cluster {
     struct classic_group classic;
     struct secured secured;
     struct tiered tiered;
+    struct linked *linked; /* with the other cluster, or NULL */
     int64_t most_ahead_ms; /* the highest ahead_ms that a member has had */
     bool ready;            /* its topic exists */
     bool finishing;        /* producers send nothing new */
@@ -89,6 +93,7 @@ struct cluster_options {
     bool flushes, dynamic_voters;
     bool secured; /* everybody speaks TLS */
     bool tiered;  /* at most one cluster of a simulation */
+    struct linked *linked;
 };
 
 void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options *o);
@@ -98,6 +103,8 @@ void member_start(struct member *m);
 /* Stops a node cleanly and waits for it. If it does not end, that is a broken promise. Call it in a task of
  * another host. */
 void member_stop(struct member *m);
+/* The newest metadata, until the task waits. NULL: no running node has it now. */
+const struct image *cluster_image(struct cluster *c);
 /* According to the newest metadata, does every partition with records have all its replicas in sync? */
 bool cluster_in_sync(const struct cluster *c);
 /* According to the newest metadata, are other replicas in sync with each of this member's partitions, and is

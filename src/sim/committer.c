@@ -1,7 +1,5 @@
 /* The only committer of a group without members. Each offset that it commits is larger than the one
  * before. */
-#include <stdio.h>
-
 #include "base/io/clock.h"
 #include "sim/client.h"
 
@@ -9,7 +7,7 @@ enum { ANSWER_MS = 6000, PAUSE_MS = 300, CHECK_MS = 120000 };
 
 struct committer {
     struct sim_client *c;
-    char group[32];
+    const char *group;
     int coordinator; /* index of the member; -1: unknown */
     int64_t until;   /* by then the last check must have succeeded */
 };
@@ -27,6 +25,10 @@ static bool try_commit(struct committer *m, struct client_connection *k, int32_t
     const struct sim_member nobody = {.group = m->group, .id = "", .epoch = -1};
     struct history_group *s = state(m, partition);
     int64_t offset = s->tried += 1 + (int64_t)sim_client_below(m->c, 100);
+
+    /* A link copies no commit beyond the end of the log as it is. */
+    int64_t end = m->c->cluster->history.partitions[partition].end;
+    if (m->c->roams && offset > end) offset = s->tried = end > s->acknowledged ? end : s->acknowledged;
     int16_t code = sim_client_commit(m->c, k, &nobody, partition, offset, ANSWER_MS);
     if (sim_client_code(m->c, API_OFFSET_COMMIT, code)) {
         s->unknown[s->unknown_n++ % HISTORY_UNKNOWN] = offset;
@@ -37,19 +39,13 @@ static bool try_commit(struct committer *m, struct client_connection *k, int32_t
     return true;
 }
 
-static bool is_unknown(const struct history_group *s, int64_t offset) {
-    for (int i = 0; i < s->unknown_n && i < HISTORY_UNKNOWN; i++)
-        if (s->unknown[i] == offset) return true;
-    return false;
-}
-
 /* H7. A coordinator that is cut off does not know what was committed at its successor. */
 static bool check(struct committer *m, struct client_connection *k, int32_t partition) {
     const struct history_group *s = state(m, partition);
     int64_t offset;
     int16_t code = sim_client_committed(m->c, k, m->group, partition, &offset, ANSWER_MS);
     if (sim_client_code(m->c, API_OFFSET_FETCH, code)) return false;
-    if (offset == s->acknowledged || is_unknown(s, offset)) return true;
+    if (offset == s->acknowledged || history_is_in_doubt(s, offset)) return true;
     if (m->c->cluster->history.replicated && offset < s->acknowledged && clock_mono_ms() < m->until)
         return !m->c->cluster->finishing; /* when finishing, ask again */
     history_broken(&m->c->cluster->history,
@@ -70,12 +66,11 @@ static bool turn(struct committer *m, int32_t partition, bool reads) {
 }
 
 void sim_committer(struct sim_client *c) {
-    struct committer m = {.c = c, .coordinator = -1, .until = INT64_MAX};
-    snprintf(m.group, sizeof m.group, "group-%d", c->number);
+    struct committer m = {.c = c, .group = COMMITTERS_GROUP, .coordinator = -1, .until = INT64_MAX};
     while (!c->cluster->ready) sim_client_pause(c, PAUSE_MS);
     while (!c->cluster->finishing) {
         turn(&m, (int32_t)sim_client_below(c, (uint64_t)c->cluster->partitions), !sim_client_below(c, 3));
-        sim_client_pause(c, PAUSE_MS);
+        if (sim_client_rest(c, PAUSE_MS)) m.coordinator = -1;
     }
     m.until = clock_mono_ms() + CHECK_MS;
     for (int32_t p = 0; p < c->cluster->partitions; p++)

@@ -219,10 +219,11 @@ void sim_consumer(struct sim_client *c) {
         struct uuid id = uuid_random(&c->random);
         uuid_format(&id, m.id);
         int64_t until = clock_mono_ms() + 5000 + (int64_t)sim_client_below(c, 30000);
-        while (clock_mono_ms() < until && (!c->cluster->finishing || !all_is_covered(&m))) {
+        bool moved = false;
+        while (!moved && clock_mono_ms() < until && (!c->cluster->finishing || !all_is_covered(&m))) {
             turn(&m);
-            sim_client_pause(c, PAUSE_MS);
+            moved = sim_client_rest(c, PAUSE_MS);
         }
-        if (sim_client_below(c, 3)) leave(&m); /* otherwise its session times out */
+        if (!moved && sim_client_below(c, 3)) leave(&m); /* otherwise its session times out */
     }
 }

@@ -80,6 +80,7 @@ static void choose_log(struct choice *c) {
 static bool choose_batch(struct choice *c) {
     const struct cluster *cluster = c->m->cluster;
     const struct damage_spot *s = &c->spot;
+    if (cluster->linked) return false; /* a spot's offsets would be void after a cut */
     if (cluster->members_n < 3 || cluster->damage.spots_n == DAMAGE_SPOTS) return false;
     c->spot = (struct damage_spot){.at = c->m, .running = sim_host_runs(c->m->host)};
     choose_log(c);

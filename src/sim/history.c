@@ -30,6 +30,7 @@ void history_free(struct history *h) {
     for (int p = 0; p < h->partitions_n; p++) {
         vec_free(&h->partitions[p].numbers);
         vec_free(&h->partitions[p].sequences);
+        vec_free(&h->partitions[p].cuts);
     }
     vec_free(&h->records);
 }
@@ -136,6 +137,8 @@ static void check_whole(struct history *h, const struct history_seen *r) {
         history_broken(h, "H5: offset %lld of partition %d follows %lld", (long long)r->offset, r->partition,
                        (long long)p->next - 1);
     p->next = r->offset + 1;
+    vec_each (cut, &p->cuts)
+        if (*cut == r->offset) p->sequences.n = 0;
     if (r->id < 0) return;
     struct history_sequence *s = sequence_of(p, r->id, h->replicated ? r->sequence : 0);
     if (r->sequence != s->next)
@@ -170,6 +173,29 @@ void history_whole_end(struct history *h, int32_t partition) {
             history_broken(h, "H1: record %u is not at offset %lld of partition %d", i,
                            (long long)r->acknowledged, partition);
     }
+}
+
+void history_cut(struct history *h, int32_t partition, int64_t offset) {
+    struct history_partition *p = &h->partitions[partition];
+    if (p->numbers.n > offset) p->numbers.n = (int)offset;
+    if (p->end > offset) p->end = offset;
+    while (p->cuts.n && p->cuts.at[p->cuts.n - 1] >= offset) p->cuts.n--;
+    vec_push(&p->cuts, offset);
+
+    vec_each (r, &h->records)
+        if (r->partition == partition && r->acknowledged >= offset) r->acknowledged = -1;
+}
+
+void history_move_group(struct history *h, int32_t partition, int64_t end) {
+    if (h->given[partition] > end) h->given[partition] = end;
+    h->covered[partition] = 0;
+    h->owned_in[partition] = 0;
+}
+
+bool history_is_in_doubt(const struct history_group *group, int64_t offset) {
+    for (int i = 0; i < group->unknown_n && i < HISTORY_UNKNOWN; i++)
+        if (group->unknown[i] == offset) return true;
+    return false;
 }
 
 void history_power_cut(struct history *h) {

@@ -53,6 +53,7 @@ struct history_partition {
     VEC(uint32_t) numbers; /* by offset: the record's number + 1; 0: unknown */
     int64_t end;           /* the offset after the last acknowledged record */
     int64_t read_to;       /* the offset after the last one that was read */
+    VEC(int64_t) cuts;     /* history_cut */
     /* While the whole partition is read: */
     int64_t next; /* the next offset */
     VEC(struct history_sequence) sequences;
@@ -107,6 +108,12 @@ struct history_seen {
 void history_read(struct history *h, const struct history_seen *r);
 void history_whole_begin(struct history *h, int32_t partition);
 void history_whole_end(struct history *h, int32_t partition);
+/* The clients go on in a log that ends here, and may have forgotten its producers. */
+void history_cut(struct history *h, int32_t partition, int64_t offset);
+/* The consumer group goes on in another cluster, whose log ends here. */
+void history_move_group(struct history *h, int32_t partition, int64_t end);
+/* Was a commit of this offset left without an answer? */
+bool history_is_in_doubt(const struct history_group *group, int64_t offset);
 /* A machine has lost power. If it was a single node, records that were read but not acknowledged may be
  * gone. */
 void history_power_cut(struct history *h);

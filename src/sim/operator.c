@@ -138,7 +138,7 @@ static void delete (struct operator_client *o) {
 
 /* Adds partitions to its own topic, or to the one that clients use. These stay empty. */
 static void grow(struct operator_client *o) {
-    bool own = below(o, 3);
+    bool own = below(o, 3) || o->c->cluster->linked; /* `reverse` refuses a source that has grown since */
     struct create_partitions_request_create_partitions_topic topic = {
         .name = kstr_of(own ? OWN_TOPIC : CLUSTER_TOPIC), .assignments_n = -1};
     struct create_partitions_request request;

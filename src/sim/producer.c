@@ -149,6 +149,7 @@ static bool handle_response(struct producer *p, int16_t code, int64_t offset) {
     sim_client_code(p->c, API_PRODUCE, code);
     if (code) LOG_INFO("sim", "record %u: %s", f->first, kerr_name(code));
     if (client_retriable(code)) return false;
+    if (code == KERR_POLICY_VIOLATION && p->c->roams) return false; /* the roles change, or just have */
     if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && h->replicated && p->refusals++ < REFUSALS) return false;
     if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && idempotent(p) && p->window > 1 &&
         f->starts != starts(p)) {
@@ -202,6 +203,26 @@ static void turn(struct producer *p) {
     if (ok && sim_client_below(c, 2)) sim_client_pause(c, IDLE_MS);
 }
 
+/* Is a record with its id still there? Only then does a new cluster know that the id is taken. */
+static bool is_known(const struct producer *p) {
+    const struct history *h = &p->c->cluster->history;
+    for (int i = 0; i < h->records.n; i++)
+        if (h->records.at[i].id == p->id && h->records.at[i].acknowledged >= 0) return true;
+    return false;
+}
+
+/* Batches in flight may be in the log or not, which has forgotten them: they are given up. */
+static void move_on(struct producer *p) {
+    struct sim_client *c = p->c;
+    while (p->n) pop(p);
+    p->lost_order = false;
+    p->refusals = 0;
+    if (!idempotent(p) || (c->cluster->linked->new_era && is_known(p) && sim_client_below(c, 2))) return;
+
+    while (!sim_client_producer_id(c, &p->id)) continue;
+    p->next_sequence = 0;
+}
+
 void sim_producer(struct sim_client *c) {
     struct producer p = {.c = c,
                          .partition = c->number / 2 % c->cluster->partitions,
@@ -210,5 +231,8 @@ void sim_producer(struct sim_client *c) {
                          .at_most = (int16_t)(3 + sim_client_below(c, 10))};
     while (!c->cluster->ready) sim_client_pause(c, PAUSE_MS);
     while (idempotent(&p) && !sim_client_producer_id(c, &p.id)) {}
-    while (p.n || !c->cluster->finishing) turn(&p);
+    while (p.n || !c->cluster->finishing) {
+        turn(&p);
+        if (sim_client_rest(c, 0)) move_on(&p);
+    }
 }

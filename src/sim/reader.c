@@ -87,7 +87,7 @@ static bool fetch_once(struct sim_client *c, struct asked *q, int16_t at_most, s
     int cuts = h->cuts;
     int64_t end = h->partitions[q->partition].end;
     if (!k) return false;
-    const struct member *from = &c->cluster->members[member];
+    const struct member *from = &c->site->members[member];
     q->remote = tiered_is_remote(from, q->partition, q->offset);
     fetch_request_fetch_partition_init(&part);
     part.partition = q->partition;
@@ -178,7 +178,7 @@ void sim_reader(struct sim_client *c) {
         /* One reader does not wait for a store that is away. */
         if (c->cluster->tiered.store && c->number && follows) q.offset = near_the_end(c, p);
         if (read_once(c, &q, at_most) && follows) position[p] = q.code ? 0 : q.next;
-        sim_client_pause(c, PAUSE_MS);
+        sim_client_rest(c, PAUSE_MS);
     }
 }
 

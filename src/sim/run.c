@@ -34,6 +34,7 @@ struct run {
     struct sim_client *clients;
     int clients_n;
     struct trouble trouble;
+    struct linked linked;
     bool over; /* finished */
 };
 
@@ -57,24 +58,33 @@ static void start_client(struct run *r, struct cluster *c, const char *kind, int
     sim_client_start(&r->clients[r->clients_n++], c, kind, number, run);
 }
 
-/* Starts one of the three kinds of groups. A single node gets a consumer group. */
+/* Starts one of the three kinds of groups. A single node, or two linked clusters, get a consumer group. */
 static void start_group(struct run *r, struct cluster *c) {
     static const struct {
         const char *kind;
         void (*run)(struct sim_client *c);
     } kinds[] = {{"consumer", sim_consumer}, {"classic", sim_classic}, {"sharer", sim_sharer}};
-    size_t kind = c->members_n > 1 ? sim_draw(r->sim) % 3 : 0;
+    size_t kind = c->members_n > 1 && !c->linked ? sim_draw(r->sim) % 3 : 0;
     for (int i = 0; i < GROUP_MEMBERS; i++) start_client(r, c, kinds[kind].kind, i, kinds[kind].run);
 }
 
 static void start_clients(struct run *r, struct cluster *c) {
+    if (c->linked && c != c->linked->home) {
+        c->ready = true;
+        start_client(r, c, "operator", 0, sim_operator);
+        return;
+    }
+
     start_client(r, c, "creator", 0, sim_creator);
     for (int i = 0; i < PRODUCERS; i++) start_client(r, c, "producer", i, sim_producer);
     start_client(r, c, "reader", 0, sim_reader);
     start_client(r, c, "reader", 1, sim_reader);
     start_client(r, c, "committer", 0, sim_committer);
     start_group(r, c);
-    start_client(r, c, "admin", 0, sim_admin);
+    if (c->linked)
+        start_client(r, c, "director", 0, sim_director);
+    else
+        start_client(r, c, "admin", 0, sim_admin);
     start_client(r, c, "transactor", 0, sim_transactor);
     start_client(r, c, "transactor", 1, sim_transactor);
     start_client(r, c, "auditor", 0, sim_auditor);
@@ -121,22 +131,36 @@ static void start_anew(struct cluster *c) {
     }
 }
 
+static void check_cluster(struct run *r, struct cluster *c) {
+    if (c->tiered.store) {
+        wait_in_sync(c);
+        tiered_check_hanging_store(c);
+    }
+    finish(r, c);
+    wait_in_sync(c);
+    if (c->tiered.store) tiered_check_tidy(c);
+    read_all(r, c);
+    start_anew(c);
+    read_all(r, c);
+}
+
+static void check_linked(struct run *r, struct linked *l) {
+    l->trouble_over = true;
+    while (!l->directed) clock_sleep_ms(LOOK_MS);
+
+    for (int i = 0; i < r->clusters_n; i++) finish(r, &r->clusters[i]);
+    for (int i = 0; i < r->clusters_n; i++) wait_in_sync(&r->clusters[i]);
+    linked_await_mirrors(l);
+    read_all(r, l->home);
+}
+
 static void *conduct(void *arg) {
     struct run *r = arg;
     trouble_until(&r->trouble, clock_mono_ms() + (int64_t)r->options->seconds * 1000);
-    for (int i = 0; i < r->clusters_n; i++) {
-        struct cluster *c = &r->clusters[i];
-        if (c->tiered.store) {
-            wait_in_sync(c);
-            tiered_check_hanging_store(c);
-        }
-        finish(r, c);
-        wait_in_sync(c);
-        if (c->tiered.store) tiered_check_tidy(c);
-        read_all(r, c);
-        start_anew(c);
-        read_all(r, c);
-    }
+    if (r->options->links)
+        check_linked(r, &r->linked);
+    else
+        for (int i = 0; i < r->clusters_n; i++) check_cluster(r, &r->clusters[i]);
     r->over = true;
     sim_stop(r->sim);
     return NULL;
@@ -158,7 +182,17 @@ static void choose_world(struct run *r, struct cluster_options *o) {
     o->controllers = 3;
 }
 
+/* A client has one connection for each member, so both clusters have the same roles. */
+static void choose_linked_world(struct run *r, struct cluster *c, struct cluster_options *o) {
+    o->linked = &r->linked;
+    o->secured = false;
+    o->brokers = r->options->nodes ? r->options->nodes : 3 + (r->options->seed % 4 == 0);
+    o->controllers = c == r->linked.home ? o->controllers : r->clusters->members_n - o->brokers;
+    if (o->brokers + o->controllers > CLUSTER_MEMBERS) o->controllers = 0;
+}
+
 static void build(struct run *r) {
+    r->linked = (struct linked){.home = r->clusters, .active = r->clusters, .standby = r->clusters + 1};
     r->clients = xcalloc((size_t)r->clusters_n * (CLIENTS_MAX + 2), sizeof *r->clients);
     for (int i = 0; i < r->clusters_n; i++) {
         struct cluster *c = &r->clusters[i];
@@ -166,6 +200,7 @@ static void build(struct run *r) {
         snprintf(name, sizeof name, "k%d", i + 1);
         struct cluster_options o = {.name = name, .partitions = 2, .tiered = r->options->tiering};
         choose_world(r, &o);
+        if (r->options->links) choose_linked_world(r, c, &o);
         cluster_init(c, r->sim, &o);
         for (int k = 0; k < c->members_n; k++) {
             sim_disk_forget(c->members[k].disk);
@@ -196,6 +231,12 @@ enum { COPIES_TEXT = 160 };
 static const char *describe_copies(const struct run *r, char text[COPIES_TEXT]) {
     const struct tiered *tiered = &r->clusters->tiered;
     text[0] = 0;
+    if (r->options->links)
+        snprintf(
+            text, COPIES_TEXT,
+            "%d promotions, %d failovers, %d reversals, %d lost tails, %d stopped mirrors, %d broken lines; ",
+            r->linked.promotions, r->linked.failovers, r->linked.reversals, r->linked.lost_tails,
+            r->linked.stops, r->trouble.counts.broken_lines);
     if (tiered->store)
         snprintf(text, COPIES_TEXT, "%d segments copied, %lld remote reads, %d faults of the store; ",
                  sim_store_segments(tiered->store)->n, (long long)tiered->remote_reads,
@@ -245,6 +286,7 @@ bool sim_run_seed(const struct sim_run_options *o, char line[SIM_LINE]) {
     r->options = o;
     r->sim = sim_create(&settings);
     r->clusters_n = o->clusters < CLUSTERS_MAX ? o->clusters : CLUSTERS_MAX;
+    if (o->links) r->clusters_n = 2;
     log_divert(o->trace ? print_line : count_line);
     build(r);
     sim_run(r->sim);
@@ -253,6 +295,7 @@ bool sim_run_seed(const struct sim_run_options *o, char line[SIM_LINE]) {
     bool ok = !broken(r);
     for (int i = 0; i < r->clusters_n; i++) cluster_free(&r->clusters[i]);
     sim_destroy(r->sim);
+    vec_free(&r->linked.lost);
     free(r->clients);
     free(r);
     return ok;

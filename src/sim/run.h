@@ -13,6 +13,7 @@ struct sim_run_options {
     int nodes;    /* in a cluster, each being broker and controller; 0: the seed decides */
     int clusters; /* independent of each other */
     bool tiering; /* one cluster, with tiered storage */
+    bool links;   /* two clusters of at least three nodes, with a link */
     bool calm;    /* without faults */
     bool trace;   /* log everything to stderr */
     bool lie;     /* the disks lie about syncs, so the run must break a promise */

@@ -18,6 +18,7 @@
 
 enum { VOTERS_TEXT = 400 };
 #define CLUSTER_ID "b3R0bGEtc2ltdWxhdGlvbg"
+#define TARGET_ID "b3R0bGEtc2ltLXRhcmdldA" /* of the second cluster of a link */
 
 /* The first one has the metadata log. */
 static const char *const dirs[] = {MEMBER_DATA, MEMBER_DATA "2"};
@@ -30,6 +31,10 @@ __attribute__((format(printf, 2, 3))) static void override(struct member *m, con
     va_start(args, format);
     vsnprintf(m->overrides[m->overrides_n++], sizeof m->overrides[0], format, args);
     va_end(args);
+}
+
+static bool is_linked_home(const struct member *m) {
+    return m->cluster->linked && m->cluster->linked->home == m->cluster;
 }
 
 static bool is_broker(const struct member *m) { return m->id <= m->cluster->brokers_n; }
@@ -111,7 +116,8 @@ void member_configure(struct member *m, struct random *r) {
     override(m, "log.dirs=%s%s%s", dirs[0], m->cluster->dirs_n > 1 ? "," : "",
              m->cluster->dirs_n > 1 ? dirs[1] : "");
     override(m, "num.network.threads=2");
-    if (m->cluster->flushes) override(m, "log.flush.interval.messages=1");
+    /* There only CLUSTER_TOPIC may do without flushes (sim_creator), so that only it can lose its tail. */
+    if (m->cluster->flushes || is_linked_home(m)) override(m, "log.flush.interval.messages=1");
     override(m, "log.segment.bytes=1048576"); /* the minimum */
     override(m, "log.roll.ms=%d", 500 << random_below(r, 6));
     override(m, "log.index.interval.bytes=%d", 256 << random_below(r, 5));
@@ -164,7 +170,8 @@ int member_format(const struct member *m, struct strbuf *error) {
     char *why = NULL;
     random_seed(&random, clock_entropy());
     struct format_options o = {.fs = fs_real(),
-                               .cluster_id = CLUSTER_ID,
+                               .cluster_id =
+                                   m->cluster->linked && !is_linked_home(m) ? TARGET_ID : CLUSTER_ID,
                                .node_id = m->id,
                                .dirs = dirs,
                                .dirs_n = m->cluster->dirs_n,

@@ -74,13 +74,15 @@ static bool ask_group(struct transactor *t) {
     struct history *h = &t->c->cluster->history;
     int64_t offset, counted = h->counted;
     struct client_connection *k = find(t, &t->group, GROUP);
-    bool aware = t->group >= 0 && cluster_is_aware(t->c->cluster, t->group, "__consumer_offsets");
+    bool aware = t->group >= 0 && cluster_is_aware(t->c->site, t->group, "__consumer_offsets");
     int16_t code = sim_client_committed(t->c, k, GROUP, 0, &offset, ANSWER_MS);
     if (sim_client_code(t->c, API_OFFSET_FETCH, code) || !aware) {
         t->group = -1;
         return false;
     }
     t->number = offset < 0 ? 0 : (int32_t)offset;
+    if (t->c->roams && t->number < t->c->cluster->linked->count_from)
+        t->number = t->c->cluster->linked->count_from;
     if (t->number < counted)
         history_broken(h, "H10: group " GROUP " is at %d, and a transaction has committed %lld", t->number,
                        (long long)counted);
@@ -276,7 +278,8 @@ void sim_transactor(struct sim_client *c) {
     c->topic = CLUSTER_TRANSACTIONS;
     while (!c->cluster->finishing) {
         turn(&t);
-        sim_client_pause(c, c->number && t.id < 0 ? RARE_MS : PAUSE_MS);
+        if (sim_client_rest(c, c->number && t.id < 0 ? RARE_MS : PAUSE_MS))
+            t = (struct transactor){.c = c, .coordinator = -1, .group = -1, .id = -1};
     }
     if (c->number) return;
     t.id = -1;

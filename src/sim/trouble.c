@@ -120,7 +120,7 @@ static void reset_some(struct trouble *t, struct member *m) {
 static void block_it(struct trouble *t, struct member *m) {
     uint64_t ways = 1 + below(t, 3);
     for (int i = 0; i < t->clients_n; i++) {
-        if (t->clients[i].cluster != m->cluster || below(t, 2)) continue;
+        if (t->clients[i].site != m->cluster || t->clients[i].run == sim_director || below(t, 2)) continue;
         if (ways & 1) sim_net_block(t->clients[i].host, m->host, true);
         if (ways & 2) sim_net_block(m->host, t->clients[i].host, true);
     }
@@ -253,6 +253,40 @@ static void trouble_store(struct trouble *t, struct sim_store *store) {
     t->counts.store_faults++;
 }
 
+/* Blocks or opens the way between the two clusters. ways: 1 from the first to the second, 2 back, 3 both. */
+static void set_line(struct trouble *t, uint64_t ways) {
+    for (int i = 0; i < t->clusters[0].members_n; i++)
+        for (int k = 0; k < t->clusters[1].members_n; k++) {
+            struct sim_host *first = t->clusters[0].members[i].host, *second = t->clusters[1].members[k].host;
+            sim_net_block(first, second, ways & 1);
+            sim_net_block(second, first, ways & 2);
+        }
+}
+
+static void trouble_line(struct trouble *t) {
+    if (t->line_mends_at && clock_mono_ms() >= t->line_mends_at) {
+        set_line(t, 0);
+        t->line_mends_at = 0;
+    }
+    if (t->line_mends_at || below(t, 250)) return;
+
+    set_line(t, 1 + below(t, 3));
+    t->line_mends_at = clock_mono_ms() + 1 + (int64_t)below(t, below(t, 6) ? RESTART_MOST_MS : FULL_MOST_MS);
+    t->counts.broken_lines++;
+}
+
+/* All nodes of the source lose power at once, whatever they have flushed. */
+static void black_out(struct trouble *t, struct linked *l) {
+    struct cluster *c = l->active;
+    c->watch.suspended = true;
+    for (int i = 0; i < c->members_n; i++) {
+        c->members[i].spare = c->members[i].killed = false;
+        member_cut(&c->members[i]);
+        t->counts.cuts++;
+    }
+    l->wants_blackout = false;
+}
+
 /* ---- after it ---- */
 
 static void make_space(struct member *m) {
@@ -352,6 +386,7 @@ static void mend(struct trouble *t) {
 }
 
 void trouble_until(struct trouble *t, int64_t ms) {
+    struct linked *linked = t->clusters->linked;
     good_network(t);
     round_of(t, true);
     while (clock_mono_ms() < ms) {
@@ -359,6 +394,8 @@ void trouble_until(struct trouble *t, int64_t ms) {
         round_of(t, false);
         if (!t->calm && !below(t, 30)) something(t);
         if (!t->calm && t->clusters->tiered.store) trouble_store(t, t->clusters->tiered.store);
+        if (!t->calm && linked) trouble_line(t);
+        if (linked && linked->wants_blackout) black_out(t, linked);
     }
     mend(t);
 }

@@ -8,7 +8,7 @@
 
 struct trouble_counts {
     int kills, cuts, stops, pauses, jumps, resets, blocks, slow, disk_kills, disk_cuts, disk_errors, starts,
-        slow_disks, full_disks, few_descriptors, flips, failed_writes, lost, store_faults;
+        slow_disks, full_disks, few_descriptors, flips, failed_writes, lost, store_faults, broken_lines;
 };
 
 struct trouble {
@@ -19,7 +19,8 @@ struct trouble {
     int clients_n;
     struct random random;
     struct trouble_counts counts;
-    bool calm; /* no faults: only keeps the nodes running */
+    int64_t line_mends_at; /* between two linked clusters; 0: it is not broken */
+    bool calm;             /* no faults: only keeps the nodes running */
 };
 
 /* Causes faults until this time (clock_mono_ms), then clears all of them and restarts every node. */

@@ -7,6 +7,7 @@
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "base/vec.h"
+#include "kafka/link/state.h"
 #include "kafka/record/hole.h"
 #include "kafka/record/record.h"
 #include "node/cluster/image/snapshot.h"
@@ -19,7 +20,7 @@
 #include "node/storage/log.h"
 #include "sim/cluster.h"
 
-enum { LEADER_UNKNOWN = -2, CHUNK = 64 << 10 };
+enum { CHUNK = 64 << 10 };
 
 const char *const watch_topics[WATCH_TOPICS] = {CLUSTER_TOPIC, CLUSTER_TRANSACTIONS, "__consumer_offsets",
                                                 "__transaction_state", "__share_group_state"};
@@ -48,6 +49,17 @@ void watch_note(struct cluster *c) {
     }
 }
 
+void watch_begin_anew(struct watch *w) {
+    for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
+        for (int p = 0; p < HISTORY_PARTITIONS; p++) {
+            struct watch_partition *known = &w->partitions[t][p];
+            known->batches.n = 0;
+            known->end = known->era_start = known->era = 0;
+        }
+    w->suspended = false;
+    w->beginnings++;
+}
+
 /* ---- C1, C2: metadata ---- */
 
 struct look {
@@ -62,14 +74,14 @@ struct look {
 
 static void check_leader(const struct look *l, int t, int32_t index, const struct partition *p) {
     struct watch_partition *known = &l->w->partitions[t][index];
-    while (known->leaders.n <= p->leader_epoch) {
-        vec_push(&known->leaders, LEADER_UNKNOWN);
+    vec_each (e, &known->leaders) {
+        if (e->epoch != p->leader_epoch) continue;
+        if (e->leader != p->leader)
+            history_broken(l->h, "C1: epoch %d of %s-%d is led by %d, node %d says by %d", p->leader_epoch,
+                           watch_topics[t], index, e->leader, l->n->id, p->leader);
+        return;
     }
-    int32_t *leader = &known->leaders.at[p->leader_epoch];
-    if (*leader != LEADER_UNKNOWN && *leader != p->leader)
-        history_broken(l->h, "C1: epoch %d of %s-%d is led by %d, node %d says by %d", p->leader_epoch,
-                       watch_topics[t], index, *leader, l->n->id, p->leader);
-    *leader = p->leader;
+    vec_push(&known->leaders, (struct watch_leader){p->leader_epoch, p->leader});
 }
 
 /* C6 */
@@ -194,8 +206,22 @@ bool watch_contradicts(const struct watch *w, int t, int32_t index, const uint8_
     return known && known != (hash_bytes(batch, size, 0) | 1) && !may_fill_a_hole(p, batch);
 }
 
+/* Is what the look has read of this topic void? A read may take long. */
+static bool is_suspended(const struct look *l, int t) {
+    return t < WATCH_CLIENT_TOPICS && (l->w->suspended || l->at->beginnings != l->w->beginnings);
+}
+
+static void note_era(struct watch_partition *p, const uint8_t *batch) {
+    int32_t era = era_of(batch_leader_epoch(batch));
+    if (era < p->era || (era == p->era && batch_base_offset(batch) >= p->era_start)) return;
+    p->era = era;
+    p->era_start = batch_base_offset(batch);
+}
+
 static void check_batch(const struct look *l, int t, int32_t index, const uint8_t *batch, size_t size) {
     if (damage_remains(l->m, t, index)) return; /* it may have been done during the read */
+    if (is_suspended(l, t)) return;
+    note_era(&l->w->partitions[t][index], batch);
     if (may_fill_a_hole(&l->w->partitions[t][index], batch)) return;
 
     if (watch_is_compacted[t])
@@ -253,7 +279,16 @@ static int64_t check_some(const struct look *l, int t, int32_t index, struct log
 static void check_log(const struct look *l, int t, int32_t index, struct log *log) {
     struct watch_partition *p = &l->w->partitions[t][index];
     int64_t *compared = &l->at->compared[t][index], mark = log_high_watermark(log), end = log_end_offset(log);
-    if (must_have_all(l, t, index) && end < p->end)
+    if (is_suspended(l, t)) return;
+    if (l->c->linked && t < WATCH_CLIENT_TOPICS && must_have_all(l, t, index) &&
+        log_start_offset(log) > p->deletable)
+        history_broken(l->h, "L1: %s-%d starts at offset %lld on node %d; clients have deleted %lld",
+                       watch_topics[t], index, (long long)log_start_offset(log), l->n->id,
+                       (long long)p->deletable);
+
+    /* A mirror that starts over at its source's start does not wait for its followers. */
+    bool has_jumped = l->c->linked && p->end <= p->deletable;
+    if (must_have_all(l, t, index) && end < p->end && !has_jumped)
         history_broken(l->h, "C4: node %d is in the ISR of %s-%d and ends at %lld; committed is up to %lld",
                        l->n->id, watch_topics[t], index, (long long)end, (long long)p->end);
     if (mark > p->end) p->end = mark;
@@ -271,6 +306,10 @@ void watch_look(struct member *m, struct watch_place *at) {
     struct cluster *c = m->cluster;
     if (m->node->is_broker && !m->node->partitions->replicas) return; /* it is waiting for its metadata */
     struct look l = {c, m, &c->watch, &c->history, m->node, at, node_image(m->node)};
+    if (at->beginnings != c->watch.beginnings)
+        memset(at->compared, 0, WATCH_CLIENT_TOPICS * sizeof at->compared[0]);
+    at->beginnings = c->watch.beginnings;
+
     check_image(&l);
     for (int t = 0; m->node->is_broker && t < WATCH_TOPICS; t++)
         for (int32_t p = 0; p < HISTORY_PARTITIONS; p++) {

@@ -37,11 +37,17 @@ struct watch_hashes {
     VEC_OF(uint64_t);
 };
 
+struct watch_leader {
+    int32_t epoch, leader;
+};
+
 struct watch_partition {
     struct watch_hashes batches; /* hashes of batches (or records) by first offset; 0: none, or unknown */
     int64_t end;                 /* the highest high watermark so far */
     int64_t deletable;           /* somebody has asked to delete the records below it */
-    VEC(int32_t) leaders;        /* by epoch; LEADER_UNKNOWN: not reported yet */
+    VEC(struct watch_leader) leaders; /* of the epochs that were reported */
+    int32_t era;                      /* the newest that a committed batch has (kafka/link/state.h) */
+    int64_t era_start;                /* the first such batch */
 };
 
 /* An epoch of the quorum, as reported by the nodes; 0: not reported. */
@@ -56,12 +62,15 @@ struct watch {
     int32_t epoch_of[WATCH_NODES]; /* the highest epoch of each node */
     int64_t newest;                /* offset of the newest metadata that any node has had */
     int64_t batches_n, images_n;   /* how many comparisons were made */
+    bool suspended; /* the clients' topics may lose records now, so C3 and C4 do not hold for them */
+    int beginnings; /* calls of watch_begin_anew */
 };
 
 /* How far a node's process has been checked; all zero when it starts. */
 struct watch_place {
     int64_t image;                                      /* offset of its last checked image, + 1 */
     int64_t compared[WATCH_TOPICS][HISTORY_PARTITIONS]; /* compared up to this offset */
+    int beginnings;
 };
 
 void watch_free(struct watch *w);
@@ -73,6 +82,8 @@ void watch_look(struct member *m, struct watch_place *at);
 /* Checks C5. Call it often, because a node that has forgotten a vote may soon have the current epoch
  * again. */
 void watch_quorum(struct member *m);
+/* Ends a suspension, and forgets the batches of the clients' topics. All replicas are compared again. */
+void watch_begin_anew(struct watch *w);
 /* Was another batch committed at its offset? t: one of the clients' topics. */
 bool watch_contradicts(const struct watch *w, int t, int32_t index, const uint8_t *batch, size_t size);
 /* A client is about to delete the records of a partition of CLUSTER_TRANSACTIONS below this offset. */

@@ -86,6 +86,7 @@ static int run_seeds(struct cli *c) {
     s->options.nodes = (int)cli_number(c, "nodes", 0, 5, 0);
     s->options.clusters = (int)cli_number(c, "clusters", 1, 5, 1);
     s->options.tiering = cli_has(c, "tiering");
+    s->options.links = cli_has(c, "links");
     s->options.calm = cli_has(c, "calm");
     s->options.trace = cli_has(c, "trace");
     s->options.lie = cli_has(c, "lie");
@@ -93,8 +94,10 @@ static int run_seeds(struct cli *c) {
     s->json = c->json;
     s->limit_s = REAL_SECONDS_LEAST + 2 * s->options.seconds * s->options.clusters * 5;
     int status = c->failed;
-    if (!status && s->options.tiering && s->options.clusters > 1)
-        status = cli_wrong_usage("--tiering simulates one cluster: leave out --clusters");
+    if (!status && s->options.tiering + s->options.links + (s->options.clusters > 1) > 1)
+        status = cli_wrong_usage("give only one of --tiering, --links and --clusters");
+    if (!status && s->options.links && s->options.nodes && s->options.nodes < 3)
+        status = cli_wrong_usage("--links needs at least three nodes in each cluster");
     while (!status && (s->left || s->running)) {
         if (s->left && s->running < s->jobs)
             status = start_one(s);
@@ -115,6 +118,7 @@ static const struct cli_option options[] = {
     {0, "nodes", "N", "nodes of the cluster (0: three to five, as the seed says)"},
     {0, "clusters", "N", "independent clusters per seed (1)"},
     {0, "tiering", NULL, "with tiered storage, and a store that fails"},
+    {0, "links", NULL, "two clusters with a link, which is promoted, failed over and reversed"},
     {'j', "jobs", "N", "seeds to run in parallel (1)"},
     {0, "trace", NULL, "every line of every node, to standard error"},
     {0, "calm", NULL, "inject no faults"},
@@ -127,6 +131,7 @@ static const struct cli_example examples[] = {
     {"ottla sim --seeds 1000 -j 4 -q", "a thousand, four at once"},
     {"ottla sim --nodes 1 --seed 7", "one node, on its own"},
     {"ottla sim --tiering --seeds 10", "ten clusters with tiered storage"},
+    {"ottla sim --links --seeds 10", "ten pairs of clusters with a link"},
     {"ottla sim --seed 7 --trace 2>trace", "what happened in it"},
     {0},
 };

@@ -1,0 +1,66 @@
+/* Compares the two clusters by the hashes of committed batches that each one's watch has noted. */
+#include "sim/linked.h"
+
+#include "base/io/clock.h"
+#include "sim/cluster.h"
+
+enum { LOOK_MS = 100, CATCH_UP_MS = 120000, SETTLE_MS = 1000 };
+
+/* The first offset in the range at which both have a batch, and these are the same or differ; -1: none. */
+static int64_t find(const struct linked *l, int t, int32_t index, int64_t from, int64_t to, bool same) {
+    const struct watch_hashes *source = &l->active->watch.partitions[t][index].batches,
+                              *mirror = &l->standby->watch.partitions[t][index].batches;
+    for (int64_t at = from; at < to && at < source->n && at < mirror->n; at++)
+        if (source->at[at] && mirror->at[at] && (source->at[at] == mirror->at[at]) == same) return at;
+    return -1;
+}
+
+void linked_compare(const struct linked *l, const struct linked_offsets *below) {
+    for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
+        for (int32_t p = 0; p < l->home->partitions; p++) {
+            int64_t at = find(l, t, p, 0, below ? below->at[t][p] : INT64_MAX, false);
+            if (at >= 0)
+                history_broken(&l->home->history,
+                               "L1: %s and %s have different batches at offset %lld of %s-%d",
+                               l->active->name, l->standby->name, (long long)at, watch_topics[t], p);
+        }
+}
+
+bool linked_compare_tails(const struct linked *l, const struct linked_offsets *from) {
+    bool follows = true;
+    for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
+        for (int32_t p = 0; p < l->home->partitions; p++) {
+            int64_t first_new = find(l, t, p, from->at[t][p], INT64_MAX, true);
+            int64_t first_old = find(l, t, p, from->at[t][p], INT64_MAX, false);
+            if (first_new >= 0 && first_old >= 0)
+                history_broken(
+                    &l->home->history,
+                    "L4: the mirror of %s-%d has a lost batch at offset %lld and a new one at %lld",
+                    watch_topics[t], p, (long long)first_old, (long long)first_new);
+            follows &= first_new >= 0;
+        }
+    return follows;
+}
+
+void linked_await_mirrors(const struct linked *l) {
+    int64_t until = clock_mono_ms() + CATCH_UP_MS;
+    clock_sleep_ms(SETTLE_MS); /* until the source's watch has seen its end */
+
+    for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
+        for (int32_t p = 0; p < l->home->partitions; p++) {
+            const int64_t *source = &l->active->watch.partitions[t][p].end,
+                          *mirror = &l->standby->watch.partitions[t][p].end;
+            for (; *mirror != *source; clock_sleep_ms(LOOK_MS))
+                if (clock_mono_ms() > until)
+                    history_broken(&l->home->history, "L1: %s-%d ends at offset %lld, and its mirror at %lld",
+                                   watch_topics[t], p, (long long)*source, (long long)*mirror);
+        }
+    linked_compare(l, NULL);
+}
+
+int32_t linked_next_kept(const struct linked *l, int32_t number) {
+    /* Later ranges end later. */
+    for (int i = 0; i < l->lost.n; i++)
+        if (l->lost.at[i].from <= number && number < l->lost.at[i].to) number = l->lost.at[i].to;
+    return number;
+}
