@@ -200,6 +200,26 @@ static void unfinished_snapshot(void **state) {
     assert_int_equal(system(command), 0);
 }
 
+/* A log that is closed takes an extra snapshot, and its next append may begin a segment just there. */
+static void extra_snapshot_at_a_roll(void **state) {
+    struct producers p;
+    char dir[] = "/tmp/ottla-producers-XXXXXX", command[100];
+    assert_non_null(mkdtemp(dir));
+    producers_init(&p, 0);
+
+    for (int64_t offset = 1; offset <= 3; offset++) {
+        write_as(&p, offset, 0, 5000, false);
+        assert_int_equal(producers_snapshot(&p, fs_real(), dir, true), 0);
+        if (offset == 1) assert_int_equal(producers_snapshot_begin(&p, fs_real(), dir, false), 0);
+    }
+    assert_true(producers_has_snapshot(&p, 1));
+    assert_false(producers_has_snapshot(&p, 2));
+
+    producers_free(&p);
+    snprintf(command, sizeof command, "rm -r %s", dir);
+    assert_int_equal(system(command), 0);
+}
+
 static int begin(void **state) {
     codec = codec_create();
     return 0;
@@ -217,6 +237,7 @@ int main(void) {
         cmocka_unit_test(expire_in_slices),
         cmocka_unit_test(snapshot_in_slices),
         cmocka_unit_test(unfinished_snapshot),
+        cmocka_unit_test(extra_snapshot_at_a_roll),
     };
     return cmocka_run_group_tests(tests, begin, end);
 }
