@@ -6,7 +6,18 @@ if get_option('b_sanitize') != 'thread'
   cluster = ['sim', '--seconds', '60', '--quiet']
   test('nodes', ottla, args: single + ['--seeds', '50'], suite: 'sim', timeout: 600)
   test('nodes-clusters', ottla, args: cluster + ['--seeds', '25'], suite: 'sim', timeout: 600)
+  test('tiering', ottla, args: ['sim', '--tiering', '--seconds', '20', '--seeds', '2', '--quiet'], suite: 'sim', timeout: 600)
+  test('links', ottla, args: ['sim', '--links', '--seconds', '20', '--seeds', '2', '--quiet'], suite: 'sim', timeout: 600)
   if get_option('b_sanitize') == 'none'
+    test('more-tiering/single', ottla, args: single + ['--tiering', '--seeds', '60'], suite: 'sim', timeout: 600)
+    foreach first : range(1, 100, 20)
+      seeds = ['--seed', first.to_string(), '--seeds', '20']
+      test('more-tiering/@0@'.format(first), ottla, args: cluster + ['--tiering'] + seeds, suite: 'sim', timeout: 600)
+    endforeach
+    foreach first : range(1, 60, 10)
+      seeds = ['--seed', first.to_string(), '--seeds', '10']
+      test('more-links/@0@'.format(first), ottla, args: cluster + ['--links'] + seeds, suite: 'sim', timeout: 600)
+    endforeach
     foreach first : range(51, 500, 90)
       test('more-nodes/@0@'.format(first), ottla, args: single + ['--seed', first.to_string(), '--seeds', '90'], suite: 'sim', timeout: 600)
     endforeach

@@ -82,7 +82,41 @@ CLUSTER = {
     "all members of a classic group get the first one's partitions": (
         "src/node/coordinator/group/session.c", "kbytes_own(q->assignments[i].assignment)", "kbytes_own(q->assignments[0].assignment)", "G1"),
 }
+# the same for a cluster with tiered storage
+TIERING = {
+    "a segment is deleted before it is copied": (
+        "src/node/server/tiering/clean.c", "int64_t copied_to = tier_copied_to(t, &view->log), to", "int64_t copied_to = view->log.end, to", "T1",
+        "src/node/server/tiering/clean.c", "offset < to; offset = segment.valid_to", "0;"),
+    "retention takes a segment too many": (
+        "src/node/server/tiering/expire.c", "(e->excess <= 0 || e->excess < bytes)", "e->excess <= 0", "T2"),
+    "a store that fails is out of range": (
+        "src/node/server/partitions/fetch_read.c", "return unknown ? KERR_KAFKA_STORAGE_ERROR :", "return unknown ? KERR_OFFSET_OUT_OF_RANGE :", "T3"),
+    "the store is called with the log's lock": (
+        "src/node/server/tiering/copy.c", "    int err = check_store(t, view, offset, problem);",
+        "    log_lock(current.log);\n    int err = check_store(t, view, offset, problem);\n    log_unlock(current.log);", "T4"),
+    "the objects of a deleted topic stay": (
+        "src/node/server/tiering/clean.c", "bool orphan = !topic ||", "bool orphan = topic &&", "T5"),
+}
 
+# the same for two clusters with a link
+LINKS = {
+    "a mirror changes the epoch of a batch": (
+        "src/node/replica/mirror.c", "    int err = log_append_follower(p->log, &args, &result);",
+        "    if (batch_base_offset(bytes) % 64 == 63) put_i32(args.bytes + 12, p->leader_epoch);\n    int err = log_append_follower(p->log, &args, &result);",
+        "L1"),
+    "a promotion does not wait": (
+        "src/node/server/links/ending.c", "|| !ending_drain(v, false))) return false;", ")) return false;", "L2"),
+    "a commit is copied before its records": (
+        "src/node/server/links/commits.c", "bool beyond = from->offset > report->committed_offset;", "bool beyond = false;", "L3"),
+    "a mirror does not stop when its source loses records": (
+        "src/node/server/links/copy/copy.c", "        petition_stop(c->topic, reason, c->index, offset);", '        copy_retry(c, "lost");', "L4"),
+    "a mirror follows its source into the loss": (
+        "src/node/server/links/copy/copy.c", "    if (!rewinds(c))\n        petition_stop", "    if (!c)\n        petition_stop", "C"),
+    "a paused link is not resumed": (
+        "src/node/server/links/resume.c", "if (!stopped) return verb_set_state(v, LINK_RUNNING);", "if (!stopped) return true;", "L5"),
+    "a transaction stays open after a failover": (
+        "src/node/storage/eras.c", "while (producers_have_former_txn(&l->open->producers)) {", "while (0) {", "H10"),
+}
 
 # For a node's storage alone: tests/crash, with a disk that drops out. 1,000 seeds of the cluster's simulator do not find
 # this one; why is not known.
@@ -92,7 +126,7 @@ STORAGE = {
         "src/node/storage/write_marks.c", "st.size < e->active_bytes", "0"),
 }
 
-EVERY = PLANTED | CLUSTER | STORAGE
+EVERY = PLANTED | CLUSTER | STORAGE | TIERING | LINKS
 
 
 def commands(build):
@@ -149,12 +183,17 @@ def plant(build, name, number):
     return target
 
 
-def simulate(program, nodes):
+def options_of(name):
+    if name in PLANTED:
+        return ["--nodes", "1"]
+    return ["--nodes", "3", *(["--tiering"] if name in TIERING else ["--links"] if name in LINKS else [])]
+
+
+def simulate(program, options):
     """Yields the lines about broken promises."""
     first, some = 1, 2
     while first <= SEEDS:
-        out = subprocess.run([program, "sim", "--seed", str(first), "--seeds", str(some), "--seconds", str(SECONDS), "--nodes", nodes,
-                              "--quiet"],
+        out = subprocess.run([program, "sim", "--seed", str(first), "--seeds", str(some), "--seconds", str(SECONDS), *options, "--quiet"],
                              capture_output=True, text=True, check=False).stdout
         yield from (line for line in out.splitlines() if "BROKEN" in line)
         first += some
@@ -169,7 +208,7 @@ def find(build, name):
     """Plants the bug and looks for it. Returns the line that tells of it, or None."""
     program = plant(build, name, list(EVERY).index(name))
     try:
-        said = unplug(program) if name in STORAGE else simulate(program, "3" if name in CLUSTER else "1")
+        said = unplug(program) if name in STORAGE else simulate(program, options_of(name))
         return next((line for line in said if EVERY[name][3] in line), None)
     finally:
         os.unlink(program)

@@ -37,6 +37,7 @@ PATHS = {
 ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts")
 ALWAYS_QUICK += tuple(f"crash/crash-{fault}" for fault in ("clean-cut", "clean-kill", "eio", "nospc", "short", "unplug"))
 ALWAYS_SLOW = ("collect/slow", "packages", "connect/faults", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
+ALWAYS_SLOW += ("sim/more-tiering", "sim/more-links")
 ALWAYS_SLOW += ("copies/tiering_slow",)
 ALWAYS_SLOW += ("copies/mirror_slow",)
 ALWAYS_SLOW += ("copies/links_slow",)
