@@ -170,9 +170,14 @@ void logdir_hold(struct log *l) {
 void logdir_release(struct log *l) {
     struct logdir *d = l->dir;
     mutex_lock(&d->lock);
+    bool deleted = l->deleted; /* first: without this pin, another thread may hold the log and delete it */
     int before = atomic_fetch_sub(&l->pins, 1);
-    bool last = before == 1 && l->deleted;
+    bool last = before == 1 && deleted;
+
+    /* In the same step, or housekeeping could pin it for a flush while it is being freed. */
+    if (last && heap_has(&l->flush_at)) heap_remove(&d->flushes, &l->flush_at);
     mutex_unlock(&d->lock);
+
     ASSERT(before > 0);
     if (last) log_free(l);
 }
