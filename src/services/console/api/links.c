@@ -64,8 +64,8 @@ static void send_verb(struct web_request *q, const struct alter_link_request *re
 static bool read_properties(struct web_request *q, const struct jvalue *body,
                             struct alter_link_request *request) {
     const struct jvalue *client = jvalue_get(body, "client");
-    if (!client || client->type == J_NULL) return true;
-    if (client->type != J_OBJECT) {
+    if (jvalue_is_absent(client)) return true;
+    if (client->kind != J_OBJECT) {
         web_refuse(q, 400, 0, "client must be an object of texts");
         return false;
     }
