@@ -78,7 +78,7 @@ int16_t sim_client_committed(struct sim_client *c, struct client_connection *k, 
 int16_t sim_client_code(struct sim_client *c, int16_t key, int16_t code);
 void sim_client_pause(struct sim_client *c, int most_ms);
 /* The same between two pieces of work; most_ms may be 0. With a link, the client also waits here while the
- * director moves the clients. True: that has happened, so coordinators and offsets are void (sim/linked.h). */
+ * director moves the clients. True: that happened, so coordinators and offsets are void (sim/linked.h). */
 bool sim_client_rest(struct sim_client *c, int most_ms);
 /* Reads and checks some records of a partition, and moves *offset forward. false: not possible now. */
 bool sim_read(struct sim_client *c, int32_t partition, int64_t *offset);

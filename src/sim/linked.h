@@ -1,5 +1,5 @@
-/* Two clusters with a link (`ottla sim --links`). The clients work on one of them, and the other mirrors it. A
- * director (sim/director.c) pauses and resumes the link, makes the source lose its tail, and changes the roles
+/* Two clusters with a link (`ottla sim --links`). The clients work on one, and the other mirrors it. A
+ * director (sim/director.c) pauses and resumes the link, makes the source lose its tail, and swaps the roles
  * by promote, failover and reverse. Then the clients move, with all that they know: the first cluster's
  * history is that of both. The promises of sim/history.h and sim/watch.h must hold throughout, except for
  * records that a verb or a lost tail may take. And:
@@ -10,8 +10,8 @@
  *      running link's `reverse` keeps all acknowledged records and transactions; a failover what the mirror
  *      had committed.
  *  L3. The mirror then goes on in a new era, and no commit lies beyond its end.
- *  L4. A mirror that has records which its source has lost stops, keeps them, and appends nothing behind them.
- *      No other mirror stops.
+ *  L4. A mirror that has records which its source has lost stops, keeps them, and appends nothing behind
+ *      them. No other mirror stops.
  *  L5. Without faults, each verb succeeds. */
 #ifndef OTTLA_SIM_LINKED_H
 #define OTTLA_SIM_LINKED_H

@@ -1,4 +1,4 @@
-/* A fault strikes where a call names a path. The folder store opens a file anew for each read or write, so
+/* A fault strikes where a call names a path. The folder store opens a file again for each read or write, so
  * that covers all of its calls; only the errors of writes come from the disk itself. */
 #include "sim/store.h"
 
@@ -74,7 +74,8 @@ static struct stored_segment *segment_of(struct sim_store *s, const char *path, 
     }
 
     const char *folder = key + strlen(STORE_FOLDER "/");
-    struct stored_segment segment = {.key = key, .topic = -1, .partition = atoi(strchr(folder, '/') + 1)};
+    int partition = (int)strtol(strchr(folder, '/') + 1, NULL, 10);
+    struct stored_segment segment = {.key = key, .topic = -1, .partition = partition};
     for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
         if (!strncmp(folder, watch_topics[t], strlen(watch_topics[t]))) segment.topic = t;
     vec_push(&s->segments, segment);

@@ -31,7 +31,7 @@ struct tiered_replica {
 struct tiered {
     struct sim_store *store; /* NULL: the cluster has no tiered storage */
     struct tiered_replica replicas[WATCH_NODES][WATCH_CLIENT_TOPICS][HISTORY_PARTITIONS];
-    /* Where the leader's active segment begins. A follower's closed one may reach into it, and has to wait. */
+    /* Where the leader's active segment begins. A follower's closed one may reach into it, and must wait. */
     int64_t closed_to[WATCH_CLIENT_TOPICS][HISTORY_PARTITIONS];
     int64_t remote_reads; /* fetches that were served from the store */
 };

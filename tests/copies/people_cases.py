@@ -4,8 +4,8 @@ import json
 import os
 import tempfile
 
-from lib import tiering
-from lib.broker import Broker, ottla_binary
+from lib import links, tiering
+from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.receiver import Receiver, alert, options
 from lib.web import Web
@@ -32,9 +32,8 @@ def mirrors(web):
 
 @case(seconds=180, needs=())
 def a_link_by_routes_and_alerts():
-    with Broker("ottla") as source, Broker("ottla") as target, Receiver() as receiver:
-        make_topics(source.start(), "orders", "payments")
-        target.start()
+    with links.clusters() as (source, target), Receiver() as receiver:
+        make_topics(source, "orders", "payments")
         for rule in ("LinkBehind", "LinkPaused"):
             alert(target.bootstrap, "set", rule, "for=0s")
 
@@ -50,7 +49,7 @@ def a_link_by_routes_and_alerts():
             equal(web.ask("/api/links/east/create", "POST", {"execute": True})[0], 404, "a verb that is none")
             equal({state for state, _ in mirrors(web).values()}, {"following"}, "the states after previews and mistakes")
 
-            ottla(source, "topic", "delete", "payments", "--yes")
+            ottla(source, "topic", "delete", "payments")
             check("deleted" in receiver.fires("MirrorStopped", link="east", topic="payments")["description"], "it gives no reason")
             web.ask("/api/links/east/failover", "POST", {"topics": ["payments"], "execute": True})
             receiver.clears("MirrorStopped")
@@ -60,7 +59,7 @@ def a_link_by_routes_and_alerts():
             receiver.clears("LinkPaused")
 
             alert(target.bootstrap, "set", "LinkBehind", "threshold=1")
-            source.stop()
+            tiering.stop(source[1])
             receiver.fires("LinkBehind", link="east")
             web.ask("/api/links/east/failover", "POST", {"execute": True})
             receiver.clears("LinkBehind")
@@ -97,13 +96,13 @@ def a_tier_and_a_backup_by_routes_and_alerts():
 
 @case(seconds=170, needs=("browser",))
 def links_in_the_console():
-    with Broker("ottla") as source, Broker("ottla") as target, Web(target.start().bootstrap) as web:
-        make_topics(source.start(), "orders", "payments")
+    with links.clusters() as (source, target), Web(target.bootstrap) as web:
+        make_topics(source, "orders", "payments")
         web.browse(
             "copies",
             "links",
             source.bootstrap,
-            delete_payments=lambda: ottla(source, "topic", "delete", "payments", "--yes"),
+            delete_payments=lambda: ottla(source, "topic", "delete", "payments"),
             write_more=lambda: fill(source, "orders", 7),
         )
         fill(target, "orders", 1)

@@ -90,7 +90,8 @@ TIERING = {
     "retention takes a segment too many": (
         "src/node/server/tiering/expire.c", "(e->excess <= 0 || e->excess < bytes)", "e->excess <= 0", "T2"),
     "a store that fails is out of range": (
-        "src/node/server/partitions/fetch_read.c", "return unknown ? KERR_KAFKA_STORAGE_ERROR :", "return unknown ? KERR_OFFSET_OUT_OF_RANGE :", "T3"),
+        "src/node/server/partitions/fetch_read.c", "return unknown ? KERR_KAFKA_STORAGE_ERROR :",
+        "return unknown ? KERR_OFFSET_OUT_OF_RANGE :", "T3"),
     "the store is called with the log's lock": (
         "src/node/server/tiering/copy.c", "    int err = check_store(t, view, offset, problem);",
         "    log_lock(current.log);\n    int err = check_store(t, view, offset, problem);\n    log_unlock(current.log);", "T4"),
@@ -102,7 +103,8 @@ TIERING = {
 LINKS = {
     "a mirror changes the epoch of a batch": (
         "src/node/replica/mirror.c", "    int err = log_append_follower(p->log, &args, &result);",
-        "    if (batch_base_offset(bytes) % 64 == 63) put_i32(args.bytes + 12, p->leader_epoch);\n    int err = log_append_follower(p->log, &args, &result);",
+        "    if (batch_base_offset(bytes) % 64 == 63) put_i32(args.bytes + 12, p->leader_epoch);\n"
+        "    int err = log_append_follower(p->log, &args, &result);",
         "L1"),
     "a promotion does not wait": (
         "src/node/server/links/ending.c", "|| !ending_drain(v, false))) return false;", ")) return false;", "L2"),

@@ -554,8 +554,8 @@ static void test_no_text_comes_from_the_topic(void **state) {
 }
 
 static void test_every_rule_has_advice(void **state) {
-    static const char *const values[LABELS] = {"1", "/my data", "orders", "it's $(mine)",
-                                               "3", "10-19",    "my shop"};
+    static const char *const values[LABELS] = {"1",     "/my data", "orders", "it's $(mine)",      "3",
+                                               "10-19", "my shop",  "east",   "file:///my backups"};
     for (int rule = 0; rule < RULES; rule++) {
         struct subject s = {0};
         for (int i = 0; i < LABELS; i++)
