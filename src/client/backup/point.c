@@ -292,15 +292,15 @@ static void read_sha256(struct parser *parser, const struct jvalue *value, uint8
     struct kstr text = jvalue_kstr(value);
     require(parser, text.len == SHA256_TEXT, "a checksum cannot be read");
     for (int i = 0; i < SHA256_TEXT && !parser->problem; i++) {
-        const char *digit = memchr(hex_digits, text.s[i], 16);
+        const char *digit = text.s[i] ? strchr(hex_digits, text.s[i]) : NULL;
         require(parser, digit, "a checksum cannot be read");
         if (digit) sha256[i / 2] = (uint8_t)(sha256[i / 2] << 4 | (digit - hex_digits));
     }
 }
 
 static int8_t read_code(struct parser *parser, const struct jvalue *value, const char *(*name_of)(int)) {
-    for (int8_t code = ACL_ANY + 1; code < ACL_OPERATIONS; code++)
-        if (kstr_is(jvalue_kstr(value), name_of(code))) return code;
+    for (int code = ACL_ANY + 1; code < ACL_OPERATIONS; code++)
+        if (kstr_is(jvalue_kstr(value), name_of(code))) return (int8_t)code;
     require(parser, false, "an ACL cannot be read");
     return ACL_UNKNOWN;
 }

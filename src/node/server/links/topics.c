@@ -75,9 +75,10 @@ static bool extend_mirrors(struct work *w) {
 static bool describe_configs(struct work *w, struct candidate *candidates, int32_t n) {
     struct kstr keys[KEYS_MAX];
     int32_t keys_n = 0;
-    for (; copied_config_name(keys_n); keys_n++) keys[keys_n] = kstr_of(copied_config_name(keys_n));
+    for (; keys_n < KEYS_MAX - 1 && copied_config_name(keys_n); keys_n++)
+        keys[keys_n] = kstr_of(copied_config_name(keys_n));
+    ASSERT(!copied_config_name(keys_n));
     keys[keys_n++] = KSTR(TIMESTAMP_DIFFERENCE);
-    ASSERT(keys_n <= KEYS_MAX);
 
     struct describe_configs_request q = {.resources = work_array(&w->scratch, n, sizeof *q.resources),
                                          .resources_n = n};
