@@ -33,13 +33,14 @@ static const struct row rows[] = {
 #undef CONTROLLER
 };
 
-/* Rights to topics and configurations are asked for where the controller decides. */
+/* Rights to topics, configurations and mirrors are asked for where the controller decides. */
 static const struct {
     const char *key, *file;
 } decided[] = {{"CREATE_TOPICS", "node/cluster/controller/create_topics.c"},
                {"CREATE_PARTITIONS", "node/cluster/controller/create_topics.c"},
                {"DELETE_TOPICS", "node/cluster/controller/delete_topics.c"},
                {"ALTER_CONFIGS", "node/cluster/controller/configs.c"},
+               {"ALTER_MIRRORS", "node/cluster/controller/links.c"},
                {"INCREMENTAL_ALTER_CONFIGS", "node/cluster/controller/configs.c"}};
 
 /* Of the end of a token its owner and its renewers decide, not rules. */
