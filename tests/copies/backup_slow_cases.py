@@ -8,11 +8,12 @@ import shutil
 import signal
 import threading
 
-from lib import records, s3, tiering
+from lib import records, s3, tiering, wire
 from lib.backups import POLICY_VIOLATION, SMALL, Backup, Cluster, cluster, folder_backup
 from lib.case import case, check, equal, main, unique, wait_for
 from lib.http_mock import response
 from lib.nodes import BOTH, Nodes
+from lib.old_kafka import OldKafka
 
 URL = f"s3://{s3.BUCKET}/backups"
 LOCAL_START = [{"name": "t", "partitions": [{"partitionIndex": 0, "timestamp": -4}]}]
@@ -41,6 +42,42 @@ class Stall:
 
 def passes(work):
     return work()
+
+
+@case(1200, needs=("java",))
+def apache_kafka_2_1_is_saved_though_its_last_batches_are_compacted_away():
+    """It has no topic ids, and no request for quotas."""
+    with OldKafka() as kafka, cluster() as target, folder_backup() as backup:
+
+        def until_accepted(api, version, **fields):
+            with wire.Connection(kafka.bootstrap, seconds=60) as c:
+                wait_for(lambda: wire.errors_in(c.call(api, version, **fields)) == {0}, f"{api} to succeed", 120)
+
+        def produce(key):
+            data = [{"name": "t", "partitionData": [{"index": 0, "records": records.batch([(key, key, [])])}]}]
+            until_accepted("Produce", 7, acks=-1, timeoutMs=30000, topicData=data)
+
+        compacted = [{"name": "cleanup.policy", "value": "compact"}]
+        until_accepted("CreateTopics", 3, topics=[{"name": "t", "numPartitions": 1, "replicationFactor": 1, "configs": compacted}], timeoutMs=30000)
+        produce(b"a")
+        backup.fails("--without quotas", "create", "-b", kafka.bootstrap)
+        backup.create(kafka, "--without", "quotas")
+
+        # What its cleaner leaves of a log whose last records were tombstones, and whose active segment is empty.
+        kafka.stop()
+        pathlib.Path(kafka.data, "t-0", f"{10:020}.log").touch()
+        pathlib.Path(kafka.data, "replication-offset-checkpoint").write_text("0\n1\nt 0 10\n", encoding="ascii")
+        kafka.start()
+        for _ in range(2):
+            backup.create(kafka, "--without", "quotas")
+            check("lost" not in backup.warnings, backup.warnings)
+        backup.restore(target)
+        equal((target.values("t"), target.produce("t", (b"b", b"b", []))), ([b"a"], 10), "the records, and the next offset")
+
+        produce(b"c")
+        backup.create(kafka, "--without", "quotas")
+        backup.restore(target, "--prefix", "later.")
+        equal((target.values("later.t"), target.offset("later.t")), ([b"a", b"c"], 11), "the records, and the end")
 
 
 @case(seconds=300, needs=["reference"])

@@ -4,7 +4,7 @@
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
-enum { PATIENCE_MS = 3000, CONTROLLERS_MAX = 64 };
+enum { PATIENCE_MS = 3000, CONTROLLERS_MAX = 64, ANSWER_MAX = 256 << 20 };
 
 const char *const damage_state_names[DAMAGE_STATES] = {"damaged", "incomplete", "lost", "unknown"};
 
@@ -36,6 +36,15 @@ void damage_ask_node(struct admin *a, struct node_damage *node, bool start) {
         if (!is_range) range->from_offset = range->to_offset = 0;
         if (!is_range || range->state < 0 || range->state >= DAMAGE_STATES) range->state = DAMAGE_UNKNOWN;
     }
+}
+
+bool damage_is_withheld(const struct admin *a, int32_t broker) {
+    struct admin brief = *a;
+    struct node_damage node = {.id = broker, .via = broker};
+    arena_init(&brief.arena, ANSWER_MAX);
+    damage_ask_node(&brief, &node, false);
+    arena_free(&brief.arena);
+    return node.reply != DAMAGE_NOT_OFFERED;
 }
 
 static void add_node(struct admin *a, struct cluster_damage *d, int32_t id, int32_t via) {

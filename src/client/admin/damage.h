@@ -30,6 +30,9 @@ struct cluster_damage {
 
 /* Asks the node that id and via name, and sets the rest. start: it begins a pass. Reports no failure. */
 void damage_ask_node(struct admin *a, struct node_damage *node, bool start);
+/* May this broker answer a fetch of a damaged batch with no records and no error? ottla does, until it has
+ * repaired the batch; Apache Kafka sends it. True also if the broker is silent. Reports no failure. */
+bool damage_is_withheld(const struct admin *a, int32_t broker);
 /* Asks these brokers, and with `controllers` also the nodes that they list as only controllers. 0 or
  * ADMIN_FAILED. */
 int damage_ask(struct admin *a, const int32_t *brokers, int32_t n, bool controllers,

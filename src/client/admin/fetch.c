@@ -153,15 +153,6 @@ static bool is_empty_too_early(const struct admin_fetch *f) {
     return !f->received && !f->throttled && f->from < f->to && f->from < f->last_stable;
 }
 
-static bool leader_repairs(const struct admin *a, int32_t leader) {
-    struct admin brief = *a;
-    struct node_damage node = {.id = leader, .via = leader};
-    arena_init(&brief.arena, MEMORY_MAX);
-    damage_ask_node(&brief, &node, false);
-    arena_free(&brief.arena);
-    return node.reply != DAMAGE_NOT_OFFERED;
-}
-
 /* 0, or a retriable error. A broker that knows no remote storage refuses the question, or takes it for one
  * about a time and names its first record. */
 static int16_t ask_whether_remote(const struct admin *a, const struct admin_fetch *f, bool *is_remote) {
@@ -186,7 +177,7 @@ int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
 
     bool is_remote;
     if ((code = ask_whether_remote(a, f, &is_remote))) return code;
-    if (!is_remote && !leader_repairs(a, f->leader)) return 0;
+    if (!is_remote && !damage_is_withheld(a, f->leader)) return 0;
 
     code = fetch_once(a, f, a->timeout_ms / 2 < PATIENCE_MS ? a->timeout_ms / 2 : PATIENCE_MS);
     if (code || !is_empty_too_early(f)) return code;

@@ -19,6 +19,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "client/admin/damage.h"
 #include "client/admin/offsets.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
@@ -68,7 +69,18 @@ struct fetched {
     struct arena arena;
     const uint8_t *bytes;
     int64_t len; /* 0: the offset is out of range, or the topic is deleted */
+    uint8_t placeholder[BATCH_HEADER];
 };
+
+/* After an answer without records, error or throttling. Older versions of Apache Kafka may compact the last
+ * batches of a log away. A compacted topic has no remote records that could be late. */
+static bool is_rest_compacted_away(struct backup_worker *worker, const struct copy *copy,
+                                   const struct fetch_response_partition_data *answer) {
+    const char *policy = point_topic_config(copy->topic, "cleanup.policy");
+    return policy && strstr(policy, "compact") && answer->records.len <= 0 &&
+           answer->high_watermark >= copy->partition->end &&
+           !damage_is_withheld(&worker->admin, copy->leader.node);
+}
 
 static int fetch_batches(struct backup_worker *worker, struct copy *copy, int64_t offset, int32_t size,
                          struct fetched *fetched) {
@@ -103,7 +115,15 @@ static int fetch_batches(struct backup_worker *worker, struct copy *copy, int64_
         }
         if (fetched->len) return 0;
 
-        /* Compaction always leaves the last batch, so an empty answer is never the end of a log. */
+        if (!code && is_rest_compacted_away(worker, copy, answer)) {
+            int32_t epoch = copy->partition->last.epoch;
+            batch_write_placeholder(fetched->placeholder, copy->partition->end - 1, epoch > 0 ? epoch : 0);
+            fetched->bytes = fetched->placeholder;
+            fetched->len = BATCH_HEADER;
+            return 0;
+        }
+
+        /* Any other empty answer must not pass for the end of the log. */
         char what[64];
         snprintf(what, sizeof what, "read offset %lld", (long long)offset);
         if (leader_retry(
@@ -140,8 +160,9 @@ static enum likeness compare_with_base(struct backup_worker *worker, struct copy
 
     struct fetched fetched;
     enum likeness likeness = NOT_COMPARABLE;
-    if (!fetch_batches(worker, copy, base->end - 1, 1, &fetched) && fetched.len)
-        likeness = compare_last_batch(copy, fetched.bytes);
+    bool has_batch = !fetch_batches(worker, copy, base->end - 1, 1, &fetched) && fetched.len &&
+                     fetched.bytes != fetched.placeholder;
+    if (has_batch) likeness = compare_last_batch(copy, fetched.bytes);
     arena_free(&fetched.arena);
     return likeness;
 }

@@ -195,4 +195,12 @@ void batch_write_empty(uint8_t *to, const uint8_t *batch) {
     put_u32(to + BATCH_AT_CRC, crc32c(0, to + BATCH_AT_ATTRIBUTES, BATCH_HEADER - BATCH_AT_ATTRIBUTES));
 }
 
+void batch_write_placeholder(uint8_t *to, int64_t offset, int32_t leader_epoch) {
+    uint8_t header[BATCH_HEADER] = {[16] = 2};
+    batch_set_base_offset(header, offset);
+    batch_set_leader_epoch(header, leader_epoch);
+    memset(header + 43, 0xff, 14); /* no producer or sequence; its largest timestamp is 0 */
+    batch_write_empty(to, header);
+}
+
 void batch_builder_free(struct batch_builder *b) { strbuf_free(&b->buf); }

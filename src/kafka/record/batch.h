@@ -157,5 +157,9 @@ void batch_builder_free(struct batch_builder *b);
 /* The header of a batch of magic 2 whose records were removed: offsets, epochs, producer and sequence stay.
  * BATCH_HEADER bytes. */
 void batch_write_empty(uint8_t *to, const uint8_t *batch);
+/* An empty batch for one offset, such as compaction leaves at the end of a log. Older versions of Apache
+ * Kafka leave none (KAFKA-17076), so a copy of their log needs this to have the same end. It is no hole
+ * (hole.h). BATCH_HEADER bytes. */
+void batch_write_placeholder(uint8_t *to, int64_t offset, int32_t leader_epoch);
 
 #endif
