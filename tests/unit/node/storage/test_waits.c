@@ -2,6 +2,7 @@
  * each request, so a function that waits must not hold it. On a busy disk that can take seconds, and all
  * clients of the loop would wait, too. */
 #include <pthread.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +16,7 @@
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/compress.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir.h"
+#include "node/storage/logdir_internal.h"
 
 static const int64_t now = INT64_C(1700000000000);
 
@@ -80,6 +81,33 @@ static void a_topic_is_deleted(void **state) {
     assert_true(e->waits > 0);
     assert_int_equal(e->locked, 0);
     logdir_release(e->l);
+}
+
+static void *release(void *log) {
+    logdir_release(log);
+    return NULL;
+}
+
+/* The test holds the log's lock, so the thread that frees the log stands still after its last pin. */
+static void a_log_that_is_being_freed_is_not_due_for_a_flush(void **state) {
+    struct env *e = *state;
+    pthread_t freer;
+    e->config.segment_bytes = 300;
+    for (int i = 0; i < 20; i++) append(e, 1);
+    logdir_hold(e->l);
+    assert_int_equal(logdir_delete_log(e->l, now), 0);
+    assert_true(heap_has(&e->l->flush_at));
+
+    log_lock(e->l);
+    assert_int_equal(pthread_create(&freer, NULL, release, e->l), 0);
+    while (atomic_load(&e->l->pins)) sched_yield();
+    mutex_lock(&e->d->lock);
+    bool is_due = heap_has(&e->l->flush_at);
+    mutex_unlock(&e->d->lock);
+    log_unlock(e->l);
+
+    pthread_join(freer, NULL);
+    assert_false(is_due);
 }
 
 static void a_log_is_flushed(void **state) {
@@ -314,6 +342,7 @@ static void a_stop_does_not_wait_for_each_log(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_topic_is_deleted, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_log_that_is_being_freed_is_not_due_for_a_flush, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_is_flushed, setup, teardown),
         cmocka_unit_test_setup_teardown(who_appends_does_not_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(a_flush_covers_names_of_before, setup, teardown),
