@@ -59,6 +59,8 @@ int log_seal_damaged_tail(struct log *l, int64_t now_ms);
 struct verify_limits segment_limits(const struct log *l, const struct segment *s);
 /* May a segment of the log end before the next one begins, at this offset? */
 bool log_may_have_gap(const struct log *l, int64_t next_base);
+/* Does each of its batches begin where the one before ends? */
+bool segment_is_contiguous(const struct log *l, const struct segment *s);
 /* Has this process written or verified these bytes? */
 bool segment_is_verified(const struct log *l, const struct segment *s, uint32_t from, uint32_t to);
 /* Some of the segment has left the page cache. What comes back from the disk may be other bytes. */

@@ -119,6 +119,7 @@ static struct verify_limits verify_limits_of(const struct recovery *c, const str
                                    .in_order = c->in_order,
                                    .after_power_cut = l->trust == TRUST_FLUSHED,
                                    .gaps = c->written <= l->start,
+                                   .contiguous = segment_is_contiguous(l, s),
                                    .epochs = &l->open->epochs,
                                    .epochs_end = c->epochs_end};
     limits.written_in_gap = !l->written && l->trust != TRUST_ALL && log_may_have_gap(l, c->written);

@@ -88,6 +88,10 @@ bool log_may_have_gap(const struct log *l, int64_t next_base) {
     return l->config->cleanup_compact || l->has_gaps || next_base <= l->clean_point || next_base <= l->start;
 }
 
+bool segment_is_contiguous(const struct log *l, const struct segment *s) {
+    return !l->config->cleanup_compact && !l->has_gaps && s->base >= l->clean_point;
+}
+
 struct verify_limits segment_limits(const struct log *l, const struct segment *s) {
     int64_t end = log_segment_end(l, s);
     return (struct verify_limits){.base = s->base,
@@ -96,6 +100,7 @@ struct verify_limits segment_limits(const struct log *l, const struct segment *s
                                   .written = end,
                                   .in_order = true,
                                   .gaps = log_may_have_gap(l, end),
+                                  .contiguous = segment_is_contiguous(l, s),
                                   .epochs = &l->open->epochs,
                                   .epochs_end = end};
 }

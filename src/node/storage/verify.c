@@ -211,12 +211,66 @@ static int is_whole(struct verifier *v, const struct candidate *c, uint32_t *res
 
 /* ---- after bad bytes ---- */
 
+static int64_t offsets_of(const struct candidate *c) { return c->last - c->first + 1; }
+
+/* How many offsets the bad bytes before c had, if they are one batch that still tells; otherwise 0. */
+static int64_t offsets_before(const struct candidate *bad, const struct candidate *c) {
+    if (!bad || bad->legacy || bad->position + bad->size != c->position) return 0;
+    return batch_count(bad->head) == offsets_of(bad) ? offsets_of(bad) : 0;
+}
+
+/* The successor does not begin where c ends. Would it fit between c and what follows, if it did? */
+static int is_successor_to_blame(struct verifier *v, const struct candidate *c,
+                                 const struct candidate *successor) {
+    struct candidate third;
+    int64_t end = c->last + 1 + offsets_of(successor);
+    if (successor->first < v->next) return 1;
+    if (successor->position + successor->size == v->limits.size)
+        return end == least(v->limits.end, v->limits.written);
+
+    int found = read_successor(v, successor, &third);
+    return found > 0 ? third.first == end : found;
+}
+
+/* No whole batch before c tells where it must begin, and its checksum does not cover that. A wrong offset
+ * would put its records in the place of others. */
+static int has_credible_offset(struct verifier *v, const struct candidate *bad, const struct candidate *c) {
+    const struct verify_limits *limits = &v->limits;
+    int64_t left_out = c->first - v->next, before = offsets_before(bad, c);
+    if (c->legacy || (before && left_out == before)) return 1;
+
+    struct candidate successor;
+    int found = read_successor(v, c, &successor);
+    if (found < 0) return found;
+    if (found && successor.first == c->last + 1) return 1;
+    if (before && limits->contiguous) return 0;
+
+    if (!found) {
+        bool is_last = c->position + c->size == limits->size;
+        return !is_last || !limits->contiguous || limits->gaps ||
+               c->last + 1 >= least(limits->end, limits->written);
+    }
+
+    int blamed = is_successor_to_blame(v, c, &successor);
+    if (blamed) return blamed;
+    if (successor.first <= c->last || limits->contiguous) {
+        int right = has_right_crc(v, &successor);
+        return right < 0 ? right : !right;
+    }
+
+    /* Compaction explains the gap after it, but not that too few offsets are left for the bad bytes. */
+    return left_out >= before && (left_out > 0 || c->position - v->position < BATCH_HEADER);
+}
+
 /* Is this a batch at which the segment goes on? Its offset is at most `highest`. */
-static int continues_at(struct verifier *v, uint32_t position, int64_t highest, struct candidate *c) {
+static int continues_at(struct verifier *v, const struct candidate *bad, uint32_t position, int64_t highest,
+                        struct candidate *c) {
     int found = read_header(v, position, c);
     if (found <= 0) return found;
     if (c->first < v->next || c->first > highest || c->last >= v->limits.end) return 0;
-    return has_right_crc(v, c);
+
+    int right = has_right_crc(v, c);
+    return right > 0 ? has_credible_offset(v, bad, c) : right;
 }
 
 /* Where to look for it. */
@@ -232,12 +286,12 @@ static int find_continuation(struct verifier *v, const struct candidate *bad, st
 
     /* Mostly the length is right. Trying it first passes over records whose values are batches themselves. */
     if (bad && bad->position + bad->size >= search.from && bad->position + bad->size < search.to) {
-        int found = continues_at(v, bad->position + bad->size, highest, c);
+        int found = continues_at(v, bad, bad->position + bad->size, highest, c);
         if (found && (found < 0 || c->first - v->next <= bad->last - bad->first + 1)) return found;
     }
 
     for (uint32_t at = search.from; at < search.to; at++) {
-        int found = continues_at(v, at, highest, c);
+        int found = continues_at(v, bad, at, highest, c);
         if (found) return found;
     }
     return 0;

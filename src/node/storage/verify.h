@@ -3,7 +3,8 @@
  *
  * A batch is whole if its CRC is right, and the three fields outside the CRC fit: its length ends within the
  * file, its offsets lie between those of its neighbours, and its leader epoch is the one that the log has for
- * them. After bytes that are no whole batch, the verifier searches for the next one and goes on there.
+ * them. After bytes that are no whole batch, the verifier searches for the next one and goes on there. The
+ * offset of that one may be damaged, too, so it must fit what is left of its neighbours.
  *
  * Bad bytes are *damage* if records had been written there, and a *torn tail* if not: a crash has interrupted
  * a write. The caller says how much had been written (struct verify_limits).
@@ -31,6 +32,7 @@ struct verify_limits {
     bool in_order;
     bool after_power_cut;        /* `written` may lie far behind: damage beyond it is told by its looks */
     bool gaps;                   /* the segment may end before `end` and `written`, as after compaction */
+    bool contiguous;             /* it is known that no offset is left out between two batches */
     const struct epochs *epochs; /* borrowed; NULL: they are not checked */
     int64_t epochs_end;          /* they are right below this offset */
 };

@@ -122,6 +122,52 @@ static void a_damaged_epoch_costs_no_record(void **state) {
     copy_destroy(whole);
 }
 
+/* ---- two places ---- */
+
+/* No checksum covers a base offset, and after damage the batch before cannot vouch for it. */
+static void a_wrong_offset_behind_damage_is_not_believed(void **state) {
+    static const uint8_t zeros[3 * BATCH_BYTES];
+    static const int wrong[] = {11, 12, 18, 19, 39, 47, 49};
+    struct copy *whole = filled();
+    for (int variant = 0; variant < 4; variant++)
+        for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
+            for (int bit = 0; bit < 3; bit++) {
+                int offset = wrong[i], base = offset - offset % SEGMENT;
+                bool wiped = variant & 1, raised = !(offset >> bit & 1);
+                if (wiped && raised && offset == BATCHES - 1) continue; /* no neighbour is left to tell */
+
+                struct copy *c = filled();
+                copy_stop(c, variant & 2 ? STOP_KILL : STOP_CLEAN);
+                if (wiped)
+                    copy_overwrite(c, base, zeros, sizeof zeros, (offset - base - 3) * BATCH_BYTES);
+                else
+                    flip(c, offset - 1, 100, 0);
+                flip(c, offset, 7, bit);
+                copy_start(c);
+                assert_int_equal(log_end_offset(c->l), BATCHES);
+                copy_read(c); /* which compares each record with its offset */
+
+                copy_repair(c, whole);
+                assert_string_equal(copy_read(c), ALL);
+                assert_same_segment(c, whole, base);
+                copy_destroy(c);
+            }
+    copy_destroy(whole);
+}
+
+static void a_whole_batch_between_damage_and_a_wrong_offset_is_kept(void **state) {
+    static const uint8_t zeros[BATCH_BYTES];
+    for (int bit = 0; bit < 4; bit++) {
+        struct copy *c = filled();
+        copy_stop(c, STOP_CLEAN);
+        copy_overwrite(c, 0, zeros, sizeof zeros, 11 * BATCH_BYTES);
+        flip(c, 13, 7, bit);
+        copy_start(c);
+        assert_string_equal(copy_read(c), "0-10 !11 12-12 !13 14-49");
+        copy_destroy(c);
+    }
+}
+
 /* ---- recovery ---- */
 
 static void a_log_with_a_damaged_tail_takes_no_records_until_it_is_repaired(void **state) {
@@ -785,6 +831,8 @@ int main(void) {
         cmocka_unit_test(any_bit_is_repaired_from_another_copy),
         cmocka_unit_test(without_another_copy_only_that_batch_is_lost),
         cmocka_unit_test(a_damaged_epoch_costs_no_record),
+        cmocka_unit_test(a_wrong_offset_behind_damage_is_not_believed),
+        cmocka_unit_test(a_whole_batch_between_damage_and_a_wrong_offset_is_kept),
         cmocka_unit_test(a_log_with_a_damaged_tail_takes_no_records_until_it_is_repaired),
         cmocka_unit_test(zeros_and_missing_bytes_are_damage),
         cmocka_unit_test(a_removed_segment_is_fetched_again),
