@@ -22,6 +22,23 @@ def problem_of(target, topic):
     return "".join(p["problem"] or "" for p in target.mirror(topic).get("partitions", []))
 
 
+def segment_of(node, topic):
+    return os.path.join(node.data, f"{topic}-0", f"{0:020}.log")
+
+
+def write_tail_again(node, topics, first, end):
+    """Puts other records at these offsets, in the same epoch. A restart begins a new one, so they go into the file."""
+    node.kill()
+    for topic in topics:
+        with open(segment_of(node, topic), "r+b") as segment:
+            kept = list(records.headers_of(segment.read()))[:first]
+            epoch = kept[0][0]["partitionLeaderEpoch"]
+            segment.seek(segment.truncate(sum(len(raw) for _, raw in kept)))
+            for offset in range(first, end):
+                segment.write(records.batch([b"new %d" % offset], baseOffset=offset, partitionLeaderEpoch=epoch))
+    node.start()
+
+
 @case(400, needs=())
 def mirrors_survive_the_death_of_every_node_on_either_side():
     with cluster(SOURCE_ID, 3, **QUICK_FENCING) as there, cluster(TARGET_ID, 3, default_replication_factor=3, **QUICK_FENCING) as here:
@@ -144,18 +161,66 @@ def a_tail_that_was_written_again_in_the_same_epoch_is_noticed():
         follows(source, target, "orders")
         kept = target.batches("orders")
 
-        # A restart begins a new epoch, so the other records are put into the file.
-        there[1].kill()
-        lose_tail(there[1].data, "orders", 90)
-        epoch = next(records.headers_of(kept[0]))[0]["partitionLeaderEpoch"]
-        with open(os.path.join(there[1].data, "orders-0", f"{0:020}.log"), "ab") as segment:
-            for offset in range(10, 105):
-                segment.write(records.batch([b"new %d" % offset], baseOffset=offset, partitionLeaderEpoch=epoch))
-        there[1].start()
-
+        write_tail_again(there[1], ["orders"], 10, 105)
         stops(target, "orders", "other records")
         check(target.batches("orders") == kept, "the stopped mirror has changed")
         rewinds(source, target, "orders")
+
+
+@case(400, needs=())
+def a_replica_that_has_missed_a_cut_repairs_no_other():
+    # For each topic: the batch that is damaged on the only replica in sync, and whether nothing is left of it.
+    damage = {"common": (1, True), "first": (3, True), "flipped": (2, False), "last": (5, True), "doubt": (5, True)}
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID, 3, default_replication_factor=3, **QUICK_FENCING) as here:
+        source, target = side_of(there), side_of(here)
+        for topic in damage:
+            source.create(topic)
+            for i in range(6):
+                source.write(topic, [b"old %d" % i])
+        target.link(CREATE, source=there[1].bootstrap)
+        for topic in damage:
+            follows(source, target, topic)
+            assigned = [{"name": topic, "partitions": [{"replicas": [1, 2]}]}]
+            target.ask("AlterPartitionReassignments", 0, topics=assigned, timeoutMs=20000)
+            wait_for(lambda t=topic: sorted(here[1].partitions(t)[0]["isrNodes"]) == [1, 2], "two replicas", 60)
+
+        here[2].signal(signal.SIGTERM)
+        here[2].ended()
+        write_tail_again(there[1], ["common", "first", "flipped", "last"], 3, 6)
+        write_tail_again(there[1], ["doubt"], 5, 6)
+        for topic in damage:
+            stops(target, topic, "other records")
+            rewinds(source, target, topic)
+
+        here[1].signal(signal.SIGTERM)
+        here[1].ended()
+        for topic, (offset, wiped) in damage.items():
+            batches = source.batches(topic)
+            with open(segment_of(here[1], topic), "r+b") as segment:
+                segment.seek(sum(map(len, batches[:offset])) + (0 if wiped else 62))
+                segment.write(b"\xee" * (len(batches[offset]) if wiped else 1))
+        here[2].start()
+        wait_for(lambda: here[2].says_since_start("unfenced"), "the other replica to run", 60)
+        here[1].start()
+
+        def values(side, topic):
+            return {offset: value for offset, _, value, _ in records.records_of(b"".join(side.batches(topic)))}
+
+        for topic in "common", "flipped":
+            becomes_equal(source, target, topic)
+        for topic in "first", "last":
+            wanted = values(source, topic)
+            del wanted[damage[topic][0]]
+            equal(values(target, topic), wanted, f"the records of {topic}")
+            wait_for(lambda t=topic: len(here[1].partitions(t)[0]["isrNodes"]) == 2, "the other replica to be in sync", 60)
+            with open(segment_of(here[2], topic), "rb") as segment:
+                equal(segment.read().count(b"old"), 3, f"old records on the other replica of {topic}")
+
+        # Nothing tells whether the other replica's last batch is the right one: that is for the user to decide.
+        wait_for(lambda: here[1].says("doubt-0: offsets 5 to 5 cannot be repaired yet: broker 2 has records"), "the doubt", 90)
+        unclean = [{"name": "unclean.leader.election.enable", "value": "true"}]
+        target.ask("IncrementalAlterConfigs", 1, resources=[{"resourceType": 2, "resourceName": "doubt", "configs": unclean}])
+        equal(values(target, "doubt")[5], b"old 5", "the record that the user has accepted")
 
 
 @case(300, needs=())

@@ -12,6 +12,7 @@
 #include "base/search.h"
 #include "kafka/link/state.h"
 #include "kafka/record/hole.h"
+#include "node/storage/damage.h"
 #include "node/storage/log.h"
 
 enum { WINDOW_BYTES = 64 << 10, ROUNDS_THAT_DOUBLE = 30 };
@@ -38,20 +39,27 @@ int64_t compare_begin(const struct log *log, int64_t offset, int round) {
     int64_t bytes_each = log_size(log) / (end - start) + 1;
     int64_t window = (WINDOW_BYTES / bytes_each + 1)
                      << (round < ROUNDS_THAT_DOUBLE ? round : ROUNDS_THAT_DOUBLE);
+
+    /* Damaged batches show nothing, so the window lies before them. */
+    int n;
+    const struct damaged_range *ranges = log_damaged_ranges(log, &n);
+    while (n-- > 0)
+        if (ranges[n].from < offset && ranges[n].to > offset - window) offset = ranges[n].from;
+
     return offset - window > start ? offset - window : start;
 }
 
 /* ---- batches ---- */
 
 /* Reads the header of the first batch that ends above the offset. OE_NOTFOUND: there is none. OE_CORRUPT: it
- * is damaged, or of an older format. */
-static int read_header(struct log *log, int64_t offset, uint8_t header[BATCH_HEADER]) {
+ * is damaged, or of an older format. `verified`: as log_read_verified. */
+static int read_header(struct log *log, int64_t offset, bool verified, uint8_t header[BATCH_HEADER]) {
     int64_t start = log_local_start_offset(log), end = log_end_offset(log);
     if (offset < start) offset = start;
     if (offset >= end) return OE_NOTFOUND;
 
     struct log_slice slice;
-    int err = log_read(log, offset, 1, end, true, NULL, &slice);
+    int err = (verified ? log_read_verified : log_read)(log, offset, 1, end, true, NULL, &slice);
     if (err) return err;
     if (!slice.file) return OE_NOTFOUND;
 
@@ -64,7 +72,7 @@ static int read_header(struct log *log, int64_t offset, uint8_t header[BATCH_HEA
 /* Does a batch that ends at or below `limit` hold this offset, or a later one? In doubt it does. */
 static bool has_batch_within(struct log *log, int64_t offset, int64_t limit) {
     uint8_t own[BATCH_HEADER];
-    int err = read_header(log, offset, own);
+    int err = read_header(log, offset, false, own);
     return err ? err != OE_NOTFOUND : batch_last_offset(own) < limit;
 }
 
@@ -106,7 +114,8 @@ int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mi
 
         /* Damage is the repair's business, and a batch of an older format has never been a mirror's. */
         uint8_t own[BATCH_HEADER];
-        int err = batch_magic(other) == 2 ? read_header(log, batch_base_offset(other), own) : OE_CORRUPT;
+        int err = OE_CORRUPT;
+        if (batch_magic(other) == 2) err = read_header(log, batch_base_offset(other), false, own);
         if (err == OE_NOTFOUND || (!err && batch_base_offset(own) >= match->next)) continue;
         if (err && err != OE_CORRUPT) return err;
 
@@ -118,6 +127,25 @@ int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mi
             match->differs = batch_base_offset(own);
     }
     return 0;
+}
+
+enum history compare_history(struct log *log, const uint8_t *bytes, size_t len) {
+    int64_t size;
+
+    for (; (size = batch_peek(bytes, len)) > 0 && (size_t)size <= len; bytes += size, len -= (size_t)size) {
+        uint8_t own[BATCH_HEADER];
+        if (batch_check(bytes, (size_t)size) || batch_magic(bytes) != 2 ||
+            batch_base_offset(bytes) > INT64_MAX / 2)
+            break;
+        if (read_header(log, batch_base_offset(bytes), true, own)) continue;
+        if (batch_base_offset(own) > batch_last_offset(bytes) || batch_is_hole(own) || batch_is_hole(bytes))
+            continue;
+
+        if (!is_same_batch(own, bytes)) return HISTORY_OTHER;
+        if (batch_crc(own) == batch_crc(bytes) || batch_producer_id(own) != NO_PRODUCER_ID)
+            return HISTORY_SAME;
+    }
+    return HISTORY_UNKNOWN;
 }
 
 /* ---- a follower's comparison with its leader ---- */
@@ -155,7 +183,9 @@ int comparison_take(struct comparison *c, struct log *log, const uint8_t *bytes,
     /* What the leader has not confirmed by the end of a round goes. Its cleaner may have removed those
      * batches, but they may as well be of another history. Either way they are not needed. */
     int64_t end = log_end_offset(log);
-    if (match.differs >= 0)
+    if (c->round && match.lost >= 0)
+        *cut = match.lost; /* the logs may part within the leader's hole */
+    else if (match.differs >= 0)
         *cut = match.differs < c->agreed ? match.differs : c->agreed;
     else if (c->agreed >= end)
         comparison_end(c);

@@ -34,6 +34,13 @@ int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mi
  * that ended in a gap, or within a batch that was removed, would never get the other log's records there. */
 int64_t compare_cut_offset(struct log *log, int64_t offset);
 
+/* What another replica's batches show next to a damaged range. */
+enum history { HISTORY_UNKNOWN, HISTORY_SAME, HISTORY_OTHER };
+
+/* Has that replica the same records as this log, up to the first batch that both have? Only batches that this
+ * log has verified count (log_verify_slice), and only if compaction has left enough of them to tell. */
+enum history compare_history(struct log *log, const uint8_t *bytes, size_t len);
+
 /* ---- a follower's comparison with its leader ---- */
 
 struct comparison {

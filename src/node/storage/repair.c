@@ -3,7 +3,8 @@
  * Whose batch is a copy? Two batches with the same offset and leader epoch are the same (R-201), and the log
  * still has the epochs of its damaged records. Where it has lost those, too, it takes only what both replicas
  * know to be committed. If a crash has taken the entry of an epoch that began within the damage, recovery has
- * let it begin at the first readable batch. Another replica's batch of that epoch corrects the entry.
+ * let it begin at the first readable batch. Another replica's batch of that epoch corrects the entry. A
+ * mirror's epochs do not tell that much, so there the caller must know whom it may ask (R-408).
  *
  * How the batches get into the segment:
  *
@@ -60,6 +61,7 @@ struct repair {
     bool lacks_markers; /* those of a hole could not be found out: nothing may be written */
 };
 
+int64_t repair_from(const struct repair *r) { return r->range.from; }
 int64_t repair_next(const struct repair *r) { return r->next; }
 int64_t repair_to(const struct repair *r) { return r->range.to; }
 
@@ -144,6 +146,19 @@ enum repair_verdict repair_offer(struct repair *r, const struct repair_copy *cop
         epochs_assign(&r->view.epochs, r->epoch_after, r->next);
     }
     return take_batches(r, copy, r->compacted);
+}
+
+size_t repair_recognize(const struct repair *r, const struct repair_copy *copy) {
+    size_t at = 0;
+    for (size_t size; r->own && (size = whole_batch(copy->bytes + at, copy->len - at)); at += size) {
+        if (size < BATCH_HEADER || r->batches.len + at + size > r->range.size) break;
+
+        const uint8_t *own = r->own + r->batches.len + at, *b = copy->bytes + at;
+        if (batch_crc(own) != batch_crc(b) &&
+            memcmp(own + BATCH_AT_ATTRIBUTES, b + BATCH_AT_ATTRIBUTES, size - BATCH_AT_ATTRIBUTES) != 0)
+            break;
+    }
+    return at;
 }
 
 int64_t repair_first_offered(const struct repair *r, const struct repair_copy *copy) {

@@ -22,7 +22,8 @@ struct repair;
 struct repair *repair_begin(struct log *l, int n);
 void repair_end(struct repair *r);
 
-/* The first offset that is still needed, and the one after the last. */
+/* The first offset of the range; the first one that is still needed; the one after the last. */
+int64_t repair_from(const struct repair *r);
 int64_t repair_next(const struct repair *r);
 int64_t repair_to(const struct repair *r);
 /* Has it everything, or as much as it writes at once? */
@@ -41,6 +42,9 @@ enum repair_verdict {
 };
 /* Takes the batches that continue what the repair has. The copy was fetched from repair_next. */
 enum repair_verdict repair_offer(struct repair *r, const struct repair_copy *copy);
+/* How many bytes at the start of the copy are batches that the damaged bytes still show: by their checksum,
+ * or by all that it covers. Those are this log's own, whatever else the other replica has. Takes nothing. */
+size_t repair_recognize(const struct repair *r, const struct repair_copy *copy);
 /* The first offset of the copy's first batch, if that is one of this range's; otherwise -1. Takes nothing. */
 int64_t repair_first_offered(const struct repair *r, const struct repair_copy *copy);
 

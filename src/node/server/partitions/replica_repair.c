@@ -3,14 +3,30 @@
  * other.
  *
  * Records are given up only when each of the others has said that it has no whole copy. One that does not
- * answer is waited for, until the operator unregisters its broker. */
+ * answer is waited for, until the operator unregisters its broker.
+ *
+ * R-408: a replica of a mirror may have missed a cut, and hold other records at the same offsets in the same
+ * epoch. Logs that have parted stay different, so the batches next to the range tell:
+ *
+ *     after the range   before it    the other replica's batches are
+ *     the same                       copies
+ *     others                         no copies
+ *     cannot tell       others       no copies
+ *     cannot tell       otherwise    copies if it leads, or if the mirror was never cut back; else in doubt
+ *
+ * In any case, a batch is a copy if the damaged bytes still show it. */
 #include "node/server/partitions/replica_repair.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/image/links.h"
+#include "node/replica/compare.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/partitions/copies.h"
@@ -19,15 +35,21 @@
 
 enum {
     FETCH_BYTES = 4 << 20,
+    NEIGHBOUR_BYTES = 64 << 10,
     PROBES = 1024, /* offsets of a range at which a replica is asked whether its own damage has ended */
     TEXT = 600
 };
+
+/* What another replica's batches in the range are. */
+enum kinship { KIN_COPIES, KIN_IN_DOUBT, KIN_NO_COPIES, KIN_NO_ANSWER };
 
 struct attempt {
     const struct repair_round *round;
     struct replica *replica;
     const struct partition *partition;
+    struct mirror_config mirror;
     struct repair *repair;
+    enum kinship *kinships; /* one for each replica of the partition */
     /* The replica cannot lead, and its topic prefers losing records to that
      * (unclean.leader.election.enable). */
     bool impatient;
@@ -50,6 +72,71 @@ static void note_unknown(struct attempt *a, int32_t id) {
              copies_why(a->round->copies));
 }
 
+/* ---- replicas of a mirror ---- */
+
+/* Compares the broker's batches from this offset on with the log's. False: it gives no answer. */
+static bool ask_history(struct attempt *a, int32_t id, int64_t offset, int32_t bytes, enum history *history) {
+    struct log *log = a->replica->log;
+    struct repair_copy copy;
+    *history = HISTORY_UNKNOWN;
+    if (offset < 0) return true;
+
+    enum copy_answer answer = copies_fetch(a->round->copies, id, a->replica, offset, bytes, &copy);
+    if (answer == COPY_GIVEN && !log_verify_slice(log, offset, (uint32_t)bytes)) {
+        log_lock(log);
+        *history = compare_history(log, copy.bytes, copy.len);
+        log_unlock(log);
+    }
+    return answer != COPY_UNKNOWN;
+}
+
+static enum kinship find_kinship(struct attempt *a, int32_t id, bool takes_risks) {
+    enum history after, before;
+    if (!ask_history(a, id, repair_to(a->repair), NEIGHBOUR_BYTES, &after)) return KIN_NO_ANSWER;
+    if (after != HISTORY_UNKNOWN) return after == HISTORY_SAME ? KIN_COPIES : KIN_NO_COPIES;
+
+    if (!ask_history(a, id, repair_from(a->repair) - 1, 1, &before)) return KIN_NO_ANSWER;
+    if (before == HISTORY_OTHER) return KIN_NO_COPIES;
+
+    bool first_state = a->mirror.state == MIRROR_FOLLOWING || a->mirror.state == MIRROR_RESTORING;
+    bool never_cut = first_state && a->mirror.revision == 0;
+    return never_cut || id == a->partition->leader || takes_risks ? KIN_COPIES : KIN_IN_DOUBT;
+}
+
+static void find_kinships(struct attempt *a) {
+    struct log *log = a->replica->log;
+    log_lock(log);
+    int32_t epoch = log_is_open(log) ? log_epoch_for_offset(log, repair_next(a->repair)) : -1;
+    bool takes_risks = log_config(log)->unclean_leader_election;
+    log_unlock(log);
+
+    bool mirrored =
+        mirror_state_is_mirror(a->mirror.state) || era_of(epoch) < era_of(a->partition->leader_epoch);
+    for (int32_t i = 0; i < a->partition->replicas_n; i++) {
+        int32_t id = a->partition->replicas[i];
+        bool is_asked = mirrored && is_peer(a, id) && !repair_is_full(a->repair);
+        a->kinships[i] = is_asked ? find_kinship(a, id, takes_risks) : KIN_COPIES;
+    }
+}
+
+/* Nothing is taken from the i-th replica. Notes it if that is no reason to give up the records. */
+static void note_refused(struct attempt *a, int32_t i, const struct repair_copy *copy) {
+    const struct partition *p = a->partition;
+    int32_t id = p->replicas[i];
+    bool may_lead = id_list_has(p->isr, p->isr_n, id) || id_list_has(p->elr, p->elr_n, id);
+
+    if (a->kinships[i] == KIN_IN_DOUBT && repair_first_offered(a->repair, copy) >= 0)
+        snprintf(a->obstacle, sizeof a->obstacle,
+                 "broker %d has records there, but it may have missed a cut of the mirror. To go on with "
+                 "them, set unclean.leader.election.enable=true for the topic",
+                 id);
+    else if (may_lead && !a->impatient)
+        snprintf(a->obstacle, sizeof a->obstacle,
+                 "broker %d has other records there; an election must decide", id);
+}
+
+/* ---- gathering ---- */
+
 /* Asks each for the next records. True: one had some. */
 static bool take_from_peers(struct attempt *a) {
     a->obstacle[0] = 0;
@@ -60,9 +147,16 @@ static bool take_from_peers(struct attempt *a) {
 
         enum copy_answer answer =
             copies_fetch(a->round->copies, id, a->replica, repair_next(a->repair), FETCH_BYTES, &copy);
-        if (answer == COPY_UNKNOWN) note_unknown(a, id);
+        if (answer == COPY_UNKNOWN || a->kinships[i] == KIN_NO_ANSWER) note_unknown(a, id);
         if (answer != COPY_GIVEN) continue;
 
+        size_t usable = a->kinships[i] == KIN_COPIES ? copy.len : repair_recognize(a->repair, &copy);
+        if (!usable) {
+            note_refused(a, i, &copy);
+            continue;
+        }
+
+        copy.len = usable;
         enum repair_verdict verdict = repair_offer(a->repair, &copy);
         if (verdict == REPAIR_USEFUL) {
             snprintf(a->source, sizeof a->source, "broker %d", id);
@@ -151,7 +245,8 @@ static bool give_up_some(struct attempt *a) {
     for (int32_t i = 0; i < a->partition->replicas_n && !a->obstacle[0]; i++) {
         bool begins_there = false;
         int32_t id = a->partition->replicas[i];
-        int64_t resumes = is_peer(a, id) ? find_resumption(a, id, to, &begins_there) : to;
+        bool may_have_some = is_peer(a, id) && a->kinships[i] != KIN_NO_COPIES;
+        int64_t resumes = may_have_some ? find_resumption(a, id, to, &begins_there) : to;
         if (resumes == to) continue;
         to = resumes;
         deleted = begins_there;
@@ -175,6 +270,7 @@ static bool repair_range(struct attempt *a, int n, bool *exists) {
     log_unlock(log);
     snprintf(a->source, sizeof a->source, "its own bytes, which were read again");
     a->obstacle[0] = 0;
+    find_kinships(a);
     while (!repair_is_full(a->repair) && !*a->round->stopping && (take_from_peers(a) || give_up_some(a)))
         continue;
 
@@ -199,9 +295,12 @@ void replica_repair(struct replica *p, const struct repair_round *round) {
         .round = round, .replica = p, .partition = topic ? topic_partition(topic, p->index) : NULL};
     if (!a.partition || log_verify_suspect(p->log)) return;
 
+    a.mirror = image_mirror(round->image, topic);
+    a.kinships = xcalloc((size_t)a.partition->replicas_n, sizeof *a.kinships);
     bool exists = true;
     for (int n = 0; exists && !*round->stopping;)
         if (!repair_range(&a, n, &exists)) n++;
+    free(a.kinships);
     log_complete(p->log, clock_wall_ms());
 
     log_lock(p->log);
