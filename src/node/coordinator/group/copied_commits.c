@@ -21,9 +21,13 @@
 
 typedef struct mirror_commits_request_commit copied_commit;
 
-static int16_t check_group(const struct group *g) {
+static int16_t check_group(const struct group_copied_commits *q, const struct group *g) {
     if (!g) return KERR_NONE;
     if (g->type == GROUP_KIND_SHARE) return KERR_GROUP_ID_NOT_FOUND;
+
+    /* Its members may be dead, or die before they notice the cut. Their successors would skip records. */
+    if (q->are_limits) return KERR_NONE;
+
     if (g->classic) return g->classic->state == CLASSIC_EMPTY ? KERR_NONE : KERR_NON_EMPTY_GROUP;
     return g->modern && g->modern->members.count ? KERR_NON_EMPTY_GROUP : KERR_NONE;
 }
@@ -86,7 +90,7 @@ void copy_commits_step(struct group_shard *s, const struct group_event *e) {
     const struct group *g = group_existing(s, q->group_id);
     int16_t *result = arena_calloc(e->arena, 1, sizeof *result);
 
-    int16_t refusal = s->image ? check_group(g) : KERR_COORDINATOR_LOAD_IN_PROGRESS;
+    int16_t refusal = s->image ? check_group(q, g) : KERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (refusal || !result) {
         step_fail(s, refusal ? refusal : KERR_UNKNOWN_SERVER_ERROR);
         return;

@@ -20,7 +20,8 @@ struct group_copied_commits {
     /* A commit's previous_offset is what the link wrote last. Those of a topic should be adjacent. */
     const struct mirror_commits_request_commit *commits;
     int32_t commits_n;
-    /* The mirrors rewind, and have been cut back to these offsets. Only commits beyond them change. */
+    /* The mirrors rewind, and have been cut back to these offsets. Only commits beyond them change,
+     * also in a group with members. */
     bool are_limits;
 };
 

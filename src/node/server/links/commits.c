@@ -5,7 +5,7 @@
  *    One that is further at the source moves up with the mirror.
  * 2. The mirror's epoch is raised before a commit with a higher one is written.
  * 3. Commits are copied only while a mirror follows. One that rewinds gets limits instead, which hold for all
- *    groups here, whoever has committed. */
+ *    groups here, whoever has committed. It does not grow meanwhile, so its ends are where it was cut. */
 #include "api/mirror_commits.h"
 #include "node/coordinator/group/copied_commits.h"
 #include "base/io/clock.h"
@@ -340,12 +340,9 @@ bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, 
     VEC(copied_commit) limits = {0};
     for (int32_t i = 0; i < n; i++)
         for (int32_t p = 0; p < rewinding[i]->topic->partitions_n; p++) {
-            /* The mirror may have grown again since the cut, with records that no group has read. */
-            const partition_report *report = progress_of(w, rewinding[i], p);
-            bool was_cut = report->cut_to >= 0 && report->cut_to < report->end_offset;
             copied_commit limit = {.topic_id = rewinding[i]->topic->id,
                                    .partition_index = p,
-                                   .offset = was_cut ? report->cut_to : report->end_offset,
+                                   .offset = progress_of(w, rewinding[i], p)->end_offset,
                                    .leader_epoch = -1};
             if (limit.offset >= 0) vec_push(&limits, limit);
         }
@@ -362,6 +359,7 @@ bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, 
         struct delivery *d = delivery_to(w, &all, leader);
         d->request.limits = limits.at;
         d->request.limits_n = limits.n;
+        d->request.partitions_led++;
     }
 
     deliver(w, &all);

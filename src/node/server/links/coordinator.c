@@ -1,5 +1,6 @@
 /* The receiving side of MirrorCommits: one operation of the group coordinator for each entry of the request.
- * A request with limits has no entries. It concerns all groups of this broker, so they are listed first. */
+ * A request with limits has no entries. It concerns all groups of this broker, so they are listed first.
+ * `partitionsLed` says how many partitions of __consumer_offsets the sender expects it to serve. */
 #include "api/list_groups.h"
 #include "api/mirror_commits.h"
 #include "base/secret.h"
@@ -35,10 +36,9 @@ static void on_group_done(struct coord_op *op) { /* coordinators' thread */
     struct intake *x = op->owner;
     int16_t error = op->response ? *(const int16_t *)op->response : KERR_UNKNOWN_SERVER_ERROR;
 
-    /* Members notice by themselves that the log has been cut. */
     if (!x->in->limits_n)
         x->out.group_errors[op - x->ops] = error;
-    else if (error && error != KERR_NON_EMPTY_GROUP && error != KERR_GROUP_ID_NOT_FOUND)
+    else if (error && error != KERR_GROUP_ID_NOT_FOUND)
         x->out.error_code = error;
 
     if (--x->left == 0) finish(x, KERR_NONE);
@@ -80,11 +80,16 @@ static void submit(struct intake *x, const struct list_groups_response *listed) 
 }
 
 static void on_listed(struct coord_op *op) { /* coordinators' thread */
+    struct intake *x = op->owner;
     const struct list_groups_response *listed = op->response;
-    if (listed && !listed->error_code)
-        submit(op->owner, listed);
+
+    /* A broker that has not heard of its election yet lists no group of that partition, and no error. */
+    if (!listed || listed->error_code)
+        finish(x, listed ? listed->error_code : KERR_UNKNOWN_SERVER_ERROR);
+    else if (coord_count_active(x->coord) != x->in->partitions_led)
+        finish(x, KERR_NOT_COORDINATOR);
     else
-        finish(op->owner, listed ? listed->error_code : KERR_UNKNOWN_SERVER_ERROR);
+        submit(x, listed);
 }
 
 static int16_t check_link(struct node *n, struct intake *x) {

@@ -1,19 +1,19 @@
 /* The verbs `failover` and `promote`. Both end with the same change of the metadata; a promotion first waits
  * until the mirrors have everything:
  *
- *     1. topics, partitions and configurations      3. commits, which may have moved on meanwhile
- *     2. records, up to the source's ends           4. records again, so that no commit is beyond its mirror
+ *     1. topics, partitions and configurations, from metadata that all brokers of the source agree with
+ *     2. the markers of committed transactions: in those partitions, then among the commits (transactions.c)
+ *     3. records, up to the source's ends
+ *     4. commits, which may have moved on meanwhile
+ *     5. records again, so that no commit is beyond its mirror
  *
  * Up to then it only does what the driver does, too. So a promotion that fails has changed nothing. */
 #include "base/io/clock.h"
 #include "node/server/links/verb.h"
 
 enum {
-    POLL_MS = 20,
     GROUPS_MS = 10000,
-    /* A producer hears that its transaction is committed before the markers are written. They get this
-     * long. */
-    MARKERS_MS = 2000,
+    GRACE_MS = 2000, /* for open transactions to end by themselves */
     /* The copier goes on between the report of the largest producer id and the end. */
     PRODUCER_ID_MARGIN = 1000,
 };
@@ -180,6 +180,8 @@ static bool has_all_topics(struct verb *v) {
 
 bool ending_copy_topics(struct verb *v) {
     struct work *w = &v->work;
+    if (!agreement_await(v)) return false;
+
     for (int refusals = 0; !has_all_topics(v);) {
         enum { REFUSALS_MAX = 20 };
         if (w->error != KERR_REQUEST_TIMED_OUT && ++refusals == REFUSALS_MAX) return false;
@@ -189,20 +191,7 @@ bool ending_copy_topics(struct verb *v) {
     return ending_check(v);
 }
 
-/* Waits for the transactions that are open below `end`, until `until_ms`. *open: the first partition that
- * still has one, or NULL. */
-static bool await_transactions(struct verb *v, struct source_partitions *ends, enum source_offset_kind end,
-                               int64_t until_ms, const struct source_partition **open) {
-    do {
-        if (!source_partitions_ask(v, ends, SOURCE_STABLE)) return false;
-        *open = NULL;
-        vec_each (p, ends)
-            if (!*open && p->offsets[SOURCE_STABLE] < p->offsets[end]) *open = p;
-    } while (*open && clock_mono_ms() < until_ms && task_sleep(v->work.task, 5 * POLL_MS));
-    return true;
-}
-
-static bool has_records(struct verb *v, struct source_partitions *ends, enum source_offset_kind end) {
+static bool has_records(struct verb *v, struct source_partitions *ends) {
     struct work *w = &v->work;
     progress_gather(w, false);
 
@@ -215,33 +204,48 @@ static bool has_records(struct verb *v, struct source_partitions *ends, enum sou
             return work_fail(w, KERR_POLICY_VIOLATION, "The mirror '%s' has been ended meanwhile.", p->topic);
 
         const partition_report *report = progress_of(w, t, p->index);
-        if (t->mirror.state == MIRROR_FOLLOWING && report->complete_to >= p->offsets[end]) continue;
+        if (t->mirror.state == MIRROR_FOLLOWING && report->complete_to >= p->goal) continue;
         return work_fail(
             w, KERR_REQUEST_TIMED_OUT,
             "The time is over, and partition %d of '%s' has reached offset %lld of %lld%s%s. The link "
             "goes on copying.",
-            p->index, p->topic, (long long)report->committed_offset, (long long)p->offsets[end],
+            p->index, p->topic, (long long)report->committed_offset, (long long)p->goal,
             report->problem.len > 0 ? ": " : "", work_text(&w->scratch, report->problem));
     }
     return true;
 }
 
-static bool await_records(struct verb *v, struct source_partitions *ends, enum source_offset_kind end) {
+static bool await_records(struct verb *v, struct source_partitions *ends) {
     enum { LOOK_MS = 1000 };
     struct work *w = &v->work;
-    if (!source_partitions_ask(v, ends, end)) return false;
+    if (!source_partitions_note_ends(v, ends)) return false;
 
     for (int64_t looked_ms = clock_mono_ms(); work_refresh(w) && ending_check(v);) {
         arena_reset(&w->scratch);
-        if (has_records(v, ends, end)) return true;
+        if (has_records(v, ends)) return true;
         if (w->error != KERR_REQUEST_TIMED_OUT || !work_retry(w)) break;
 
-        /* A source that has gone is not waited for. */
+        /* A source that has gone is not waited for, nor a tail that it has lost with a leader. */
         if (clock_mono_ms() - looked_ms < LOOK_MS || w->deadline_ms - clock_mono_ms() < LOOK_MS) continue;
-        if (!verb_reach_source(v)) break;
+        if (!verb_reach_source(v) || !source_partitions_ask(v, ends, SOURCE_LOG_END)) break;
+        vec_each (p, ends)
+            if (p->offsets[SOURCE_LOG_END] < p->goal) p->goal = p->offsets[SOURCE_LOG_END];
         looked_ms = clock_mono_ms();
     }
     return false;
+}
+
+/* A transaction's commits count from its marker in __consumer_offsets on. */
+static bool await_transactional_commits(struct verb *v) {
+    const source_topic *offsets = work_source_topic(&v->work, KSTR(SOURCE_OFFSETS_TOPIC));
+    if (!offsets) return true;
+
+    struct source_partitions all = {0};
+    const struct source_partition *open;
+    source_partitions_add(v, &all, offsets->name, offsets->partitions_n);
+    bool done = transactions_await(v, &all, 0, &open);
+    vec_free(&all);
+    return done;
 }
 
 static bool read_commits(struct verb *v) {
@@ -249,7 +253,10 @@ static bool read_commits(struct verb *v) {
     int64_t began = clock_mono_ms();
 
     for (;;) {
-        bool stable = clock_mono_ms() - began < MARKERS_MS;
+        /* A coordinator may apply a marker a moment after it is in the log. If the link may not see that log,
+         * a pending commit can be one that was acknowledged, and must be waited for. */
+        bool sees_markers = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
+        bool stable = !sees_markers || clock_mono_ms() - began < GRACE_MS;
         if (groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began) break;
 
         work_fail(w, KERR_REQUEST_TIMED_OUT, "The source has not told all of its commits in time.");
@@ -278,28 +285,18 @@ static bool write_commits(struct verb *v) {
 
 static bool drain(struct verb *v, struct source_partitions *ends, bool frozen) {
     struct work *w = &v->work;
-    enum source_offset_kind end = frozen ? SOURCE_LOG_END : SOURCE_HIGH_WATERMARK;
-    int64_t until_ms =
-        frozen ? w->deadline_ms - MARKERS_MS / 4 : clock_mono_ms() + work_timeout(w, 2 * MARKERS_MS) / 2;
     const struct source_partition *open;
-    if (!source_partitions_ask(v, ends, end) || !await_transactions(v, ends, end, until_ms, &open))
-        return false;
-
-    if (open && frozen)
-        return work_fail(
-            w, KERR_REQUEST_TIMED_OUT,
-            "A transaction is still open in partition %d of '%s' at the source. Try again when it has "
-            "ended or timed out.",
-            open->index, open->topic);
-    if (open)
-        verb_warn(v,
-                  "Transactions are open at the source, for example in partition %d of '%s'. They are "
-                  "aborted here.",
-                  open->index, open->topic);
-
     uint64_t acls = 0;
-    return await_records(v, ends, end) && read_commits(v) && await_records(v, ends, end) &&
-           write_commits(v) && (!w->link.acls || acls_sync(w, &acls));
+
+    bool drained = transactions_await(v, ends, frozen ? TRANSACTIONS_MUST_END : GRACE_MS, &open) &&
+                   await_transactional_commits(v) && await_records(v, ends) && read_commits(v) &&
+                   await_records(v, ends) && write_commits(v) && (!w->link.acls || acls_sync(w, &acls));
+    if (drained && open)
+        verb_warn(v,
+                  "Transactions that were not committed are open at the source, for example in partition %d "
+                  "of '%s'. They are aborted here.",
+                  open->index, open->topic);
+    return drained;
 }
 
 bool ending_drain(struct verb *v, bool frozen) {
@@ -314,7 +311,7 @@ bool ending_drain(struct verb *v, bool frozen) {
     vec_each (p, &ends) {
         const struct linked_topic *t = drained ? work_topic(w, kstr_of(p->topic)) : NULL;
         if (!t) continue;
-        moving += progress_of(w, t, p->index)->source_end_offset > p->offsets[SOURCE_HIGH_WATERMARK];
+        moving += progress_of(w, t, p->index)->source_end_offset > p->goal;
     }
     if (moving && !frozen)
         verb_warn(v, "Producers still write to the source. What they write from now on is not copied.");

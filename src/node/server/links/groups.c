@@ -333,7 +333,7 @@ static bool is_reading_since(struct source_groups *groups, int64_t since_ms) {
 
 /* Groups whose partition has no leader are in nobody's list. */
 static bool all_groups_have_coordinators(struct work *w) {
-    const source_topic *offsets = work_source_topic(w, KSTR("__consumer_offsets"));
+    const source_topic *offsets = work_source_topic(w, KSTR(SOURCE_OFFSETS_TOPIC));
     for (int32_t i = 0; offsets && i < offsets->partitions_n; i++)
         if (offsets->partitions[i].leader_id < 0)
             return work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE,

@@ -206,3 +206,9 @@ bool source_partitions_ask(struct verb *v, struct source_partitions *all, enum s
     hashmap_free(&a.first_of);
     return done;
 }
+
+bool source_partitions_note_ends(struct verb *v, struct source_partitions *all) {
+    if (!source_partitions_ask(v, all, SOURCE_LOG_END)) return false;
+    vec_each (p, all) p->goal = p->offsets[SOURCE_LOG_END];
+    return true;
+}

@@ -113,8 +113,7 @@ const partition_report *progress_of(const struct work *w, const struct linked_to
                                              .max_producer_id = -1,
                                              .problem = {.len = -1},
                                              .start_offset = -1,
-                                             .last_epoch = -1,
-                                             .cut_to = -1};
+                                             .last_epoch = -1};
 
     const topic_report *report = hashmap_get(&w->reports, t->topic->name, (size_t)t->topic->name_len);
     return report && partition >= 0 && partition < report->partitions_n ? &report->partitions[partition]

@@ -75,7 +75,6 @@ static void report_partition(struct reporter *r, const struct linked_topic *t, i
         out->lag_ms = p.lag_ms;
         out->lost_records = p.lost;
         out->max_producer_id = p.max_producer_id;
-        out->cut_to = p.cut_to;
         out->settled = p.settled;
         if (p.problem[0]) out->problem = copy_text(r, p.problem);
     }

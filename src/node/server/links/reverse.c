@@ -254,15 +254,9 @@ static struct alter_mirrors_request *change_there(struct reversal *r, enum mirro
 /* Each leader must know it before the end of its log is final. */
 static bool is_read_only_everywhere(struct work *w, int32_t topics_n) {
     struct describe_links_request q = {.name = kstr_of(w->name), .own_only = true};
-    int32_t n = w->metadata->brokers_n;
-    struct broker_call *calls = work_array(&w->scratch, n, sizeof *calls);
-    for (int32_t i = 0; i < n; i++) {
-        calls[i] = (struct broker_call){.key = API_DESCRIBE_LINKS, .request = &q, .arena = &w->scratch};
-        link_brokers_send(w->source, w->metadata->brokers[i].node_id, &calls[i], work_timeout(w, UNDO_MS));
-    }
-    link_brokers_await(w->source, calls, n);
+    const struct broker_call *calls = work_ask_all(w, API_DESCRIBE_LINKS, &q, UNDO_MS);
 
-    for (int32_t i = 0; i < n; i++) {
+    for (int32_t i = 0; i < w->metadata->brokers_n; i++) {
         const struct describe_links_response *r = calls[i].response;
         if (!r || r->read_only_topics_n < topics_n)
             return work_fail(w, KERR_REQUEST_TIMED_OUT,

@@ -64,6 +64,7 @@ struct source_partition {
     int32_t index;
     int32_t epoch;                        /* for SOURCE_EPOCH_END; -1: it is not asked */
     int64_t offsets[SOURCE_OFFSET_KINDS]; /* -1: not asked, or the source does not know the epoch */
+    int64_t goal;                         /* of source_partitions_note_ends */
 };
 
 /* Those of a topic are adjacent, and share the pointer to its name. */
@@ -75,6 +76,23 @@ struct source_partitions {
 void source_partitions_add(struct verb *v, struct source_partitions *all, struct kstr topic, int32_t count);
 /* Asks all leaders at once, and again while leaders move. A retry reads the source's metadata again. */
 bool source_partitions_ask(struct verb *v, struct source_partitions *all, enum source_offset_kind kind);
+/* Sets each goal to the end of the leader's log, which also has what was acknowledged with acks=1. */
+bool source_partitions_note_ends(struct verb *v, struct source_partitions *all);
+
+/* ---- agreement.c ---- */
+
+/* After verb_reach_source: waits until w->metadata is as new as that of every broker of the source. */
+bool agreement_await(struct verb *v);
+
+/* ---- transactions.c ---- */
+
+enum { TRANSACTIONS_MUST_END = -1 };
+
+/* Notes the ends, and waits until every transaction that is open below them has ended, or is known not to
+ * have been committed before this call. For grace_ms, only an end counts. *open: a partition that still has
+ * one, or NULL. */
+bool transactions_await(struct verb *v, struct source_partitions *all, int grace_ms,
+                        const struct source_partition **open);
 
 /* ---- ending.c ---- */
 
@@ -86,8 +104,8 @@ void ending_preview(struct verb *v);
 bool ending_copy_topics(struct verb *v);
 /* After verb_reach_source: fails unless the link runs, and its mirrors follow topics that the source has. */
 bool ending_check(struct verb *v);
-/* Waits until the mirrors have all records and commits that the source has. frozen: it takes no more, so its
- * logs count to their very ends, and open transactions are waited for. */
+/* Waits until the mirrors have all records and commits that the source has. frozen: it takes no more, and
+ * no transaction may stay open in their partitions. */
 bool ending_drain(struct verb *v, bool frozen);
 /* After progress_gather: makes the mirrors topics of their own. */
 bool ending_end(struct verb *v);

@@ -189,6 +189,17 @@ void *work_ask_source(struct work *w, int16_t key, const void *request) {
     return ask_source(w, &call) ? call.response : NULL;
 }
 
+const struct broker_call *work_ask_all(struct work *w, int16_t key, const void *request, int most_ms) {
+    int32_t n = w->metadata->brokers_n;
+    struct broker_call *calls = work_array(&w->scratch, n, sizeof *calls);
+    for (int32_t i = 0; i < n; i++) {
+        calls[i] = (struct broker_call){.key = key, .request = request, .arena = &w->scratch};
+        link_brokers_send(w->source, w->metadata->brokers[i].node_id, &calls[i], work_timeout(w, most_ms));
+    }
+    link_brokers_await(w->source, calls, n);
+    return calls;
+}
+
 bool work_read_source(struct work *w) {
     forget_metadata(w);
     struct metadata_request all = {.topics_n = -1};

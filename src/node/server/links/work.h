@@ -26,6 +26,8 @@ typedef struct describe_links_response_topic topic_report;
 
 enum { WORK_PROBLEM_MAX = 700 };
 
+#define SOURCE_OFFSETS_TOPIC "__consumer_offsets"
+
 struct work {
     struct task *task;
     const char *name;     /* of the link; borrowed */
@@ -92,6 +94,8 @@ const source_topic *work_source_topic(const struct work *w, struct kstr name); /
 const source_topic *work_source_of(const struct work *w, const struct linked_topic *t);
 /* Asks any broker of the source. NULL: none answers. The response is in `scratch`. */
 void *work_ask_source(struct work *w, int16_t key, const void *request);
+/* Asks all brokers of w->metadata at once. Returns their calls in that order, in `scratch`. */
+const struct broker_call *work_ask_all(struct work *w, int16_t key, const void *request, int most_ms);
 /* The source's brokers as for struct link_config, followed by some of the `earlier` ones; in `scratch`. NULL:
  * `earlier` has them all. */
 const char *work_source_brokers(struct work *w, const char *earlier);

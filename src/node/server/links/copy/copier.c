@@ -119,8 +119,6 @@ static void change_state(struct copied_topic *t, const struct mirror_config *mir
     bool was_copied = topic_is_copied(t);
     mutex_lock(&t->upstream->copier->lock);
     t->mirror = *mirror;
-    vec_each (copy, &t->copies)
-        if (*copy && mirror->state == MIRROR_REWINDING) (*copy)->report.cut_to = -1;
     mutex_unlock(&t->upstream->copier->lock);
     t->stop_reason = MIRROR_REASON_NONE;
     t->doubted_since_ms = 0;
@@ -408,7 +406,6 @@ static void read_report(const struct copy_report *r, int64_t now_ms, struct copy
     *out = (struct copy_progress){.end = -1,
                                   .committed = -1,
                                   .complete_to = -1,
-                                  .cut_to = r->cut_to,
                                   .source_end = r->source_end,
                                   .seen_ms = seen_ms,
                                   .current = r->continues && (fresh || behind),

@@ -28,7 +28,6 @@ struct copy_progress {
      * mirror is known to continue the source's log. A promotion waits for it. */
     int64_t complete_to;
     bool settled;       /* complete_to is known: it agrees with the source, and followers have every cut */
-    int64_t cut_to;     /* the lowest offset to which this broker has cut it back while it rewinds */
     int64_t source_end; /* the source's high watermark, when it was last seen */
     int64_t seen_ms;    /* when that was; wall clock */
     bool current;       /* the source answers for this partition, so source_end is that of now */

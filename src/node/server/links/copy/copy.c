@@ -16,7 +16,9 @@
  *     another batch at the same offsets           it has lost its tail, and was written again
  *     a high watermark below the mirror's end     nothing: a new leader does not know yet what is committed
  *
- * A loss stops the whole topic. Only a mirror that rewinds is cut back instead, and then checked again. */
+ * A loss stops the whole topic. Only a mirror that rewinds is cut back instead, and then checked again. It
+ * appends nothing before it follows. So its end is the cut, whoever leads it, and the driver can bring the
+ * commits back to that end (links/commits.c). */
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -244,10 +246,6 @@ static void cut_back(struct copy *c, int64_t offset, const char *why) {
         return;
     }
 
-    mutex_lock(report_lock(c));
-    if (c->report.cut_to < 0 || offset < c->report.cut_to) c->report.cut_to = offset;
-    mutex_unlock(report_lock(c));
-
     c->must_start_over = false;
     copy_begin(c);
 }
@@ -273,7 +271,7 @@ static void diverge(struct copy *c, enum mirror_reason reason, int64_t offset) {
 static int feed(struct copy *c, int64_t source_start, const struct krecords *records,
                 struct mirror_fed *fed) {
     struct mirror_feed feed = {.turn = c->turn, .from = c->end, .log_start = source_start};
-    if (records && records->len > 0) {
+    if (records && records->len > 0 && !rewinds(c)) {
         feed.bytes = records->p;
         feed.len = (size_t)records->len;
     }
@@ -333,7 +331,13 @@ bool copy_append(struct copy *c, const struct fetch_response_partition_data *ans
     if (answer->high_watermark > c->source_end) c->source_end = answer->high_watermark;
     if (answer->log_start_offset > c->source_start) c->source_start = answer->log_start_offset;
     if (fed.bytes) c->source_epoch = c->last_epoch;
+
+    /* It would get the same records again and again. The change of its state makes it begin again. */
+    bool is_held = rewinds(c) && c->end < c->source_end;
+    if (is_held) leave(c, COPY_WAITS);
     report_progress(c, (int64_t)fed.bytes);
+    if (is_held) return false;
+
     if (fed.halt) {
         halt(c, &fed);
         return false;
@@ -521,7 +525,7 @@ struct copy *copy_create(struct copied_topic *t, struct replica *replica) {
                        .damaged_offset = -1,
                        .in_touch_ms = -1,
                        .lag.complete_ms = -1,
-                       .report = {.cut_to = -1, .source_end = -1, .seen_ms = -1, .complete_ms = -1}};
+                       .report = {.source_end = -1, .seen_ms = -1, .complete_ms = -1}};
     return c;
 }
 

@@ -35,7 +35,7 @@ enum {
 
 enum copy_state {
     COPY_IDLE,       /* the link is paused, the mirror is stopped, or the source names no leader */
-    COPY_WAITS,      /* after an error, until its timer is due */
+    COPY_WAITS,      /* after an error, until its timer is due; after a rewind, until it follows */
     COPY_ASKS,       /* where the source's log starts, and where the mirror's last epoch ends there */
     COPY_COMPARES,   /* it fetches a batch that the mirror has */
     COPY_FETCHES,    /* it continues the source's log */
@@ -49,7 +49,7 @@ struct copy_report {
     const _Atomic int64_t *heard_ms; /* its session's: an answer that leaves it out says "no news"; or NULL */
     int64_t source_end, seen_ms;     /* -1: never seen */
     int64_t complete_ms;             /* the mirror has all that the source had then; -1: not known */
-    int64_t end, cut_to, lost, bytes;
+    int64_t end, lost, bytes;
     char problem[COPY_PROBLEM_MAX];
 };
 

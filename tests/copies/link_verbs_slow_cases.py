@@ -1,0 +1,234 @@
+"""`promote`, `resume` and `reverse` while nodes are down, are cut off, or die between their steps."""
+
+import concurrent.futures
+import contextlib
+import signal
+
+from lib import records, wire
+from lib.case import case, check, equal, main, wait_for
+from lib.links import POLICY_VIOLATION, Cluster, clusters
+from lib.mirrors import lose_tail
+from lib.nodes import BOTH
+from lib.old_kafka import OldKafka
+from links_cases import join, refused
+from links_slow_cases import QUICK_FENCING, read_committed
+
+TWO_BROKERS = ("controller", "broker", "broker")
+TIMED_OUT = 7
+AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+GROUP, TRANSACTIONAL_ID = 3, 5
+
+
+def stop(node):
+    node.process.terminate()
+    node.ended()
+
+
+def hide(cluster, kind, name):
+    """Nobody may describe it, but all may write."""
+    rule = {"resourceType": kind, "resourceName": name, "resourcePatternType": 3, "host": "*", "principal": "User:*"}
+    rules = [{**rule, "operation": 8, "permissionType": 2}, {**rule, "operation": 4, "permissionType": 3}]
+    equal(wire.errors_in(cluster.ask("CreateAcls", 2, creations=rules)), {0}, "creating ACLs")
+
+
+class Transaction:
+    """Open, at the broker that is its coordinator and leads all that it writes to."""
+
+    def __init__(self, broker, name):
+        self.address, self.name = broker.bootstrap, name
+        self.call("FindCoordinator", 1, key=name, keyType=1)
+        answer = self.call("InitProducerId", 1, transactionalId=name, transactionTimeoutMs=600000)
+        self.who = {"transactionalId": name, "producerId": answer["producerId"], "producerEpoch": answer["producerEpoch"]}
+
+    def call(self, api, version, **fields):
+        def accepted():
+            with wire.Connection(self.address, seconds=60) as connection:
+                answer = connection.call(api, version, **fields)
+            return wire.errors_in(answer) == {0} and answer
+
+        return wait_for(accepted, f"{api} to succeed", 120)
+
+    def write(self, topic, value):
+        added = {f"v3AndBelow{key[0].upper()}{key[1:]}": v for key, v in self.who.items()}
+        self.call("AddPartitionsToTxn", 1, **added, v3AndBelowTopics=[{"name": topic, "partitions": [0]}])
+        batch = records.batch([value], attributes=0x10, baseSequence=0, producerId=self.who["producerId"], producerEpoch=self.who["producerEpoch"])
+        data = [{"name": topic, "partitionData": [{"index": 0, "records": batch}]}]
+        self.call("Produce", 7, transactionalId=self.name, acks=-1, timeoutMs=30000, topicData=data)
+        return self
+
+    def send_offset(self, group, topic, offset):
+        self.call("FindCoordinator", 1, key=group)
+        self.call("AddOffsetsToTxn", 1, **self.who, groupId=group)
+        self.call("TxnOffsetCommit", 2, **self.who, groupId=group, topics=[{"name": topic, "partitions": [{"committedOffset": offset}]}])
+        return self
+
+    def commit(self):
+        self.call("EndTxn", 1, **self.who, committed=True)
+
+
+@contextlib.contextmanager
+def source_with_a_broker_down(**more):
+    """`t` and `__consumer_offsets` have lost a replica, so min.insync.replicas=2 keeps markers out of them."""
+    settings = {"transaction_state_log_replication_factor": 1, "offsets_topic_num_partitions": 1, **more}
+    with Cluster(BOTH, "broker", later=2, **settings) as a, Cluster() as b:
+        Transaction(a[1], "makes the coordinator's topic")
+        a[2].start()
+        a.complete()
+        a.create_topic("t")
+        a.coordinator("g")
+        stop(a[2])
+        a.produce("t", [b"first"])
+        b.do("create", source=a.bootstrap)
+        yield a, b
+
+
+def hold_markers(cluster, topic, held=True):
+    cluster.configure(topic, min_insync_replicas=2 if held else 1)
+    wait_for(lambda: cluster.configs(topic)["min.insync.replicas"] == ("2" if held else "1"), "the configuration")
+
+
+# ---- promote ----
+
+
+def promote_with_late_markers(a, b):
+    Transaction(a[1], "abandoned").write("t", b"never committed")
+    late = Transaction(a[1], "late").write("t", b"acknowledged")
+    hold_markers(a, "t")
+    late.commit()
+    refused(b.verb("promote", timeoutMs=8000), TIMED_OUT, "'late' is committed")
+    equal(b.link()["state"], "running", "the link")
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        promotion = pool.submit(b.do, "promote")
+        hold_markers(a, "t", False)
+        check(any("aborted" in w for w in promotion.result()["warnings"]), "no warning names the open transaction")
+    equal(read_committed(b.bootstrap, "t"), [b"first", b"acknowledged"], "the records")
+
+
+@case(200, needs=())
+def a_promotion_waits_for_the_markers_of_a_committed_transaction():
+    with source_with_a_broker_down() as (a, b):
+        promote_with_late_markers(a, b)
+
+
+@case(400, needs=["reference"])
+def it_does_so_at_apache_kafka():
+    with source_with_a_broker_down(kafka=1) as (a, b):
+        promote_with_late_markers(a, b)
+
+
+@case(300, needs=())
+def offsets_of_a_committed_transaction_are_waited_for():
+    for verb in "promote", "reverse":
+        with source_with_a_broker_down() as (a, b):
+            Transaction(a[1], "abandoned").send_offset("idle", "t", 1)
+            late = Transaction(a[1], "late").send_offset("g", "t", 1)
+            hold_markers(a, "__consumer_offsets")
+            late.commit()
+            refused(b.verb(verb, timeoutMs=8000), TIMED_OUT, "'late' is committed")
+
+            hold_markers(a, "__consumer_offsets", False)
+            b.do(verb)
+            equal((b.committed("g", "t"), b.commits("idle")), (1, {}), f"the commits after {verb}")
+
+
+@case(200, needs=())
+def a_transaction_that_the_link_may_not_see_is_not_aborted():
+    with Cluster(authorizer_class_name=AUTHORIZER, allow_everyone_if_no_acl_found="true") as a, Cluster() as b:
+        a.create_topic("t")
+        hidden = Transaction(a[1], "hidden").write("t", b"kept")
+        hide(a, TRANSACTIONAL_ID, "hidden")
+        wait_for(lambda: not a.ask("ListTransactions", 0)["transactionStates"], "the transaction to be hidden")
+
+        b.do("create", source=a.bootstrap)
+        refused(b.verb("promote", timeoutMs=5000), TIMED_OUT, "Describe on transactional ids")
+        hidden.commit()
+        b.do("promote")
+        equal(read_committed(b.bootstrap, "t"), [b"kept"], "the records")
+
+
+@case(1200, needs=("java",))
+def apache_kafka_2_1_cannot_tell_so_its_transactions_must_end():
+    with OldKafka() as kafka, Cluster() as b:
+        open_one = Transaction(kafka, "open")
+        open_one.call("CreateTopics", 3, topics=[{"name": "t", "numPartitions": 1, "replicationFactor": 1}], timeoutMs=30000)
+        open_one.write("t", b"kept").send_offset("g", "t", 1)
+
+        b.do("create", source=kafka.bootstrap)
+        refused(b.verb("promote", timeoutMs=8000), TIMED_OUT, "before Kafka 3.0")
+        open_one.commit()
+        b.do("promote")
+        equal((read_committed(b.bootstrap, "t"), b.committed("g", "t")), ([b"kept"], 1), "the transaction")
+
+
+@case(200, needs=())
+def a_promotion_waits_for_records_that_only_their_leader_has_acknowledged():
+    with source_with_a_broker_down() as (a, b):
+        hold_markers(a, "t")
+        data = [{"name": "t", "partitionData": [{"index": 0, "records": records.batch([b"acks=1"])}]}]
+        equal(wire.errors_in(a.ask("Produce", 9, acks=1, timeoutMs=30000, topicData=data)), {0}, "producing")
+        refused(b.verb("promote", timeoutMs=5000), TIMED_OUT, "offset 1 of 2")
+
+        a[2].start()
+        a.complete()
+        b.do("promote")
+        equal(b.values("t"), [b"first", b"acks=1"], "the records")
+
+
+@case(200, needs=())
+def a_promotion_does_not_believe_a_broker_that_is_cut_off_from_its_cluster():
+    with Cluster(*TWO_BROKERS, **QUICK_FENCING) as a, Cluster() as b:
+        asked = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": [{"partitionIndex": 0, "brokerIds": [2, 3]}]}
+        equal(wire.errors_in(a.ask("CreateTopics", 7, topics=[asked], timeoutMs=30000)), {0}, "creating the topic")
+        a.produce("t", [b"old"])
+        b.do("create", source=a[2].bootstrap)
+        b.await_end("t", 1)
+
+        # Broker 2 never hears that it has been replaced.
+        a[2].freeze()
+        a.absent.add(2)
+        a.produce("t", [b"new"])
+        a[1].kill()
+        a[2].signal(signal.SIGCONT)
+        b.do("promote")
+        equal(b.values("t"), [b"old", b"new"], "the records")
+
+
+# ---- rewinds ----
+
+
+@case(200, needs=())
+def commits_go_back_to_the_cut_also_under_a_new_leader():
+    with Cluster() as a, Cluster(*TWO_BROKERS, default_replication_factor=1) as b:
+        a.create_topic("t", 2)
+        for _ in range(5):
+            a.produce("t", [b"old"])
+        b.do("create", source=a.bootstrap)
+        b.await_end("t", 5)
+        b.commit("empty", "t", 5)
+        b.commit("busy", "t", 5, **join(b, "busy"))
+
+        a[1].kill()
+        lose_tail(a[1].data, "t", 2)
+        a[1].start()
+        a.complete()
+        a.produce("t", [b"new"] * 7)
+        b.await_state("t", "stopped")
+
+        # The rewind cannot end while partition 1 has no leader.
+        leader, other = b.leader("t", 0), b.leader("t", 1)
+        stop(other)
+        b.do("resume", force=True, timeoutMs=3000)
+        wait_for(lambda: b.link()["topics"]["t"]["partitions"][0]["settled"], "partition 0 to be cut", 60)
+        stop(leader)
+        for node in leader, other:
+            node.start()
+        b.complete()
+
+        b.await_state("t", "following")
+        b.await_end("t", a.offset("t"))
+        equal([b.committed(group, "t") for group in ("empty", "busy")], [3, 3], "the commits")
+
+
+if __name__ == "__main__":
+    main()
