@@ -16,6 +16,7 @@ from lib.tiering import BATCH_BYTES, Partition, configure, events, objects, read
 from remote_reading import Log
 
 os.environ.update(AWS_ACCESS_KEY_ID=s3.KEY_ID, AWS_SECRET_ACCESS_KEY=s3.SECRET, AWS_REGION=s3.REGION, AWS_EC2_METADATA_DISABLED="true")
+NO_PRODUCERS_BYTES = 10  # of a snapshot
 QUICK_ELECTIONS = {"broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 300, "replica_lag_time_max_ms": 3000}
 
 
@@ -241,8 +242,98 @@ def lost_metadata_and_a_damaged_manifest():
 
         equal(configure(node, "t", retention_bytes=-1), 0, "no retention")
         os.remove(before[2])
-        p.wait_until(localStartOffset=8, remoteSegments=3, problem=None)
-        wait_for(lambda: p.start() == 2, "the log to start with the second segment")
+        p.wait_until(localStartOffset=8, remoteSegments=3)
+        p.wait_for_problem("offsets 0 to 1 of this log are neither here nor in remote storage")
+        equal(p.start(), 0, "the start while nobody has given the records up")
+        p.delete_records(2)
+        p.wait_until(problem=None)
+
+
+@case(needs=(), seconds=120)
+def lost_metadata_and_a_wrong_store():
+    with tiered() as nodes:
+        node, p = nodes[1], Partition(nodes)
+        p.write(5)
+        p.wait_until(localStartOffset=4)
+        wrong, unmounted = nodes.store + "-wrong", nodes.store + "-unmounted"
+        os.makedirs(os.path.join(wrong, "something"))
+
+        for url, saying in ((wrong, "offsets 0 to 3 of this log are neither here"), (unmounted, "does not exist")):
+            stop(node)
+            start(node, ottla_remote_storage_url=f"file://{url}")
+            wait_for(p.leader, "the leader", 60)
+            tiering.delete_topic(node, tiering.METADATA)
+            p.wait_for_problem(saying)
+            p.write(2)
+            equal((p.start(), p.local_bases(node)[0], objects(url)), (0, 4, []), "the start, the first segment, the objects")
+
+        stop(node)
+        start(node, ottla_remote_storage_url=f"file://{nodes.store}")
+        p.wait_until(localStartOffset=8, problem=None)
+        equal(Log(node, "t", 0, None).read(), list(range(9)), "what a consumer reads")
+
+
+OFF = {"remote_storage_enable": "false", "remote_log_delete_on_disable": "true"}
+ON = {"remote_storage_enable": "true", "local_retention_bytes": 1}
+
+
+@case(needs=(), seconds=300)
+def tiering_is_turned_on_while_the_deletion_waits_for_its_commit():
+    patient = {"broker_session_timeout_ms": 600_000, "replica_lag_time_max_ms": 600_000}
+    with tempfile.TemporaryDirectory() as store:
+        values = tiering.settings(f"file://{store}", rlmm_config_remote_log_metadata_topic_num_partitions=1, **patient)
+        with Nodes("broker", "broker", "controller", **values) as nodes:
+            Partition(nodes, "first")
+            node = nodes[nodes.in_sync(nodes[1], tiering.METADATA, 2)[0]["leaderId"]]
+            p = Partition(nodes, replicas=(node.id,), local_retention_bytes=-2)
+            p.leader = lambda: node
+            p.write(5)
+            p.wait_until(remoteSegments=2, copyLagSegments=0)
+            shard = os.path.join(node.data, f"{tiering.METADATA}-0", f"{0:020}.log")
+            size = os.path.getsize(shard)
+
+            with frozen(nodes[3 - node.id].process):
+                equal(configure(node, "t", **OFF), 0, "turning off")
+                wait_for(lambda: os.path.getsize(shard) > size, "the sweep's first record", 60)
+                equal(configure(node, "t", **ON), 0, "turning on")
+                p.wait_until(localStartOffset=4)
+
+            wait_for(lambda: tiering.DELETE_FINISHED in [e.state for e in events(nodes, "t")], "the sweep's last record", 60)
+            p.check_nothing_lost(node, lambda: read_folder(store), 5)
+            p.write(2)
+            p.wait_until(localStartOffset=6, problem=None)
+
+
+@case(needs=(), seconds=300)
+def tiering_is_turned_off_and_on_while_a_replica_looks_at_the_store():
+    over, held = threading.Event(), []
+
+    def hold_last_look(request, serve):
+        answer = serve()
+        if request.method != "PUT" and request.target.endswith(".indexes") and not held:
+            held.append(request)
+            over.wait()
+        return answer
+
+    with tiered_on_mock() as (nodes, mock):
+        node, p = nodes[1], Partition(nodes, local_retention_bytes=-2)
+        p.write(3)
+        p.wait_until(remoteSegments=1, copyLagSegments=0)
+        mock.meddle = hold_last_look
+        equal(configure(node, "t", local_retention_bytes=1), 0, "a short local retention")
+        wait_for(lambda: held, "the look at the objects", 60)
+
+        equal(configure(node, "t", **OFF), 0, "turning off")
+        wait_for(lambda: not mock.objects, "the objects to go", 60)
+        equal(configure(node, "t", remote_storage_enable="true", remote_log_copy_disable="true", local_retention_bytes=-2), 0, "turning on")
+        p.wait_until(remoteSegments=0)
+        over.set()
+
+        # The next job of that kind runs only after the one that was held.
+        equal(configure(node, "t", remote_log_copy_disable="false", local_retention_bytes=1), 0, "copying")
+        p.write(2)
+        p.wait_until(localStartOffset=4)
+        p.check_nothing_lost(node, lambda: dict(mock.objects), 5)
 
 
 @case(needs=(), seconds=120)
@@ -306,6 +397,27 @@ def damage_is_repaired_before_it_is_copied():
         equal(tiering.stored_values(read_folder(nodes.store)), {o: value_of(o) for o in range(6)}, "the records in the store")
 
 
+@case(needs=(), seconds=300)
+def damage_after_the_verification_is_not_copied():
+    def damage_and_refuse(request, serve):
+        if request.method != "PUT":
+            return serve()
+        mock.meddle = None
+        with open(p.files(nodes[1])[0], "r+b") as f:
+            f.seek(200)
+            f.write(b"rot")
+        return response(501)  # so the upload begins again, without If-None-Match
+
+    with tiered_on_mock(3, **QUICK_ELECTIONS) as (nodes, mock):
+        p = Partition(nodes, replicas=(1, 2))
+        mock.meddle = damage_and_refuse
+        p.write(3)
+        for node in (nodes[1], nodes[2]):
+            p.wait_until(node, localStartOffset=2)
+        equal([name for name, data in dict(mock.objects).items() if b"rot" in data], [], "damaged objects")
+        p.check_nothing_lost(nodes[1], lambda: dict(mock.objects), 3)
+
+
 @case(needs=(), seconds=120)
 def the_store_stands_in_for_a_damaged_segment():
     with tiered() as nodes:
@@ -315,11 +427,23 @@ def the_store_stands_in_for_a_damaged_segment():
         with open(p.files(node)[1], "r+b") as f:
             f.seek(200)
             f.write(b"rot")
+        snapshot = p.files(node, "snapshot")[1]  # at that segment's end, so it cannot be made again
+        os.truncate(snapshot, 3)
 
         node.ask("ScrubLogs", 0, start=True)
         p.wait_until(localStartOffset=4)
+        equal(os.path.getsize(snapshot), NO_PRODUCERS_BYTES, "the snapshot at the local start")
         equal(node.ask("ScrubLogs", 0, start=False)["ranges"], [], "damage and losses")
         p.check_nothing_lost(node, lambda: read_folder(nodes.store), 7)
+
+        def is_restored():
+            node.ask("ScrubLogs", 0, start=True)
+            with contextlib.suppress(FileNotFoundError):
+                return os.path.getsize(snapshot) == NO_PRODUCERS_BYTES
+            return False
+
+        os.truncate(snapshot, 3)
+        wait_for(is_restored, "the snapshot at the local start to come from the store", 60)
 
         wait_for(lambda: not p.files(node, "deleted"), "the files to be deleted", 60)
         stop(node)

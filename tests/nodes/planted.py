@@ -96,7 +96,7 @@ TIERING = {
         "src/node/server/tiering/copy.c", "    int err = check_store(t, view, offset, problem);",
         "    log_lock(current.log);\n    int err = check_store(t, view, offset, problem);\n    log_unlock(current.log);", "T4"),
     "the objects of a deleted topic stay": (
-        "src/node/server/tiering/clean.c", "bool orphan = !topic ||", "bool orphan = topic &&", "T5"),
+        "src/node/server/tiering/sweep.c", "fate = topic ? TOPIC_STAYS : TOPIC_GONE;", "fate = TOPIC_STAYS;", "T5"),
 }
 
 # the same for two clusters with a link

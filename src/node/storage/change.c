@@ -335,6 +335,7 @@ static int truncate_fully(struct log *l, int64_t start, int64_t now_ms) {
     p->extra = -1;
     l->start = l->end = l->high_watermark = l->recovery_point = o->next_offset = start;
     l->remote_start = -1;
+    if (l->config->remote_storage && l->on_disk) log_forget_left_to_store(l);
     o->unflushed_since = INT64_MAX;
     /* A segment's name says where the log begins, which nothing else does before the next checkpoint; and a
      * follower tells the leader at once that it has everything before that. */

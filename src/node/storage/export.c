@@ -1,14 +1,15 @@
 /* Makes a closed segment ready for remote storage (tiered.h). The local copy will be deleted, so nothing is
  * taken on trust:
  *
- *   the batches                each is verified, whoever wrote it
+ *   the batches                each is verified, whoever wrote it. The copy can read only those very bytes
  *   offset index, time index   are rebuilt from the batches: their files have no checksums
  *   transaction index          is compared with the batches, as the scrubber does
- *   producers' snapshot        has a checksum. If it is missing or damaged, it is made from the one before
+ *   producers' snapshot        has a checksum. If it is missing or damaged, it is made from an earlier one
  *
  * The log's lock is held only to begin and to end. */
 #include "base/bytes.h"
 #include "base/err.h"
+#include "base/io/checked_file.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
 #include "node/storage/damage_internal.h"
@@ -30,7 +31,8 @@ struct exporting {
     int64_t newest_offset;          /* of the largest timestamp */
     int64_t indexed_timestamp;
 
-    bool replays; /* there is no snapshot */
+    bool is_first; /* of the local segments */
+    bool replays;  /* there is no snapshot at its end */
     struct producers producers;
 };
 
@@ -65,6 +67,7 @@ static int begin(struct exporting *e, struct log *l, int64_t offset) {
 
     e->out->base = e->aborts.base = s->base;
     e->out->end = s[1].base;
+    e->is_first = s == l->open->segments;
     e->fs = log_fs(l);
     e->interval = (uint32_t)l->config->index_interval_bytes;
     e->written_ms = log_segment_written_ms(l, s->base);
@@ -80,13 +83,7 @@ static int begin(struct exporting *e, struct log *l, int64_t offset) {
 /* The next segment may need it, and so does recovery once this one is deleted. */
 static int keep_snapshot(struct exporting *e, struct log *l) {
     const struct strbuf *bytes = &e->parts[REMOTE_PRODUCER_SNAPSHOT];
-    if (l->open->producers.writer) return OE_AGAIN; /* it may be this very one */
-
-    int err = fs_replace(e->fs, e->snapshot_path, bytes->s, bytes->len);
-    if (err) return log_failed(l, err, "writing a snapshot");
-    producers_found_snapshot(&l->open->producers, e->out->end);
-    l->open->dir_unsynced = true;
-    return 0;
+    return log_put_snapshot(l, e->out->end, bytes->s, bytes->len);
 }
 
 /* `err` is that of the reading. */
@@ -111,6 +108,7 @@ static int conclude(struct exporting *e, struct log *l, int err, const struct st
 
 /* ---- without it ---- */
 
+/* OE_SHORT: the snapshot at the segment's base must be made first. */
 static int read_snapshot(struct exporting *e) {
     uint8_t *bytes = NULL;
     size_t len = 0;
@@ -120,9 +118,11 @@ static int read_snapshot(struct exporting *e) {
     free(bytes);
     if (err == OE_DESCRIPTORS || err == OE_NOMEM) return err;
 
-    if (e->replays && producers_read_snapshot(&e->producers, e->fs, e->dir, e->out->base))
-        producers_clear(&e->producers, e->out->base);
-    return 0;
+    err = e->replays ? producers_read_snapshot(&e->producers, e->fs, e->dir, e->out->base) : 0;
+    if (!err || err == OE_DESCRIPTORS || err == OE_NOMEM) return err;
+
+    producers_clear(&e->producers, e->out->base);
+    return e->is_first ? 0 : OE_SHORT;
 }
 
 static void add_time_entry(struct exporting *e) {
@@ -159,9 +159,13 @@ static void take_batch(struct exporting *e, const struct stretch *batch) {
 static int read_batches(struct exporting *e, const _Atomic bool *cancelled, struct stretch *last) {
     struct verifier v;
     int step;
-    verifier_start(&v, e->view.file, &e->view.limits, 0, e->out->base);
+    e->out->file = checked_file_create(e->view.file, e->view.limits.size);
+    if (!e->out->file) return OE_NOMEM;
+
+    verifier_start(&v, e->out->file, &e->view.limits, 0, e->out->base);
     while ((step = *cancelled ? OE_AGAIN : verifier_next(&v, last)) == VERIFY_BATCH) take_batch(e, last);
     verifier_end(&v);
+    if (step == OE_CORRUPT) return OE_IO; /* two reads differ, and it is not known where */
     return step > VERIFY_BATCH ? OE_CORRUPT : step;
 }
 
@@ -196,8 +200,8 @@ static int finish_indexes(struct exporting *e) {
     return strbuf_ok(&x->indexes) ? 0 : OE_NOMEM;
 }
 
-int log_export_segment(struct log *l, int64_t offset, const _Atomic bool *cancelled,
-                       struct segment_export *x) {
+static int export_one(struct log *l, int64_t offset, const _Atomic bool *cancelled,
+                      struct segment_export *x) {
     struct exporting e = {.out = x, .indexed_timestamp = -1, .aborts.due_offset = -1};
     struct stretch last = {0};
     *x = (struct segment_export){.max_timestamp = -1};
@@ -218,7 +222,6 @@ int log_export_segment(struct log *l, int64_t offset, const _Atomic bool *cancel
     log_lock(l);
     err = conclude(&e, l, err, &last);
     log_unlock(l);
-    if (!err) x->file = file_ref(e.view.file);
 
 out:
     segment_view_close(&e.view);
@@ -226,6 +229,22 @@ out:
     producers_free(&e.producers);
     for (int i = 0; i < REMOTE_INDEX_KINDS; i++) strbuf_free(&e.parts[i]);
     return err;
+}
+
+int log_export_segment(struct log *l, int64_t offset, const _Atomic bool *cancelled,
+                       struct segment_export *x) {
+    int err = export_one(l, offset, cancelled, x);
+
+    /* Back to a segment that begins with a snapshot. From there on, each makes that of the next. */
+    while (err == OE_SHORT) {
+        segment_export_free(x);
+        err = export_one(l, x->base - 1, cancelled, x);
+    }
+    while (!err && x->end <= offset) {
+        segment_export_free(x);
+        err = export_one(l, x->end, cancelled, x);
+    }
+    return err == OE_SHORT ? OE_AGAIN : err;
 }
 
 void segment_export_free(struct segment_export *x) {

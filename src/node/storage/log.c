@@ -149,7 +149,10 @@ const struct log_config *log_config(const struct log *l) { return l->config; }
 bool log_set_config(struct log *l, const struct log_config *c) {
     bool locked = !l->must_be_read && log_lock_within(l, HELD_MS);
     l->config = c;
-    if (!c->remote_storage) l->all_local = true;
+    if (!c->remote_storage) {
+        l->all_local = true;
+        l->untiered++;
+    }
     if (!locked) return false;
 
     l->clean_again_ms = l->retain_at = 0;

@@ -47,9 +47,10 @@ struct batch_place {
     bool recent;  /* written a moment ago: it need not come from the disk */
     bool damaged; /* it is no batch, but a damaged range */
 };
-#define CUT_FILE ".ottla-cut"     /* change.c */
-#define LACKS_FILE ".ottla-lacks" /* write_marks.c */
-#define GAPS_FILE ".ottla-gaps"   /* likewise */
+#define REMOTE_FILE ".ottla-remote" /* tiered.c */
+#define CUT_FILE ".ottla-cut"       /* change.c */
+#define LACKS_FILE ".ottla-lacks"   /* write_marks.c */
+#define GAPS_FILE ".ottla-gaps"     /* likewise */
 
 /* A log may have very many of them: what only an open one needs is in `files`. */
 struct segment {
@@ -123,12 +124,13 @@ struct log {
     int64_t oldest; /* the largest timestamp in the first segment, or a lower one; −1: not known */
     int64_t clean_seen_end, clean_again_ms; /* cleaner.c: when it was looked at, when to look again */
     int32_t partition, latest_epoch;
-    uint32_t cuts;        /* how often segments were taken away other than by cleaning */
-    uint32_t truncations; /* how often its end was cut; what a future log has copied may be of before */
-    uint32_t edits;       /* how often bytes in its segments were cut or overwritten */
-    uint32_t followed;    /* of a future log: the truncations that the first log had then */
-    bool resumed;         /* of a future log: an earlier run began it, and nothing was compared yet */
-    int copied;           /* moves that copy it: it is not cleaned meanwhile */
+    uint32_t cuts;             /* how often segments were taken away other than by cleaning */
+    uint32_t truncations;      /* how often its end was cut; what a future log has copied may be of before */
+    uint32_t edits;            /* how often bytes in its segments were cut or overwritten */
+    _Atomic uint32_t untiered; /* how often it got a configuration without remote storage */
+    uint32_t followed;         /* of a future log: the truncations that the first log had then */
+    bool resumed;              /* of a future log: an earlier run began it, and nothing was compared yet */
+    int copied;                /* moves that copy it: it is not cleaned meanwhile */
     uint16_t topic_len;
     uint8_t trust;             /* enum log_trust, of what is on disk, until it has been opened */
     bool on_disk;              /* its directory exists */
@@ -154,6 +156,11 @@ struct log {
     _Atomic int pins;          /* of walks over a directory's logs, and logdir_hold */
     char name[];
 };
+
+/* tiered.c. Makes these bytes the producers' snapshot at a segment's base. The next flush syncs its name. */
+int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len);
+/* Removes the note of log_left_to_store. */
+void log_forget_left_to_store(const struct log *l);
 
 /* log.c */
 void log_path(const struct log *l, char path[LOG_PATH]);

@@ -254,7 +254,8 @@ static bool open_next_segment(struct scrub *s, struct log *l) {
     if (!next) next = o->segments;
     if (!o->count || s->next_base >= s->end) return false;
 
-    check_producer_snapshots(s, l, next->base, log_segment_end(l, next));
+    bool follows_remote = next == o->segments && log_has_remote(l); /* then its first snapshot counts, too */
+    check_producer_snapshots(s, l, next->base - follows_remote, log_segment_end(l, next));
     int err = segment_view_open(l, next, FS_DIRECT, &s->view);
     if (!err) err = index_check_begin(&s->indexes, l, next);
     s->next_base = log_segment_end(l, next);

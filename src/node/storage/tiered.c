@@ -4,9 +4,16 @@
  * 1. The epochs and the producers' snapshot at the local start are on the disk before older segments go.
  *    Nothing local could rebuild them.
  * 2. A crash may leave the log start too low, never too high. A start that is too high would delete remote
- *    records; the leader corrects one that is too low (node/server/tiering/expire.c). */
+ *    records; the leader corrects one that is too low (node/server/tiering/gaps.c).
+ * 3. Before the local start moves, .ottla-remote says which records are left to the store. So they are missed
+ *    even if all else that tells of them is lost. It holds the first offset and the end, with 8 bytes each,
+ *    and their CRC-32C. */
 #include "node/storage/tiered.h"
 
+#include <stdio.h>
+
+#include "base/bytes.h"
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/search.h"
@@ -14,6 +21,7 @@
 #include "node/storage/logdir.h"
 
 enum { DROP_SLICE = 16 }; /* segments that go while the log's lock is held */
+enum { NOTE_AT_END = 8, NOTE_AT_CRC = 16, NOTE_BYTES = 20, NOTE_PATH = LOG_PATH + sizeof REMOTE_FILE };
 
 void log_lineage(const struct log *l, struct lineage *lineage) {
     ASSERT(l->open && log_is_locked(l));
@@ -21,7 +29,8 @@ void log_lineage(const struct log *l, struct lineage *lineage) {
                                 .partition = l->partition,
                                 .start = log_start_offset(l),
                                 .local_start = l->start,
-                                .end = l->end};
+                                .end = l->end,
+                                .untiered = l->untiered};
     vec_each (e, &l->open->epochs) vec_push(lineage, (struct remote_epoch){e->offset, e->epoch});
 }
 
@@ -41,6 +50,120 @@ bool log_may_be_copied(const struct log *l, int64_t offset) {
     return l->config->remote_storage && !log_is_incomplete(l) && (l->copied_to < 0 || offset < l->copied_to);
 }
 
+/* ---- what is left to the store ---- */
+
+static void note_path(const struct log *l, char path[NOTE_PATH]) {
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    snprintf(path, NOTE_PATH, "%s/" REMOTE_FILE, dir);
+}
+
+static int write_note(struct fs *fs, const char *path, int64_t from, int64_t to) {
+    uint8_t note[NOTE_BYTES];
+    put_i64(note, from);
+    put_i64(note + NOTE_AT_END, to);
+    put_u32(note + NOTE_AT_CRC, crc32c(0, note, NOTE_AT_CRC));
+    return fs_write_atomic(fs, path, note, sizeof note);
+}
+
+void log_left_to_store(struct log *l, int64_t *from, int64_t *to) {
+    char path[NOTE_PATH];
+    uint8_t *note = NULL;
+    size_t len = 0;
+
+    /* With the lock, because a move renames the folder. */
+    log_lock(l);
+    note_path(l, path);
+    int err = fs_read_all(log_fs(l), path, NOTE_BYTES, &note, &len);
+    log_unlock(l);
+
+    *from = 0;
+    *to = err == OE_NOTFOUND ? 0 : INT64_MAX;
+    if (!err && len == NOTE_BYTES && get_u32(note + NOTE_AT_CRC) == crc32c(0, note, NOTE_AT_CRC)) {
+        *from = get_i64(note);
+        *to = get_i64(note + NOTE_AT_END);
+    }
+    free(note);
+}
+
+/* One that stays only keeps the log start from moving by itself. */
+void log_forget_left_to_store(const struct log *l) {
+    char path[NOTE_PATH];
+    note_path(l, path);
+    fs_unlink(log_fs(l), path);
+}
+
+/* ---- snapshots of the producers ---- */
+
+/* An offset and its epoch identify a record, and all records before it. */
+static bool still_has(const struct log *l, const struct lineage *lineage, int64_t offset) {
+    int begun = lower_bound(i, lineage->n, lineage->at[i].offset <= offset);
+    return epochs_for_offset(&l->open->epochs, offset) == (begun ? lineage->at[begun - 1].epoch : -1);
+}
+
+int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len) {
+    struct producers *producers = &l->open->producers;
+    char dir[LOG_PATH], path[LOG_PATH];
+    log_path(l, dir);
+    log_file_path(l, base, ".snapshot", path);
+
+    /* One that is being written may be this very one, and only appends would finish it. */
+    int err = logdir_begin_changes(l->dir);
+    while (!err && producers->writer) err = producers_snapshot_some(producers, log_fs(l), dir);
+    if (!err) err = fs_replace(log_fs(l), path, bytes, len);
+    if (err) return log_failed(l, err, "writing a snapshot");
+
+    producers_found_snapshot(producers, base);
+    if (producers->extra == base) producers->extra = -1;
+    l->open->dir_unsynced = true;
+    return 0;
+}
+
+bool log_lacks_first_snapshot(const struct log *l) {
+    return log_has_remote(l) && !producers_has_snapshot(&l->open->producers, l->start);
+}
+
+int log_restore_snapshot(struct log *l, const struct lineage *lineage, int64_t offset,
+                         const uint8_t *snapshot, size_t len) {
+    const struct segment *s = log_floor(l, offset);
+    if (!s || s->base != offset || !still_has(l, lineage, offset - 1)) return 0;
+    if (!producers_snapshot_is_whole(snapshot, len)) return OE_CORRUPT;
+
+    char path[LOG_PATH];
+    log_file_path(l, offset, ".snapshot", path);
+    int err = log_put_snapshot(l, offset, snapshot, len);
+    if (!err && (err = fs_sync_file(log_fs(l), path))) err = log_failed(l, err, "writing a snapshot");
+    return err;
+}
+
+/* Invariant 1, for the base of the segment after the one with *offset, which moves there. A roll leaves a
+ * snapshot out while another is being written, and a flush leaves out one at the recovery point. */
+static int secure_next_snapshot(struct log *l, int64_t *offset, const _Atomic bool *cancelled,
+                                int64_t now_ms) {
+    struct local_segment before;
+    char dir[LOG_PATH], path[LOG_PATH];
+
+    log_lock(l);
+    bool is_closed =
+        !l->deleted && !log_open(l, now_ms) && log_local_segment(l, *offset, &before) && !before.active;
+    struct fs *fs = log_fs(l);
+    log_path(l, dir);
+    if (is_closed) log_file_path(l, before.end, ".snapshot", path);
+    log_unlock(l);
+    if (!is_closed) return OE_NOTFOUND;
+
+    int err = fs_sync_file(fs, path);
+    if (!err) err = producers_check_snapshot(fs, dir, before.end);
+    if (err == OE_NOTFOUND || err == OE_CORRUPT) {
+        struct segment_export x;
+        err = log_export_segment(l, before.base, cancelled, &x);
+        segment_export_free(&x);
+        if (!err) err = fs_sync_file(fs, path);
+    }
+    if (!err) *offset = before.end;
+    return err;
+}
+
 /* ---- starting over ---- */
 
 /* The log is empty, and ends at its start. Until its new segment is made, a crash leaves it so: recovery
@@ -49,11 +172,13 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
                                size_t len, int64_t now_ms) {
     struct log_open *o = l->open;
     int64_t offset = lineage->local_start;
-    char dir[LOG_PATH], path[LOG_PATH];
+    char dir[LOG_PATH], path[LOG_PATH], note[NOTE_PATH];
     log_path(l, dir);
     log_file_path(l, offset, ".snapshot", path);
+    note_path(l, note);
 
-    int err = len ? fs_write_atomic(log_fs(l), path, snapshot, len) : 0;
+    int err = write_note(log_fs(l), note, lineage->start, offset);
+    if (!err && len) err = fs_write_atomic(log_fs(l), path, snapshot, len);
     if (err) return err;
     if (len) producers_found_snapshot(&o->producers, offset);
 
@@ -77,6 +202,7 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
     o->producers.end_offset = offset;
     if (!err) err = log_prepare(l, now_ms);
     if (!err) err = log_persist(l, true);
+    o->producers.extra = -1; /* the one that was just written stays */
     return err ? err : fs_sync_dir(log_fs(l), dir);
 }
 
@@ -129,21 +255,18 @@ int log_segment_is_older(struct log *l, int64_t base, int64_t before_ms, bool by
     return (written >= 0 ? written : newest) < before_ms;
 }
 
-/* An offset and its epoch identify a record, and all records before it. */
-static bool still_has(const struct log *l, const struct lineage *lineage, int64_t offset) {
-    int begun = lower_bound(i, lineage->n, lineage->at[i].offset <= offset);
-    return epochs_for_offset(&l->open->epochs, offset) == (begun ? lineage->at[begun - 1].epoch : -1);
-}
-
 /* How many of the first segments may go now. */
 static int count_droppable(const struct log *l, const struct lineage *lineage, int64_t to) {
     const struct log_open *o = l->open;
     if (!l->config->remote_storage || l->cleaning || log_is_incomplete(l)) return 0;
     if (to > l->high_watermark || to > l->recovery_point || !still_has(l, lineage, to - 1)) return 0;
-    if (l->start < lineage->local_start) return 0; /* it has started over */
+    if (l->start < lineage->local_start) return 0;  /* it has started over */
+    if (l->untiered != lineage->untiered) return 0; /* the objects that were seen may be deleted by now */
 
     int count = 0;
-    while (count + 1 < o->count && count < DROP_SLICE && o->segments[count + 1].base <= to) count++;
+    while (count + 1 < o->count && count < DROP_SLICE && o->segments[count + 1].base <= to &&
+           producers_has_snapshot(&o->producers, o->segments[count + 1].base))
+        count++;
     return count;
 }
 
@@ -152,6 +275,7 @@ static int drop_segments(struct log *l, int count, int64_t now_ms) {
     int err = logdir_begin_changes(l->dir);
     if (err) return err;
 
+    if (l->open->producers.extra == base) l->open->producers.extra = -1; /* it must stay */
     if (base > l->start) move_local_start(l, log_start_offset(l), base);
     err = log_remove_segments(l, 0, count, now_ms);
     if (err) return err;
@@ -162,19 +286,31 @@ static int drop_segments(struct log *l, int count, int64_t now_ms) {
     return 0;
 }
 
-int log_drop_local(struct log *l, const struct lineage *lineage, int64_t to, int64_t now_ms) {
-    char snapshot[LOG_PATH];
-    int total = 0, count;
-
-    /* Invariant 1. A flush leaves out a snapshot at the recovery point. */
-    int err = log_flush(l, now_ms);
+/* Invariants 1 and 3. A crash may end the deletion after any segment, so each needs its snapshot. */
+static int prepare_drop(struct log *l, const struct lineage *lineage, int64_t to,
+                        const _Atomic bool *cancelled, int64_t now_ms) {
+    char note[NOTE_PATH];
+    int err = 0;
+    for (int64_t offset = lineage->local_start; !err && offset < to;)
+        err = secure_next_snapshot(l, &offset, cancelled, now_ms);
+    if (!err) err = log_flush(l, now_ms);
     if (err) return err;
+
     log_lock(l);
     struct fs *fs = log_fs(l);
-    log_file_path(l, to, ".snapshot", snapshot);
+    note_path(l, note);
     log_unlock(l);
-    err = fs_sync_file(fs, snapshot);
-    if (err && err != OE_NOTFOUND) return err;
+
+    /* Only the deletion can help a full disk. */
+    err = write_note(fs, note, lineage->start, to);
+    return err == OE_NOSPC ? 0 : err;
+}
+
+int log_drop_local(struct log *l, const struct lineage *lineage, int64_t to, const _Atomic bool *cancelled,
+                   int64_t now_ms) {
+    int total = 0, count;
+    int err = prepare_drop(l, lineage, to, cancelled, now_ms);
+    if (err) return err == OE_NOTFOUND || err == OE_AGAIN ? 0 : err;
 
     log_lock(l);
     while (!(err = l->deleted ? OE_OFFLINE : log_open(l, now_ms)) &&

@@ -20,6 +20,7 @@ struct lineage {
     struct uuid topic_id;
     int32_t partition;
     int64_t start, local_start, end;
+    uint32_t untiered; /* changes when tiering is turned off */
 };
 /* Overwrites *lineage with a copy. [locked], and the log is open. */
 void log_lineage(const struct log *l, struct lineage *lineage);
@@ -36,7 +37,7 @@ int log_start_over(struct log *l, const struct lineage *lineage, const uint8_t *
 struct segment_export {
     int64_t base, end; /* the end is the first offset after it */
     int64_t max_timestamp;
-    struct file *file;
+    struct file *file; /* gives the bytes that were verified, or OE_CORRUPT */
     struct strbuf indexes;
     struct remote_manifest manifest;
     VEC(struct remote_epoch) epochs; /* its own */
@@ -44,7 +45,8 @@ struct segment_export {
 /* Reads the closed segment with this offset, verifies every batch, and makes its indexes from them. It gives
  * up soon after *cancelled is set. Call segment_export_free in any case. Blocks. [free]
  *   OE_NOTFOUND  the segment is active, or reaches above the last stable offset
- *   OE_CORRUPT   it is damaged, and the repairer has been told
+ *   OE_CORRUPT   x->base is damaged, and the repairer has been told. That may be an earlier segment, from
+ *                which the producers have to be replayed
  *   OE_AGAIN     it has changed meanwhile, or the call was cancelled */
 int log_export_segment(struct log *l, int64_t offset, const _Atomic bool *cancelled,
                        struct segment_export *x);
@@ -74,7 +76,22 @@ int64_t log_segment_written_ms(const struct log *l, int64_t base);
 
 /* Deletes the segments that end at or below `to`, and leaves the log start where it is. The caller has seen
  * their records in remote storage, by this lineage. Returns how many; 0 also if the log has been truncated
- * since. Blocks. [free] */
-int log_drop_local(struct log *l, const struct lineage *lineage, int64_t to, int64_t now_ms);
+ * since, or tiering was turned off. Blocks, and gives up soon after *cancelled is set. [free]
+ *   OE_CORRUPT   a snapshot of the producers is lost, and cannot be made again: see log_restore_snapshot */
+int log_drop_local(struct log *l, const struct lineage *lineage, int64_t to, const _Atomic bool *cancelled,
+                   int64_t now_ms);
+
+/* Has the log lost the producers' snapshot at its local start? Then a recovery would not know which
+ * transactions began in the remote part. [locked], and the log is open. */
+bool log_lacks_first_snapshot(const struct log *l);
+/* Takes the snapshot of the remote segment that ends before the offset, if a local segment begins there.
+ * OE_CORRUPT: the snapshot is damaged. [locked], and the log is open. */
+int log_restore_snapshot(struct log *l, const struct lineage *lineage, int64_t offset,
+                         const uint8_t *snapshot, size_t len);
+
+/* The offsets for which this replica has relied on remote storage, as of the last time that its local start
+ * moved. It does not depend on the store or on its metadata. The range is empty if nothing is noted, and has
+ * all offsets if the note cannot be read. Blocks. [free] */
+void log_left_to_store(struct log *l, int64_t *from, int64_t *to);
 
 #endif

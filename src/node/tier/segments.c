@@ -1,5 +1,5 @@
 /* See segments.h. Each partition has its segments in an array that is sorted by start offset. A deleted
- * segment is freed, so memory grows with what the store holds, not with the topic's history.
+ * segment is freed, so memory grows with what the store holds. Of a partition's history only an offset stays.
  *
  *   state          | next states                   | lookups
  *   ---------------+-------------------------------+-----------
@@ -39,6 +39,8 @@ struct tiered_partition {
     char *topic;
     VEC(struct entry *) entries;
     int64_t longest; /* no segment has had more offsets; it bounds the search among those that overlap */
+    int64_t deleted_to;
+    bool held;
 };
 
 struct remote_segments {
@@ -285,6 +287,23 @@ int remote_segments_state(struct remote_segments *all, const struct uuid *topic_
     return index >= 0 ? 0 : OE_NOTFOUND;
 }
 
+int64_t remote_segments_deleted_to(struct remote_segments *all, const struct uuid *topic_id,
+                                   int32_t partition) {
+    mutex_lock(&all->lock);
+    const struct tiered_partition *p = get(all, topic_id, partition);
+    int64_t offset = p ? p->deleted_to : 0;
+    mutex_unlock(&all->lock);
+    return offset;
+}
+
+bool remote_segments_held(struct remote_segments *all, const struct uuid *topic_id, int32_t partition) {
+    mutex_lock(&all->lock);
+    const struct tiered_partition *p = get(all, topic_id, partition);
+    bool held = p && p->held;
+    mutex_unlock(&all->lock);
+    return held;
+}
+
 void remote_segments_sample(struct remote_segments *all, int most, struct remote_list *copied) {
     mutex_lock(&all->lock);
     hashmap_each (const struct tiered_partition, p, &all->partitions) {
@@ -340,6 +359,8 @@ void remote_segments_survey(struct remote_segments *all, const struct lineage *l
 void remote_segments_partitions(struct remote_segments *all, struct remote_partitions *partitions) {
     mutex_lock(&all->lock);
     hashmap_each (const struct tiered_partition, p, &all->partitions) {
+        if (!p->entries.n && !p->held) continue;
+
         struct remote_partition one = {.topic_id = p->id.topic_id, .partition = p->id.index};
         snprintf(one.topic, sizeof one.topic, "%s", p->topic);
         vec_push(partitions, one);
@@ -423,18 +444,18 @@ static void add_entry(struct remote_segments *all, struct tiered_partition *p,
     vec_insert(&p->entries, place, e);
 }
 
-static void change_state(struct remote_segments *all, struct tiered_partition *p, int index,
-                         const struct remote_segment *record) {
+static void change_state(struct tiered_partition *p, int index, const struct remote_segment *record) {
     struct entry *e = p->entries.at[index];
     if (record->state <= e->state) return;
 
     if (record->state != REMOTE_DELETE_FINISHED) {
+        if (e->state == REMOTE_COPY_FINISHED && e->last >= p->deleted_to) p->deleted_to = e->last + 1;
         e->state = record->state;
         if (record->key && !e->key) e->key = xstrdup(record->key);
     } else if (e->state == REMOTE_DELETE_STARTED) {
         free_entry(e);
         vec_remove(&p->entries, index);
-        if (!p->entries.n) remove_partition(all, p);
+        if (!p->entries.n) vec_free(&p->entries);
     }
 }
 
@@ -444,9 +465,11 @@ int remote_segments_apply(struct remote_segments *all, const struct remote_segme
     int index = index_of(p, &record->id);
 
     if (index >= 0)
-        change_state(all, p, index, record);
+        change_state(p, index, record);
     else if (record->state == REMOTE_COPY_STARTED)
         add_entry(all, p, record);
+    else if (p && uuid_is_zero(&record->id))
+        p->held = record->state == REMOTE_DELETE_STARTED;
     mutex_unlock(&all->lock);
     return index < 0 && record->state == REMOTE_COPY_FINISHED ? OE_NOTFOUND : 0;
 }

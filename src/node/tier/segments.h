@@ -69,6 +69,13 @@ int64_t remote_segments_reach(struct remote_segments *all, const struct lineage 
 int remote_segments_state(struct remote_segments *all, const struct uuid *topic_id, int32_t partition,
                           const struct uuid *id, enum remote_state *state);
 
+/* The offset below which finished segments have been deleted on purpose; 0: none have. */
+int64_t remote_segments_deleted_to(struct remote_segments *all, const struct uuid *topic_id,
+                                   int32_t partition);
+/* A *hold* says that any segment of the partition may be deleted before it ends (tiering/sweep.c). The
+ * deletion of the segment with the id 0 starts and finishes it; Kafka passes such records by. */
+bool remote_segments_held(struct remote_segments *all, const struct uuid *topic_id, int32_t partition);
+
 struct remote_list {
     VEC_OF(struct remote_found);
 };
@@ -92,7 +99,7 @@ struct remote_partition {
 struct remote_partitions {
     VEC_OF(struct remote_partition);
 };
-/* Appends the partitions that have segments. */
+/* Appends the partitions that have segments, or a hold. */
 void remote_segments_partitions(struct remote_segments *all, struct remote_partitions *partitions);
 /* Takes the partitions, without their names, in which remote_segments_find_in_epoch has found nothing since
  * the last call: the cache may be behind. Overwrites *partitions. */

@@ -93,11 +93,12 @@ int tiering_ask_peer(struct tiering *t, const struct peer_call *call,
 
 static void on_committed(void *answer, int64_t next, int err) { give(answer, err); }
 
-int16_t tiering_append_here(struct tiering *t, struct replica *replica, uint8_t *batch, size_t len) {
+int16_t tiering_append_here(struct tiering *t, struct replica *replica, int32_t epoch, uint8_t *batch,
+                            size_t len) {
     struct answer *answer = xcalloc(1, sizeof *answer);
     struct own_append append = {.batch = batch,
                                 .n = len,
-                                .leader_epoch = -1,
+                                .leader_epoch = epoch,
                                 .now_ms = clock_wall_ms(),
                                 .committed = on_committed,
                                 .arg = answer};

@@ -4,21 +4,61 @@
  *                     store just now: the metadata alone does not prove that this node's store has them.
  *                     A damaged segment that is copied goes at once, with those before it
  *   remote segments   by the leader, once they lie below the log start; also failed copies
- *   the sweep         all segments of topics that are gone, or whose tiering was turned off. The leader of a
- *                     shard of the metadata does that, so it happens whichever nodes were down at the time
  *
  * Only segments that the cluster's own metadata lists are ever deleted. So other clusters and backups may
  * share the store. */
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/objects/store.h"
-#include "base/log.h"
+#include "base/io/memory_file.h"
+#include "node/replica/remote/cache.h"
 #include "node/replica/replica.h"
-#include "node/server/node.h"
 #include "node/server/tiering/internal.h"
 #include "node/storage/damage.h"
 
-enum { SEGMENTS_AT_ONCE = 64, DAY_MS = 24 * 60 * 60 * 1000 };
+enum { SEGMENTS_AT_ONCE = 64 };
+
+/* ---- snapshots of the producers ---- */
+
+/* Gives the log the snapshot of each remote segment from the offset `from` on that ends at or below `to`. */
+static int restore_snapshots(struct tiering *t, struct tier *tier, const struct tier_view *view, int64_t from,
+                             int64_t to, struct strbuf *problem) {
+    struct log *log = tier->replica->log;
+    struct remote_found segment;
+    int err = 0;
+
+    for (; !err && !remote_segments_find(t->segments, &view->log, from, &segment) && segment.end_offset < to;
+         from = segment.valid_to) {
+        struct file *epochs, *snapshot;
+        if (segment.valid_to <= segment.end_offset) continue; /* it ends with other records */
+        err = load_follower_state(t->store, &segment, &epochs, &snapshot, problem);
+
+        log_lock(log);
+        if (!err && snapshot && tier_is_as_seen(tier, view))
+            err = log_restore_snapshot(log, &view->log, segment.valid_to, memory_file_bytes(snapshot),
+                                       (size_t)file_size(snapshot));
+        log_unlock(log);
+        file_unref(epochs);
+        file_unref(snapshot);
+    }
+    return err;
+}
+
+/* The store may not have it, if this replica's segments end elsewhere than the leader's. */
+static void restore_first_snapshot(struct tiering *t, struct tier *tier, const struct tier_view *view) {
+    struct log *log = tier->replica->log;
+    int64_t start = view->log.local_start;
+
+    log_lock(log);
+    bool lacks = tier->restored_at != start && tier_is_as_seen(tier, view) && log_lacks_first_snapshot(log);
+    log_unlock(log);
+    if (!lacks) return;
+
+    struct strbuf ignored; /* the other steps report a store that fails */
+    strbuf_init(&ignored, TIER_PROBLEM_MAX);
+    int err = restore_snapshots(t, tier, view, start - 1, start, &ignored);
+    if (!err || err == OE_CORRUPT) tier->restored_at = start;
+    strbuf_free(&ignored);
+}
 
 /* ---- local segments ---- */
 
@@ -55,24 +95,50 @@ static int64_t find_due(struct log *log, const struct log_config *config, int64_
     return to;
 }
 
+/* May the replica rely on the store for its records below `to`? The metadata is read after the view that
+ * showed the topic as tiered: see sweep.c. */
+static int confirm_copies(struct tiering *t, const struct lineage *log, int64_t to, struct strbuf *problem) {
+    struct remote_found segment;
+    int err = metadata_read(t, &log->topic_id, log->partition, clock_mono_ns(), problem);
+    if (err) return err;
+
+    if (remote_segments_held(t->segments, &log->topic_id, log->partition)) {
+        strbuf_adds(problem,
+                    "local segments stay until the deletion has stopped that began while tiering was off");
+        return OE_AGAIN;
+    }
+
+    for (int64_t offset = log->local_start; offset < to; offset = segment.valid_to) {
+        err = remote_segments_find(t->segments, log, offset, &segment);
+        if (!err) err = tiering_confirm_objects(t, &segment, problem);
+        if (err) return err;
+    }
+    return 0;
+}
+
 static int drop_local(struct tiering *t, struct tier *tier, const struct tier_view *view, bool *more,
                       struct strbuf *problem) {
     struct log *log = tier->replica->log;
     int64_t copied_to = tier_copied_to(t, &view->log), to = view->log.local_start;
-    struct remote_found segment;
 
     log_lock(log);
     if (tier_is_as_seen(tier, view)) to = find_due(log, &view->config, copied_to, more);
     log_unlock(log);
     if (to <= view->log.local_start) return 0;
 
-    for (int64_t offset = view->log.local_start; offset < to; offset = segment.valid_to) {
-        int err = remote_segments_find(t->segments, &view->log, offset, &segment);
-        if (!err) err = tiering_confirm_objects(t, &segment, problem);
-        if (err) return err;
-    }
+    int err = confirm_copies(t, &view->log, to, problem);
+    if (err) return err;
 
-    int dropped = log_drop_local(log, &view->log, to, clock_wall_ms());
+    /* The log notes that the store has its records from this start on. */
+    struct lineage stored = view->log;
+    if (stored.start < tier->true_start) stored.start = tier->true_start;
+
+    int dropped = log_drop_local(log, &stored, to, &t->stopping, clock_wall_ms());
+    if (dropped == OE_CORRUPT && !restore_snapshots(t, tier, view, stored.local_start, to, problem))
+        dropped = log_drop_local(log, &stored, to, &t->stopping, clock_wall_ms());
+    if (dropped == OE_CORRUPT && !problem->len)
+        strbuf_adds(problem,
+                    "a damaged segment stays until it is repaired: its producers' snapshot is lost, too");
     *more &= dropped > 0;
 
     log_lock(log);
@@ -108,6 +174,7 @@ enum outcome tier_clean(struct tier_job *job) {
     if (!tier_look(tier, &view)) return JOB_DONE;
 
     if (tier->sound_in == view.leader_epoch) {
+        restore_first_snapshot(job->tiering, tier, &view);
         err = drop_local(job->tiering, tier, &view, &more, &job->problem);
 
         /* A segment that is missing in the store does not hold up the deletion of others. */
@@ -120,74 +187,6 @@ enum outcome tier_clean(struct tier_job *job) {
     }
 
     vec_free(&view.log);
-    if (err) return JOB_FAILED;
-    return more ? JOB_MORE : JOB_DONE;
-}
-
-/* ---- the sweep ---- */
-
-static bool is_set(const struct image *image, const char *topic, const char *key) {
-    return config_is_true(image_config(image, CONFIG_TOPIC, topic, key));
-}
-
-/* As far as this node's image knows. */
-static bool is_orphan(struct tiering *t, const struct remote_partition *p) {
-    struct image *image = node_image(t->node);
-    const struct topic *topic = image_topic_by_id(image, &p->topic_id);
-    bool orphan = !topic || (!is_set(image, topic->name, "remote.storage.enable") &&
-                             is_set(image, topic->name, "remote.log.delete.on.disable"));
-    image_unref(image);
-    return orphan;
-}
-
-static int sweep_partition(struct tiering *t, const struct remote_partition *p, bool *more,
-                           struct strbuf *problem) {
-    struct lineage nothing = {.topic_id = p->topic_id, .partition = p->partition, .start = INT64_MAX};
-    struct remote_list all = {0};
-    struct remote_totals totals;
-    remote_segments_survey(t->segments, &nothing, SEGMENTS_AT_ONCE, &all, &totals);
-
-    /* The topic may be newer than the image: it is older than its segments, so after the wait it is known. Or
-     * its tiering may be turned on again at any moment, and then its replicas rely on these segments. */
-    int err = 0, deleted = 0;
-    while (deleted < all.n && !(err = tiering_await_controller(t, problem)) && is_orphan(t, p) &&
-           !(err = tiering_delete_segment(t, p, &all.at[deleted], problem)))
-        deleted++;
-
-    if (deleted)
-        LOG_INFO("tiering", "%s-%d: deleted %d remote segments: the topic is gone, or no longer tiered",
-                 p->topic, p->partition, deleted);
-    *more |= deleted == all.n && totals.count > all.n;
-    vec_free(&all);
-    return err;
-}
-
-enum outcome tiering_sweep(struct tier_job *job) {
-    struct tiering *t = job->tiering;
-    struct remote_partitions partitions = {0};
-    bool more = false;
-    int err = 0;
-
-    metadata_read_led(t);
-    remote_segments_partitions(t->segments, &partitions);
-
-    /* It begins at a random place, so that one partition that keeps failing does not stop the others. */
-    mutex_lock(&t->lock);
-    int first = (int)random_below(&t->random, (uint64_t)partitions.n + 1);
-    mutex_unlock(&t->lock);
-    for (int i = 0; i < partitions.n && !err; i++) {
-        const struct remote_partition *p = &partitions.at[(first + i) % partitions.n];
-        if (is_orphan(t, p) && metadata_leads_shard_of(t, &p->topic_id, p->partition))
-            err = sweep_partition(t, p, &more, &job->problem);
-    }
-
-    /* Uploads that a kill has interrupted take space, though no list shows them. */
-    if (!err && partitions.n && clock_mono_ms() >= t->tidy_at_ms) {
-        t->tidy_at_ms = clock_mono_ms() + DAY_MS;
-        object_store_clean(t->store, clock_wall_ms() - DAY_MS, &job->problem);
-    }
-
-    vec_free(&partitions);
     if (err) return JOB_FAILED;
     return more ? JOB_MORE : JOB_DONE;
 }

@@ -1,6 +1,6 @@
 /* The leader copies the closed segments that the store lacks, oldest first. Each takes these steps:
  *
- *   1. verify the segment, and make its indexes (node/storage/tiered.h)
+ *   1. verify the segment, and make its indexes (node/storage/tiered.h). Step 3 fails if it reads other bytes
  *   2. commit "copy started", with a new id, so that whatever reaches the store can be found and deleted
  *   3. put the .log, the .indexes, and last the manifest
  *   4. commit "copy finished"; from then on replicas may delete their own segment
@@ -117,7 +117,7 @@ static int upload(struct tiering *t, struct tier *tier, const struct tier_view *
     if (!err) err = put_objects(t, &segment, x, key, problem);
     if (err) return err;
 
-    /* A follower may have truncated the file while it was being read. */
+    /* The next leader copies these records itself. */
     if (!tier_still_leads(tier, view)) return OE_NOT_LEADER;
 
     tier->has_failed_copy = false;
@@ -166,7 +166,7 @@ static int copy_prepared(struct tiering *t, struct tier *tier, const struct tier
     const struct segment_export *x = &p->result;
     if (p->err == OE_CORRUPT)
         strbuf_addf(problem, "segment %lld is damaged, and is not copied before it is repaired",
-                    (long long)p->segment.base);
+                    (long long)x->base);
     if (p->err) return p->err;
 
     int err = tier_still_leads(tier, view) ? upload(t, tier, view, x, problem) : OE_NOT_LEADER;

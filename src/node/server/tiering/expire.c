@@ -142,6 +142,7 @@ enum outcome tier_expire(struct tier_job *job) {
     if (!tier_look(tier, &view)) return JOB_FAILED;
     int err = metadata_read(t, &view.log.topic_id, view.log.partition, clock_mono_ns(), &job->problem);
     if (!err) err = tier_check_gaps(t, tier, &view.log, &start, &job->problem);
+    if (!err) tier->true_start = start;
     tier->sound_in = err ? -1 : view.leader_epoch;
 
     if (!err && view.leads && start > view.log.start) {

@@ -6,6 +6,9 @@
  *   unknown, or unfinished  |              | records                 | from their manifests
  *   nothing                 | at the start | a crash has set the log | the start moves past it
  *                           |              | start back              |
+ *   nothing, though records | at the start | the metadata is lost,   | an error. If no segment of the log
+ *   were left to it, and    |              | and the store is the    | is known, nothing is copied or
+ *   never deleted           |              | wrong one or lacks them | deleted
  *   nothing                 | elsewhere    | the records are gone    | an error; the rest goes on
  *   other epochs' segments  | anywhere     | not known               | the same
  *
@@ -45,6 +48,17 @@ static bool has_other_history(struct tiering *t, const struct lineage *log, stru
     struct remote_found found;
     int64_t first;
     return !remote_segments_next(t->segments, &any, gap.from, &first, &found) && first < gap.to;
+}
+
+/* Has this replica left records of the gap to the store, of whose deletion the metadata knows nothing? */
+static bool misses_records(struct tiering *t, struct tier *tier, const struct lineage *log, struct gap gap) {
+    struct gap left;
+    int64_t deleted_to = remote_segments_deleted_to(t->segments, &log->topic_id, log->partition);
+    log_left_to_store(tier->replica->log, &left.from, &left.to);
+
+    if (gap.from < left.from) gap.from = left.from;
+    if (gap.from < deleted_to) gap.from = deleted_to;
+    return gap.from < gap.to && gap.from < left.to;
 }
 
 /* ---- the store ---- */
@@ -139,11 +153,7 @@ static int search_store(struct search *search) {
     char folder[REMOTE_KEY_MAX];
     remote_folder(replica->topic->name, &search->log->topic_id, search->log->partition, folder);
 
-    /* A wrong store would have nothing in any gap. */
-    int err = tiering_check_store(t, search->problem);
-    if (!err)
-        err = object_store_list(t->store, folder, OBJECT_LIST_ALL, look_at_object, search, search->problem);
-
+    int err = object_store_list(t->store, folder, OBJECT_LIST_ALL, look_at_object, search, search->problem);
     if (search->restored)
         LOG_WARN("tiering",
                  "%s: " REMOTE_METADATA_TOPIC " had lost %d segments; it lists them again, from the store",
@@ -159,15 +169,25 @@ int tier_check_gaps(struct tiering *t, struct tier *tier, const struct lineage *
     for (last = first; find_gap(t, log, last.to, &next);) last = next;
 
     struct search search = {t, tier, log, {first.from, last.to}, problem, .first_stored = INT64_MAX};
-    int err = search_store(&search);
+    bool start_may_move = first.from == log->start && !misses_records(t, tier, log, first);
+
+    /* A wrong store would have nothing in any gap. */
+    int err = start_may_move ? tiering_check_store(t, problem) : 0;
+    if (!err) err = search_store(&search);
     if (err) return err;
     strbuf_reset(problem);
     if (search.restored) return OE_AGAIN; /* the gaps are others now */
 
-    if (first.from == log->start && first.to <= search.first_stored && !has_other_history(t, log, first))
+    if (start_may_move && first.to <= search.first_stored && !has_other_history(t, log, first))
         *start = first.to;
-    if (last.to > *start)
-        strbuf_addf(problem, "offsets %lld to %lld of this log are neither here nor in remote storage",
-                    (long long)last.from, (long long)last.to - 1);
-    return 0;
+    if (last.to <= *start) return 0;
+
+    strbuf_addf(problem,
+                "offsets %lld to %lld of this log are neither here nor in remote storage; check "
+                "ottla.remote.storage.url, or delete the records before offset %lld",
+                (long long)last.from, (long long)last.to - 1, (long long)last.to);
+
+    /* Without any segment, nothing shows that a copy would go to the right store. */
+    int64_t copied;
+    return start_may_move ? 0 : remote_segments_last_copied(t->segments, log, &copied);
 }

@@ -6,6 +6,8 @@
  *   copy     copy.c     leader   copies segments
  *   clean    clean.c    all      deletes local segments that are copied; the leader deletes remote ones
  *
+ * One more job, sweep.c, deletes the segments of topics that are gone or no longer tiered.
+ *
  * tiering.c schedules them on the part's loop. metadata.c reads and writes __remote_log_metadata, and
  * calls.c lets a job wait for other threads and nodes. */
 #ifndef OTTLA_NODE_SERVER_TIERING_INTERNAL_H
@@ -61,6 +63,9 @@ struct tier {
     /* The leader epoch in which the expire job has last found the metadata whole and up to date; -1: it has
      * not. The other jobs do nothing in any other epoch. */
     _Atomic int32_t sound_in;
+    _Atomic int64_t true_start; /* where that job has found the log to start; its own start may be lower */
+
+    int64_t restored_at; /* the clean job's: the last local start whose snapshot it has asked the store for */
 
     /* The copy job's. */
     bool has_failed_copy; /* its remains must go before the next attempt */
@@ -148,6 +153,10 @@ int tiering_check_store(struct tiering *t, struct strbuf *problem);
 /* Does the store have all objects of the segment, with the right sizes? */
 int tiering_confirm_objects(struct tiering *t, const struct remote_found *segment, struct strbuf *problem);
 int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *problem);
+/* Commits that a segment's deletion has started or finished. epoch: see metadata_write_as_leader. */
+int tiering_note_deletion(struct tiering *t, const struct remote_partition *of,
+                          const struct remote_found *segment, enum remote_state state, int32_t epoch,
+                          struct strbuf *problem);
 /* Announces the deletion, deletes the objects, and says that they are gone. */
 int tiering_delete_segment(struct tiering *t, const struct remote_partition *of,
                            const struct remote_found *segment, struct strbuf *problem);
@@ -158,7 +167,8 @@ void tiering_count(struct tiering *t, const char *topic, enum tier_counter count
 /* ---- gaps.c ---- */
 
 /* Looks for records below the local start that no known segment has. *start: where the log really starts. A
- * gap that stays is reported in *problem, but is no error. OE_AGAIN: lost metadata was restored. */
+ * gap that stays is reported in *problem, but is no error, unless the store may be the wrong one. OE_AGAIN:
+ * lost metadata was restored. */
 int tier_check_gaps(struct tiering *t, struct tier *tier, const struct lineage *log, int64_t *start,
                     struct strbuf *problem);
 
@@ -170,11 +180,16 @@ int metadata_read(struct tiering *t, const struct uuid *topic_id, int32_t partit
                   struct strbuf *problem);
 /* Commits a record, and reads it back. After an error it may be committed or not. */
 int metadata_write(struct tiering *t, const struct remote_segment *record, struct strbuf *problem);
+/* The same, but only while this node leads the shard in that epoch: so the record cannot arrive after one of
+ * a later leader. Epoch -1: whoever leads it. */
+int metadata_write_as_leader(struct tiering *t, const struct remote_segment *record, int32_t epoch,
+                             struct strbuf *problem);
 /* Reads all shards to their ends, and then calls remote_segments_sample. */
 int metadata_sample_all(struct tiering *t, int most, struct remote_list *copied, struct strbuf *problem);
 /* Reads the shards that this node leads, and forgets those that it does not need. */
 void metadata_read_led(struct tiering *t);
-bool metadata_leads_shard_of(struct tiering *t, const struct uuid *topic_id, int32_t partition);
+/* The leader epoch of the partition's shard; -1: this node does not lead it. */
+int32_t metadata_led_epoch(struct tiering *t, const struct uuid *topic_id, int32_t partition);
 void metadata_free(struct tiering *t);
 
 /* ---- calls.c; on a job's thread. They end soon after the part begins to stop. ---- */
@@ -184,8 +199,10 @@ bool tiering_pause(struct tiering *t, int64_t ms);
 /* Sends the call, and waits. `take` runs on the loop if there is a response. 0, or an error of peers.h. */
 int tiering_ask_peer(struct tiering *t, const struct peer_call *call,
                      void (*take)(void *arg, const void *response), void *arg);
-/* Appends a batch to a replica that this node leads, and waits for the commit. 0 or a Kafka error code. */
-int16_t tiering_append_here(struct tiering *t, struct replica *replica, uint8_t *batch, size_t len);
+/* Appends a batch to a replica that this node leads, and waits for the commit. Epoch -1: any. 0 or a
+ * Kafka error code. */
+int16_t tiering_append_here(struct tiering *t, struct replica *replica, int32_t epoch, uint8_t *batch,
+                            size_t len);
 /* Waits until this node's image has all that the controller had committed when the call began. Whoever
  * deletes something calls this first: a node that is cut off may have lost its leadership, or may not know
  * of a new topic or a longer retention. */

@@ -427,13 +427,13 @@ void metadata_read_led(struct tiering *t) {
     strbuf_free(&ignored);
 }
 
-bool metadata_leads_shard_of(struct tiering *t, const struct uuid *topic_id, int32_t partition) {
+int32_t metadata_led_epoch(struct tiering *t, const struct uuid *topic_id, int32_t partition) {
     int32_t epoch;
     rwlock_read(&t->topic_lock);
     bool leads = t->shards_n && leader_of(t, remote_metadata_partition(topic_id, partition, t->shards_n),
                                           &epoch) == t->node->id;
     rwlock_unlock(&t->topic_lock);
-    return leads;
+    return leads ? epoch : -1;
 }
 
 /* ---- writing ---- */
@@ -445,15 +445,16 @@ static void take_produced(void *arg, const void *response) {
 }
 
 /* 0 or a Kafka error code. */
-static int16_t append(struct tiering *t, int32_t shard, uint8_t *batch, size_t len) {
+static int16_t append(struct tiering *t, int32_t shard, int32_t own_epoch, uint8_t *batch, size_t len) {
     int32_t epoch, leader = leader_of(t, shard, &epoch);
     int16_t error = KERR_LEADER_NOT_AVAILABLE;
     if (leader == NO_LEADER) return error;
+    if (own_epoch >= 0 && leader != t->node->id) return KERR_NOT_LEADER_OR_FOLLOWER;
 
     if (leader == t->node->id) {
         struct replica *p = own_replica(t, shard);
         if (!p) return error;
-        error = tiering_append_here(t, p, batch, len);
+        error = tiering_append_here(t, p, own_epoch, batch, len);
         replica_unref(p);
         return error;
     }
@@ -477,10 +478,11 @@ static int16_t append(struct tiering *t, int32_t shard, uint8_t *batch, size_t l
 }
 
 /* A record may arrive twice, which changes nothing. */
-static int commit(struct tiering *t, int32_t shard, uint8_t *batch, size_t len, struct strbuf *problem) {
-    int16_t error = append(t, shard, batch, len);
+static int commit(struct tiering *t, int32_t shard, int32_t own_epoch, uint8_t *batch, size_t len,
+                  struct strbuf *problem) {
+    int16_t error = append(t, shard, own_epoch, batch, len);
     for (int i = 1; error && i < WRITE_ATTEMPTS && tiering_pause(t, FIRST_PAUSE_MS << (i - 1)); i++)
-        error = append(t, shard, batch, len);
+        error = append(t, shard, own_epoch, batch, len);
 
     if (!error) return read_shard(t, shard, clock_mono_ns(), problem);
     strbuf_addf(problem, REMOTE_METADATA_TOPIC "-%d cannot be written: %s", shard, kerr_name(error));
@@ -488,6 +490,11 @@ static int commit(struct tiering *t, int32_t shard, uint8_t *batch, size_t len, 
 }
 
 int metadata_write(struct tiering *t, const struct remote_segment *record, struct strbuf *problem) {
+    return metadata_write_as_leader(t, record, -1, problem);
+}
+
+int metadata_write_as_leader(struct tiering *t, const struct remote_segment *record, int32_t epoch,
+                             struct strbuf *problem) {
     struct writer value;
     struct batch_builder builder;
     uint8_t *batch;
@@ -505,8 +512,8 @@ int metadata_write(struct tiering *t, const struct remote_segment *record, struc
 
     err = enter_topic(t, problem);
     if (!err)
-        err = commit(t, remote_metadata_partition(&record->topic_id, record->partition, t->shards_n), batch,
-                     len, problem);
+        err = commit(t, remote_metadata_partition(&record->topic_id, record->partition, t->shards_n), epoch,
+                     batch, len, problem);
     rwlock_unlock(&t->topic_lock);
 
 out:

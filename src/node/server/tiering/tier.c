@@ -206,8 +206,9 @@ int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *pr
     return err;
 }
 
-int tiering_delete_segment(struct tiering *t, const struct remote_partition *of,
-                           const struct remote_found *segment, struct strbuf *problem) {
+int tiering_note_deletion(struct tiering *t, const struct remote_partition *of,
+                          const struct remote_found *segment, enum remote_state state, int32_t epoch,
+                          struct strbuf *problem) {
     char usual[REMOTE_KEY_MAX];
     struct remote_segment record = {.topic = of->topic,
                                     .topic_id = of->topic_id,
@@ -216,16 +217,20 @@ int tiering_delete_segment(struct tiering *t, const struct remote_partition *of,
                                     .start_offset = segment->start_offset,
                                     .broker_id = t->node->id,
                                     .event_ms = clock_wall_ms(),
-                                    .state = REMOTE_DELETE_STARTED};
-    if (strcmp(remote_key(&record, usual), segment->key) != 0) record.key = segment->key;
+                                    .state = state};
+    if (*segment->key && strcmp(remote_key(&record, usual), segment->key) != 0) record.key = segment->key;
+    return metadata_write_as_leader(t, &record, epoch, problem);
+}
+
+int tiering_delete_segment(struct tiering *t, const struct remote_partition *of,
+                           const struct remote_found *segment, struct strbuf *problem) {
+    int err = 0;
     tiering_count(t, of->topic, TIER_DELETE_REQUESTS, 1);
 
-    int err = segment->state == REMOTE_DELETE_STARTED ? 0 : metadata_write(t, &record, problem);
+    if (segment->state != REMOTE_DELETE_STARTED)
+        err = tiering_note_deletion(t, of, segment, REMOTE_DELETE_STARTED, -1, problem);
     if (!err) err = tiering_delete_objects(t, segment->key, problem);
-
-    record.state = REMOTE_DELETE_FINISHED;
-    record.event_ms = clock_wall_ms();
-    if (!err) err = metadata_write(t, &record, problem);
+    if (!err) err = tiering_note_deletion(t, of, segment, REMOTE_DELETE_FINISHED, -1, problem);
     if (err) tiering_count(t, of->topic, TIER_DELETE_ERRORS, 1);
     return err;
 }

@@ -8,6 +8,8 @@
 #include "base/err.h"
 #include "base/io/sim/sim_disk.h"
 #include "copies.h"
+#include "kafka/record/batch.h"
+#include "kafka/record/control.h"
 #include "node/storage/damage.h"
 #include "node/storage/logdir.h"
 #include "node/storage/move.h"
@@ -27,7 +29,7 @@ static struct copy *tiered_log(void) {
 static int drop(struct copy *c, int64_t to) {
     struct lineage lineage;
     log_lineage(c->l, &lineage);
-    int dropped = log_drop_local(c->l, &lineage, to, COPY_NOW);
+    int dropped = log_drop_local(c->l, &lineage, to, &never, COPY_NOW);
     vec_free(&lineage);
     return dropped;
 }
@@ -75,7 +77,7 @@ static void another_history_is_not_dropped(void **state) {
     log_lineage(c->l, &before);
     assert_int_equal(log_truncate_to(c->l, 8, COPY_NOW), 0);
     copy_append(c, 5, 10);
-    assert_int_equal(log_drop_local(c->l, &before, 10, COPY_NOW), 0);
+    assert_int_equal(log_drop_local(c->l, &before, 10, &never, COPY_NOW), 0);
 
     /* A cut below the local start must not give up what lies before it. */
     drop(c, 10);
@@ -141,6 +143,138 @@ static void only_whole_segments_are_exported(void **state) {
     copy_destroy(c);
 }
 
+static void an_export_gives_only_what_was_verified(void **state) {
+    enum { BATCHES = 200, BYTES = BATCHES * BATCH_BYTES };
+    static uint8_t all[BYTES], part[BYTES];
+    struct copy *c = copy_create(BATCHES);
+    struct segment_export x;
+    copy_append(c, 1, BATCHES + 1);
+    assert_int_equal(log_export_segment(c->l, 0, &never, &x), 0);
+
+    assert_int_equal(file_pread(x.file, all, BYTES, 0), BYTES);
+    for (int at = 1; at < BYTES; at += 4095) {
+        assert_int_equal(file_pread(x.file, part, BYTES, at), BYTES - at);
+        assert_memory_equal(part, all + at, BYTES - at);
+    }
+
+    /* The leader epoch lies outside of a batch's checksum. */
+    copy_overwrite(c, 0, "\7", 1, 100 * BATCH_BYTES + 15);
+    assert_int_equal(file_pread(x.file, part, BYTES, 0), OE_CORRUPT);
+    assert_int_equal(file_pread(x.file, part, BATCH_BYTES, 100 * BATCH_BYTES), OE_CORRUPT);
+
+    copy_overwrite(c, 0, NULL, 0, BYTES - 1);
+    assert_int_equal(file_pread(x.file, part, 1, BYTES - 2), OE_CORRUPT);
+    segment_export_free(&x);
+    copy_destroy(c);
+}
+
+/* Of producer 7, as a follower gets it: a record, or the marker that aborts. */
+static void append_transactional(struct copy *c, bool aborts) {
+    struct batch_options o = BATCH_OPTIONS_NONE;
+    struct log_append_args a = {.leader_epoch = 4, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
+    struct log_append_result result;
+    struct batch_builder builder;
+    uint8_t marker[128];
+    o.producer_id = 7;
+    o.producer_epoch = 0;
+    o.transactional = true;
+    o.leader_epoch = 4;
+    o.base_offset = log_end_offset(c->l);
+    if (!aborts) o.base_sequence = 0;
+
+    batch_builder_init(&builder, &o, 1024);
+    assert_int_equal(batch_builder_add(&builder, COPY_NOW, "k", 1, "v", 1), 0);
+    assert_int_equal(batch_builder_finish(&builder, c->codec, &a.bytes, &a.len), 0);
+    if (aborts) a.len = marker_batch_write(a.bytes = marker, &o, false, 0, COPY_NOW);
+
+    assert_int_equal(log_append_follower(c->l, &a, &result), 0);
+    assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
+    log_set_high_watermark(c->l, log_end_offset(c->l));
+    batch_builder_free(&builder);
+}
+
+/* A transaction begins at offset 1, and is aborted at 16. Snapshot 5 is gone, and snapshot 10 damaged. */
+static struct copy *log_without_snapshots(void) {
+    struct copy *c = copy_create(5);
+    c->config.remote_storage = true;
+    copy_append(c, 4, 1);
+    append_transactional(c, false);
+    copy_append(c, 4, 14);
+    append_transactional(c, true);
+    copy_append(c, 4, 1);
+
+    assert_int_equal(fs_unlink(sim_disk_fs(c->disk), copy_path(5, ".snapshot")), 0);
+    assert_int_equal(fs_replace(sim_disk_fs(c->disk), copy_path(10, ".snapshot"), "rot", 3), 0);
+    return c;
+}
+
+static void an_open_transaction_outlives_its_segment(void **state) {
+    for (int exports = 0; exports < 2; exports++) {
+        struct copy *c = log_without_snapshots();
+        struct segment_export x;
+        if (exports) {
+            assert_int_equal(log_export_segment(c->l, 5, &never, &x), 0);
+            assert_int_equal(x.base, 5);
+            segment_export_free(&x);
+        }
+        assert_int_equal(drop(c, 10), 2);
+
+        copy_stop(c, STOP_POWER_CUT);
+        copy_start(c);
+        assert_int_equal(log_truncate_to(c->l, 12, COPY_NOW), 0);
+        assert_int_equal(log_last_stable_offset(c->l), 1);
+        copy_destroy(c);
+    }
+}
+
+static void a_snapshot_that_cannot_be_made_comes_from_the_store(void **state) {
+    struct copy *c = log_without_snapshots(), *leader = log_without_snapshots();
+    struct lineage lineage;
+    log_lineage(c->l, &lineage);
+    copy_overwrite(c, 0, "rot", 3, 80);
+    assert_int_equal(drop(c, 5), OE_CORRUPT);
+    assert_int_equal(log_local_start_offset(c->l), 0);
+
+    struct segment_export x;
+    assert_int_equal(log_export_segment(leader->l, 0, &never, &x), 0);
+    struct remote_range range = x.manifest.indexes[REMOTE_PRODUCER_SNAPSHOT];
+    const uint8_t *snapshot = (const uint8_t *)x.indexes.s + range.position;
+    assert_int_equal(log_restore_snapshot(c->l, &lineage, 5, snapshot, (size_t)range.size - 1), OE_CORRUPT);
+    assert_int_equal(log_restore_snapshot(c->l, &lineage, 5, snapshot, (size_t)range.size), 0);
+
+    assert_int_equal(drop(c, 5), 1);
+    assert_int_equal(log_truncate_to(c->l, 7, COPY_NOW), 0);
+    assert_int_equal(log_last_stable_offset(c->l), 1);
+    segment_export_free(&x);
+    vec_free(&lineage);
+    copy_destroy(leader);
+    copy_destroy(c);
+}
+
+static void check_left_to_store(struct copy *c, int64_t from, int64_t to) {
+    int64_t noted_from, noted_to;
+    log_left_to_store(c->l, &noted_from, &noted_to);
+    assert_int_equal(noted_from, from);
+    assert_int_equal(noted_to, to);
+}
+
+static void the_log_notes_what_it_leaves_to_the_store(void **state) {
+    struct copy *c = tiered_log();
+    check_left_to_store(c, 0, 0);
+    assert_int_equal(log_delete_records(c->l, 3), 0);
+    drop(c, 10);
+    check_left_to_store(c, 3, 10);
+
+    assert_int_equal(start_over(c), 0);
+    check_left_to_store(c, 0, 40);
+    assert_int_equal(fs_replace(sim_disk_fs(c->disk), "/d/t-0/.ottla-remote", "twenty bytes of rot.", 20), 0);
+    check_left_to_store(c, 0, INT64_MAX);
+
+    assert_int_equal(log_truncate_fully(c->l, 0, COPY_NOW), 0);
+    check_left_to_store(c, 0, 0);
+    copy_destroy(c);
+}
+
 static void a_move_keeps_the_remote_part(void **state) {
     struct copy *c = tiered_log();
     struct logdir_options o = {.fs = sim_disk_fs(c->disk), .path = "/e", .config = &c->config};
@@ -169,6 +303,10 @@ int main(void) {
                                        cmocka_unit_test(dropping_fails_at_every_point),
                                        cmocka_unit_test(starting_over_fails_at_every_point),
                                        cmocka_unit_test(only_whole_segments_are_exported),
+                                       cmocka_unit_test(an_export_gives_only_what_was_verified),
+                                       cmocka_unit_test(an_open_transaction_outlives_its_segment),
+                                       cmocka_unit_test(a_snapshot_that_cannot_be_made_comes_from_the_store),
+                                       cmocka_unit_test(the_log_notes_what_it_leaves_to_the_store),
                                        cmocka_unit_test(a_move_keeps_the_remote_part)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

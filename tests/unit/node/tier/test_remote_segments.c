@@ -157,10 +157,36 @@ static void a_search_ends_at_a_gap(void **state) {
 
 #define STORY(test) cmocka_unit_test_setup_teardown(test, begin, end)
 
+static void deletions_are_remembered(void **state) {
+    struct remote_partitions partitions = {0};
+    copy(1, 49, EPOCHS({0, 1}));
+    start_copy(2, 99, EPOCHS({50, 1}));
+    assert_int_equal(remote_segments_deleted_to(all, &topic, 0), 0);
+
+    assert_int_equal(set_state(0, REMOTE_DELETE_STARTED), 0);
+    for (uint8_t id = 1; id <= 2; id++) {
+        assert_int_equal(set_state(id, REMOTE_DELETE_STARTED), 0);
+        assert_int_equal(set_state(id, REMOTE_DELETE_FINISHED), 0);
+    }
+    assert_true(remote_segments_held(all, &topic, 0));
+    remote_segments_partitions(all, &partitions);
+    assert_int_equal(partitions.n, 1);
+
+    /* That a failed copy is deleted says nothing about its records. */
+    assert_int_equal(set_state(0, REMOTE_DELETE_FINISHED), 0);
+    assert_false(remote_segments_held(all, &topic, 0));
+    assert_int_equal(remote_segments_deleted_to(all, &topic, 0), 50);
+    remote_segments_partitions(all, &partitions);
+    assert_int_equal(partitions.n, 1);
+    vec_free(&partitions);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {
-        STORY(only_finished_copies_are_found), STORY(segments_of_two_leaders_overlap),
-        STORY(another_history_is_not_read), STORY(an_unfinished_copy_stays_until_others_have_its_offsets),
-        STORY(a_search_ends_at_a_gap)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(deletions_are_remembered, begin, end),
+                                       STORY(only_finished_copies_are_found),
+                                       STORY(segments_of_two_leaders_overlap),
+                                       STORY(another_history_is_not_read),
+                                       STORY(an_unfinished_copy_stays_until_others_have_its_offsets),
+                                       STORY(a_search_ends_at_a_gap)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
