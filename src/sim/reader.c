@@ -117,14 +117,14 @@ static bool fetch_once(struct sim_client *c, struct asked *q, int16_t at_most, s
     q->next = q->offset;
     q->code = sim_client_code(c, API_FETCH, r->error_code);
     q->high_watermark = r->high_watermark;
-    if (q->code == KERR_OFFSET_OUT_OF_RANGE && q->offset < end && (!h->replicated || q->whole))
-        history_broken(h, "H6: offset %lld of partition %d is out of range, %lld is acknowledged",
-                       (long long)q->offset, q->partition, (long long)end - 1);
     /* A follower may have started over since. */
     bool leads = member == c->leaders[q->partition] && q->epoch == c->epochs[q->partition];
     if (q->code == KERR_OFFSET_OUT_OF_RANGE && q->remote && leads)
         history_broken(h, "T3: offset %lld of partition %d is in the store, and out of range",
                        (long long)q->offset, q->partition);
+    if (q->code == KERR_OFFSET_OUT_OF_RANGE && q->offset < end && (!h->replicated || q->whole))
+        history_broken(h, "H6: offset %lld of partition %d is out of range, %lld is acknowledged",
+                       (long long)q->offset, q->partition, (long long)end - 1);
     c->cluster->tiered.remote_reads += q->remote && r->records.len > 0;
     if (q->whole)
         LOG_INFO("sim", "partition %d from %lld: %s, %d bytes, high watermark %lld, start %lld", q->partition,

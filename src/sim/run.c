@@ -22,6 +22,7 @@ enum {
     FINISH_MS = 300000, /* a single member of a share group may have to read 30,000 records */
     LOOK_MS = 100,
     SETTLE_MS = 3000,
+    OUTAGE_MS = 8000, /* longer than a node repeats a request to the store */
     WALL_START_S = 1700000000,
     SECURED_EVERY = 64
 };
@@ -118,6 +119,15 @@ static void read_all(struct run *r, struct cluster *c) {
     while (c->clients) clock_sleep_ms(LOOK_MS);
 }
 
+/* T3. The nodes have just started, so their caches cannot hide that the store fails. */
+static void read_all_after_outage(struct run *r, struct cluster *c) {
+    sim_store_fail(c->tiered.store);
+    start_client(r, c, "last", 0, sim_read_whole);
+    clock_sleep_ms(OUTAGE_MS);
+    sim_store_mend(c->tiered.store, true);
+    while (c->clients) clock_sleep_ms(LOOK_MS);
+}
+
 /* Restarts all nodes cleanly. Nothing may get lost, and no process may leave anything behind. */
 static void start_anew(struct cluster *c) {
     for (int i = 0; i < c->members_n; i++) {
@@ -141,7 +151,10 @@ static void check_cluster(struct run *r, struct cluster *c) {
     if (c->tiered.store) tiered_check_tidy(c);
     read_all(r, c);
     start_anew(c);
-    read_all(r, c);
+    if (c->tiered.store)
+        read_all_after_outage(r, c);
+    else
+        read_all(r, c);
 }
 
 static void check_linked(struct run *r, struct linked *l) {

@@ -323,6 +323,11 @@ void sim_store_hang(struct sim_store *s) {
     for (int i = 0; i < s->cluster->brokers_n; i++) s->ways[i] = (struct outage){STORE_HANGS, INT64_MAX};
 }
 
+void sim_store_fail(struct sim_store *s) {
+    enum store_fault fault = random_below(&s->random, 2) ? STORE_UNMOUNTED : STORE_REFUSES;
+    for (int i = 0; i < s->cluster->brokers_n; i++) s->ways[i] = (struct outage){fault, INT64_MAX};
+}
+
 void sim_store_mend(struct sim_store *s, bool all) {
     int64_t now = all ? INT64_MAX : sim_now_ns(s->cluster->sim);
     for (int i = 0; i < s->cluster->brokers_n; i++)
