@@ -53,7 +53,7 @@ struct follow {
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */
     /* The leader has the offset only in remote storage. Then leader_end is from where on to copy. */
     bool moved;
-    int32_t leader_end_epoch;
+    int32_t leader_start_epoch, leader_end_epoch; /* -1: the leader does not know it */
     struct uuid loads, started_after; /* remote segments: of FOLLOW_LOADS, and of the last that succeeded */
     bool start_over_failed;           /* it comes with the mail */
     struct commit_waiter flushed;

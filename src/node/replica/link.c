@@ -323,7 +323,7 @@ static void on_offsets(struct channel_call *call, int err, struct reader *body) 
             struct follow *f = find_follow(l, r.topics[t].name, p->partition_index, FOLLOW_RESETS);
             if (!f || p->error_code) continue;
             *(end ? &f->leader_end : &f->leader_start) = p->offset;
-            if (end) f->leader_end_epoch = p->leader_epoch;
+            *(end ? &f->leader_end_epoch : &f->leader_start_epoch) = p->leader_epoch;
         }
     arena_free(&a);
     if (l->in_flight == 1)

@@ -38,7 +38,7 @@ struct start_over {
     int32_t leader;
     int64_t log_start;
     int64_t offset;              /* the leader has the records from here on */
-    int32_t epoch;               /* of the record before */
+    int32_t epoch;               /* of the record before; -1: the leader does not know it */
     struct remote_found segment; /* has that record */
     bool stops_at_offset;        /* the segment's later records are not the leader's */
 };
@@ -210,7 +210,7 @@ static int build_log(const struct start_over *job, struct strbuf *error) {
     struct remote_found segment = job->segment;
 
     int err = load_beginning(job, &segment, &b, error);
-    if (!err && epoch_at(&b.lineage, job->offset - 1) != job->epoch)
+    if (!err && job->epoch >= 0 && epoch_at(&b.lineage, job->offset - 1) != job->epoch)
         err = refuse(error, OE_CORRUPT, "its leader epochs are not the leader's");
     if (!err && job->stops_at_offset) err = go_back(job, &segment, &b, error);
     if (!err) err = replace_log(job, &b, error);
@@ -266,7 +266,21 @@ static void give_up(struct follow *f, const char *why) {
     follow_back_off(f);
 }
 
-/* epoch: of the record before leader_end. */
+/* The segment with the record before leader_end. If the leader does not know that record's epoch, this is the
+ * one from which the leader itself reads: that of the latest epoch that can precede its own. */
+static int find_segment_before(const struct follow *f, int32_t epoch, struct remote_found *segment) {
+    struct remote_segments *all = f->replica->all->remote->segments;
+    int64_t offset = f->leader_end - 1;
+    if (epoch >= 0)
+        return remote_segments_find_in_epoch(all, &f->key.topic, f->key.partition, epoch, offset, segment);
+
+    struct remote_epoch known = {f->leader_end, f->leader_end_epoch};
+    struct lineage leaders = {
+        .at = &known, .n = 1, .topic_id = f->key.topic, .partition = f->key.partition, .end = INT64_MAX};
+    return remote_segments_find(all, &leaders, offset, segment);
+}
+
+/* epoch: of the record before leader_end, or -1. */
 static void begin_load(struct follow *f, int32_t epoch) {
     struct remote_reader *reader = f->replica->all->remote;
     atomic_fetch_add(&f->replica->topic->remote[REMOTE_START_OVERS], 1);
@@ -282,8 +296,7 @@ static void begin_load(struct follow *f, int32_t epoch) {
                                .log_start = f->leader_start,
                                .offset = f->leader_end,
                                .epoch = epoch};
-    int err = remote_segments_find_in_epoch(reader->segments, &f->key.topic, f->key.partition, epoch,
-                                            f->leader_end - 1, &job->segment);
+    int err = find_segment_before(f, epoch, &job->segment);
     if (err) {
         free(job);
         give_up(f, err == OE_AGAIN ? "__remote_log_metadata is not loaded yet"
@@ -319,5 +332,12 @@ void start_over_take_offsets(struct follow *f) {
 }
 
 void start_over_take_epoch(struct follow *f, int32_t earlier_epoch, int64_t its_end) {
-    begin_load(f, its_end >= f->leader_end ? earlier_epoch : f->leader_end_epoch);
+    /* A leader that has rebuilt its epochs from its disk knows none before that. Whichever it is asked for,
+     * it says that this one ends at its first record. */
+    bool may_not_know = f->leader_start_epoch < 0 && earlier_epoch == f->leader_end_epoch - 1;
+
+    if (its_end < f->leader_end)
+        begin_load(f, f->leader_end_epoch);
+    else
+        begin_load(f, may_not_know ? -1 : earlier_epoch);
 }
