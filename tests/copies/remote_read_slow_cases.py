@@ -2,6 +2,7 @@
 """Reading from tiered storage: large segments, many readers, and the comparison with Apache Kafka."""
 
 import concurrent.futures
+import contextlib
 import glob
 import json
 import os
@@ -13,7 +14,7 @@ import tempfile
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from lib import records, wire
 from lib.broker import Broker, free_port, reference
-from lib.case import Skip, case, check, equal, main, wait_for
+from lib.case import Skip, case, check, equal, main, run, wait_for
 from lib.nodes import BOTH
 from lib.tiering import stop
 from remote_reading import (
@@ -21,6 +22,7 @@ from remote_reading import (
     EARLIEST_LOCAL,
     LATEST,
     LATEST_TIERED,
+    MAX_TIMESTAMP,
     PENDING_UPLOAD,
     SETTINGS,
     STORAGE_ERROR,
@@ -61,6 +63,24 @@ def index_of(log, store, base, name):
     return log.object(store, base, "indexes"), place["position"], place["size"]
 
 
+@contextlib.contextmanager
+def manifest_of(log, store, base):
+    """To be changed."""
+    path = log.object(store, base, "rsm-manifest")
+    with open(path, encoding="utf-8") as f:
+        manifest = json.load(f)
+    yield manifest
+    with open(path, "w", encoding="utf-8") as f:
+        json.dump(manifest, f)
+
+
+def restart(broker, log):
+    """Empties the cache."""
+    check(broker.stop(), broker.log_tail)
+    broker.start()
+    wait_for(lambda: log.wait_until_led().ask(LATEST_TIERED)["errorCode"] == 0, "the metadata", 60)
+
+
 def rewrite_index(log, store, base, name, form, change):
     path, position, size = index_of(log, store, base, name)
     with open(path, "rb") as f:
@@ -74,6 +94,8 @@ def damaged_indexes_skip_nothing():
         (log,) = create(broker, "t", internal_segment_bytes=PER_SEGMENT * BATCH)
         write_large(log, 6)
         bases = range(0, 6 * PER_SEGMENT, PER_SEGMENT)
+        with manifest_of(log, broker.store, bases[4]) as manifest:
+            del manifest["remoteLogSegmentMetadata"]["ottlaIndexCrc32c"]  # as Aiven's plug-in writes it
 
         # The first stays as it is. Most of these still look like an index.
         rewrite_index(log, broker.store, bases[1], "offset", ">II", lambda offset, at: (offset - 1, at))
@@ -94,16 +116,92 @@ def damaged_indexes_skip_nothing():
         equal(log.read(bases[5] + 84), list(range(bases[5] + 84, 901)), "the later chunks")
 
 
-@case(seconds=120, needs=())
+@case(seconds=180, needs=())
 def a_damaged_transaction_index_shows_no_aborted_record():
     with tiered_broker() as broker:
         (log,) = create(broker, "t")
-        log.wait_until_remote(write_transactions(log)[1])
-        path, position, _ = index_of(log, broker.store, 0, "transaction")
-        patch(path, position + 18, b"\x7f")
+        committed, local_start = write_transactions(log)
+        log.wait_until_remote(local_start)
 
-        equal(log.wait_for_answer(0, isolationLevel=1)["errorCode"], STORAGE_ERROR, "the error of read_committed")
-        equal(offsets(log.fetch(0))[0], 0, "the first record of read_uncommitted")
+        def is_refused(what):
+            restart(broker, log)
+            equal(log.wait_for_answer(0, isolationLevel=1)["errorCode"], STORAGE_ERROR, f"the error if {what}")
+
+        # The first two still look like an index.
+        path, position, _ = index_of(log, broker.store, 0, "transaction")
+        for at, what in ((9, "producer"), (33, "last stable offset"), (18, "marker")):
+            before = patch(path, position + at, b"\0" if at == 33 else b"\x7f")
+            is_refused(f"the {what} of an abort is wrong")
+            equal(offsets(log.fetch(0))[0], 0, "the first record of read_uncommitted")
+            patch(path, position + at, before)
+
+        with manifest_of(log, broker.store, 0) as manifest:
+            place, manifest["segmentIndexes"]["transaction"] = manifest["segmentIndexes"]["transaction"], None
+        is_refused("the manifest has lost the index")
+
+        with manifest_of(log, broker.store, 0) as manifest:
+            manifest["segmentIndexes"]["transaction"] = {**place, "position": place["position"] - 1}
+        is_refused("the manifest has a wrong position")
+
+        with manifest_of(log, broker.store, 0) as manifest:
+            manifest["segmentIndexes"]["transaction"] = place
+        wait_for(lambda: log.wait_for_answer(0, isolationLevel=1)["records"], "the restored manifest to be read", 60)
+        equal(log.read(committed=True), committed, "the committed records")
+
+
+def damage_length(log, store, offset):
+    """Of a batch in the first segment of write_large. Returns a function that repairs it."""
+    path, at = log.object(store, 0, "log"), offset * BATCH + 8
+    before = patch(path, at, b"\xff" * 4)
+    equal(log.wait_for_answer(offset)["errorCode"], STORAGE_ERROR, "the error at the damage")
+    return lambda: patch(path, at, before)
+
+
+@case(seconds=180, needs=())
+def a_restored_object_is_read_to_its_end():
+    with tiered_broker() as broker:
+        (log,) = create(broker, "t", internal_segment_bytes=PER_SEGMENT * BATCH)
+        write_large(log, 1)
+        damage_length(log, broker.store, 42)()  # the first batch of a chunk
+
+        wait_for(lambda: log.wait_for_answer(42)["records"], "the restored batch", 60)
+        equal(log.read(), list(range(PER_SEGMENT + 1)), "the records")
+
+
+@case(seconds=180, needs=())
+def a_chunk_of_an_earlier_layout_skips_nothing():
+    """The damage ends a chunk early. After the repair, the chunk at that position is longer."""
+    with tiered_broker() as broker:
+        (log,) = create(broker, "t", internal_segment_bytes=PER_SEGMENT * BATCH)
+        write_large(log, 2)
+        repair = damage_length(log, broker.store, 60)
+        equal(offsets(log.fetch(59)), [59], "the batch before the damage")
+        repair()
+
+        # An index that takes all the memory for indexes evicts the layouts, and no chunk.
+        with manifest_of(log, broker.store, PER_SEGMENT) as manifest:
+            manifest["segmentIndexes"]["timestamp"]["size"] = 40 << 20
+        equal(log.ask(T0 + 200)["errorCode"], STORAGE_ERROR, "the error for an index that is not there")
+
+        # Other damage makes the broker scan the segment again.
+        damage_length(log, broker.store, 140)
+        equal(offsets(log.wait_for_answer(60, limit=1)), [60], "the repaired batch")
+
+
+@case(seconds=600, needs=())
+def the_latest_record_is_found_in_a_segment_that_exceeds_the_cache():
+    """The time index has only the first and the last record, so all are read."""
+    with tiered_broker() as broker:
+        (log,) = create(broker, "t", internal_segment_bytes=240_500_000)
+        batch = records.batch([b"v" * 1_000_000], now=T0)
+        for _ in range(239):
+            log.produce(batch)
+        latest = log.write(time=T0 + 1, size=1_000_000)
+        log.wait_until_remote(log.produce(batch))
+
+        equal(log.offset(MAX_TIMESTAMP, timeoutMs=50_000), latest, "the offset with the largest timestamp")
+        requests = counted(broker.http, "remotefetchrequests")
+        check(requests < 60, f"48 chunks took {requests} requests")
 
 
 @case(seconds=600, needs=())
@@ -222,6 +320,55 @@ def a_replica_that_was_away_starts_over():
         equal(log.read(5), list(range(5, 13)), "the records")
 
 
+def write_in_second_epoch(nodes, while_stopped=None):
+    """Offsets 0 and 1 are of epoch 0, 2 to 5 of a later one, and 6 is local. while_stopped: is called in a further restart."""
+    (log,) = create(nodes[1], "t")
+
+    def restart_leader(meanwhile):
+        stop(nodes[1])
+        meanwhile()
+        nodes[1].start()
+        nodes.complete()
+        log.wait_until_led()
+
+    log.write(2)
+    restart_leader(lambda: None)
+    log.wait_until_remote(log.write(5))
+    if while_stopped:
+        restart_leader(while_stopped)
+    return log
+
+
+@case(seconds=180, needs=())
+def a_new_replica_follows_a_leader_that_has_lost_its_epochs():
+    with tiered_nodes(BOTH, "broker") as nodes:
+        log = write_in_second_epoch(nodes, lambda: patch(os.path.join(nodes[1].data, "t-0", "leader-epoch-checkpoint"), 0, b"?"))
+        equal(log.ask(EARLIEST)["leaderEpoch"], -1, "the epoch that the leader knows of its start")
+
+        move(nodes[1], [2])
+        log.node = nodes[2]
+        log.wait_until_led().wait_until_remote(6)
+        equal((log.ask(EARLIEST)["leaderEpoch"], log.read()), (0, list(range(7))), "its first epoch and its records")
+
+
+@case(seconds=180, needs=())
+def a_new_replica_takes_no_damaged_epochs():
+    """With them it would find no segment for an offset."""
+    with tiered_nodes(BOTH, "broker") as nodes:
+        log = write_in_second_epoch(nodes)
+        path, position, size = index_of(log, nodes.store, 4, "leaderEpoch")
+        equal(patch(path, position + size - 2, b"3"), b"2", "the first offset of the second epoch")
+
+        move(nodes[1], [2])
+        wait_for(lambda: nodes[2].says("its leader epochs are damaged") or nodes[2].says("starts over at"), "the follower", 60)
+        equal(in_sync(nodes[1]), [1], "the ISR meanwhile")
+        patch(path, position + size - 2, b"2")
+
+        log.node = nodes[2]
+        log.wait_until_led().wait_until_remote(6)
+        equal(log.read(), list(range(7)), "the records")
+
+
 @case(seconds=180, needs=())
 def a_repair_is_served_from_the_store():
     """A replica that is told that another has no copy would give the records up."""
@@ -326,6 +473,31 @@ def answers(log):
         marks = [answer[name] for name in ("errorCode", "highWatermark", "lastStableOffset", "logStartOffset")]
         seen[f"fetch at {offset}"] = (marks, [(h["baseOffset"], h["length"], h["producerId"]) for h, _ in batches(answer)])
     return seen
+
+
+@case(seconds=600, needs=("java",))
+def kafkas_consumer_and_tool_read_remote_records():
+    with tiered_broker() as broker:
+        (log,) = create(broker, "t")
+        committed, local_start = write_transactions(log)
+        log.wait_until_remote(local_start)
+
+        # Another topic, because markers have today's time.
+        (dated,) = create(broker, "dated")
+        for time in (10, 30, 20, 40, 50):
+            dated.write(time=T0 + time)
+        dated.wait_until_remote(4)
+
+        reader = os.path.join(os.path.dirname(os.path.abspath(__file__)), "RemoteReader.java")
+        asked = [str(T0 + time) for time in (0, 11, 31, 41, 51)]
+        read, everything, by_time = run(reference.java(reader, broker.bootstrap, "t", "dated", *asked), seconds=240).splitlines()
+        equal(json.loads(read), committed, "what read_committed gets")
+        equal(len(json.loads(everything)), len(committed) + 3, "the number of records for read_uncommitted")
+        equal(json.loads(by_time), [0, 1, 3, 4, -1], "the offsets for times")
+
+        for time, offset in {"earliest": 0, "earliest-local": 4, "latest-tiered": 3, "earliest-pending-upload": 4, T0 + 11: 1}.items():
+            words = ("--bootstrap-server", broker.bootstrap, "--topic", "dated", "--time", str(time))
+            equal(run(reference.tool("get-offsets", *words), seconds=120).strip(), f"dated:0:{offset}", f"kafka-get-offsets for {time}")
 
 
 @case(seconds=600, needs=("java",))

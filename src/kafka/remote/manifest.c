@@ -1,5 +1,8 @@
 /* See manifest.h. The plug-in cuts a .log into chunks, which it may compress and encrypt one by one. Without
- * either, the object is the segment's file, and the chunks are only the pieces in which the plug-in reads. */
+ * either, the object is the segment's file, and the chunks are only the pieces in which the plug-in reads.
+ *
+ * The plug-in refuses members that it does not know, but never reads remoteLogSegmentMetadata. So ottla's own
+ * member, the checksums of the indexes, is in there. */
 #include "kafka/remote/manifest.h"
 
 #include <stdio.h>
@@ -8,6 +11,8 @@
 #include "base/err.h"
 #include "base/json/value.h"
 #include "base/number.h"
+
+#define CHECKSUMS "ottlaIndexCrc32c"
 
 enum { CHUNK_BYTES = 4 << 20 };
 
@@ -72,6 +77,11 @@ void remote_manifest_print(const struct remote_manifest *manifest, const struct 
     json_bool(&j, "compression", false);
     json_open_member(&j, "remoteLogSegmentMetadata", '{');
     print_segment(&j, segment);
+    if (manifest->has_checksums) {
+        json_open_member(&j, CHECKSUMS, '{');
+        for (int i = 0; i < REMOTE_INDEX_KINDS; i++) json_int(&j, index_names[i], manifest->checksums[i]);
+        json_close(&j, '}');
+    }
     json_close(&j, '}');
     json_close(&j, '}');
     *out = j.out;
@@ -81,6 +91,19 @@ static bool read_size(const struct jvalue *object, const char *name, int32_t *si
     int64_t value;
     if (!jvalue_integer(jvalue_get(object, name), 0, INT32_MAX, &value)) return false;
     *size = (int32_t)value;
+    return true;
+}
+
+/* An empty index is never loaded, so its checksum is compared here. */
+static bool read_checksums(const struct jvalue *root, struct remote_manifest *manifest) {
+    const struct jvalue *checksums = jvalue_get(jvalue_get(root, "remoteLogSegmentMetadata"), CHECKSUMS);
+    manifest->has_checksums = !jvalue_is_absent(checksums);
+
+    for (int i = 0; i < REMOTE_INDEX_KINDS && manifest->has_checksums; i++) {
+        int64_t value, most = manifest->indexes[i].size ? UINT32_MAX : 0;
+        if (!jvalue_integer(jvalue_get(checksums, index_names[i]), 0, most, &value)) return false;
+        manifest->checksums[i] = (uint32_t)value;
+    }
     return true;
 }
 
@@ -105,7 +128,9 @@ static int read_manifest(const struct jvalue *root, struct remote_manifest *mani
         whole = read_size(range, "position", &manifest->indexes[i].position) &&
                 read_size(range, "size", &manifest->indexes[i].size);
     }
-    if (!whole) strbuf_adds(error, "the manifest lacks the size of the segment or of an index");
+    whole = whole && read_checksums(root, manifest);
+    if (!whole)
+        strbuf_adds(error, "the manifest is damaged: it lacks the size of the segment or of an index");
     return whole ? 0 : OE_MALFORMED;
 }
 

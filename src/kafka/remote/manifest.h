@@ -24,6 +24,10 @@ struct remote_manifest {
     struct remote_range {
         int32_t position, size; /* size 0: it is empty, or there is none */
     } indexes[REMOTE_INDEX_KINDS];
+
+    /* The CRC-32C of each index. The plug-in writes none. */
+    bool has_checksums;
+    uint32_t checksums[REMOTE_INDEX_KINDS];
 };
 
 /* Appends the text. Check the buffer for errors. */

@@ -8,6 +8,7 @@
  *
  * The log's lock is held only to begin and to end. */
 #include "base/bytes.h"
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/io/checked_file.h"
 #include "base/log.h"
@@ -192,9 +193,11 @@ static int finish_indexes(struct exporting *e) {
     }
 
     x->manifest.log_size = (int32_t)e->view.limits.size;
+    x->manifest.has_checksums = true;
     for (int i = 0; i < REMOTE_INDEX_KINDS; i++) {
         if (!strbuf_ok(&e->parts[i])) return OE_NOMEM;
         x->manifest.indexes[i] = (struct remote_range){(int32_t)x->indexes.len, (int32_t)e->parts[i].len};
+        x->manifest.checksums[i] = crc32c(0, strbuf_str(&e->parts[i]), e->parts[i].len);
         strbuf_add(&x->indexes, strbuf_str(&e->parts[i]), e->parts[i].len);
     }
     return strbuf_ok(&x->indexes) ? 0 : OE_NOMEM;

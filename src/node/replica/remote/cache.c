@@ -7,7 +7,8 @@
  *
  * A load begins only when its memory is free. An item is held for a while after it was loaded or read, and is
  * not evicted then. So when readers need more than there is, they take turns, instead of evicting each
- * other's chunks before they were read. */
+ * other's chunks before they were read. The hold ends when a chunk's last batch is sent: otherwise a broker
+ * could serve only one cache's worth of records per hold. */
 #include "node/replica/remote/cache.h"
 
 #include <stdatomic.h>
@@ -313,7 +314,15 @@ static void demand(struct remote_reader *r, struct item *item, int64_t now) {
 int cache_get(struct replica *p, const struct stored *segment, const struct item_order *order,
               enum urgency urgency, struct item **out) {
     struct remote_reader *r = p->all->remote;
-    struct item_key key = {segment->id, (uintptr_t)p, order->start.position, order->kind, order->scanned};
+    struct item_key key = {.segment = segment->id,
+                           .replica = (uintptr_t)p,
+                           .named = order->start.named,
+                           .checksum = order->checksum,
+                           .position = order->start.position,
+                           .len = order->len,
+                           .kind = order->kind,
+                           .scanned = order->scanned,
+                           .damaged = order->start.damaged};
     int64_t now = clock_mono_ms();
     int result = REMOTE_PENDING;
     *out = NULL;
@@ -351,10 +360,25 @@ void cache_release(struct replica *p, struct item *item, enum item_use use) {
     mutex_unlock(&r->lock);
 }
 
-void cache_doubt(struct replica *p, struct item *item, int ms) {
+void cache_note_sent(struct replica *p, const struct file *file, uint32_t end) {
     struct remote_reader *r = p->all->remote;
     mutex_lock(&r->lock);
-    if (item->stale_ms == INT64_MAX) item->stale_ms = clock_mono_ms() + ms;
+    struct item *item = r->chunks.loaded.last;
+    while (item && item->file != file) item = item->prev;
+
+    if (item && end == item->chunk.good) {
+        item->held_until_ms = 0;
+        if (r->chunks.full) cond_signal(&r->work);
+    }
+    mutex_unlock(&r->lock);
+}
+
+void cache_doubt(struct replica *p, struct item *item, int ms) {
+    struct remote_reader *r = p->all->remote;
+    int64_t stale_ms = clock_mono_ms() + ms;
+
+    mutex_lock(&r->lock);
+    if (stale_ms < item->stale_ms) item->stale_ms = stale_ms;
     mutex_unlock(&r->lock);
 }
 

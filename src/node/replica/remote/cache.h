@@ -21,13 +21,16 @@ enum item_kind {
     ITEM_ABORTS,
 };
 
-/* Without padding, so that it can be hashed. */
+/* Without padding, so that it can be hashed. A layout that is loaded again may differ from the one before, as
+ * after a repair. So the key has all that the layout says of the item: a chunk with another end would skip
+ * records. */
 struct item_key {
     struct uuid segment;
     uint64_t replica; /* its address: the lock of that replica's log guards what changes in a loaded item */
-    uint32_t position;
-    uint16_t kind;
+    int64_t named, checksum;
+    uint32_t position, len, kind;
     uint16_t scanned; /* it is found without the offset index */
+    uint16_t damaged;
 };
 
 /* What to load. */
@@ -36,6 +39,7 @@ struct item_order {
     bool scanned;
     struct chunk_start start; /* of a chunk. An index has only the position, in the object of the indexes. */
     uint32_t len;
+    int64_t checksum; /* of an index; -1: the manifest has none */
 };
 
 struct layout {
@@ -57,6 +61,7 @@ struct item {
     struct log_aborts aborts; /* of a chunk: those that overlap the offsets below, in that leader epoch */
     int32_t aborts_epoch;
     int64_t aborts_from, aborts_to;
+    int64_t aborts_next; /* the search for their markers goes on here; INT64_MAX: it is done */
 
     /* The rest is cache.c's, with its lock. */
     enum { ITEM_QUEUED, ITEM_LOADING, ITEM_READY, ITEM_FAILED } state;
@@ -128,6 +133,8 @@ enum item_use {
     ITEM_USED_UP,
 };
 void cache_release(struct replica *p, struct item *item, enum item_use use);
+/* A consumer gets the bytes of this chunk's file up to `end`. If they are its last, it is used up. */
+void cache_note_sent(struct replica *p, const struct file *file, uint32_t end);
 /* The item has damage, which somebody may repair in the store: it is loaded again after so long. */
 void cache_doubt(struct replica *p, struct item *item, int ms);
 /* False: the reader has stopped, and `run` is not called. */
@@ -137,6 +144,8 @@ bool cache_submit(struct remote_reader *reader, struct remote_task *task);
 
 /* No I/O: what loads the chunk with this number. */
 struct item_order order_of_chunk(const struct item *layout, int number);
+/* No I/O: what loads the time or transaction index. Its len is 0 if there is none. */
+struct item_order order_of_index(const struct item *layout, enum item_kind kind);
 /* After load_item, whatever it returned. */
 void item_free_contents(struct item *item);
 int load_item(struct object_store *store, struct item *item, struct strbuf *error);

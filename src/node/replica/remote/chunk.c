@@ -59,8 +59,10 @@ bool chunk_scan_add(struct chunk_scan *scan, const struct segment_bounds *segmen
         int64_t size = size_by_header(batch, left);
         bool sound =
             size && scan->position + size <= segment->size && offsets_fit(segment, batch, scan->next);
-        bool due =
-            !scan->starts.n || scan->position - scan->starts.at[scan->starts.n - 1].position >= CHUNK_BYTES;
+
+        /* A gap may be records that a damaged header hides. Within a chunk, the CRC of that batch tells. */
+        int64_t least = sound && batch_base_offset(batch) > scan->next ? CHUNK_BYTES_MAX / 2 : CHUNK_BYTES;
+        bool due = !scan->starts.n || scan->position - scan->starts.at[scan->starts.n - 1].position >= least;
         if (due || !sound)
             vec_push(&scan->starts, (struct chunk_start){(uint32_t)scan->position, scan->next, -1, !sound});
         if (!sound) return false;
@@ -110,7 +112,10 @@ void chunk_verify(struct chunk *chunk, const struct segment_bounds *segment, con
         chunk->good = 0;
         chunk->marks.n = 0;
     }
-    chunk->whole = chunk->good == len && !start->damaged;
+
+    /* The next chunk cannot tell that its first base offset was damaged downwards. */
+    bool next_overlaps = more >= sizeof(int64_t) && batch_base_offset(bytes + len) < chunk->end;
+    chunk->whole = chunk->good == len && !start->damaged && !next_overlaps;
 }
 
 uint32_t chunk_find(const struct chunk *chunk, int64_t offset) {

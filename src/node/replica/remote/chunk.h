@@ -1,6 +1,6 @@
 /* A remote segment is read in chunks: a few MiB of whole batches, each loaded with one request and verified
- * on its own. This file finds where chunks begin, and checks their bytes and the segment's indexes, none of
- * which has a checksum. Pure. */
+ * on its own. This file finds where chunks begin, and checks their bytes and the segment's indexes, which
+ * have no checksums if Aiven's plug-in has written them. Pure. */
 #ifndef OTTLA_NODE_REPLICA_REMOTE_CHUNK_H
 #define OTTLA_NODE_REPLICA_REMOTE_CHUNK_H
 

@@ -3,6 +3,7 @@
  *
  * A segment of one chunk costs two requests: the manifest, which says whether the objects are plain, and the
  * records. A larger one also needs its offset index, of which only the starts of the chunks are kept. */
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/io/memory_file.h"
 #include "base/io/objects/store.h"
@@ -32,6 +33,14 @@ static int get_range(struct object_store *store, const char *key, enum remote_ob
 static int get_index(struct object_store *store, const char *key, struct remote_range range,
                      struct file **file, struct strbuf *error) {
     return get_range(store, key, REMOTE_INDEXES, range.position, (size_t)range.size, file, error);
+}
+
+static int64_t checksum_of(const struct remote_manifest *manifest, enum remote_index index) {
+    return manifest->has_checksums ? (int64_t)manifest->checksums[index] : -1;
+}
+
+static bool has_checksum(struct file *file, int64_t checksum) {
+    return checksum < 0 || crc32c(0, memory_file_bytes(file), (size_t)file_size(file)) == checksum;
 }
 
 static int get_manifest(struct object_store *store, const char *key, uint32_t log_size,
@@ -106,6 +115,15 @@ struct item_order order_of_chunk(const struct item *layout, int number) {
     return order;
 }
 
+struct item_order order_of_index(const struct item *layout, enum item_kind kind) {
+    const struct remote_manifest *manifest = &layout->layout.manifest;
+    enum remote_index index = kind == ITEM_TIMES ? REMOTE_TIME_INDEX : REMOTE_TXN_INDEX;
+    return (struct item_order){.kind = kind,
+                               .start.position = (uint32_t)manifest->indexes[index].position,
+                               .len = (uint32_t)manifest->indexes[index].size,
+                               .checksum = checksum_of(manifest, index)};
+}
+
 static int load_chunk(struct object_store *store, struct item *item, struct strbuf *error) {
     const struct item_order *order = &item->order;
 
@@ -128,14 +146,16 @@ static int load_index(struct object_store *store, struct item *item, struct strb
     if (err) return err;
 
     const uint8_t *bytes = memory_file_bytes(item->file);
+    bool intact = has_checksum(item->file, item->order.checksum);
     if (item->order.kind == ITEM_TIMES) {
-        item->times_are_wrong = !time_index_is_sound(&item->segment, bytes, len);
+        item->times_are_wrong = !intact || !time_index_is_sound(&item->segment, bytes, len);
         return 0;
     }
 
-    if (!aborts_from_index(&item->segment, bytes, len, &item->aborts))
+    if (!intact || !aborts_from_index(&item->segment, bytes, len, &item->aborts))
         return refuse(error, OE_CORRUPT,
-                      "its transaction index is damaged, so read_committed cannot be served");
+                      "its transaction index is damaged, so read_committed cannot be served: restore its "
+                      ".indexes and .rsm-manifest from a copy");
     file_unref(item->file);
     item->file = NULL;
     return 0;
@@ -167,5 +187,11 @@ int load_follower_state(struct object_store *store, const struct remote_found *s
     if (!err) err = get_index(store, segment->key, manifest.indexes[REMOTE_LEADER_EPOCHS], epochs, error);
     if (!err)
         err = get_index(store, segment->key, manifest.indexes[REMOTE_PRODUCER_SNAPSHOT], producers, error);
-    return err;
+    if (err) return err;
+
+    if (!has_checksum(*epochs, checksum_of(&manifest, REMOTE_LEADER_EPOCHS)))
+        return refuse(error, OE_CORRUPT, "its leader epochs are damaged");
+    if (!has_checksum(*producers, checksum_of(&manifest, REMOTE_PRODUCER_SNAPSHOT)))
+        return refuse(error, OE_CORRUPT, "its snapshot of the producers is damaged");
+    return 0;
 }

@@ -15,8 +15,8 @@
 enum {
     AHEAD_FROM_BYTES = 64 << 10, /* a fetch for less is taken for a look at single records */
     AHEAD_CHUNKS = 8,            /* for a reader that has shown that it reads on; others get one */
-    DAMAGED_CHUNK_MS = 5000,
-    DAMAGED_LAYOUT_MS = 600000, /* it takes a scan of the whole segment */
+    DAMAGED_MS = 5000,           /* then it is loaded again */
+    DAMAGED_SCAN_MS = 600000,    /* the same for a layout that takes a scan of the whole segment */
 };
 
 /* ---- chunks ---- */
@@ -58,8 +58,8 @@ static int meet_damage(struct replica *p, struct item *layout, struct item *chun
         log_name(p->log), (long long)offset, chunk->name,
         (long long)chunk->order.start.position + chunk->chunk.good);
     atomic_fetch_add(&p->topic->remote[REMOTE_FETCH_ERRORS], 1);
-    cache_doubt(p, chunk, DAMAGED_CHUNK_MS);
-    if (layout->order.scanned) cache_doubt(p, layout, DAMAGED_LAYOUT_MS);
+    cache_doubt(p, chunk, DAMAGED_MS);
+    if (layout->order.scanned) cache_doubt(p, layout, DAMAGED_SCAN_MS);
     return OE_IO;
 }
 
@@ -77,6 +77,12 @@ static int find_in_layout(struct replica *p, const struct stored *segment, struc
         struct chunk_start *next = number + 1 < chunks->n ? &chunks->at[number + 1] : NULL;
         if (next && chunk->chunk.whole && next->named >= 0 && chunk->chunk.end < next->from)
             next->from = chunk->chunk.end;
+
+        /* The scan has stopped at a batch that is sound now, so the object has been restored. */
+        if (chunk->order.start.damaged && chunk->chunk.good) {
+            cache_doubt(p, layout, 0);
+            cache_doubt(p, chunk, 0);
+        }
 
         *position = chunk_find(&chunk->chunk, offset);
         if (*position < chunk->chunk.good) {
@@ -116,14 +122,13 @@ int find_index(struct replica *p, const struct stored *segment, enum item_kind k
     int err = cache_get(p, segment, &(struct item_order){.kind = ITEM_LAYOUT}, urgency, &layout);
     if (err) return err;
 
-    struct remote_range range =
-        layout->layout.manifest.indexes[kind == ITEM_TIMES ? REMOTE_TIME_INDEX : REMOTE_TXN_INDEX];
-    cache_release(p, layout, ITEM_USED_UP);
-    if (!range.size) return 0;
+    struct item_order order = order_of_index(layout, kind);
+    err = order.len ? cache_get(p, segment, &order, urgency, index) : 0;
 
-    struct item_order order = {
-        .kind = kind, .start.position = (uint32_t)range.position, .len = (uint32_t)range.size};
-    return cache_get(p, segment, &order, urgency, index);
+    /* The damage may be in the manifest. */
+    if (err < 0) cache_doubt(p, layout, DAMAGED_MS);
+    cache_release(p, layout, ITEM_USED_UP);
+    return err;
 }
 
 /* As find_batch, but it goes on through the segments: compaction may have left nothing at a segment's end
@@ -187,32 +192,50 @@ static void read_ahead(struct replica *p, const struct stored *first, const stru
 
 /* ---- aborted transactions ---- */
 
-/* Appends the aborted transactions that overlap the offsets [from, to). Each is in the index of the segment
- * with its marker, which may be any later one, remote or local (KAFKA-17801). Segments without an index cost
- * no request (KAFKA-16780). */
-static int collect_aborts(struct replica *p, int64_t from, int64_t to, struct log_aborts *aborts) {
-    struct stored segment;
-    int64_t offset = from;
+/* Takes the chunk's aborted transactions from the index of this segment, and moves the search on. */
+static void take_aborts(struct item *chunk, const struct stored *segment, struct item *index) {
+    vec_each (e, &index->aborts) {
+        if (e->last_offset < chunk->aborts_next) continue;
+        if (e->last_offset >= segment->until) break;
+        if (e->first_offset < chunk->aborts_to) vec_push(&chunk->aborts, *e);
 
-    for (;; offset = segment.until) {
+        /* All that began below aborts_to had ended by then. */
+        if (e->last_stable >= chunk->aborts_to) {
+            chunk->aborts_next = INT64_MAX;
+            return;
+        }
+    }
+    chunk->aborts_next = segment->until;
+}
+
+/* Completes the chunk's aborted transactions. Each is in the index of the segment with its marker, which may
+ * be any later one, remote or local (KAFKA-17801). Segments without an index cost no request (KAFKA-16780).
+ * It goes on where the last call had to wait, because the cache may be too small for all the indexes. */
+static int collect_aborts(struct replica *p, struct item *chunk) {
+    while (chunk->aborts_next != INT64_MAX) {
+        struct stored segment;
         struct item *index;
-        int err = stored_find_aborts(p, offset, &segment);
+        int err = stored_find_aborts(p, chunk->aborts_next, &segment);
         if (err == OE_RANGE) break;
         if (!err) err = find_index(p, &segment, ITEM_ABORTS, NEEDED_NOW, &index);
         if (err) return err;
-        if (!index) continue;
 
-        bool complete = false;
-        vec_each (e, &index->aborts) {
-            if (e->last_offset < offset) continue;
-            if (complete || e->last_offset >= segment.until) break;
-            if (e->first_offset < to) vec_push(aborts, *e);
-            complete = e->last_stable >= to; /* all that began below `to` had ended by then */
+        if (!index) {
+            chunk->aborts_next = segment.until;
+            continue;
         }
+        take_aborts(chunk, &segment, index);
         cache_release(p, index, ITEM_USED_UP);
-        if (complete) return 0;
     }
-    return log_collect_aborts(p->log, offset, to, aborts);
+    if (chunk->aborts_next == INT64_MAX) return 0;
+
+    int remote_n = chunk->aborts.n;
+    int err = log_collect_aborts(p->log, chunk->aborts_next, chunk->aborts_to, &chunk->aborts);
+    if (err)
+        chunk->aborts.n = remote_n;
+    else
+        chunk->aborts_next = INT64_MAX;
+    return err;
 }
 
 /* Lists those that overlap [from, to), a part of the chunk. They are collected once for the whole chunk: the
@@ -220,19 +243,19 @@ static int collect_aborts(struct replica *p, int64_t from, int64_t to, struct lo
 static int add_aborted(struct replica *p, const struct stored *segment, struct item *chunk, int64_t from,
                        int64_t to, struct arena *arena, struct log_slice *slice) {
     struct log_aborts *aborts = &chunk->aborts;
-    if (chunk->aborts_epoch != p->leader_epoch || from < chunk->aborts_from || to > chunk->aborts_to) {
+    if (chunk->aborts_epoch != p->leader_epoch || from < chunk->aborts_from || to > chunk->aborts_to ||
+        chunk->aborts_next < log_start_offset(p->log)) {
         /* A follower may not know yet how the later transactions of the chunk have ended. */
         int64_t end = chunk->chunk.end < segment->until ? chunk->chunk.end : segment->until;
         if (end > log_last_stable_offset(p->log)) end = to;
 
         aborts->n = 0;
-        chunk->aborts_epoch = -1;
-        int err = collect_aborts(p, from, end, aborts);
-        if (err) return err;
         chunk->aborts_epoch = p->leader_epoch;
-        chunk->aborts_from = from;
+        chunk->aborts_from = chunk->aborts_next = from;
         chunk->aborts_to = end;
     }
+    int err = collect_aborts(p, chunk);
+    if (err) return err;
 
     size_t n = 0;
     vec_each (e, aborts) n += e->last_offset >= from && e->first_offset < to;
@@ -291,7 +314,8 @@ int remote_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t b
     return err;
 }
 
-void remote_count_sent(struct replica *p, uint32_t bytes) {
+void remote_count_sent(struct replica *p, const struct file *file, uint32_t position, uint32_t bytes) {
+    cache_note_sent(p, file, position + bytes);
     pace_take(&p->all->remote->quota, bytes, clock_mono_ms());
     atomic_fetch_add_explicit(&p->topic->remote[REMOTE_FETCH_BYTES], bytes, memory_order_relaxed);
 }

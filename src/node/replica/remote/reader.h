@@ -44,8 +44,9 @@ void remote_reader_destroy(struct remote_reader *reader);
 /* The node's remote.fetch.max.wait.ms and remote.list.offsets.request.timeout.ms. */
 int64_t remote_fetch_wait_ms(const struct remote_reader *reader);
 int64_t remote_search_wait_ms(const struct remote_reader *reader);
-/* Bytes of remote_read are sent to a consumer: counts them, and charges the fetch quota. */
-void remote_count_sent(struct replica *p, uint32_t bytes);
+/* These bytes of a slice's file from remote_read are sent to a consumer: counts them, charges the fetch
+ * quota, and tells the cache how far the consumer is. */
+void remote_count_sent(struct replica *p, const struct file *file, uint32_t position, uint32_t bytes);
 
 /* ---- with the log's lock held, and the log open ---- */
 
@@ -64,13 +65,17 @@ int remote_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t b
 /* A search for a time may take many calls. This has how far it is; zero it before the first. */
 struct remote_search {
     int64_t next; /* no record below this offset is the answer */
+    /* For the largest timestamp: no remote record has a larger one than this, which `next` is about. */
+    bool has_candidate;
+    int64_t candidate;
 };
 /* The first record of the whole log, remote or local, with at least this timestamp; offset -1: there is none.
  * It may let other threads have the lock in between. */
 int remote_offset_for_timestamp(struct replica *p, int64_t timestamp, struct remote_search *search,
                                 struct codec *codec, struct log_position *found);
 /* The same for the record with the largest timestamp. */
-int remote_max_timestamp(struct replica *p, struct codec *codec, struct log_position *found);
+int remote_max_timestamp(struct replica *p, struct remote_search *search, struct codec *codec,
+                         struct log_position *found);
 /* The last offset that is in the store, or -1. 0, or OE_IO while the metadata is not loaded. */
 int remote_last_offset(struct replica *p, int64_t *offset);
 

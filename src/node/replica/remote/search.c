@@ -1,7 +1,7 @@
 /* Finds offsets by time in the whole of a tiered log, for ListOffsets.
  *
  * The metadata has each segment's largest timestamp, so only a segment that has the answer is read. Its time
- * index says where to begin. The index has no checksum, so it counts only if the batch that it names has the
+ * index says where to begin. The index may have no checksum, so it counts only if the batch that it names has the
  * time that it says. The local log is searched last, without releasing the lock in between: local retention
  * could otherwise move a segment from the part that is still to be searched to the part that is done. */
 #include "base/err.h"
@@ -119,24 +119,29 @@ static int find_latest_segment(struct replica *p, int64_t least, int64_t most, s
     }
 }
 
-int remote_max_timestamp(struct replica *p, struct codec *codec, struct log_position *found) {
+int remote_max_timestamp(struct replica *p, struct remote_search *search, struct codec *codec,
+                         struct log_position *found) {
     int err;
     while ((err = log_max_timestamp(p->log, codec, found)) > 0) log_let_others(p->log);
+    if (err) return err;
 
     /* A segment's latest record may be of another leader's history, or the metadata may have its file's time.
      * Then the segment with the next smaller timestamp is tried. */
-    struct stored latest;
-    for (int64_t most = INT64_MAX; !err; most = latest.max_timestamp - 1) {
-        if ((err = find_latest_segment(p, found->timestamp, most, &latest))) break;
-        if (latest.max_timestamp < 0) break;
+    for (int64_t most = search->has_candidate ? search->candidate : INT64_MAX;;
+         most = search->candidate - 1) {
+        struct stored latest;
+        err = find_latest_segment(p, found->timestamp, most, &latest);
+        if (err || latest.max_timestamp < 0) return err;
 
-        /* As in a local log, it may lie below the log start. */
+        /* It goes on where the last call had to wait: the segment may be larger than the cache. As in a local
+         * log, the record may lie below the log start. */
+        if (!search->has_candidate || search->candidate != latest.max_timestamp)
+            *search = (struct remote_search){.has_candidate = true, .candidate = latest.max_timestamp};
+        if (search->next < latest.bounds.start) search->next = latest.bounds.start;
+
         struct log_position remote = NOT_FOUND;
-        int64_t from = latest.bounds.start;
-        if ((err = search_segment(p, &latest, latest.max_timestamp, &from, codec, &remote))) break;
-        if (remote.offset < 0) continue;
-        *found = remote;
-        break;
+        err = search_segment(p, &latest, search->candidate, &search->next, codec, &remote);
+        if (remote.offset >= 0) *found = remote;
+        if (err || remote.offset >= 0) return err;
     }
-    return err;
 }

@@ -135,6 +135,7 @@ static void answer_part(struct fetch *f, struct fetched *p, struct fetch_respons
                                        .file = p->slice.file,
                                        .pos = p->slice.position,
                                        .old = p->slice.old};
+    p->answered_from = p->slice.file;
     p->slice.file = NULL; /* the answer has the reference now */
 }
 
@@ -188,7 +189,8 @@ static void record_answer(struct fetch *f) {
         struct fetched *p = &f->read.parts[i];
         fetch_item_answer(&f->context, p->item, p->error, p->high_watermark, p->log_start, p->slice.len > 0,
                           sends_elsewhere(p));
-        if (p->remote && p->slice.len && p->replica) remote_count_sent(p->replica, p->slice.len);
+        if (p->remote && p->slice.len && p->replica)
+            remote_count_sent(p->replica, p->answered_from, (uint32_t)p->slice.position, p->slice.len);
         if (m) measure_part(f->request, p, f->read.replica_id >= 0);
     }
 }

@@ -86,7 +86,7 @@ static int find_copied(struct replica *p, int64_t timestamp, struct log_position
 static int search(struct question *q, struct log_position *at) {
     struct replica *p = q->replica;
     struct codec *codec = burst_here()->codec;
-    if (q->asked->timestamp == MAX_TIMESTAMP) return remote_max_timestamp(p, codec, at);
+    if (q->asked->timestamp == MAX_TIMESTAMP) return remote_max_timestamp(p, &q->search, codec, at);
     return remote_offset_for_timestamp(p, q->asked->timestamp, &q->search, codec, at);
 }
 

@@ -23,6 +23,7 @@ struct fetched {
     struct fetch_item *item;
     struct replica *replica; /* NULL with error */
     struct log_slice slice;
+    const struct file *answered_from; /* the slice's file, once the answer has its reference */
     int16_t error;
     bool unlisted; /* the metadata does not know it, or its log is being recovered: it is not read, comes
                       last, and does not end a wait for the others */

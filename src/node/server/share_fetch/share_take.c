@@ -257,7 +257,9 @@ void share_take_acquire(struct share_take *t) {
         acquired += count;
         which++;
         if (p->has_records) min_one = false;
-        if (p->has_records && p->remote) remote_count_sent(p->shared->replica, p->len);
+        if (p->has_records && p->remote)
+            remote_count_sent(p->shared->replica, p->slice.file, (uint32_t)p->slice.position + p->from,
+                              p->len);
     }
     loop_return(loop, away);
 }

@@ -67,6 +67,34 @@ static void a_chunk_must_have_the_offset_that_the_index_names(void **state) {
     }
 }
 
+/* The next chunk may begin with a batch that the index does not name, and cannot tell by itself. */
+static void a_chunk_is_not_whole_if_the_next_overlaps_it(void **state) {
+    uint8_t bytes[1024];
+    uint32_t size = write_segment(bytes);
+    struct segment_bounds segment = {START, START + 2 * BATCHES, BATCHES * size, EPOCH};
+    struct chunk chunk;
+    put_i64(bytes + 2 * size, START);
+
+    chunk_verify(&chunk, &segment, &(struct chunk_start){.from = START, .named = -1}, bytes, 2 * size, 8);
+    assert_true(chunk.good == 2 * size && !chunk.whole);
+    vec_free(&chunk.marks);
+}
+
+/* A reader of the hidden offset would begin after that batch, and never see that its CRC is wrong. */
+static void a_scan_begins_no_chunk_after_a_header_that_hides_a_record(void **state) {
+    uint8_t bytes[1024];
+    uint32_t size = write_segment(bytes), len = BATCHES * size;
+    struct chunk_scan scan = {.position = CHUNK_BYTES - size, .next = START};
+    struct segment_bounds segment = {START, START + 2 * BATCHES, (uint32_t)scan.position + len, EPOCH};
+    vec_push(&scan.starts, (struct chunk_start){.from = START, .named = -1});
+    put_i32(bytes + 23, 0); /* the last offset delta */
+
+    assert_true(chunk_scan_add(&scan, &segment, bytes, len));
+    assert_int_equal(scan.starts.n, 2);
+    assert_int_equal(scan.starts.at[1].from, START + 4);
+    vec_free(&scan.starts);
+}
+
 static void slices_have_whole_batches(void **state) {
     uint8_t bytes[1024];
     uint32_t size = write_segment(bytes), len = BATCHES * size;
@@ -84,6 +112,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_changed_bit_is_served),
         cmocka_unit_test(a_chunk_must_have_the_offset_that_the_index_names),
+        cmocka_unit_test(a_chunk_is_not_whole_if_the_next_overlaps_it),
+        cmocka_unit_test(a_scan_begins_no_chunk_after_a_header_that_hides_a_record),
         cmocka_unit_test(slices_have_whole_batches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
