@@ -45,14 +45,14 @@ int confirm_internal_topic(const struct cli *c, const char *topic, const char *a
                        holds, action);
         return confirm_ask();
     }
-    if (!topic_is_own(topic, len)) return 0;
+    if (!topic_is_guarded(topic, len)) return 0;
     return cli_fail("%s is an internal topic, and holds %s; %s can lose that, and needs --force", topic,
                     holds, action);
 }
 
 int confirm_records(const struct cli *c, const char *topic) {
     int32_t len = (int32_t)strlen(topic);
-    if (!topic_is_own(topic, len) || cli_has(c, "force")) return 0;
+    if (!topic_is_guarded(topic, len) || cli_has(c, "force")) return 0;
 
     fprint_escaped(stderr, "warning: %s is an internal topic, and holds %s; new records can replace that\n",
                    topic, internal_topic_holds(topic, len));

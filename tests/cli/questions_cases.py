@@ -91,11 +91,12 @@ def every_way_to_lose_records_is_previewed():
 @case(needs=())
 def own_topics_are_internal():
     with Broker("ottla").start() as broker:
-        ottla(broker, "topic", "create", "_schemas", "__ottla_alerts", "orders", "-c", "cleanup.policy=compact")
+        ottla(broker, "topic", "create", "_schemas", "__ottla_alerts", "__remote_log_metadata", "orders", "-c", "cleanup.policy=compact")
         equal(ottla(broker, "topic", "list")[0], "orders\n", "listed")
         equal(json.loads(ottla(broker, "topic", "describe", "_schemas", "--json")[0])[0]["internal"], True, "described")
 
         for words in (("topic", "delete", "orders", "_schemas"), ("topic", "alter", "_schemas", "-p", "2"),
+                      ("topic", "delete", "__remote_log_metadata"),
                       ("config", "unset", "topic", "__ottla_alerts", "cleanup.policy")):  # fmt: skip
             check("--force" in ottla(broker, *words, status=1)[1], f"{words} names the way out")
             equal(answered(broker, "n", *words), 1, f"{words} after n")
@@ -110,9 +111,9 @@ def own_topics_are_internal():
             wait_for(lambda: ottla(broker, "topic", "list", "--internal")[0].split() == list(names), f"{names} to be left")
 
         ottla(broker, "--delete", "--topic", ".*", name="kafka-topics")
-        wait_until_left("__ottla_alerts", "_schemas")
+        wait_until_left("__ottla_alerts", "__remote_log_metadata", "_schemas")
         ottla(broker, "--delete", "--topic", "__ottla_alerts", name="kafka-topics")
-        ottla(broker, "topic", "delete", "_schemas", "--force")
+        ottla(broker, "topic", "delete", "_schemas", "__remote_log_metadata", "--force")
         wait_until_left()
 
 

@@ -42,7 +42,7 @@ bool topics_select(struct tool_run *r, const char *pattern, bool no_internal, st
 static void spare_own_topics(const char *pattern, struct kstr *names, int32_t *n) {
     int32_t kept = 0;
     for (int32_t i = 0; i < *n; i++)
-        if (topic_is_own(names[i].s, names[i].len) &&
+        if (topic_is_guarded(names[i].s, names[i].len) &&
             !(pattern && memmem(pattern, strlen(pattern), names[i].s, (size_t)names[i].len)))
             fprintf(stderr, "%.*s is an internal topic, and is left as it is unless --topic names it.\n",
                     names[i].len, names[i].s);

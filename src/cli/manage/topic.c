@@ -151,7 +151,7 @@ static int topic_create(struct cli *c, struct admin *a) {
 /* ---- list ---- */
 
 bool topic_is_internal(const struct metadata_response_metadata_response_topic *t) {
-    return t->is_internal || topic_is_own(t->name.s, t->name.len);
+    return t->is_internal || topic_is_guarded(t->name.s, t->name.len);
 }
 
 static int topic_list(struct cli *c, struct admin *a) {

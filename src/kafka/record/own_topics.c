@@ -14,6 +14,10 @@ bool topic_is_own(const char *name, int32_t len) {
     return is_named(name, len, "_schemas") || begins_with(name, len, "__ottla_");
 }
 
+bool topic_is_guarded(const char *name, int32_t len) {
+    return topic_is_own(name, len) || is_named(name, len, "__remote_log_metadata");
+}
+
 const char *internal_topic_holds(const char *name, int32_t len) {
     static const struct {
         const char *name, *holds;
@@ -22,6 +26,8 @@ const char *internal_topic_holds(const char *name, int32_t len) {
         {"__ottla_alerts", "the rules and silences of alerts, and what each receiver has been told"},
         {"__ottla_queries", "the definitions of all continuous queries"},
         {"__ottla_backups", "the time and the place of the last backup"},
+        {"__remote_log_metadata",
+         "the list of all tiered segments, without which their records cannot be read"},
         {"__consumer_offsets", "the committed offsets of all groups"},
         {"__transaction_state", "the state of all transactions"},
         {"__share_group_state", "the progress of all share groups"},

@@ -109,7 +109,7 @@ static const char *ids_text(struct admin *a, const int32_t *v, int32_t n) {
 
 /* ---- partitions ---- */
 
-static bool is_internal(const topic *t) { return t->is_internal || topic_is_own(t->name.s, t->name.len); }
+static bool is_internal(const topic *t) { return t->is_internal || topic_is_guarded(t->name.s, t->name.len); }
 
 static struct topic_past *past_of(struct surveyor *s, const topic *t, const char *name) {
     struct topic_past *past = hashmap_get(&s->topics, name, strlen(name));

@@ -47,7 +47,7 @@ void api_preview_configs(struct web_request *q) {
         add_warning(j, units_doubt(&q->admin.arena, changes[i].name, changes[i].value));
         changes[i].value = units_resolve(&q->admin.arena, changes[i].name, changes[i].value);
     }
-    if (topic_is_own(topic.s, topic.len))
+    if (topic_is_guarded(topic.s, topic.len))
         add_warning(j, arena_printf(&q->admin.arena, "%s is an internal topic, and holds %s", topic.s,
                                     internal_topic_holds(topic.s, topic.len)));
     if (topic.len >= 0)

@@ -29,7 +29,7 @@ void v2_topics(struct web_request *q) {
     sort_by(r.topics, r.topics_n, name);
     json_open(&q->json, '[');
     for (int32_t i = 0; i < r.topics_n; i++)
-        if (!r.topics[i].is_internal && !topic_is_own(r.topics[i].name.s, r.topics[i].name.len))
+        if (!r.topics[i].is_internal && !topic_is_guarded(r.topics[i].name.s, r.topics[i].name.len))
             json_str(&q->json, NULL, r.topics[i].name);
     json_close(&q->json, ']');
 }

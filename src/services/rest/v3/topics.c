@@ -19,7 +19,7 @@ static void add_topic(struct web_request *q, struct kstr id, struct kstr name, b
     const char *path = v3_path(q, "topics/%S", &name);
     v3_open(q, "KafkaTopic", id, path, v3_path(q, "topic=%R", &name));
     json_str(&q->json, "topic_name", name);
-    json_bool(&q->json, "is_internal", internal || topic_is_own(name.s, name.len));
+    json_bool(&q->json, "is_internal", internal || topic_is_guarded(name.s, name.len));
     json_int(&q->json, "replication_factor", replicas);
     json_int(&q->json, "partitions_count", partitions);
     v3_related(q, "partitions", id, v3_path(q, "%s/partitions", path));

@@ -128,7 +128,8 @@ static int keep_names(struct sql_snapshot *snapshot, const struct metadata_respo
     int n = 0;
     for (int32_t i = 0; i < metadata->topics_n; i++) {
         struct kstr topic = metadata->topics[i].name;
-        if (topic.len <= 0 || metadata->topics[i].is_internal || topic_is_own(topic.s, topic.len)) continue;
+        if (topic.len <= 0 || metadata->topics[i].is_internal || topic_is_guarded(topic.s, topic.len))
+            continue;
 
         const char *name = arena_strndup(&snapshot->arena, topic.s, (size_t)topic.len);
         if (!name) return sql_fail_memory(error);
