@@ -415,7 +415,7 @@ def a_throttle_holds_the_link_back_until_it_is_lifted():
         end = wait_for(lambda: (end := target.ends("orders")[1] or 0) >= 4 and end, "some records", 60)
         check(end <= time.monotonic() - began + 3, f"{end} batches have come, of which one is allowed in a second")
         mirror = target.mirror("orders")
-        check(mirror["lagRecords"] > 0 and mirror["lagMs"] > 0, f"no lag is told: {mirror}")
+        check(mirror["lagRecords"] > 0 and mirror["lagMs"] == -1, f"it has never been complete: {mirror}")
 
         target.link(ALTER, throttle=0)
         becomes_equal(source, target, "orders")

@@ -28,16 +28,52 @@ static const char *explain_unknown_loss(struct verb *v, const struct linked_topi
     int64_t missing = 0;
     for (int32_t i = 0; i < t->topic->partitions_n; i++) {
         const partition_report *p = progress_of(&v->work, t, i);
-        if (p->source_end_offset < 0 || p->end_offset < 0) return "what the source has is not known";
+        if (p->end_offset < 0)
+            return arena_printf(&v->arena, "partition %d is not available in this cluster", i);
+        if (p->source_end_offset < 0) return "what the source has is not known";
         if (p->source_end_offset > p->end_offset) missing += p->source_end_offset - p->end_offset;
     }
-    return arena_printf(&v->arena,
-                        "it lacked %lld record(s) when the source was last seen; later ones are not known",
+
+    if (!missing) return "it was complete when the source was last seen";
+    return arena_printf(&v->arena, "it lacked %lld record(s) when the source was last seen",
                         (long long)missing);
 }
 
-/* A paused link does not know how far the source has got. A dry run may take a moment to ask; a real failover
- * never waits for the source. */
+/* `theirs` are the source's partitions of the topic, which may be more than the mirror has. -1: not known. */
+static int64_t count_missing(const struct work *w, const struct linked_topic *t,
+                             const struct source_partition *theirs, int32_t n) {
+    int64_t missing = 0;
+    for (int32_t i = 0; i < n; i++) {
+        int64_t own = i < t->topic->partitions_n ? progress_of(w, t, i)->end_offset : 0;
+        int64_t end = theirs[i].offsets[SOURCE_HIGH_WATERMARK];
+        if (own < 0 || end < 0) return -1;
+        if (end > own) missing += end - own;
+    }
+    return missing;
+}
+
+/* Such topics have no entry in the response, so all their records would be lost in silence. */
+static void warn_of_uncopied_topics(struct verb *v) {
+    struct work *w = &v->work;
+    struct kstr first = KSTR_NULL;
+    int32_t n = 0;
+
+    hashmap_each (const source_topic, source, &w->source_topics) {
+        if (!topics_chooses(w, source) || work_topic(w, source->name)) continue;
+        if (!n++ || kstr_compare(source->name, first) < 0) first = source->name;
+    }
+
+    if (n == 1)
+        verb_warn(v, "The source's topic '%.*s' has no mirror, so none of its records is here.", first.len,
+                  first.s);
+    if (n > 1)
+        verb_warn(
+            v, "%d topics of the source, such as '%.*s', have no mirror, so none of their records is here.",
+            n, first.len, first.s);
+}
+
+/* The copiers know only what the source last told them: nothing since a pause began, and nothing of a source
+ * that fell silent a moment ago. So a dry run takes a moment to ask. A real failover never waits. */
 static void ask_source_for_losses(struct verb *v) {
     enum { PATIENCE_MS = 2000 };
     struct work *w = &v->work;
@@ -45,31 +81,31 @@ static void ask_source_for_losses(struct verb *v) {
     w->deadline_ms = clock_mono_ms() + work_timeout(w, PATIENCE_MS);
 
     struct source_partitions ends = {0};
-    bool known = verb_reach_source(v);
-    vec_each (effect, &v->effects) {
-        const struct linked_topic *t = work_topic(w, effect->name);
-        if (known && t->mirror.state == MIRROR_FOLLOWING && work_source_of(w, t))
-            source_partitions_add(v, &ends, effect->name, t->topic->partitions_n);
+    int *first_of = work_array(&v->arena, v->effects.n + 1, sizeof *first_of);
+    bool reached = verb_reach_source(v);
+    if (reached && !v->named.count) warn_of_uncopied_topics(v);
+
+    for (int i = 0; i < v->effects.n; i++) {
+        const struct linked_topic *t = work_topic(w, v->effects.at[i].name);
+        const source_topic *source = reached ? work_source_of(w, t) : NULL;
+        if (source && t->mirror.state == MIRROR_FOLLOWING)
+            source_partitions_add(v, &ends, linked_name(t), source->partitions_n);
+        first_of[i + 1] = ends.n;
     }
-    known = known && source_partitions_ask(v, &ends, SOURCE_HIGH_WATERMARK);
 
-    /* The partitions are in the order of the effects. */
-    int at = 0;
-    vec_each (effect, &v->effects) {
-        if (!known || at == ends.n || !kstr_is(effect->name, ends.at[at].topic)) continue;
+    /* If only some of its leaders answer, their topics can still be counted. */
+    if (!reached || !source_partitions_ask(v, &ends, SOURCE_HIGH_WATERMARK))
+        verb_warn(v, "The source may have records and topics that are not known here. %s", w->problem);
 
-        int64_t lost = 0;
-        bool counted = true;
-        for (; at < ends.n && kstr_is(effect->name, ends.at[at].topic); at++) {
-            int64_t own = progress_of(w, work_topic(w, effect->name), ends.at[at].index)->end_offset;
-            int64_t theirs = ends.at[at].offsets[SOURCE_HIGH_WATERMARK];
-            counted &= own >= 0 && theirs >= 0;
-            if (theirs > own) lost += theirs - own;
-        }
+    for (int i = 0; i < v->effects.n; i++) {
+        struct alter_link_response_effect *effect = &v->effects.at[i];
+        const struct linked_topic *t = work_topic(w, effect->name);
+        if (t->mirror.state == MIRROR_STOPPED) continue;
 
-        if (!counted) continue;
-        effect->lost_records = lost;
-        effect->note = KSTR_NULL;
+        int32_t n = first_of[i + 1] - first_of[i];
+        effect->lost_records = n ? count_missing(w, t, &ends.at[first_of[i]], n) : -1;
+        effect->note = effect->lost_records < 0 ? kstr_of(explain_unknown_loss(v, t)) : KSTR_NULL;
+        if (effect->lost_records < 0 && !effect->lost_ms) effect->lost_ms = -1;
     }
 
     vec_free(&ends);
@@ -94,7 +130,7 @@ void ending_preview(struct verb *v) {
             effect->note = kstr_of(explain_unknown_loss(v, t));
     }
 
-    if (v->in->validate_only && w->link.state == LINK_PAUSED) ask_source_for_losses(v);
+    if (v->in->validate_only && w->link.state != LINK_ENDED) ask_source_for_losses(v);
 }
 
 /* The driver does this when a rewind is over. Nothing may keep a failover from happening. */

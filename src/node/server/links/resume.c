@@ -74,6 +74,7 @@ static bool preview(struct verb *v) {
 
         struct alter_link_response_effect *effect = verb_add_effect(v, linked_name(t));
         if (remedy_for(w, t) == REMEDY_NONE) {
+            effect->cut_records = 0;
             effect->note = KSTR("stays stopped: the source has no such topic");
             continue;
         }

@@ -94,6 +94,7 @@ struct copy {
 
     /* Tombstones that it may have missed. */
     int64_t in_touch_ms; /* when it last continued the source's log; wall clock, -1: not known */
+    int64_t began_ms;    /* its first in_touch_ms */
     int64_t empty_ms;    /* when the mirror last had no records; wall clock */
     int64_t away_ms;     /* for how long it was out of touch; the next answer may set suspect_end */
     int64_t suspect_end; /* a record that is missing below this offset may have been a tombstone */

@@ -28,10 +28,9 @@ static int64_t last_timestamp(const struct copy *c) {
 }
 
 /* When the mirror was last in touch with its source, as far as its log and its state tell. */
-static int64_t estimate_in_touch(const struct copy *c, int64_t now_ms) {
+static int64_t estimate_in_touch(const struct copy *c, int64_t written_ms) {
     const struct mirror_config *mirror = &c->topic->mirror;
-    int64_t written_ms = last_timestamp(c);
-    if (written_ms > now_ms || written_ms < 0) return mirror->since_ms;
+    if (written_ms < 0) return mirror->since_ms;
 
     /* A new mirror copies old records. Any later state may have followed a long stop. */
     bool is_new = mirror->state == MIRROR_FOLLOWING && mirror->revision == 0;
@@ -43,8 +42,14 @@ void tombstones_note_absence(struct copy *c, int64_t away_ms) {
 }
 
 void tombstones_resume(struct copy *c, int64_t now_ms) {
-    if (c->in_touch_ms < 0) c->in_touch_ms = estimate_in_touch(c, now_ms);
-    if (c->lag.complete_ms < 0) c->lag.complete_ms = c->in_touch_ms;
+    if (c->in_touch_ms < 0) {
+        int64_t written_ms = last_timestamp(c);
+        if (written_ms > now_ms) written_ms = -1;
+        c->began_ms = c->in_touch_ms = estimate_in_touch(c, written_ms);
+
+        /* Not in_touch_ms: during its first copy a mirror may lack records of any age. */
+        if (c->lag.complete_ms < 0) c->lag.complete_ms = written_ms;
+    }
     tombstones_note_absence(c, now_ms - c->in_touch_ms);
 }
 
@@ -77,7 +82,8 @@ bool tombstones_missed(struct copy *c, const struct fetch_response_partition_dat
         return false;
     }
 
-    int64_t behind_ms = now_ms - (c->lag.complete_ms > c->empty_ms ? c->lag.complete_ms : c->empty_ms);
+    int64_t since_ms = c->lag.complete_ms > c->began_ms ? c->lag.complete_ms : c->began_ms;
+    int64_t behind_ms = now_ms - (since_ms > c->empty_ms ? since_ms : c->empty_ms);
     bool far_behind =
         c->source_end > c->end && behind_ms > BEHIND_MIN_MS && behind_ms > config->delete_retention_ms;
     if ((was_away || far_behind) && answer->high_watermark > c->suspect_end)
