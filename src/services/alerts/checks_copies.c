@@ -13,8 +13,13 @@ static struct subject of_link(const struct seen_link *link) {
 /* Whoever sees this alert may describe the cluster, and so the link with all its topics. */
 static const char *cause_of_lag(struct look *l, const struct seen_link *link) {
     if (link->failure) return link->failure;
-    if (link->lag_ms < 0) return "its source or the leader of a mirror does not answer";
     if (!link->slowest) return "new topics and commits are not being copied";
+    if (link->lacks < 0)
+        return look_text(l, "%s is not being copied: its leader here or at the source does not answer",
+                         link->slowest);
+    if (link->lag_ms < 0)
+        return look_text(l, "the first copy of %s is not finished: it lacks %s", link->slowest,
+                         look_count(l, link->lacks, "record"));
     return look_text(l, "%s is furthest behind; a failover would lose what it lacks", link->slowest);
 }
 
@@ -69,9 +74,13 @@ void check_tier_behind(struct look *l) {
     const struct seen_copies *copies = &l->survey->copies;
     l->is_blind = !copies->has_tiers;
 
+    /* Only a leader can tell that the trouble is over. */
+    for (int i = 0; i < l->survey->topics_n; i++)
+        if (l->survey->topics[i].offline) look_blind(l, LABEL_TOPIC, l->survey->topics[i].name);
+
     for (const struct seen_tier *t = copies->tiers; t < copies->tiers + copies->tiers_n; t++) {
         bool is_late = t->lag_ms > l->values->threshold * SECOND_MS;
-        if (!is_late && !t->failing) continue;
+        if (!is_late && !t->failing && !t->unknown) continue;
 
         const char *summary = look_text(l, "tiered storage fails for %s", t->topic);
         if (is_late)
@@ -79,6 +88,7 @@ void check_tier_behind(struct look *l) {
                                 look_bytes(l, (double)t->lag_bytes), t->topic, look_duration(l, t->lag_ms));
 
         const char *why = "the store or the copy quota is too slow, or an open transaction holds it up";
+        if (t->unknown) why = "a leader cannot read __remote_log_metadata, so it copies nothing";
         if (t->failing) why = look_text(l, "it fails in %s", look_count(l, t->failing, "partition"));
         look_found(l, &(struct subject){.labels[LABEL_TOPIC] = t->topic}, summary,
                    look_text(l, "%s; what is not copied stays on the brokers' disks", why), NULL);

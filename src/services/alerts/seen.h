@@ -111,6 +111,7 @@ struct seen_link {
     bool runs, is_paused;
     int64_t lag_ms;      /* of its records, topics or commits, whichever is oldest; -1: unknown */
     const char *slowest; /* the mirror that is furthest behind, or whose lag is unknown; may be NULL */
+    int64_t lacks;       /* records of `slowest`; -1: unknown */
     const char *failure; /* of its last attempt to read the source; NULL: none */
     struct seen_mirror *stopped;
     int stopped_n;
@@ -120,6 +121,7 @@ struct seen_link {
 struct seen_tier {
     const char *topic;
     int64_t lag_ms, lag_bytes; /* of the closed segments that are not in the store; ms: of the oldest */
+    int32_t unknown;           /* partitions whose leader has not read what the store has */
     int32_t failing;           /* partitions whose last copy or deletion has failed */
 };
 

@@ -23,6 +23,7 @@ static void see_mirror(struct admin *a, const struct describe_links_response_top
     if (!is_copied || link->lag_ms < 0 || (told->lag_ms >= 0 && told->lag_ms <= link->lag_ms)) return;
     link->lag_ms = told->lag_ms;
     link->slowest = admin_cstr(a, told->name);
+    link->lacks = told->lag_records;
 }
 
 static bool see_links(const struct surveyor *s, struct admin *a, struct seen_copies *out) {
@@ -55,6 +56,7 @@ static bool see_links(const struct surveyor *s, struct admin *a, struct seen_cop
 static void add_partition(struct seen_tier *tier, const struct describe_tiers_response_partition *told) {
     if (told->copy_lag_ms > tier->lag_ms) tier->lag_ms = told->copy_lag_ms;
     if (told->copy_lag_bytes > 0) tier->lag_bytes += told->copy_lag_bytes;
+    tier->unknown += told->copy_lag_ms < 0;
     tier->failing += told->problem.len >= 0;
 }
 

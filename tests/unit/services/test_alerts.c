@@ -227,7 +227,8 @@ static void fault(int which) {
     case 19: w.link.stopped_n = 1; break;
     case 20: w.tier.lag_ms = 601 * SECOND; break;
     case 21: w.tier.failing = 1; break;
-    case 22: w.backup.time_ms = w.now - 27 * (int64_t)HOUR; break;
+    case 22: w.tier.unknown = 1; break;
+    case 23: w.backup.time_ms = w.now - 27 * (int64_t)HOUR; break;
     default: w.reader.lag = 1, w.reader.lag_ms = 301 * SECOND; break;
     }
 }
@@ -259,6 +260,7 @@ static void test_states(void **state) {
                  {"MirrorStopped", 0},
                  {"TierBehind", 5 * MINUTE},
                  {"TierBehind", 5 * MINUTE},
+                 {"TierBehind", 5 * MINUTE},
                  {"BackupOld", 0},
                  {"GroupBehind", MINUTE}};
     AFTER(MINUTE, "");
@@ -275,6 +277,19 @@ static void test_states(void **state) {
     int written = w.records_n;
     AFTER(MINUTE, "");
     assert_int_equal(w.records_n, written);
+}
+
+static void test_a_tier_without_a_leader_is_not_well(void **state) {
+    w.tier.failing = 1;
+    AFTER(7 * MINUTE, "+TierBehind ");
+
+    w.topics[0].offline = 1;
+    w.survey.copies.tiers_n = 0;
+    AFTER(10 * MINUTE, "+PartitionOffline ");
+
+    w.topics[0].offline = 0;
+    w.survey.copies.tiers_n = 1;
+    AFTER(2 * MINUTE, "-PartitionOffline ");
 }
 
 static void test_just_below_the_thresholds(void **state) {
@@ -575,6 +590,7 @@ int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
     const struct CMUnitTest tests[] = {
         TEST(test_states),
+        TEST(test_a_tier_without_a_leader_is_not_well),
         TEST(test_just_below_the_thresholds),
         TEST(test_events),
         TEST(test_a_disk_that_fills),
