@@ -44,6 +44,7 @@ ALWAYS_SLOW += ("copies/links_slow", "copies/link_verbs_slow")
 ALWAYS_SLOW += ("copies/copier_slow",)
 ALWAYS_SLOW += ("copies/backup_slow",)
 ALWAYS_SLOW += ("copies/link_cli_slow",)
+ALWAYS_SLOW += ("copies/people/a-preview-asks-the-source", "copies/people/routes-need-rights-and-keep-secrets")
 ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
     "http/a-server-that-is-away", "objects/s3-that-is-away", "objects/kills-around-the-upload", "objects/kills-under-load", "objects/seaweedfs",
     "people/alerts-for-a-slot", "postgres_copy", "postgres_sink/database-changes-or-is-away",

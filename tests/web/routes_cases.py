@@ -51,6 +51,7 @@ def requests(cluster, member):
         ("DELETE", "topics/spare", None, 204),
     ]
     read = ["overview", "health", "quorum", "topics", "topics/orders/partitions", "topics/orders/groups", "topics/orders/messages", "written",
+            "topics/orders/read-only",
             "lag", "groups", "groups/readers", "nodes/1/logs", "moves", "users", "quotas", QUESTION, "history?span=60000",
             "nodes/1/history", "topics/orders/history", "groups/readers/history",
             "why/groups/readers", "why/topics/orders", "why/nodes/1", "why/clients?name=127.0.0.1", "why/addresses"]  # fmt: skip

@@ -44,8 +44,8 @@ static void add_link_row(struct table *t, const link_view *link) {
     table_adds(t, link->state);
     table_adds(t, link->source);
     table_add(t, "%d", sum.mirrors);
-    table_add_known(t, sum.mirrors ? sum.lag_records : -1);
-    add_duration(t, sum.mirrors ? sum.lag_ms : -1);
+    table_add_known(t, sum.lag_records);
+    add_duration(t, sum.lag_ms);
 
     char count[COUNT_TEXT];
     if (link->error.len > 0)

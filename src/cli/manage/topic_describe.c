@@ -1,6 +1,6 @@
-/* ottla topic describe: combines the answers to Metadata, ListOffsets, DescribeLogDirs, DescribeConfigs and
- * DescribeTiers. What a broker does not answer, for example sizes, or configurations that the user may not
- * see, is shown as unknown. */
+/* ottla topic describe: combines the answers to Metadata, ListOffsets, DescribeLogDirs, DescribeConfigs,
+ * DescribeTiers and DescribeLinks. What a broker does not answer, for example sizes, or configurations that
+ * the user may not see, is shown as unknown. */
 #include <stdio.h>
 
 #include "api/describe_log_dirs.h"
@@ -10,6 +10,7 @@
 #include "cli/terminal.h"
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
+#include "client/admin/read_only.h"
 #include "client/admin/send.h"
 #include "client/admin/sort.h"
 #include "client/admin/tiers.h"
@@ -30,6 +31,7 @@ struct view {
     struct describe_configs_response configs;
     struct detail *details; /* for the partitions of all topics, in order */
     struct cluster_tiers tiers;
+    struct read_only_topics read_only;
     bool offsets;
 };
 
@@ -203,6 +205,9 @@ static void topic_json(struct view *v, struct json *j,
     json_text(j, "id", uuid_format(&t->topic_id, id));
     json_bool(j, "internal", topic_is_internal(t));
     json_int(j, "replicationFactor", replication_of(t));
+    const struct read_only_topic *read_only = read_only_find(&v->read_only, t->name);
+    if (read_only) read_only_json(read_only, "readOnly", j);
+
     json_open_member(j, "configs", '{');
     const struct describe_configs_response_describe_configs_result *r = configs_of(v, t->name);
     for (int32_t i = 0; r && i < r->configs_n; i++)
@@ -304,6 +309,9 @@ static void topic_text(struct view *v, const struct metadata_response_metadata_r
                   t->partitions_n, t->partitions_n == 1 ? "" : "s", replication_of(t),
                   replication_of(t) == 1 ? "" : "s", uuid_format(&t->topic_id, id),
                   topic_is_internal(t) ? ", internal" : "");
+    const struct read_only_topic *read_only = read_only_find(&v->read_only, t->name);
+    if (read_only) print_escaped("  It is %s.\n", read_only_words(v->a, read_only));
+
     const struct describe_configs_response_describe_configs_result *r = configs_of(v, t->name);
     for (int32_t i = 0; r && i < r->configs_n; i++)
         if (r->configs[i].config_source == 1)
@@ -343,6 +351,7 @@ int topic_describe(struct cli *c, struct admin *a) {
     found = select_topics(&v);
     if (v.meta.topics_n > 0) {
         status = ask_configs(&v);
+        if (!status) v.read_only = read_only_ask(a);
         if (!status && v.offsets) status = ask_offsets(&v);
         if (!status && v.offsets) status = ask_sizes(&v);
         if (!status && v.offsets) status = ask_tiers(&v);

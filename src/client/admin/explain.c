@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
+#include "client/admin/read_only.h"
 #include "client/admin/words.h"
 #include "kafka/wire/acl.h"
 
@@ -121,6 +122,24 @@ static int watch(struct admin *a, struct explanation *x, int ms) {
     return status;
 }
 
+/* On a standby every group looks abandoned, and whoever starts its consumers there reads records twice. */
+static void note_mirrors(struct admin *a, struct explanation *x) {
+    const struct group_view *view = &x->lag->view;
+    if (view->members_n) return;
+
+    struct read_only_topics topics = read_only_ask(a);
+    for (int32_t i = 0; i < view->partitions_n; i++) {
+        const struct read_only_topic *t = read_only_find(&topics, view->partitions[i].topic);
+        if (!t || t->link.len <= 0) continue;
+
+        note(x, arena_printf(&a->arena,
+                             "%s is %s. The group's consumers may be running at the source: do not start "
+                             "them here as well.",
+                             admin_cstr(a, t->name), read_only_words(a, t)));
+        return;
+    }
+}
+
 int explain_group(struct admin *a, const char *name, int watch_ms, struct explanation *x) {
     *x = (struct explanation){.about = "group", .name = name, .lag = arena_alloc(&a->arena, sizeof *x->lag)};
     if (!x->lag) return admin_fail(a, "out of memory");
@@ -132,5 +151,6 @@ int explain_group(struct admin *a, const char *name, int watch_ms, struct explan
     status = explain_events(a, x, 1 << EVENTS_GROUP | 1 << EVENTS_REFUSAL, name, "rebalances");
     if (!status) status = find_rebalances(a, x);
     explain_filter(x, is_refusal_in_group, name);
+    if (!status) note_mirrors(a, x);
     return status;
 }

@@ -7,6 +7,7 @@
 #include "base/io/clock.h"
 #include "client/admin/damage.h"
 #include "client/admin/explain.h"
+#include "client/admin/read_only.h"
 #include "client/admin/words.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
@@ -216,6 +217,21 @@ static bool is_of_topic(const struct node_event *e, const void *name) {
     return e->is.resource_type == ACL_TOPIC && kstr_is(e->is.resource, name);
 }
 
+/* A topic that refuses writes, or gets no records, can have all its replicas in sync. */
+static void tell_read_only(struct admin *a, struct explanation *x) {
+    struct read_only_topics topics = read_only_ask(a);
+    const struct read_only_topic *t = read_only_find(&topics, kstr_of(x->name));
+    if (!t) return;
+
+    const char *mend = "`ottla cluster health` says how to finish it";
+    if (t->link.len > 0)
+        mend = arena_printf(&a->arena, "`ottla link describe %s` says how far it is behind, and why",
+                            format_shell_word(&a->arena, t->link));
+    bool is_idle = t->state == MIRROR_STOPPED || t->is_paused;
+    explain_find(a, x, is_idle ? HEALTH_WARNING : HEALTH_ADVICE, mend, "the topic is %s",
+                 read_only_words(a, t));
+}
+
 int explain_topic(struct admin *a, const char *name, struct explanation *x) {
     struct metadata_response m;
     *x = (struct explanation){.about = "topic", .name = name};
@@ -228,6 +244,7 @@ int explain_topic(struct admin *a, const char *name, struct explanation *x) {
     status =
         explain_events(a, x, 1 << EVENTS_REPLICA | 1 << EVENTS_REFUSAL, name, "the causes of ISR changes");
     explain_filter(x, is_of_topic, name);
+    if (!status) tell_read_only(a, x);
     return status ? status : tell_replicas(a, x, &m, ALL_BROKERS);
 }
 

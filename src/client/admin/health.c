@@ -12,8 +12,10 @@
 #include "client/admin/brokers.h"
 #include "client/admin/configs.h"
 #include "client/admin/damage.h"
+#include "client/admin/links.h"
 #include "client/admin/moves.h"
 #include "client/admin/quorum.h"
+#include "client/admin/read_only.h"
 #include "client/admin/redundancy.h"
 #include "client/admin/send.h"
 #include "client/admin/stalled.h"
@@ -33,6 +35,7 @@ enum {
     RANGES_NAMED = 10, /* of damaged records */
     WAITING = 8,
     WAITING_TEXT = 64,
+    LINK_BEHIND_MS = 60000,
     ENDS_SOON = 30, /* days */
     ENDS_NOW = 7
 };
@@ -451,6 +454,77 @@ static void check_redundancy(struct health *h) {
             format_count(count, no_spare->n, "topic"), no_spare->text);
 }
 
+/* ---- links and restores ---- */
+
+/* The cause is outside this cluster, or waits for a decision, so a wait for a restart gets advice. */
+static enum health_severity link_severity(const struct health *h) {
+    return h->watch->waits ? HEALTH_ADVICE : HEALTH_WARNING;
+}
+
+static void check_link(struct health *h, const struct describe_links_response_link *link) {
+    const char *name = admin_cstr(h->a, link->name);
+    struct names stopped = {0}, idle = {0}, late = {0};
+    char count[COUNT_TEXT];
+
+    for (int32_t i = 0; i < link->topics_n; i++) {
+        const struct describe_links_response_topic *t = &link->topics[i];
+        if (kstr_is(t->state, mirror_state_name(MIRROR_STOPPED))) names_add(&stopped, t->name, -1);
+        if (!kstr_is(t->state, mirror_state_name(MIRROR_FOLLOWING))) continue;
+
+        if (t->lag_records < 0)
+            names_add(&idle, t->name, -1);
+        else if (t->lag_ms < 0 || t->lag_ms > LINK_BEHIND_MS)
+            names_add(&late, t->name, -1);
+    }
+
+    if (stopped.n)
+        say(h, link_severity(h),
+            "link %s has %s, which may be the only copy of some records (ottla link describe %s): %s", name,
+            format_count(count, stopped.n, "stopped mirror"), name, stopped.text);
+    if (kstr_is(link->state, link_state_name(LINK_PAUSED)))
+        say(h, link_severity(h), "link %s is paused, and copies nothing: ottla link resume %s", name, name);
+    if (!kstr_is(link->state, link_state_name(LINK_RUNNING))) return;
+
+    if (link->error.len > 0)
+        say(h, link_severity(h), "link %s is failing (ottla link describe %s): %s", name, name,
+            admin_cstr(h->a, link->error));
+    else if (idle.n)
+        say(h, link_severity(h), "link %s is not copying %s (ottla link describe %s): %s", name,
+            format_count(count, idle.n, "mirror"), name, idle.text);
+    if (late.n)
+        say(h, link_severity(h), "link %s has not caught up in %s (ottla link describe %s): %s", name,
+            format_count(count, late.n, "mirror"), name, late.text);
+}
+
+/* Apache Kafka has no links, and the lack of the right to ask is left to check_quorum. */
+static void check_links(struct health *h) {
+    struct describe_links_response answer;
+    if (links_ask(h->a, NULL, false, &answer)) return;
+    for (int32_t i = 0; i < answer.links_n; i++) check_link(h, &answer.links[i]);
+}
+
+/* Nothing ends these states if their command was interrupted. */
+static void check_read_only(struct health *h) {
+    struct read_only_topics topics = read_only_ask(h->a);
+    struct names restoring = {0}, held = {0};
+    char count[COUNT_TEXT];
+
+    for (int32_t i = 0; i < topics.n; i++) {
+        if (topics.at[i].state == MIRROR_RESTORING) names_add(&restoring, topics.at[i].name, -1);
+        if (topics.at[i].state == MIRROR_READ_ONLY) names_add(&held, topics.at[i].name, -1);
+    }
+
+    if (restoring.n)
+        say(h, link_severity(h),
+            "a restore keeps %s read-only (if it was interrupted, run ottla backup restore again): %s",
+            format_count(count, restoring.n, "topic"), restoring.text);
+    if (held.n)
+        say(h, link_severity(h),
+            "the reversal of a link keeps %s read-only (if it was interrupted, run ottla link reverse on the "
+            "other cluster again): %s",
+            format_count(count, held.n, "topic"), held.text);
+}
+
 int health_look(struct admin *a, struct health_watch *watch, health_say *tell, void *ctx) {
     struct health_watch once = {0};
     struct health h = {.a = a, .watch = watch ? watch : &once, .tell = tell, .ctx = ctx};
@@ -464,5 +538,7 @@ int health_look(struct admin *a, struct health_watch *watch, health_say *tell, v
     check_certificates(&h);
     check_partitions(&h);
     check_redundancy(&h);
+    check_links(&h);
+    check_read_only(&h);
     return 0;
 }

@@ -101,11 +101,9 @@ struct link_summary link_summarize(const struct describe_links_response_link *li
             sum.left_alone++;
         } else if (kstr_is(topic->state, mirror_state_name(MIRROR_ENDED))) {
             sum.ended++;
-        } else if (kstr_is(topic->state, mirror_state_name(MIRROR_STOPPED))) {
-            sum.mirrors++;
-            sum.stopped++;
         } else {
             sum.mirrors++;
+            sum.stopped += kstr_is(topic->state, mirror_state_name(MIRROR_STOPPED));
             records_known &= topic->lag_records >= 0;
             time_known &= topic->lag_ms >= 0;
             if (topic->lag_records > 0) sum.lag_records = add_capped(sum.lag_records, topic->lag_records);
@@ -113,8 +111,8 @@ struct link_summary link_summarize(const struct describe_links_response_link *li
         }
     }
 
-    if (!records_known) sum.lag_records = -1;
-    if (!time_known) sum.lag_ms = -1;
+    if (!records_known || !sum.mirrors) sum.lag_records = -1;
+    if (!time_known || !sum.mirrors) sum.lag_ms = -1;
     return sum;
 }
 

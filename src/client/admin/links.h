@@ -37,7 +37,7 @@ struct link_summary {
     int32_t left_alone; /* topics of the source that are not copied, though the link names them */
     int32_t ended;      /* former mirrors */
 
-    /* Of the mirrors that are not stopped: the sum, and the longest. -1: it is unknown for one of them. */
+    /* Of all mirrors: the sum, and the longest. -1: it is unknown for one of them, or there is none. */
     int64_t lag_records, lag_ms;
     int64_t lost_records; /* that the source deleted before they were copied */
 };

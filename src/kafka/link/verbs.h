@@ -27,8 +27,9 @@
  *
  * DescribeLinks: a null name asks for all links; an unknown one gets RESOURCE_NOT_FOUND. Again -1 is "not
  * known". `error` is that of the driver's last round. syncedAgoMs: all topics and commits that the source had
- * this long ago are here. No secret is ever in a response. ownOnly, withEpochs, readOnlyTopics and a
- * partition's fields from startOffset on are for brokers, which ask each other for what each knows itself. */
+ * this long ago are here. No secret is ever in a response. With ownOnly a broker asks no other, and
+ * also lists the topics that a reverse holds (readOnlyTopics) or a restore feeds (restoringTopics).
+ * withEpochs and a partition's fields from startOffset on are for brokers. */
 #ifndef OTTLA_KAFKA_LINK_VERBS_H
 #define OTTLA_KAFKA_LINK_VERBS_H
 

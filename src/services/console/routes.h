@@ -11,6 +11,7 @@
     ROUTE(GET, "/api/topics", api_topics, 0, "the topics, with their sizes") \
     ROUTE(GET, "/api/topics/{topic}/partitions", api_partitions, 0, \
           "the partitions of a topic, with their replicas, offsets and sizes") \
+    ROUTE(GET, "/api/topics/{topic}/read-only", api_read_only, 0, "whether a topic refuses writes, and why") \
     ROUTE(GET, "/api/topics/{topic}/groups", api_readers, 0, \
           "the groups that read a topic, with their lags") \
     ROUTE(GET, "/api/subjects", api_subjects, 0, "the subjects, each with its format and newest version") \

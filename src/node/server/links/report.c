@@ -138,8 +138,13 @@ void report_own(struct node *n, const struct describe_links_request *in, struct 
     }
 
     out->read_only_topics = work_array(a, r.topics_n, sizeof *out->read_only_topics);
-    for (int32_t i = 0; in->own_only && i < r.topics_n; i++)
-        if (r.topics[i].mirror.state == MIRROR_READ_ONLY && is_asked(&r, r.topics[i].mirror.link))
-            out->read_only_topics[out->read_only_topics_n++] = copy_text(&r, r.topics[i].topic->name);
+    out->restoring_topics = work_array(a, r.topics_n, sizeof *out->restoring_topics);
+    for (const struct linked_topic *t = r.topics; in->own_only && t < r.topics + r.topics_n; t++) {
+        if (!is_asked(&r, t->mirror.link)) continue;
+        if (t->mirror.state == MIRROR_READ_ONLY)
+            out->read_only_topics[out->read_only_topics_n++] = copy_text(&r, t->topic->name);
+        if (t->mirror.state == MIRROR_RESTORING)
+            out->restoring_topics[out->restoring_topics_n++] = copy_text(&r, t->topic->name);
+    }
     image_unref(r.image);
 }

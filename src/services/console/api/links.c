@@ -2,6 +2,7 @@
 #include "client/admin/links.h"
 
 #include "base/err.h"
+#include "client/admin/read_only.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/routes.h"
 
@@ -41,7 +42,36 @@ void api_link(struct web_request *q) {
         web_refuse_kafka(q, "link", KERR_RESOURCE_NOT_FOUND, KSTR_NULL);
 }
 
+/* An empty object if the topic takes writes, or if the user may not describe the cluster. */
+void api_read_only(struct web_request *q) {
+    struct read_only_topics topics = read_only_ask(&q->admin);
+    const struct read_only_topic *topic = read_only_find(&topics, q->args[0]);
+
+    json_open(&q->json, '{');
+    if (topic) {
+        read_only_json(topic, "read_only", &q->json);
+        json_text(&q->json, "why", read_only_words(&q->admin, topic));
+    }
+    json_close(&q->json, '}');
+}
+
 /* ---- changing ---- */
+
+/* The body, if it has only these members. Else "topic" for "topics" would widen a verb to the whole link. */
+static const struct jvalue *read_body(struct web_request *q, const char *const *members) {
+    const struct jvalue *body = web_body(q);
+
+    for (size_t i = 0; body && i < body->len; i++) {
+        const char *name = jvalue_member_at(body, i)->name.text;
+        const char *const *known = members;
+        while (*known && strcmp(*known, name) != 0) known++;
+        if (*known) continue;
+
+        web_refuse(q, 400, 0, "this request has no member '%.100s'", name);
+        return NULL;
+    }
+    return body;
+}
 
 static void *allocate(struct web_request *q, size_t count, size_t size) {
     void *items = arena_calloc(&q->admin.arena, count + 1, size);
@@ -53,7 +83,12 @@ static void send_verb(struct web_request *q, const struct alter_link_request *re
     struct alter_link_response answer;
     if (!is_answered(q, link_alter(&q->admin, request, &answer))) return;
 
-    if (answer.error_code)
+    if (answer.needs_force)
+        web_refuse(
+            q, 409, 0,
+            "resume: the link is running. A stopped mirror may lose records when it is resumed, so name "
+            "it in topics");
+    else if (answer.error_code)
         web_refuse_kafka(q, link_verb_name((enum link_verb)request->verb), answer.error_code,
                          answer.error_message);
     else
@@ -82,18 +117,22 @@ static bool read_properties(struct web_request *q, const struct jvalue *body,
     return true;
 }
 
-/* {"name":"east","from":"host:9092","topics":"orders.*","groups":null,"acls":false,"client":{…}} */
+/* {"name":"east","from":"host:9092","topics":"orders.*","acls":false,"throttle":0,"client":{…}} */
 void api_create_link(struct web_request *q) {
+    static const char *const members[] = {"name", "from",     "topics", "groups",
+                                          "acls", "throttle", "client", NULL};
     struct alter_link_request request;
     bool acls = false;
     link_request_init(&q->admin, LINK_VERB_CREATE, "", &request);
 
-    const struct jvalue *body = web_body(q);
+    const struct jvalue *body = read_body(q, members);
     if (!body || !web_member_text(q, body, "name", &request.name) ||
         !web_member_text(q, body, "from", &request.source) ||
         !web_member_text(q, body, "topics", &request.topic_pattern) ||
         !web_member_text(q, body, "groups", &request.group_pattern) ||
-        !web_member_bool(q, body, "acls", &acls) || !read_properties(q, body, &request))
+        !web_member_bool(q, body, "acls", &acls) ||
+        !web_member_int(q, body, "throttle", 0, INT64_MAX / 2, &request.throttle) ||
+        !read_properties(q, body, &request))
         return;
 
     request.acls = acls;
@@ -104,9 +143,9 @@ static bool read_topics(struct web_request *q, const struct jvalue *body,
                         struct alter_link_request *request) {
     const struct jvalue *list = NULL;
     if (!web_member_list(q, body, "topics", &list)) return false;
-    if (!list) return true;
+    if (!jvalue_get(body, "topics")) return true;
 
-    size_t count = jvalue_count(list);
+    size_t count = list ? jvalue_count(list) : 0;
     request->topics = allocate(q, count, sizeof *request->topics);
     if (!request->topics) return false;
 
@@ -124,6 +163,7 @@ static bool read_topics(struct web_request *q, const struct jvalue *body,
 /* {"topics":["orders"],"execute":true}. Without "execute" nothing changes, and the answer says what would be
  * lost or cut; with it, the user has agreed to that. */
 void api_change_link(struct web_request *q) {
+    static const char *const members[] = {"topics", "execute", NULL};
     enum link_verb verb = LINK_VERB_PAUSE;
     while (verb < LINK_VERBS && !kstr_is(q->args[1], link_verb_name(verb))) verb++;
     if (verb == LINK_VERBS) {
@@ -135,10 +175,11 @@ void api_change_link(struct web_request *q) {
     bool execute = false;
     link_request_init(&q->admin, verb, q->args[0].s, &request);
 
-    const struct jvalue *body = web_body(q);
+    const struct jvalue *body = read_body(q, members);
     if (!body || !web_member_bool(q, body, "execute", &execute) || !read_topics(q, body, &request)) return;
 
+    /* Whoever ends a pause has not agreed to cut the stopped mirrors. */
+    request.force = verb != LINK_VERB_RESUME || request.topics_n > 0;
     request.validate_only = !execute;
-    request.force = true;
     send_verb(q, &request);
 }

@@ -3,6 +3,7 @@
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "client/admin/brokers.h"
+#include "client/admin/read_only.h"
 #include "client/admin/tiers.h"
 #include "kafka/record/own_topics.h"
 #include "services/console/routes.h"
@@ -43,7 +44,8 @@ static void add_remote_size(struct json *j, const topic *t, const struct cluster
     if (is_tiered) json_int(j, "remote_size", is_known ? size : -1);
 }
 
-static void add_topic(struct json *j, const topic *t, int64_t size, const struct cluster_tiers *tiers) {
+static void add_topic(struct json *j, const topic *t, int64_t size, const struct cluster_tiers *tiers,
+                      const struct read_only_topic *read_only) {
     int32_t leaderless = 0, behind = 0;
     for (int32_t i = 0; i < t->partitions_n; i++) {
         leaderless += t->partitions[i].leader_id < 0;
@@ -51,13 +53,14 @@ static void add_topic(struct json *j, const topic *t, int64_t size, const struct
     }
     json_open(j, '{');
     json_str(j, "name", t->name);
-    json_bool(j, "internal", t->is_internal || topic_is_own(t->name.s, t->name.len));
+    json_bool(j, "internal", t->is_internal || topic_is_guarded(t->name.s, t->name.len));
     json_int(j, "partitions", t->partitions_n);
     json_int(j, "replicas", t->partitions_n ? t->partitions[0].replica_nodes_n : 0);
     json_int(j, "leaderless", leaderless);
     json_int(j, "behind", behind);
     json_int(j, "size", size);
     add_remote_size(j, t, tiers);
+    if (read_only) read_only_json(read_only, "read_only", j);
     json_close(j, '}');
 }
 
@@ -76,8 +79,10 @@ void api_topics(struct web_request *q) {
 
     struct cluster_tiers tiers;
     if (admin_done(&q->admin, tiers_ask(&q->admin, NULL, -1, &tiers))) return;
+    struct read_only_topics read_only = read_only_ask(&q->admin);
 
     json_open(&q->json, '[');
-    for (int32_t i = 0; i < m.topics_n; i++) add_topic(&q->json, &m.topics[i], sizes[i], &tiers);
+    for (int32_t i = 0; i < m.topics_n; i++)
+        add_topic(&q->json, &m.topics[i], sizes[i], &tiers, read_only_find(&read_only, m.topics[i].name));
     json_close(&q->json, ']');
 }

@@ -3,12 +3,12 @@ import { changed, live } from "./live.js";
 import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, search, table, tick, url } from "./ui.js";
 import { duration } from "./why.js";
 
-const TONES = { running: "good", following: "good", paused: "warn", ending: "warn", rewinding: "warn", "left alone": "warn", stopped: "bad" };
+const TONES = { running: "good", following: "good", paused: "warn", ending: "warn", rewinding: "warn", "left alone": "warn", stopped: "bad", failing: "bad", "not copying": "bad" };
 const CUT_TRANSACTIONS = "Open transactions are aborted, and one that was being committed may be whole in some partitions only.";
 /** Each verb: its button, what it does, and what is said when it is done. */
 const VERBS = {
   pause: ["Pause", "Nothing is copied until you resume. The mirrors stay read-only.", "Paused"],
-  resume: ["Resume", "Copying goes on. A mirror that has stopped is first cut back to what the source has.", "Resumed"],
+  resume: ["Resume", "Copying goes on.", "Resumed"],
   promote: ["Promote", "Waits for all that the source has now; then the mirrors take writes. Stop the source's producers first.", "Promoted"],
   failover: ["Fail over", `The mirrors take writes at once, without the source. This cannot be undone. ${CUT_TRANSACTIONS}`, "Failed over"],
   reverse: ["Reverse", "This cluster takes the writes, and the other one mirrors it. What only the other one has after a failover is cut off.", "Reversed"],
@@ -18,10 +18,16 @@ const VERBS = {
 const route = (name, rest = "") => `/api/links/${url(name)}${rest}`;
 const tag = (state) => h("span", { class: `tag ${TONES[state] ?? ""}` }, state);
 const unknown = () => h("span", { class: "tag warn" }, "unknown");
-const hasLag = (x) => !["ended", "left alone"].includes(x.state);
+const hasLag = (x) => !["ended", "left alone"].includes(x.state) && x.mirrors !== 0;
+/** A mirror's state is what it should do. This is what it does: its lag in records is known only while it is being copied. */
+const doing = (l, t) => (t.state !== "following" ? t.state : l.state !== "running" ? l.state : t.lag === null ? "not copying" : t.state);
+const isFailing = (l) => l.state === "running" && (l.error !== null || l.topics.some((t) => doing(l, t) === "not copying"));
+const states = (l) => [(l.state !== "running" || !l.stopped || isFailing(l)) && tag(isFailing(l) ? "failing" : l.state), l.stopped > 0 && h("span", { class: "tag bad" }, `${number(l.stopped)} stopped`)];
+/** Seconds of a lag. What is not 0 never reads as 0. */
+const age = (s) => (s > 0 && s < 0.1 ? "< 0.1 s" : duration(s));
 /** A column whose figure may be unknown; those rows are the worst. */
 const figure = (name, key, format, applies = () => true) => ({ name, number: true, sort: (x) => (applies(x) ? x[key] ?? Infinity : -1), cell: (x) => (!applies(x) ? "–" : x[key] === null ? unknown() : format(x[key])) });
-const lags = [figure("Behind", "lag_seconds", duration, hasLag), figure("Records behind", "lag", number, hasLag)];
+const lags = [figure("Behind", "lag_seconds", age, hasLag), figure("Records behind", "lag", number, hasLag)];
 
 // ---- verbs ----
 
@@ -29,44 +35,59 @@ const lags = [figure("Behind", "lag_seconds", duration, hasLag), figure("Records
 function preview(verb, { topics, warnings }) {
   const loses = verb === "failover" || verb === "delete";
   const key = loses ? "lost" : "cut";
-  const rows = topics.filter((t) => t[key] !== 0 && (loses || t.cut !== null || t.note));
+  const rows = verb === "promote" ? [] : topics.filter((t) => t[key] !== 0 || t.note).sort((a, b) => Number(b[key] ?? -1) - Number(a[key] ?? -1));
   const sum = rows.reduce((n, t) => n + BigInt(t[key] ?? 0), 0n), blind = rows.filter((t) => t[key] === null).length;
   const total = sum ? `${loses ? "At least " : ""}${count(Number(sum), "record")} would be ${loses ? "lost" : "cut off"}.` : "";
-  const doubt = loses && blind ? `For ${count(blind, "topic")} nobody can tell what would be lost.` : "";
+  const doubt = blind ? `For ${count(blind, "topic")} nobody can tell what would be lost.` : "";
   return [
     total || doubt ? h("p", { class: "note error" }, `${total} ${doubt}`) : null,
-    loses && topics.length && !rows.length ? h("p", { class: "note" }, "The mirrors have all that the source had when it last answered.") : null,
+    loses && topics.length && !rows.length ? h("p", { class: "note" }, "The mirrors have all that the source has in their topics now. What it gets from now on may be lost.") : null,
     warnings.map((text) => h("p", { class: "note warning" }, text)),
     rows.length ? table("What it costs", [
       { name: "Topic", class: "name", cell: (t) => t.name },
-      ...(loses ? [figure("Records lost", "lost", number), figure("Behind", "lost_seconds", duration)] : [figure("Records cut", "cut", number, (t) => t.cut !== null)]),
+      ...(loses ? [figure("Records lost", "lost", number), figure("Behind", "lost_seconds", age)] : [figure("Records cut", "cut", number)]),
       { name: "Note", class: "name", cell: (t) => t.note ?? "–" },
     ], rows, "").box : null,
   ];
 }
 
-/** Shows the preview, and acts if the reader agrees. topic: only this one. */
-async function confirm(link, verb, topic) {
+/** topic: only this one. */
+const send = (link, verb, topic, execute) => ask(route(link, `/${verb}`), "POST", { topics: topic && [topic], execute });
+
+/** Shows the outcome of a preview, and acts if the reader agrees. */
+function confirm(link, verb, topic, outcome) {
   const [button, what, done] = VERBS[verb], subject = topic ?? link;
-  const send = (execute) => ask(route(link, `/${verb}`), "POST", { topics: topic && [topic], execute });
-  const outcome = await send(false);
-  const isFinal = verb !== "pause" && (verb !== "resume" || outcome.topics.some((t) => t.cut !== 0));
+  const cuts = verb === "resume" && Boolean(topic), isFinal = cuts || !["pause", "resume"].includes(verb);
   dialog(`${button} ${subject}?`, button, [
-    h("p", {}, what), preview(verb, outcome),
+    h("p", {}, cuts ? "The mirror is cut back to what the source has, and follows it again." : what), preview(verb, outcome),
     isFinal && field(`Type ${subject} to go on`, { name: "sure", required: true, autocomplete: "off" }),
   ], async (form) => {
     if (isFinal && form.get("sure") !== subject) throw new Error("The confirmation does not match; nothing was changed.");
-    const { warnings } = await send(true);
+    const { warnings } = await send(link, verb, topic, true);
     for (const text of warnings.filter((w) => !outcome.warnings.includes(w))) note(text, "error");
     if (verb === "delete" || verb === "reverse") location.hash = "#/links";
     changed(`${done} ${subject}`);
-  }, isFinal);
+  }, isFinal).className = "costs";
+}
+
+let isAsking = false; // for a preview, which waits for the source
+
+async function begin(link, verb, topic) {
+  if (isAsking) return;
+  const main = document.getElementById("main"), at = location.hash;
+  isAsking = true;
+  main.ariaBusy = "true";
+  const outcome = await attempt(() => send(link, verb, topic, false));
+  isAsking = false;
+  if (location.hash !== at) return;
+  main.ariaBusy = null;
+  if (outcome) confirm(link, verb, topic, outcome);
 }
 
 const verbButton = (link, verb, topic) => h("button", {
   class: [topic && "plain", (verb === "failover" || verb === "delete") && "danger"].filter(Boolean).join(" ") || null,
   "aria-label": topic && `${VERBS[verb][0]} ${topic}`,
-  onclick: () => attempt(() => confirm(link, verb, topic)),
+  onclick: () => begin(link, verb, topic),
 }, VERBS[verb][0]);
 
 // ---- the list ----
@@ -94,7 +115,7 @@ export async function links(left) {
   const list = table("Links", [
     { name: "Link", class: "name", sort: (l) => l.name, cell: (l) => h("a", { href: `#/links/${url(l.name)}` }, l.name) },
     { name: "Source", class: "name wide", cell: (l) => l.source },
-    { name: "State", sort: (l) => l.state, cell: (l) => [l.error && l.state === "running" ? h("span", { class: "tag bad", title: l.error }, "failing") : tag(l.state), l.stopped ? [" ", h("span", { class: "tag bad" }, `${number(l.stopped)} stopped`)] : null] },
+    { name: "State", sort: (l) => l.state, cell: states },
     { name: "Mirrors", number: true, class: "wide", sort: (l) => l.mirrors, cell: (l) => number(l.mirrors) },
     ...lags,
   ], [], "There are no links yet. A link keeps mirrors of another cluster's topics here, with the same offsets.");
@@ -107,30 +128,39 @@ export async function links(left) {
 function cards(l) {
   const card = (name, value) => h("div", { class: "card" }, h("b", {}, value), h("span", { class: "quiet" }, name));
   const known = (value, format) => (value === null ? "unknown" : format(value));
-  return [card(l.mirrors === 1 ? "mirror" : "mirrors", number(l.mirrors)), card("behind the source", known(l.lag_seconds, duration)), card("records behind", known(l.lag, number)),
-    card("since topics and commits were copied", known(l.synced_seconds_ago, duration))];
+  return [card(l.mirrors === 1 ? "mirror" : "mirrors", number(l.mirrors)), hasLag(l) && [card("behind the source", known(l.lag_seconds, age)), card("records behind", known(l.lag, number))],
+    l.state === "paused" ? card("topics and commits are not copied", "paused") : card("since topics and commits were copied", known(l.synced_seconds_ago, age))];
 }
+
+/** The verbs that can succeed now. Promote and reverse need every mirror to be copied. */
+function verbsOf(l) {
+  if (l.state !== "running") return { paused: ["resume", "failover"], ending: ["failover"], ended: ["reverse"] }[l.state] ?? [];
+  return isFailing(l) || l.stopped ? ["pause", "failover"] : ["pause", "promote", "reverse", "failover"];
+}
+const verbsOfMirror = (l, t) => [l.state === "running" && { following: "promote", stopped: "resume" }[doing(l, t)], hasLag(t) && "failover"].filter(Boolean);
 
 export async function link(name, left) {
   let now;
   const head = h("div", { class: "bar" }), about = h("div"), figures = h("div", { class: "cards" });
-  const shown = () => now.topics.filter((t) => words.fits(`${t.name} ${t.state}`));
+  const isWell = (t) => TONES[doing(now, t)] !== "bad";
+  const shown = () => now.topics.filter((t) => words.fits(`${t.name} ${doing(now, t)}`)).sort((a, b) => isWell(a) - isWell(b));
   const words = search("Search the topics", () => list.show(shown()));
   const list = table("Topics", [
     { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => h("a", { href: `#/topics/${url(t.name)}` }, t.name) },
-    { name: "State", sort: (t) => t.state, cell: (t) => tag(t.state) },
+    { name: "State", sort: (t) => doing(now, t), cell: (t) => tag(doing(now, t)) },
     ...lags,
-    { name: "Reason", class: "name", cell: (t) => t.reason ?? "–" },
-    { class: "fit", cell: (t) => hasLag(t) && [verbButton(name, t.state === "stopped" ? "resume" : "promote", t.name), verbButton(name, "failover", t.name)] },
+    { name: "Reason", class: "name wide", cell: (t) => (doing(now, t) !== "paused" && t.reason) || "–" },
+    { class: "fit", cell: (t) => verbsOfMirror(now, t).map((verb) => verbButton(name, verb, t.name)) },
   ], [], () => (now?.topics.length ? "No topic fits the search." : "No topic of the source matches yet."));
 
   await live(left, async () => {
     now = await ask(route(name), "GET", undefined, left);
-    const verbs = { running: ["pause", "promote", "reverse", "failover"], paused: ["resume", "failover"], ending: ["failover"], ended: ["reverse"] }[now.state] ?? [];
-    redraw(head, h("h1", {}, name, " ", h("small", {}, `from ${now.source}`), tag(now.state)), [...verbs, "delete"].map((verb) => verbButton(name, verb)));
+    redraw(head, h("h1", {}, name, " ", h("small", {}, `from ${now.source}`), states(now)), [...verbsOf(now), "delete"].map((verb) => verbButton(name, verb)));
     redraw(about,
       now.error && h("p", { class: "note error" }, now.error),
-      now.stopped ? h("p", { class: "note error" }, `${count(now.stopped, "mirror has", "mirrors have")} stopped, and may hold the only copy of some records. Fail over to keep them, or resume to follow the source again.`) : null,
+      now.state === "paused" && h("p", { class: "note warning" }, "Nothing is copied. A failover would lose all that the source has got since the pause began."),
+      now.state === "ended" && h("p", { class: "note" }, "The topics take writes here, and nothing is copied. Reverse the link to make the other cluster their mirror."),
+      now.stopped ? h("p", { class: "note error" }, `${count(now.stopped, "mirror has", "mirrors have")} stopped, and may hold the only copy of some records. In the list below, fail a mirror over to keep them, or resume it to follow the source again.`) : null,
       now.lost ? h("p", { class: "note warning" }, `The source deleted ${count(now.lost, "record")} before the link could copy them.`) : null,
       h("p", { class: "quiet" }, "Topics ", h("code", {}, now.topic_pattern ?? "all but __*"), ", groups ", h("code", {}, now.group_pattern ?? "all but __*"),
         now.acls && ", with ACLs", now.throttle && `, at most ${bytes(now.throttle)}/s`));

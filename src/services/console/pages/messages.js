@@ -50,7 +50,7 @@ function record(r, again, history) {
     e.append(h("div", { class: "inside" }, part("Key", r.key), part("Value", r.value),
       r.value?.size && !r.value.decoded ? h("p", { class: "warn" }, `Only the beginning is shown; it has ${number(r.value.size)} bytes.`) : null,
       r.headers.length ? [h("h2", {}, "Headers"), h("pre", {}, r.headers.map((x) => `${x.name}: ${plain(x.value)}`).join("\n"))] : null,
-      h("div", { class: "bar" }, h("button", { onclick: () => again(r) }, "Send again"), r.key && !r.key.size && h("button", { onclick: () => history(r.key) }, "History of this key"),
+      h("div", { class: "bar" }, again && h("button", { onclick: () => again(r) }, "Send again"), r.key && !r.key.size && h("button", { onclick: () => history(r.key) }, "History of this key"),
         navigator.clipboard && h("button", { onclick: () => navigator.clipboard.writeText(plain(r.value)).then(() => note("Copied")) }, "Copy the value"))));
   };
   return e;

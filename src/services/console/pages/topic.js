@@ -1,4 +1,5 @@
 // One topic: its tabs, and those of them that no other file has.
+import { again } from "./app.js";
 import { configuration } from "./configuration.js";
 import { history } from "./history.js";
 import { changed, live } from "./live.js";
@@ -17,7 +18,7 @@ const TIER_COLUMNS = [
   { name: "Waiting for the store", number: true, sort: (r) => r.tier?.waiting_size ?? -1, cell: (r) => waiting(r.tier) },
 ];
 
-async function partitions(name, left) {
+async function partitions(name, left, isWritable) {
   const read = () => ask(`/api/topics/${url(name)}/partitions`);
   let rows = await read(), isFresh = true;
   const isTiered = rows.some((r) => r.tier), problems = h("div");
@@ -47,7 +48,7 @@ async function partitions(name, left) {
     const failing = rows.filter((r) => r.tier?.problems.length);
     redraw(problems, failing.length ? h("p", { class: "note error" }, `Tiered storage fails in ${count(failing.length, "partition")}: ${failing[0].tier.problems[0]}`) : null);
   });
-  return [problems, h("div", { class: "bar" }, h("button", { onclick: add }, "Add partitions")), list.box];
+  return [problems, isWritable && h("div", { class: "bar" }, h("button", { onclick: add }, "Add partitions")), list.box];
 }
 
 async function readers(name, left) {
@@ -66,11 +67,11 @@ async function readers(name, left) {
   return [list.box, more];
 }
 
-/** Each tab: its name, its place in the address, and (topic, query, left) => content. */
+/** Each tab: its name, its place in the address, and (topic, query, left, isWritable) => content. */
 const parts = [
-  ["Messages", "messages", (name, query, left) => messages(name, query, left, (r) => sendAgain(name, r))],
+  ["Messages", "messages", (name, query, left, isWritable) => messages(name, query, left, isWritable && ((r) => sendAgain(name, r)))],
   ["Write", "write", (name, _, left) => produce(name, left)],
-  ["Partitions", "partitions", (name, _, left) => partitions(name, left)],
+  ["Partitions", "partitions", (name, _, left, isWritable) => partitions(name, left, isWritable)],
   ["Groups", "groups", (name, _, left) => readers(name, left)],
   ["History", "history", async (name, _, left) => history("topic", name, left)],
   ["Why", "why", async (name, _, left) => why("topics", name, left)],
@@ -78,21 +79,31 @@ const parts = [
   ["ACLs", "acls", (name, _, left) => acls(left, name)],
 ];
 
+/** Says why the topic refuses writes. */
+function readOnly({ read_only: { state, link }, why: words }) {
+  const more = state === "stopped" ? " It may be the only copy of some records." : link ? " Its records, partitions and main settings come from the source." : "";
+  return h("p", { class: state === "stopped" ? "note error" : "note" }, `This topic is ${words}.${more} `, link && h("a", { href: `#/links/${url(link)}` }, "Show the link"));
+}
+
 export async function topic([name, part], query, left) {
-  const [title, , content] = parts.find((p) => p[1] === part) ?? parts[0];
-  const about = h("small");
-  let like, internal;
+  const about = h("small"), role = h("div");
+  let like, internal, isWritable;
   await live(left, async () => {
-    const one = await ask(await v3(`topics/${url(name)}`));
+    const [one, said] = await Promise.all([ask(await v3(`topics/${url(name)}`)), ask(`/api/topics/${url(name)}/read-only`)]);
+    if (isWritable === false && !said.read_only) again(); // the mirror has ended
+    isWritable ??= !said.read_only;
+    redraw(role, said.read_only && readOnly(said));
     internal = one.is_internal;
     like = { name, partitions: one.partitions_count, replicas: one.replication_factor };
     redraw(about, `${count(like.partitions, "partition")}, ${count(like.replicas, "replica")}`);
   }, 30000);
+  const offered = parts.filter((p) => isWritable || p[1] !== "write");
+  const [title, , content] = offered.find((p) => p[1] === part) ?? offered[0];
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, name, " ", about),
     h("a", { class: "button", href: linkToTopic(name) }, "Query"),
     h("button", { onclick: () => attempt(() => create(like)) }, "Clone"),
     h("button", { class: "danger", onclick: () => remove([name], () => (location.hash = "#/topics"), internal) }, "Delete")),
-    internal && h("p", { class: "note" }, INTERNAL),
-    tabs(parts.map(([text, at]) => [text, `#/topics/${url(name)}/${at}`]), title),
-    await content(name, query, left).catch(refusal));
+    internal && h("p", { class: "note" }, INTERNAL), role,
+    tabs(offered.map(([text, at]) => [text, `#/topics/${url(name)}/${at}`]), title),
+    await content(name, query, left, isWritable).catch(refusal));
 }

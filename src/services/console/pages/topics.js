@@ -5,6 +5,9 @@ import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, rem
 
 export const INTERNAL = "This is an internal topic: the cluster keeps its own state in it, such as schemas, alerts or committed offsets.";
 
+/** The tag of a topic that refuses writes. */
+const readOnly = ({ state, link }) => h("span", { class: state === "stopped" ? "tag bad" : "tag" }, state === "stopped" ? "stopped mirror" : link ? "mirror" : state);
+
 /** Records a second, from the growth of the end offsets. measure() gives them by topic, the first time null. */
 export function meterOfRates() {
   let before = null, rates = null, tries = 0;
@@ -108,7 +111,7 @@ export async function topics(query, left) {
   const state = (t) => (t.leaderless ? h("span", { class: "tag bad" }, "no leader") : t.behind ? h("span", { class: "tag warn" }, "under-replicated") : null);
   const list = table("Topics", [
     { head: every, class: "fit", cell: (t) => !t.internal && h("input", { type: "checkbox", "aria-label": `choose ${t.name}`, checked: chosen.has(t.name), onchange: (e) => choose([t], e.target.checked) }) },
-    { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => [h("a", { href: `#/topics/${url(t.name)}` }, t.name), t.internal && h("span", { class: "tag" }, "internal"), state(t)] },
+    { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => [h("a", { href: `#/topics/${url(t.name)}` }, t.name), t.internal && h("span", { class: "tag" }, "internal"), t.read_only && readOnly(t.read_only), state(t)] },
     { name: "Partitions", number: true, class: "wide", sort: (t) => t.partitions, cell: (t) => number(t.partitions) },
     { name: "Replicas", number: true, class: "wide", sort: (t) => t.replicas, cell: (t) => number(t.replicas) },
     { name: "Records/s", number: true, sort: (t) => rates?.get(t.name) ?? -1, cell: (t) => rate(rates?.get(t.name)) },
@@ -119,7 +122,7 @@ export async function topics(query, left) {
   const total = h("small");
 
   function draw() {
-    fit = all.filter((t) => (query.internal || !t.internal) && (!query.trouble || t.leaderless || t.behind) && words.fits(t.name));
+    fit = all.filter((t) => (query.internal || !t.internal) && (!query.trouble || t.leaderless || t.behind || t.read_only?.state === "stopped") && words.fits(t.name));
     redraw(total, count(fit.length, "topic"));
     redraw(gone, `Delete ${count(chosen.size, "topic")}`);
     gone.hidden = !chosen.size;
