@@ -4,7 +4,7 @@ import signal
 
 from lib import records
 from lib.case import case, check, equal, main, wait_for
-from lib.mirrors import CREATE, PAUSE, RESUME, SOURCE_ID, TARGET_ID
+from lib.mirrors import CREATE, FAILOVER, PAUSE, RESUME, SOURCE_ID, TARGET_ID
 from lib.mirrors import becomes_equal, cluster, follows, lose_tail, metric, rewinds, side_of, stops
 
 ONE_COORDINATOR = {"transaction_state_log_replication_factor": 1, "transaction_state_log_min_isr": 1, "transaction_state_log_num_partitions": 1}
@@ -53,21 +53,34 @@ def a_paused_mirror_that_its_source_has_passed_starts_over_and_counts_the_loss()
     with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
         source, target = side_of(there), side_of(here)
         source.create("orders")
+        source.create("empty")
         source.write("orders", [b"a", b"b"])
         target.link(CREATE, source=there[1].bootstrap)
         follows(source, target, "orders")
+        wait_for(lambda: target.mirror("empty").get("lagRecords") == 0, "the empty topic to follow")
 
         target.link(PAUSE)
         wait_for(lambda: target.mirror("orders")["partitions"][0]["completeTo"] == -1, "the copier to pause")
         source.write("orders", [b"c", b"d", b"e"])
         source.write("orders", [b"f", b"g", b"h"])
         source.delete_records("orders", 6)
+        source.write("empty", [b"a", b"b"])
+        source.delete_records("empty", 1)
         equal(target.ends("orders"), (0, 2), "the paused mirror")
 
         target.link(RESUME)
         becomes_equal(source, target, "orders")
-        equal(target.mirror("orders")["lostRecords"], 4, "lost records")
-        equal(metric(here[1], "lost_records_total", "orders"), 4, "their metric")
+        becomes_equal(source, target, "empty")
+        equal(target.mirror("empty")["lostRecords"], 1, "the lost record of a mirror that had none")
+
+        here[1].kill()
+        here[1].start()
+        wait_for(lambda: here[1].says_since_start("metrics and health"), "the node to serve metrics")
+        wait_for(lambda: metric(here[1], "lost_records_total", "orders") == 4, "the metric of lost records")
+        mirror = target.mirror("orders")
+        equal((mirror["lostRecords"], mirror["partitions"][0]["lostRecords"]), (4, 4), "lost records")
+        target.link(FAILOVER)
+        equal(target.mirror("orders")["lostRecords"], 4, "lost records after the failover")
 
 
 @case(120, needs=())

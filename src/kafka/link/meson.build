@@ -1,2 +1,3 @@
 sources += files('state.c')
 sources += files('copied_configs.c')
+sources += files('losses.c')

@@ -69,6 +69,9 @@ enum mirrors_operation {
     MIRRORS_SET_ACLS = 15,
     /* Only `nextProducerId`. */
     MIRRORS_RESERVE_PRODUCER_IDS = 16,
+    /* [losses] Counts offsets that the source has deleted before they were copied (losses.h). The mirror's
+     * revision stays. */
+    MIRRORS_COUNT_LOSSES = 17,
 };
 
 #endif

@@ -143,16 +143,13 @@ static struct plan plan_feed(const struct replica *p, const struct mirror_feed *
 
 /* ---- steps 2 to 4 ---- */
 
-static int start_over(struct replica *p, const struct mirror_feed *feed, int64_t at, int64_t now_ms,
-                      struct mirror_fed *fed) {
+static int start_over(struct replica *p, const struct mirror_feed *feed, int64_t at, int64_t now_ms) {
     int64_t end = log_end_offset(p->log);
 
     /* A new mirror begins wherever its source does, and has lost nothing. */
-    if (end > 0 && feed->log_start > end) {
-        fed->lost = feed->log_start - end;
+    if (end > 0 && feed->log_start > end)
         LOG_WARN("replica", "%s: the source has deleted offsets %lld to %lld before they were copied",
                  log_name(p->log), (long long)end, (long long)(feed->log_start - 1));
-    }
     return log_truncate_fully(p->log, at, now_ms);
 }
 
@@ -206,7 +203,7 @@ int mirror_append(struct replica *p, const struct mirror_feed *feed, int64_t now
     int64_t old_start = log_start_offset(log), old_end = log_end_offset(log);
     int64_t start =
         feed->log_start > old_start && feed->log_start < OFFSET_LIMIT ? feed->log_start : old_start;
-    if (plan.start_over_at >= 0) err = start_over(p, feed, plan.start_over_at, now_ms, fed);
+    if (plan.start_over_at >= 0) err = start_over(p, feed, plan.start_over_at, now_ms);
     if (!err && plan.usable > plan.skipped)
         err = append_batches(p, feed->bytes + plan.skipped, plan.usable - plan.skipped, now_ms, fed);
     if (!err && start > log_start_offset(log)) err = follow_start(p, start);

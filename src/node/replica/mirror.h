@@ -65,7 +65,6 @@ struct mirror_fed {
     size_t bytes;          /* appended */
     int64_t records;       /* appended */
     int64_t max_timestamp; /* of those; -1: none */
-    int64_t lost;          /* offsets that the source had deleted before they were copied */
     int64_t end;           /* of the log */
 };
 

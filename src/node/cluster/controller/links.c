@@ -41,6 +41,7 @@ static const uint8_t needs[] = {
     [MIRRORS_ADOPT] = NEEDS_LINK | NEEDS_LIVE | NEEDS_OTTLA,
     [MIRRORS_SET_ACLS] = NEEDS_LINK | NEEDS_LIVE,
     [MIRRORS_RESERVE_PRODUCER_IDS] = OR_RESTORE,
+    [MIRRORS_COUNT_LOSSES] = NEEDS_LINK,
 };
 
 /* No counter gets this far: such an id is a fixed one, and following it would use up all ids. */

@@ -14,6 +14,8 @@
  * the controller dies in between, a mirror is still a mirror, and ending it again takes one more era. */
 #include "node/cluster/controller/links.h"
 
+#include "base/strbuf.h"
+#include "kafka/link/losses.h"
 #include "kafka/link/operations.h"
 #include "node/cluster/image/snapshot.h"
 #include "node/cluster/image/topic_name.h"
@@ -57,8 +59,29 @@ static void split_if_too_large(struct record_list *records) {
     if (bytes > ATOMIC_BYTES) records->atomic = false;
 }
 
+/* NULL: the topic has none. */
+static const char *losses_of(const struct link_step *s, struct kstr topic) {
+    const struct config_set *set = image_configs(s->c->image, CONFIG_TOPIC, topic.s, (size_t)topic.len);
+    return set ? config_set_get(set, LOSSES_KEY) : NULL;
+}
+
+/* losses NULL: removes their key, if the topic has it. */
+static void write_losses(struct link_step *s, struct kstr topic, const struct losses *losses) {
+    if (!losses && !losses_of(s, topic)) return;
+
+    struct strbuf text;
+    strbuf_init(&text, LINK_VALUE_MAX + 1);
+    if (losses) losses_print(losses, &text);
+    struct kstr value = losses ? kstr_of(strbuf_str(&text)) : KSTR_NULL;
+    record_add_config(s->records, 0, &(struct config_record){CONFIG_TOPIC, topic, KSTR(LOSSES_KEY), value});
+    s->records->failed |= !strbuf_ok(&text);
+    strbuf_free(&text);
+}
+
 /* mirror NULL: removes the key. */
 static void write_key(struct link_step *s, struct kstr topic, const struct mirror_config *mirror) {
+    if (!mirror) write_losses(s, topic, NULL);
+
     char text[MIRROR_VALUE_MAX];
     struct kstr value = mirror ? kstr_of(mirror_config_print(mirror, text)) : KSTR_NULL;
     record_add_config(s->records, 0, &(struct config_record){CONFIG_TOPIC, topic, KSTR(MIRROR_KEY), value});
@@ -89,6 +112,7 @@ static void take_over(struct topic_step *t) {
     t->mirror.link_id = q->link_id;
     t->mirror.source_topic_id = t->asked->source_topic_id;
     set_reason(&t->mirror, MIRROR_REASON_NONE, -1, -1);
+    write_losses(t->s, t->asked->name, NULL);
 }
 
 /* ---- epochs ---- */
@@ -318,7 +342,33 @@ static struct api_error rewind_mirror(struct topic_step *t) {
 
     if (!uuid_is_zero(&t->asked->source_topic_id)) t->mirror.source_topic_id = t->asked->source_topic_id;
     write_state(t, MIRROR_REWINDING);
+
+    /* It may come to the same offsets again, and lose them again. */
+    struct losses losses;
+    losses_parse(losses_of(t->s, t->asked->name), &losses);
+    for (int i = 0; i < losses.n; i++) losses.at[i].counted_to = 0;
+    if (losses.n) write_losses(t->s, t->asked->name, &losses);
     return write_epochs(t, NEW_EPOCH);
+}
+
+static struct api_error count_losses(struct topic_step *t) {
+    struct api_error e = check_mirror(t);
+    if (api_failed(e)) return e;
+    if (t->asked->losses_n > LOSSES_MAX)
+        return refuse(t, KERR_INVALID_REQUEST, "has too many losses at once");
+
+    struct losses losses;
+    bool changed = false;
+    losses_parse(losses_of(t->s, t->asked->name), &losses);
+    for (int32_t k = 0; k < t->asked->losses_n; k++) {
+        const struct alter_mirrors_request_loss *loss = &t->asked->losses[k];
+        if (loss->partition_index < 0 || loss->partition_index >= t->topic->partitions_n)
+            return refuse(t, KERR_UNKNOWN_TOPIC_OR_PARTITION, "has no such partition");
+        changed |= losses_add(&losses, loss->partition_index, loss->from_offset, loss->to_offset);
+    }
+
+    if (changed) write_losses(t->s, t->asked->name, &losses);
+    return API_OK;
 }
 
 static struct api_error follow(struct topic_step *t) {
@@ -404,6 +454,7 @@ static struct api_error (*const operations[])(struct topic_step *t) = {
     [MIRRORS_MAKE_READ_ONLY] = make_read_only,
     [MIRRORS_MAKE_WRITABLE] = make_writable,
     [MIRRORS_ADOPT] = adopt,
+    [MIRRORS_COUNT_LOSSES] = count_losses,
 };
 
 /* ---- the topics of a request ---- */
@@ -510,7 +561,7 @@ struct api_error mirrors_release_all(struct link_step *s, enum mirror_state stat
         const struct topic *topic = topics[k].topic;
         if (topics[k].mirror.state != state || !kstr_is(s->request->link, topics[k].mirror.link)) continue;
 
-        s->response->more = !has_room(s, s->records->n, 1);
+        s->response->more = !has_room(s, s->records->n, losses_of(s, kstr_of(topic->name)) ? 2 : 1);
         if (s->response->more) break;
 
         struct kstr name = kstr_of(arena_strndup(s->x->arena, topic->name, (size_t)topic->name_len));

@@ -1,6 +1,7 @@
 /* Puts the brokers' reports about one link together. A partition's figures count only if they come from its
  * leader, and if that broker sees the topic in the same state as this one does. */
 #include "base/id_list.h"
+#include "kafka/link/losses.h"
 #include "kafka/link/verbs.h"
 #include "node/server/links/work.h"
 #include "node/server/node.h"
@@ -147,13 +148,16 @@ topic_report progress_sum(struct work *w, const struct linked_topic *t) {
     describe_links_response_topic_init(&sum);
     sum.name = kstr_of(work_text(&w->scratch, linked_name(t)));
     sum.state = kstr_of(mirror_state_name(t->mirror.state));
+
+    struct losses losses;
+    losses_parse(image_config(w->image, CONFIG_TOPIC, t->topic->name, LOSSES_KEY), &losses);
+    sum.lost_records = losses_total(&losses);
     if (!mirror_state_is_mirror(t->mirror.state)) return sum;
 
-    sum.lag_records = sum.lag_ms = sum.lost_records = 0;
+    sum.lag_records = sum.lag_ms = 0;
     for (int32_t i = 0; i < t->topic->partitions_n; i++) {
         const partition_report *p = progress_of(w, t, i);
         sum.lag_records = add_known(sum.lag_records, p->lag_records);
-        sum.lost_records = add_known(sum.lost_records, p->lost_records);
         if (sum.lag_ms >= 0 && (p->lag_ms < 0 || p->lag_ms > sum.lag_ms)) sum.lag_ms = p->lag_ms;
 
         if (sum.reason.len < 0 && p->problem.len > 0)

@@ -287,7 +287,7 @@ static void the_start_follows_the_source(void **state) { /* R-402 */
 
     /* A new mirror of a source that starts within a batch. */
     add(&source, at(100), 10, "a");
-    assert_int_equal(feed(w, &source, 105).lost, 0);
+    feed(w, &source, 105);
     assert_all_hold(w, 105, 110);
 
     feed(w, &source, 108);
@@ -297,7 +297,7 @@ static void the_start_follows_the_source(void **state) { /* R-402 */
     feed(w, &source, 110);
     assert_all_hold(w, 110, 110);
 
-    assert_int_equal(feed(w, &source, 125).lost, 15);
+    assert_int_equal(feed(w, &source, 125).halt, MIRROR_HALT_NONE);
     assert_all_hold(w, 125, 125);
     copy_range(w, 120, 140, 10, "a");
     assert_all_hold(w, 125, 140);

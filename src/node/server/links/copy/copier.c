@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/secret.h"
 #include "client/security.h"
+#include "kafka/link/losses.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/links.h"
 #include "node/replica/mirror.h"
@@ -59,10 +60,7 @@ static void set_copy(struct copied_topic *t, int32_t index, struct copy *copy) {
 
     mutex_lock(lock);
     t->copies.at[index] = copy;
-    if (old) {
-        t->former_bytes += old->report.bytes;
-        t->former_lost += old->report.lost;
-    }
+    if (old) t->former_bytes += old->report.bytes;
     mutex_unlock(lock);
 
     t->led_n += !!copy - !!old;
@@ -131,6 +129,7 @@ static void change_state(struct copied_topic *t, const struct mirror_config *mir
         struct copy *copy = *slot;
         if (!copy) continue;
         if (forgets) copy->leader = copy->leader_epoch = -1;
+        if (mirror->state == MIRROR_REWINDING) copy->lost_to = copy->counted_to = 0;
         copy->must_start_over = must_start_over(mirror);
         copy_begin(copy);
     }
@@ -163,6 +162,21 @@ static void update_partition(struct copied_topic *t, const struct topic *topic, 
     copy_begin(copy);
 }
 
+static void update_losses(struct copied_topic *t, const struct image *image) {
+    struct losses losses;
+    losses_parse(image_config(image, CONFIG_TOPIC, t->name, LOSSES_KEY), &losses);
+
+    mutex_lock(&t->upstream->copier->lock);
+    t->lost = losses_total(&losses);
+    for (const struct loss *loss = losses.at; loss < losses.at + losses.n; loss++) {
+        struct copy *copy = loss->partition < t->copies.n ? t->copies.at[loss->partition] : NULL;
+        if (!copy) continue;
+        copy->report.lost = loss->offsets;
+        copy->counted_to = loss->counted_to;
+    }
+    mutex_unlock(&t->upstream->copier->lock);
+}
+
 static struct upstream *find_upstream(struct copier *c, const struct uuid *link_id) {
     vec_each (u, &c->upstreams)
         if (uuid_equal(&(*u)->link.id, link_id)) return *u;
@@ -189,6 +203,7 @@ static void update_topic(struct copier *c, const struct image *image, const stru
     while (t->copies.n < topic->partitions_n) vec_push(&t->copies, NULL);
     mutex_unlock(&c->lock);
     for (int32_t i = 0; i < t->copies.n; i++) update_partition(t, topic, i);
+    update_losses(t, image);
 }
 
 /* ---- the copier's thread: links ---- */
@@ -463,7 +478,7 @@ static struct copy_totals add_up(struct copied_topic *t, int64_t now_ms) {
                                  .topic = xstrdup(t->name),
                                  .stopped = t->mirror.state == MIRROR_STOPPED,
                                  .bytes = t->former_bytes,
-                                 .lost = t->former_lost};
+                                 .lost = t->lost};
 
     vec_each (copy, &t->copies) {
         struct copy_progress p;
@@ -471,7 +486,6 @@ static struct copy_totals add_up(struct copied_topic *t, int64_t now_ms) {
         read_report(&(*copy)->report, now_ms, &p);
 
         totals.bytes += p.bytes;
-        totals.lost += p.lost;
         totals.lag = totals.lag < 0 || p.lag < 0 ? -1 : totals.lag + p.lag;
         if (totals.lag_ms >= 0 && (p.lag_ms < 0 || p.lag_ms > totals.lag_ms)) totals.lag_ms = p.lag_ms;
     }

@@ -2,8 +2,9 @@
  *
  * The metadata says what to copy: the links, their mirrors, and who leads each partition. The copier fetches
  * from the source's leaders as a consumer does, and appends whole batches (node/replica/mirror.h). It asks
- * the controller for two things: to raise a mirror's epoch, and to stop a mirror whose source has lost
- * records. Its thread starts with the first mirror that this broker leads, so a node without one has none. */
+ * the controller to raise a mirror's epoch, to count records that the source deleted first, and to stop a
+ * mirror whose source has lost records. Its thread starts with the first mirror that this broker leads, so a
+ * node without one has none. */
 #ifndef OTTLA_NODE_SERVER_LINKS_COPY_COPIER_H
 #define OTTLA_NODE_SERVER_LINKS_COPY_COPIER_H
 
@@ -35,7 +36,7 @@ struct copy_progress {
     /* For how long the mirror has lacked a record of the source. Without `current`: for how long it may have,
      * which is the time since it was last known to have them all. */
     int64_t lag_ms;
-    int64_t lost;            /* offsets that the source had deleted before this broker could copy them */
+    int64_t lost;            /* offsets that the source had deleted before they were copied */
     int64_t bytes;           /* that this broker has copied since it leads the partition */
     int64_t max_producer_id; /* the largest in the mirror's log, except the registry's; -1: there is none */
     char problem[COPY_PROBLEM_MAX]; /* why nothing is copied, for a human; "": there is no problem */
@@ -71,7 +72,8 @@ struct copy_totals {
     char *link, *topic;
     bool stopped;
     int64_t lag, lag_ms; /* the sum, and the largest; -1: not known for some partition */
-    int64_t bytes, lost;
+    int64_t bytes;
+    int64_t lost; /* of all its partitions, whoever leads them */
 };
 
 /* Opens no log. c may be NULL. Free the result with copy_totals_free. */

@@ -9,7 +9,7 @@
  * from the source, because a source that has lost its tail may have written other records in the same epoch.
  *
  *     what the source says                        what it means
- *     its log starts beyond the mirror's end      records were deleted first: start over, and count them
+ *     its log starts beyond the mirror's end      records were deleted first: count them, and start over
  *     the epoch ends below the mirror's end       it has lost its tail
  *     an offset above its start is out of range   the same
  *     a hole where the mirror has records         the same: ottla keeps the offsets of what it has lost
@@ -277,14 +277,16 @@ static int feed(struct copy *c, int64_t source_start, const struct krecords *rec
     }
 
     int err = mirror_append(c->replica, &feed, wall_ms(c), fed);
-    if (err) return err;
+    return err ? err : read_position(c);
+}
 
-    if (fed->lost > 0 && !rewinds(c)) {
-        mutex_lock(report_lock(c));
-        c->report.lost += fed->lost;
-        mutex_unlock(report_lock(c));
-    }
-    return read_position(c);
+/* A start beyond the mirror's end is a loss, which is counted first. False: it has left its state. */
+static bool may_follow_start(struct copy *c, int64_t source_start) {
+    bool is_new = c->end == 0 && c->report.seen_ms < 0; /* it begins wherever its source does */
+    if (source_start <= c->end || is_new || rewinds(c) || petition_loss(c, source_start)) return true;
+
+    copy_retry(c, "waits for the controller to count records that the source has deleted first");
+    return false;
 }
 
 static void halt(struct copy *c, const struct mirror_fed *fed) {
@@ -311,6 +313,8 @@ static void halt(struct copy *c, const struct mirror_fed *fed) {
 bool copy_append(struct copy *c, const struct fetch_response_partition_data *answer) {
     struct mirror_fed fed = {0};
     bool missed = false;
+    if (!may_follow_start(c, answer->log_start_offset)) return false;
+
     int err = lock_log(c);
     if (!err) {
         missed = tombstones_missed(c, answer, wall_ms(c));
@@ -392,6 +396,7 @@ void copy_answered(struct copy *c) {
         diverge(c, MIRROR_SOURCE_TRUNCATED, c->probes_end ? c->source_end : refused);
         return;
     }
+    if (!may_follow_start(c, c->source_start)) return;
 
     int err = lock_log(c);
     if (err) {

@@ -92,6 +92,9 @@ struct copy {
     bool has_common;        /* the comparison has found a batch that both have */
     bool must_start_over;   /* the user has agreed to give up all its records */
 
+    /* Offsets that the source has deleted first. The metadata has counted those below counted_to. */
+    int64_t lost_from, lost_to, counted_to;
+
     /* Tombstones that it may have missed. */
     int64_t in_touch_ms; /* when it last continued the source's log; wall clock, -1: not known */
     int64_t began_ms;    /* its first in_touch_ms */
@@ -109,7 +112,8 @@ struct copied_topic {
     struct mirror_config mirror;
     VEC(struct copy *) copies; /* by index; NULL: another broker leads it. Changed with the copier's lock */
     int led_n;
-    int64_t former_bytes, former_lost; /* of the partitions that it has led. Changed with the copier's lock */
+    int64_t former_bytes;     /* of the partitions that it has led. Changed with the copier's lock */
+    int64_t lost;             /* offsets, of all its partitions. The same */
     int64_t doubted_since_ms; /* since when the source says that it is gone or another; 0: it does not */
     /* The controller is asked to stop it, and nothing is copied meanwhile. */
     enum mirror_reason stop_reason;
@@ -271,6 +275,9 @@ void catch_up_destroy(struct catch_up *k); /* NULL is allowed */
 
 void petition_stop(struct copied_topic *t, enum mirror_reason reason, int32_t partition, int64_t offset);
 void petition_epoch(struct copy *c, int32_t source_epoch);
+/* The source's log starts at this offset, beyond the mirror's end. True: the metadata knows of that loss, so
+ * the mirror may start over, which leaves no trace of it. */
+bool petition_loss(struct copy *c, int64_t source_start);
 void petitions_due(struct timer *t);
 
 #endif

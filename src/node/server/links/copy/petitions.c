@@ -13,7 +13,12 @@
 #include "node/server/control/to_controller.h"
 #include "node/server/links/copy/copying.h"
 
-enum { REPEAT_MS = 1000, APART_MS = 20, DEADLINE_MS = 5000 };
+enum {
+    REPEAT_MS = 1000,
+    APART_MS = 20,
+    DEADLINE_MS = 5000,
+    LOSSES_AT_ONCE = 32, /* of a topic: the metadata must still have each when this broker looks */
+};
 
 struct petition {
     struct controller_call call;
@@ -91,6 +96,23 @@ static void add_epochs(struct petition *p, struct copied_topic *t) {
     }
 }
 
+static void add_losses(struct petition *p, struct copied_topic *t) {
+    struct alter_mirrors_request_topic *topic = NULL;
+    vec_each (slot, &t->copies) {
+        const struct copy *c = *slot;
+        if (!c || c->lost_to <= c->counted_to) continue;
+
+        if (!topic) {
+            topic = add_topic(p, t);
+            topic->losses = arena_calloc(&p->arena, LOSSES_AT_ONCE, sizeof *topic->losses);
+            ASSERT(topic->losses);
+        }
+        topic->losses[topic->losses_n++] = (struct alter_mirrors_request_loss){
+            .partition_index = c->index, .from_offset = c->lost_from, .to_offset = c->lost_to};
+        if (topic->losses_n == LOSSES_AT_ONCE) return;
+    }
+}
+
 /* Takes the petition. False: it asks for nothing. */
 static bool send_petition(struct upstream *u, struct petition *p) {
     if (!p->request.topics_n) {
@@ -109,15 +131,18 @@ static bool send_petition(struct upstream *u, struct petition *p) {
 void petitions_due(struct timer *timer) {
     struct upstream *u = container_of(timer, struct upstream, petition_timer);
     struct petition *stops = new_petition(u, MIRRORS_STOP), *epochs = new_petition(u, MIRRORS_RAISE_EPOCHS);
+    struct petition *losses = new_petition(u, MIRRORS_COUNT_LOSSES);
 
     hashmap_each (struct copied_topic, t, &u->by_name) {
+        add_losses(losses, t);
         if (t->stop_reason)
             add_stop(stops, t);
         else if (topic_is_copied(t))
             add_epochs(epochs, t);
     }
 
-    bool sent = send_petition(u, stops);
+    bool sent = send_petition(u, losses);
+    sent |= send_petition(u, stops);
     sent |= send_petition(u, epochs);
     u->petitioned_ms = loop_now(u->copier->loop);
     if (sent) loop_timer_set(u->copier->loop, timer, u->petitioned_ms + REPEAT_MS);
@@ -148,4 +173,16 @@ void petition_epoch(struct copy *c, int32_t source_epoch) {
 
     if (source_epoch > c->wanted_epoch) c->wanted_epoch = source_epoch;
     petition_soon(c->topic->upstream);
+}
+
+bool petition_loss(struct copy *c, int64_t source_start) {
+    bool earlier_one_waits = c->lost_to > c->counted_to && c->lost_to <= c->end;
+    if (!earlier_one_waits) {
+        c->lost_from = c->end;
+        c->lost_to = source_start;
+    }
+    if (c->lost_to > c->counted_to) petition_soon(c->topic->upstream);
+
+    /* A part is enough, and the rest follows: the source's start may move faster than the controller. */
+    return c->counted_to > c->end;
 }

@@ -5,6 +5,7 @@
 #include "api/alter_mirrors.h"
 #include "api/create_acls.h"
 #include "base/strbuf.h"
+#include "kafka/link/losses.h"
 #include "kafka/link/operations.h"
 #include "kafka/wire/acl.h"
 #include "node/cluster/image/links.h"
@@ -150,7 +151,7 @@ static void start(struct world *w) {
 static void assert_powerless(struct world *w, const struct uuid *id, int16_t error) {
     static const enum mirrors_operation operations[] = {
         MIRRORS_ADD_PARTITIONS, MIRRORS_SET_CONFIGS, MIRRORS_RAISE_EPOCHS, MIRRORS_STOP,
-        MIRRORS_REWIND,         MIRRORS_FOLLOW,      MIRRORS_DELETE,
+        MIRRORS_REWIND,         MIRRORS_FOLLOW,      MIRRORS_DELETE,       MIRRORS_COUNT_LOSSES,
     };
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++)
         assert_changes_nothing(on_topic(w, operations[i], id, topic(w, "t", 3, 5 * ERA_EPOCHS)), error);
@@ -317,9 +318,56 @@ static void a_large_failover_takes_several_batches(void **state) {
     assert_int_equal(image_partition(w->image, "large", 5, 0)->leader_epoch, ERA_EPOCHS);
 }
 
+static struct outcome lose(struct world *w, int32_t partition, int64_t from, int64_t to) {
+    topic_request t = topic(w, "t", 1, 0);
+    t.losses = &(struct alter_mirrors_request_loss){partition, from, to};
+    t.losses_n = 1;
+    return on_topic(w, MIRRORS_COUNT_LOSSES, &first_id, t);
+}
+
+static int64_t lost_now(struct world *w) {
+    struct losses losses;
+    losses_parse(image_config(w->image, CONFIG_TOPIC, "t", LOSSES_KEY), &losses);
+    return losses_total(&losses);
+}
+
+static void a_loss_is_counted_once(void **state) {
+    struct world *w = *state;
+    start(w);
+    assert_changes(lose(w, 0, 10, 30));
+    assert_changes_nothing(lose(w, 0, 10, 30), 0);
+    assert_changes(lose(w, 0, 10, 35));
+    assert_changes_nothing(lose(w, 1, 0, 5), KERR_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(lost_now(w), 25);
+    assert_int_equal(mirror_now(w, "t").revision, 0);
+
+    assert_changes(on_topic(w, MIRRORS_STOP, &first_id, topic(w, "t", 1, 0)));
+    assert_changes(on_topic(w, MIRRORS_REWIND, &first_id, topic(w, "t", 1, 0)));
+    assert_changes(lose(w, 0, 10, 15));
+    assert_int_equal(lost_now(w), 30);
+}
+
+static void the_losses_of_many_partitions_fit_one_value(void **state) {
+    enum { PARTITIONS = 3 * LOSSES_MAX };
+    struct losses losses = {0};
+    struct strbuf text;
+    for (int32_t i = 0; i < PARTITIONS; i++) losses_add(&losses, INT32_MAX - i, INT64_MAX - 2, INT64_MAX);
+    assert_int_equal(losses_total(&losses), 2 * PARTITIONS);
+
+    for (int i = 0; i < losses.n; i++) losses.at[i].offsets = INT64_MAX;
+    strbuf_init(&text, LINK_VALUE_MAX);
+    losses_print(&losses, &text);
+    assert_true(strbuf_ok(&text));
+    losses_parse(strbuf_str(&text), &losses);
+    assert_int_equal(losses.n, LOSSES_MAX);
+    assert_int_equal(losses_total(&losses), INT64_MAX);
+    strbuf_free(&text);
+}
+
 static void a_deleted_link_leaves_no_key(void **state) {
     struct world *w = *state;
     start(w);
+    assert_changes(lose(w, 0, 10, 30));
     assert_changes(on_link(w, MIRRORS_END, &first_id));
     assert_changes(on_link(w, MIRRORS_DELETE_LINK, &first_id));
 
@@ -327,6 +375,7 @@ static void a_deleted_link_leaves_no_key(void **state) {
     image_link_entries(w->image, &links_n);
     assert_int_equal(links_n, 0);
     assert_int_equal(mirror_now(w, "t").state, MIRROR_NONE);
+    assert_null(image_config(w->image, CONFIG_TOPIC, "t", LOSSES_KEY));
 }
 
 static void a_source_is_held_and_released_or_adopted(void **state) {
@@ -403,6 +452,8 @@ int main(void) {
         OTTLA_STORY(a_driver_that_is_late_does_not_undo_a_pause),
         OTTLA_STORY(a_copier_that_is_late_does_not_stop_a_resumed_mirror),
         OTTLA_STORY(a_large_failover_takes_several_batches),
+        OTTLA_STORY(a_loss_is_counted_once),
+        cmocka_unit_test(the_losses_of_many_partitions_fit_one_value),
         OTTLA_STORY(a_deleted_link_leaves_no_key),
         OTTLA_STORY(a_source_is_held_and_released_or_adopted),
         OTTLA_STORY(links_and_apache_kafka_exclude_each_other),
