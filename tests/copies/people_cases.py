@@ -175,6 +175,9 @@ def routes_need_rights_and_keep_secrets():
             return web.ask("/api/links/east")[0], web.ask("/api/links/east/failover", "POST", {})[0]
 
         equal(statuses(), (403, 403), "without a right")
+        web.ask("/api/topics")
+        refusals = ottla(target, "why", "client")
+        check("DescribeLinks" not in refusals and "DescribeTiers" not in refusals, f"the list of topics counts as a refusal: {refusals}")
         for right, wanted in (("describe", (200, 403)), ("alter", (200, 200))):
             ottla(target, "acl", "add", "bob", right, "cluster")
             wait_for(lambda w=wanted: statuses() == w, f"{wanted} with the right to {right}", 60)

@@ -100,9 +100,12 @@ static bool is_worth_telling(const struct request *r, int16_t code) {
     case KERR_ELECTION_NOT_NEEDED: return false;
     case KERR_GROUP_ID_NOT_FOUND:
         return r->handler->key == API_CONSUMER_GROUP_HEARTBEAT; /* tools try each kind */
+    case KERR_CLUSTER_AUTHORIZATION_FAILED:
+        /* The console and `ottla topic describe` send these for any user, and do without the answer. */
+        if (r->handler->key == API_DESCRIBE_LINKS || r->handler->key == API_DESCRIBE_TIERS) return false;
+        return !r->is_denial_told;
     case KERR_TOPIC_AUTHORIZATION_FAILED:
     case KERR_GROUP_AUTHORIZATION_FAILED:
-    case KERR_CLUSTER_AUTHORIZATION_FAILED:
     case KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED: return !r->is_denial_told;
     default: return !client_retriable(code);
     }
