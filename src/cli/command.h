@@ -20,7 +20,7 @@ enum cli_flags {
 };
 
 /* What the shell completes an option's value or an argument with. */
-enum cli_hint { HINT_NONE, HINT_FILE, HINT_DIR, HINT_TOPIC, HINT_GROUP };
+enum cli_hint { HINT_NONE, HINT_FILE, HINT_DIR, HINT_TOPIC, HINT_GROUP, HINT_LINK };
 
 struct cli_option {
     char letter; /* 0: none */

@@ -1,6 +1,6 @@
 /* ottla completion bash|zsh: prints a completion script for the shell, made from the tables of the verbs, so
- * that it always has every option. The script gets names of topics and groups from the cluster (-b on the
- * command line, or $OTTLA_BOOTSTRAP), and waits for them for at most a second. */
+ * that it always has every option. The script gets names of topics, groups and links from the cluster
+ * (-b on the command line, or $OTTLA_BOOTSTRAP), and waits for them for at most a second. */
 #include <stdio.h>
 #include <string.h>
 
@@ -69,6 +69,7 @@ static void bash_words(enum cli_hint hint) {
     case HINT_DIR: fputs("COMPREPLY=($(compgen -d -- \"$cur\"))", stdout); break;
     case HINT_TOPIC: fputs("_ottla_names topic", stdout); break;
     case HINT_GROUP: fputs("_ottla_names group", stdout); break;
+    case HINT_LINK: fputs("_ottla_names link", stdout); break;
     case HINT_NONE: fputs(":", stdout); break;
     }
 }
@@ -129,7 +130,7 @@ static int completion_bash(struct cli *c) {
          "  while IFS= read -r name; do\n"
          "    if [[ $name == \"$cur\"* ]]; then COMPREPLY+=(\"$name\"); fi\n"
          "  done < <(ottla \"$1\" list --timeout-ms 1000 \"${at[@]}\" 2>/dev/null |\n"
-         "    sed 's/  .*//' | grep -v '^GROUP$')\n"
+         "    sed 's/  .*//' | grep -vx -e GROUP -e LINK)\n"
          "}\n"
          "_ottla() {\n"
          "  local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} path= words= i\n"
@@ -179,8 +180,8 @@ static void zsh_text(const char *s) {
 }
 
 static const char *zsh_action(enum cli_hint hint) {
-    static const char *const actions[] = {"", "_files", "_files -/", "_ottla_names topic",
-                                          "_ottla_names group"};
+    static const char *const actions[] = {
+        "", "_files", "_files -/", "_ottla_names topic", "_ottla_names group", "_ottla_names link"};
     return actions[hint];
 }
 
@@ -233,8 +234,8 @@ static int completion_zsh(struct cli *c) {
          "  for ((i = 1; i < $#words; i++)); do\n"
          "    case $words[i] in -b|--bootstrap-server) at=(-b $words[i+1]) ;; esac\n"
          "  done\n"
-         "  names=(${(f)\"$(ottla $1 list --timeout-ms 1000 $at 2>/dev/null | sed 's/  .*//' | grep -v "
-         "'^GROUP$')\"})\n"
+         "  names=(${(f)\"$(ottla $1 list --timeout-ms 1000 $at 2>/dev/null | sed 's/  .*//' | grep -vx "
+         "-e GROUP -e LINK)\"})\n"
          "  compadd -a names\n"
          "}\n"
          "_ottla() {\n"

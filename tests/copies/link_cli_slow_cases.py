@@ -8,6 +8,7 @@ import re
 import subprocess
 import sys
 import tempfile
+from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from lib import identity
@@ -15,6 +16,7 @@ from lib.broker import Broker, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.certificates import Authority, Secured, openssl
 from lib.nodes import BOTH, Nodes
+from lib.realm import REALM, Realm
 from lib.sasl import Guarded
 from lib.web import AUTHORIZER, Web
 from link_cli import (
@@ -87,6 +89,50 @@ def tls_and_client_certificates():
         for topic in ("one-file", "two-files", "java", "librdkafka"):
             write(source, topic, "b")
             comes_to_have(target, topic, "a", "b")
+
+
+@case(needs=("java",), seconds=240)
+def the_stores_that_keytool_writes():
+    with running(Secured(ssl_client_auth="required"), new_target()) as (source, target):
+        own = os.path.join(source.work, "own.PKCS12")
+        openssl("pkcs12", "-export", "-in", source.authority.sign("/CN=mirror"), "-out", own, "-passout", "pass:secret")
+        run(["keytool", "-importkeystore", "-srckeystore", own, "-srcstorepass", "secret", "-destkeystore", f"{source.work}/own.JKS",
+             "-deststoretype", "JKS", "-deststorepass", "secret"])  # fmt: skip
+
+        for kind in "JKS", "PKCS12":
+            run(["keytool", "-importcert", "-noprompt", "-file", source.authority.certificate, "-storepass", "secret", "-storetype", kind,
+                 "-keystore", f"{source.work}/trust.{kind}"])  # fmt: skip
+
+            def options(password, kind=kind):
+                text = f"bootstrap.servers={source.secure}\nsecurity.protocol=SSL\n"
+                for store, name in ("truststore", "trust"), ("keystore", "own"):
+                    text += f"ssl.{store}.type={kind}\nssl.{store}.location={source.work}/{name}.{kind}\nssl.{store}.password={password}\n"
+                return "--source-config", file_with(source.work, "client.properties", text)
+
+            refused(target, "link", "create", "dr", *options("wrong"), says="password")
+            copies_with(source, target, kind, *options("secret"))
+
+
+@case(needs=(), seconds=120)
+def kerberos():
+    with tempfile.TemporaryDirectory() as folder, Realm(folder, "mirror", "kafka/localhost") as realm:
+        login = f'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab="{realm.keytab}" principal'
+        settings = {"sasl.enabled.mechanisms": "GSSAPI",
+                    "sasl.kerberos.principal.to.local.rules": "RULE:[1:$1@$0](.*@TESTS)s/@.*//",
+                    "listener.name.guarded.gssapi.sasl.jaas.config": f'{login}="kafka/localhost@{REALM}";'}  # fmt: skip
+        brokers = Guarded(**settings), new_target(**{"ottla.links.allowed.locations": realm.keytab}), new_target()
+
+        with mock.patch.dict(os.environ, KRB5_CONFIG=realm.config), running(*brokers) as (source, target, strict):
+
+            def options(user):
+                text = (f"bootstrap.servers={source.guarded}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI\n"
+                        f'sasl.kerberos.service.name=kafka\nsasl.jaas.config={login}="{user}@{REALM}";\n')  # fmt: skip
+                return "--source-config", file_with(folder, "client.properties", text)
+
+            refused(strict, "link", "create", "dr", *options("mirror"), says="ottla.links.allowed.locations")
+            refused(target, "link", "create", "dr", *options("nobody"), says="Kerberos")
+            copies_with(source, target, "t", *options("mirror"))
+            command(target, "link", "promote", "t")
 
 
 @case(needs=(), seconds=120)
@@ -275,6 +321,21 @@ def a_terminal_is_asked_first():
 
         equal(in_terminal(target, "y", "link", "failover", "dr")[0], 0, "the status")
         write(target, "orders", "b")
+
+
+@case(needs=(), seconds=120)
+def the_shell_completes_the_names_of_links():
+    with running(Broker("ottla"), new_target()) as (source, target):
+        script = 'source <(ottla completion bash); COMP_WORDS=(ottla link "$1" -b "$2" ""); COMP_CWORD=5; _ottla; echo "${COMPREPLY[*]}"'
+        path = os.path.dirname(os.path.abspath(ottla_binary())) + os.pathsep + os.environ["PATH"]
+
+        def offered(verb):
+            return run(["bash", "-c", script, "bash", verb, target.bootstrap], env={"PATH": path}).split()
+
+        equal(offered("promote"), [], "the names before the first link")
+        link(source, target)
+        wait_for(lambda: offered("promote") == ["dr"], "the name to be offered")
+        equal(offered("create"), [], "the names for a new link")
 
 
 # ---- beside Apache Kafka ----

@@ -2,19 +2,24 @@
 
 import concurrent.futures
 import contextlib
+import itertools
 import signal
+import socket
+import struct
+import threading
 
 from lib import records, wire
+from lib.broker import free_port
 from lib.case import case, check, equal, main, wait_for
 from lib.links import POLICY_VIOLATION, Cluster, clusters
-from lib.mirrors import lose_tail
+from lib.mirrors import far_listener, lose_tail
 from lib.nodes import BOTH
 from lib.old_kafka import OldKafka
 from links_cases import join, refused
 from links_slow_cases import QUICK_FENCING, read_committed
 
 TWO_BROKERS = ("controller", "broker", "broker")
-TIMED_OUT = 7
+TIMED_OUT, ALTER_MIRRORS = 7, 128
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 GROUP, TRANSACTIONAL_ID = 3, 5
 
@@ -228,6 +233,184 @@ def commits_go_back_to_the_cut_also_under_a_new_leader():
         b.await_state("t", "following")
         b.await_end("t", a.offset("t"))
         equal([b.committed(group, "t") for group in ("empty", "busy")], [3, 3], "the commits")
+
+
+# ---- reverse ----
+
+
+class Tap:
+    """Stands before a node that has not started. Links reach that node through it, at `address`."""
+
+    def __init__(self, node):
+        self.listener, self.behind = socket.create_server(("127.0.0.1", free_port())), free_port()
+        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        self.stops = lambda: False  # called before and after the node serves AlterMirrors; True ends the connection
+        with open(node.properties, "a", encoding="utf-8") as file:
+            file.writelines(f"{key}={value}\n" for key, value in far_listener(node.bootstrap, node.controller, self).items())
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        while True:
+            threading.Thread(target=self.relay, args=(self.listener.accept()[0],), daemon=True).start()
+
+    def relay(self, client):
+        def frame(source):
+            size = source.recv(4, socket.MSG_WAITALL)
+            return size + source.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL)
+
+        with client, contextlib.suppress(OSError, struct.error), socket.create_connection(("127.0.0.1", self.behind)) as node:
+            while request := frame(client):
+                alters = struct.unpack_from(">h", request, 4)[0] == ALTER_MIRRORS
+                if alters and self.stops():
+                    return
+                node.sendall(request)
+                answer = frame(node)
+                if alters and self.stops():
+                    return
+                client.sendall(answer)
+
+    def at(self, moment, action):
+        """Moments 0 and 1 are before and after the first AlterMirrors from now on, and so on."""
+        moments = itertools.count()
+        self.stops = lambda: next(moments) == moment and action()
+
+
+BEFORE_READ_ONLY, BEFORE_LINK, BEFORE_ADOPTION, MOMENTS = 2, 4, 6, 8
+
+
+@contextlib.contextmanager
+def tapped_link():
+    a = Cluster()
+    tap = Tap(a[1])
+    with a, Cluster() as b:
+        a.create_topic("t")
+        a.produce("t", [b"1"])
+        a.commit("g", "t", 1)
+        b.do("create", source=tap.address)
+        b.await_end("t", 1)
+        yield a, b, tap
+
+
+def interrupt_reverse(b, tap, moment, victim):
+    tap.at(moment, lambda: victim[1].kill() or True)
+    with contextlib.suppress(OSError, wire.Closed):
+        answer = b.verb("reverse")
+        check(answer["errorCode"], f"a reverse that was interrupted at {moment} succeeds")
+        check(moment < BEFORE_READ_ONLY or any("read-only" in w for w in answer["warnings"]), f"it does not say what it leaves: {answer}")
+    victim[1].start()
+    victim.complete()
+
+
+def takes_records(cluster, value=b"x"):
+    return not cluster.try_produce("t", [value])["errorCode"]
+
+
+@case(900, needs=())
+def a_reversal_is_finished_wherever_a_node_has_died():
+    for moment, source_dies in itertools.product(range(1, MOMENTS), (True, False)):
+        with tapped_link() as (a, b, tap):
+            interrupt_reverse(b, tap, moment, a if source_dies else b)
+            taken = [value for cluster, value in ((a, b"a"), (b, b"b")) if takes_records(cluster, value)]
+            check(len(taken) < 2, f"both sides take records after moment {moment}")
+
+            b.do("reverse")
+            b.produce("t", [b"2"])
+            a.await_end("t", 2 + len(taken))
+            equal((a.values("t"), a.batches("t"), b.committed("g", "t")), ([b"1", *taken, b"2"], b.batches("t"), 1), f"after moment {moment}")
+            check(not takes_records(a), "the old source takes records")
+
+
+@case(200, needs=())
+def a_second_try_that_fails_does_not_release_the_old_source():
+    with tapped_link() as (a, b, tap):
+        interrupt_reverse(b, tap, BEFORE_LINK, b)
+        tap.at(BEFORE_READ_ONLY, lambda: True)
+        check(b.verb("reverse")["errorCode"], "the second try succeeds")
+        equal((takes_records(a), takes_records(b)), (False, True), "who takes records")
+
+
+@case(200, needs=())
+def giving_up_a_reversal_releases_the_source_and_says_so():
+    for moment in BEFORE_LINK, BEFORE_ADOPTION:
+        with tapped_link() as (a, b, tap):
+            interrupt_reverse(b, tap, moment, b)
+            check("run it again" in a.try_produce("t", [b"x"])["errorMessage"], "producers are not told what to do")
+            check(a.verb("delete")["needsForce"], "it is released without consent")
+            warnings = a.do("delete", force=True)["warnings"]
+            check(any("both clusters" in w for w in warnings), f"the warnings: {warnings}")
+            wait_for(lambda: takes_records(a), "the source to take records")
+
+
+@case(200, needs=())
+def a_reversal_cuts_no_record_that_it_has_not_counted():
+    with tapped_link() as (a, b, tap):
+
+        def release():
+            a.do("delete", force=True)
+            wait_for(lambda: takes_records(a, b"late"), "the source to take records")
+
+        tap.at(BEFORE_LINK, release)
+        refused(b.verb("reverse"), POLICY_VIOLATION, "both clusters take records")
+        answer = b.verb("reverse")
+        equal((answer["needsForce"], answer["topics"][0]["cutRecords"], a.values("t")), (True, 1, [b"1", b"late"]), "the second try")
+
+
+@case(200, needs=())
+def a_repeated_reversal_leaves_a_topic_alone_that_has_moved_back():
+    with clusters() as (a, b):
+        a.create_topic("t")
+        b.do("create", source=a.bootstrap)
+        b.do("reverse")
+        a.do("promote", topics=["t"])
+        a.produce("t", [b"newest"])
+
+        note = b.do("reverse")["topics"][0]["note"]
+        equal((a.values("t"), a.link()["topics"]["t"]["state"]), ([b"newest"], "ended"), "the topic")
+        check("both take records" in note, f"the note: {note}")
+
+
+# ---- the driver ----
+
+
+@case(200, needs=())
+def a_driver_that_is_stopped_hands_over_at_once():
+    with Cluster() as a, Cluster(*TWO_BROKERS, broker_session_timeout_ms=600000) as b:
+        a.create_topic("t")
+        a.produce("t", [b"x"])
+        b.do("create", source=a.bootstrap)
+        b.await_synced()
+        b.coordinator("g")
+
+        stop(b[b.link()["driver"]])
+        a.commit("g", "t", 1)
+        b.await_commit("g", "t", 1)
+
+
+@case(200, needs=())
+def only_commits_that_the_source_has_deleted_go():
+    with Cluster(authorizer_class_name=AUTHORIZER, allow_everyone_if_no_acl_found="true") as a, Cluster() as b:
+        groups, topics = ("deleted", "partly", "hidden", "moved", "used"), ("t", "u", "dropped")
+        for topic in topics:
+            a.create_topic(topic)
+            a.produce(topic, [b"x"] * 3)
+            for group in groups:
+                a.commit(group, topic, 1)
+        b.do("create", source=a.bootstrap)
+        for group, topic in itertools.product(groups, topics):
+            b.await_commit(group, topic, 1)
+
+        b.commit("moved", "t", 2)
+        b.ask("LeaveGroup", 2, groupId="used", memberId=join(b, "used")["memberId"])
+        hide(a, GROUP, "hidden")
+        a.delete_topic("dropped")
+        equal(wire.errors_in(a.ask("DeleteGroups", 1, groupsNames=["moved", "used", "deleted"])), {0}, "deleting groups")
+        wait_for(lambda: b.committed("deleted", "t") is None, "the group's commits to go", 60)
+        a.ask("OffsetDelete", 0, groupId="partly", topics=[{"name": "t", "partitions": [{"partitionIndex": 0}]}])
+        wait_for(lambda: b.committed("partly", "t") is None, "a single commit to go", 60)
+
+        left = {group: sorted(topic for topic, _ in b.commits(group)) for group in groups}
+        everything = sorted(topics)
+        equal(left, {"deleted": ["dropped"], "partly": ["dropped", "u"], "hidden": everything, "moved": ["dropped", "t"], "used": everything}, "what is left")
 
 
 if __name__ == "__main__":

@@ -92,6 +92,8 @@ def verbs_refuse_what_they_cannot_do():
         refused(b.verb("pause", topics=["t1"]), INVALID_REQUEST, "whole link")
         refused(b.verb("alter", source=b.bootstrap), INVALID_REQUEST, "own id")
 
+        refused(b.verb("alter", source=a.bootstrap, sourceClusterId="x"), 104, a.id)
+
         b.do("pause")
         a.produce("t1", [b"late"])
         a.commit("g", "t1", 1)

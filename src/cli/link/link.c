@@ -108,11 +108,11 @@ static const struct cli_example delete_examples[] = {
     {"ottla link delete dr --yes", "a link with mirrors: they become ordinary topics"},
     {0}};
 
-#define NAMED CLI_CLIENT | CLI_JSON, .least = 1, .most = 1
+#define NAMED CLI_CLIENT | CLI_JSON, .hint = HINT_LINK, .least = 1, .most = 1
 
 static const struct cli_command commands[] = {
     {"create", "NAME", "start to mirror another cluster", link_change_command, NULL, create_options,
-     create_examples, create_details, NAMED},
+     create_examples, create_details, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
     {"list", "", "show the links of this cluster", admin_run, NULL, NULL, list_examples, NULL,
      CLI_CLIENT | CLI_JSON, .with_admin = link_list_command},
     {"describe", "NAME", "show a link and its topics", admin_run, NULL, describe_options, describe_examples,

@@ -61,7 +61,7 @@ enum mirrors_operation {
     MIRRORS_MAKE_READ_ONLY = 12,
     /* Undoes that, whatever the link's id. With null for `topics`: all that this link's name holds. */
     MIRRORS_MAKE_WRITABLE = 13,
-    /* [sourceTopicId] An ordinary or READ_ONLY topic → REWINDING mirror of this link, with a new epoch. */
+    /* [sourceTopicId] A READ_ONLY topic → REWINDING mirror of this link, with a new epoch. */
     MIRRORS_ADOPT = 14,
 
     /* `acls` are all that the link copies now. Missing ones are created, and those that this link created

@@ -267,7 +267,7 @@ char *mirror_refusal(const struct mirror_config *mirror, char text[MIRROR_REFUSA
     else if (mirror->state == MIRROR_READ_ONLY)
         snprintf(text, MIRROR_REFUSAL_MAX,
                  "This topic is read-only because the link '%s' is being reversed. Write to the cluster at "
-                 "the other end of the link.",
+                 "the other end of the link. If `ottla link reverse` was interrupted, run it again there.",
                  mirror->link);
     else
         snprintf(text, MIRROR_REFUSAL_MAX,

@@ -435,6 +435,10 @@ static struct api_error adopt(struct topic_step *t) {
     struct api_error e = check_can_become_mirror(t);
     if (api_failed(e)) return e;
 
+    /* It may have taken records since the user was told how many would be cut. */
+    if (t->mirror.state != MIRROR_READ_ONLY)
+        return refuse(t, KERR_POLICY_VIOLATION, "has been released, so both clusters take records");
+
     take_over(t);
     set_reason(&t->mirror, MIRROR_REVERSED, -1, -1);
     write_state(t, MIRROR_REWINDING);

@@ -9,7 +9,10 @@
  *     moved before                                   is written, also if it is lower
  *
  * A driver that has just begun does not know when the source's commit moved. Then a commit here stays only if
- * it is further, and if the group has had members here since the link was created. */
+ * it is further, and if the group has had members here since the link was created.
+ *
+ * A commit that the source has deleted goes only if it is what the link wrote last, and the group has had no
+ * members here. So cleaning up the source after a move harms no group that has moved. */
 #include "node/coordinator/group/copied_commits.h"
 
 #include "kafka/wire/kerr.h"
@@ -73,6 +76,12 @@ static void copy_commit(struct group_shard *s, const struct group_copied_commits
                         const struct topic *topic, const copied_commit *commit) {
     struct kstr name = {topic->name, topic->name_len};
     const struct committed *here = g ? offsets_get(&g->offsets, name, commit->partition_index) : NULL;
+
+    if (commit->offset < 0) {
+        if (here && here->offset == commit->previous_offset && !has_had_members(g, q->link_created_ms))
+            record_offset_tombstone(s, q->group_id, name, commit->partition_index);
+        return;
+    }
     if (!is_replaced(s, q, g, here, commit)) return;
 
     record_offset(s, q->group_id, name,

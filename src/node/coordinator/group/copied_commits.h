@@ -17,7 +17,8 @@ struct group_copied_commits {
     struct kstr group_id;
     struct uuid link_id;
     int64_t link_created_ms;
-    /* A commit's previous_offset is what the link wrote last. Those of a topic should be adjacent. */
+    /* A commit's previous_offset is what the link wrote last, and the offset -1 means that the source has
+     * deleted it. Those of a topic should be adjacent. */
     const struct mirror_commits_request_commit *commits;
     int32_t commits_n;
     /* The mirrors rewind, and have been cut back to these offsets. Only commits beyond them change,

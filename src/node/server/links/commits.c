@@ -5,7 +5,8 @@
  *    One that is further at the source moves up with the mirror.
  * 2. The mirror's epoch is raised before a commit with a higher one is written.
  * 3. Commits are copied only while a mirror follows. One that rewinds gets limits instead, which hold for all
- *    groups here, whoever has committed. It does not grow meanwhile, so its ends are where it was cut. */
+ *    groups here, whoever has committed. It does not grow meanwhile, so its ends are where it was cut.
+ * 4. The deletion of a topic at the source takes its commits with it. Those of the mirror are kept. */
 #include "api/mirror_commits.h"
 #include "node/coordinator/group/copied_commits.h"
 #include "base/io/clock.h"
@@ -192,12 +193,29 @@ static void ask_for_epoch(struct plan *plan, int32_t partition, int32_t epoch) {
     if (epoch > (*raise)->epochs[partition].leader_epoch) (*raise)->epochs[partition].leader_epoch = epoch;
 }
 
+/* Rule 4. Only a topic id tells that the topic has not been deleted and made again. */
+static bool translate_deletion(const struct plan *plan, const struct source_commit *from, copied_commit *to) {
+    enum { SPREAD_MS = 1500 }; /* for the news of a deleted topic to reach all brokers of the source */
+    bool topic_remains = plan->source && !uuid_is_zero(&plan->source->topic_id) &&
+                         plan->work->metadata_ms - from->moved_ms >= SPREAD_MS;
+
+    *to = (copied_commit){.topic_id = from->topic_id,
+                          .partition_index = from->partition,
+                          .offset = -1,
+                          .leader_epoch = -1,
+                          .metadata = KSTR(""),
+                          .previous_offset = from->written_offset};
+    return topic_remains && from->written_offset >= 0 &&
+           from->written_revision == plan->mirror->mirror.revision;
+}
+
 /* False: nothing is to be written for this commit now. */
 static bool translate(struct plan *plan, struct source_commit *from, copied_commit *to) {
     look_up_topic(plan, &from->topic_id);
     const struct linked_topic *t = plan->mirror;
     const struct partition *own = t ? topic_partition(t->topic, from->partition) : NULL;
     if (!own) return false;
+    if (from->offset < 0) return translate_deletion(plan, from, to);
 
     const partition_report *report = progress_of(plan->work, t, from->partition);
     if (report->committed_offset < 0) {

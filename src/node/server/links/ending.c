@@ -356,6 +356,15 @@ bool ending_drain(struct verb *v, bool frozen) {
     return drained;
 }
 
+void ending_warn_of_own_topics(struct verb *v) {
+    const struct work *w = &v->work;
+    hashmap_each (const source_topic, source, &w->source_topics)
+        if (!v->named.count && topics_chooses(w, source) && !work_topic(w, source->name) &&
+            image_topic_by_name(w->image, source->name.s, (size_t)source->name.len))
+            verb_warn(v, "'%.*s' was not copied: this cluster has a topic of this name. Both take records.",
+                      source->name.len, source->name.s);
+}
+
 bool verb_promote(struct verb *v) {
     struct work *w = &v->work;
     if (w->link.state != LINK_RUNNING) return ending_check(v);
@@ -373,10 +382,6 @@ bool verb_promote(struct verb *v) {
         effect->lost_records = effect->lost_ms = 0;
     }
 
-    hashmap_each (const source_topic, source, &w->source_topics)
-        if (!v->named.count && topics_chooses(w, source) && !work_topic(w, source->name) &&
-            image_topic_by_name(w->image, source->name.s, (size_t)source->name.len))
-            verb_warn(v, "'%.*s' was not copied: this cluster has a topic of this name.", source->name.len,
-                      source->name.s);
+    ending_warn_of_own_topics(v);
     return v->in->validate_only || ending_end(v);
 }

@@ -4,7 +4,10 @@
  *     idle ──► ListGroups ──► OffsetFetch, for many groups at once ──► idle
  *
  * So a slow or dead broker delays only its own groups. Answers wait in the reader until the task takes them
- * in, between its other steps. */
+ * in, between its other steps.
+ *
+ * A commit counts as deleted only if the group's coordinator answers without it. A group that is missing from
+ * a list may just have moved, or be hidden, so its last coordinator is asked for it by name. */
 #include "node/server/links/groups.h"
 
 #include <stdio.h>
@@ -33,6 +36,7 @@ struct group_fetch {
     struct broker_call call;
     struct offset_fetch_request request;
     struct group_reader *reader;
+    bool for_unlisted; /* groups that may be anywhere, or nowhere: an error is no problem */
 };
 
 struct group_reader {
@@ -74,9 +78,10 @@ static void on_fetched(struct broker_call *call) {
         send_fetches(r);
 }
 
-static struct group_fetch *add_fetch(struct group_reader *r) {
+static struct group_fetch *add_fetch(struct group_reader *r, bool for_unlisted) {
     struct group_fetch *f = &r->fetches[r->fetches_n++];
     f->reader = r;
+    f->for_unlisted = for_unlisted;
     f->request = (struct offset_fetch_request){.topics_n = -1, .require_stable = r->stable};
     f->call = (struct broker_call){.key = API_OFFSET_FETCH,
                                    .at_least = r->one_by_one ? FETCH_ALL_TOPICS : FETCH_MANY_GROUPS,
@@ -88,26 +93,40 @@ static struct group_fetch *add_fetch(struct group_reader *r) {
     return f;
 }
 
+static void ask_for_group(struct group_reader *r, struct kstr id, bool unlisted) {
+    struct group_fetch *f = r->fetches_n ? &r->fetches[r->fetches_n - 1] : NULL;
+    if (!f || r->one_by_one || f->request.groups_n == GROUPS_AT_ONCE || f->for_unlisted != unlisted)
+        f = add_fetch(r, unlisted);
+
+    f->request.group_id = id;
+    if (!r->one_by_one)
+        f->request.groups[f->request.groups_n++] = (struct offset_fetch_request_offset_fetch_request_group){
+            .group_id = id, .member_id = KSTR_NULL, .member_epoch = -1, .topics_n = -1};
+}
+
 static void on_listed(struct broker_call *call) {
     struct group_reader *r = container_of(call, struct group_reader, list);
     const struct list_groups_response *listed = call->response;
+    const struct hashmap *known = &r->groups->by_id;
     if (!listed) return;
 
-    int32_t most = r->one_by_one ? listed->groups_n : listed->groups_n / GROUPS_AT_ONCE + 1;
-    r->fetches = work_array(&r->arena, most, sizeof *r->fetches);
-    struct group_fetch *f = NULL;
+    int64_t most = listed->groups_n + (int64_t)known->count;
+    r->fetches = work_array(&r->arena, r->one_by_one ? most : most / GROUPS_AT_ONCE + 2, sizeof *r->fetches);
 
     for (int32_t i = 0; i < listed->groups_n; i++) {
         struct kstr id = listed->groups[i].group_id;
         if (kstr_is(listed->groups[i].protocol_type, "share")) continue;
         if (!pattern_chooses(r->groups->work->group_pattern, id)) continue;
 
-        if (!f || r->one_by_one || f->request.groups_n == GROUPS_AT_ONCE) f = add_fetch(r);
-        f->request.group_id = id;
-        if (!r->one_by_one)
-            f->request.groups[f->request.groups_n++] =
-                (struct offset_fetch_request_offset_fetch_request_group){
-                    .group_id = id, .member_id = KSTR_NULL, .member_epoch = -1, .topics_n = -1};
+        struct source_group *g = hashmap_get(known, id.s, (size_t)id.len);
+        if (g && g->broker == r->broker) g->listed_ms = r->began_ms;
+        ask_for_group(r, id, false);
+    }
+
+    hashmap_each (const struct source_group, g, known) {
+        if (g->broker != r->broker || g->listed_ms == r->began_ms) continue;
+        const char *id = memcpy(work_array(&r->arena, g->id_len, 1), g->id, (size_t)g->id_len);
+        ask_for_group(r, (struct kstr){id, g->id_len}, true);
     }
     send_fetches(r);
 }
@@ -190,11 +209,39 @@ static int16_t take_topic(struct group_reader *r, struct source_group *g, const 
     return error;
 }
 
+/* Adds the commits that were copied, and that the group has no more. g's commits are sorted. */
+static void note_deletions(const struct work *w, struct source_group *g, const struct source_group *old) {
+    size_t told_n = (size_t)g->commits.n;
+
+    for (const struct source_commit *before = old->commits.at; before < old->commits.at + old->commits.n;
+         before++) {
+        if (before->written_offset < 0) continue;
+        if (told_n && bsearch(before, g->commits.at, told_n, sizeof *before, compare_commits)) continue;
+
+        const struct topic *topic = image_topic_by_id(w->image, &before->topic_id);
+        const struct linked_topic *t = topic ? work_topic(w, kstr_of(topic->name)) : NULL;
+        if (!t || t->mirror.state != MIRROR_FOLLOWING || t->mirror.revision != before->written_revision)
+            continue;
+
+        vec_push(&g->commits,
+                 (struct source_commit){.topic_id = before->topic_id,
+                                        .partition = before->partition,
+                                        .offset = -1,
+                                        .moved_ms = before->offset < 0 ? before->moved_ms : clock_mono_ms(),
+                                        .written_offset = before->written_offset,
+                                        .written_revision = before->written_revision});
+    }
+}
+
+static void sort_commits(struct source_group *g) {
+    if (g->commits.n) qsort(g->commits.at, (size_t)g->commits.n, sizeof *g->commits.at, compare_commits);
+}
+
 static int16_t take_group(struct group_reader *r, const fetched_group *fetched) {
     struct hashmap *by_id = &r->groups->by_id;
     struct kstr id = fetched->group_id;
-    if (fetched->error_code == KERR_GROUP_ID_NOT_FOUND || id.len <= 0) return KERR_NONE;
-    if (fetched->error_code) return fetched->error_code;
+    if (id.len <= 0) return KERR_NONE;
+    if (fetched->error_code && fetched->error_code != KERR_GROUP_ID_NOT_FOUND) return fetched->error_code;
 
     /* A broker that answers late may have coordinated the group before another one did. */
     struct source_group *old = hashmap_get(by_id, id.s, (size_t)id.len);
@@ -202,6 +249,7 @@ static int16_t take_group(struct group_reader *r, const fetched_group *fetched) 
 
     struct source_group *g = xcalloc(1, sizeof *g + (size_t)id.len + 1);
     g->seen_ms = r->began_ms;
+    g->broker = r->broker;
     g->id_len = id.len;
     memcpy(g->id, id.s, (size_t)id.len);
 
@@ -211,9 +259,12 @@ static int16_t take_group(struct group_reader *r, const fetched_group *fetched) 
         if (topic_error) error = topic_error;
     }
 
+    sort_commits(g);
+    if (old) note_deletions(r->groups->work, g, old);
+
     free_group(hashmap_del(by_id, id.s, (size_t)id.len));
     if (g->commits.n) {
-        qsort(g->commits.at, (size_t)g->commits.n, sizeof *g->commits.at, compare_commits);
+        sort_commits(g);
         hashmap_put(by_id, g->id, (size_t)g->id_len, g);
     } else {
         free_group(g);
@@ -261,7 +312,7 @@ static const char *take_fetch(struct group_reader *r, const struct group_fetch *
 
     for (int32_t i = 0; i < (single ? 1 : response->groups_n); i++) {
         int16_t error = take_group(r, &fetched[i]);
-        if (error && !why)
+        if (error && !why && !f->for_unlisted)
             why = arena_printf(&r->arena, "%s for the group '%.200s'", kerr_name(error),
                                work_text(&r->arena, fetched[i].group_id));
     }

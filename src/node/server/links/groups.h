@@ -9,7 +9,7 @@ struct source_commit {
     struct uuid topic_id; /* the mirror's */
     int32_t partition;
     int32_t epoch;
-    int64_t offset;
+    int64_t offset; /* -1: it has been deleted at the source, but not yet here */
     char *metadata;
     int32_t metadata_len;
     int64_t moved_ms; /* monotonic: when this offset was first seen; 0: not known */
@@ -23,6 +23,8 @@ struct source_commit {
 struct source_group {
     VEC(struct source_commit) commits; /* by topic and partition */
     int64_t seen_ms;                   /* when a coordinator last told them */
+    int64_t listed_ms;                 /* when the pass began in which `broker` last listed it */
+    int32_t broker;                    /* that coordinator */
     int32_t id_len;
     char id[];
 };

@@ -5,9 +5,13 @@
  *     3. drain and end this link, if it runs
  *     4. create the link there, and give it those topics
  *
- * A failure before the link has ended makes the topics writable again. After that, the same verb finishes the
- * work: it then finds an ended link whose source has nothing to lose. So at no time do both sides take
- * records. */
+ * Every step can be repeated, so the same verb finishes a reversal that was interrupted. Two rules keep both
+ * sides from taking records:
+ *
+ * 1. A try that fails in steps 2 or 3 makes the topics writable again only if it was the one that made them
+ *    read-only, and if the link here is as it was. Otherwise this side may take records already.
+ * 2. The controller there gives the new link only topics that are still read-only. So none loses a record
+ *    that was not counted. */
 #include <stdio.h>
 
 #include "base/err.h"
@@ -24,11 +28,25 @@ struct reversal {
     struct verb *verb;
     struct link_config link; /* the one there; its texts are the verb's */
     bool exists;             /* an earlier try has created it */
+    bool was_read_only;      /* an earlier try has left topics there read-only */
+    struct hashmap given;    /* a topic's name → its state in that link; in the verb's arena */
     struct arena secrets;
 };
 
-/* Will the topic there become this one's mirror? Not if it was made again, and so is another's. */
-static bool is_adopted(const struct work *w, const struct linked_topic *t) { return work_source_of(w, t); }
+/* The state in which the link there has the topic; NULL: it has not got it yet. */
+static const char *state_there(const struct reversal *r, const struct linked_topic *t) {
+    return hashmap_get(&r->given, t->topic->name, (size_t)t->topic->name_len);
+}
+
+/* Somebody has promoted it there since, so its records there are newer than those here. */
+static bool has_ended_there(const struct reversal *r, const struct linked_topic *t) {
+    return kstr_is(kstr_of(state_there(r, t)), mirror_state_name(MIRROR_ENDED));
+}
+
+/* Has the topic there yet to become this one's mirror? Never if it was made again, and so is another's. */
+static bool is_to_give(const struct reversal *r, const struct linked_topic *t) {
+    return work_source_of(&r->verb->work, t) && !state_there(r, t);
+}
 
 /* ---- the other side ---- */
 
@@ -131,9 +149,18 @@ static bool check_other_side(struct reversal *r) {
     if (!there || !plan_link(r)) return false;
 
     const struct describe_links_response_link *link = there->links_n ? there->links : NULL;
+    r->was_read_only = there->read_only_topics_n > 0;
     r->exists = link && !kstr_is(link->state, link_state_name(LINK_ENDED)) &&
                 kstr_is(link->source_cluster_id, r->link.source_cluster_id);
     if (!r->exists) return try_link_there(r);
+
+    for (const topic_report *t = link->topics; t < link->topics + link->topics_n; t++) {
+        if (kstr_is(t->state, LINK_TOPIC_LEFT_ALONE)) continue;
+        if (kstr_is(t->state, mirror_state_name(MIRROR_READ_ONLY))) continue;
+
+        const char *name = work_text(&r->verb->arena, t->name);
+        hashmap_put(&r->given, name, strlen(name), (void *)(uintptr_t)work_text(&r->verb->arena, t->state));
+    }
 
     r->link.id = link->link_id;
     return w->link.state == LINK_ENDED ||
@@ -141,14 +168,6 @@ static bool check_other_side(struct reversal *r) {
 }
 
 /* ---- what the other side loses ---- */
-
-/* Is it a mirror there already? */
-static bool was_adopted(const struct describe_links_response *there, struct kstr name) {
-    for (int32_t i = 0; there && there->links_n && i < there->links->topics_n; i++)
-        if (kstr_equal(there->links->topics[i].name, name))
-            return !kstr_is(there->links->topics[i].state, LINK_TOPIC_LEFT_ALONE);
-    return false;
-}
 
 /* What it has beyond the point where this cluster's own era begins, or where the last common epoch ends
  * there. */
@@ -164,13 +183,10 @@ static int64_t count_cut(const partition_report *own, const struct source_partit
 
 static bool list_ended_partitions(struct reversal *r, struct source_partitions *all, int *first_of) {
     struct work *w = &r->verb->work;
-    const struct describe_links_response *there = r->exists ? describe_there(w) : NULL;
-    if (r->exists && !there) return false;
-
     for (int32_t i = 0; i < w->topics_n; i++) {
         const struct linked_topic *t = &w->topics[i];
         const source_topic *source = work_source_of(w, t);
-        bool counts = source && t->mirror.state == MIRROR_ENDED && !was_adopted(there, linked_name(t));
+        bool counts = is_to_give(r, t) && t->mirror.state == MIRROR_ENDED;
         first_of[i] = counts ? all->n : -1;
         if (!counts) continue;
 
@@ -209,8 +225,11 @@ static bool count_losses(struct reversal *r, int64_t *total) {
         const struct linked_topic *t = &w->topics[i];
         struct alter_link_response_effect *effect = verb_add_effect(v, linked_name(t));
         effect->cut_records = 0;
-        if (!is_adopted(w, t) && work_source_topic(w, linked_name(t)))
-            effect->note = KSTR("left alone: the other side has another topic of this name");
+        if (has_ended_there(r, t))
+            effect->note = KSTR("left alone: its mirror has ended on the other side, so both take records");
+        else if (!work_source_of(w, t) && work_source_topic(w, linked_name(t)))
+            effect->note =
+                KSTR("left alone: the other side has another topic of this name, so both take records");
 
         for (int at = first_of[i]; at >= 0 && at < all.n && all.at[at].topic == all.at[first_of[i]].topic;
              at++)
@@ -243,7 +262,7 @@ static struct alter_mirrors_request *change_there(struct reversal *r, enum mirro
     q->link_id = r->link.id;
 
     for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++) {
-        if (!is_adopted(w, t)) continue;
+        if (!is_to_give(r, t)) continue;
         struct alter_mirrors_request_topic *topic = change_add_name(q, linked_name(t));
         topic->topic_id = work_source_of(w, t)->topic_id;
         topic->source_topic_id = t->topic->id;
@@ -266,10 +285,19 @@ static bool is_read_only_everywhere(struct work *w, int32_t topics_n) {
     return true;
 }
 
+/* Not every topic can be a mirror. Producers are not to be refused just to find that out. */
+static bool can_make_read_only(struct reversal *r) {
+    struct work *w = &r->verb->work;
+    struct alter_mirrors_request *q = change_there(r, MIRRORS_MAKE_READ_ONLY);
+    q->validate_only = true;
+    return change_succeeded(w, change_send_to_source(w, q));
+}
+
 static bool make_read_only(struct reversal *r) {
     struct work *w = &r->verb->work;
     struct alter_mirrors_request *q = change_there(r, MIRRORS_MAKE_READ_ONLY);
     int32_t n = q->topics_n;
+    if (!n) return true;
     if (!change_succeeded(w, change_send_to_source(w, q))) return false;
 
     while (!is_read_only_everywhere(w, n))
@@ -277,14 +305,18 @@ static bool make_read_only(struct reversal *r) {
     return verb_reach_source(r->verb);
 }
 
-static void make_writable(struct reversal *r) {
+/* Rule 1. `before`: the state of the link when the verb began. */
+static void make_writable(struct reversal *r, enum link_state before) {
     struct work *w = &r->verb->work;
+    bool may_undo = !r->was_read_only && !r->exists && work_refresh(w) &&
+                    (w->link.state >= LINK_ENDING) == (before >= LINK_ENDING);
+
     w->deadline_ms = clock_mono_ms() + UNDO_MS;
-    if (!change_send_to_source(w, change_begin(w, MIRRORS_MAKE_WRITABLE, -1)))
-        verb_warn(
-            r->verb,
-            "Topics of the source may still be read-only. Reverse again, or delete the link '%s' there.",
-            w->name);
+    if (may_undo && change_send_to_source(w, change_begin(w, MIRRORS_MAKE_WRITABLE, -1))) return;
+    verb_warn(r->verb,
+              "Topics on the other side may be left read-only. Reverse again to finish, or delete the link "
+              "'%s' there to undo it.",
+              w->name);
 }
 
 /* Everything that can be undone. A topic that turns up meanwhile is made read-only, too. */
@@ -317,17 +349,21 @@ static bool hand_over(struct reversal *r) {
     return change_succeeded(w, change_send_to_source(w, change_there(r, MIRRORS_ADOPT)));
 }
 
+static bool is_to_follow(const struct reversal *r, const struct linked_topic *t) {
+    return is_to_give(r, t) || kstr_is(kstr_of(state_there(r, t)), mirror_state_name(MIRROR_REWINDING));
+}
+
 static bool follows_there(struct reversal *r) {
     struct work *w = &r->verb->work;
     const struct describe_links_response *there = describe_there(w);
     if (!there || !there->links_n || !uuid_equal(&there->links->link_id, &r->link.id)) return false;
 
     int32_t waiting = 0;
-    for (int32_t i = 0; i < w->topics_n; i++) waiting += is_adopted(w, &w->topics[i]);
+    for (int32_t i = 0; i < w->topics_n; i++) waiting += is_to_follow(r, &w->topics[i]);
     for (const topic_report *t = there->links->topics; t < there->links->topics + there->links->topics_n;
          t++) {
         const struct linked_topic *own = work_topic(w, t->name);
-        waiting -= own && is_adopted(w, own) && kstr_is(t->state, mirror_state_name(MIRROR_FOLLOWING));
+        waiting -= own && is_to_follow(r, own) && kstr_is(t->state, mirror_state_name(MIRROR_FOLLOWING));
     }
     return waiting <= 0;
 }
@@ -350,14 +386,22 @@ static void await_following(struct reversal *r) {
 static bool reverse(struct reversal *r) {
     struct verb *v = r->verb;
     struct work *w = &v->work;
-    bool ended = w->link.state == LINK_ENDED;
 
-    if (!verb_reach_source(v) || !check_other_side(r) || (!ended && !ending_check(v)) || !may_cut(r))
+    /* An earlier try was interrupted while it ended the mirrors. */
+    if (w->link.state == LINK_ENDING && !v->in->validate_only && !(ending_end(v) && work_refresh(w)))
         return false;
+
+    enum link_state before = w->link.state;
+    bool ended = before == LINK_ENDED;
+    if (!verb_reach_source(v) || !check_other_side(r) || (!ended && !ending_check(v)) ||
+        !can_make_read_only(r) || !may_cut(r))
+        return false;
+
+    ending_warn_of_own_topics(v);
     if (v->in->validate_only) return true;
 
-    if (!r->exists && !freeze_and_drain(r)) {
-        make_writable(r);
+    if (!freeze_and_drain(r)) {
+        make_writable(r, before);
         return false;
     }
 
@@ -366,7 +410,8 @@ static bool reverse(struct reversal *r) {
     if (done && !ended) verb_await_brokers(v);
     if (work_timeout(w, UNDO_MS) < UNDO_MS) w->deadline_ms = clock_mono_ms() + UNDO_MS;
     if (!done || !hand_over(r)) {
-        verb_warn(v, "The other side is read-only, and does not follow yet. Reverse again to finish.");
+        verb_warn(v, "The other side does not follow yet, and stays read-only unless it has been released. "
+                     "Reverse again to finish.");
         return false;
     }
 
@@ -378,7 +423,9 @@ static bool reverse(struct reversal *r) {
 bool verb_reverse(struct verb *v) {
     struct reversal r = {.verb = v};
     secret_arena_init(&r.secrets);
+    hashmap_init(&r.given, v->work.task->node->seed);
     bool done = reverse(&r);
+    hashmap_free(&r.given);
     secret_arena_free(&r.secrets);
     return done;
 }

@@ -33,6 +33,13 @@ static bool take_settings(struct verb *v, struct link_config *link) {
     if (in->throttle >= 0) link->throttle = in->throttle;
     if (in->properties_n >= 0) link->properties = verb_properties(v);
 
+    if (in->source_cluster_id.len > 0 && !*link->source_cluster_id)
+        link->source_cluster_id = work_text(&v->arena, in->source_cluster_id);
+    if (in->source_cluster_id.len > 0 && !kstr_is(in->source_cluster_id, link->source_cluster_id))
+        return work_fail(&v->work, KERR_INCONSISTENT_CLUSTER_ID,
+                         "The link's source is the cluster %.100s. Another one needs a new link.",
+                         link->source_cluster_id);
+
     /* The remembered brokers would answer in the place of a wrong address, or belong to another listener. */
     if (in->source.len >= 0) link->brokers = "";
 
@@ -49,8 +56,7 @@ static bool try_source(struct verb *v, struct link_config *link) {
     if (!work_open_source(w, &any_cluster) || !verb_reach_source(v)) return false;
 
     const char *id = work_text(&v->arena, w->metadata->cluster_id);
-    const char *wanted =
-        *link->source_cluster_id ? link->source_cluster_id : work_text(&v->arena, v->in->source_cluster_id);
+    const char *wanted = link->source_cluster_id;
     if (!strcmp(id, w->task->node->cluster_id))
         return work_fail(w, KERR_INVALID_REQUEST,
                          "The source has this cluster's own id, %s. A link needs another cluster.", id);

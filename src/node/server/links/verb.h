@@ -107,6 +107,8 @@ bool ending_check(struct verb *v);
 /* Waits until the mirrors have all records and commits that the source has. frozen: it takes no more, and
  * no transaction may stay open in their partitions. */
 bool ending_drain(struct verb *v, bool frozen);
+/* Names the source's topics that were left alone, and so take records on both sides. */
+void ending_warn_of_own_topics(struct verb *v);
 /* After progress_gather: makes the mirrors topics of their own. */
 bool ending_end(struct verb *v);
 

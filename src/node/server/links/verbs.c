@@ -132,37 +132,53 @@ bool verb_set_state(struct verb *v, enum link_state state) {
 
 static bool verb_pause(struct verb *v) { return verb_set_state(v, LINK_PAUSED); }
 
+/* At the source of a `reverse` that was interrupted: lists the topics that are still held for it. */
+static bool has_read_only_topics(struct verb *v) {
+    struct describe_links_response own;
+    report_own(v->work.task->node, &(struct describe_links_request){.name = v->in->name, .own_only = true},
+               &v->arena, &own);
+
+    for (int32_t i = 0; i < own.read_only_topics_n; i++)
+        verb_add_effect(v, own.read_only_topics[i])->note =
+            KSTR("was read-only for a reverse, and takes records again");
+    return own.read_only_topics_n > 0;
+}
+
+static bool may_release(struct verb *v) {
+    verb_warn(v, "If the reverse has ended the link on the other cluster, both clusters take records after "
+                 "this. `ottla link describe` there tells.");
+    return v->in->force ||
+           verb_ask_for_force(v, "A reverse has made topics read-only, and may still be running.");
+}
+
+static bool release_read_only(struct verb *v) {
+    return change_apply(&v->work, change_begin(&v->work, MIRRORS_MAKE_WRITABLE, -1));
+}
+
 static bool verb_delete(struct verb *v) {
     struct work *w = &v->work;
     bool has_mirrors = false;
     for (int32_t i = 0; i < w->topics_n; i++)
         has_mirrors |= mirror_state_is_mirror(w->topics[i].mirror.state);
 
+    bool releases = has_read_only_topics(v);
     if (has_mirrors && !v->in->force) {
         ending_preview(v);
         return verb_ask_for_force(v, "The link has mirrors, which would stop following and take records.");
     }
+    if (releases && !may_release(v)) return false;
 
     /* It ends first also if it has no mirror, or its driver could create one in between. */
     if (w->link.state != LINK_ENDED && !verb_failover(v)) return false;
-    return v->in->validate_only || change_apply(w, change_begin(w, MIRRORS_DELETE_LINK, -1));
+    if (v->in->validate_only) return true;
+    return change_apply(w, change_begin(w, MIRRORS_DELETE_LINK, -1)) && (!releases || release_read_only(v));
 }
 
-/* The source of a `reverse` that was interrupted has no link, but its topics are still held for one. */
-static bool release_read_only(struct verb *v) {
-    struct work *w = &v->work;
-    struct describe_links_response own;
-    report_own(w->task->node, &(struct describe_links_request){.name = v->in->name, .own_only = true},
-               &v->arena, &own);
-    if (!own.read_only_topics_n) return false;
-
-    work_clear(w);
-    for (int32_t i = 0; i < own.read_only_topics_n; i++)
-        verb_add_effect(v, own.read_only_topics[i])->note =
-            KSTR("was read-only for a reverse, and takes records again");
-    if (!v->in->force)
-        return verb_ask_for_force(v, "A reverse has made topics read-only, and may still be running.");
-    return v->in->validate_only || change_apply(w, change_begin(w, MIRRORS_MAKE_WRITABLE, -1));
+/* The reverse may not have got as far as to create the link. */
+static bool delete_without_link(struct verb *v) {
+    if (!has_read_only_topics(v)) return false;
+    work_clear(&v->work);
+    return may_release(v) && (v->in->validate_only || release_read_only(v));
 }
 
 /* ---- the request ---- */
@@ -220,7 +236,7 @@ static bool carry_out(struct verb *v) {
     if (!check_request(v)) return false;
 
     bool exists = in->verb == LINK_VERB_CREATE || work_refresh(&v->work);
-    if (!exists) return in->verb == LINK_VERB_DELETE && release_read_only(v);
+    if (!exists) return in->verb == LINK_VERB_DELETE && delete_without_link(v);
     if (!check_topics(v) || !verbs[in->verb].run(v)) return false;
     if (in->validate_only) return true;
 

@@ -202,6 +202,7 @@ const struct broker_call *work_ask_all(struct work *w, int16_t key, const void *
 
 bool work_read_source(struct work *w) {
     forget_metadata(w);
+    w->metadata_ms = clock_mono_ms();
     struct metadata_request all = {.topics_n = -1};
     struct broker_call call = {
         .key = API_METADATA, .at_least = METADATA_WITH_EPOCHS, .request = &all, .arena = &w->source_arena};

@@ -55,6 +55,7 @@ struct work {
     struct link_brokers *source;
     struct re2_pattern *topic_pattern, *group_pattern; /* NULL: the default */
     const struct metadata_response *metadata;          /* NULL: not read */
+    int64_t metadata_ms;                               /* when it was asked for; monotonic */
     struct hashmap source_topics;                      /* name → source_topic */
     struct arena source_arena;
     struct source_groups *groups;
