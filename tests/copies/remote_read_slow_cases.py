@@ -6,14 +6,16 @@ import contextlib
 import glob
 import json
 import os
+import re
 import shutil
 import struct
+import subprocess
 import sys
 import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from lib import records, wire
-from lib.broker import Broker, free_port, reference
+from lib.broker import Broker, free_port, ottla_binary, reference
 from lib.case import Skip, case, check, equal, main, run, wait_for
 from lib.nodes import BOTH
 from lib.tiering import stop
@@ -147,6 +149,27 @@ def a_damaged_transaction_index_shows_no_aborted_record():
             manifest["segmentIndexes"]["transaction"] = place
         wait_for(lambda: log.wait_for_answer(0, isolationLevel=1)["records"], "the restored manifest to be read", 60)
         equal(log.read(committed=True), committed, "the committed records")
+
+
+@case(seconds=180, needs=())
+def no_tool_takes_a_failed_search_for_the_end_of_the_log():
+    with tiered_broker() as broker, tempfile.TemporaryDirectory(prefix="ottla-tools-") as tools:
+        (log,) = create(broker, "t")
+        log.wait_until_remote(log.write(5))
+        gone = log.object(broker.store, 0, "log")
+        os.rename(gone, gone + "-away")
+
+        def kafkas(name, *words):
+            os.symlink(ottla_binary(), os.path.join(tools, name))
+            return [os.path.join(tools, name), "--bootstrap-server", broker.bootstrap, "--to-datetime", "2020-01-01T00:00:00.000", *words]
+
+        for command in (
+            kafkas("kafka-consumer-groups.sh", "--reset-offsets", "--group", "g", "--topic", "t", "--execute"),
+            kafkas("kafka-streams-application-reset.sh", "--application-id", "a", "--input-topics", "t"),
+        ):
+            got = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+            said = got.stdout + got.stderr
+            check("Falling back" not in said and re.search("storage", said, re.IGNORECASE), f"{command[0]} says: {said}")
 
 
 def damage_length(log, store, offset):
@@ -490,14 +513,16 @@ def kafkas_consumer_and_tool_read_remote_records():
 
         reader = os.path.join(os.path.dirname(os.path.abspath(__file__)), "RemoteReader.java")
         asked = [str(T0 + time) for time in (0, 11, 31, 41, 51)]
-        read, everything, by_time = run(reference.java(reader, broker.bootstrap, "t", "dated", *asked), seconds=240).splitlines()
+        output = run(reference.java(reader, broker.bootstrap, "t", "dated", *asked), seconds=240)
+        read, everything, by_time = (line for line in output.splitlines() if line.startswith("["))  # not its log
         equal(json.loads(read), committed, "what read_committed gets")
         equal(len(json.loads(everything)), len(committed) + 3, "the number of records for read_uncommitted")
         equal(json.loads(by_time), [0, 1, 3, 4, -1], "the offsets for times")
 
         for time, offset in {"earliest": 0, "earliest-local": 4, "latest-tiered": 3, "earliest-pending-upload": 4, T0 + 11: 1}.items():
             words = ("--bootstrap-server", broker.bootstrap, "--topic", "dated", "--time", str(time))
-            equal(run(reference.tool("get-offsets", *words), seconds=120).strip(), f"dated:0:{offset}", f"kafka-get-offsets for {time}")
+            output = run(reference.tool("get-offsets", *words), seconds=120)
+            equal(output.splitlines()[-1:], [f"dated:0:{offset}"], f"kafka-get-offsets for {time}")
 
 
 @case(seconds=600, needs=("java",))

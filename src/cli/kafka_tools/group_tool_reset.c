@@ -220,6 +220,13 @@ static bool to_time(struct tool_run *r, struct plan *p, int64_t ms) {
                                   .leader = g->partitions[i].leader,
                                   .timestamp = ms};
     if (!tool_done(r, offsets_ask(&r->admin, q, g->partitions_n, false))) return false;
+
+    /* A search that has failed, as in remote storage, must not pass for one that has found no record. */
+    for (int32_t i = 0; i < g->partitions_n; i++)
+        if (q[i].error)
+            return tool_done(
+                r, admin_reject(&r->admin, admin_cstr(&r->admin, q[i].topic), q[i].error, KSTR_NULL));
+
     for (int32_t k = 0; k < g->partitions_n; k++) {
         int32_t i = p->order[k];
         p->to[i] = q[i].offset;

@@ -175,6 +175,7 @@ static int assign(struct consumer *k) {
     for (int i = 0; i < list->cnt; i++) list->elems[i].offset = k->from_time >= 0 ? k->from_time : k->from;
     rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_NO_ERROR;
     if (!status && k->from_time >= 0) err = rdk()->offsets_for_times(k->rk, list, k->timeout_ms);
+    for (int i = 0; i < list->cnt && !err; i++) err = list->elems[i].err; /* or it would begin at the end */
     if (!status && k->from > 0) err = find_offsets(k, list);
     k->queue = rdk()->queue_get_main(k->rk);
     for (int i = 0; i < list->cnt && !status && !err; i++) err = start_partition(k, &list->elems[i]);
