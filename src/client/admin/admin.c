@@ -42,6 +42,9 @@ int admin_object(struct admin *a, const char *format, ...) {
 void admin_rejection(const char *what, int16_t code, struct kstr message, char *text, size_t size) {
     const char *standard =
         code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? "there is no such topic or partition" : kerr_message(code);
+    if (code == KERR_KAFKA_STORAGE_ERROR)
+        standard = "the broker's disk or its remote storage has failed; the broker's log says how";
+
     if (message.len > 0 && code != KERR_UNKNOWN_TOPIC_OR_PARTITION)
         snprintf(text, size, "%s: %.*s (%s)", what, (int)message.len, message.s, kerr_name(code));
     else

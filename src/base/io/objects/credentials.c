@@ -251,7 +251,10 @@ static int use_profile(struct credentials *credentials, const struct profile *pr
                            "env` prints",
                            profile->name);
     if (!profile->is_found && aws_variable("AWS_PROFILE"))
-        return object_fail(error, OE_INVALID, "AWS_PROFILE: there is no profile %s", profile->name);
+        return object_fail(
+            error, OE_INVALID,
+            "AWS_PROFILE: there is no profile %s: add it to ~/.aws/credentials, or unset the variable",
+            profile->name);
     return OE_NOTFOUND;
 }
 

@@ -51,7 +51,9 @@ static char *path_of(const struct folder_store *folder, const char *name) {
 static int fail_path(int err, const char *path, const char *done, struct strbuf *error) {
     if (err == OE_IO)
         return object_fail(error, OE_INVALID,
-                           "%s cannot be %s; the log of this process has the system's reason", path, done);
+                           "%s cannot be %s: check the rights of ottla's user to it, and its disk; the log "
+                           "of this process has the system's reason",
+                           path, done);
     return object_fail(error, OE_AGAIN, "%s cannot be %s: %s", path, done, oerr_text(err));
 }
 
@@ -75,7 +77,8 @@ static int check_mounted(struct folder_store *folder, struct strbuf *error) {
                            "the folder %s does not exist: check the path, and that its disk is mounted",
                            folder->path);
     if (err) return fail_read(err, folder->path, error);
-    if (!status.is_dir) return object_fail(error, OE_INVALID, "%s is not a folder", folder->path);
+    if (!status.is_dir)
+        return object_fail(error, OE_INVALID, "%s is not a folder: check the path", folder->path);
     if (folder->is_connectors || !fs_stat(folder->fs, folder->partial_path, &status)) return 0;
 
     /* Another program has written it, or has copied only the objects. */
@@ -110,7 +113,7 @@ static int judge_folder(struct folder_store *folder, const char *path, struct st
     struct fs_stat status;
     int err = fs_stat(folder->fs, path, &status);
     if (err) return fail_write(err, path, error);
-    if (!status.is_dir) return object_fail(error, OE_INVALID, "%s is not a folder", path);
+    if (!status.is_dir) return object_fail(error, OE_INVALID, "%s is not a folder: check the path", path);
     if (!folder->guard) return 0;
 
     struct file *file;

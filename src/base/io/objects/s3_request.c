@@ -159,6 +159,8 @@ static int send_signed(struct s3_store *s3, const struct s3_request *request, co
     *header = (struct http_header){"authorization", authorization};
 
     int err = http_send(s3->http, &http, &answer->http, error);
+    if (err && !answer->http.status && s3->credentials && !atomic_load(&s3->store.is_cancelled))
+        strbuf_adds(error, "; if this lasts, check the endpoint's scheme, host and port, and the network");
     if (file.why.len) err = object_fail(error, OE_INVALID, "%s", file.why.s);
 
     strbuf_free(&file.why);

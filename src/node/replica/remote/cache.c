@@ -138,6 +138,9 @@ static int load_and_report(struct remote_reader *r, struct item *item) {
     strbuf_init(&error, ERROR_MAX);
 
     int err = load_item(r->store, item, &error);
+    if (err == OE_NOTFOUND || err == OE_SHORT)
+        strbuf_adds(&error, ". Restore it from a copy, or move the consumers past it");
+
     atomic_fetch_add(&p->topic->remote[REMOTE_FETCH_REQUESTS], 1);
     if (err) atomic_fetch_add(&p->topic->remote[REMOTE_FETCH_ERRORS], 1);
     if (err)

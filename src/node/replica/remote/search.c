@@ -1,9 +1,9 @@
 /* Finds offsets by time in the whole of a tiered log, for ListOffsets.
  *
  * The metadata has each segment's largest timestamp, so only a segment that has the answer is read. Its time
- * index says where to begin. The index may have no checksum, so it counts only if the batch that it names has the
- * time that it says. The local log is searched last, without releasing the lock in between: local retention
- * could otherwise move a segment from the part that is still to be searched to the part that is done. */
+ * index says where to begin. The index may have no checksum, so it counts only if the batch that it names has
+ * the time that it says. The local log is searched last, without releasing the lock in between: local
+ * retention could otherwise move a segment from the part still to be searched to the part that is done. */
 #include "base/err.h"
 #include "base/io/memory_file.h"
 #include "kafka/record/record.h"

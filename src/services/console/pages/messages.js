@@ -142,7 +142,7 @@ export async function messages(topic, query, left, again) {
     const end = (l) => {
       notes.replaceChildren(...[damage(topic, l), ...verdict(q, found, l)].filter(Boolean));
       const why = l.end === "all" || l.end === "limit" ? "" : `: ${l.end}`;
-      const missing = l.missing ? `; partitions without a leader were left out: ${l.missing.join(", ")}` : "";
+      const missing = l.missing ? `; partitions that have no leader, or could not be searched, were left out: ${l.missing.join(", ")}` : "";
       const more = !live && found.length > SHOWN ? `; the first ${number(SHOWN)} are shown, an export has all` : "";
       say(`${count(found.length, "record")}${why}; ${number(l.seen)} read${l.index === "none" ? `: ${SLOW.none}` : ""}${missing}${l.damaged ? "; damaged records were left out" : ""}${more}`);
     };
