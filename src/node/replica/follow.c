@@ -224,6 +224,9 @@ static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, cons
     /* A producer with acks=1 was told that they are safe. After an unclean election, so was any other. */
     log_put_aside(log, to, now_ms, why);
 
+    /* It may have been away while its leader started over. */
+    if (realigns && log_cut_may_lose_keys(log, to)) to = log_start_offset(log);
+
     /* Below the cut, the log may still differ within an epoch. */
     if (cuts || !f->comparison.running)
         comparison_restart(&f->comparison);

@@ -262,6 +262,13 @@ int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why
     LOG_WARN("replica", "%s: the mirror is cut back from offset %lld to %lld: %s", log_name(log),
              (long long)end, (long long)offset, why);
     log_put_aside(log, offset > start ? offset : start, now_ms, why);
+
+    /* The records that go may have replaced older ones, which the source still has. */
+    if (offset > start && log_config(log)->cleanup_compact) {
+        LOG_WARN("replica", "%s: is compacted, so it is copied again from offset %lld", log_name(log),
+                 (long long)start);
+        offset = start;
+    }
     err = offset <= start ? log_truncate_fully(log, offset, now_ms) : log_truncate_to(log, offset, now_ms);
 
     /* Also after an error: some of it may have happened. */

@@ -10,6 +10,7 @@
 #ifndef OTTLA_NODE_STORAGE_ERAS_H
 #define OTTLA_NODE_STORAGE_ERAS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct log;
@@ -28,5 +29,9 @@ int log_abort_former_transactions(struct log *l, int32_t epoch, int64_t now_ms);
  * no cluster hands them out, but a client may choose one, as the schema registry does. [locked], and the log
  * is open. */
 int64_t log_largest_producer_id(const struct log *l);
+
+/* May compaction have removed records below this offset because of records from there on? Then a log that is
+ * cut there lacks their keys. It may also have got its records from a replica that was compacted. */
+bool log_cut_may_lose_keys(const struct log *l, int64_t offset);
 
 #endif

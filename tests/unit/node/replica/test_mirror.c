@@ -368,6 +368,23 @@ static void bring_node_3_back(struct world *w) {
     restart(w, 3);
 }
 
+/* The records that are cut may have replaced older ones, which only the source still has. */
+static void a_compacted_mirror_starts_over(void **state) { /* */
+    struct world *w = *state;
+    for (int i = 0; i < NODES; i++) w->peers[i].config.cleanup_compact = true;
+    begin(w);
+    copy_range(w, 5, 20, 1, "same");
+    settle(w);
+    stop(w, 3, false);
+    cut(w, 10);
+    assert_int_equal(end_at(w, 1), 0);
+
+    copy_range(w, 0, 10, 1, "same");
+    copy_range(w, 10, 15, 1, "new");
+    bring_node_3_back(w);
+    assert_all_hold(w, 0, 15);
+}
+
 static void a_replica_that_was_down_compares(void **state) { /* */
     struct world *w = *state;
     char old[500] = {0}, new[500] = {0}; /* the logs part many windows below their end */
@@ -602,6 +619,7 @@ int main(void) {
         TEST(the_start_follows_the_source),
         TEST(clients_keep_the_epochs_of_the_source),
         TEST(followers_follow_a_cut),
+        TEST(a_compacted_mirror_starts_over),
         TEST(a_replica_that_was_down_compares),
         TEST(the_leader_ends_within_a_batch_of_the_follower),
         TEST(the_logs_part_in_a_gap),
