@@ -98,29 +98,14 @@ static bool lost_power(const struct auditor *a) {
 static void read_some(struct auditor *a, int32_t partition, struct arena *memory) {
     int member;
     struct client_connection *k = sim_client_replica(a->c, partition, true, &member);
-    struct fetch_request_fetch_partition part;
-    struct fetch_request_fetch_topic topic;
-    struct fetch_request request;
-    struct fetch_response response;
     if (!k) return;
-    fetch_request_fetch_partition_init(&part);
-    part.partition = partition;
-    part.fetch_offset = a->offset[partition];
-    part.partition_max_bytes = 4096;
-    fetch_request_fetch_topic_init(&topic);
-    topic.topic = KSTR(CLUSTER_TRANSACTIONS);
-    topic.partitions = &part;
-    topic.partitions_n = 1;
-    fetch_request_init(&request);
-    request.isolation_level = 1;
-    request.topics = &topic;
-    request.topics_n = 1;
-    if (sim_client_call(a->c, k, API_FETCH, 12, &request, &response, memory, ANSWER_MS) ||
-        sim_client_code(a->c, API_FETCH, response.error_code) || response.responses_n != 1 ||
-        sim_client_code(a->c, API_FETCH, response.responses[0].partitions[0].error_code))
+
+    const struct fetch_response_partition_data *r =
+        sim_client_fetch_committed(a->c, k, partition, a->offset[partition], memory);
+    if (!r)
         sim_client_forget(a->c, partition);
     else if (!lost_power(a))
-        audit_records(a, partition, response.responses[0].partitions);
+        audit_records(a, partition, r);
 }
 
 static bool goes_back(const struct auditor *a) { return a->c->cluster->tiered.store || a->c->roams; }
@@ -133,7 +118,7 @@ static void go_back(struct auditor *a, int32_t partition) {
 static void move_on(struct auditor *a) {
     const struct linked *l = a->c->cluster->linked;
     for (int32_t p = 0; p < TRANSACTIONS_PARTITIONS; p++) {
-        int64_t cut = l->cuts.at[1][p];
+        int64_t cut = l->cuts.at[WATCH_TRANSACTIONS][p];
         if (a->marks[p].offset > cut) a->marks[p] = (struct mark){cut, l->count_from};
         go_back(a, p);
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/create_topics.h"
+#include "api/fetch.h"
 #include "api/find_coordinator.h"
 #include "api/init_producer_id.h"
 #include "api/list_offsets.h"
@@ -317,6 +318,32 @@ int16_t sim_client_list_offset(struct sim_client *c, struct client_connection *k
     }
     arena_free(&a);
     return code;
+}
+
+const struct fetch_response_partition_data *sim_client_fetch_committed(struct sim_client *c,
+                                                                       struct client_connection *k,
+                                                                       int32_t partition, int64_t offset,
+                                                                       struct arena *a) {
+    struct fetch_request_fetch_partition part;
+    fetch_request_fetch_partition_init(&part);
+    part.partition = partition;
+    part.fetch_offset = offset;
+    part.partition_max_bytes = 4096;
+
+    struct fetch_request_fetch_topic topic = {
+        .topic = kstr_of(c->topic), .partitions = &part, .partitions_n = 1};
+    struct fetch_request request;
+    fetch_request_init(&request);
+    request.isolation_level = 1;
+    request.topics = &topic;
+    request.topics_n = 1;
+
+    struct fetch_response response;
+    if (!k || sim_client_call(c, k, API_FETCH, 12, &request, &response, a, ANSWER_MS) ||
+        sim_client_code(c, API_FETCH, response.error_code) || response.responses_n != 1)
+        return NULL;
+    const struct fetch_response_partition_data *r = response.responses[0].partitions;
+    return sim_client_code(c, API_FETCH, r->error_code) ? NULL : r;
 }
 
 /* ---- offsets ---- */

@@ -11,6 +11,8 @@
 enum { SIM_NO_ANSWER = -2 };                 /* returned in place of an error code */
 enum { SIM_LATEST = -1, SIM_EARLIEST = -2 }; /* timestamps of ListOffsets */
 
+struct fetch_response_partition_data;
+
 struct sim_client {
     struct cluster *cluster; /* has what the clients know */
     struct cluster *site;    /* has the nodes that it talks to: the same, unless there is a link */
@@ -55,6 +57,12 @@ int16_t sim_client_produce(struct sim_client *c, struct client_connection *k, in
                            uint8_t *batch, size_t size, int64_t *offset);
 int16_t sim_client_list_offset(struct sim_client *c, struct client_connection *k, int32_t partition,
                                int64_t timestamp, int64_t *offset);
+/* Reads a few committed records of the client's topic, without waiting for any. NULL: an error, no answer, or
+ * k is NULL. */
+const struct fetch_response_partition_data *sim_client_fetch_committed(struct sim_client *c,
+                                                                       struct client_connection *k,
+                                                                       int32_t partition, int64_t offset,
+                                                                       struct arena *a);
 /* The member that coordinates a group or a transactional id; -1: unknown for now. */
 int sim_client_coordinator(struct sim_client *c, const char *key, bool transactions);
 /* Forgets the leader, because it has changed or does not answer. The next call looks for the new one. */
@@ -96,6 +104,7 @@ void sim_operator(struct sim_client *c);       /* moves partitions, elects leade
 void sim_security_admin(struct sim_client *c); /* gives and takes rights, changes passwords */
 void sim_admin(struct sim_client *c);          /* creates, deletes and lists topics */
 void sim_retainer(struct sim_client *c);       /* checks the retention of tiered topics of its own */
+void sim_table_writer(struct sim_client *c);   /* writes the compacted topic of a link */
 void sim_director(struct sim_client *c);       /* promotes, fails over and reverses a link */
 /* Reads every record once. A missing one breaks a promise. */
 void sim_read_whole(struct sim_client *c);

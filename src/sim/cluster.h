@@ -28,7 +28,9 @@ enum {
 };
 #define CLUSTER_TOPIC "records"
 #define CLUSTER_TRANSACTIONS "transactions"
+#define CLUSTER_TABLE "table" /* only with a link */
 #define COMMITTERS_GROUP "group-0"
+#define TRANSACTORS_GROUP "the-counters"
 #define MEMBER_DATA "/data" /* the first log directory */
 
 struct image;

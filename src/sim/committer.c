@@ -26,9 +26,10 @@ static bool try_commit(struct committer *m, struct client_connection *k, int32_t
     struct history_group *s = state(m, partition);
     int64_t offset = s->tried += 1 + (int64_t)sim_client_below(m->c, 100);
 
-    /* A link copies no commit beyond the end of the log as it is. */
+    /* A link copies no commit beyond the end of the log. One at that end is the hardest. */
     int64_t end = m->c->cluster->history.partitions[partition].end;
-    if (m->c->roams && offset > end) offset = s->tried = end > s->acknowledged ? end : s->acknowledged;
+    if (m->c->roams && (offset > end || sim_client_below(m->c, 2)))
+        offset = s->tried = end > s->acknowledged ? end : s->acknowledged;
     int16_t code = sim_client_commit(m->c, k, &nobody, partition, offset, ANSWER_MS);
     if (sim_client_code(m->c, API_OFFSET_COMMIT, code)) {
         s->unknown[s->unknown_n++ % HISTORY_UNKNOWN] = offset;

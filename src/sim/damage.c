@@ -64,6 +64,7 @@ static void look_at_file(void *to, const char *name, bool is_dir) {
 /* Topics other than the first may have only two replicas, of which a power cut must not take the other.
  * Voters that come and go may be as few. */
 static void choose_log(struct choice *c) {
+    static const int others[] = {WATCH_TRANSACTIONS, WATCH_CLIENT_TOPICS, WATCH_CLIENT_TOPICS + 1};
     const struct cluster *cluster = c->m->cluster;
     struct damage_spot *s = &c->spot;
     uint64_t kind = s->running ? 0 : random_below(c->random, 8);
@@ -72,15 +73,24 @@ static void choose_log(struct choice *c) {
         c->committed = cluster->watch.newest + 1;
         return;
     }
-    s->topic = kind > 3 && kind < 7 && cluster->flushes ? (int)kind - 3 : 0;
+    s->topic = kind > 3 && kind < 7 && cluster->flushes ? others[kind - 4] : WATCH_RECORDS;
     s->partition = (int32_t)random_below(c->random, (uint64_t)cluster->partitions);
+    if (cluster->linked && kind == 3) s->topic = WATCH_TABLE;
     c->committed = cluster->watch.partitions[s->topic][s->partition].end;
+
+    /* A running source would send the damaged batch, and the mirror would stop there. */
+    if (cluster->linked && s->running) {
+        const struct linked *l = cluster->linked;
+        const struct watch *other = cluster == l->active ? &l->standby->watch : &l->active->watch;
+        int64_t copied = other->suspended ? 0 : other->partitions[s->topic][s->partition].end;
+        if (copied < c->committed) c->committed = copied;
+    }
 }
 
 static bool choose_batch(struct choice *c) {
     const struct cluster *cluster = c->m->cluster;
     const struct damage_spot *s = &c->spot;
-    if (cluster->linked) return false; /* a spot's offsets would be void after a cut */
+    if (cluster->watch.suspended) return false; /* nobody knows what is committed */
     if (cluster->members_n < 3 || cluster->damage.spots_n == DAMAGE_SPOTS) return false;
     c->spot = (struct damage_spot){.at = c->m, .running = sim_host_runs(c->m->host)};
     choose_log(c);

@@ -1,5 +1,5 @@
-/* The person in charge of the link between two clusters (sim/linked.h). Creates it, and then takes one step
- * after the other while the clients work and the faults happen. Each step ends with a link that runs:
+/* Creates the link, and then takes one step after the other while the clients work and the faults happen.
+ * Each step ends with a link that runs:
  *
  *   pause      pause, resume
  *   promote    promote, the clients move, reverse
@@ -7,22 +7,21 @@
  *   reverse    reverse, the clients move
  *   lose tail  all nodes of the source lose power; resume with force if the mirror stops
  *
+ * A mirror is seldom more than milliseconds behind, so most moves begin with a fault that makes them hard.
  * A verb is repeated until it has had its effect. The director sees that in the nodes' metadata, since a
- * broker that is cut off would tell an old state. To move the clients it writes a *probe* to each partition,
- * exactly once: its offset is where the old history ends. */
+ * broker that is cut off would tell an old state. */
+#include "sim/director.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "api/alter_link.h"
 #include "api/describe_links.h"
-#include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "kafka/link/verbs.h"
-#include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/links.h"
-#include "sim/client.h"
 
 enum {
     VERB_MS = 15000,
@@ -31,34 +30,19 @@ enum {
     LOOK_MS = 100,
     RETRY_MS = 500,
     WORK_LEAST_MS = 1000, /* between two steps */
-    WORK_MOST_MS = 5000,
+    WORK_MOST_MS = 4000,
+    LAG_MS = 1500,
     PATIENCE_MS = 180000, /* of each wait, without faults */
     LIMIT = 4 << 20
 };
 #define LINK "the-link"
 
-struct director {
-    struct sim_client *c;
-    struct linked *l;
-    struct history *h;
-    int64_t since_ms;  /* when the present wait began, or the trouble ended */
-    char problem[300]; /* the last refusal of a verb */
-    bool may_stop;     /* the source has lost its tail */
-};
-
-/* What must be there after a move. */
-struct kept {
-    struct linked_offsets ends;
-    int32_t transactions;
-    int64_t commits[HISTORY_PARTITIONS]; /* of the committer's group; -1: none need be */
-};
-
 /* ---- waiting ---- */
 
-static void begin_wait(struct director *d) { d->since_ms = clock_mono_ms(); }
+void director_begin_wait(struct director *d) { d->since_ms = clock_mono_ms(); }
 
-static void go_on_waiting(struct director *d, const char *promise, const char *what) {
-    if (!d->l->trouble_over) begin_wait(d);
+void director_wait(struct director *d, const char *promise, const char *what) {
+    if (!d->l->trouble_over) director_begin_wait(d);
     if (clock_mono_ms() > d->since_ms + PATIENCE_MS)
         history_broken(d->h, "%s: %d s without trouble are not enough for %s. %s", promise,
                        PATIENCE_MS / 1000, what, d->problem);
@@ -66,7 +50,7 @@ static void go_on_waiting(struct director *d, const char *promise, const char *w
 }
 
 static void await_in_sync(struct director *d, const struct cluster *c) {
-    for (begin_wait(d); !cluster_in_sync(c);) go_on_waiting(d, "L5", "all replicas to be in sync");
+    for (director_begin_wait(d); !cluster_in_sync(c);) director_wait(d, "L5", "all replicas to be in sync");
 }
 
 /* ---- the metadata ---- */
@@ -81,24 +65,15 @@ static bool link_is(struct cluster *c, enum link_state state) {
     return is;
 }
 
-static int count_mirrors(struct cluster *c, enum mirror_state state) {
-    const struct image *image = cluster_image(c);
-    int count = 0;
-    for (int t = 0; image && t < WATCH_CLIENT_TOPICS; t++) {
-        const struct topic *topic = image_topic_by_name(image, watch_topics[t], strlen(watch_topics[t]));
-        count += topic && image_mirror(image, topic).state == state;
-    }
-    return count;
-}
-
 static bool runs(const struct linked *l) { return link_is(l->standby, LINK_RUNNING); }
 static bool is_paused(const struct linked *l) { return link_is(l->standby, LINK_PAUSED); }
 static bool has_ended(const struct linked *l) { return link_is(l->standby, LINK_ENDED); }
-static bool has_stopped(const struct linked *l) { return count_mirrors(l->standby, MIRROR_STOPPED); }
+static bool has_stopped(const struct linked *l) { return linked_count_mirrors(l->standby, MIRROR_STOPPED); }
 
 static bool are_mirrors(struct cluster *c) {
     return link_is(c, LINK_RUNNING) &&
-           count_mirrors(c, MIRROR_FOLLOWING) + count_mirrors(c, MIRROR_REWINDING) == WATCH_CLIENT_TOPICS;
+           linked_count_mirrors(c, MIRROR_FOLLOWING) + linked_count_mirrors(c, MIRROR_REWINDING) ==
+               WATCH_CLIENT_TOPICS;
 }
 
 static bool standby_mirrors(const struct linked *l) { return are_mirrors(l->standby); }
@@ -124,12 +99,19 @@ static void send_verb(struct director *d, enum link_verb verb, struct arena *a) 
         uint64_t broker = sim_client_below(d->c, (uint64_t)d->l->active->brokers_n);
         snprintf(source, sizeof source, "%s:%d", d->l->active->members[broker].name, CLUSTER_PORT);
         request.source = kstr_of(source);
-        request.topic_pattern = KSTR(CLUSTER_TOPIC "|" CLUSTER_TRANSACTIONS);
-        request.group_pattern = KSTR(".*");
+        request.topic_pattern = KSTR(CLUSTER_TOPIC "|" CLUSTER_TRANSACTIONS "|" CLUSTER_TABLE);
+        request.group_pattern = KSTR(COMMITTERS_GROUP "|the-.*");
     }
 
+    /* Any call may have its effect, so the first one says what must be kept, unless this one succeeds. */
+    struct kept first = d->kept;
+    if (verb == LINK_VERB_PROMOTE) handover_keep_source(d);
+
     LOG_INFO("sim", "%s at %s", names[verb], d->c->site->name);
-    if (sim_client_call(d->c, k, API_ALTER_LINK, -1, &request, &response, a, ANSWER_MS)) return;
+    int err = sim_client_call(d->c, k, API_ALTER_LINK, -1, &request, &response, a, ANSWER_MS);
+    if (err || response.error_code) d->kept = first;
+    if (err) return;
+
     struct kstr message = response.error_message.len > 0 ? response.error_message : KSTR("");
     snprintf(d->problem, sizeof d->problem, "%s: %s %.*s", names[verb],
              kerr_name(sim_client_code(d->c, API_ALTER_LINK, response.error_code)), message.len, message.s);
@@ -141,7 +123,7 @@ static void send_verb(struct director *d, enum link_verb verb, struct arena *a) 
 static void do_verb(struct director *d, struct cluster *at, enum link_verb verb,
                     bool (*is_done)(const struct linked *l)) {
     sim_client_go_to(d->c, at);
-    for (begin_wait(d); !is_done(d->l); go_on_waiting(d, "L5", "a verb")) {
+    for (director_begin_wait(d); !is_done(d->l); director_wait(d, "L5", "a verb")) {
         struct arena a;
         arena_init(&a, LIMIT);
         send_verb(d, verb, &a);
@@ -164,11 +146,21 @@ static void describe(struct director *d) {
     arena_free(&a);
 }
 
+/* A batch that differs would be the reason, so that is looked for first. */
+static void check_stops(struct director *d) {
+    if (!has_stopped(d->l) || d->may_stop) return;
+
+    clock_sleep_ms(WORK_LEAST_MS); /* until the watch has seen the last batches */
+    if (!d->l->standby->watch.suspended) linked_compare(d->l, NULL);
+    history_broken(d->h, "L4: a mirror has stopped without a reason");
+}
+
 /* Its watch was suspended, because it may be cut back. Replicas that are not in sync may not be cut yet. */
 static void await_following(struct director *d) {
     struct cluster *mirror = d->l->standby;
-    for (begin_wait(d); count_mirrors(mirror, MIRROR_FOLLOWING) < WATCH_CLIENT_TOPICS;)
-        go_on_waiting(d, "L5", "the mirrors to follow");
+    for (director_begin_wait(d); linked_count_mirrors(mirror, MIRROR_FOLLOWING) < WATCH_CLIENT_TOPICS;
+         check_stops(d))
+        director_wait(d, "L5", "the mirrors to follow");
     if (!mirror->watch.suspended) return;
 
     await_in_sync(d, mirror);
@@ -186,105 +178,7 @@ static void rewind_mirrors(struct director *d) {
 
 static void hold_clients(struct director *d) {
     d->l->held = true;
-    for (begin_wait(d); d->l->busy;) go_on_waiting(d, "H8", "the clients to come to rest");
-}
-
-/* Returns its offset. */
-static int64_t write_probe(struct director *d, int t, int32_t partition, int64_t id, uint32_t number) {
-    struct batch_options o = BATCH_OPTIONS_NONE;
-    struct batch_builder builder;
-    uint8_t value[HISTORY_VALUE_MAX], *bytes;
-    size_t size;
-    int64_t offset;
-
-    o.producer_id = id;
-    o.producer_epoch = 0;
-    o.base_sequence = 0;
-    batch_builder_init(&builder, &o, LIMIT);
-    int err =
-        batch_builder_add(&builder, clock_wall_ms(), NULL, 0, value, history_value(d->h, number, value));
-    if (!err) err = batch_builder_finish(&builder, NULL, &bytes, &size);
-    ASSERT(!err);
-
-    d->c->topic = watch_topics[t];
-    for (begin_wait(d);; go_on_waiting(d, "L3", "a topic to take a record")) {
-        sim_client_forget(d->c, partition);
-        struct client_connection *k = sim_client_leader(d->c, partition);
-        if (k && !sim_client_produce(d->c, k, partition, bytes, size, &offset)) break;
-    }
-    batch_builder_free(&builder);
-    LOG_INFO("sim", "%s-%d goes on at offset %lld", watch_topics[t], partition, (long long)offset);
-    return offset;
-}
-
-/* Writes the probes, and takes out of the history what is not in this cluster. */
-static void cut_history(struct director *d, struct cluster *at, const struct kept *kept) {
-    struct linked *l = d->l;
-    int64_t id;
-    sim_client_go_to(d->c, at);
-    for (begin_wait(d); !sim_client_producer_id(d->c, &id);) go_on_waiting(d, "L3", "a producer id");
-
-    for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
-        for (int32_t p = 0; p < at->partitions; p++) {
-            uint32_t number = t ? 0 : history_send(d->h, p, id);
-            int64_t cut = l->cuts.at[t][p] = write_probe(d, t, p, id, number);
-            if (cut < kept->ends.at[t][p])
-                history_broken(d->h, "L2: %s-%d goes on in %s at offset %lld; it had to keep all below %lld",
-                               watch_topics[t], p, at->name, (long long)cut, (long long)kept->ends.at[t][p]);
-            if (t) continue;
-            history_cut(d->h, p, cut);
-            history_acknowledged(d->h, number, cut);
-        }
-
-    /* A transaction with the number `counted` may be under way. */
-    l->count_from = ++d->h->counted;
-    vec_push(&l->lost, (struct lost_numbers){kept->transactions, l->count_from});
-}
-
-static int64_t read_commit(struct director *d, int32_t partition) {
-    for (begin_wait(d);; go_on_waiting(d, "L3", "a commit to be read")) {
-        int member = sim_client_coordinator(d->c, COMMITTERS_GROUP, false);
-        struct client_connection *k = member < 0 ? NULL : sim_client_connect(d->c, member);
-        int64_t offset;
-        if (k && cluster_is_aware(d->c->site, member, "__consumer_offsets") &&
-            !sim_client_committed(d->c, k, COMMITTERS_GROUP, partition, &offset, ASK_MS))
-            return offset;
-    }
-}
-
-static void check_commits(struct director *d, const struct kept *kept) {
-    for (int32_t p = 0; p < d->l->home->partitions; p++) {
-        struct history_group *group = &d->h->groups[0][p];
-        int64_t offset = read_commit(d, p), cut = d->l->cuts.at[0][p];
-        if (offset > cut)
-            history_broken(d->h, "L3: the commit in partition %d is %lld, and the mirror ended at %lld", p,
-                           (long long)offset, (long long)cut);
-        if (offset < kept->commits[p] && !history_is_in_doubt(group, offset))
-            history_broken(d->h, "L2: the commit in partition %d is %lld, and was %lld before the verb", p,
-                           (long long)offset, (long long)kept->commits[p]);
-
-        group->acknowledged = group->tried = offset;
-        history_move_group(d->h, p, cut);
-    }
-}
-
-/* L1 and L3 for a mirror that has ended. */
-static void check_eras(struct director *d,
-                       const int32_t eras_before[WATCH_CLIENT_TOPICS][HISTORY_PARTITIONS]) {
-    struct linked_offsets starts;
-    for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
-        for (int32_t p = 0; p < d->l->home->partitions; p++) {
-            const struct watch_partition *seen = &d->l->standby->watch.partitions[t][p];
-            int64_t probe = d->l->cuts.at[t][p];
-            for (begin_wait(d); probe >= seen->batches.n || !seen->batches.at[probe];)
-                go_on_waiting(d, "L3", "a record to be committed");
-
-            if (seen->era <= eras_before[t][p])
-                history_broken(d->h, "L3: %s-%d goes on in era %d, which its source has used",
-                               watch_topics[t], p, seen->era);
-            starts.at[t][p] = seen->era_start;
-        }
-    linked_compare(d->l, &starts);
+    for (director_begin_wait(d); d->l->busy;) director_wait(d, "H8", "the clients to come to rest");
 }
 
 static void release_clients(struct director *d, bool new_era) {
@@ -295,71 +189,77 @@ static void release_clients(struct director *d, bool new_era) {
 
 /* ---- the steps ---- */
 
-static void note_acknowledged(const struct director *d, struct kept *kept) {
-    for (int32_t p = 0; p < d->l->home->partitions; p++) kept->ends.at[0][p] = d->h->partitions[p].end;
-    kept->transactions = d->h->counted;
-}
+/* Makes the old source a mirror, after a link has ended. */
+static void fail_back(struct director *d) {
+    struct linked *l = d->l;
+    int64_t commits[HISTORY_PARTITIONS];
+    sim_client_pause(d->c, WORK_MOST_MS);
+    handover_commit_ends(d, l->standby, commits);
 
-static struct kept what_is_kept(const struct director *d, enum link_verb verb) {
-    struct kept kept = {0};
-    if (verb != LINK_VERB_FAILOVER) note_acknowledged(d, &kept);
-
-    for (int32_t p = 0; p < d->l->home->partitions; p++) {
-        int64_t commit = d->h->groups[0][p].acknowledged, end = d->h->partitions[p].end;
-        kept.commits[p] = verb == LINK_VERB_FAILOVER ? -1 : commit < end ? commit : end;
-        if (verb == LINK_VERB_FAILOVER) kept.ends.at[0][p] = d->l->standby->watch.partitions[0][p].end;
-    }
-    return kept;
+    l->standby->watch.suspended = true;
+    do_verb(d, l->active, LINK_VERB_REVERSE, standby_mirrors);
+    await_following(d);
+    handover_check_rewound(d, l->standby, commits);
 }
 
 static void change_roles(struct director *d, enum link_verb verb) {
     struct linked *l = d->l;
     struct cluster *source = l->active, *mirror = l->standby;
-    struct kept kept = what_is_kept(d, verb);
-    int32_t eras[WATCH_CLIENT_TOPICS][HISTORY_PARTITIONS];
+    struct linked_offsets eras;
     for (int t = 0; t < WATCH_CLIENT_TOPICS; t++)
-        for (int32_t p = 0; p < source->partitions; p++) eras[t][p] = source->watch.partitions[t][p].era;
+        for (int32_t p = 0; p < source->partitions; p++) eras.at[t][p] = source->watch.partitions[t][p].era;
 
+    (verb == LINK_VERB_FAILOVER ? handover_keep_mirror : handover_keep_source)(d);
     source->watch.suspended = verb == LINK_VERB_REVERSE;
     do_verb(d, mirror, verb, verb == LINK_VERB_REVERSE ? active_mirrors : has_ended);
     hold_clients(d);
-    if (verb == LINK_VERB_REVERSE) note_acknowledged(d, &kept);
 
-    cut_history(d, mirror, &kept);
-    check_commits(d, &kept);
-    check_eras(d, eras);
+    /* A source that is read-only still takes commits of offsets. */
+    if (verb == LINK_VERB_REVERSE) {
+        struct kept before = d->kept;
+        handover_keep_source(d);
+        memcpy(d->kept.commits, before.commits, sizeof before.commits);
+    }
+    handover_cut_history(d, mirror);
+    handover_check(d, &eras);
+
     l->active = mirror;
     l->standby = source;
     d->may_stop = false;
     release_clients(d, true);
-
-    if (verb != LINK_VERB_REVERSE) {
-        sim_client_pause(d->c, WORK_MOST_MS);
-        source->watch.suspended = true;
-        do_verb(d, mirror, LINK_VERB_REVERSE, standby_mirrors);
-    }
-    await_following(d);
+    (verb == LINK_VERB_REVERSE ? await_following : fail_back)(d);
 }
 
-static void promote(struct director *d) {
-    change_roles(d, LINK_VERB_PROMOTE);
-    d->l->promotions++;
+/* Waits for the fault for a while. */
+static void ask_for(bool *fault) {
+    *fault = true;
+    for (int ms = 0; *fault && ms < WORK_MOST_MS; ms += LOOK_MS) clock_sleep_ms(LOOK_MS);
+    *fault = false;
 }
 
-static void reverse(struct director *d) {
-    change_roles(d, LINK_VERB_REVERSE);
-    d->l->reversals++;
-}
-
-/* Sometimes of a link that has been paused, so that the mirror lacks much. */
-static void fail_over(struct director *d) {
-    if (!sim_client_below(d->c, 3)) {
+static void make_it_hard(struct director *d, enum link_verb verb) {
+    uint64_t how = sim_client_below(d->c, 5);
+    if (how < 2) {
+        ask_for(&d->l->wants_lag);
+        clock_sleep_ms(LAG_MS);
+        handover_check_copied_commits(d);
+    } else if (how < 4 && verb != LINK_VERB_FAILOVER) {
+        ask_for(&d->l->wants_late_marker);
+    } else if (how < 4) {
         do_verb(d, d->l->standby, LINK_VERB_PAUSE, is_paused);
         sim_client_pause(d->c, WORK_MOST_MS);
     }
-    change_roles(d, LINK_VERB_FAILOVER);
-    d->l->failovers++;
 }
+
+static void move(struct director *d, enum link_verb verb, int *counter) {
+    make_it_hard(d, verb);
+    change_roles(d, verb);
+    ++*counter;
+}
+
+static void promote(struct director *d) { move(d, LINK_VERB_PROMOTE, &d->l->promotions); }
+static void reverse(struct director *d) { move(d, LINK_VERB_REVERSE, &d->l->reversals); }
+static void fail_over(struct director *d) { move(d, LINK_VERB_FAILOVER, &d->l->failovers); }
 
 static void pause_and_resume(struct director *d) {
     do_verb(d, d->l->standby, LINK_VERB_PAUSE, is_paused);
@@ -378,8 +278,10 @@ static bool cut_power(struct director *d) {
 static void lose_tail(struct director *d) {
     struct linked *l = d->l;
     struct cluster *source = l->active;
+    int64_t commits[HISTORY_PARTITIONS];
     if (source != l->home || source->flushes) return;
 
+    handover_commit_ends(d, l->standby, commits);
     hold_clients(d);
     linked_compare(l, NULL);
     if (!cut_power(d)) {
@@ -388,7 +290,8 @@ static void lose_tail(struct director *d) {
     }
 
     await_in_sync(d, source);
-    cut_history(d, source, &(struct kept){.transactions = d->h->counted});
+    d->kept = (struct kept){.transactions = d->h->counted};
+    handover_cut_history(d, source);
     struct linked_offsets cuts = l->cuts;
     linked_compare(l, &cuts);
     await_in_sync(d, source);
@@ -397,13 +300,14 @@ static void lose_tail(struct director *d) {
     d->may_stop = true;
     release_clients(d, false);
 
-    for (begin_wait(d); !linked_compare_tails(l, &cuts) && !has_stopped(l);)
-        go_on_waiting(d, "L4", "the mirror to stop or to follow");
+    for (director_begin_wait(d); !linked_compare_tails(l, &cuts) && !has_stopped(l);)
+        director_wait(d, "L4", "the mirror to stop or to follow");
     if (!has_stopped(l)) return;
 
     sim_client_pause(d->c, WORK_MOST_MS);
     linked_compare_tails(l, &cuts);
     rewind_mirrors(d);
+    handover_check_rewound(d, l->standby, commits);
 }
 
 /* Lets the clients work for a while. */
@@ -412,15 +316,19 @@ static void look_on(struct director *d) {
     sim_client_pause(d->c, WORK_MOST_MS);
     describe(d);
 
-    if (has_stopped(d->l) && !d->may_stop) history_broken(d->h, "L4: a mirror has stopped without a reason");
+    check_stops(d);
     if (has_stopped(d->l)) rewind_mirrors(d);
     if (is_paused(d->l)) do_verb(d, d->l->standby, LINK_VERB_RESUME, runs); /* a pause has come late */
     linked_compare(d->l, NULL);
+
+    int member = (int)sim_client_below(d->c, (uint64_t)d->l->standby->brokers_n);
+    for (int32_t p = 0; p < d->l->home->partitions; p++) sim_table_check(d->c, member, p);
 }
 
 void sim_director(struct sim_client *c) {
-    static void (*const steps[])(struct director * d) = {promote,   promote,   reverse,         fail_over,
-                                                         lose_tail, lose_tail, pause_and_resume};
+    static void (*const steps[])(struct director *
+                                 d) = {promote,   promote,   reverse,   fail_over,        fail_over,
+                                       lose_tail, lose_tail, lose_tail, pause_and_resume, pause_and_resume};
     struct director d = {.c = c, .l = c->cluster->linked, .h = &c->cluster->history};
     sim_client_pause(c, WORK_MOST_MS);
     do_verb(&d, d.l->standby, LINK_VERB_CREATE, runs);

@@ -1,7 +1,11 @@
 /* Compares the two clusters by the hashes of committed batches that each one's watch has noted. */
 #include "sim/linked.h"
 
+#include <string.h>
+
 #include "base/io/clock.h"
+#include "base/io/sim/sim_net.h"
+#include "node/cluster/image/links.h"
 #include "sim/cluster.h"
 
 enum { LOOK_MS = 100, CATCH_UP_MS = 120000, SETTLE_MS = 1000 };
@@ -56,6 +60,39 @@ void linked_await_mirrors(const struct linked *l) {
                                    watch_topics[t], p, (long long)*source, (long long)*mirror);
         }
     linked_compare(l, NULL);
+}
+
+static void block_parted(const struct linked *l, bool blocked) {
+    sim_net_block(l->parted[0], l->parted[1], blocked);
+    sim_net_block(l->parted[1], l->parted[0], blocked);
+}
+
+void linked_rejoin(struct linked *l) {
+    if (l->parted[0]) block_parted(l, false);
+    l->parted[0] = l->parted[1] = NULL;
+}
+
+/* Either the marker does not reach the leader, or a follower does not get it. */
+void linked_note_commit(struct linked *l, const struct linked_transaction *t, int coordinator, int leader) {
+    struct cluster *c = l->active;
+    if (t->count > l->last_transaction.count) l->last_transaction = *t;
+    if (!l->wants_late_marker || l->trouble_over || leader < 0) return;
+
+    linked_rejoin(l);
+    l->parted[0] = c->members[leader].host;
+    l->parted[1] = c->members[coordinator != leader ? coordinator : (leader + 1) % c->brokers_n].host;
+    block_parted(l, true);
+    l->wants_late_marker = false;
+}
+
+int linked_count_mirrors(struct cluster *c, enum mirror_state state) {
+    const struct image *image = cluster_image(c);
+    int count = 0;
+    for (int t = 0; image && t < WATCH_CLIENT_TOPICS; t++) {
+        const struct topic *topic = image_topic_by_name(image, watch_topics[t], strlen(watch_topics[t]));
+        count += topic && image_mirror(image, topic).state == state;
+    }
+    return count;
 }
 
 int32_t linked_next_kept(const struct linked *l, int32_t number) {

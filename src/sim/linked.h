@@ -9,10 +9,12 @@
  *  L2. A promotion keeps the records, transactions and commits that were acknowledged before its call. A
  *      running link's `reverse` keeps all acknowledged records and transactions; a failover what the mirror
  *      had committed.
- *  L3. The mirror then goes on in a new era, and no commit lies beyond its end.
+ *  L3. The mirror then goes on in a new era. No commit that was copied lies beyond its end, then or before.
  *  L4. A mirror that has records which its source has lost stops, keeps them, and appends nothing behind
  *      them. No other mirror stops.
- *  L5. Without faults, each verb succeeds. */
+ *  L5. Without faults, each verb succeeds.
+ *  L6. Every replica of a compacted topic has the last record of each key, also after a rewind.
+ *  L7. After a rewind, no commit lies beyond the cut. */
 #ifndef OTTLA_SIM_LINKED_H
 #define OTTLA_SIM_LINKED_H
 
@@ -20,9 +22,14 @@
 #include <stdint.h>
 
 #include "base/vec.h"
+#include "kafka/link/state.h"
+#include "sim/table.h"
 #include "sim/watch.h"
 
+#define LINKED_LOCAL_GROUP "local" /* the only one that is not copied */
+
 struct cluster;
+struct sim_host;
 
 /* Numbers of the transactors that a move may have lost. */
 struct lost_numbers {
@@ -32,6 +39,12 @@ struct lost_numbers {
 /* By client topic and partition. */
 struct linked_offsets {
     int64_t at[WATCH_CLIENT_TOPICS][HISTORY_PARTITIONS];
+};
+
+/* A transaction whose commit was acknowledged. */
+struct linked_transaction {
+    int32_t count; /* its number + 1; 0: there is none */
+    int64_t producer, offsets[HISTORY_PARTITIONS];
 };
 
 struct linked {
@@ -48,7 +61,15 @@ struct linked {
     int32_t count_from; /* the transactors' next number */
     VEC(struct lost_numbers) lost;
 
-    bool wants_blackout;         /* asks the trouble task to cut the power of the whole active cluster */
+    struct linked_transaction last_transaction; /* since the last move */
+    struct sim_table table;
+
+    /* Faults that the director asks for. Who causes one takes the request back. */
+    bool wants_blackout;        /* the whole active cluster loses power */
+    bool wants_lag;             /* one leader of a mirror cannot reach the source for a while */
+    bool wants_late_marker;     /* the next transaction's marker is held up, by parting two brokers */
+    struct sim_host *parted[2]; /* these; NULL: none */
+
     bool trouble_over, directed; /* the director has ended, with a link that runs */
     int promotions, failovers, reversals, lost_tails, stops; /* counters */
 };
@@ -60,6 +81,13 @@ void linked_compare(const struct linked *l, const struct linked_offsets *below);
 bool linked_compare_tails(const struct linked *l, const struct linked_offsets *from);
 /* L1 when the clients have finished. Blocks. */
 void linked_await_mirrors(const struct linked *l);
+/* A transactor has heard this very moment that its transaction is committed. `coordinator` and `leader` (of
+ * one of its partitions) are indexes of members. */
+void linked_note_commit(struct linked *l, const struct linked_transaction *t, int coordinator, int leader);
+/* Lets the parted brokers reach each other again. */
+void linked_rejoin(struct linked *l);
+/* How many of the clients' topics are in this state, by the cluster's newest metadata. */
+int linked_count_mirrors(struct cluster *c, enum mirror_state state);
 /* The first number from this one on that no move may have lost. */
 int32_t linked_next_kept(const struct linked *l, int32_t number);
 

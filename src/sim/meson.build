@@ -1,6 +1,6 @@
 sources += files(
   'admin.c', 'auditor.c', 'classic.c', 'client.c', 'cluster.c', 'committer.c', 'consumer.c', 'damage.c',
-  'director.c', 'history.c', 'linked.c', 'loss.c', 'operator.c', 'producer.c', 'reader.c', 'retainer.c', 'run.c',
-  'secured.c', 'security_admin.c', 'settings.c', 'sharer.c', 'sharing.c', 'store.c', 'tiered.c', 'transactor.c',
+  'director.c', 'handover.c', 'history.c', 'linked.c', 'loss.c', 'operator.c', 'producer.c', 'reader.c', 'retainer.c', 'run.c',
+  'secured.c', 'security_admin.c', 'settings.c', 'sharer.c', 'sharing.c', 'store.c', 'table.c', 'tiered.c', 'transactor.c',
   'trouble.c', 'watch.c',
 )

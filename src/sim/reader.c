@@ -60,7 +60,7 @@ static void take_records(struct cluster *c, const struct member *from, struct as
     struct history *h = &c->history;
     for (int64_t size; n >= BATCH_HEADER && (size = batch_peek(p, n)) > 0 && (size_t)size <= n;) {
         if (batch_check(p, (size_t)size)) {
-            if (!damage_found(c, from, q->partition))
+            if (!damage_found(from->cluster, from, q->partition))
                 history_broken(h, "D1: partition %d has a batch with a wrong checksum at offset %lld",
                                q->partition, (long long)batch_base_offset(p));
             return;
@@ -156,7 +156,7 @@ bool sim_read(struct sim_client *c, int32_t partition, int64_t *offset) {
 
 /* A random offset; if a replica is damaged, sometimes the damaged one. */
 static int64_t where_to_look(struct sim_client *c, int32_t partition) {
-    int64_t damaged = damage_offset(c->cluster, partition);
+    int64_t damaged = damage_offset(c->site, partition);
     if (damaged >= 0 && !sim_client_below(c, 4)) return damaged;
     return (int64_t)sim_client_below(c, (uint64_t)c->cluster->history.partitions[partition].end + 1);
 }

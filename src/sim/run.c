@@ -21,6 +21,7 @@ enum {
     GROUP_MEMBERS = SHARERS,
     FINISH_MS = 300000, /* a single member of a share group may have to read 30,000 records */
     LOOK_MS = 100,
+    ROUNDS_APART = 30,
     SETTLE_MS = 3000,
     OUTAGE_MS = 8000, /* longer than a node repeats a request to the store */
     WALL_START_S = 1700000000,
@@ -82,6 +83,7 @@ static void start_clients(struct run *r, struct cluster *c) {
     start_client(r, c, "reader", 1, sim_reader);
     start_client(r, c, "committer", 0, sim_committer);
     start_group(r, c);
+    if (c->linked) start_client(r, c, "table", 0, sim_table_writer);
     if (c->linked)
         start_client(r, c, "director", 0, sim_director);
     else
@@ -199,6 +201,7 @@ static void choose_world(struct run *r, struct cluster_options *o) {
 static void choose_linked_world(struct run *r, struct cluster *c, struct cluster_options *o) {
     o->linked = &r->linked;
     o->secured = false;
+    if (c == r->linked.home && sim_draw(r->sim) % 2) o->flushes = false; /* so that it can lose its tail */
     o->brokers = r->options->nodes ? r->options->nodes : 3 + (r->options->seed % 4 == 0);
     o->controllers = c == r->linked.home ? o->controllers : r->clusters->members_n - o->brokers;
     if (o->brokers + o->controllers > CLUSTER_MEMBERS) o->controllers = 0;
@@ -226,7 +229,11 @@ static void build(struct run *r) {
                                   .clusters_n = r->clusters_n,
                                   .clients = r->clients,
                                   .clients_n = r->clients_n,
+                                  .rounds_apart = ROUNDS_APART,
                                   .calm = r->options->calm};
+
+    /* Faults hold up the verbs of a link. With fewer, a run gets through more of them. */
+    if (r->options->links && r->options->seed % 2) r->trouble.rounds_apart *= 4;
     random_seed(&r->trouble.random, sim_draw(r->sim));
     sim_host_start(sim_host_add(r->sim, "conductor", NULL), "main", conduct, r);
 }
@@ -309,6 +316,7 @@ bool sim_run_seed(const struct sim_run_options *o, char line[SIM_LINE]) {
     for (int i = 0; i < r->clusters_n; i++) cluster_free(&r->clusters[i]);
     sim_destroy(r->sim);
     vec_free(&r->linked.lost);
+    sim_table_free(&r->linked.table);
     free(r->clients);
     free(r);
     return ok;

@@ -125,7 +125,7 @@ void member_configure(struct member *m, struct random *r) {
     override(m, "log.retention.check.interval.ms=5000");
     override(m, "log.initial.task.delay.ms=2000");
     override(m, "log.flush.offset.checkpoint.interval.ms=3000");
-    override(m, "log.cleaner.backoff.ms=3000");
+    override(m, "log.cleaner.backoff.ms=%d", m->cluster->linked ? 1000 : 3000);
     override(m, "log.cleaner.min.cleanable.ratio=0.1");
     override(m, "log.cleaner.dedupe.buffer.size=2097152");
     override(m, "offsets.topic.num.partitions=3");

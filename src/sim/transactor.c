@@ -20,9 +20,9 @@
 #include "kafka/wire/kerr.h"
 #include "sim/client.h"
 
-enum { ANSWER_MS = 6000, PAUSE_MS = 300, RARE_MS = 15000, PATIENCE = 20, LIMIT = 1 << 20 };
+enum { ANSWER_MS = 6000, PAUSE_MS = 300, RARE_MS = 15000, LINGER_MS = 2000, PATIENCE = 20, LIMIT = 1 << 20 };
 #define ID "the-transactor"
-#define GROUP "the-counters"
+#define GROUP TRANSACTORS_GROUP
 
 struct transactor {
     struct sim_client *c;
@@ -31,7 +31,8 @@ struct transactor {
     int16_t epoch;
     int32_t sequence; /* the same in all partitions */
     int32_t number;
-    bool adds; /* transaction version 1 */
+    bool adds;                                /* transaction version 1 */
+    int64_t offsets[TRANSACTIONS_PARTITIONS]; /* of its last records */
 };
 
 /* The connection to a coordinator. A request that fails makes the caller forget which node that is. */
@@ -157,6 +158,7 @@ static int16_t produce(struct transactor *t, int32_t partition, struct arena *a)
     const struct produce_response_partition_produce_response *p = response.responses[0].partition_responses;
     LOG_INFO("sim", "number %d, epoch %d: %s at offset %lld of " CLUSTER_TRANSACTIONS "-%d", t->number,
              t->epoch, kerr_name(p->error_code), (long long)p->base_offset, partition);
+    t->offsets[partition] = p->base_offset;
     return p->error_code;
 }
 
@@ -245,9 +247,18 @@ static int16_t transact(struct transactor *t, struct arena *a) {
     int16_t code = KERR_NONE;
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !code; i++) code = take_step(t, i, a);
     if (code) return code;
+
+    /* So that the end of a link often finds a transaction open. */
+    if (t->c->roams && !sim_client_below(t->c, 8)) sim_client_pause(t->c, LINGER_MS);
+
+    struct linked_transaction done = {t->number + 1, t->id, {t->offsets[0], t->offsets[1]}};
     bool commit = sim_client_below(t->c, 4) != 0;
     code = end(t, commit, a);
     if (code || !commit) return code;
+
+    if (t->c->roams)
+        linked_note_commit(t->c->cluster->linked, &done, t->coordinator,
+                           t->c->leaders[t->number % TRANSACTIONS_PARTITIONS]);
     h->transactions++;
     if (++t->number > h->counted) h->counted = t->number;
     return KERR_NONE;

@@ -3,12 +3,15 @@
  * it is doing. */
 #include "sim/trouble.h"
 
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_disk.h"
 #include "base/io/sim/sim_host.h"
 #include "base/io/sim/sim_net.h"
+#include "node/cluster/image/image.h"
 #include "sim/client.h"
 #include "sim/loss.h"
 #include "sim/settings.h"
@@ -22,6 +25,7 @@ enum {
     FULL_MOST_MS = 12000,
     MEND_MS = 300000,
     HEAD_START_MS = 8000,
+    LAG_LEAST_MS = 2500,
     GOOD_DELAY_NS = 600000
 };
 
@@ -275,9 +279,58 @@ static void trouble_line(struct trouble *t) {
     t->counts.broken_lines++;
 }
 
-/* All nodes of the source lose power at once, whatever they have flushed. */
+/* The leader of some partition of CLUSTER_TOPIC, or NULL. */
+static struct member *some_leader(struct trouble *t, struct cluster *c) {
+    const struct image *image = cluster_image(c);
+    int32_t index = (int32_t)below(t, (uint64_t)c->partitions);
+    const struct partition *p =
+        image ? image_partition(image, CLUSTER_TOPIC, strlen(CLUSTER_TOPIC), index) : NULL;
+    return p && p->leader > 0 ? &c->members[p->leader - 1] : NULL;
+}
+
+/* Other brokers still reach the source, so they can copy commits and run verbs. */
+static void cause_lag(struct trouble *t, struct linked *l) {
+    const struct member *m = some_leader(t, l->standby);
+    if (!m) return;
+
+    for (int i = 0; i < l->active->members_n; i++) sim_net_block(l->active->members[i].host, m->host, true);
+    t->line_mends_at = clock_mono_ms() + LAG_LEAST_MS + (int64_t)below(t, RESTART_MOST_MS);
+    t->counts.broken_lines++;
+    l->wants_lag = false;
+}
+
+/* A rewind takes about a second, and other faults would seldom meet one. */
+static void hit_rewind(struct trouble *t, struct linked *l) {
+    struct cluster *c = linked_count_mirrors(l->active, MIRROR_REWINDING) ? l->active : l->standby;
+    if (!linked_count_mirrors(c, MIRROR_REWINDING)) {
+        t->hit_rewind = false;
+        return;
+    }
+
+    struct member *m = t->hit_rewind || below(t, 12) ? NULL : some_leader(t, c);
+    if (!m) return;
+    t->hit_rewind = true;
+    (below(t, 3) ? stop_it : kill_it)(t, m);
+}
+
+static void trouble_link(struct trouble *t, struct linked *l) {
+    trouble_line(t);
+    if (l->wants_lag) cause_lag(t, l);
+    if (l->parted[0] && !below(t, 160)) linked_rejoin(l);
+    hit_rewind(t, l);
+}
+
+/* All nodes of the source lose power at once, whatever they have flushed. Lost and damaged files must be
+ * mended first, because the only good copies may go. */
 static void black_out(struct trouble *t, struct linked *l) {
     struct cluster *c = l->active;
+    bool is_damaged = false;
+    for (struct member *m = c->members; m < c->members + c->members_n; m++) {
+        m->scrubs |= damage_remains(m, -1, 0);
+        is_damaged |= damage_remains(m, -1, 0);
+    }
+    if (is_damaged || !cluster_in_sync(c)) return;
+
     c->watch.suspended = true;
     for (int i = 0; i < c->members_n; i++) {
         c->members[i].spare = c->members[i].killed = false;
@@ -392,9 +445,9 @@ void trouble_until(struct trouble *t, int64_t ms) {
     while (clock_mono_ms() < ms) {
         clock_sleep_ms(ROUND_MS);
         round_of(t, false);
-        if (!t->calm && !below(t, 30)) something(t);
+        if (!t->calm && !below(t, (uint64_t)t->rounds_apart)) something(t);
         if (!t->calm && t->clusters->tiered.store) trouble_store(t, t->clusters->tiered.store);
-        if (!t->calm && linked) trouble_line(t);
+        if (!t->calm && linked) trouble_link(t, linked);
         if (linked && linked->wants_blackout) black_out(t, linked);
     }
     mend(t);

@@ -20,6 +20,8 @@ struct trouble {
     struct random random;
     struct trouble_counts counts;
     int64_t line_mends_at; /* between two linked clusters; 0: it is not broken */
+    bool hit_rewind;       /* a leader has been ended during the present rewind of a mirror */
+    int rounds_apart;      /* of two faults, on average */
     bool calm;             /* no faults: only keeps the nodes running */
 };
 

@@ -22,9 +22,10 @@
 
 enum { CHUNK = 64 << 10 };
 
-const char *const watch_topics[WATCH_TOPICS] = {CLUSTER_TOPIC, CLUSTER_TRANSACTIONS, "__consumer_offsets",
+const char *const watch_topics[WATCH_TOPICS] = {CLUSTER_TOPIC,         CLUSTER_TRANSACTIONS,
+                                                CLUSTER_TABLE,         "__consumer_offsets",
                                                 "__transaction_state", "__share_group_state"};
-const bool watch_is_compacted[WATCH_TOPICS] = {[2] = true, [3] = true};
+const bool watch_is_compacted[WATCH_TOPICS] = {[WATCH_TABLE] = true, [3] = true, [4] = true};
 
 void watch_free(struct watch *w) {
     for (int t = 0; t < WATCH_TOPICS; t++)
@@ -189,7 +190,7 @@ static void check_records(const struct look *l, int t, int32_t index, const uint
 }
 
 void watch_deletion(struct watch *w, int32_t index, int64_t offset) {
-    struct watch_partition *p = &w->partitions[1][index]; /* CLUSTER_TRANSACTIONS */
+    struct watch_partition *p = &w->partitions[WATCH_TRANSACTIONS][index];
     if (offset > p->deletable) p->deletable = offset;
 }
 

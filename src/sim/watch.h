@@ -24,11 +24,9 @@
 struct cluster;
 struct member;
 
-enum {
-    WATCH_TOPICS = 5,
-    WATCH_CLIENT_TOPICS = 2, /* the first of them: CLUSTER_TOPIC and CLUSTER_TRANSACTIONS */
-    WATCH_NODES = 6
-};
+/* Indexes of watch_topics. Those of the clients come first, and the internal ones follow. */
+enum { WATCH_RECORDS, WATCH_TRANSACTIONS, WATCH_TABLE, WATCH_CLIENT_TOPICS, WATCH_TOPICS = 6 };
+enum { WATCH_NODES = 6 };
 
 extern const char *const watch_topics[WATCH_TOPICS];
 extern const bool watch_is_compacted[WATCH_TOPICS];

@@ -117,7 +117,17 @@ LINKS = {
     "a paused link is not resumed": (
         "src/node/server/links/resume.c", "if (!stopped) return verb_set_state(v, LINK_RUNNING);", "if (!stopped) return true;", "L5"),
     "a transaction stays open after a failover": (
-        "src/node/storage/eras.c", "while (producers_have_former_txn(&l->open->producers)) {", "while (0) {", "H10"),
+        "src/node/storage/eras.c", "while (producers_have_former_txn(&l->open->producers)) {", "while (0) {", "H10",
+        "src/node/storage/append.c", "    if (producers_have_former_txn(&l->open->producers))", "    if (0)"),
+    "a promotion aborts a committed transaction": (
+        "src/node/server/links/transactions.c", "    if (producer->committing)\n", "    if (0)\n", "L2",
+        "src/node/server/links/ending.c", "await_transactional_commits(v) && ", "(1 || await_transactional_commits(v)) && "),
+    "a mirror grows while it rewinds": (
+        "src/node/server/links/copy/copy.c", "records->len > 0 && !rewinds(c)", "records->len > 0", "L7",
+        "src/node/server/links/copy/copy.c", "bool is_held = rewinds(c) &&", "bool is_held = false &&"),
+    "a compacted mirror is only cut back": (
+        "src/node/replica/mirror.c", "if (offset > start && log_config(log)->cleanup_compact) {", "if (0) {", "L6",
+        "src/node/replica/follow.c", "if (realigns && log_cut_may_lose_keys(log, to))", "if (0)"),
 }
 
 # For a node's storage alone: tests/crash, with a disk that drops out. 1,000 seeds of the cluster's simulator do not find
