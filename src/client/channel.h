@@ -70,6 +70,8 @@ void channel_send(struct channel *c, struct channel_call *call);
 void channel_reset(struct channel *c);
 /* Why there is no connection, for a human. */
 const char *channel_why(const struct channel *c);
+/* Has the node named this API? Known once a call has been answered. */
+bool channel_offers(const struct channel *c, int16_t key);
 const struct client_address *channel_address(const struct channel *c);
 
 #endif

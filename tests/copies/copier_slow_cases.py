@@ -1,6 +1,7 @@
 """Links copy records through deaths, long and silent lines and compaction, and from Apache Kafka."""
 
 import os
+import pathlib
 import shutil
 import signal
 import threading
@@ -221,6 +222,67 @@ def a_replica_that_has_missed_a_cut_repairs_no_other():
         unclean = [{"name": "unclean.leader.election.enable", "value": "true"}]
         target.ask("IncrementalAlterConfigs", 1, resources=[{"resourceType": 2, "resourceName": "doubt", "configs": unclean}])
         equal(values(target, "doubt")[5], b"old 5", "the record that the user has accepted")
+
+
+@case(300, needs=())
+def a_damaged_batch_is_not_copied_and_stops_the_mirror():
+    line = Line()
+    # For each topic: the offset of the batch, the byte, and the bits that flip.
+    flips = {"offset": (2, 7, 1), "last": (4, 5, 1), "epoch": (2, 12, 1), "records": (2, 65, 1)}
+    with cluster(SOURCE_ID, line=line) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        for topic, (offset, at, bits) in flips.items():
+            source.create(topic)
+            for i in range(5):
+                source.write(topic, [f"{topic} {i}".encode()])
+            right = source.batches(topic)[offset]
+            line.damage[right] = right[:at] + bytes([right[at] ^ bits]) + right[at + 1 :]
+
+        target.link(CREATE, source=line.address)
+        for topic, (offset, _, _) in flips.items():
+            stops(target, topic, "damaged")
+            check(target.batches(topic) == source.batches(topic)[:offset], f"the mirror of {topic} is no prefix of its source")
+        check(target.epoch("epoch") < 1 << 20, "the mirror has taken the damaged epoch")
+
+        # Damage to a batch that the mirror has is no obstacle.
+        right = source.batches("records")[1]
+        line.damage = {right: right[:-1] + b"?"}
+        for topic in flips:
+            rewinds(source, target, topic)
+
+
+@case(200, needs=())
+def an_empty_mirror_notices_a_source_that_has_gone_back():
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        for topic in "orders", "same":
+            source.create(topic)
+            source.write(topic, [b"old"] * 2)
+        source.write("same", [b"old"] * 2)
+        with frozen(there[1].process):
+            shutil.copytree(there[1].data, there[1].data + ".kept")
+
+        source.write("orders", [b"old"] * 2)
+        target.link(CREATE, source=there[1].bootstrap)
+        for topic in "orders", "same":
+            follows(source, target, topic)
+            source.delete_records(topic, 4)
+            follows(source, target, topic)
+
+        # The source has its deleted records again, and others at offsets 2 and 3 of one topic.
+        target.link(PAUSE)
+        wait_for(lambda: target.mirror("orders")["partitions"][0]["completeTo"] == -1, "the copier to pause")
+        there[1].kill()
+        shutil.rmtree(there[1].data)
+        os.rename(there[1].data + ".kept", there[1].data)
+        there[1].start()
+        for topic in "orders", "same":
+            source.write(topic, [b"new"] * 3)
+        target.link(RESUME)
+
+        wait_for(lambda: target.ends("same") == (4, 7), "the other mirror to go on", 60)
+        stops(target, "orders", "has lost records")
+        rewinds(source, target, "orders")
 
 
 @case(300, needs=())
@@ -492,6 +554,30 @@ def kafka_of_the_zookeeper_era_is_a_source():
         for topic in "orders", "again":
             stops(target, topic, "source")
             rewinds(source, target, topic)
+
+
+@case(1200, needs=("java",))
+def a_mirror_reaches_the_end_of_a_log_whose_last_batches_are_compacted_away():
+    with OldKafka() as kafka, cluster(TARGET_ID) as here:
+        source, target = Side(kafka.bootstrap), side_of(here)
+        source.create("t", cleanup_policy="compact")
+        source.write("t", [(b"a", b"1", ())])
+
+        # What its cleaner leaves of a log whose last records were tombstones, and whose active segment is empty.
+        kafka.stop()
+        pathlib.Path(kafka.data, "t-0", f"{10:020}.log").touch()
+        pathlib.Path(kafka.data, "replication-offset-checkpoint").write_text("0\n1\nt 0 10\n", encoding="ascii")
+        kafka.start()
+        wait_for(lambda: source.ends("t") == (0, 10), "the source's end", 120)
+        target.link(CREATE, source=kafka.bootstrap)
+        follows(source, target, "t")
+
+        here[1].kill()
+        here[1].start()
+        wait_for(lambda: target.mirror("t").get("lagRecords") == 0, "the comparison to end", 60)
+        source.write("t", [(b"b", b"1", ())])
+        follows(source, target, "t")
+        equal(target.keys("t"), [b"a", b"b"], "the keys")
 
 
 if __name__ == "__main__":

@@ -21,6 +21,7 @@ class Line:
         self.silent_below = 0  # connections with a lower number carry nothing, and never end
         self.is_cut = False  # so it is with new ones
         self.request_bytes = 0  # carried to the server so far
+        self.damage = {}  # bytes of the server, and what arrives in their place
         threading.Thread(target=self.serve, daemon=True).start()
 
     def cut(self):
@@ -62,5 +63,7 @@ class Line:
                 if data is None:
                     sink.shutdown(socket.SHUT_RDWR)
                     return
+                for right, wrong in {} if to_server else self.damage.items():
+                    data = data.replace(right, wrong)
                 sink.sendall(data)
                 self.request_bytes += len(data) if to_server else 0

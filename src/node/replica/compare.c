@@ -105,11 +105,15 @@ int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mi
         const uint8_t *other = bytes + at;
         int64_t size = batch_peek(other, len - at);
         if (!size || size > (int64_t)(len - at)) break;
-        if (size < 0 || batch_check(other, (size_t)size)) return OE_MALFORMED;
+        if (size < 0) return OE_MALFORMED;
         if (batch_base_offset(other) < 0 || batch_base_offset(other) > INT64_MAX / 2) return OE_MALFORMED;
         at += (size_t)size;
 
         match->next = batch_last_offset(other) + 1;
+        if (batch_check(other, (size_t)size)) {
+            match->damaged = true;
+            continue;
+        }
         if (match->differs >= 0 || batch_base_offset(other) >= log_end_offset(log)) continue;
 
         /* Damage is the repair's business, and a batch of an older format has never been a mirror's. */
@@ -174,7 +178,7 @@ int comparison_take(struct comparison *c, struct log *log, const uint8_t *bytes,
     struct mirror_match match;
     *cut = -1;
     int err = compare_batches(log, bytes, len, &match);
-    if (err) return err;
+    if (err || match.damaged) return err ? err : OE_MALFORMED;
 
     if (leader_start > c->agreed) c->agreed = leader_start;
     if (match.agreed > c->agreed) c->agreed = match.agreed;

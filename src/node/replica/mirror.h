@@ -90,6 +90,7 @@ struct mirror_match {
     int64_t differs; /* the base of the first batch here that the source contradicts; -1: none */
     int64_t lost;    /* the same for records that the source has given up (kafka/record/hole.h) */
     int64_t next;    /* where to go on comparing: after the last whole batch that was given; -1: none was */
+    bool damaged;    /* a batch had a wrong CRC, and was passed over */
 };
 
 /* Compares the source's batches with those of the log at the same offsets. What compaction can explain, on

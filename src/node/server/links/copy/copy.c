@@ -28,6 +28,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/mirror.h"
 #include "node/replica/replica.h"
@@ -134,11 +135,24 @@ static int read_position(struct copy *c) {
     int err = mirror_position(c->replica, wall_ms(c), &position);
     if (err) return err;
 
+    /* An empty log has no epoch. The one it had still shows whether the source has gone back. */
+    bool same_end = position.turn == c->turn && position.end == c->end;
+    if (!same_end || position.start < position.end) c->last_epoch = position.last_epoch;
+
     c->turn = position.turn;
     c->start = position.start;
     c->end = position.end;
-    c->last_epoch = position.last_epoch;
+    c->compacted = log_config(c->replica->log)->cleanup_compact;
     return 0;
+}
+
+bool copy_read_header(const struct copy *c, int64_t offset, uint8_t *header) {
+    struct log_slice slice;
+    if (log_read(c->replica->log, offset, 1, c->end, true, NULL, &slice)) return false;
+
+    bool found = slice.file && file_pread(slice.file, header, BATCH_HEADER, slice.position) == BATCH_HEADER;
+    file_unref(slice.file);
+    return found;
 }
 
 /* Takes the log's lock, and returns 0, only if the log is still as the copy knows it. */
@@ -267,6 +281,37 @@ static void diverge(struct copy *c, enum mirror_reason reason, int64_t offset) {
 
 /* ---- appending ---- */
 
+/* No checksum covers a batch's base offset or epoch, and Apache Kafka serves what its disk returns. One that
+ * is too high would make the mirror skip the records that follow. Returns the number of bytes before the
+ * first batch that jumps ahead of its successor, or of the high watermark. */
+static int32_t credible_bytes(const struct copy *c, const struct fetch_response_partition_data *answer) {
+    const struct krecords *records = &answer->records;
+    int64_t next = answer->log_start_offset > c->end ? answer->log_start_offset : c->end;
+    int32_t epoch = c->last_epoch;
+
+    for (int64_t at = 0, size; records->len - at >= BATCH_HEADER; at += size) {
+        const uint8_t *batch = records->p + at;
+        int64_t base = batch_base_offset(batch);
+        size = batch_peek(batch, (size_t)(records->len - at));
+        if (size < BATCH_HEADER || size > records->len - at || batch_magic(batch) != 2) break;
+        if (base > INT64_MAX / 2 || base < 0) break;
+        if (batch_last_offset(batch) < next) continue;
+
+        const uint8_t *successor = records->len - at - size >= BATCH_HEADER ? batch + size : NULL;
+        if (successor && batch_magic(successor) != 2) successor = NULL;
+        int64_t limit = successor ? batch_base_offset(successor) : answer->high_watermark;
+        bool offset_jumps = base > next && batch_last_offset(batch) >= limit;
+        bool epoch_jumps = batch_leader_epoch(batch) > epoch && successor &&
+                           batch_leader_epoch(successor) >= epoch &&
+                           batch_leader_epoch(successor) < batch_leader_epoch(batch);
+        if (offset_jumps || epoch_jumps) return (int32_t)at;
+
+        next = batch_last_offset(batch) + 1;
+        epoch = batch_leader_epoch(batch);
+    }
+    return records->len;
+}
+
 /* With the log's lock held. */
 static int feed(struct copy *c, int64_t source_start, const struct krecords *records,
                 struct mirror_fed *fed) {
@@ -315,12 +360,16 @@ bool copy_append(struct copy *c, const struct fetch_response_partition_data *ans
     bool missed = false;
     if (!may_follow_start(c, answer->log_start_offset)) return false;
 
+    struct fetch_response_partition_data credible = *answer;
+    credible.records.len = credible_bytes(c, answer);
+
     int err = lock_log(c);
     if (!err) {
-        missed = tombstones_missed(c, answer, wall_ms(c));
-        if (!missed) err = feed(c, answer->log_start_offset, &answer->records, &fed);
+        missed = tombstones_missed(c, &credible, wall_ms(c));
+        if (!missed) err = feed(c, answer->log_start_offset, &credible.records, &fed);
         log_unlock(c->replica->log);
     }
+    if (!fed.halt && credible.records.len < answer->records.len) fed.halt = MIRROR_HALT_CORRUPT;
 
     if (err) {
         retry_after_log_error(c, err);
@@ -378,6 +427,23 @@ static int64_t compare_from(const struct copy *c) {
     return from > c->source_start ? from : c->source_start;
 }
 
+/* With the log's lock held. The first offset that the source lacks, as far as epochs tell; else the end. */
+static int64_t find_divergence(struct copy *c) {
+    /* The source starts below an empty mirror. If it has other records there, they would never be copied. */
+    if (c->start == c->end) {
+        bool went_back =
+            c->source_epoch >= 0 && (c->source_epoch < c->last_epoch || c->source_epoch_end < c->end);
+        return went_back || rewinds(c) ? c->source_start : c->end;
+    }
+    if (c->source_epoch < 0) return c->end;
+
+    int64_t offset = mirror_divergence(c->replica, c->source_epoch, c->source_epoch_end);
+    if (offset >= c->end || !tail_has_only_placeholders(c, offset)) return offset;
+
+    c->source_epoch = -1; /* a placeholder's epoch is a guess */
+    return c->end;
+}
+
 void copy_answered(struct copy *c) {
     int64_t refused = c->refused_offset, lacks_from = c->end, from = c->end;
     struct mirror_fed fed;
@@ -409,8 +475,7 @@ void copy_answered(struct copy *c) {
         err = feed(c, c->source_start, NULL, &fed);
         lacks_from = from = c->end;
     } else {
-        if (c->source_epoch >= 0)
-            lacks_from = mirror_divergence(c->replica, c->source_epoch, c->source_epoch_end);
+        lacks_from = find_divergence(c);
         from = compare_from(c);
     }
     if (!err && lacks_from >= c->end && from >= c->end) end_check(c);
@@ -491,6 +556,26 @@ static void take_comparison(struct copy *c, const struct fetch_response_partitio
     c->source_end = answer->high_watermark;
     fetch_from(c, c->end, COPY_COMPARES);
     c->probes_end = true;
+}
+
+void copy_pass_tail(struct copy *c, const struct fetch_response_partition_data *answer) {
+    if (c->state == COPY_COMPARES) {
+        int err = lock_log(c);
+        if (err) {
+            retry_after_log_error(c, err);
+            return;
+        }
+        end_check(c);
+        log_unlock(c->replica->log);
+        copy_follow(c);
+    }
+
+    uint8_t placeholder[BATCH_HEADER];
+    struct fetch_response_partition_data filled = *answer;
+    batch_write_placeholder(placeholder, answer->high_watermark - 1, c->last_epoch);
+    filled.records = (struct krecords){.p = placeholder, .len = BATCH_HEADER};
+    take_records(c, &filled);
+    c->source_epoch = -1; /* a placeholder's epoch is a guess */
 }
 
 void copy_take(struct copy *c, const struct fetch_response_partition_data *answer) {

@@ -65,7 +65,7 @@ struct copy {
     /* The mirror's log (struct mirror_position). */
     uint32_t turn;
     int64_t start, end;
-    int32_t last_epoch; /* of its last batch; -1: there is none */
+    int32_t last_epoch; /* of its last batch, also once that is deleted; -1: not known */
 
     /* The source's partition; -1: not known. */
     int32_t leader, leader_epoch;
@@ -101,6 +101,13 @@ struct copy {
     int64_t empty_ms;    /* when the mirror last had no records; wall clock */
     int64_t away_ms;     /* for how long it was out of touch; the next answer may set suspect_end */
     int64_t suspect_end; /* a record that is missing below this offset may have been a tombstone */
+
+    /* A tail that the source may have compacted away. */
+    bool compacted;
+    struct tail {
+        int64_t offset;   /* at which it stood at the last look; -1: it was not behind */
+        int64_t empty_to; /* the high watermark of an answer that had no record from there on; 0: none */
+    } tail;
 
     struct lag_clock lag;
     struct copy_report report;
@@ -144,6 +151,7 @@ struct session {
     int fetches_n, questions_n;   /* in flight */
     int64_t round_trip_ms;        /* the shortest so far */
     int64_t sent_ms, answered_ms, not_before_ms;
+    int64_t probe_ms;          /* when tail.c looks next */
     int32_t response_bytes;    /* what the line carries in about a second */
     int64_t trickles_from_ms;  /* many records have come lately */
     int64_t trickles_until_ms; /* a few have */
@@ -253,6 +261,17 @@ bool copy_append(struct copy *c, const struct fetch_response_partition_data *ans
 bool copy_agrees(struct copy *c, const struct fetch_response_partition_data *answer);
 /* It continues the source's log, in its session. */
 void copy_follow(struct copy *c);
+/* The source has no record from the copy's offset to this answer's high watermark. */
+void copy_pass_tail(struct copy *c, const struct fetch_response_partition_data *answer);
+/* With the log's lock held: reads the header of the first batch that ends above the offset. */
+bool copy_read_header(const struct copy *c, int64_t offset, uint8_t *header);
+
+/* ---- tail.c ---- */
+
+/* Now and then, looks for members whose last records the source has compacted away. */
+void tail_probe(struct session *s);
+/* With the log's lock held: has the mirror no batch of the source from this offset on? */
+bool tail_has_only_placeholders(const struct copy *c, int64_t offset);
 
 /* ---- tombstones.c ---- */
 

@@ -97,7 +97,9 @@ static void remove_member(struct copy *c, bool stays_fetched) {
     struct session *s = c->session;
     s->asking_n -= c->state == COPY_ASKS;
     s->fetching_n -= is_fetched(c->state);
-    if (is_fetched(c->state) && !stays_fetched) s->outdated = true;
+
+    /* Answers in flight will not count for it, and a session tells a new log start only once. */
+    if (is_fetched(c->state) && (!stays_fetched || s->fetches_n)) s->outdated = true;
     if (c->state == COPY_CATCHES_UP) catch_up_release(s->upstream);
 
     forget_change(s, c);
@@ -116,6 +118,7 @@ void session_place(struct session *s, struct copy *c, enum copy_state state) {
     c->member_at = s->members.n;
     vec_push(&s->members, c);
     c->first_request = s->requests + 1;
+    c->tail = (struct tail){.offset = -1};
     s->asking_n += state == COPY_ASKS;
     s->fetching_n += is_fetched(state);
     if (is_fetched(state)) session_changed(c);
@@ -433,7 +436,8 @@ static void add_partition(struct request *r, const struct copy *c, const struct 
     p->partition_max_bytes = r->session->round_trip_ms < 2 ? NEAR_PARTITION_BYTES : PARTITION_BYTES;
 
     /* A source that cannot place an epoch would say that the offset is out of range. */
-    if (c->state == COPY_FETCHES && c->source_epoch >= 0) p->last_fetched_epoch = c->last_epoch;
+    if (c->state == COPY_FETCHES && c->source_epoch >= 0 && c->start < c->end)
+        p->last_fetched_epoch = c->last_epoch;
 }
 
 /* The next request names every member, and ends the session that the broker may still have. */
@@ -511,6 +515,7 @@ static void send_next(struct session *s) {
         if (s->outdated || !s->epoch) begin_session(s);
         send_fetch(s);
     }
+    tail_probe(s);
 
     int64_t at = next_fetch_ms(s, now);
     if (at != INT64_MAX) loop_timer_set(loop_of(s), &s->timer, at);

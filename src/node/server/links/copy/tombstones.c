@@ -18,13 +18,8 @@ enum {
 
 /* The largest timestamp in the last batch; -1: not known. */
 static int64_t last_timestamp(const struct copy *c) {
-    struct log_slice slice;
     uint8_t header[BATCH_HEADER];
-    if (c->start == c->end || log_read(c->replica->log, c->end - 1, 1, c->end, true, NULL, &slice)) return -1;
-
-    bool found = slice.file && file_pread(slice.file, header, sizeof header, slice.position) == BATCH_HEADER;
-    file_unref(slice.file);
-    return found ? batch_max_timestamp(header) : -1;
+    return c->start < c->end && copy_read_header(c, c->end - 1, header) ? batch_max_timestamp(header) : -1;
 }
 
 /* When the mirror was last in touch with its source, as far as its log and its state tell. */
