@@ -1,12 +1,16 @@
 /* The only client of a tiered topic whose records expire, by size or by time. It writes one record at a time,
  * all of one size and with rising timestamps, so it knows which of them retention may have taken. Of the
  * others it asks for the first (T2), reads some, and finds some by their time (T3). After a while it deletes
- * the topic and begins another (T5). */
+ * the topic and begins another (T5).
+ *
+ * It turns the tiering of some topics off, and on again at once. Those may start anywhere, but must have no
+ * gap after their start (T5). */
 #include <stdio.h>
 #include <string.h>
 
 #include "api/delete_topics.h"
 #include "api/fetch.h"
+#include "api/incremental_alter_configs.h"
 #include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/io/sim/sim_host.h"
@@ -21,6 +25,9 @@ enum {
     LIMIT = 4 << 20,
     VALUE_BYTES = 300,
     LIFE_MOST_MS = 90000,
+    OFF_EVERY = 60, /* turns */
+    OFF_MOST_MS = 1500,
+    TOPIC_RESOURCE = 2,
     EXPIRY_MS = 120000,
     ROUNDING_BYTES = 16 /* of the shares of segments that overlap */
 };
@@ -31,6 +38,8 @@ struct retainer {
     int64_t retention_bytes, retention_ms; /* one of them is -1 */
     VEC(int64_t) times;                    /* of the acknowledged records, by offset; 0: not known */
     int64_t start;                         /* the highest that a leader has reported */
+    bool was_off;
+    int64_t fetched; /* the offset of the last record that a fetch has given */
 
     int64_t id;
     int32_t sequence;
@@ -43,6 +52,7 @@ struct retainer {
 
 static bool may_have_expired(const struct retainer *r, int64_t offset) {
     const struct cluster *c = r->c->cluster;
+    if (r->was_off) return true;
     if (offset >= r->times.n) offset = r->times.n; /* the record in flight */
 
     if (r->retention_bytes >= 0) {
@@ -133,7 +143,9 @@ static void check_fetched(struct retainer *r, int64_t offset, const struct fetch
     struct history *h = &r->c->cluster->history;
     if (p->error_code == KERR_OFFSET_OUT_OF_RANGE && !may_have_expired(r, offset))
         history_broken(h, "T3: offset %lld of %s is out of range", (long long)offset, r->topic);
-    if (p->error_code || p->records.len <= 0 || !r->times.at[offset]) return;
+    if (p->error_code || p->records.len <= 0) return;
+    r->fetched = offset;
+    if (!r->times.at[offset]) return;
 
     if ((size_t)p->records.len < r->batch_bytes || batch_check(batch, r->batch_bytes) ||
         batch_base_offset(batch) != offset || batch_max_timestamp(batch) != r->times.at[offset])
@@ -141,7 +153,7 @@ static void check_fetched(struct retainer *r, int64_t offset, const struct fetch
                        r->topic);
 }
 
-static bool check_fetch(struct retainer *r, struct client_connection *k) {
+static bool fetch_at(struct retainer *r, struct client_connection *k, int64_t offset) {
     struct fetch_request_fetch_partition part;
     struct fetch_request_fetch_topic topic = {
         .topic = kstr_of(r->topic), .partitions = &part, .partitions_n = 1};
@@ -149,8 +161,8 @@ static bool check_fetch(struct retainer *r, struct client_connection *k) {
     struct fetch_response response;
     struct arena a;
     fetch_request_fetch_partition_init(&part);
-    if (!choose_offset(r, k, &part.fetch_offset)) return false;
 
+    part.fetch_offset = offset;
     part.current_leader_epoch = r->c->epochs[0];
     part.partition_max_bytes = 1 + (int32_t)sim_client_below(r->c, 4096);
     fetch_request_init(&request);
@@ -168,6 +180,20 @@ static bool check_fetch(struct retainer *r, struct client_connection *k) {
     }
     arena_free(&a);
     return answered;
+}
+
+static bool check_fetch(struct retainer *r, struct client_connection *k) {
+    int64_t offset;
+    return choose_offset(r, k, &offset) && fetch_at(r, k, offset);
+}
+
+/* The record after the last one that was fetched, or the first that the log has. */
+static bool fetch_next(struct retainer *r, struct client_connection *k) {
+    int64_t start;
+    if (sim_client_list_offset(r->c, k, 0, SIM_EARLIEST, &start)) return false;
+
+    if (r->fetched < start) r->fetched = start - 1;
+    return r->fetched + 1 >= r->times.n || fetch_at(r, k, r->fetched + 1);
 }
 
 static void turn(struct retainer *r, bool (*step)(struct retainer *r, struct client_connection *k)) {
@@ -196,6 +222,37 @@ static void create_topic(struct retainer *r, int number) {
     LOG_INFO("sim", "%s has %s and %s", r->topic, bytes, ms);
 }
 
+static bool set_tiering(struct retainer *r, bool on) {
+    struct client_connection *k = sim_client_any(r->c);
+    struct incremental_alter_configs_request_alterable_config configs[] = {
+        {.name = KSTR("remote.storage.enable"), .value = kstr_of(on ? "true" : "false")},
+        {.name = KSTR("remote.log.delete.on.disable"), .value = KSTR("true")}};
+    struct incremental_alter_configs_request_alter_configs_resource resource = {
+        .resource_type = TOPIC_RESOURCE,
+        .resource_name = kstr_of(r->topic),
+        .configs = configs,
+        .configs_n = 2};
+    struct incremental_alter_configs_request request = {.resources = &resource, .resources_n = 1};
+    struct incremental_alter_configs_response response;
+    struct arena a;
+
+    arena_init(&a, LIMIT);
+    bool done =
+        k &&
+        !sim_client_call(r->c, k, API_INCREMENTAL_ALTER_CONFIGS, -1, &request, &response, &a, ANSWER_MS) &&
+        response.responses_n == 1 && !response.responses[0].error_code;
+    arena_free(&a);
+    return done;
+}
+
+static void turn_off_and_on(struct retainer *r) {
+    LOG_INFO("sim", "%s: tiering is turned off", r->topic);
+    r->was_off = true;
+    set_tiering(r, false);
+    sim_client_pause(r->c, sim_client_below(r->c, 2) ? OFF_MOST_MS : PAUSE_MS);
+    while (!set_tiering(r, true)) sim_client_pause(r->c, PAUSE_MS);
+}
+
 static bool delete_topic(struct retainer *r) {
     struct client_connection *k = sim_client_any(r->c);
     struct kstr name = kstr_of(r->topic);
@@ -211,6 +268,17 @@ static bool delete_topic(struct retainer *r) {
         code = sim_client_code(r->c, API_DELETE_TOPICS, response.responses[0].error_code);
     arena_free(&a);
     return !code || code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+/* T5. Nothing is written meanwhile, so retention by size cannot take a gap away. */
+static void read_to_end(struct retainer *r) {
+    int64_t until = clock_mono_ms() + EXPIRY_MS;
+    for (r->fetched = -1; r->fetched + 1 < r->times.n;) {
+        turn(r, fetch_next);
+        if (clock_mono_ms() > until)
+            history_broken(&r->c->cluster->history, "T5: offset %lld of %s cannot be read",
+                           (long long)r->fetched + 1, r->topic);
+    }
 }
 
 /* T5. Only by size, because a node's clock may be far behind. */
@@ -235,9 +303,16 @@ void sim_retainer(struct sim_client *c) {
         create_topic(&r, number);
 
         int64_t until = clock_mono_ms() + (int64_t)sim_client_below(c, LIFE_MOST_MS);
-        while (clock_mono_ms() < until && !c->cluster->finishing)
+        bool is_turned_off = !sim_client_below(c, 3);
+        while (clock_mono_ms() < until && !c->cluster->finishing) {
             turn(&r, steps[sim_client_below(c, sizeof steps / sizeof *steps)]);
-        if (c->cluster->finishing) await_expiry(&r);
+            if (is_turned_off && !sim_client_below(c, OFF_EVERY)) turn_off_and_on(&r);
+        }
+
+        if (c->cluster->finishing) {
+            read_to_end(&r);
+            await_expiry(&r);
+        }
 
         while (!delete_topic(&r)) sim_client_pause(c, PAUSE_MS);
         vec_free(&r.times);

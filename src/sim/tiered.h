@@ -7,8 +7,9 @@
  *  T3. A store that fails never looks like missing data. A fetch gets the record or an error, but is not out
  *      of range and skips nothing; a search for a time finds the first such record, or fails.
  *  T4. A store that hangs holds up no producer, and no reader of local records.
- *  T5. When the faults have ended, the disks give up what is due, retention applies, and the store keeps
- *      nothing of deleted records, deleted topics and failed copies. */
+ *  T5. When the faults have ended, every log can be read from its start, the disks give up what is due,
+ *      retention applies, and the store keeps nothing of deleted records, deleted topics and failed
+ *      copies. */
 #ifndef OTTLA_SIM_TIERED_H
 #define OTTLA_SIM_TIERED_H
 
