@@ -409,8 +409,8 @@ def only_commits_that_the_source_has_deleted_go():
         wait_for(lambda: b.committed("partly", "t") is None, "a single commit to go", 60)
 
         left = {group: sorted(topic for topic, _ in b.commits(group)) for group in groups}
-        everything = sorted(topics)
-        equal(left, {"deleted": ["dropped"], "partly": ["dropped", "u"], "hidden": everything, "moved": ["dropped", "t"], "used": everything}, "what is left")
+        wanted = {"deleted": ["dropped"], "partly": ["dropped", "u"], "moved": ["dropped", "t"]}
+        equal(left, {**wanted, "hidden": sorted(topics), "used": sorted(topics)}, "what is left")
 
 
 if __name__ == "__main__":

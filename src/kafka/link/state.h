@@ -101,7 +101,7 @@ enum mirror_state {
     MIRROR_NONE,      /* the topic has no such key */
     MIRROR_FOLLOWING, /* copied while its link runs; if the source diverges, it is stopped */
     /* The user has agreed to lose records (`resume --yes`, `reverse`): leaders cut back to what the source
-     * has, and copy. The driver makes it FOLLOWING once every partition agrees with the source. */
+     * has, and wait. The driver makes it FOLLOWING once every partition agrees with the source. */
     MIRROR_REWINDING,
     MIRROR_STOPPED,   /* kept as it is, for `reason` */
     MIRROR_RESTORING, /* a restore feeds it; it has no link */

@@ -358,11 +358,14 @@ bool ending_drain(struct verb *v, bool frozen) {
 
 void ending_warn_of_own_topics(struct verb *v) {
     const struct work *w = &v->work;
-    hashmap_each (const source_topic, source, &w->source_topics)
-        if (!v->named.count && topics_chooses(w, source) && !work_topic(w, source->name) &&
-            image_topic_by_name(w->image, source->name.s, (size_t)source->name.len))
-            verb_warn(v, "'%.*s' was not copied: this cluster has a topic of this name. Both take records.",
-                      source->name.len, source->name.s);
+    hashmap_each (const source_topic, source, &w->source_topics) {
+        const struct topic *own = image_topic_by_name(w->image, source->name.s, (size_t)source->name.len);
+        if (!own || v->named.count || !topics_chooses(w, source) || work_topic(w, source->name)) continue;
+
+        bool is_writable = !mirror_state_refuses_writes(image_mirror(w->image, own).state);
+        verb_warn(v, "'%s' was not copied: this cluster has a topic of this name.%s", own->name,
+                  is_writable ? " Both take records." : "");
+    }
 }
 
 bool verb_promote(struct verb *v) {

@@ -387,8 +387,10 @@ static void a_source_is_held_and_released_or_adopted(void **state) {
     assert_changes(on_link(w, MIRRORS_MAKE_WRITABLE, &first_id));
     assert_int_equal(mirror_now(w, "t").state, MIRROR_NONE);
 
-    assert_changes(on_topic(w, MIRRORS_MAKE_READ_ONLY, &first_id, topic(w, "t", 1, -1)));
     assert_changes(create_link(w, &second_id, false));
+    assert_changes_nothing(on_topic(w, MIRRORS_ADOPT, &second_id, topic(w, "t", 1, -1)),
+                           KERR_POLICY_VIOLATION);
+    assert_changes(on_topic(w, MIRRORS_MAKE_READ_ONLY, &first_id, topic(w, "t", 1, -1)));
     assert_changes(on_topic(w, MIRRORS_ADOPT, &second_id, topic(w, "t", 1, ERA_EPOCHS)));
     assert_int_equal(mirror_now(w, "t").state, MIRROR_REWINDING);
     assert_int_equal(era_of(p0(w)->leader_epoch), 1);
