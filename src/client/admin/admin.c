@@ -39,13 +39,16 @@ int admin_object(struct admin *a, const char *format, ...) {
     return ADMIN_FAILED;
 }
 
-void admin_rejection(const char *what, int16_t code, struct kstr message, char *text, size_t size) {
-    const char *standard =
-        code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? "there is no such topic or partition" : kerr_message(code);
-    if (code == KERR_KAFKA_STORAGE_ERROR)
-        standard = "the broker's disk or its remote storage has failed; the broker's log says how";
+const char *admin_code_text(int16_t code) {
+    if (code != KERR_KAFKA_STORAGE_ERROR) return kerr_message(code);
+    return "the broker's disk or its remote storage has failed; the broker's log says how";
+}
 
-    if (message.len > 0 && code != KERR_UNKNOWN_TOPIC_OR_PARTITION)
+void admin_rejection(const char *what, int16_t code, struct kstr message, char *text, size_t size) {
+    bool is_unknown = code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    const char *standard = is_unknown ? "there is no such topic or partition" : admin_code_text(code);
+
+    if (message.len > 0 && !is_unknown)
         snprintf(text, size, "%s: %.*s (%s)", what, (int)message.len, message.s, kerr_name(code));
     else
         snprintf(text, size, "%s: %s (%s)", what, *standard ? standard : "refused", kerr_name(code));
@@ -89,7 +92,7 @@ int admin_ask(struct admin *a, int16_t key, const void *request, void *response)
 
 const char *admin_error_text(struct admin *a, int16_t code, struct kstr message) {
     if (message.len > 0) return admin_cstr(a, message);
-    const char *text = kerr_message(code);
+    const char *text = admin_code_text(code);
     return *text ? text : kerr_name(code);
 }
 

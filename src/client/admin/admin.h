@@ -38,6 +38,8 @@ int admin_ask(struct admin *a, int16_t key, const void *request, void *response)
  * error code. */
 int admin_metadata(struct admin *a, char *const *names, int n, struct metadata_response *r);
 
+/* Kafka's sentence for the code, unless that would blame a disk for a failure of remote storage. Static. */
+const char *admin_code_text(int16_t code);
 /* The error as text: the broker's message if there is one, otherwise that of the code. From the arena. */
 const char *admin_error_text(struct admin *a, int16_t code, struct kstr message);
 /* A NUL-ended copy in the arena. */

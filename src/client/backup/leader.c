@@ -45,7 +45,8 @@ int leader_retry(struct backup_worker *worker, struct leader *leader, struct att
     bool may_pass = client_retriable(code) && code != KERR_CORRUPT_MESSAGE;
     if (backup->failed || !may_pass || clock_mono_ms() >= attempts->deadline_ms)
         return backup_fail(backup, "topic '%s', partition %d: cannot %s: %s (%s)", leader->topic,
-                           leader->partition, what, why && *why ? why : kerr_message(code), kerr_name(code));
+                           leader->partition, what, why && *why ? why : admin_code_text(code),
+                           kerr_name(code));
 
     /* A broker that is cut off keeps naming the old leader. */
     if (attempts->count >= PAUSE_DOUBLINGS) client_move_on(worker->admin.client);

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "client/admin/admin.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
 
@@ -105,7 +106,7 @@ int sql_fail_topic(struct sql_error *error, int16_t code, const char *topic, con
     if (code == KERR_NETWORK_EXCEPTION)
         return sql_fail(error, sql_state_of_code(code), "could not reach topic \"%s\": %s", topic,
                         client_why(client));
-    return sql_fail(error, sql_state_of_code(code), "topic \"%s\": %s (%s)", topic, kerr_message(code),
+    return sql_fail(error, sql_state_of_code(code), "topic \"%s\": %s (%s)", topic, admin_code_text(code),
                     kerr_name(code));
 }
 
