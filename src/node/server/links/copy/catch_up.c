@@ -141,7 +141,8 @@ static void fetch_chunk(struct catch_up *k, struct lane *lane, int64_t offset, i
 
 /* Gives each free lane a chunk, as long as the source has that much. */
 static void fill_lanes(struct catch_up *k) {
-    int64_t stride = (int64_t)(CHUNK_BYTES * 15.0 / 16 / k->bytes_per_offset) + 1;
+    double offsets = CHUNK_BYTES * 15.0 / 16 / k->bytes_per_offset; /* a gap in the log can make it huge */
+    int64_t stride = offsets < INT32_MAX ? (int64_t)offsets + 1 : INT32_MAX;
     if (!k->busy_n) k->next_offset = k->copy->end - 1;
 
     while (k->busy_n < LANES && k->copy->source_end - k->next_offset > stride / 2 + 1) {
