@@ -1,6 +1,8 @@
 /* A caller puts its message into a free lane. One of the callers then runs all lanes, a slice at a time, so
  * that others can join in between. When its own message is done, another caller takes over.
  *
+ * A slice costs the same however many lanes are taken, so a caller first waits a moment for others.
+ *
  * The names of the algorithm are those of FIPS 180-4. */
 #include "client/backup/hasher.h"
 
@@ -9,8 +11,10 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/io/clock.h"
 
 enum { BLOCK = 64, WORDS = 8, SLICE_BLOCKS = 1024, SMALLEST = 256 << 10 };
+enum { ENOUGH_JOBS = 6, WAIT_NS_PER_BLOCK = 200 }; /* that is about as long as hashing takes */
 
 struct hash_job {
     uint32_t state[WORDS];
@@ -177,8 +181,15 @@ static void run_slice(struct hasher *hasher) {
     }
 }
 
+static int count_jobs(const struct hasher *hasher) {
+    int count = 0;
+    for (int lane = 0; lane < HASHER_LANES; lane++) count += hasher->lanes[lane] != NULL;
+    return count;
+}
+
 /* Returns false if all lanes are taken. */
 static bool run_job(struct hasher *hasher, struct hash_job *job) {
+    int64_t waits_until_ns = clock_mono_ns() + (int64_t)job->blocks * WAIT_NS_PER_BLOCK;
     mutex_lock(&hasher->lock);
     int lane = 0;
     while (lane < HASHER_LANES && hasher->lanes[lane]) lane++;
@@ -187,6 +198,8 @@ static bool run_job(struct hasher *hasher, struct hash_job *job) {
     while (lane < HASHER_LANES && job->blocks) {
         if (hasher->is_running)
             cond_wait(&hasher->changed, &hasher->lock);
+        else if (count_jobs(hasher) < ENOUGH_JOBS && clock_mono_ns() < waits_until_ns)
+            cond_wait_until(&hasher->changed, &hasher->lock, waits_until_ns);
         else
             run_slice(hasher);
     }
