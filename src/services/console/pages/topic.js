@@ -89,7 +89,8 @@ export async function topic([name, part], query, left) {
   const about = h("small"), role = h("div");
   let like, internal, isWritable;
   await live(left, async () => {
-    const [one, said] = await Promise.all([ask(await v3(`topics/${url(name)}`)), ask(`/api/topics/${url(name)}/read-only`)]);
+    const path = await v3(`topics/${url(name)}`);
+    const [one, said] = await Promise.all([ask(path), ask(`/api/topics/${url(name)}/read-only`)]);
     if (isWritable === false && !said.read_only) again(); // the mirror has ended
     isWritable ??= !said.read_only;
     redraw(role, said.read_only && readOnly(said));
