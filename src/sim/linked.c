@@ -76,7 +76,7 @@ void linked_rejoin(struct linked *l) {
 void linked_note_commit(struct linked *l, const struct linked_transaction *t, int coordinator, int leader) {
     struct cluster *c = l->active;
     if (t->count > l->last_transaction.count) l->last_transaction = *t;
-    if (!l->wants_late_marker || l->trouble_over || leader < 0) return;
+    if (!l->wants_late_marker || l->healed || leader < 0) return;
 
     linked_rejoin(l);
     l->parted[0] = c->members[leader].host;

@@ -69,6 +69,7 @@ struct linked {
     bool wants_lag;             /* one leader of a mirror cannot reach the source for a while */
     bool wants_late_marker;     /* the next transaction's marker is held up, by parting two brokers */
     struct sim_host *parted[2]; /* these; NULL: none */
+    bool healed;                /* the network is mended for good: no brokers are parted any more */
 
     bool trouble_over, directed; /* the director has ended, with a link that runs */
     int promotions, failovers, reversals, lost_tails, stops; /* counters */

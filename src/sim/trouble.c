@@ -450,5 +450,7 @@ void trouble_until(struct trouble *t, int64_t ms) {
         if (!t->calm && linked) trouble_link(t, linked);
         if (linked && linked->wants_blackout) black_out(t, linked);
     }
+
+    if (linked) linked->healed = true; /* before mend(), which may take long while the clients go on */
     mend(t);
 }
