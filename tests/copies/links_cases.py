@@ -14,6 +14,14 @@ def refused(answer, code, words):
     check(words in answer["errorMessage"], f"{words!r} is not in {answer['errorMessage']!r}")
 
 
+def producer_id(cluster):
+    def given():
+        answer = cluster.ask("InitProducerId", 4, transactionalId=None, transactionTimeoutMs=1000)
+        return not answer["errorCode"] and answer
+
+    return wait_for(given, "a producer id")["producerId"]
+
+
 @case(needs=())
 def a_link_copies_and_fails_over():
     with clusters() as (a, b):
@@ -61,8 +69,7 @@ def a_link_copies_and_fails_over():
         b.do("failover")
         equal(b.produce("t", [b"own"]), 3, "the first offset after the failover")
         equal((b.link()["state"], b.broker.partitions("t")[0]["leaderEpoch"]), ("ended", ERA), "the end")
-        new_producer = lambda: b.ask("InitProducerId", 4, transactionalId=None, transactionTimeoutMs=1000)["producerId"] + 1
-        check(wait_for(new_producer, "a producer id") > 5001, "a new producer may get a mirrored id")
+        check(producer_id(b) > 5000, "a new producer may get a mirrored id")
         b.do("failover")
         refused(b.verb("resume"), POLICY_VIOLATION, "has ended")
         b.do("delete")
@@ -127,10 +134,12 @@ def reversing_and_failing_back():
         a.create_topic("t")
         a.produce("t", [b"1"])
         b.do("create", source=a.bootstrap)
-        a.produce("t", [b"2"])
+        equal(producer_id(b), 0, "the first id of the target's block")
+        a.produce("t", [b"2"], producerId=1, producerEpoch=0, baseSequence=0)
         a.commit("g", "t", 2)
 
         b.do("reverse")
+        check(producer_id(b) >= 1000, "the target goes on with a block that has the id of a producer of the source")
         equal((b.values("t"), b.committed("g", "t"), b.link()["state"]), ([b"1", b"2"], 2, "ended"), "the new source")
         equal(a.try_produce("t", [b"x"])["errorCode"], POLICY_VIOLATION, "producing to the old source")
         b.produce("t", [b"3"])

@@ -251,7 +251,7 @@ static struct api_error end_link(struct link_step *s, const struct link_config *
     return write_link(s, &ended);
 }
 
-/* Brokers go on with the blocks that they have. A new era makes that harmless: it forgets all producers. */
+/* Brokers give up the blocks that they have when a mirror ends. R-407 */
 static void reserve_producer_ids(struct link_step *s) {
     int64_t wanted = s->request->next_producer_id;
     if (wanted <= 0 || wanted <= s->c->image->next_producer_id || wanted > PRODUCER_ID_MAX) return;

@@ -11,7 +11,9 @@
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
+#include "node/cluster/image/delta.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/network/request.h"
 #include "node/server/node.h"
@@ -36,6 +38,7 @@ struct producer_ids {
     struct mutex lock;             /* of all but the question */
     int64_t next, end;             /* of the block in use */
     int64_t after_next, after_end; /* of the next one */
+    int64_t lowest;                /* ids below it may be another cluster's, too */
     bool asking;
     struct waiting *waiting;
     struct controller_call call;
@@ -57,7 +60,7 @@ void producer_ids_destroy(struct producer_ids *p) {
 
 /* With the lock held. */
 static void add_block(struct producer_ids *p, const struct allocate_producer_ids_response *block) {
-    if (block->producer_id_len <= 0) return;
+    if (block->producer_id_len <= 0 || block->producer_id_start < p->lowest) return;
     int64_t first = block->producer_id_start, end = first + block->producer_id_len;
     if (p->next == p->end) {
         p->next = first;
@@ -164,4 +167,29 @@ void producer_ids_ensure(struct request *r, void (*then)(struct request *r)) {
     if (!any) wait_for_block(p, r, &(struct waiting){.ready = then});
     mutex_unlock(&p->lock);
     if (any) then(r);
+}
+
+static bool is_mirror(const struct image *image, const char *topic) {
+    const char *value = image_config(image, CONFIG_TOPIC, topic, MIRROR_KEY);
+    return value && mirror_state_is_mirror(mirror_config_parse(value).state);
+}
+
+static bool ends_a_mirror(const struct image_delta *delta) {
+    for (int32_t i = 0; i < delta->configs_n; i++) {
+        const struct config_change *c = &delta->configs[i];
+        if (c->type != CONFIG_TOPIC) continue;
+        if (is_mirror(delta->before, c->resource) && !is_mirror(delta->after, c->resource)) return true;
+    }
+    return false;
+}
+
+/* A block that is on its way may have been allocated before the end, so add_block checks it, too. */
+void producer_ids_apply(struct producer_ids *p, const struct image_delta *delta) {
+    if (!ends_a_mirror(delta)) return;
+
+    mutex_lock(&p->lock);
+    p->lowest = delta->after->next_producer_id;
+    if (p->next < p->lowest) p->next = p->end;
+    if (p->after_next < p->lowest) p->after_next = p->after_end;
+    mutex_unlock(&p->lock);
 }

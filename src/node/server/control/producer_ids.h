@@ -4,6 +4,7 @@
 
 #include <stdint.h>
 
+struct image_delta;
 struct node;
 struct producer_ids;
 struct request;
@@ -18,5 +19,8 @@ void producer_ids_ensure(struct request *r, void (*then)(struct request *r));
 /* Network loop. Calls then(r, id) with the next id: now, or, if a block has to be fetched first, later on the
  * request's loop. id -1: the controller gave none. */
 void producer_ids_next(struct request *r, void (*then)(struct request *r, int64_t id));
+/* Control thread. When a mirror ends, gives up the blocks that were allocated before. The source has handed
+ * out the same ids, and its producers may move here with them. R-407 */
+void producer_ids_apply(struct producer_ids *p, const struct image_delta *delta);
 
 #endif

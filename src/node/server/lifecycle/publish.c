@@ -11,6 +11,7 @@
 #include "node/server/control/control.h"
 #include "node/server/control/dynamic_config.h"
 #include "node/server/control/isr_story.h"
+#include "node/server/control/producer_ids.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/lifecycle/listeners.h"
 #include "node/server/links/links.h"
@@ -79,6 +80,7 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     if (n->control->active) count_unclean_elections(n, delta);
     bool new_defaults = dynamic_config_apply(n, delta);
     isr_story_apply(n, delta);
+    if (n->producer_ids) producer_ids_apply(n->producer_ids, delta);
     if (partitions->replicas) publish_to_replicas(n, delta, new_defaults);
     if (partitions->assignments) assignments_apply(partitions->assignments, delta);
     if (delta->quotas_changed) {
