@@ -82,7 +82,7 @@ def retention_counts_each_record_once():
         # KAFKA-20732: all of it is both here and there.
         p = Partition(nodes, retention_bytes=9 * BATCH_BYTES, local_retention_bytes=-2)
         p.write(9)
-        p.wait_until(remoteSegments=4)
+        p.wait_until(remoteSegments=4, copyLagSegments=0)  # the first also counts a copy that is under way
         stop(nodes[1])
         start(nodes[1])
         p.write(2)
