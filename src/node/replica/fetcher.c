@@ -21,6 +21,7 @@ enum { STACK = 512 << 10 };
 struct order {
     struct replica *replica; /* a reference */
     int32_t leader, epoch;   /* leader -1: stop following it */
+    bool out_of_sync;
 };
 
 /* All that the control thread has gathered for one fetcher, sent as one mail. */
@@ -59,6 +60,7 @@ static void apply_order(struct fetcher *fetcher, const struct order *order) {
                          .replica = replica_ref(order->replica),
                          .fetcher = fetcher,
                          .epoch = order->epoch,
+                         .checks_start = order->out_of_sync,
                          .last_epoch = -1,
                          .timer.on_due = follow_timer};
     void *before = hashmap_put(&fetcher->follows, &f->key, sizeof f->key, f);
@@ -138,21 +140,23 @@ static int choose_thread(struct fetchers *fs, const struct replica *p) {
     return within_dir * fs->settings.dirs + dir;
 }
 
-static void queue_order(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch) {
+static void queue_order(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch,
+                        bool out_of_sync) {
     struct orders *orders = orders_of(fs, p->fetcher);
-    vec_push(&orders->list, (struct order){replica_ref(p), leader, epoch});
+    vec_push(&orders->list, (struct order){replica_ref(p), leader, epoch, out_of_sync});
 }
 
-void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch) {
+void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch,
+                     bool out_of_sync) {
     ASSERT(leader >= 0);
     if (fs->stopped || !fs->settings.threads) return;
 
     if (p->fetcher < 0) p->fetcher = choose_thread(fs, p);
-    queue_order(fs, p, leader, epoch);
+    queue_order(fs, p, leader, epoch, out_of_sync);
 }
 
 void fetchers_forget(struct fetchers *fs, struct replica *p) {
-    if (p->fetcher >= 0 && !fs->stopped) queue_order(fs, p, -1, -1);
+    if (p->fetcher >= 0 && !fs->stopped) queue_order(fs, p, -1, -1, false);
     p->fetcher = -1;
 }
 
@@ -161,7 +165,7 @@ void fetchers_moved(struct fetchers *fs, struct replica *p) {
     if (p->fetcher < 0 || fs->stopped || choose_thread(fs, p) == p->fetcher) return;
 
     fetchers_forget(fs, p);
-    if (leader >= 0 && leader != fs->all->node_id) fetchers_follow(fs, p, leader, epoch);
+    if (leader >= 0 && leader != fs->all->node_id) fetchers_follow(fs, p, leader, epoch, false);
 }
 
 /* The other brokers' addresses, in a new array that goes with the orders. */

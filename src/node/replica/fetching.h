@@ -27,7 +27,7 @@ enum follow_state {
     FOLLOW_OPENS,      /* its log must be recovered first */
     FOLLOW_FETCHES,    /* only partitions in this state are in requests */
     FOLLOW_WAITS,      /* after an error, until its timer is due */
-    FOLLOW_RESETS,     /* the leader does not have the offset: ask for its log's start and end */
+    FOLLOW_RESETS,     /* ask for the leader's log start and end: it lacks the offset, or checks_start */
     FOLLOW_ASKS_EPOCH, /* start_over.c */
     FOLLOW_LOADS,      /* likewise */
     FOLLOW_FLUSHES,    /* the log must be flushed before the leader may know how far it is (flush.messages) */
@@ -51,6 +51,7 @@ struct follow {
     int32_t backoff_ms;
     struct timer timer;
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */
+    bool checks_start; /* it is out of sync, and has yet to compare its log start with the leader's */
     /* The leader has the offset only in remote storage. Then leader_end is from where on to copy. */
     bool moved;
     int32_t leader_start_epoch, leader_end_epoch; /* -1: the leader does not know it */

@@ -166,6 +166,14 @@ static int open_log(struct follow *f, int64_t now_ms) {
     return err;
 }
 
+/* With the log's lock held. R-248. After a power cut or a clean stop, a log cannot tell that its first
+ * segments were removed. Its leader's start shows it, unless each replica deletes segments by itself. */
+static bool may_lack_beginning(const struct log *log) {
+    const struct log_config *config = log_config(log);
+    bool expires = config->cleanup_delete && (config->retention_ms >= 0 || config->retention_bytes >= 0);
+    return log_start_offset(log) > 0 && !expires && !config->remote_storage;
+}
+
 void follow_begin(struct follow *f) {
     struct replica *p = f->replica;
     ASSERT(!f->dropped && f->link);
@@ -180,7 +188,8 @@ void follow_begin(struct follow *f) {
     if (may_cut) log_await_flush(p->log);
     bool follows = still_follows(f), flushes = false;
     int err = follows ? open_log(f, loop_wall(f->fetcher->loop)) : 0;
-    if (follows && !err) {
+    if (follows && !err && f->checks_start) f->checks_start = may_lack_beginning(p->log);
+    if (follows && !err && !f->checks_start) {
         find_position(f);
         /* The previous process may have ended between writing and flushing, and the first fetch says that
          * all of it is here. */
@@ -192,6 +201,10 @@ void follow_begin(struct follow *f) {
         mark_failed(f, "its log cannot be opened", err);
     } else if (!follows) {
         follow_set(f, FOLLOW_FAILED);
+    } else if (f->checks_start) {
+        /* It asks before it fetches, because a fetch could take it into the ISR. Questions that are in flight are not about it. */
+        f->leader_start = f->leader_end = -1;
+        follow_set(f, FOLLOW_RESETS);
     } else if (flushes) {
         follow_set(f, FOLLOW_FLUSHES);
     } else {
@@ -361,7 +374,7 @@ static void handle_compared(struct follow *f, const struct fetch_response_partit
     int err = still_follows(f) ? compare_with_leader(f, r) : 0;
     log_unlock(log);
 
-    if (err == OE_INVALID)
+    if (err == OE_INVALID || err == OE_UNVERIFIED)
         follow_back_off(f);
     else if (err)
         mark_failed(f, "comparing", err);
@@ -480,6 +493,22 @@ static int fit_to_leader(struct follow *f, int64_t now_ms) {
     return log_truncate_fully(log, f->leader_start, now_ms);
 }
 
+/* With the log's lock held. R-248 */
+static int check_start(struct follow *f, int64_t now_ms) {
+    struct log *log = f->replica->log;
+    f->checks_start = false;
+    if (log_start_offset(log) <= f->leader_start) return 0;
+
+    int err = replica_open(f->replica, now_ms);
+    if (err) return err;
+
+    LOG_WARN("replica", "%s: offsets %lld to %lld are missing: rebuilding the log from broker %d",
+             log_name(log), (long long)f->leader_start, (long long)log_start_offset(log) - 1,
+             f->link->leader);
+    log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
+    return log_truncate_fully(log, 0, now_ms);
+}
+
 void follow_reset(struct follow *f) {
     struct log *log = f->replica->log;
     int64_t now_ms = loop_wall(f->fetcher->loop);
@@ -495,7 +524,8 @@ void follow_reset(struct follow *f) {
 
     log_lock(log);
     log_await_flush(log); /* */
-    int err = still_follows(f) ? fit_to_leader(f, now_ms) : 0;
+    int err = 0;
+    if (still_follows(f)) err = f->checks_start ? check_start(f, now_ms) : fit_to_leader(f, now_ms);
     log_unlock(log);
 
     if (err)

@@ -118,6 +118,14 @@ static void set_leader(struct replica *p, int32_t leader, int32_t epoch) {
                           memory_order_relaxed);
 }
 
+static bool is_out_of_sync(const struct replicas *rs, const struct partition *now) {
+    for (int32_t i = 0; i < now->isr_n; i++)
+        if (now->isr[i] == rs->node_id) return false;
+    for (int32_t i = 0; i < now->elr_n; i++)
+        if (now->elr[i] == rs->node_id) return false;
+    return true;
+}
+
 static void take_role(struct replicas *rs, struct replica *p, const struct partition *now) {
     bool leads = now->leader == rs->node_id, again = true;
     ASSERT(own_place(rs, now) >= 0);
@@ -146,7 +154,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
     if (leads || now->leader < 0)
         fetchers_forget(rs->fetchers, p);
     else
-        fetchers_follow(rs->fetchers, p, now->leader, now->leader_epoch);
+        fetchers_follow(rs->fetchers, p, now->leader, now->leader_epoch, is_out_of_sync(rs, now));
 }
 
 /* A log that is being recovered keeps its lock for long, and the control thread does not wait for it. The
@@ -413,7 +421,7 @@ void replicas_spread(struct replicas *rs, const struct image *image, int fetcher
     fetchers_brokers(rs->fetchers, image);
     for (size_t i = 0; i < n; i++) {
         int32_t epoch, leader = replica_led_by(all[i], &epoch);
-        if (leader >= 0 && leader != rs->node_id) fetchers_follow(rs->fetchers, all[i], leader, epoch);
+        if (leader >= 0 && leader != rs->node_id) fetchers_follow(rs->fetchers, all[i], leader, epoch, false);
         replica_unref(all[i]);
     }
     free(all);

@@ -65,6 +65,33 @@ static void a_batch_may_be_larger_than_a_segment(void **state) { /* R-244 */
     assert_int_equal(end_at(w, 2), 3);
 }
 
+static void a_log_without_its_first_segment_is_rebuilt(void **state) { /* */
+    struct world *w = *state;
+    stop(w, 3, false);
+    w->peers[2].config.segment_bytes = 20;
+    w->peers[2].config.retention_ms = -1;
+    start(w, 3);
+    begin(w);
+    for (int i = 0; i < 3; i++) {
+        append_some(w, 1, 1);
+        catch_up(w);
+    }
+    stop(w, 3, false);
+    sim_disk_remove(w->peers[2].disk, "/d/t-0/00000000000000000000.log");
+    register_broker(w, 3, false);
+    elect(w, 2, all, 2);
+
+    start(w, 3);
+    follow_leader(w, 3);
+    assert_int_equal(log_start_offset(replica_at(w, 3)->log), 1);
+    fetch_by(w, 3, NULL);
+    assert_null(wished_by(w, 2));
+    catch_up(w);
+    assert_int_equal(log_start_offset(replica_at(w, 3)->log), 0);
+    assert_int_equal(end_at(w, 3), 3);
+    assert_non_null(wished_by(w, 2));
+}
+
 static void a_former_leader_gives_up_what_nobody_has(void **state) { /* */
     struct world *w = *state;
     begin(w);
@@ -348,6 +375,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(batches_come_as_they_are),
         TEST(a_batch_may_be_larger_than_a_segment),
+        TEST(a_log_without_its_first_segment_is_rebuilt),
         TEST(a_former_leader_gives_up_what_nobody_has),
         TEST(a_log_that_was_closed_meanwhile_is_cut),
         TEST(nothing_is_cut_by_the_high_watermark),

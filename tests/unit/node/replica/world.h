@@ -27,6 +27,7 @@
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
 #include "node/replica/serve.h"
+#include "node/storage/damage.h"
 #include "node/storage/logdir.h"
 
 #define HELPER __attribute__((unused)) static
@@ -361,11 +362,16 @@ HELPER void follow_leader(struct world *w, int32_t id) {
     struct replica *r = replica_at(w, id);
     stop_following(p);
     if (!r || r->leads || r->leader < 0) return;
+    const struct partition *now = partition_of(w);
+    bool in_sync = false;
+    for (int32_t i = 0; i < now->isr_n; i++) in_sync |= now->isr[i] == id;
+
     struct follow *f = p->follow = xcalloc(1, sizeof *f);
     *f = (struct follow){.key = {topic_id, 0},
                          .replica = replica_ref(r),
                          .fetcher = &p->fetcher,
                          .epoch = r->leader_epoch,
+                         .checks_start = !in_sync,
                          .last_epoch = -1,
                          .timer.on_due = follow_timer};
     link_add(link_of(&p->fetcher, r->leader), f);
@@ -398,6 +404,7 @@ HELPER bool fetch_by(struct world *w, int32_t id, struct serve_answer *a) {
     if (!f || f->state == FOLLOW_FAILED || !w->peers[f->link->leader - 1].up) return false;
     struct replica *leader = replica_at(w, f->link->leader);
     if (f->state == FOLLOW_WAITS) {
+        assert_int_equal(log_verify_suspect(f->replica->log), 0); /* as the repairer does meanwhile */
         loop_timer_cancel(w->control, &f->timer);
         follow_timer(&f->timer);
     }
