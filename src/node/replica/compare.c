@@ -98,6 +98,18 @@ static bool is_same_batch(const uint8_t *a, const uint8_t *b) {
     return same_origin && (cleaned || batch_crc(a) == batch_crc(b));
 }
 
+/* A damaged header looks like another history. So a difference counts only if the log has verified its own
+ * batch. 0, OE_CORRUPT, an error of the disk, or OE_UNVERIFIED: the repairer is about to verify it. */
+static int confirm_own_batch(struct log *log, int64_t offset) {
+    struct log_slice slice;
+    int64_t start = log_local_start_offset(log);
+    int err =
+        log_read_verified(log, offset < start ? start : offset, 1, log_end_offset(log), true, NULL, &slice);
+    if (!err) file_unref(slice.file);
+    if (err == OE_UNVERIFIED) log_suspect(log, slice.offset);
+    return err;
+}
+
 int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mirror_match *match) {
     *match = (struct mirror_match){.agreed = -1, .differs = -1, .lost = -1, .next = -1};
 
@@ -121,10 +133,13 @@ int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mi
         int err = OE_CORRUPT;
         if (batch_magic(other) == 2) err = read_header(log, batch_base_offset(other), false, own);
         if (err == OE_NOTFOUND || (!err && batch_base_offset(own) >= match->next)) continue;
+
+        bool lost = !err && match->lost < 0 && batch_is_hole(other) && batch_count(own);
+        if (lost || (!err && !is_same_batch(own, other)))
+            err = confirm_own_batch(log, batch_base_offset(other));
         if (err && err != OE_CORRUPT) return err;
 
-        if (!err && match->lost < 0 && batch_is_hole(other) && batch_count(own))
-            match->lost = batch_base_offset(own);
+        if (!err && lost) match->lost = batch_base_offset(own);
         if (err || is_same_batch(own, other))
             match->agreed = match->next;
         else

@@ -470,6 +470,37 @@ static void a_comparison_keeps_what_is_committed(void **state) { /* R-404 */
     assert_all_hold(w, 0, 20);
 }
 
+static int compare_with_source(struct replica *p, struct mirror_match *match) {
+    log_lock(p->log);
+    int err = mirror_compare(p, source.bytes, source.len, WALL_MS, match);
+    log_unlock(p->log);
+    return err;
+}
+
+static void a_damaged_header_is_no_difference(void **state) { /* */
+    enum { PRODUCER_ID_AT = 43 };
+    struct world *w = *state;
+    begin(w);
+    copy_range(w, 0, 200, 1, "a"); /* so many that a start does not read the first */
+    stop(w, 1, false);
+
+    struct file *f;
+    struct fs *fs = sim_disk_fs(w->peers[0].disk);
+    assert_int_equal(fs_open(fs, "/d/t-0/00000000000000000000.log", FS_WRITE, &f), 0);
+    assert_int_equal(file_pwrite(f, "\0\0\0\0", 4, PRODUCER_ID_AT), 0);
+    file_unref(f);
+    restart(w, 1);
+
+    struct mirror_match match;
+    add(&source, at(0), 1, "a");
+    add(&source, at(1), 1, "other");
+    assert_int_equal(compare_with_source(leader_of(w), &match), OE_UNVERIFIED);
+    assert_int_equal(log_verify_suspect(leader_of(w)->log), 0);
+    assert_int_equal(compare_with_source(leader_of(w), &match), 0);
+    assert_int_equal(match.differs, 1);
+    source.len = 0;
+}
+
 static uint32_t draw(uint64_t *seed, uint32_t below) {
     *seed = *seed * 6364136223846793005u + 1442695040888963407u;
     return (uint32_t)(*seed >> 33) % below;
@@ -627,6 +658,7 @@ int main(void) {
         TEST(an_empty_replica_starts_over_too),
         TEST(a_replica_was_down_until_the_mirror_had_ended),
         TEST(a_comparison_keeps_what_is_committed),
+        TEST(a_damaged_header_is_no_difference),
         TEST(replicas_agree_after_any_history),
         TEST(open_transactions_are_aborted),
         TEST(a_new_producer_may_have_a_mirrored_id),

@@ -125,6 +125,8 @@ static void retry_after_refusal(struct copy *c, int16_t error) {
 static void retry_after_log_error(struct copy *c, int err) {
     if (err == OE_NOT_LEADER)
         copy_retry(c, "the mirror's log is not ready on this broker");
+    else if (err == OE_UNVERIFIED)
+        copy_retry(c, "waits for the mirror's last batches to be verified");
     else
         copy_retry(c, "the mirror's log cannot be used: %s", oerr_text(err));
 }
