@@ -28,7 +28,8 @@ int64_t compare_epochs(const struct log *log, int32_t epoch, int64_t end);
 int32_t compare_last_epoch(const struct log *log);
 /* Where a comparison begins that covers some batches below `offset`; twice as many in each further round. */
 int64_t compare_begin(const struct log *log, int64_t offset, int round);
-/* As mirror_compare. 0, OE_MALFORMED, or an error of the disk. OE_UNVERIFIED: what looks like a difference may be damage to this log; it is verified soon, so try again. */
+/* As mirror_compare. 0, OE_MALFORMED, or an error of the disk. OE_UNVERIFIED: what looks like a difference
+ * may be damage to this log; it is verified soon, so try again. */
 int compare_batches(struct log *log, const uint8_t *bytes, size_t len, struct mirror_match *match);
 /* Where to cut so that nothing from `offset` on stays: right after the last batch that ends below it. A log
  * that ended in a gap, or within a batch that was removed, would never get the other log's records there. */

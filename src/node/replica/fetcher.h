@@ -38,7 +38,8 @@ struct fetchers *fetchers_create(struct replicas *all, const struct fetcher_sett
 void fetchers_spread(struct fetchers *fs, int threads);
 int fetchers_threads(const struct fetchers *fs);
 /* The replica fetches from that leader in that epoch from now on; starts again if it did so already.
- * out_of_sync: it is neither in the ISR nor eligible to lead, and has not fetched in this epoch, so nobody counts on its log. */
+ * out_of_sync: it is neither in the ISR nor eligible to lead, and has not fetched in this epoch, so nobody
+ * counts on its log. */
 void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch, bool out_of_sync);
 /* Stops following: this node leads the partition, the replica is gone, or there is no leader. */
 void fetchers_forget(struct fetchers *fs, struct replica *p);

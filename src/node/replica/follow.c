@@ -202,7 +202,7 @@ void follow_begin(struct follow *f) {
     } else if (!follows) {
         follow_set(f, FOLLOW_FAILED);
     } else if (f->checks_start) {
-        /* It asks before it fetches, because a fetch could take it into the ISR. Questions that are in flight are not about it. */
+        /* A fetch could take it into the ISR, so it asks first. Questions in flight are not about it. */
         f->leader_start = f->leader_end = -1;
         follow_set(f, FOLLOW_RESETS);
     } else if (flushes) {
