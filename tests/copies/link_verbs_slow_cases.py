@@ -235,6 +235,39 @@ def commits_go_back_to_the_cut_also_under_a_new_leader():
         equal([b.committed(group, "t") for group in ("empty", "busy")], [3, 3], "the commits")
 
 
+@case(200, needs=())
+def a_rewind_waits_while_a_replica_that_has_missed_the_cut_may_be_elected():
+    with Cluster() as a, Cluster(*TWO_BROKERS, min_insync_replicas=2, **QUICK_FENCING) as b:
+        a.create_topic("t")
+        for _ in range(5):
+            a.produce("t", [b"old"])
+        b.do("create", source=a.bootstrap)
+        b.await_end("t", 5)
+
+        a[1].kill()
+        lose_tail(a[1].data, "t", 2)
+        a[1].start()
+        a.complete()
+        a.produce("t", [b"new"] * 7)
+        b.await_state("t", "stopped")
+
+        leader = b.leader("t")
+        follower = b[5 - leader.id]
+        stop(follower)
+        b.do("resume", force=True, timeoutMs=3000)
+        b.await_end("t", 3)
+        b.await_synced()  # a whole round of the driver
+        equal(b.link()["topics"]["t"]["state"], "rewinding", "the state with one replica in sync")
+
+        leader.kill()
+        follower.start()
+        b.leader("t")
+        leader.start()
+        b.complete()
+        b.await_end("t", a.offset("t"))
+        equal(b.batches("t"), a.batches("t"), "the mirror")
+
+
 # ---- reverse ----
 
 
@@ -367,6 +400,27 @@ def a_repeated_reversal_leaves_a_topic_alone_that_has_moved_back():
         note = b.do("reverse")["topics"][0]["note"]
         equal((a.values("t"), a.link()["topics"]["t"]["state"]), ([b"newest"], "ended"), "the topic")
         check("both take records" in note, f"the note: {note}")
+
+
+@case(200, needs=())
+def a_repeated_reversal_tells_of_a_mirror_that_has_stopped_there():
+    with clusters() as (a, b):
+        a.create_topic("t")
+        b.do("create", source=a.bootstrap)
+        b.do("reverse")
+        for _ in range(2):
+            b.produce("t", [b"old"])
+        a.await_end("t", 2)
+
+        b[1].kill()
+        lose_tail(b[1].data, "t", 1)
+        b[1].start()
+        b.complete()
+        b.produce("t", [b"new"])
+        a.await_state("t", "stopped")
+
+        warnings = b.do("reverse")["warnings"]
+        check(any("'t' on the other side is stopped" in w for w in warnings), f"the warnings: {warnings}")
 
 
 # ---- the driver ----

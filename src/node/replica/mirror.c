@@ -43,6 +43,12 @@ static int open_to_feed(struct replica *p, uint32_t turn, int64_t now_ms) {
     return err ? err : log_truncate_to(p->log, log_end_offset(p->log), now_ms);
 }
 
+/* With too few in sync, replicas that have left the ISR may be elected (R-203). They have not seen the cut,
+ * and a mirror that follows again would stop at the records that they bring back. */
+static bool is_cut_replicated(const struct replica *p) {
+    return leading_all_match(p) && (p->mirror != MIRROR_REWINDING || replica_enough_in_sync(p));
+}
+
 int mirror_position(struct replica *p, int64_t now_ms, struct mirror_position *position) {
     int err = open_to_feed(p, p->mirror_turn, now_ms);
     if (err) return err;
@@ -54,7 +60,7 @@ int mirror_position(struct replica *p, int64_t now_ms, struct mirror_position *p
                                          .leader_epoch = p->leader_epoch,
                                          .turn = p->mirror_turn,
                                          .largest_producer_id = log_largest_producer_id(p->log),
-                                         .cut_is_replicated = leading_all_match(p)};
+                                         .cut_is_replicated = is_cut_replicated(p)};
     return 0;
 }
 

@@ -160,6 +160,9 @@ static bool check_other_side(struct reversal *r) {
 
         const char *name = work_text(&r->verb->arena, t->name);
         hashmap_put(&r->given, name, strlen(name), (void *)(uintptr_t)work_text(&r->verb->arena, t->state));
+        if (kstr_is(t->state, mirror_state_name(MIRROR_STOPPED)))
+            verb_warn(r->verb, "The mirror of '%s' on the other side is stopped. Describe the link there.",
+                      name);
     }
 
     r->link.id = link->link_id;
