@@ -68,6 +68,9 @@ static bool is_replaced(const struct group_shard *s, const struct group_copied_c
                group_elapsed(s->now, here->commit_ms, s->config->offsets.retention_ms / 2);
 
     if (here->offset == commit->previous_offset || here->moved_ms < q->link_created_ms) return true;
+
+    /* A promotion writes beside the driver, and may have seen a later end of the mirror. */
+    if (commit->is_held_back && here->offset > commit->offset) return false;
     if (commit->age_ms >= 0) return s->now.wall - here->moved_ms >= commit->age_ms;
     return here->offset < commit->offset || !has_had_members(g, q->link_created_ms);
 }

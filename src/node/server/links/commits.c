@@ -231,6 +231,7 @@ static bool translate(struct plan *plan, struct source_commit *from, copied_comm
                           .leader_epoch = beyond ? report->last_epoch : from->epoch,
                           .metadata = {from->metadata, from->metadata_len},
                           .previous_offset = from->written_offset,
+                          .is_held_back = beyond,
                           .age_ms = from->moved_ms ? clock_mono_ms() - from->moved_ms : COMMIT_AGE_UNKNOWN};
 
     /* A client can commit any epoch. It must not push the mirror into an era that the source has not

@@ -306,6 +306,9 @@ static bool write_commits(struct verb *v) {
     struct work *w = &v->work;
     struct commits_outcome outcome;
 
+    /* What the driver has just written would look like a consumer's own, newer commit. */
+    groups_forget_ages(w->groups);
+
     while (!commits_write(w, false, &outcome)) {
         if (!work_retry(w) || !work_refresh(w) || !ending_check(v)) return false;
         arena_reset(&w->scratch);

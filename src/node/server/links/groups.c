@@ -434,6 +434,13 @@ int64_t groups_read(struct work *w, int wait_ms, bool stable) {
     return groups->complete_ms;
 }
 
+void groups_forget_ages(struct source_groups *groups) {
+    if (!groups) return;
+    hashmap_each (struct source_group, g, &groups->by_id)
+        vec_each (commit, &g->commits)
+            if (commit->offset >= 0) commit->moved_ms = 0;
+}
+
 bool groups_have_prefix(const struct source_groups *groups, struct kstr prefix) {
     if (!groups) return false;
     hashmap_each (const struct source_group, g, &groups->by_id)

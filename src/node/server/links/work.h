@@ -166,6 +166,8 @@ bool topics_sync(struct work *w, bool configs, struct left_topics *left);
 int64_t groups_read(struct work *w, int wait_ms, bool stable);
 /* After the source's connections were closed. NULL is allowed. */
 void groups_free(struct source_groups *groups);
+/* Forgets when each commit that was read has last changed. NULL is allowed. */
+void groups_forget_ages(struct source_groups *groups);
 /* Has a group whose name begins so got commits for a mirror? */
 bool groups_have_prefix(const struct source_groups *groups, struct kstr prefix);
 
