@@ -1,9 +1,10 @@
-"""Mirrors in whole nodes: the rules R-400 to R-407 of docs/replication.md."""
+"""Mirrors in whole nodes: the rules R-400 to R-409 of docs/replication.md."""
 
 import mirroring
 from lib import records, wire
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
+from lib.mirrors import Side
 from lib.nodes import BOTH, Nodes
 from mirroring import CODE, ERA, SOURCE_EPOCH, Topic, batch, of_producer
 
@@ -122,6 +123,69 @@ def only_the_source_moves_the_start():
         broker.kill()
         broker.start()
         equal(mirror.bounds(), (200, 200), "a start beyond the end")
+
+
+def send(topic, values, sequence, epoch=0, producer=7, **fields):
+    """The name of the error, or the offset."""
+    answer = topic.produce(records.batch(values, producerId=producer, producerEpoch=epoch, baseSequence=sequence, **fields))
+    return wire.errors()[answer["errorCode"]] if answer["errorCode"] else answer["baseOffset"]
+
+
+@case(needs=())
+def a_batch_of_another_producer_with_the_same_id_is_no_repeat():
+    refused = "UNKNOWN_PRODUCER_ID"
+    with Broker("ottla") as broker:
+        broker.start()
+        plain = Topic([broker], "plain").create()
+        rebuilt = Topic([broker], "rebuilt").create(compression_type="zstd", message_timestamp_type="LogAppendTime")
+        for topic in plain, rebuilt:
+            topic.end()
+            equal(send(topic, [b"a", b"b"], 0, now=1), 0, "the first producer")
+            equal(send(topic, [b"a", b"b"], 0, codec="gzip"), 0, "a repeat, with other bytes and times")
+            equal(send(topic, [b"a", b"c"], 0, now=1), refused, "the second producer")
+            equal(send(topic, [b"d"], 2), refused, "its next batch, which would follow the first producer's")
+            equal(send(topic, [b"a", b"b"], 0), 0, "a repeat after that")
+            equal(send(topic, [b"a", b"c"], 0, epoch=1), 2, "the second producer in a new epoch")
+            equal(send(topic, [b"d"], 2, epoch=1), 4, "its next batch")
+
+        # R-308: the log no longer remembers a batch of an earlier leader.
+        for sequence in range(2):
+            send(plain, [b"early"], sequence, producer=8)
+        broker.kill()
+        broker.start()
+        for sequence in range(2, 8):
+            send(plain, [b"late"], sequence, producer=8, now=5)
+        equal(send(plain, [b"early"], 0, producer=8), "DUPLICATE_SEQUENCE_NUMBER", "an old repeat")
+        equal(send(plain, [b"other"], 0, producer=8), refused, "another batch with its number")
+
+        equal(plain.delete_records(13), 0, "DeleteRecords")
+        equal(send(plain, [b"late"], 7, producer=8, now=5), 12, "a repeat of a deleted batch")
+        equal(send(plain, [b"other"], 7, producer=8), refused, "another batch with its number")
+
+
+@case(needs=())
+def a_transaction_takes_no_batch_of_another_producer_with_the_same_id():
+    with Broker("ottla", extra={"transaction.state.log.num.partitions": 1}) as broker:
+        topic = Topic([broker.start()], "t").create()
+        topic.end()
+        Side(broker.bootstrap).transact("t", [b"own"], commit=None)
+        first, _ = next(records.headers_of(topic.fetch(0)["records"]))
+
+        def send_as(name, sequence):
+            header = {**of_producer(first["producerId"], first["producerEpoch"], True), "baseSequence": sequence}
+
+            def answered():
+                error = wire.errors()[topic.produce(records.batch([b"x"], **header), transactionalId=name)["errorCode"]]
+                return "COORDINATOR" not in error and error
+
+            return wait_for(answered, "the coordinator to answer", 60)
+
+        for sequence in 1, 2:
+            equal(send_as("moved", sequence), "INVALID_PRODUCER_ID_MAPPING", "the producer that has moved here")
+            equal(send_as("transaction-None", sequence), "NONE", "the transaction's own producer")
+            if sequence == 1:  # the log forgets whose transaction it is
+                broker.kill()
+                broker.start()
 
 
 @case(needs=())

@@ -28,6 +28,7 @@
 #include "node/storage/key_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
+#include "node/storage/shared_ids.h"
 
 /* ---- the log's directory ---- */
 
@@ -427,7 +428,9 @@ static const char *producer_fault_text(enum append_fault f) {
     switch (f) {
     case FAULT_OUT_OF_ORDER_SEQUENCE: return "the sequence number does not follow the producer's last one";
     case FAULT_SEQUENCE_USED:
-        return "the sequence numbers belong to a transaction that has ended: its producer has lost count";
+        return "the sequence numbers belong to a transaction that has ended, or to another producer";
+    case FAULT_NOT_NOW:
+    case FAULT_IO: return "the batch that this one may repeat cannot be read";
     case FAULT_PRODUCER_EPOCH: return "the producer's epoch is older than the last one seen";
     case FAULT_TXN_STATE: return "a record outside the producer's open transaction";
     case FAULT_COORDINATOR_FENCED: return "the marker is from a transaction coordinator that was replaced";
@@ -444,8 +447,9 @@ void log_foresee(struct log *l, const uint8_t *batch, size_t len, int64_t now_ms
     struct producer_check how = {.origin = APPEND_CLIENT};
     struct producer_change change;
     enum append_fault fault = producers_check(producers, batch, len, &how, &change);
+    if (change.duplicate) fault = log_confirm_repeat(l, batch, len, &change, now_ms);
     if (fault != FAULT_NONE) reject_batch(result, fault, producer_fault_text(fault));
-    result->duplicate = change.duplicate;
+    result->duplicate = change.duplicate && fault == FAULT_NONE;
 
     bool is_first_batch = fault == FAULT_NONE && !change.entry && !batch_base_sequence(batch);
     if (is_first_batch)
@@ -462,6 +466,7 @@ static int check_producer(struct log *l, const struct log_append_args *args, con
 
     struct producer_check how = {args->origin, args->transaction_version, args->verify, args->guard};
     enum append_fault fault = producers_check(&l->open->producers, v->bytes, v->len, &how, change);
+    if (change->duplicate) fault = log_confirm_repeat(l, v->bytes, v->len, change, args->now_ms);
     if (fault != FAULT_NONE) return reject_batch(result, fault, producer_fault_text(fault));
 
     if (change->duplicate) {
@@ -512,6 +517,7 @@ int log_append(struct log *l, const struct log_append_args *args, struct log_app
         struct txn_end end;
         producers_apply(&o->producers, v.bytes, &change, &end);
         enqueue_abort(o, &end);
+        if (args->transactional_id.len > 0) log_note_txn_owner(l, v.bytes, args->transactional_id);
     }
     if (v.key_hashes) key_notes_add(l, v.bytes, (uint32_t)v.len, v.keys);
     enqueue_batch(l, v.bytes, v.len, v.next_offset, args->now_ms);

@@ -19,6 +19,7 @@
 #include "base/arena.h"
 #include "base/io/file.h"
 #include "base/io/thread.h"
+#include "base/kstr.h"
 #include "base/uuid.h"
 #include "kafka/record/validate.h"
 #include "node/storage/log_config.h"
@@ -106,8 +107,9 @@ struct log_append_args {
     bool ignore_size;            /* max.message.bytes does not hold */
     bool verify; /* the first batch of a transaction needs a guard (transaction.partition.verification.enable)
                   */
-    uint64_t guard;      /* of log_verification_begin; 0: none */
-    struct arena *arena; /* lives until log_write_queue returns */
+    uint64_t guard;               /* of log_verification_begin; 0: none */
+    struct kstr transactional_id; /* of a client's request */
+    struct arena *arena;          /* lives until log_write_queue returns */
     struct codec *codec;
     const struct validation *checked; /* by record_check, if the caller has taken that step; or NULL */
 };
@@ -182,6 +184,9 @@ struct log_slice {
  * [locked] */
 int log_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
              struct arena *aborted_to, struct log_slice *s);
+/* Reads the whole batch that holds `offset`, or the next one, and checks its CRC. The caller frees *bytes.
+ * OE_NOTFOUND: there is none on this disk. OE_CORRUPT: it is damaged, and will be repaired. [locked] */
+int log_read_batch(struct log *l, int64_t offset, uint8_t **bytes, size_t *len);
 
 /* ---- look up; [locked] ---- */
 struct log_position {

@@ -8,5 +8,5 @@ sources += files(
   'swap.c', 'verified.c', 'verify.c', 'write_marks.c',
 )
 sources += files('export.c', 'tiered.c')
-sources += files('eras.c')
+sources += files('eras.c', 'shared_ids.c')
 sources += files('aborts.c')

@@ -165,6 +165,7 @@ static void add_batch(struct producer *e, const uint8_t *b) {
     if (e->leader_epoch != batch_leader_epoch(b)) e->led_since = first;
     e->epoch = batch_producer_epoch(b);
     e->leader_epoch = batch_leader_epoch(b);
+    e->contested = false;
     if (e->count == PRODUCER_BATCHES)
         e->first = (uint8_t)((e->first + 1) % PRODUCER_BATCHES);
     else
@@ -310,6 +311,11 @@ enum append_fault producers_check(struct producers *p, const uint8_t *b, size_t 
         }
         c->duplicate = c->forgotten = find_forgotten(c->entry, b, &c->seen);
         if (c->duplicate) return FAULT_NONE;
+
+        /* The refused producer's next batch may fit. If it were written, librdkafka would conclude that the
+         * refused one is in the log, too. A transaction is aborted anyway. R-409 */
+        if (c->entry->contested && batch_producer_epoch(b) == c->entry->epoch && !batch_is_transactional(b))
+            return FAULT_SEQUENCE_USED;
     }
     return check_data(p, c->entry, b, how);
 }

@@ -26,8 +26,9 @@ struct producer_batch {
     int32_t last_sequence, offset_delta;
 };
 struct producer {
-    struct producer *next, *before;               /* in the list of struct producers */
-    uint32_t saving;                              /* the newest snapshot that need not copy it any more */
+    struct producer *next, *before; /* in the list of struct producers */
+    uint32_t saving;                /* the newest snapshot that need not copy it any more */
+    uint32_t txn_owner;             /* a hash of its transactional id; 0: not known (shared_ids.h) */
     int64_t id, last_timestamp, txn_first_offset; /* −1: no transaction */
     int32_t coordinator_epoch;
     int16_t epoch;
@@ -35,6 +36,7 @@ struct producer {
     /* All sequence numbers from `since` to the last one are in the log, and in the open transaction; the last
      * one's leader has written those from `led_since` on. */
     int32_t since, led_since, leader_epoch;
+    bool contested; /* two producers use this epoch (shared_ids.h); in memory only */
     struct producer_batch ring[PRODUCER_BATCHES];
 };
 struct txn {

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "kafka/record/batch.h"
 #include "node/storage/damage_internal.h"
 
 enum { SUSPICIOUS_READS = 3, SUSPICIOUS_MS = 500, SUSPECT_AGAIN_MS = 60000 }; /* of the same old records */
@@ -249,4 +250,24 @@ int log_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, b
 int log_read_verified(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                       struct arena *aborted_to, struct log_slice *out) {
     return read_slice(l, offset, max_bytes, bound, min_one, true, aborted_to, out);
+}
+
+int log_read_batch(struct log *l, int64_t offset, uint8_t **bytes, size_t *len) {
+    struct log_slice slice;
+    int err = log_read(l, offset, 1, INT64_MAX, true, NULL, &slice);
+    if (err || !slice.file) return err && err != OE_RANGE ? err : OE_NOTFOUND;
+
+    uint8_t *batch = malloc(slice.len);
+    int64_t got = batch ? file_pread(slice.file, batch, slice.len, slice.position) : OE_NOMEM;
+    file_unref(slice.file);
+    if (got == slice.len && !batch_check(batch, slice.len)) {
+        *bytes = batch;
+        *len = slice.len;
+        return 0;
+    }
+
+    free(batch);
+    if (got < 0) return (int)got;
+    log_suspect(l, offset);
+    return OE_CORRUPT;
 }

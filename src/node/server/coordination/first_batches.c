@@ -12,6 +12,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
 #include "node/storage/log.h"
+#include "node/storage/shared_ids.h"
 
 void first_batches_init(struct first_batches *f, struct request *r, enum verification_kind kind,
                         struct kstr transactional_id, const uint8_t *batch) {
@@ -33,13 +34,17 @@ static int begin(const struct first_batches *f, struct replica *p, const uint8_t
 }
 
 static int begin_first(const struct first_batches *f, struct replica *p, const uint8_t *batch,
-                       uint64_t *guard) {
+                       uint64_t *guard, bool *waits) {
     struct loop *loop = f->call.request->net->loop;
     appender_flush(&burst_here()->appender); /* what came before it may have begun the transaction */
     uint32_t left = loop_leave(loop);
     log_lock(p->log);
     if (replica_leads(p)) replica_open(p, loop_wall(loop));
     int err = begin(f, p, batch, loop_wall(loop), guard);
+
+    /* Otherwise the markers of one producer could decide the records of another. R-409 */
+    *waits = *guard ||
+             (replica_leads(p) && log_doubts_txn_owner(p->log, batch_producer_id(batch), f->call.add.id));
     log_unlock(p->log);
     loop_return(loop, left);
     return err;
@@ -48,9 +53,10 @@ static int begin_first(const struct first_batches *f, struct replica *p, const u
 int first_batches_hold(struct first_batches *f, struct replica *p, const uint8_t *batch, size_t n,
                        void *owner) {
     uint64_t guard = 0;
+    bool waits;
     if (!f->verify && f->call.kind != VERIFY_ADD) return 0;
-    int err = begin_first(f, p, batch, &guard);
-    if (err || !guard) return err;
+    int err = begin_first(f, p, batch, &guard, &waits);
+    if (err || !waits) return err;
     struct first_batch *b = malloc(sizeof *b + n);
     if (!b) return OE_NOMEM;
     *b = (struct first_batch){.replica = replica_ref(p), .owner = owner, .guard = guard, .n = n};

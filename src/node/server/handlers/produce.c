@@ -337,6 +337,7 @@ static bool append_batch(struct append_task *t) {
                                    .now_ms = loop_wall(r->net->loop),
                                    .verify = p->first.verify,
                                    .guard = s->guard,
+                                   .transactional_id = p->transactional_id,
                                    .arena = &r->arena,
                                    .codec = burst_here()->codec,
                                    .checked = s->checked};
