@@ -124,7 +124,7 @@ LINKS = {
         "src/node/server/links/copy/copy.c", "bool is_held = rewinds(c) &&", "bool is_held = false &&"),
     "a compacted mirror is only cut back": (
         "src/node/replica/mirror.c", "if (offset > start && log_config(log)->cleanup_compact) {", "if (0) {", "L6",
-        "src/node/replica/follow.c", "if (realigns && log_cut_may_lose_keys(log, to))", "if (0)"),
+        "src/node/replica/follow.c", "if (realigns && cut_may_lose_keys(f, to))", "if (0)"),
 }
 
 # For a node's storage alone: tests/crash, with a disk that drops out. 1,000 seeds of the cluster's simulator do not find

@@ -60,6 +60,7 @@ static void apply_order(struct fetcher *fetcher, const struct order *order) {
                          .replica = replica_ref(order->replica),
                          .fetcher = fetcher,
                          .epoch = order->epoch,
+                         .out_of_sync = order->out_of_sync,
                          .checks_start = order->out_of_sync,
                          .last_epoch = -1,
                          .timer.on_due = follow_timer};

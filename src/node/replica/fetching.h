@@ -51,6 +51,7 @@ struct follow {
     int32_t backoff_ms;
     struct timer timer;
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */
+    bool out_of_sync;  /* it is neither in sync nor eligible, and no fetch has counted in this epoch */
     bool checks_start; /* it is out of sync, and has yet to compare its log start with the leader's */
     /* The leader has the offset only in remote storage. Then leader_end is from where on to copy. */
     bool moved;

@@ -220,6 +220,13 @@ static bool may_have_other_batches(const struct follow *f) {
     return f->comparison.running || replica_is_mirror(f->replica);
 }
 
+/* With the log's lock held. R-405. It may have been away while its leader started over. After a crash its
+ * checkpoints may not show that, so a replica that cannot be elected anyway takes no chance. */
+static bool cut_may_lose_keys(const struct follow *f, int64_t to) {
+    const struct log *log = f->replica->log;
+    return (f->out_of_sync && log_config(log)->cleanup_compact) || log_cut_may_lose_keys(log, to);
+}
+
 /* With the log's lock held. */
 static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, const char *why) {
     struct log *log = f->replica->log;
@@ -237,8 +244,7 @@ static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, cons
     /* A producer with acks=1 was told that they are safe. After an unclean election, so was any other. */
     log_put_aside(log, to, now_ms, why);
 
-    /* It may have been away while its leader started over. */
-    if (realigns && log_cut_may_lose_keys(log, to)) to = log_start_offset(log);
+    if (realigns && cut_may_lose_keys(f, to)) to = log_start_offset(log);
 
     /* Below the cut, the log may still differ within an epoch. */
     if (cuts || !f->comparison.running)
@@ -405,6 +411,7 @@ static void handle_fetched(struct follow *f, const struct fetch_response_partiti
     bool stale = follows && log_end_offset(p->log) != old_offset;
     if (follows && !stale) {
         err = apply_to_log(f, r);
+        if (r->diverging_epoch.epoch < 0) f->out_of_sync = false; /* the leader has counted this fetch */
         find_position(f);
         set_lag(f, r->high_watermark);
         flushes = !err && f->offset > old_offset && await_flush_if_needed(f);

@@ -385,6 +385,27 @@ static void a_compacted_mirror_starts_over(void **state) { /* R-405 */
     assert_all_hold(w, 0, 15);
 }
 
+static void a_compacted_replica_starts_over_whatever_its_checkpoints_say(void **state) { /* */
+    struct world *w = *state;
+    for (int i = 0; i < NODES; i++) w->peers[i].config.cleanup_compact = true;
+    begin(w);
+
+    char same[500] = {0};
+    copy_range(w, 5, 1000, 1, memset(same, 's', sizeof same - 1));
+    cut_without_node_3(w, 990);
+    change_partition(w, -2, all, 2);
+    copy_range(w, 0, 990, 1, same);
+    copy_range(w, 990, 995, 1, "new");
+    settle(w);
+    change_partition(w, 2, all, 2);
+    follow_all(w);
+
+    start(w, 3);
+    assert_int_equal(mark_at(w, 3), 0);
+    follow_leader(w, 3);
+    assert_all_hold(w, 0, 995);
+}
+
 static void a_replica_that_was_down_compares(void **state) { /* */
     struct world *w = *state;
     char old[500] = {0}, new[500] = {0}; /* the logs part many windows below their end */
@@ -651,6 +672,7 @@ int main(void) {
         TEST(clients_keep_the_epochs_of_the_source),
         TEST(followers_follow_a_cut),
         TEST(a_compacted_mirror_starts_over),
+        TEST(a_compacted_replica_starts_over_whatever_its_checkpoints_say),
         TEST(a_replica_that_was_down_compares),
         TEST(the_leader_ends_within_a_batch_of_the_follower),
         TEST(the_logs_part_in_a_gap),

@@ -371,6 +371,7 @@ HELPER void follow_leader(struct world *w, int32_t id) {
                          .replica = replica_ref(r),
                          .fetcher = &p->fetcher,
                          .epoch = r->leader_epoch,
+                         .out_of_sync = !in_sync,
                          .checks_start = !in_sync,
                          .last_epoch = -1,
                          .timer.on_due = follow_timer};
