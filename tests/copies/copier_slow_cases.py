@@ -251,8 +251,7 @@ def a_damaged_batch_is_not_copied_and_stops_the_mirror():
             rewinds(source, target, topic)
 
 
-@case(200, needs=())
-def an_empty_mirror_notices_a_source_that_has_gone_back():
+def empty_mirrors_whose_source_goes_back(restart):
     with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
         source, target = side_of(there), side_of(here)
         for topic in "orders", "same":
@@ -278,11 +277,68 @@ def an_empty_mirror_notices_a_source_that_has_gone_back():
         there[1].start()
         for topic in "orders", "same":
             source.write(topic, [b"new"] * 3)
+        if restart:
+            here[1].signal(signal.SIGTERM)
+            here[1].ended()
+            here[1].start()
+            wait_for(lambda: target.ends("orders") == (4, 4), "the target to be back", 60)
         target.link(RESUME)
 
-        wait_for(lambda: target.ends("same") == (4, 7), "the other mirror to go on", 60)
         stops(target, "orders", "has lost records")
         rewinds(source, target, "orders")
+        if not restart:
+            wait_for(lambda: target.ends("same") == (4, 7), "the other mirror to go on", 60)
+
+
+@case(200, needs=())
+def an_empty_mirror_notices_a_source_that_has_gone_back():
+    empty_mirrors_whose_source_goes_back(restart=False)
+
+
+@case(200, needs=())
+def an_empty_mirror_notices_it_after_a_restart_too():
+    empty_mirrors_whose_source_goes_back(restart=True)
+
+
+@case(300, needs=())
+def a_damaged_timestamp_does_not_hide_missed_tombstones():
+    with cluster(SOURCE_ID, log_cleaner_backoff_ms=100) as there, cluster(TARGET_ID, log_cleaner_enable="false") as here:
+        source, target = side_of(there), side_of(here)
+        source.create("busy", **{**COMPACTED, "delete_retention_ms": 3000})
+        source.write("busy", [(b"kept", b"1", ()), (b"gone", b"1", ())])
+        target.link(CREATE, source=there[1].bootstrap)
+        follows(source, target, "busy")
+
+        # After a restart, only the last batch tells for how long the mirror was away.
+        target.link(PAUSE)
+        here[1].kill()
+        here[1].start()
+        equal(target.keys("busy"), [b"kept", b"gone"], "the keys")
+        source.write("busy", [(b"gone", None, ())])
+        compact(source, "busy")
+        with open(segment_of(here[1], "busy"), "r+b") as segment:
+            segment.seek(35)  # the largest timestamp
+            segment.write(int(time.time() * 1000).to_bytes(8, "big"))
+
+        target.link(RESUME)
+        stops(target, "busy", "delete.retention.ms")
+
+
+@case(200, needs=())
+def the_lag_in_time_counts_as_soon_as_an_answer_is_overdue():
+    with cluster(SOURCE_ID) as there, cluster(TARGET_ID) as here:
+        source, target = side_of(there), side_of(here)
+        source.create("orders")
+        target.link(CREATE, source=there[1].bootstrap)
+
+        # The lag in records is given up two seconds later. A slow machine may miss those, and tries again.
+        def counts_first():
+            wait_for(lambda: target.mirror("orders").get("lagMs") == 0, "no lag", 60)
+            with frozen(there[1].process):
+                mirror = wait_for(lambda: (m := target.mirror("orders")).get("lagMs") and m, "a lag", 60)
+            return mirror["lagRecords"] == 0 and mirror["lagMs"] >= 1000
+
+        wait_for(counts_first, "the lag in time to count first", 30)
 
 
 @case(300, needs=())

@@ -26,7 +26,10 @@
 
 enum {
     STACK = 512 << 10,
-    FRESH_MS = 3000, /* an idle source answers twice a second; after this long its news are not current */
+    /* An idle source answers twice a second. A busy line may delay that, so the lag in records is given up
+     * later than the lag in time begins to count. */
+    OVERDUE_MS = 1000,
+    FRESH_MS = 3000,
 };
 
 struct order {
@@ -435,7 +438,7 @@ static void read_report(const struct copy_report *r, int64_t now_ms, struct copy
         snprintf(out->problem, sizeof out->problem, "the source does not answer");
 
     int64_t complete_ms = r->continues && !behind ? seen_ms : r->complete_ms;
-    if (out->lag == 0)
+    if (out->lag == 0 && now_ms - seen_ms < OVERDUE_MS)
         out->lag_ms = 0;
     else if (complete_ms >= 0)
         out->lag_ms = now_ms > complete_ms ? now_ms - complete_ms : 1;

@@ -33,8 +33,8 @@ struct copy_progress {
     int64_t seen_ms;    /* when that was; wall clock */
     bool current;       /* the source answers for this partition, so source_end is that of now */
     int64_t lag;        /* offsets from `end` to source_end; known only if `current` */
-    /* For how long the mirror has lacked a record of the source. Without `current`: for how long it may have,
-     * which is the time since it was last known to have them all. */
+    /* For how long the mirror has lacked a record of the source. If the source is silent for more than a
+     * second: for how long it may have, which is the time since it was last known to have them all. */
     int64_t lag_ms;
     int64_t lost;            /* offsets that the source had deleted before they were copied */
     int64_t bytes;           /* that this broker has copied since it leads the partition */

@@ -148,15 +148,6 @@ static int read_position(struct copy *c) {
     return 0;
 }
 
-bool copy_read_header(const struct copy *c, int64_t offset, uint8_t *header) {
-    struct log_slice slice;
-    if (log_read(c->replica->log, offset, 1, c->end, true, NULL, &slice)) return false;
-
-    bool found = slice.file && file_pread(slice.file, header, BATCH_HEADER, slice.position) == BATCH_HEADER;
-    file_unref(slice.file);
-    return found;
-}
-
 /* Takes the log's lock, and returns 0, only if the log is still as the copy knows it. */
 static int lock_log(struct copy *c) {
     struct mirror_position position;
@@ -429,21 +420,31 @@ static int64_t compare_from(const struct copy *c) {
     return from > c->source_start ? from : c->source_start;
 }
 
+/* The source starts below an empty mirror. If it has other records there, they would never be copied. Only
+ * the mirror's last epoch can show that it has not, and a restart or a new leader forgets that. */
+static bool may_have_gone_back(const struct copy *c) {
+    return c->source_epoch < 0 || c->source_epoch < c->last_epoch || c->source_epoch_end < c->end;
+}
+
 /* With the log's lock held. The first offset that the source lacks, as far as epochs tell; else the end. */
-static int64_t find_divergence(struct copy *c) {
-    /* The source starts below an empty mirror. If it has other records there, they would never be copied. */
+static int find_divergence(struct copy *c, int64_t *lacks_from) {
+    *lacks_from = c->end;
     if (c->start == c->end) {
-        bool went_back =
-            c->source_epoch >= 0 && (c->source_epoch < c->last_epoch || c->source_epoch_end < c->end);
-        return went_back || rewinds(c) ? c->source_start : c->end;
+        if (may_have_gone_back(c) || rewinds(c)) *lacks_from = c->source_start;
+        return 0;
     }
-    if (c->source_epoch < 0) return c->end;
+    if (c->source_epoch < 0) return 0;
 
     int64_t offset = mirror_divergence(c->replica, c->source_epoch, c->source_epoch_end);
-    if (offset >= c->end || !tail_has_only_placeholders(c, offset)) return offset;
+    if (offset >= c->end) return 0;
 
-    c->source_epoch = -1; /* a placeholder's epoch is a guess */
-    return c->end;
+    bool only_placeholders;
+    int err = tail_has_only_placeholders(c, offset, &only_placeholders);
+    if (only_placeholders)
+        c->source_epoch = -1; /* a placeholder's epoch is a guess */
+    else
+        *lacks_from = offset;
+    return err;
 }
 
 void copy_answered(struct copy *c) {
@@ -477,7 +478,7 @@ void copy_answered(struct copy *c) {
         err = feed(c, c->source_start, NULL, &fed);
         lacks_from = from = c->end;
     } else {
-        lacks_from = find_divergence(c);
+        err = find_divergence(c, &lacks_from);
         from = compare_from(c);
     }
     if (!err && lacks_from >= c->end && from >= c->end) end_check(c);

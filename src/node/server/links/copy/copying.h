@@ -263,15 +263,14 @@ bool copy_agrees(struct copy *c, const struct fetch_response_partition_data *ans
 void copy_follow(struct copy *c);
 /* The source has no record from the copy's offset to this answer's high watermark. */
 void copy_pass_tail(struct copy *c, const struct fetch_response_partition_data *answer);
-/* With the log's lock held: reads the header of the first batch that ends above the offset. */
-bool copy_read_header(const struct copy *c, int64_t offset, uint8_t *header);
 
 /* ---- tail.c ---- */
 
 /* Now and then, looks for members whose last records the source has compacted away. */
 void tail_probe(struct session *s);
-/* With the log's lock held: has the mirror no batch of the source from this offset on? */
-bool tail_has_only_placeholders(const struct copy *c, int64_t offset);
+/* With the log's lock held: has the mirror no batch of the source from this offset on? If its log is damaged
+ * there, it may have. OE_UNVERIFIED: ask again soon. */
+int tail_has_only_placeholders(const struct copy *c, int64_t offset, bool *only);
 
 /* ---- tombstones.c ---- */
 

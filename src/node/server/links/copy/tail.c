@@ -8,10 +8,12 @@
 #include <stdlib.h>
 
 #include "base/container_of.h"
+#include "base/err.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "node/replica/replica.h"
 #include "node/server/links/copy/copying.h"
+#include "node/storage/damage.h"
 #include "node/storage/log.h"
 
 enum { EVERY_MS = 1000, WAIT_MS = 100, FETCH_BY_NAME = 12, NO_SESSION = -1, MEMORY = 64 << 20 };
@@ -24,16 +26,29 @@ struct probe {
     struct arena arena;
 };
 
-bool tail_has_only_placeholders(const struct copy *c, int64_t offset) {
+/* A damaged offset could hide a batch, and no CRC covers it. So the log must have verified the headers. */
+int tail_has_only_placeholders(const struct copy *c, int64_t offset, bool *only) {
+    struct log *log = c->replica->log;
+    *only = false;
+
     while (offset < c->end) {
         uint8_t header[BATCH_HEADER], placeholder[BATCH_HEADER];
-        if (!copy_read_header(c, offset, header)) return false;
+        struct log_slice slice;
+        int err = log_read_verified(log, offset, 1, c->end, true, NULL, &slice);
+        if (err == OE_UNVERIFIED) log_suspect(log, slice.offset);
+        if (err || !slice.file) return err == OE_UNVERIFIED ? err : 0;
+
+        int64_t got = file_pread(slice.file, header, BATCH_HEADER, slice.position);
+        file_unref(slice.file);
+        if (got != BATCH_HEADER) return 0;
 
         batch_write_placeholder(placeholder, batch_base_offset(header), batch_leader_epoch(header));
-        if (memcmp(header, placeholder, BATCH_HEADER) != 0) return false;
+        if (memcmp(header, placeholder, BATCH_HEADER) != 0) return 0;
         offset = batch_last_offset(header) + 1;
     }
-    return true;
+
+    *only = true;
+    return 0;
 }
 
 static bool has_records(const struct fetch_response *answer) {

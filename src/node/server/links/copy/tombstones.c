@@ -6,6 +6,8 @@
  *
  * The second spares a topic that was quiet, or that was not cleaned. The first needs no state of its own:
  * after a restart or a change of leader, the mirror counts as away since its last record was written. */
+#include <stdlib.h>
+
 #include "kafka/record/batch.h"
 #include "node/replica/replica.h"
 #include "node/server/links/copy/copying.h"
@@ -16,10 +18,17 @@ enum {
     BEHIND_MIN_MS = 3600000, /* so that a first copy can finish, however short the retention */
 };
 
-/* The largest timestamp in the last batch; -1: not known. */
-static int64_t last_timestamp(const struct copy *c) {
-    uint8_t header[BATCH_HEADER];
-    return c->start < c->end && copy_read_header(c, c->end - 1, header) ? batch_max_timestamp(header) : -1;
+/* The largest timestamp in the last batch; -1: it has none. False: the batch cannot be read. */
+static bool read_last_timestamp(const struct copy *c, int64_t *timestamp) {
+    uint8_t *batch;
+    size_t len;
+    *timestamp = -1;
+    if (c->start == c->end) return true;
+    if (log_read_batch(c->replica->log, c->end - 1, &batch, &len)) return false;
+
+    *timestamp = batch_max_timestamp(batch);
+    free(batch);
+    return true;
 }
 
 /* When the mirror was last in touch with its source, as far as its log and its state tell. */
@@ -38,9 +47,11 @@ void tombstones_note_absence(struct copy *c, int64_t away_ms) {
 
 void tombstones_resume(struct copy *c, int64_t now_ms) {
     if (c->in_touch_ms < 0) {
-        int64_t written_ms = last_timestamp(c);
+        int64_t written_ms;
+        bool is_read = read_last_timestamp(c, &written_ms);
         if (written_ms > now_ms) written_ms = -1;
-        c->began_ms = c->in_touch_ms = estimate_in_touch(c, written_ms);
+        c->began_ms = c->in_touch_ms =
+            estimate_in_touch(c, is_read ? written_ms : 0); /* in doubt, long ago */
 
         /* Not in_touch_ms: during its first copy a mirror may lack records of any age. */
         if (c->lag.complete_ms < 0) c->lag.complete_ms = written_ms;
