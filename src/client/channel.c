@@ -41,7 +41,8 @@
 enum {
     FIRST_BUFFER = 16 << 10,
     REQUEST_MAX = 1 << 30,
-    KEPT_BUFFER = 1 << 20,
+    KEPT_BUFFER = 1 << 20, /* a larger one shrinks after SMALL_FRAMES in a row that did not need it */
+    SMALL_FRAMES = 8,
     TRUSTED_FRAME = 16 << 20, /* gets its memory when its size is told; a larger one as it comes */
     AGAIN_BEFORE = 8, /* in the last eighth of a session, as the reference does in its last seventh or so */
     VERSIONS_MAX = 1 << 20, /* bytes of the first answer; another kind of server may send any length */
@@ -108,6 +109,7 @@ struct channel {
     size_t out_at; /* bytes of it that are gone */
     uint8_t *in;
     size_t in_n, in_size;
+    int small_frames; /* in a row, up to SMALL_FRAMES */
     int64_t heard_ms; /* when the last bytes came */
     char why[CLIENT_WHY_MAX];
 };
@@ -487,6 +489,11 @@ static void take_frames(struct channel *c) {
         if (c->in_n - at - FRAME_HEAD < (size_t)size) break;
         const uint8_t *frame = c->in + at + FRAME_HEAD;
         at += FRAME_HEAD + (size_t)size;
+        if ((size_t)size >= c->in_size / 4)
+            c->small_frames = 0;
+        else if (c->small_frames < SMALL_FRAMES)
+            c->small_frames++;
+
         answered(c, frame, (size_t)size);
         if (c->state == CHANNEL_CLOSED) return; /* the buffer is not valid any more */
     }
@@ -501,7 +508,10 @@ static void make_room(struct channel *c) {
     while (most <= c->in_n) most *= 2;
     if (want > most) want = most;
     if (want < FIRST_BUFFER) want = FIRST_BUFFER;
-    if (want <= c->in_size && !(c->in_size > KEPT_BUFFER && want < c->in_size / 4)) return;
+
+    /* In a stream of large answers, the kernel would have to map and clear the pages for each again. */
+    bool shrinks = c->in_size > KEPT_BUFFER && want < c->in_size / 4 && c->small_frames == SMALL_FRAMES;
+    if (want <= c->in_size && !shrinks) return;
     if (want < c->in_n + 1) want = c->in_n + 1;
     c->in = xrealloc(c->in, want);
     c->in_size = want;
