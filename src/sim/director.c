@@ -8,6 +8,7 @@
  *   lose tail  all nodes of the source lose power; resume with force if the mirror stops
  *
  * A mirror is seldom more than milliseconds behind, so most moves begin with a fault that makes them hard.
+ * Some begin just after a commit whose markers are held up.
  * A verb is repeated until it has had its effect. The director sees that in the nodes' metadata, since a
  * broker that is cut off would tell an old state. */
 #include "sim/director.h"
@@ -32,6 +33,7 @@ enum {
     WORK_LEAST_MS = 1000, /* between two steps */
     WORK_MOST_MS = 4000,
     LAG_MS = 1500,
+    COMMIT_MS = 15000,    /* for the next transaction that commits */
     PATIENCE_MS = 180000, /* of each wait, without faults */
     LIMIT = 4 << 20
 };
@@ -231,20 +233,20 @@ static void change_roles(struct director *d, enum link_verb verb) {
 }
 
 /* Waits for the fault for a while. */
-static void ask_for(bool *fault) {
+static void ask_for(bool *fault, int most_ms) {
     *fault = true;
-    for (int ms = 0; *fault && ms < WORK_MOST_MS; ms += LOOK_MS) clock_sleep_ms(LOOK_MS);
+    for (int ms = 0; *fault && ms < most_ms; ms += LOOK_MS) clock_sleep_ms(LOOK_MS);
     *fault = false;
 }
 
 static void make_it_hard(struct director *d, enum link_verb verb) {
     uint64_t how = sim_client_below(d->c, 5);
     if (how < 2) {
-        ask_for(&d->l->wants_lag);
+        ask_for(&d->l->wants_lag, WORK_MOST_MS);
         clock_sleep_ms(LAG_MS);
         handover_check_copied_commits(d);
     } else if (how < 4 && verb != LINK_VERB_FAILOVER) {
-        ask_for(&d->l->wants_late_marker);
+        ask_for(&d->l->wants_late_marker, WORK_MOST_MS);
     } else if (how < 4) {
         do_verb(d, d->l->standby, LINK_VERB_PAUSE, is_paused);
         sim_client_pause(d->c, WORK_MOST_MS);
@@ -260,6 +262,13 @@ static void move(struct director *d, enum link_verb verb, int *counter) {
 static void promote(struct director *d) { move(d, LINK_VERB_PROMOTE, &d->l->promotions); }
 static void reverse(struct director *d) { move(d, LINK_VERB_REVERSE, &d->l->reversals); }
 static void fail_over(struct director *d) { move(d, LINK_VERB_FAILOVER, &d->l->failovers); }
+
+static void move_before_markers(struct director *d) {
+    bool promotes = sim_client_below(d->c, 4);
+    ask_for(&d->l->wants_held_markers, COMMIT_MS);
+    change_roles(d, promotes ? LINK_VERB_PROMOTE : LINK_VERB_REVERSE);
+    ++*(promotes ? &d->l->promotions : &d->l->reversals);
+}
 
 static void pause_and_resume(struct director *d) {
     do_verb(d, d->l->standby, LINK_VERB_PAUSE, is_paused);
@@ -326,9 +335,10 @@ static void look_on(struct director *d) {
 }
 
 void sim_director(struct sim_client *c) {
-    static void (*const steps[])(struct director *
-                                 d) = {promote,   promote,   reverse,   fail_over,        fail_over,
-                                       lose_tail, lose_tail, lose_tail, pause_and_resume, pause_and_resume};
+    typedef void step(struct director *);
+    static step *const steps[] = {
+        promote,   promote,   reverse,          fail_over,        fail_over,           lose_tail,
+        lose_tail, lose_tail, pause_and_resume, pause_and_resume, move_before_markers, move_before_markers};
     struct director d = {.c = c, .l = c->cluster->linked, .h = &c->cluster->history};
     sim_client_pause(c, WORK_MOST_MS);
     do_verb(&d, d.l->standby, LINK_VERB_CREATE, runs);

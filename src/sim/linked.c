@@ -3,12 +3,15 @@
 
 #include <string.h>
 
+#include "api/keys.h"
+#include "base/bytes.h"
 #include "base/io/clock.h"
 #include "base/io/sim/sim_net.h"
+#include "base/log.h"
 #include "node/cluster/image/links.h"
 #include "sim/cluster.h"
 
-enum { LOOK_MS = 100, CATCH_UP_MS = 120000, SETTLE_MS = 1000 };
+enum { LOOK_MS = 100, CATCH_UP_MS = 120000, SETTLE_MS = 1000, HOLD_MS = 8000 };
 
 /* The first offset in the range at which both have a batch, and these are the same or differ; -1: none. */
 static int64_t find(const struct linked *l, int t, int32_t index, int64_t from, int64_t to, bool same) {
@@ -72,10 +75,26 @@ void linked_rejoin(struct linked *l) {
     l->parted[0] = l->parted[1] = NULL;
 }
 
+/* A request begins with its size and its key. */
+static bool carries_markers(const uint8_t *bytes, size_t n) {
+    return n > 6 && get_i32(bytes) == (int64_t)n - 4 && get_i16(bytes + 4) == API_WRITE_TXN_MARKERS;
+}
+
+/* Parted brokers are soon fenced or out of sync, and a promotion waits for that, too. With only the markers
+ * held, nothing but the coordinator's word keeps it from ending. */
+void linked_before_commit(struct linked *l) {
+    if (!l->wants_held_markers || l->healed) return;
+
+    sim_net_hold(l->home->sim, carries_markers);
+    l->markers_held_until = clock_mono_ms() + HOLD_MS;
+    LOG_INFO("sim", "markers are held up");
+}
+
 /* Either the marker does not reach the leader, or a follower does not get it. */
 void linked_note_commit(struct linked *l, const struct linked_transaction *t, int coordinator, int leader) {
     struct cluster *c = l->active;
     if (t->count > l->last_transaction.count) l->last_transaction = *t;
+    if (l->markers_held_until) l->wants_held_markers = false;
     if (!l->wants_late_marker || l->healed || leader < 0) return;
 
     linked_rejoin(l);

@@ -69,7 +69,9 @@ struct linked {
     bool wants_lag;             /* one leader of a mirror cannot reach the source for a while */
     bool wants_late_marker;     /* the next transaction's marker is held up, by parting two brokers */
     struct sim_host *parted[2]; /* these; NULL: none */
-    bool healed;                /* the network is mended for good: no brokers are parted any more */
+    bool wants_held_markers;    /* from the next commit on, no marker gets from one broker to another */
+    int64_t markers_held_until; /* monotonic; 0: they are not held */
+    bool healed;                /* the network is mended for good: nothing is parted or held any more */
 
     bool trouble_over, directed; /* the director has ended, with a link that runs */
     int promotions, failovers, reversals, lost_tails, stops; /* counters */
@@ -82,6 +84,8 @@ void linked_compare(const struct linked *l, const struct linked_offsets *below);
 bool linked_compare_tails(const struct linked *l, const struct linked_offsets *from);
 /* L1 when the clients have finished. Blocks. */
 void linked_await_mirrors(const struct linked *l);
+/* A transactor is about to commit. */
+void linked_before_commit(struct linked *l);
 /* A transactor has heard this very moment that its transaction is committed. `coordinator` and `leader` (of
  * one of its partitions) are indexes of members. */
 void linked_note_commit(struct linked *l, const struct linked_transaction *t, int coordinator, int leader);

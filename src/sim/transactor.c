@@ -253,6 +253,7 @@ static int16_t transact(struct transactor *t, struct arena *a) {
 
     struct linked_transaction done = {t->number + 1, t->id, {t->offsets[0], t->offsets[1]}};
     bool commit = sim_client_below(t->c, 4) != 0;
+    if (commit && t->c->roams) linked_before_commit(t->c->cluster->linked);
     code = end(t, commit, a);
     if (code || !commit) return code;
 

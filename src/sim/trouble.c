@@ -320,6 +320,13 @@ static void trouble_link(struct trouble *t, struct linked *l) {
     hit_rewind(t, l);
 }
 
+static void release_markers(struct trouble *t, struct linked *l) {
+    if (!l->markers_held_until || (!l->healed && clock_mono_ms() < l->markers_held_until)) return;
+
+    sim_net_hold(t->sim, NULL);
+    l->markers_held_until = 0;
+}
+
 /* All nodes of the source lose power at once, whatever they have flushed. Lost and damaged files must be
  * mended first, because the only good copies may go. */
 static void black_out(struct trouble *t, struct linked *l) {
@@ -448,9 +455,11 @@ void trouble_until(struct trouble *t, int64_t ms) {
         if (!t->calm && !below(t, (uint64_t)t->rounds_apart)) something(t);
         if (!t->calm && t->clusters->tiered.store) trouble_store(t, t->clusters->tiered.store);
         if (!t->calm && linked) trouble_link(t, linked);
+        if (linked) release_markers(t, linked);
         if (linked && linked->wants_blackout) black_out(t, linked);
     }
 
     if (linked) linked->healed = true; /* before mend(), which may take long while the clients go on */
+    if (linked) release_markers(t, linked);
     mend(t);
 }

@@ -119,6 +119,8 @@ LINKS = {
     "a transaction stays open after a failover": (
         "src/node/storage/eras.c", "while (producers_have_former_txn(&l->open->producers)) {", "while (0) {", "H10",
         "src/node/storage/append.c", "    if (producers_have_former_txn(&l->open->producers))", "    if (0)"),
+    "a promotion aborts a committed transaction": (
+        "src/node/server/links/transactions.c", "    if (producer->committing)\n", "    if (0)\n", "L2: the transaction"),
     "a mirror grows while it rewinds": (
         "src/node/server/links/copy/copy.c", "records->len > 0 && !rewinds(c)", "records->len > 0", "L7",
         "src/node/server/links/copy/copy.c", "bool is_held = rewinds(c) &&", "bool is_held = false &&"),

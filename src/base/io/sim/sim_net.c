@@ -34,6 +34,7 @@ enum piece_kind { PIECE_SYN, PIECE_SYN_ACK, PIECE_DATA, PIECE_FIN, PIECE_RESET }
 struct piece {
     struct piece *next;
     enum piece_kind kind;
+    bool picked; /* by sim_net_hold */
     int64_t at;
     size_t n;
     uint8_t bytes[];
@@ -88,6 +89,7 @@ struct sim_net {
     struct conn *conns;
     int conns_n;
     bool blocked[HOSTS_MAX][HOSTS_MAX];
+    bool (*picks)(const uint8_t *bytes, size_t n); /* of sim_net_hold */
 };
 
 static struct sim_net *net_of(const struct sim_host *h) { return h->sim->net; }
@@ -208,6 +210,7 @@ static void send_piece(struct end *e, enum piece_kind kind, const void *bytes, s
     struct piece *p = xmalloc(sizeof *p + n);
     *p = (struct piece){.kind = kind, .n = n, .at = s->now + delay(s)};
     if (n) memcpy(p->bytes, bytes, n);
+    p->picked = n && s->net->picks && s->net->picks(p->bytes, n);
     if (p->at < e->last_at) p->at = e->last_at;
     e->last_at = p->at;
     *e->out_last = p;
@@ -334,7 +337,7 @@ static void on_arrival(struct sim_event *event) {
         return;
     }
     sim_note(to->sim, (uint64_t)p->kind << 32 ^ p->n);
-    if (!to->up || net_of(to)->blocked[e->host->id][to->id]) {
+    if (!to->up || net_of(to)->blocked[e->host->id][to->id] || (p->picked && net_of(to)->picks)) {
         send_again(e);
         return;
     }
@@ -638,6 +641,8 @@ void sim_net_block(struct sim_host *from, struct sim_host *to, bool blocked) {
     sim_note(from->sim, 5 + (uint64_t)blocked);
     net_of(from)->blocked[from->id][to->id] = blocked;
 }
+
+void sim_net_hold(struct sim *s, bool (*picks)(const uint8_t *bytes, size_t n)) { s->net->picks = picks; }
 
 void sim_net_heal(struct sim *s) { memset(s->net->blocked, 0, sizeof s->net->blocked); }
 

@@ -35,6 +35,9 @@ void sim_net_set(struct sim *s, const struct sim_net_settings *settings);
 /* Blocks what `from` sends to `to`, or lets it through again. */
 void sim_net_block(struct sim_host *from, struct sim_host *to, bool blocked);
 void sim_net_heal(struct sim *s);
+/* From now on, a send that `picks` chooses waits as if its way were blocked, and so does all that follows on
+ * its connection. Only NULL lets them through again. */
+void sim_net_hold(struct sim *s, bool (*picks)(const uint8_t *bytes, size_t n));
 /* Resets one of the open connections; false: there is none. */
 bool sim_net_reset_one(struct sim *s);
 
