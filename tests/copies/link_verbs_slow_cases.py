@@ -19,7 +19,8 @@ from links_cases import join, refused
 from links_slow_cases import QUICK_FENCING, read_committed
 
 TWO_BROKERS = ("controller", "broker", "broker")
-TIMED_OUT, ALTER_MIRRORS = 7, 128
+TIMED_OUT, INVALID_UPDATE_VERSION = 7, 95
+OFFSET_FETCH, ALTER_MIRRORS = 9, 128
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 GROUP, TRANSACTIONAL_ID = 3, 5
 
@@ -278,6 +279,7 @@ class Tap:
         self.listener, self.behind = socket.create_server(("127.0.0.1", free_port())), free_port()
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.stops = lambda: False  # called before and after the node serves AlterMirrors; True ends the connection
+        self.passes_commits = lambda connection, stable: True  # called with each answer to OffsetFetch; False ends the connection
         with open(node.properties, "a", encoding="utf-8") as file:
             file.writelines(f"{key}={value}\n" for key, value in far_listener(node.bootstrap, node.controller, self).items())
         threading.Thread(target=self.serve, daemon=True).start()
@@ -293,12 +295,15 @@ class Tap:
 
         with client, contextlib.suppress(OSError, struct.error), socket.create_connection(("127.0.0.1", self.behind)) as node:
             while request := frame(client):
-                alters = struct.unpack_from(">h", request, 4)[0] == ALTER_MIRRORS
+                key = struct.unpack_from(">h", request, 4)[0]
+                alters = key == ALTER_MIRRORS
                 if alters and self.stops():
                     return
                 node.sendall(request)
                 answer = frame(node)
                 if alters and self.stops():
+                    return
+                if key == OFFSET_FETCH and not self.passes_commits(client, stable=request[-2]):
                     return
                 client.sendall(answer)
 
@@ -438,6 +443,120 @@ def a_driver_that_is_stopped_hands_over_at_once():
         stop(b[b.link()["driver"]])
         a.commit("g", "t", 1)
         b.await_commit("g", "t", 1)
+
+
+@contextlib.contextmanager
+def tapped_commits():
+    """Not linked yet. The group `g` is at 3 of `t`; `u` is there to be promoted while `t` goes on following."""
+    a = Cluster()
+    tap = Tap(a[1])
+    with a, Cluster() as b:
+        a.create_topic("u")
+        a.create_topic("t")
+        a.produce("t", [b"x"] * 10)
+        a.commit("g", "t", 3)
+        b.coordinator("g")
+        yield a, b, tap
+
+
+@case(200, needs=())
+def a_late_request_of_the_driver_does_not_set_a_commit_back():
+    with tapped_commits() as (a, b, tap):
+        b.do("create", source=tap.address)
+        b.await_commit("g", "t", 3)
+        tap.passes_commits = lambda connection, stable: stable
+        link_id, topic_id = b.link()["linkId"], b.ask("Metadata", 12, topics=[{"name": "t"}])["topics"][0]["topicId"]
+
+        def send(offset, **more):
+            groups = [{"groupId": "g", "commits": [{"topicId": topic_id, "offset": offset, **more}]}]
+            return b.ask("MirrorCommits", 0, link="dr", linkId=link_id, groups=groups)["groupErrors"], b.committed("g", "t")
+
+        equal(send(2, isHeldBack=True), ([0], 3), "a commit that was held back at an earlier end of the mirror")
+        equal(send(4, isHeldBack=True), ([0], 4), "one that was held back at a later end")
+
+        a.commit("g", "t", 8)
+        b.do("promote", topics=["u"])
+        equal(send(5), ([INVALID_UPDATE_VERSION], 8), "a commit from before the promotion")
+
+
+@case(200, needs=())
+def a_new_driver_does_not_write_what_it_has_read_before_a_promotion():
+    with tapped_commits() as (a, b, tap):
+        readings, promoted = [], threading.Event()
+
+        def only_the_first_and_late(connection, stable):
+            if stable:
+                return True
+            readings.append(connection)
+            return len(readings) == 1 and promoted.wait(100)
+
+        tap.passes_commits = only_the_first_and_late
+        b.do("create", source=tap.address)
+        wait_for(lambda: readings, "the driver to read the commits", 60)
+        b.await_state("u", "following")
+        a.commit("g", "t", 8)
+        b.do("promote", topics=["u"])
+        promoted.set()
+
+        rounds = len(readings) + 3
+        wait_for(lambda: len(readings) >= rounds, "more rounds of the driver", 60)
+        equal(b.committed("g", "t"), 8, "the commit")
+
+        tap.passes_commits = lambda connection, stable: True
+        a.commit("g", "t", 6)
+        b.await_commit("g", "t", 6)
+        b.await_synced()
+
+
+def promote_between_readings(a, b, tap, action):
+    """Promotes `t`, and acts just before the promotion gets the commits for the first time. The driver gets none."""
+    connections = []
+
+    def passes(connection, stable):
+        if stable and connection not in connections:
+            connections.append(connection)
+            if len(connections) == 1:
+                action(connection)
+        return connection in connections
+
+    tap.passes_commits = passes
+    b.do("create", source=tap.address)
+    for topic in "t", "u":
+        b.await_state(topic, "following")
+    b.do("promote", topics=["t"])
+
+
+@case(200, needs=())
+def a_promotion_reads_again_after_another_one_has_overtaken_it():
+    with tapped_commits() as (a, b, tap):
+
+        def overtake(_):
+            a.commit("g", "t", 8)
+            b.do("promote", topics=["u"])
+
+        promote_between_readings(a, b, tap, overtake)
+        equal(b.committed("g", "t"), 8, "the commit")
+
+
+@case(200, needs=())
+def a_promotion_does_not_take_the_drivers_commit_for_a_newer_one():
+    with tapped_commits() as (a, b, tap):
+        a.commit("idle", "t", 0)
+        Transaction(a[1], "makes the promotion read again").send_offset("idle", "t", 1)
+
+        def write_as_the_driver(connection, stable):
+            if connection is promotion[0]:
+                b.commit("g", "t", 5)
+            return connection is promotion[0]
+
+        def move_on(connection):
+            a.commit("g", "t", 8)
+            promotion.append(connection)
+            tap.passes_commits = write_as_the_driver
+
+        promotion = []
+        promote_between_readings(a, b, tap, move_on)
+        equal(b.committed("g", "t"), 8, "the commit")
 
 
 @case(200, needs=())

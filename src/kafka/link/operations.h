@@ -27,7 +27,8 @@ enum mirrors_operation {
     /* `value` is from link_config_print, running or paused. With `replace`, it takes the place of an ended
      * link of that name. */
     MIRRORS_CREATE_LINK = 0,
-    /* `value` has the revision that the sender has read. Pauses, resumes, and changes settings. */
+    /* `value` has the revision that the sender has read. Pauses, resumes, and changes settings or the
+     * commit fence. */
     MIRRORS_CHANGE_LINK = 1,
     /* Refused while it has mirrors: end them first. Removes the key from its ended topics, too. */
     MIRRORS_DELETE_LINK = 2,

@@ -139,6 +139,17 @@ static int link_from_fields(const struct properties *fields, struct arena *a, st
     return copied ? 0 : OE_NOMEM;
 }
 
+struct uuid link_config_commit_fence(struct kstr value) {
+    static const char field[] = "\nfence=";
+    const char *gap = value.len > 0 ? memmem(value.s, (size_t)value.len, "\n\n", 2) : NULL;
+    const char *at = gap ? memmem(value.s, (size_t)(gap - value.s), field, sizeof field - 1) : NULL;
+    if (!at) return (struct uuid){0};
+
+    struct uuid fence;
+    at += sizeof field - 1;
+    return read_id((struct kstr){at, (int32_t)strcspn(at, "\n")}, &fence) ? fence : (struct uuid){0};
+}
+
 int link_config_parse(struct kstr name, struct kstr value, struct arena *a, struct link_config *link) {
     *link = (struct link_config){0};
     if (link_name_problem(name) || value.len <= 0 || memchr(value.s, 0, (size_t)value.len))
@@ -150,6 +161,7 @@ int link_config_parse(struct kstr name, struct kstr value, struct arena *a, stru
     link->name = arena_strndup(a, name.s, (size_t)name.len);
     link->properties = arena_strndup(a, gap + 2, (size_t)(value.s + value.len - (gap + 2)));
     if (!link->name || !link->properties) return OE_NOMEM;
+    link->commit_fence = link_config_commit_fence(value);
 
     struct properties fields;
     struct strbuf unused_error;
@@ -171,6 +183,7 @@ void link_config_print(const struct link_config *link, struct strbuf *to) {
                 link_state_name(link->state));
     strbuf_addf(to, "created=%" PRId64 "\nsince=%" PRId64 "\n", link->created_ms, link->since_ms);
     strbuf_addf(to, "acls=%s\nthrottle=%" PRId64 "\n", link->acls ? "true" : "false", link->throttle);
+    strbuf_addf(to, "fence=%s\n", uuid_format(&link->commit_fence, id));
 
     print_field(to, "source", link->source);
     print_field(to, "cluster", link->source_cluster_id);

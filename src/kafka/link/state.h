@@ -78,6 +78,7 @@ struct link_config {
     int32_t revision; /* counts its changes, from 0; set by the controller, as are the two times */
     enum link_state state;
     int64_t created_ms, since_ms; /* since_ms: when it came into this state */
+    struct uuid commit_fence;     /* each promotion sets a new one: commits read before that are refused */
     const char *source;           /* HOST:PORT[,HOST:PORT…] as the user gave it */
     const char *source_cluster_id;
     const char *brokers;         /* of the source, as last seen: HOST:PORT,… */
@@ -92,6 +93,8 @@ const char *link_state_name(enum link_state state);
 /* Strings are copied into the arena, which should be one of base/secret.h. Returns 0, OE_MALFORMED or
  * OE_NOMEM. Fields that a later version has added are ignored. */
 int link_config_parse(struct kstr name, struct kstr value, struct arena *a, struct link_config *link);
+/* Only that field; zero if the value has none. Allocates nothing. */
+struct uuid link_config_commit_fence(struct kstr value);
 /* Appends the value. The controller refuses one that is longer than LINK_VALUE_MAX. */
 void link_config_print(const struct link_config *link, struct strbuf *to);
 

@@ -145,9 +145,10 @@ static struct api_error write_link(struct link_step *s, const struct link_config
 
 static bool same_settings(const struct link_config *a, const struct link_config *b) {
     return a->state == b->state && a->acls == b->acls && a->throttle == b->throttle &&
-           !strcmp(a->source, b->source) && !strcmp(a->source_cluster_id, b->source_cluster_id) &&
-           !strcmp(a->brokers, b->brokers) && !strcmp(a->topics, b->topics) &&
-           !strcmp(a->groups, b->groups) && !strcmp(a->properties, b->properties);
+           uuid_equal(&a->commit_fence, &b->commit_fence) && !strcmp(a->source, b->source) &&
+           !strcmp(a->source_cluster_id, b->source_cluster_id) && !strcmp(a->brokers, b->brokers) &&
+           !strcmp(a->topics, b->topics) && !strcmp(a->groups, b->groups) &&
+           !strcmp(a->properties, b->properties);
 }
 
 /* The link that the request brings. */

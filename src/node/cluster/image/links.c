@@ -31,13 +31,23 @@ int image_link_parse(const struct config_entry *entry, struct arena *a, struct l
     return link_config_parse(name_of(entry), (struct kstr){entry->value, entry->value_len}, a, link);
 }
 
-int image_link(const struct image *i, struct kstr name, struct arena *a, struct link_config *link) {
+static const struct config_entry *find_link(const struct image *i, struct kstr name) {
     int32_t n;
     const struct config_entry *entries = image_link_entries(i, &n);
 
     for (int32_t k = 0; k < n; k++)
-        if (kstr_equal(name_of(&entries[k]), name)) return image_link_parse(&entries[k], a, link);
-    return OE_NOTFOUND;
+        if (kstr_equal(name_of(&entries[k]), name)) return &entries[k];
+    return NULL;
+}
+
+int image_link(const struct image *i, struct kstr name, struct arena *a, struct link_config *link) {
+    const struct config_entry *entry = find_link(i, name);
+    return entry ? image_link_parse(entry, a, link) : OE_NOTFOUND;
+}
+
+struct uuid image_link_commit_fence(const struct image *i, struct kstr name) {
+    const struct config_entry *entry = find_link(i, name);
+    return entry ? link_config_commit_fence((struct kstr){entry->value, entry->value_len}) : (struct uuid){0};
 }
 
 struct mirror_config image_mirror(const struct image *i, const struct topic *t) {

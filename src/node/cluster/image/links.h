@@ -12,6 +12,8 @@ const struct config_entry *image_link_entries(const struct image *i, int32_t *n)
 int image_link_parse(const struct config_entry *entry, struct arena *a, struct link_config *link);
 /* The link of this name: 0, OE_NOTFOUND, or an error of link_config_parse. */
 int image_link(const struct image *i, struct kstr name, struct arena *a, struct link_config *link);
+/* Its commit_fence, without the cost of parsing it; zero if there is no such link. */
+struct uuid image_link_commit_fence(const struct image *i, struct kstr name);
 
 /* State MIRROR_NONE: the topic has nothing to do with a link or a restore. */
 struct mirror_config image_mirror(const struct image *i, const struct topic *t);

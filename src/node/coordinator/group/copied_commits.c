@@ -11,6 +11,9 @@
  * A driver that has just begun does not know when the source's commit moved. Then a commit here stays only if
  * it is further, and if the group has had members here since the link was created.
  *
+ * A promotion writes beside the driver, whose request may be late. So it first gives the link a new commit
+ * fence, and what was read at the source under an earlier one is refused.
+ *
  * A commit that the source has deleted goes only if it is what the link wrote last, and the group has had no
  * members here. So cleaning up the source after a move harms no group that has moved. */
 #include "node/coordinator/group/copied_commits.h"
@@ -23,6 +26,13 @@
 #include "node/coordinator/group/state.h"
 
 typedef struct mirror_commits_request_commit copied_commit;
+
+static int16_t check_fence(const struct group_shard *s, const struct group_copied_commits *q) {
+    if (!s->image) return KERR_COORDINATOR_LOAD_IN_PROGRESS;
+
+    struct uuid fence = image_link_commit_fence(s->image, q->link);
+    return q->are_limits || uuid_equal(&fence, &q->commit_fence) ? KERR_NONE : KERR_INVALID_UPDATE_VERSION;
+}
 
 static int16_t check_group(const struct group_copied_commits *q, const struct group *g) {
     if (!g) return KERR_NONE;
@@ -102,7 +112,8 @@ void copy_commits_step(struct group_shard *s, const struct group_event *e) {
     const struct group *g = group_existing(s, q->group_id);
     int16_t *result = arena_calloc(e->arena, 1, sizeof *result);
 
-    int16_t refusal = s->image ? check_group(q, g) : KERR_COORDINATOR_LOAD_IN_PROGRESS;
+    int16_t refusal = check_fence(s, q);
+    if (!refusal) refusal = check_group(q, g);
     if (refusal || !result) {
         step_fail(s, refusal ? refusal : KERR_UNKNOWN_SERVER_ERROR);
         return;

@@ -2,6 +2,7 @@
  * int16_t, a Kafka error code:
  *
  *     NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND   it has members here, or is a share group; nothing was written
+ *     INVALID_UPDATE_VERSION                the link has another commit fence; nothing was written
  *     POLICY_VIOLATION, UNKNOWN_TOPIC_ID    a topic is not, or no longer, such a mirror; the rest was written
  *     UNKNOWN_LEADER_EPOCH                  a mirror's epoch is below its commit's; the rest was written */
 #ifndef OTTLA_NODE_COORDINATOR_GROUP_COPIED_COMMITS_H
@@ -14,8 +15,9 @@
 #define COMMIT_AGE_OLD INT64_MAX /* it has been copied before */
 
 struct group_copied_commits {
-    struct kstr group_id;
+    struct kstr group_id, link;
     struct uuid link_id;
+    struct uuid commit_fence; /* the link's, from before the commits were read at the source */
     int64_t link_created_ms;
     /* A commit's previous_offset is what the link wrote last, and the offset -1 means that the source has
      * deleted it. Those of a topic should be adjacent. */

@@ -6,7 +6,9 @@
  * 2. The mirror's epoch is raised before a commit with a higher one is written.
  * 3. Commits are copied only while a mirror follows. One that rewinds gets limits instead, which hold for all
  *    groups here, whoever has committed. It does not grow meanwhile, so its ends are where it was cut.
- * 4. The deletion of a topic at the source takes its commits with it. Those of the mirror are kept. */
+ * 4. The deletion of a topic at the source takes its commits with it. Those of the mirror are kept.
+ * 5. A commit that was read before a promotion has set its fence is not written: it could undo the
+ *    promotion's. */
 #include "api/mirror_commits.h"
 #include "node/coordinator/group/copied_commits.h"
 #include "base/io/clock.h"
@@ -66,7 +68,9 @@ static struct delivery *delivery_to(struct work *w, struct deliveries *all, int3
         if (d->broker == broker) return d;
 
     vec_push(all, (struct delivery){.broker = broker,
-                                    .request = {.link = kstr_of(w->name), .link_id = w->link.id}});
+                                    .request = {.link = kstr_of(w->name),
+                                                .link_id = w->link.id,
+                                                .commit_fence = w->link.commit_fence}});
     return &all->at[all->n - 1];
 }
 
@@ -265,6 +269,10 @@ static void plan_group(struct plan *plan, struct source_group *g) {
     vec_each (from, &g->commits) {
         copied_commit commit;
         if (!translate(plan, from, &commit)) continue;
+        if (!uuid_equal(&from->fence, &w->link.commit_fence)) {
+            plan->outcome->outdated = true;
+            continue;
+        }
 
         if (!d) {
             int32_t broker = coordinator_of(w, id);
@@ -293,7 +301,7 @@ static void plan_group(struct plan *plan, struct source_group *g) {
 
 static void note_commit(struct plan *plan, struct source_commit *from, const copied_commit *sent,
                         int16_t error) {
-    if (error == KERR_NON_EMPTY_GROUP) return;
+    if (error == KERR_NON_EMPTY_GROUP || error == KERR_INVALID_UPDATE_VERSION) return;
 
     /* It may have been written. Then the commit here would look newer than the source's. */
     if (error && error != KERR_GROUP_ID_NOT_FOUND) {
@@ -322,6 +330,8 @@ static void note_delivery(struct plan *plan, const struct delivery *d) {
         if (error == KERR_NON_EMPTY_GROUP) {
             plan->outcome->busy_groups += !i || entry[-1].group_id.s != entry->group_id.s;
             plan->outcome->busy_example = work_text(&w->scratch, entry->group_id);
+        } else if (error == KERR_INVALID_UPDATE_VERSION) {
+            plan->complete = fail_delivery(w, d, "a promotion has just begun");
         } else if (error && error != KERR_GROUP_ID_NOT_FOUND) {
             plan->complete = fail_delivery(w, d, kerr_name(error));
         }
@@ -346,6 +356,9 @@ bool commits_write(struct work *w, bool all, struct commits_outcome *outcome) {
     vec_each (d, &plan.deliveries) note_delivery(&plan, d);
     free_deliveries(&plan.deliveries);
 
+    if (outcome->outdated)
+        return work_fail(w, KERR_REQUEST_TIMED_OUT,
+                         "Some commits have not been read again since a promotion began.");
     return plan.complete || work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE,
                                       "Some commits wait for a leader or coordinator in this cluster.");
 }

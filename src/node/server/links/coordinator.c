@@ -56,8 +56,11 @@ static void submit(struct intake *x, const struct list_groups_response *listed) 
     }
 
     for (int32_t i = 0; i < n; i++) {
-        requests[i] = (struct group_copied_commits){
-            .link_id = x->in->link_id, .link_created_ms = x->link_created_ms, .are_limits = listed != NULL};
+        requests[i] = (struct group_copied_commits){.link = x->in->link,
+                                                    .link_id = x->in->link_id,
+                                                    .commit_fence = x->in->commit_fence,
+                                                    .link_created_ms = x->link_created_ms,
+                                                    .are_limits = listed != NULL};
         if (listed) {
             requests[i].group_id = listed->groups[i].group_id;
             requests[i].commits = x->in->limits;

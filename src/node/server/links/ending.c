@@ -4,7 +4,7 @@
  *     1. topics, partitions and configurations, from metadata that all brokers of the source agree with
  *     2. the markers of committed transactions: in those partitions, then among the commits (transactions.c)
  *     3. records, up to the source's ends
- *     4. commits, which may have moved on meanwhile
+ *     4. commits, which may have moved on meanwhile; a new fence keeps out those that the driver read earlier
  *     5. records again, so that no commit is beyond its mirror
  *
  * Up to then it only does what the driver does, too. So a promotion that fails has changed nothing. */
@@ -284,6 +284,25 @@ static bool await_transactional_commits(struct verb *v) {
     return done;
 }
 
+/* The driver's older commits may still be on their way. Coordinators refuse them from now on. */
+static bool fence_commits(struct verb *v) {
+    struct work *w = &v->work;
+
+    for (;;) {
+        struct link_config changed = w->link;
+        changed.commit_fence = verb_new_id(v);
+        struct alter_mirrors_request *q = change_begin(w, MIRRORS_CHANGE_LINK, -1);
+        change_set_link(w, q, &changed);
+
+        if (change_apply(w, q) && work_refresh(w) && uuid_equal(&w->link.commit_fence, &changed.commit_fence))
+            return ending_check(v);
+
+        work_fail(w, KERR_REQUEST_TIMED_OUT, "This broker's metadata is behind the controller's.");
+        bool may_pass = w->error == KERR_INVALID_UPDATE_VERSION || w->error == KERR_REQUEST_TIMED_OUT;
+        if (!may_pass || !work_retry(w) || !work_refresh(w) || !ending_check(v)) return false;
+    }
+}
+
 static bool read_commits(struct verb *v) {
     struct work *w = &v->work;
     int64_t began = clock_mono_ms();
@@ -299,18 +318,21 @@ static bool read_commits(struct verb *v) {
         if (!work_retry(w) || !verb_reach_source(v)) return false;
     }
     work_clear(w);
-    return true;
-}
-
-static bool write_commits(struct verb *v) {
-    struct work *w = &v->work;
-    struct commits_outcome outcome;
 
     /* What the driver has just written would look like a consumer's own, newer commit. */
     groups_forget_ages(w->groups);
+    return true;
+}
+
+static bool write_commits(struct verb *v, struct source_partitions *ends) {
+    struct work *w = &v->work;
+    struct commits_outcome outcome;
 
     while (!commits_write(w, false, &outcome)) {
         if (!work_retry(w) || !work_refresh(w) || !ending_check(v)) return false;
+
+        /* Another promotion, of other topics, has set its own fence. */
+        if (outcome.outdated && !(read_commits(v) && await_records(v, ends))) return false;
         arena_reset(&w->scratch);
         progress_gather(w, false);
     }
@@ -328,8 +350,9 @@ static bool drain(struct verb *v, struct source_partitions *ends, bool frozen) {
     uint64_t acls = 0;
 
     bool drained = transactions_await(v, ends, frozen ? TRANSACTIONS_MUST_END : GRACE_MS, &open) &&
-                   await_transactional_commits(v) && await_records(v, ends) && read_commits(v) &&
-                   await_records(v, ends) && write_commits(v) && (!w->link.acls || acls_sync(w, &acls));
+                   await_transactional_commits(v) && await_records(v, ends) && fence_commits(v) &&
+                   read_commits(v) && await_records(v, ends) && write_commits(v, ends) &&
+                   (!w->link.acls || acls_sync(w, &acls));
     if (drained && open)
         verb_warn(v,
                   "Transactions that were not committed are open at the source, for example in partition %d "

@@ -48,7 +48,8 @@ struct group_reader {
     char problem[WORK_PROBLEM_MAX];
 
     /* The pass that is under way, or that waits to be taken in. */
-    int64_t began_ms; /* 0: there is none */
+    int64_t began_ms;  /* 0: there is none */
+    struct uuid fence; /* the link's commit_fence at that time */
     bool stable;
     struct arena arena;
     struct list_groups_request list_request;
@@ -134,6 +135,7 @@ static void on_listed(struct broker_call *call) {
 static void begin_pass(struct group_reader *r, bool stable) {
     arena_reset(&r->arena);
     r->began_ms = clock_mono_ms();
+    r->fence = r->groups->work->link.commit_fence;
     r->stable = stable;
     r->fetches_n = r->sent = r->answered = 0;
     r->list = (struct broker_call){
@@ -187,7 +189,8 @@ static int16_t take_topic(struct group_reader *r, struct source_group *g, const 
         struct source_commit commit = {.topic_id = t->topic->id,
                                        .partition = p->partition_index,
                                        .offset = p->committed_offset,
-                                       .epoch = p->committed_leader_epoch};
+                                       .epoch = p->committed_leader_epoch,
+                                       .fence = r->fence};
         const struct source_commit *before =
             old ? bsearch(&commit, old->commits.at, (size_t)old->commits.n, sizeof commit, compare_commits)
                 : NULL;
@@ -210,7 +213,9 @@ static int16_t take_topic(struct group_reader *r, struct source_group *g, const 
 }
 
 /* Adds the commits that were copied, and that the group has no more. g's commits are sorted. */
-static void note_deletions(const struct work *w, struct source_group *g, const struct source_group *old) {
+static void note_deletions(const struct group_reader *r, struct source_group *g,
+                           const struct source_group *old) {
+    const struct work *w = r->groups->work;
     size_t told_n = (size_t)g->commits.n;
 
     for (const struct source_commit *before = old->commits.at; before < old->commits.at + old->commits.n;
@@ -228,6 +233,7 @@ static void note_deletions(const struct work *w, struct source_group *g, const s
                                         .partition = before->partition,
                                         .offset = -1,
                                         .moved_ms = before->offset < 0 ? before->moved_ms : clock_mono_ms(),
+                                        .fence = r->fence,
                                         .written_offset = before->written_offset,
                                         .written_revision = before->written_revision});
     }
@@ -260,7 +266,7 @@ static int16_t take_group(struct group_reader *r, const fetched_group *fetched) 
     }
 
     sort_commits(g);
-    if (old) note_deletions(r->groups->work, g, old);
+    if (old) note_deletions(r, g, old);
 
     free_group(hashmap_del(by_id, id.s, (size_t)id.len));
     if (g->commits.n) {

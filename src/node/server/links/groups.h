@@ -12,7 +12,8 @@ struct source_commit {
     int64_t offset; /* -1: it has been deleted at the source, but not yet here */
     char *metadata;
     int32_t metadata_len;
-    int64_t moved_ms; /* monotonic: when this offset was first seen; 0: not known */
+    int64_t moved_ms;  /* monotonic: when this offset was first seen; 0: not known */
+    struct uuid fence; /* the link's commit_fence when the source was last asked for it */
     /* of commits.c */
     int64_t written_offset; /* -1: none */
     int32_t written_epoch;

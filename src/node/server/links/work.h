@@ -175,6 +175,7 @@ struct commits_outcome {
     int32_t busy_groups; /* left alone, because they have members here */
     const char *busy_example;
     bool held_back; /* a commit is beyond what its mirror has so far */
+    bool outdated;  /* one was read before the link got its commit fence, and must be read again */
 };
 
 /* After progress_gather: writes the commits that have changed, or with `all` offers every one again. */

@@ -22,6 +22,7 @@ static void a_link_is_read_as_it_was_printed(void **state) {
         .state = LINK_PAUSED,
         .created_ms = 5,
         .since_ms = INT64_MAX,
+        .commit_fence = other_id,
         .source = " [::1]:9092, b:1 ",
         .source_cluster_id = "#c=1",
         .topics =
@@ -46,6 +47,7 @@ static void a_link_is_read_as_it_was_printed(void **state) {
     assert_int_equal(read.state, LINK_PAUSED);
     assert_int_equal(read.created_ms, 5);
     assert_int_equal(read.since_ms, INT64_MAX);
+    assert_true(uuid_equal(&read.commit_fence, &other_id));
     assert_int_equal(read.throttle, 1 << 20);
     assert_string_equal(read.source, link.source);
     assert_string_equal(read.source_cluster_id, link.source_cluster_id);
@@ -69,6 +71,10 @@ static void a_link_may_have_more_fields_but_no_other_state(void **state) {
     assert_int_equal(parse_link(STORED_LINK "state=running\nlater=field\n\n", &a, &link), 0);
     assert_true(uuid_equal(&link.id, &some_id));
     assert_string_equal(link.source, "a:1");
+
+    /* The client's properties are no fields. */
+    assert_int_equal(parse_link(STORED_LINK "state=running\n\nfence=AQIDAAAAAAAAAAAAAAAA_w\n", &a, &link), 0);
+    assert_true(uuid_is_zero(&link.commit_fence));
 
     assert_int_equal(parse_link(STORED_LINK "state=hibernating\n\n", &a, &link), OE_MALFORMED);
     assert_int_equal(parse_link(STORED_LINK "\n", &a, &link), OE_MALFORMED);
