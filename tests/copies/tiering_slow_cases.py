@@ -2,6 +2,7 @@
 """Copying to tiered storage when things go wrong: kills, stores that fail, lost metadata, damage, changes of the leader."""
 
 import contextlib
+import json
 import os
 import signal
 import tempfile
@@ -11,9 +12,10 @@ from lib import records, s3, tiering, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, frozen, main, run, wait_for
 from lib.http_mock import response
+from lib.line import Line
 from lib.nodes import Nodes
 from lib.tiering import BATCH_BYTES, Partition, configure, events, objects, read_folder, start, stop, tiered, value_of
-from remote_reading import Log
+from remote_reading import Log, create, patch, tiered_nodes, write_transactions
 
 os.environ.update(AWS_ACCESS_KEY_ID=s3.KEY_ID, AWS_SECRET_ACCESS_KEY=s3.SECRET, AWS_REGION=s3.REGION, AWS_EC2_METADATA_DISABLED="true")
 NO_PRODUCERS_BYTES = 10  # of a snapshot
@@ -98,6 +100,21 @@ def a_store_that_is_away():
         p.wait_until(localStartOffset=8, remoteSegments=2, problem=None)
         equal(len(mock.objects), 6, "the objects")
         p.check_nothing_lost(node, lambda: dict(mock.objects), 9, 4)
+
+
+@case(needs=(), seconds=120)
+def wrong_keys_show_before_a_segment_closes():
+    with tiered_on_mock() as (nodes, mock):
+        mock.token = "one that the node does not have"
+        p = Partition(nodes)
+        p.wait_for_problem("ExpiredToken")
+        check(nodes[1].says("ExpiredToken"), "the log does not say so")
+
+        stop(nodes[1])
+        start(nodes[1])
+        p.wait_for_problem("ExpiredToken")
+        mock.token = None
+        p.wait_until(problem=None)
 
 
 @case(needs=(), seconds=300)
@@ -336,6 +353,41 @@ def tiering_is_turned_off_and_on_while_a_replica_looks_at_the_store():
         p.check_nothing_lost(node, lambda: dict(mock.objects), 5)
 
 
+@case(needs=(), seconds=300)
+def tiering_is_turned_off_and_on_while_a_broker_is_cut_off():
+    """When it hears that tiering was off, its log starts at its local start. So that must not have moved since."""
+    with tempfile.TemporaryDirectory() as store:
+        with Nodes("broker", "controller", **tiering.settings(f"file://{store}", broker_session_timeout_ms=600_000)) as nodes:
+            node, line = nodes[1], Line()
+            line.behind = nodes[2].controller_port
+            stop(node)
+            start(node, controller_quorum_voters=f"2@{line.address}")
+            nodes.complete()
+            p = Partition(nodes)
+            p.write(3)
+            p.wait_until(localStartOffset=2)
+
+            def configure_at_controller(**values):
+                configs = [{"name": k.replace("_", "."), "configOperation": 0, "value": str(v)} for k, v in values.items()]
+                with wire.Connection(nodes[2].controller) as connection:
+                    resources = [{"resourceType": 2, "resourceName": "t", "configs": configs}]
+                    equal(wire.errors_in(connection.call("IncrementalAlterConfigs", 1, resources=resources)), {0}, "the errors")
+
+            line.cut()
+            configure_at_controller(**OFF)
+            p.write(4)
+            wait_for(lambda: p.tier()["localStartOffset"] > 2 or p.tier()["problem"], "an attempt to delete local segments", 60)
+
+            line.mend()
+            wait_for(lambda: not p.tier(), "the broker to hear that tiering is off", 120)
+            equal(p.start(), 2, "the start")
+
+            configure_at_controller(**ON)
+            p.wait_until(localStartOffset=6, problem=None)
+            equal(p.start(), 2, "the start once tiering is on again")
+            p.check_nothing_lost(node, lambda: read_folder(store), 7, 2)
+
+
 @case(needs=(), seconds=120)
 def a_broker_with_another_number_of_metadata_partitions():
     with tiered(rlmm_config_remote_log_metadata_topic_num_partitions=50) as nodes:
@@ -448,6 +500,40 @@ def the_store_stands_in_for_a_damaged_segment():
         wait_for(lambda: not p.files(node, "deleted"), "the files to be deleted", 60)
         stop(node)
         run([ottla_binary(), "log", "verify", os.path.join(node.data, "t-0")])
+
+
+@case(needs=(), seconds=120)
+def a_recovery_without_the_first_snapshot_shows_no_aborted_record():
+    with tiered_nodes(tiering.BOTH) as nodes:
+        node = nodes[1]
+        (log,) = create(node, "t")
+        committed, local_start = write_transactions(log)
+        log.wait_until_remote(local_start)
+
+        def lose_snapshot():
+            node.kill()
+            os.remove(os.path.join(node.data, ".ottla-boot"))  # as after a power cut
+            os.truncate(os.path.join(node.data, "t-0", f"{local_start:020}.snapshot"), 3)
+            node.start()
+
+        lose_snapshot()
+        equal(log.wait_until_led().read(committed=True), committed, "the records with the store's snapshot")
+
+        # The last segment's own is damaged, so its records are replayed.
+        last = [path for path in objects(nodes.store) if path.endswith(".indexes")][-1]
+        with open(last.replace(".indexes", ".rsm-manifest"), encoding="utf-8") as f:
+            position = json.load(f)["segmentIndexes"]["producerSnapshot"]["position"]
+        patch(last, position, b"rot")
+        lose_snapshot()
+        equal(log.wait_until_led().read(committed=True), committed, "the records with a snapshot that was made again")
+
+        patch(last.replace(".indexes", ".log"), 70, b"rot")
+        lose_snapshot()
+        wait_for(lambda: node.says_since_start("or you set unclean.leader.election.enable"), "the advice", 60)
+        check(not node.leads("t", [0]), "a log without its producers is served")
+        equal(configure(node, "t", unclean_leader_election_enable="true"), 0, "taking the risk")
+        log.wait_until_led()
+        check(node.says_since_start("are forgotten"), "the loss is not logged")
 
 
 @case(needs=(), seconds=300)

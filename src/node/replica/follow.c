@@ -166,8 +166,8 @@ static int open_log(struct follow *f, int64_t now_ms) {
     return err;
 }
 
-/* With the log's lock held. R-248. After a power cut or a clean stop, a log cannot tell that its first
- * segments were removed. Its leader's start shows it, unless each replica deletes segments by itself. */
+/* With the log's lock held. R-248. A log cannot always tell that its first segments were removed
+ * (storage/segment_list.h). Its leader's start shows it, unless each replica deletes segments by itself. */
 static bool may_lack_beginning(const struct log *log) {
     const struct log_config *config = log_config(log);
     bool expires = config->cleanup_delete && (config->retention_ms >= 0 || config->retention_bytes >= 0);

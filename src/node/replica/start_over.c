@@ -213,6 +213,10 @@ static int build_log(const struct start_over *job, struct strbuf *error) {
     if (!err && job->epoch >= 0 && epoch_at(&b.lineage, job->offset - 1) != job->epoch)
         err = refuse(error, OE_CORRUPT, "its leader epochs are not the leader's");
     if (!err && job->stops_at_offset) err = go_back(job, &segment, &b, error);
+
+    /* A node that heard only afterwards that tiering was off for a while would let the log start here. */
+    const struct metadata_wait *metadata = &f->replica->all->remote->metadata;
+    if (!err) err = metadata->wait(metadata->arg, error);
     if (!err) err = replace_log(job, &b, error);
     if (!err && job->stops_at_offset) err = append_segment(job, &segment, b.lineage.local_start, error);
 

@@ -30,6 +30,7 @@ int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapsho
     int err = 0;
     ASSERT(l->on_disk && log_is_locked(l));
     write_marks_expect_less(l);
+    segment_list_note_removal(l);
     if (l->keys) key_index_drop(l, s->base);
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && !err; i++)
         err = rename_deleted(l, s->base, suffixes[i]);

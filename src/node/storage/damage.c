@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/logdir.h"
+#include "node/storage/tiered.h"
 
 enum { FILE_LIMIT = 64 << 20 };
 
@@ -199,7 +200,7 @@ bool damage_blocks_recovery(const struct log *l) {
         const struct damaged_range *r = &l->damage->ranges[i];
         if (r->from < r->to && r->to > l->start && r->to > l->damage->incomplete) return true;
     }
-    return false;
+    return log_awaits_snapshot(l);
 }
 
 int damage_make_complete(struct log *l) {

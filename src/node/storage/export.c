@@ -32,8 +32,9 @@ struct exporting {
     int64_t newest_offset;          /* of the largest timestamp */
     int64_t indexed_timestamp;
 
-    bool is_first; /* of the local segments */
-    bool replays;  /* there is no snapshot at its end */
+    bool is_first;             /* of the local segments */
+    bool replays;              /* there is no snapshot at its end */
+    bool lacks_first_snapshot; /* nor one at its base, and it is the first */
     struct producers producers;
 };
 
@@ -98,6 +99,14 @@ static int conclude(struct exporting *e, struct log *l, int err, const struct st
     if (err == OE_IO) log_suspect(l, e->out->base);
     if (err) return err;
 
+    if (e->lacks_first_snapshot) {
+        err = producers_delete_snapshot(&l->open->producers, e->fs, e->dir, e->out->base);
+        if (!err && log_misses_remote_producers(l)) {
+            err = damage_make_incomplete(l, e->out->base);
+            if (!err) return OE_CORRUPT;
+        }
+        if (err) return log_failed(l, err, "copying to remote storage");
+    }
     if (e->aborts.aborts_wrong) {
         LOG_ERROR("storage", "%s: the transaction index of segment %lld is damaged", l->name,
                   (long long)e->out->base);
@@ -123,6 +132,7 @@ static int read_snapshot(struct exporting *e) {
     if (!err || err == OE_DESCRIPTORS || err == OE_NOMEM) return err;
 
     producers_clear(&e->producers, e->out->base);
+    e->lacks_first_snapshot = e->is_first;
     return e->is_first ? 0 : OE_SHORT;
 }
 

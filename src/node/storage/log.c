@@ -113,6 +113,7 @@ void log_free(struct log *l) {
     damage_clear(l);
     log_unlock(l);
     mutex_destroy(&l->lock);
+    vec_free(&l->listed);
     free(l->keys);
     free(l);
 }
@@ -274,6 +275,7 @@ int log_close_idle(struct log *l, int64_t now_ms) {
     if (!err) log_check(l);
     l->latest_epoch = epochs_latest(&o->epochs);
     l->noted = o->epochs.dirty && o->epochs.noted;
+    segment_list_note(l);
     l->written = l->end;
     l->epochs_noted = true;
     l->unsynced = o->dir_unsynced || o->epochs.unsynced;

@@ -48,7 +48,7 @@ bool log_is_future(const struct log *l); /* being moved between directories */
 /* A power cut left it: opening it reads everything after its recovery point, and holds its lock until then.
  * Becomes false for good once the log has been opened. */
 bool log_must_be_read(const struct log *l);
-/* After a process was killed, somebody removed or truncated files of the log. What is left may have gaps. A
+/* While no process ran, somebody removed or truncated files of the log. What is left may have gaps. A
  * leader continues with it; a follower rebuilds the log. True until log_truncate_fully or log_keep_gaps.
  * [locked] */
 bool log_lacks_files(const struct log *l);

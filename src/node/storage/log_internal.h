@@ -4,7 +4,7 @@
  *   lookup.c     times                           change.c     truncate, retain
  *   recover*.c   from files to a log             segment.c    one segment
  *   identity.c   which topic it is of            tiered.c     a remote part; export.c
- *   open_files.c how many of them are open
+ *   open_files.c how many of them are open       segment_list.c   which must be there at a start
  *   damage.c     what is damaged: verify.c, verified.c, repair.c, aside.c, scrub.c
  *   index.c      producers.c      epochs.c       logdir*.c    checkpoint.c     write_marks.c
  *   key_index.c  where keys are: key_file.c, key_notes.c, key_search.c
@@ -25,6 +25,7 @@
 #include "node/storage/log.h"
 #include "node/storage/producers.h"
 #include "node/storage/segment_files.h"
+#include "node/storage/segment_list.h"
 #include "node/storage/write_marks.h"
 
 enum {
@@ -109,6 +110,7 @@ struct log {
     struct write_mark *entry;                /* what a next process may rely on; NULL: nothing */
     struct key_index *_Atomic keys;          /* changes with the lock; NULL: it has no key index */
     struct log_damage *damage;               /* NULL: none is known or suspected */
+    VEC(int64_t) listed;                     /* bases of its segments for the segment list */
     struct uuid topic_id;
     int64_t start, end, high_watermark, recovery_point, last_used, size;
     int64_t remote_start;    /* the log start, if it lies below `start`, the local one (tiered.h); or −1 */
@@ -159,6 +161,8 @@ struct log {
 
 /* tiered.c. Makes these bytes the producers' snapshot at a segment's base. The next flush syncs its name. */
 int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len);
+/* Did the log leave the records before its first segment to the store, and lose the snapshot there? */
+bool log_misses_remote_producers(const struct log *l);
 /* Removes the note of log_left_to_store. */
 void log_forget_left_to_store(const struct log *l);
 

@@ -253,6 +253,7 @@ static struct logdir *new_logdir(const struct logdir_options *o) {
     mutex_init(&d->clean_points);
     mutex_init(&d->first_change);
     mutex_init(&d->syncing);
+    mutex_init(&d->segment_list.lock);
     cond_init(&d->name_freed);
     d->fs = o->fs;
     d->path = xstrdup(o->path);
@@ -316,6 +317,7 @@ static void free_all(struct logdir *d, bool stopped) {
     mutex_destroy(&d->clean_points);
     mutex_destroy(&d->first_change);
     mutex_destroy(&d->syncing);
+    mutex_destroy(&d->segment_list.lock);
     cond_destroy(&d->name_freed);
     free(d->path);
     free(d);

@@ -276,6 +276,7 @@ int logdir_checkpoint(struct logdir *d) {
     if (!err) err = checkpoint_write(d->fs, d->path, LOG_STARTS, x.start_count, &x.starts);
     if (!err) err = write_recovery_points(d, &x);
     if (!err && x.start_count) err = write_starts_sum(d);
+    if (!err) err = segment_list_write(d);
     if (!err) err = checkpoint_high_watermarks(d, true);
     if (!err) err = logdir_write_clean_points(d); /* before a cut's mark goes */
     mutex_lock(&d->lock);

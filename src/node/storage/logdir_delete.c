@@ -78,8 +78,9 @@ static struct doomed *take_due(struct logdir *d, int64_t now_ms, int *count, int
 
 int64_t logdir_delete_due(struct logdir *d, int64_t now_ms) {
     int64_t next;
-    int count, err = 0;
+    int count;
     struct doomed *due = take_due(d, now_ms, &count, &next);
+    int err = count ? segment_list_update(d) : 0;
     for (int i = 0; i < count; i++) {
         const struct doomed *x = &due[i];
         if (!err) err = x->directory ? fs_remove_tree(d->fs, x->path) : delete_segment_files(d, x->path);
@@ -284,6 +285,8 @@ static void take_over(struct log *l, struct log *f) {
     l->epochs_noted = true;
     l->closed_unsynced = f->closed_unsynced;
     l->edits++;
+    l->listed.n = 0;
+    vec_each (base, &f->listed) vec_push(&l->listed, *base);
     damage_clear(l);
     l->high_watermark = f->high_watermark;
     l->recovery_point = f->recovery_point;
@@ -425,6 +428,7 @@ int logdir_shed_former(struct log *l) {
     l->on_disk = l->start_inside = l->lacks_files = l->has_gaps = false;
     l->start = l->end = l->written = l->high_watermark = l->recovery_point = l->size = 0;
     damage_clear(l);
+    segment_list_note_removal(l);
     l->oldest = l->remote_start = -1;
     logdir_set_clean_point(l, -1);
     return 0;

@@ -36,6 +36,7 @@ struct logdir {
     struct file *lock_file;
     struct fs_stat lock_stat;
     struct write_marks write_marks;
+    struct segment_list segment_list;
     struct open_files *files, *own_files; /* own: NULL when the owner has handed some over */
     const struct log_config *config;
     void (*on_offline)(void *owner, struct logdir *d, int err);

@@ -186,6 +186,18 @@ static void say_what_is_missing(struct logdir *d, const struct opening *o, int g
     d->clean_epoch = -1;
 }
 
+/* They are missed once: the next checkpoint lists what is left. */
+static void look_for_segments(struct logdir *d) {
+    int lacking = segment_list_load(d);
+    if (!lacking) return;
+
+    LOG_WARN("storage", "%s: %d partitions lack segments: the controller treats this as a crash", d->path,
+             lacking);
+    d->whole = false;
+    d->clean_epoch = -1;
+    d->stale = true;
+}
+
 /* A write that the process before has completed may still have failed in the background. */
 static void distrust_failed_writes(struct logdir *d, struct write_marks_past *past, bool *writes_failed) {
     bool failed = file_sync_fs(d->lock_file) != 0;
@@ -233,6 +245,7 @@ int logdir_load(struct logdir *d, const struct logdir_options *options) {
     snprintf(path, sizeof path, "%s/" RECOVERY_POINTS, d->path);
     if (d->gone.count || fs_stat(d->fs, path, &st)) d->stale = true;
     if (o.past.older) forget_former_logs(d);
+    look_for_segments(d);
     d->asked = d->asking;
     d->broker_epoch = d->clean_epoch; /* it may be stopped before it is registered again */
     write_marks_set_epoch(d, d->clean_epoch, &d->asking);            /* or killed */

@@ -10,3 +10,5 @@ sources += files(
 sources += files('export.c', 'tiered.c')
 sources += files('eras.c', 'shared_ids.c')
 sources += files('aborts.c')
+sources += files('eras.c')
+sources += files('aborts.c', 'segment_list.c')

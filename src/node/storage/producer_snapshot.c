@@ -195,12 +195,16 @@ static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms
     return 0;
 }
 
+int producers_parse_snapshot(struct producers *p, const uint8_t *bytes, size_t n) {
+    return parse(p, bytes, n, 0, INT64_MAX);
+}
+
 int producers_read_snapshot(struct producers *p, struct fs *fs, const char *dir, int64_t offset) {
     uint8_t *bytes = NULL;
     size_t n = 0;
     char *path = path_of(dir, offset);
     int err = fs_read_all(fs, path, FILE_LIMIT, &bytes, &n);
-    if (!err) err = parse(p, bytes, n, 0, INT64_MAX);
+    if (!err) err = producers_parse_snapshot(p, bytes, n);
     free(path);
     free(bytes);
     return err;

@@ -149,6 +149,8 @@ int producers_load(struct producers *p, struct fs *fs, const char *dir, int64_t 
                    int64_t now_ms, int64_t expiration_ms);
 /* Reads one snapshot into an empty state, and changes no file. After an error, clear the state. */
 int producers_read_snapshot(struct producers *p, struct fs *fs, const char *dir, int64_t offset);
+/* The same for the bytes of one. */
+int producers_parse_snapshot(struct producers *p, const uint8_t *bytes, size_t n);
 /* Writes the state at end_offset unless that was done. extra: between segments, replaces the last extra one.
  */
 int producers_snapshot(struct producers *p, struct fs *fs, const char *dir, bool extra);

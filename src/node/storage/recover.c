@@ -46,6 +46,8 @@
  *  18  | the first segment begins above the  | the log starts with that segment. A tiered one keeps its
  *      | log start, which is 0 if no         | start, and its leader corrects one that is too low
  *      | checkpoint names it                 |
+ *  19  | 10, there is none, and the earlier  | the log is incomplete until the snapshot has come from the
+ *      | records are only in remote storage  | store (tiered.h)
  *
  * Rows 2 and 4 rely on append.c's order of writes. After recovery the recovery point is where it was: what
  * was read from the page cache is not on disk yet; log_flush moves it. */
@@ -123,12 +125,14 @@ static struct verify_limits verify_limits_of(const struct recovery *c, const str
                                    .epochs = &l->open->epochs,
                                    .epochs_end = c->epochs_end};
     limits.written_in_gap = !l->written && l->trust != TRUST_ALL && log_may_have_gap(l, c->written);
+    limits.written_is_end = l->written || l->trust == TRUST_ALL;
     if (s == log_active(l)) return limits;
 
     /* An empty segment may be what a failed roll has left, in the middle of this one's offsets. */
     int64_t next_base = s[1].base;
     if (s[1].size) limits.end = next_base;
     if (c->in_order || next_base < c->written) limits.written = next_base;
+    limits.written_is_end &= limits.written == c->written;
     limits.in_order |= next_base <= c->written;
     limits.gaps |= log_may_have_gap(l, next_base) && !was_saved_as_damaged(c, limits.written - 1);
     return limits;
@@ -429,6 +433,16 @@ static int replay_segment(struct log *l, struct segment *s, int64_t to, bool add
     return err;
 }
 
+/* Row 19. The empty state must not be written in the place of the lost one. */
+static int await_snapshot(struct log *l) {
+    struct log_open *o = l->open;
+    o->producers.end_offset = o->producers.snapshot_at = o->segments[0].base;
+    if (!log_is_incomplete(l))
+        LOG_ERROR("storage", "%s: the producer snapshot at %lld is lost: the log waits for remote storage",
+                  l->name, (long long)o->segments[0].base);
+    return damage_make_incomplete(l, o->segments[0].base);
+}
+
 /* The state of producers at offset `to`: a snapshot and the batches since. */
 int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts) {
     struct log_open *o = l->open;
@@ -436,6 +450,7 @@ int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts
     log_path(l, dir);
     int err = producers_load(&o->producers, log_fs(l), dir, log_start_offset(l), to, now_ms,
                              l->config->producer_id_expiration_ms);
+    if (!err && !o->producers.snapshot_count && log_misses_remote_producers(l)) err = await_snapshot(l);
     if (err) return err;
     producers_resume_era(&o->producers, &o->epochs);
 

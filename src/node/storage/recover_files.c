@@ -77,7 +77,10 @@ static int delete_name(struct log *l, struct names *all, int i) {
     char path[LOG_PATH];
     ASSERT(i >= 0 && i < all->n);
     int err = logdir_begin_changes(l->dir);
+    if (all->at[i].kind == LOG && all->at[i].state == LIVE) segment_list_note_removal(l);
+    if (!err && all->at[i].kind == LOG) err = segment_list_drop_outdated(l->dir);
     if (err) return err;
+
     name_path(l, &all->at[i], all->at[i].state, path);
     err = fs_unlink(log_fs(l), path);
     vec_swap_remove(all, i);

@@ -11,6 +11,7 @@
 #include "node/storage/tiered.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
@@ -66,16 +67,14 @@ static int write_note(struct fs *fs, const char *path, int64_t from, int64_t to)
     return fs_write_atomic(fs, path, note, sizeof note);
 }
 
-void log_left_to_store(struct log *l, int64_t *from, int64_t *to) {
+/* With the lock, because a move renames the folder. */
+static void read_note(const struct log *l, int64_t *from, int64_t *to) {
     char path[NOTE_PATH];
     uint8_t *note = NULL;
     size_t len = 0;
 
-    /* With the lock, because a move renames the folder. */
-    log_lock(l);
     note_path(l, path);
     int err = fs_read_all(log_fs(l), path, NOTE_BYTES, &note, &len);
-    log_unlock(l);
 
     *from = 0;
     *to = err == OE_NOTFOUND ? 0 : INT64_MAX;
@@ -84,6 +83,12 @@ void log_left_to_store(struct log *l, int64_t *from, int64_t *to) {
         *to = get_i64(note + NOTE_AT_END);
     }
     free(note);
+}
+
+void log_left_to_store(struct log *l, int64_t *from, int64_t *to) {
+    log_lock(l);
+    read_note(l, from, to);
+    log_unlock(l);
 }
 
 /* One that stays only keeps the log start from moving by itself. */
@@ -121,6 +126,22 @@ int log_put_snapshot(struct log *l, int64_t base, const void *bytes, size_t len)
 
 bool log_lacks_first_snapshot(const struct log *l) {
     return log_has_remote(l) && !producers_has_snapshot(&l->open->producers, l->start);
+}
+
+/* The note tells a remote part from a log start that a crash has set back. */
+bool log_misses_remote_producers(const struct log *l) {
+    const struct log_open *o = l->open;
+    if (!l->config->remote_storage || !o->count) return false;
+
+    int64_t base = o->segments[0].base, from, to;
+    if (log_start_offset(l) >= base || producers_has_snapshot(&o->producers, base)) return false;
+    read_note(l, &from, &to);
+    return from < base && from < to;
+}
+
+bool log_awaits_snapshot(const struct log *l) {
+    return l->open && log_is_incomplete(l) && log_misses_remote_producers(l) &&
+           l->damage->incomplete <= l->open->segments[0].base;
 }
 
 int log_restore_snapshot(struct log *l, const struct lineage *lineage, int64_t offset,
@@ -178,9 +199,9 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
     note_path(l, note);
 
     int err = write_note(log_fs(l), note, lineage->start, offset);
-    if (!err && len) err = fs_write_atomic(log_fs(l), path, snapshot, len);
+    if (!err) err = fs_write_atomic(log_fs(l), path, snapshot, len);
     if (err) return err;
-    if (len) producers_found_snapshot(&o->producers, offset);
+    producers_found_snapshot(&o->producers, offset);
 
     for (const struct remote_epoch *e = lineage->at; e && e < lineage->at + lineage->n; e++)
         if (e->epoch >= 0 && e->offset >= 0 && e->offset < offset)
@@ -214,7 +235,10 @@ int log_start_over(struct log *l, const struct lineage *lineage, const uint8_t *
     int err = log_truncate_fully(l, lineage->start, now_ms);
     if (err || lineage->start == lineage->local_start) return err;
 
-    err = skip_to_local_start(l, lineage, snapshot, len, now_ms);
+    /* Without a file, a recovery would take the snapshot for lost. */
+    uint8_t *empty = len ? NULL : producers_serialize(&l->open->producers, &len);
+    err = skip_to_local_start(l, lineage, empty ? empty : snapshot, len, now_ms);
+    free(empty);
     if (err) return log_failed(l, err, "starting over");
     write_marks_note(l);
     log_check(l);

@@ -84,6 +84,9 @@ int log_drop_local(struct log *l, const struct lineage *lineage, int64_t to, con
 /* Has the log lost the producers' snapshot at its local start? Then a recovery would not know which
  * transactions began in the remote part. [locked], and the log is open. */
 bool log_lacks_first_snapshot(const struct log *l);
+/* Has a recovery or a truncation needed that snapshot? Then the log is incomplete (damage.h) until it is
+ * restored. [locked] */
+bool log_awaits_snapshot(const struct log *l);
 /* Takes the snapshot of the remote segment that ends before the offset, if a local segment begins there.
  * OE_CORRUPT: the snapshot is damaged. [locked], and the log is open. */
 int log_restore_snapshot(struct log *l, const struct lineage *lineage, int64_t offset,

@@ -141,7 +141,13 @@ static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_
     if (spans_written && !v->limits.written_in_gap) return 0; /* a batch had ended there */
 
     int found = read_successor(v, c, &successor);
-    if (found <= 0 || successor.first > c->last) return found < 0 ? found : 1;
+    if (!found) {
+        /* Beyond the recovery point, nothing tells where the last batch must end. */
+        bool is_unbounded =
+            v->limits.after_power_cut && v->limits.end == INT64_MAX && v->next >= v->limits.written;
+        return !is_unbounded || !v->limits.contiguous;
+    }
+    if (found < 0 || successor.first > c->last) return found < 0 ? found : 1;
     found = has_right_crc(v, &successor);
     if (found <= 0) return found < 0 ? found : 1;
 
@@ -232,6 +238,13 @@ static int is_successor_to_blame(struct verifier *v, const struct candidate *c,
     return found > 0 ? third.first == end : found;
 }
 
+/* Would the last batch end beyond an offset at which the log, or at least a batch, had ended? */
+static bool overshoots(const struct verifier *v, const struct candidate *c) {
+    const struct verify_limits *limits = &v->limits;
+    if (v->next >= limits->written || c->last < limits->written) return false;
+    return limits->written_is_end || (c->first < limits->written && !limits->written_in_gap);
+}
+
 /* No whole batch before c tells where it must begin, and its checksum does not cover that. A wrong offset
  * would put its records in the place of others. */
 static int has_credible_offset(struct verifier *v, const struct candidate *bad, const struct candidate *c) {
@@ -246,6 +259,7 @@ static int has_credible_offset(struct verifier *v, const struct candidate *bad, 
     if (before && limits->contiguous) return 0;
 
     if (!found) {
+        if (overshoots(v, c)) return 0;
         bool is_last = c->position + c->size == limits->size;
         return !is_last || !limits->contiguous || limits->gaps ||
                c->last + 1 >= least(limits->end, limits->written);

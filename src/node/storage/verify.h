@@ -28,6 +28,7 @@ struct verify_limits {
     int64_t end;         /* no batch reaches this offset; INT64_MAX: not known */
     int64_t written;     /* the log had reached this offset */
     bool written_in_gap; /* compaction may have removed the batch that ended there */
+    bool written_is_end; /* nothing beyond it was acknowledged */
     /* No crash can have torn a write and kept a later one: whole batches count beyond `written`, too. */
     bool in_order;
     bool after_power_cut;        /* `written` may lie far behind: damage beyond it is told by its looks */

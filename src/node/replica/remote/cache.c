@@ -387,10 +387,12 @@ void cache_doubt(struct replica *p, struct item *item, int ms) {
 
 /* ---- its life ---- */
 
-struct remote_reader *remote_reader_create(struct object_store *store, struct remote_segments *segments) {
+struct remote_reader *remote_reader_create(struct object_store *store, struct remote_segments *segments,
+                                           struct metadata_wait metadata) {
     struct remote_reader *r = xcalloc(1, sizeof *r);
     r->store = store;
     r->segments = segments;
+    r->metadata = metadata;
     r->chunks = (struct pool){.budget = CHUNKS_BUDGET, .least = 64 << 10};
     r->indexes = (struct pool){.budget = INDEXES_BUDGET, .least = 4 << 10};
     r->last_task = &r->tasks;

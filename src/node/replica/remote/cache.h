@@ -104,6 +104,7 @@ enum { READER_THREADS_MAX = 64 };
 struct remote_reader {
     struct object_store *store;
     struct remote_segments *segments;
+    struct metadata_wait metadata;
     struct pace quota;
     _Atomic int64_t fetch_wait_ms, search_wait_ms;
     _Atomic bool starts_after_last_copied; /* follower.fetch.last.tiered.offset.enable */

@@ -32,8 +32,15 @@ enum {
 
 /* ---- its life; control thread ---- */
 
+/* Waits until the node's metadata is up to date. 0, or an error with a line in *problem. */
+struct metadata_wait {
+    int (*wait)(void *arg, struct strbuf *problem);
+    void *arg;
+};
+
 /* Borrows the store and the segments. It has no thread before the first load. */
-struct remote_reader *remote_reader_create(struct object_store *store, struct remote_segments *segments);
+struct remote_reader *remote_reader_create(struct object_store *store, struct remote_segments *segments,
+                                           struct metadata_wait metadata);
 void remote_reader_configure(struct remote_reader *reader, const struct config *config);
 /* Cancels the store, and ends the threads; calls fail from then on. NULL is allowed in both. */
 void remote_reader_stop(struct remote_reader *reader);

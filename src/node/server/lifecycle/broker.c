@@ -25,9 +25,15 @@
 #include "node/server/tiering/tiering.h"
 #include "node/storage/logdir.h"
 
+static int await_controller(void *tiering, struct strbuf *problem) {
+    return tiering_await_controller(tiering, problem);
+}
+
 void node_open_replicas(struct node *n) {
     struct remote_reader *remote = NULL;
-    if (n->tiering) remote = remote_reader_create(tiering_store(n->tiering), tiering_segments(n->tiering));
+    if (n->tiering)
+        remote = remote_reader_create(tiering_store(n->tiering), tiering_segments(n->tiering),
+                                      (struct metadata_wait){await_controller, n->tiering});
     node_replicas_open(n, remote);
 }
 

@@ -126,7 +126,9 @@ static int drop_local(struct tiering *t, struct tier *tier, const struct tier_vi
     log_unlock(log);
     if (to <= view->log.local_start) return 0;
 
+    /* If tiering was turned off since the view, the log knows it after the wait, and drops nothing. */
     int err = confirm_copies(t, &view->log, to, problem);
+    if (!err) err = tiering_await_controller(t, problem);
     if (err) return err;
 
     /* The log notes that the store has its records from this start on. */

@@ -234,6 +234,13 @@ enum outcome tier_copy(struct tier_job *job) {
     if (copies && !err) err = copy_some(t, tier, &view, &copied, &job->problem);
     vec_free(&view.log);
 
+    /* A wrong key or bucket is to show before a segment waits for the store, and on followers, too. */
+    if (!err && !copied && !t->store_answered && tier->sound_in == view.leader_epoch) {
+        err = tiering_check_store(t, &job->problem);
+        if (!err) t->store_answered = true;
+    }
+    if (copied) t->store_answered = true;
+
     /* If the topic is gone, there is no later job. */
     if (err == OE_NOT_LEADER && tier->has_failed_copy) err = delete_failed_copy(t, tier, &job->problem);
     if (err) return JOB_FAILED;

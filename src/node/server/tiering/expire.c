@@ -138,6 +138,8 @@ enum outcome tier_expire(struct tier_job *job) {
     struct tier_view view;
     int64_t start = 0;
 
+    if (tier_rebuild_snapshot(t, tier, &job->problem)) return JOB_FAILED;
+
     /* The log first: whatever it has deleted by then is in the metadata that is read after that. */
     if (!tier_look(tier, &view)) return JOB_FAILED;
     int err = metadata_read(t, &view.log.topic_id, view.log.partition, clock_mono_ns(), &job->problem);

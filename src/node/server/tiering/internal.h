@@ -6,6 +6,7 @@
  *   copy     copy.c     leader   copies segments
  *   clean    clean.c    all      deletes local segments that are copied; the leader deletes remote ones
  *
+ * A log that has lost its producers' snapshot gets it from the expire job first (snapshot.c).
  * One more job, sweep.c, deletes the segments of topics that are gone or no longer tiered.
  *
  * tiering.c schedules them on the part's loop. metadata.c reads and writes __remote_log_metadata, and
@@ -89,6 +90,7 @@ struct tiering {
     struct pace copy_quota;
     int64_t interval_ms;
     _Atomic bool stopping;
+    _Atomic bool store_answered; /* it was the right one, and took this node's keys, once in this run */
 
     /* The loop's. */
     struct loop *loop; /* NULL: it has not started */
@@ -172,6 +174,11 @@ void tiering_count(struct tiering *t, const char *topic, enum tier_counter count
 int tier_check_gaps(struct tiering *t, struct tier *tier, const struct lineage *log, int64_t *start,
                     struct strbuf *problem);
 
+/* ---- snapshot.c ---- */
+
+/* If the log waits for the producers' snapshot at its local start, makes that from the store. */
+int tier_rebuild_snapshot(struct tiering *t, struct tier *tier, struct strbuf *problem);
+
 /* ---- metadata.c; on a job's thread. Errors as above; the line is empty if a short wait will do. ---- */
 
 /* Reads the shard of a partition to its end, unless a read that began at or after `since_ns` (monotonic) has.
@@ -203,9 +210,5 @@ int tiering_ask_peer(struct tiering *t, const struct peer_call *call,
  * Kafka error code. */
 int16_t tiering_append_here(struct tiering *t, struct replica *replica, int32_t epoch, uint8_t *batch,
                             size_t len);
-/* Waits until this node's image has all that the controller had committed when the call began. Whoever
- * deletes something calls this first: a node that is cut off may have lost its leadership, or may not know
- * of a new topic or a longer retention. */
-int tiering_await_controller(struct tiering *t, struct strbuf *problem);
 
 #endif

@@ -41,4 +41,10 @@ void tiering_destroy(struct tiering *t);
 struct remote_segments *tiering_segments(struct tiering *t);
 struct object_store *tiering_store(struct tiering *t);
 
+/* Waits until this node's image has all that the controller had committed when the call began. Whoever
+ * deletes something calls this first: a node that is cut off may have lost its leadership, or may not know
+ * of a new topic or a longer retention. So does whoever moves a local start: a node that hears late that
+ * tiering was off lets the log start there. Blocks. 0, or an error with a line in *problem. */
+int tiering_await_controller(struct tiering *t, struct strbuf *problem);
+
 #endif

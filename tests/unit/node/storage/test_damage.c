@@ -133,8 +133,7 @@ static void a_wrong_offset_behind_damage_is_not_believed(void **state) {
         for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
             for (int bit = 0; bit < 3; bit++) {
                 int offset = wrong[i], base = offset - offset % SEGMENT;
-                bool wiped = variant & 1, raised = !(offset >> bit & 1);
-                if (wiped && raised && offset == BATCHES - 1) continue; /* no neighbour is left to tell */
+                bool wiped = variant & 1;
 
                 struct copy *c = filled();
                 copy_stop(c, variant & 2 ? STOP_KILL : STOP_CLEAN);
@@ -153,6 +152,23 @@ static void a_wrong_offset_behind_damage_is_not_believed(void **state) {
                 copy_destroy(c);
             }
     copy_destroy(whole);
+}
+
+/* Nothing comes after the last batch to contradict it. After a power cut, not even the log's end is known. */
+static void a_raised_offset_of_the_last_batch_is_not_believed(void **state) {
+    static const uint8_t zeros[BATCH_BYTES];
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++)
+        for (uint8_t offset = BATCHES; offset < BATCHES + 3; offset++) {
+            struct copy *c = filled();
+            copy_stop(c, how);
+            if (how != STOP_POWER_CUT) copy_overwrite(c, 40, zeros, sizeof zeros, 8 * BATCH_BYTES);
+            copy_overwrite(c, 40, &offset, 1, 9 * BATCH_BYTES + 7);
+
+            copy_start(c);
+            assert_int_equal(log_end_offset(c->l), BATCHES);
+            assert_string_equal(copy_read(c), how == STOP_POWER_CUT ? "0-48 !49" : "0-47 !48 !49");
+            copy_destroy(c);
+        }
 }
 
 static void a_whole_batch_between_damage_and_a_wrong_offset_is_kept(void **state) {
@@ -832,6 +848,7 @@ int main(void) {
         cmocka_unit_test(without_another_copy_only_that_batch_is_lost),
         cmocka_unit_test(a_damaged_epoch_costs_no_record),
         cmocka_unit_test(a_wrong_offset_behind_damage_is_not_believed),
+        cmocka_unit_test(a_raised_offset_of_the_last_batch_is_not_believed),
         cmocka_unit_test(a_whole_batch_between_damage_and_a_wrong_offset_is_kept),
         cmocka_unit_test(a_log_with_a_damaged_tail_takes_no_records_until_it_is_repaired),
         cmocka_unit_test(zeros_and_missing_bytes_are_damage),

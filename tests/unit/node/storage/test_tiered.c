@@ -251,6 +251,42 @@ static void a_snapshot_that_cannot_be_made_comes_from_the_store(void **state) {
     copy_destroy(c);
 }
 
+static void a_log_without_its_first_snapshot_waits_for_it(void **state) {
+    for (int exports = 0; exports < 2; exports++) {
+        struct copy *c = log_without_snapshots();
+        struct segment_export x;
+        struct lineage lineage;
+        uint8_t *snapshot;
+        size_t len;
+        assert_int_equal(drop(c, 10), 2);
+        log_lineage(c->l, &lineage);
+        assert_int_equal(fs_read_all(sim_disk_fs(c->disk), copy_path(10, ".snapshot"), 999, &snapshot, &len),
+                         0);
+        sim_disk_flip(c->disk, copy_path(10, ".snapshot"), 20, 1);
+
+        if (exports) { /* it must not make the next snapshot from nothing */
+            sim_disk_remove(c->disk, copy_path(15, ".snapshot"));
+            assert_int_equal(log_export_segment(c->l, 10, &never, &x), OE_CORRUPT);
+            segment_export_free(&x);
+        }
+        for (enum stop how = STOP_POWER_CUT, i = 0; i < 3; how = i++) {
+            copy_stop(c, how);
+            copy_start(c);
+            assert_int_equal(log_complete(c->l, COPY_NOW), 0);
+            assert_true(log_awaits_snapshot(c->l));
+        }
+
+        assert_int_equal(log_restore_snapshot(c->l, &lineage, 10, snapshot, len), 0);
+        assert_int_equal(log_complete(c->l, COPY_NOW), 0);
+        assert_false(log_is_incomplete(c->l));
+        assert_int_equal(log_truncate_to(c->l, 12, COPY_NOW), 0);
+        assert_int_equal(log_last_stable_offset(c->l), 1);
+        free(snapshot);
+        vec_free(&lineage);
+        copy_destroy(c);
+    }
+}
+
 static void check_left_to_store(struct copy *c, int64_t from, int64_t to) {
     int64_t noted_from, noted_to;
     log_left_to_store(c->l, &noted_from, &noted_to);
@@ -306,6 +342,7 @@ int main(void) {
                                        cmocka_unit_test(an_export_gives_only_what_was_verified),
                                        cmocka_unit_test(an_open_transaction_outlives_its_segment),
                                        cmocka_unit_test(a_snapshot_that_cannot_be_made_comes_from_the_store),
+                                       cmocka_unit_test(a_log_without_its_first_snapshot_waits_for_it),
                                        cmocka_unit_test(the_log_notes_what_it_leaves_to_the_store),
                                        cmocka_unit_test(a_move_keeps_the_remote_part)};
     return cmocka_run_group_tests(tests, NULL, NULL);
