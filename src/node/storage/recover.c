@@ -23,7 +23,8 @@
  *   5  | 1, and the tail is a torn batch     | as row 2
  *   6  | 3, beyond the recovery point a      | it and all later ones are cut off, because something is
  *      | segment begins after a gap          | missing; not where gaps are usual (compacted, now or below
- *      |                                     | the clean point), nor where files were taken away
+ *      |                                     | the clean point), nor where files were taken away. Above
+ *      |                                     | the clean point, a follower then rebuilds the log
  *   7  | no segment                          | an empty log at the log start, unless row 16 holds
  *   8  | end below the log start             | 3: all segments are deleted, an empty log at the log
  *      |                                     | start. Otherwise the log starts with its first segment
@@ -323,10 +324,12 @@ static int cut_segments(const struct recovery *c, int first, const char *why) {
  * segment was removed, the later ones may be the only copies: a leader serves them, as in the reference, and
  * a follower starts over (log_lacks_files). */
 static bool gap_may_stay(struct log *l, const struct segment *s) {
-    if (l->config->cleanup_compact || s->base <= l->clean_point) return true;
-    /* This gap may be one that was kept, or what the power cut has just taken: then the others have it. */
-    if (l->has_gaps && l->trust == TRUST_FLUSHED) write_marks_keep_lack(l);
-    return l->lacks_files || l->has_gaps;
+    if (s->base <= l->clean_point) return true;
+
+    /* This gap may be a usual one, or what the power cut has just taken: then the others have it. */
+    bool is_usual = l->config->cleanup_compact || l->has_gaps;
+    if (is_usual && l->trust == TRUST_FLUSHED) write_marks_keep_lack(l);
+    return l->lacks_files || is_usual;
 }
 
 /* Why the segment cannot follow what was read; NULL: it can. */

@@ -46,6 +46,21 @@ static void a_removed_segment_is_missed(void **state) {
         }
 }
 
+/* A power cut may take the last batches of one segment, and leave the next segment whole. */
+static void a_compacted_log_takes_no_loss_for_a_usual_gap(void **state) {
+    for (int loses = 0; loses < 2; loses++) {
+        struct copy *c = checkpointed(true);
+        copy_append(c, 1, 10);
+        copy_stop(c, STOP_POWER_CUT);
+        if (loses) copy_overwrite(c, 25, NULL, 0, 2 * BATCH_BYTES);
+
+        copy_start(c);
+        assert_int_equal(log_lacks_files(c->l), loses);
+        assert_int_equal(log_end_offset(c->l), 32);
+        copy_destroy(c);
+    }
+}
+
 static void a_log_that_is_not_opened_stays_listed(void **state) {
     struct copy *c = checkpointed(false);
     struct logdir_options o = {.fs = sim_disk_fs(c->disk), .path = "/d", .config = &c->config};
@@ -123,6 +138,7 @@ static void no_deletion_of_its_own_is_missed(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_removed_segment_is_missed),
+                                       cmocka_unit_test(a_compacted_log_takes_no_loss_for_a_usual_gap),
                                        cmocka_unit_test(a_log_that_is_not_opened_stays_listed),
                                        cmocka_unit_test(what_another_broker_has_deleted_is_not_missed),
                                        cmocka_unit_test(no_deletion_of_its_own_is_missed)};
