@@ -44,6 +44,7 @@ struct producer {
     struct sim_client *c;
     int32_t partition, next_sequence;
     int64_t id;
+    int64_t first_written; /* its first acknowledged record with this id; -1: none */
     int16_t at_most;
     struct flight flights[WINDOW];
     int n, window;
@@ -123,6 +124,7 @@ static void pop(struct producer *p) {
 static bool be_another(struct producer *p) {
     struct history *h = &p->c->cluster->history;
     if (!sim_client_producer_id(p->c, &p->id)) return false;
+    p->first_written = -1;
     p->next_sequence = 0;
     for (int i = 0; i < p->n; i++) {
         struct flight *f = &p->flights[i];
@@ -162,6 +164,7 @@ static bool handle_response(struct producer *p, int16_t code, int64_t offset) {
         return false;
     }
     p->refusals = 0;
+    if (p->first_written < 0) p->first_written = f->first;
     LOG_INFO("sim", "record %u, sequence %d: acknowledged at offset %lld of partition %d", f->first,
              get_i32(f->bytes + 53), (long long)offset, p->partition);
     for (int i = 0; i < f->count; i++) history_acknowledged(h, f->first + (uint32_t)i, offset + i);
@@ -203,12 +206,11 @@ static void turn(struct producer *p) {
     if (ok && sim_client_below(c, 2)) sim_client_pause(c, IDLE_MS);
 }
 
-/* Is a record with its id still there? Only then does a new cluster know that the id is taken. */
+/* Is one of its own records still there? Only then does a new cluster know that the id is taken. Otherwise it
+ * may have given that id to somebody else by now. */
 static bool is_known(const struct producer *p) {
     const struct history *h = &p->c->cluster->history;
-    for (int i = 0; i < h->records.n; i++)
-        if (h->records.at[i].id == p->id && h->records.at[i].acknowledged >= 0) return true;
-    return false;
+    return p->first_written >= 0 && h->records.at[p->first_written].acknowledged >= 0;
 }
 
 /* Batches in flight may be in the log or not, which has forgotten them: they are given up. */
@@ -220,6 +222,7 @@ static void move_on(struct producer *p) {
     if (!idempotent(p) || (c->cluster->linked->new_era && is_known(p) && sim_client_below(c, 2))) return;
 
     while (!sim_client_producer_id(c, &p->id)) continue;
+    p->first_written = -1;
     p->next_sequence = 0;
 }
 
@@ -227,6 +230,7 @@ void sim_producer(struct sim_client *c) {
     struct producer p = {.c = c,
                          .partition = c->number / 2 % c->cluster->partitions,
                          .id = -1,
+                         .first_written = -1,
                          .window = c->number % 4 == 1 ? 1 : WINDOW,
                          .at_most = (int16_t)(3 + sim_client_below(c, 10))};
     while (!c->cluster->ready) sim_client_pause(c, PAUSE_MS);
