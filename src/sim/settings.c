@@ -118,6 +118,7 @@ void member_configure(struct member *m, struct random *r) {
     override(m, "num.network.threads=2");
     /* There only CLUSTER_TOPIC may do without flushes (sim_creator), so that only it can lose its tail. */
     if (m->cluster->flushes || is_linked_home(m)) override(m, "log.flush.interval.messages=1");
+    override(m, "ottla.journal.bytes=%d", 65536 << 2 * random_below(r, 4));
     override(m, "log.segment.bytes=1048576"); /* the minimum */
     override(m, "log.roll.ms=%d", 500 << random_below(r, 6));
     override(m, "log.index.interval.bytes=%d", 256 << random_below(r, 5));

@@ -3,7 +3,8 @@
  * have what was promised:
  *
  *   kill, failures   all that log_write_queue returned success for
- *   power cut        all that log_flush returned success for; also when only the disk drops out
+ *   power cut        all that log_flush returned success for, or that the journal has made durable (the runs
+ *                    with even seeds have one); also when only the disk drops out
  *   in any case      a prefix of what was appended, whole batches, offsets without gaps; indexes, epochs,
  *                    producers and aborted transactions that agree with it; and appending goes on
  *   the broker       after a kill it has lost nothing, and may say so; after all else it may not
@@ -21,6 +22,7 @@
 #include "base/io/sim/sim_disk.h"
 #include "base/io/thread.h"
 #include "kafka/record/control.h"
+#include "node/storage/journal.h"
 
 enum { LOGS = 2, STEPS = 130, PRODUCERS_USED = 3, EPOCH = 7 };
 
@@ -42,15 +44,20 @@ struct world {
     int32_t epochs[LOGS];
     uint8_t made[LOGS]; /* how often its topic was made again */
     int64_t now;
+    int64_t journal_bytes;
     bool registered;
 };
 
+static int64_t journaled; /* acknowledgements, in all runs */
 static const char *const topics[LOGS] = {"a", "b"};
 static uint64_t below(struct world *w, uint64_t n) { return random_below(&w->random, n); }
 
 static int open_world(struct world *w) {
-    struct logdir_options o = {
-        .fs = sim_disk_fs(w->disk), .path = "/data", .config = &w->config, .now_ms = w->now};
+    struct logdir_options o = {.fs = sim_disk_fs(w->disk),
+                               .path = "/data",
+                               .config = &w->config,
+                               .now_ms = w->now,
+                               .journal_bytes = w->journal_bytes};
     w->d = NULL;
     return logdir_open(&o, &w->d);
 }
@@ -161,6 +168,21 @@ static int flush(struct world *w, int i, struct log *l) {
     return 0;
 }
 
+/* What a replica does before it acknowledges. The journal's sync serves the other log, too. */
+static int acknowledge(struct world *w, int i, struct log *l) {
+    if (!log_is_journaled(l)) return flush(w, i, l);
+
+    int err = logdir_sync_journal(w->d);
+    if (err) return err;
+    CHECK(log_flushed_offset(l) == w->models[i].written);
+    for (int k = 0; k < LOGS; k++) {
+        int64_t flushed = log_flushed_offset(the_log(w, k));
+        if (!w->cutting[k] && flushed > w->models[k].flushed) w->models[k].flushed = flushed;
+    }
+    journaled++;
+    return 0;
+}
+
 /* Finds the producers' next sequence numbers in the log. */
 static void learn_producers(struct world *w, int i, struct log *l) {
     struct log_producer *p;
@@ -244,7 +266,11 @@ static int step(struct world *w) {
     w->now += 1 + (int64_t)below(w, 40);
     sim_disk_set_time(w->disk, w->now);
     arena_reset(&w->arena);
-    if (what < 68) return locked_step(w, i, l, what);
+    if (what < 68) {
+        int err = locked_step(w, i, l, what);
+        return err || !w->journal_bytes || below(w, 3) == 0 ? err : acknowledge(w, i, l);
+    }
+    if (what < 76 && w->journal_bytes) return logdir_trim_journal(w->d, w->now);
     if (what < 82) return flush(w, i, l);
     if (what < 90) return logdir_checkpoint(w->d);
     if (what < 94) return truncate_log(w, i, l);
@@ -368,6 +394,12 @@ static void start_world(struct world *w, uint64_t seed) {
     w->config.file_delete_delay_ms = 100;
     w->config.timestamp_before_max_ms = INT64_MAX;
     w->config.producer_id_expiration_ms = INT64_MAX;
+    if (seed % 2) return;
+
+    /* Larger segments: the first write to each is not journaled. A small journal is sometimes full. */
+    w->config.flush_messages = 1;
+    w->config.segment_bytes = 24000;
+    w->journal_bytes = seed % 4 ? 1 << 20 : 48 << 10;
 }
 
 static void end_world(struct world *w) {
@@ -460,8 +492,9 @@ int main(int argc, char **argv) {
         }
         for (uint64_t seed = first; seed < first + seeds; seed++)
             for (int64_t n = 1; once(seed, n, kinds[k].fault); n++) runs++;
-        printf("%s: %lld faults, all recovered\n", kinds[k].name, (long long)runs);
-        return runs > 0 ? 0 : 1;
+        printf("%s: %lld faults, all recovered; %lld acknowledgements by the journal\n", kinds[k].name,
+               (long long)runs, (long long)journaled);
+        return runs > 0 && (journaled || seeds < 2) ? 0 : 1;
     }
     fprintf(stderr, "usage: test_crash kill|cut|unplug|eio|nospc|short|descriptors [first seed] [seeds] "
                     "[only operation]\n");

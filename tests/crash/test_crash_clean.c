@@ -19,6 +19,7 @@
 #include "kafka/record/control.h"
 #include "kafka/record/record.h"
 #include "node/storage/cleaner.h"
+#include "node/storage/journal.h"
 
 enum { STEPS = 90, MORE_STEPS = 25, PRODUCERS_USED = 3, KEYS = 8, OFFSETS = 2048, RETENTION = 2000 };
 
@@ -51,8 +52,11 @@ struct world {
 static uint64_t below(struct world *w, uint64_t n) { return random_below(&w->random, n); }
 
 static int open_world(struct world *w) {
-    struct logdir_options o = {
-        .fs = sim_disk_fs(w->disk), .path = "/data", .config = &w->config, .now_ms = w->now};
+    struct logdir_options o = {.fs = sim_disk_fs(w->disk),
+                               .path = "/data",
+                               .config = &w->config,
+                               .now_ms = w->now,
+                               .journal_bytes = 1 << 20};
     struct uuid id = {{9}};
     w->d = NULL;
     int err = logdir_open(&o, &w->d);
@@ -143,7 +147,7 @@ static int append_marker(struct world *w) {
 }
 
 static int flush(struct world *w) {
-    int err = log_flush(w->l, w->now);
+    int err = log_is_journaled(w->l) ? logdir_sync_journal(w->d) : log_flush(w->l, w->now);
     if (!err) w->flushed = w->end;
     return err;
 }
@@ -205,7 +209,7 @@ static int step(struct world *w) {
     if (err == OE_AGAIN) err = 0;
     if (!err) err = log_open(w->l, w->now);
     log_unlock(w->l);
-    return err;
+    return err || w->config.flush_messages != 1 ? err : flush(w);
 }
 
 static int run(struct world *w, int steps) {
@@ -399,6 +403,7 @@ static void start_world(struct world *w, uint64_t seed) {
     w->config.delete_retention_ms = RETENTION;
     w->config.file_delete_delay_ms = 100;
     w->config.producer_id_expiration_ms = INT64_MAX;
+    if (seed % 2 == 0) w->config.flush_messages = 1; /* a replay must not undo a cleaning */
 }
 
 static void end_world(struct world *w) {

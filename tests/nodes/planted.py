@@ -14,7 +14,11 @@ SEEDS, SECONDS = 300, 30
 # bug breaks, and more changes; for single nodes
 PLANTED = {
     "acknowledged before it is on the disk": (
-        "src/node/storage/flush.c", "return l->open && l->end - l->recovery_point >=", "return 0 && l->end - l->recovery_point >=", "H"),
+        "src/node/storage/flush.c", "return l->open && l->end - log_flushed_offset(l) >=", "return 0 && l->end - log_flushed_offset(l) >=", "H"),
+    "the journal is not replayed": (
+        "src/node/storage/journal_replay.c", "    if (!err && exists && !whole) {", "    if (!d) {", "H"),
+    "the journal is trimmed before the segments are flushed": (
+        "src/node/storage/journal_trim.c", "        if (!err && !is_flushed) err = log_flush(l, now_ms);", "        (void)is_flushed;", "H"),
     "an offset's commit is answered before it is on the disk": (
         "src/node/server/partitions/own_append.c", "*waits = !replica_has_committed(p, *next);", "*waits = false;", "H7"),
     "the names of new segments are not synced": (

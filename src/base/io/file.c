@@ -65,6 +65,13 @@ static int64_t real_pread(struct file *f, void *to, size_t n, int64_t at) {
     return (int64_t)done;
 }
 
+/* After EINVAL: the disk has larger blocks, or the file system refuses only now. Goes through the page cache
+ * from now on; false: it did already. */
+static bool give_up_direct(struct file *f) {
+    int flags = errno == EINVAL ? fcntl(f->fd, F_GETFL) : 0;
+    return flags > 0 && flags & O_DIRECT && !fcntl(f->fd, F_SETFL, flags & ~O_DIRECT);
+}
+
 static int real_pwritev(struct file *f, struct iovec *iov, int count, int64_t at) {
     while (count > 0) {
         if (!iov->iov_len) {
@@ -72,7 +79,7 @@ static int real_pwritev(struct file *f, struct iovec *iov, int count, int64_t at
             continue;
         }
         ssize_t k = pwritev(f->fd, iov, count < IOV_MAX ? count : IOV_MAX, at);
-        if (k < 0 && errno == EINTR) continue;
+        if (k < 0 && (errno == EINTR || give_up_direct(f))) continue;
         if (k < 0) return fs_error("writing", "a file");
         if (!k) return OE_IO;
         at += k;
@@ -134,10 +141,7 @@ static int64_t direct_pread(struct file *f, void *to, size_t n, int64_t at) {
     int err = 0;
     while (done < whole && done % BLOCK == 0) { /* a part of a block is the end of the file */
         ssize_t k = pread(f->fd, blocks + done, whole - done, at - (int64_t)before + (int64_t)done);
-        if (k < 0 && errno == EINTR) continue;
-        /* The disk has larger blocks, or the file system refuses only now: go through the cache. */
-        int flags = k < 0 && errno == EINVAL ? fcntl(f->fd, F_GETFL) : 0;
-        if (flags > 0 && flags & O_DIRECT && !fcntl(f->fd, F_SETFL, flags & ~O_DIRECT)) continue;
+        if (k < 0 && (errno == EINTR || give_up_direct(f))) continue;
         if (k < 0) err = fs_error("reading", "a file");
         if (k <= 0) break;
         done += (size_t)k;
@@ -152,8 +156,11 @@ static int64_t direct_pread(struct file *f, void *to, size_t n, int64_t at) {
     return err ? err : (int64_t)got;
 }
 
-static const struct file_ops direct_file_ops = {
-    .pread = direct_pread, .size = real_size, .close = real_close};
+static const struct file_ops direct_file_ops = {.pread = direct_pread,
+                                                .pwritev = real_pwritev,
+                                                .datasync = real_datasync,
+                                                .size = real_size,
+                                                .close = real_close};
 
 static struct file *real_file(int fd) {
     struct file *f = xcalloc(1, sizeof *f);

@@ -27,8 +27,9 @@ enum fs_open_flags {
     FS_CREATE = 2,
     FS_EXCL = 4,
     FS_TRUNC = 8,
-    FS_DIRECT =
-        16 /* only for reading: from the disk, past the page cache, where the file system can do that */
+    /* Past the page cache, where the file system can do that. Writes must be whole blocks of 4 KiB, from
+     * memory that is aligned likewise. */
+    FS_DIRECT = 16
 };
 
 struct fs_stat {

@@ -137,6 +137,8 @@ int64_t config_arrival_timeout_ms(const struct config *c);
 int64_t config_scrub_interval_ms(const struct config *c);
 /* ottla.scrub.max.bytes.per.second, for each log directory. */
 int64_t config_scrub_max_rate(const struct config *c);
+/* ottla.journal.bytes, for each log directory; 0: none has a journal. */
+int64_t config_journal_bytes(const struct config *c);
 /* The value of a name in a layer, or NULL. */
 const char *config_layer_get(struct config_layer layer, const char *name);
 /* The base key of "listener.name.x.key" (or "listener.name.x.mechanism.key"), NULL for other names. */

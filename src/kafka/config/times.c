@@ -6,7 +6,7 @@
 #include "base/strbuf.h"
 #include "kafka/config/internal.h"
 
-enum { GROUP_PATIENCE, ARRIVAL_TIMEOUT, SCRUB_INTERVAL, SCRUB_RATE, TIMES };
+enum { GROUP_PATIENCE, ARRIVAL_TIMEOUT, SCRUB_INTERVAL, SCRUB_RATE, JOURNAL_BYTES, TIMES };
 
 #define DAY_MS INT64_C(86400000)
 
@@ -19,6 +19,7 @@ static const struct time {
     [ARRIVAL_TIMEOUT] = {"ottla.arrival.timeout.ms", 10000, 0, INT32_MAX, "milliseconds"},
     [SCRUB_INTERVAL] = {"ottla.scrub.interval.ms", 14 * DAY_MS, 0, 3650 * DAY_MS, "milliseconds"},
     [SCRUB_RATE] = {"ottla.scrub.max.bytes.per.second", 100 << 20, 1024, INT64_C(1) << 40, "bytes"},
+    [JOURNAL_BYTES] = {"ottla.journal.bytes", 512 << 20, 0, INT64_C(1) << 34, "bytes"},
 };
 
 /* -1: the value is wrong. */
@@ -34,6 +35,7 @@ int64_t config_group_patience_ms(const struct config *c) { return value_of(c, &t
 int64_t config_arrival_timeout_ms(const struct config *c) { return value_of(c, &times[ARRIVAL_TIMEOUT]); }
 int64_t config_scrub_interval_ms(const struct config *c) { return value_of(c, &times[SCRUB_INTERVAL]); }
 int64_t config_scrub_max_rate(const struct config *c) { return value_of(c, &times[SCRUB_RATE]); }
+int64_t config_journal_bytes(const struct config *c) { return value_of(c, &times[JOURNAL_BYTES]); }
 
 bool config_is_own_time(const char *name) {
     for (int i = 0; i < TIMES; i++)

@@ -258,19 +258,32 @@ bool replica_forget(struct replica *p, struct commit_waiter *w) {
 
 /* ---- the disk ---- */
 
-static void run_flush(struct job *j);
-
-static void want_flush(struct replica *p) {
-    if (p->flushing) return; /* the running job checks again */
-    p->flushing = true;
-    p->flush_job = (struct job){.work = run_flush, .lane = log_dir(p->log)};
-    replica_ref(p);
-    workers_submit(p->all->workers, &p->flush_job);
-}
+static void end_flush(struct replica *p, int err);
 
 static void run_flush(struct job *j) { /* on a worker */
     struct replica *p = container_of(j, struct replica, flush_job);
-    int err = log_flush(p->log, clock_wall_ms());
+    end_flush(p, log_flush(p->log, clock_wall_ms()));
+}
+
+static void on_journal_synced(struct journal_waiter *w, int err) { /* on a worker */
+    end_flush(container_of(w, struct replica, journal_waiter), err);
+}
+
+static void want_flush(struct replica *p) {
+    if (p->flushing) return; /* end_flush checks again */
+    p->flushing = true;
+    replica_ref(p);
+
+    if (log_is_journaled(p->log)) {
+        p->journal_waiter.synced = on_journal_synced;
+        log_await_journal(p->log, &p->journal_waiter, p->all->workers);
+    } else {
+        p->flush_job = (struct job){.work = run_flush, .lane = log_dir(p->log)};
+        workers_submit(p->all->workers, &p->flush_job);
+    }
+}
+
+static void end_flush(struct replica *p, int err) {
     log_lock(p->log);
     ASSERT(p->flushing);
     p->flushing = false;

@@ -17,6 +17,7 @@
 
 #include "base/io/worker.h"
 #include "base/metrics/counter.h"
+#include "node/storage/journal.h"
 
 struct leading;
 struct arena;
@@ -70,7 +71,7 @@ struct replica {
     bool moved_away;                      /* deleted: the second */
     bool opened;                          /* by replica_open, since the node started */
     bool begun;                           /* the same since it has its role */
-    bool flushing;                        /* a flush job is running */
+    bool flushing;                        /* it waits for the journal, or for a flush job */
     bool verifying;                       /* a job verifies old records for a reader */
     bool watched;                         /* its followers are checked from time to time */
     struct leading *leading;              /* its followers; NULL: there are none, or it does not lead */
@@ -89,6 +90,7 @@ struct replica {
     /* ordered by offset: one for the high watermark, one for this node's disk */
     struct commit_waits commits, flushes;
     struct job flush_job, recover_job;
+    struct journal_waiter journal_waiter;
     struct topic *later;          /* control thread: the role to take once the log is recovered */
     int fetcher;                  /* control thread: which one follows it, or -1 */
     bool removed;                 /* control thread: it is in no table any more, and will be deleted */

@@ -25,6 +25,7 @@
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
 #include "node/storage/damage.h"
+#include "node/storage/journal_internal.h"
 #include "node/storage/key_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
@@ -322,6 +323,7 @@ static int write_queue(struct log *l) {
     if (!err) err = file_pwritev(s->files->data, iov, o->queued, s->size);
     if (!err && o->aborts.n) err = aborts_append(o->txn_index, o->aborts.at, o->aborts.n);
     if (err) return err;
+    if (l->config->flush_messages == 1) journal_note_write(l, s);
 
     uint32_t size_before = s->size, bytes = o->queued_bytes;
     int64_t batches = o->queued;
@@ -342,6 +344,7 @@ int log_write_queue(struct log *l, int64_t now_ms) {
     ASSERT(log_is_locked(l));
     if (!l->open || !l->open->queued) return 0;
 
+    writeback_note(l, l->open->queued_bytes, now_ms);
     int err = logdir_is_offline(l->dir) ? OE_OFFLINE : write_queue(l);
     if (err) {
         if (l->open->queued) log_drop_queue(l);

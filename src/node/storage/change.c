@@ -12,6 +12,7 @@
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "node/storage/damage_internal.h"
+#include "node/storage/journal_internal.h"
 #include "node/storage/key_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
@@ -261,14 +262,14 @@ static int announce_cut(struct log *l, int64_t offset) {
     l->oldest = -1;
     if (!l->on_disk) return 0;
     ASSERT(offset >= 0 && !l->open->flushing && !l->open->queued);
-    if (l->cut_offset >= 0 && l->cut_offset < offset) offset = l->cut_offset;
+    int64_t lowest = l->cut_offset >= 0 && l->cut_offset < offset ? l->cut_offset : offset;
     cut_path(l, path);
-    int n = snprintf(text, sizeof text, "%lld\n", (long long)offset);
+    int n = snprintf(text, sizeof text, "%lld\n", (long long)lowest);
     int err = fs_write_atomic(log_fs(l), path, text, (size_t)n);
     if (err) return err;
-    l->cut_offset = offset;
+    l->cut_offset = lowest;
     l->cut_known = false;
-    return 0;
+    return journal_forget_tail(l, offset);
 }
 
 /* An empty .ottla-cut. It needs no sync: whatever of the log outlives a power cut comes after it. */
@@ -340,7 +341,8 @@ static int truncate_fully(struct log *l, int64_t start, int64_t now_ms) {
     o->unflushed_since = INT64_MAX;
     /* A segment's name says where the log begins, which nothing else does before the next checkpoint; and a
      * follower tells the leader at once that it has everything before that. */
-    if ((err = log_prepare(l, now_ms)) || (err = log_persist(l, false)) || !log_flush_needed(l)) return err;
+    if ((err = log_prepare(l, now_ms)) || (err = log_persist(l, false)) || l->config->flush_messages != 1)
+        return err;
     err = fs_sync_dir(log_fs(l), dir);
     return err ? err : fs_sync_dir(log_fs(l), logdir_path(l->dir));
 }

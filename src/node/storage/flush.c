@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/io/thread.h"
 #include "base/vec.h"
+#include "node/storage/journal_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
 
@@ -64,6 +65,7 @@ static int collect(struct log *l, struct work *w) {
     if (!err) err = epochs_settle(&o->epochs, log_fs(l), w->path);
     if (err) return err;
     w->dir = o->dir_unsynced;
+    o->syncing_dir = w->dir;
     w->metadata = w->dir && l->metadata;
     w->topic = l->topic_id;
     o->dir_unsynced = false;
@@ -127,6 +129,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
     bool rolled = o->rolled;
     o->unflushed_since = INT64_MAX;
     o->rolled = false;
+    writeback_cancel(l);
     int err = collect(l, &w);
     if (!err) {
         log_unlock(l);
@@ -137,7 +140,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
         if (w.epochs) epochs_end(&o->epochs, log_fs(l), w.path, err);
     }
     ASSERT(l->open == o && o->flushing);
-    o->flushing = false;
+    o->flushing = o->syncing_dir = false;
     if (err) {
         o->unflushed_since = unflushed;
         o->rolled = rolled;
@@ -173,15 +176,43 @@ int log_flush(struct log *l, int64_t now_ms) {
     return err;
 }
 
-bool log_flush_needed(const struct log *l) {
-    return l->open && l->end - l->recovery_point >= l->config->flush_messages;
+struct log_extent log_extent(const struct log *l) {
+    const struct log_open *o = l->open;
+    bool only_bytes = o && !o->dir_unsynced && !o->flushing && !o->epochs.dirty && !o->epochs.unsynced;
+    return (struct log_extent){only_bytes ? l->end : -1, l->edits};
 }
 
-int64_t log_flush_due(const struct log *l) {
+bool log_note_synced(struct log *l, const struct log_extent *then) {
+    log_lock(l);
+    bool holds = then->end >= 0 && l->edits == then->edits;
+    if (holds && then->end > l->recovery_point) {
+        ASSERT(then->end <= l->end);
+        l->recovery_point = then->end;
+        if (l->open && l->end == then->end) l->open->unflushed_since = INT64_MAX;
+    }
+    log_unlock(l);
+    return holds;
+}
+
+int64_t log_flushed_offset(const struct log *l) {
+    int64_t journaled = l->journal ? journal_durable_end(l) : 0;
+    return journaled > l->recovery_point ? journaled : l->recovery_point;
+}
+
+bool log_flush_needed(const struct log *l) {
+    return l->open && l->end - log_flushed_offset(l) >= l->config->flush_messages;
+}
+
+int64_t log_sync_due(const struct log *l) {
     const struct log_open *o = l->open;
     if (!o || l->end == l->recovery_point) return INT64_MAX;
     if (o->rolled) return 0;
     if (l->config->flush_ms == INT64_MAX || o->unflushed_since == INT64_MAX) return INT64_MAX;
     int64_t due;
     return __builtin_add_overflow(o->unflushed_since, l->config->flush_ms, &due) ? INT64_MAX : due;
+}
+
+int64_t log_flush_due(const struct log *l) {
+    int64_t due = log_sync_due(l);
+    return l->open && l->open->writeback_at < due ? l->open->writeback_at : due;
 }

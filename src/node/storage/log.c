@@ -115,6 +115,7 @@ void log_free(struct log *l) {
     mutex_destroy(&l->lock);
     vec_free(&l->listed);
     free(l->keys);
+    free(l->journal);
     free(l);
 }
 
@@ -216,7 +217,7 @@ int log_open(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open = xcalloc(1, sizeof *o);
     l->retain_at = 0;
     cond_init(&o->flushed);
-    o->unflushed_since = INT64_MAX;
+    o->unflushed_since = o->writeback_at = INT64_MAX;
     o->active_since = now_ms;
     o->bound_offset = -1;
     o->epochs.filed = -1;
@@ -290,7 +291,6 @@ int64_t log_local_start_offset(const struct log *l) { return l->start; }
 int64_t log_end_offset(const struct log *l) { return l->end; }
 int64_t log_high_watermark(const struct log *l) { return l->high_watermark; }
 int64_t log_recovery_point(const struct log *l) { return l->recovery_point; }
-int64_t log_flushed_offset(const struct log *l) { return l->recovery_point; }
 int64_t log_size(const struct log *l) { return l->size; }
 int log_segment_count(const struct log *l) { return l->open ? l->open->count : 0; }
 int32_t log_latest_epoch(const struct log *l) {

@@ -149,14 +149,15 @@ int log_append_follower(struct log *l, const struct log_append_args *a, struct l
 /* Writes what is queued, then moves the log end. 0 or an error, after which nothing queued counts. [locked]
  */
 int log_write_queue(struct log *l, int64_t now_ms);
-/* After log_write_queue: must acknowledgements wait for log_flush (flush.messages)? [locked] */
+/* After log_write_queue: must acknowledgements wait for the disk (flush.messages)? Then for the journal
+ * (journal.h) or for log_flush. [locked] */
 bool log_flush_needed(const struct log *l);
-/* When flush.ms asks for the next flush; INT64_MAX: not. [locked] */
+/* When logdir_tick has to flush the log, or to hand its bytes to the disk; INT64_MAX: not. [locked] */
 int64_t log_flush_due(const struct log *l);
 /* Makes everything durable that is below the log end when the call begins. Callers that come meanwhile share
  * the next flush. Blocks: call it on a worker. [free] 0 or an error. */
 int log_flush(struct log *l, int64_t now_ms);
-/* Everything below is on disk for good. [locked] */
+/* Everything below is on disk for good, in the segments or in the journal. [locked] */
 int64_t log_flushed_offset(const struct log *l);
 
 /* ---- read ---- */

@@ -5,6 +5,7 @@
  *   recover*.c   from files to a log             segment.c    one segment
  *   identity.c   which topic it is of            tiered.c     a remote part; export.c
  *   open_files.c how many of them are open       segment_list.c   which must be there at a start
+ *   journal*.c   one sync for many logs          writeback.c  so that a flush has little to do
  *   damage.c     what is damaged: verify.c, verified.c, repair.c, aside.c, scrub.c
  *   index.c      producers.c      epochs.c       logdir*.c    checkpoint.c     write_marks.c
  *   key_index.c  where keys are: key_file.c, key_notes.c, key_search.c
@@ -85,6 +86,8 @@ struct log_open {
     int64_t jitter_ms;
     int64_t active_since;    /* ms; the active segment is empty since then */
     int64_t unflushed_since; /* ms; INT64_MAX: nothing */
+    int64_t dirty_bytes;     /* writeback.c: appended since it last began, */
+    int64_t writeback_at;    /* and when it is due, ms; INT64_MAX: it is not */
     int64_t bound_offset;    /* the last bound looked up, and where it was */
     int64_t bound_base;
     uint32_t bound_position;
@@ -98,6 +101,7 @@ struct log_open {
     struct cond flushed;
     int flush_waiters;
     bool flushing, dir_unsynced, rolled;
+    bool syncing_dir;     /* the flush that runs has cleared dir_unsynced */
     uint8_t retained_for; /* change.c: why */
     int retained;         /* segments that retention has deleted, and has not told yet */
 };
@@ -111,6 +115,7 @@ struct log {
     struct key_index *_Atomic keys;          /* changes with the lock; NULL: it has no key index */
     struct log_damage *damage;               /* NULL: none is known or suspected */
     VEC(int64_t) listed;                     /* bases of its segments for the segment list */
+    struct log_journal *journal;             /* NULL: none of its writes was journaled */
     struct uuid topic_id;
     int64_t start, end, high_watermark, recovery_point, last_used, size;
     int64_t remote_start;    /* the log start, if it lies below `start`, the local one (tiered.h); or −1 */
@@ -273,6 +278,20 @@ int log_prepare(struct log *l, int64_t now_ms);
 int log_roll_at(struct log *l, int64_t base, int64_t now_ms);
 int log_flush_index(struct log *l, struct segment *s); /* epochs first; s may be NULL */
 int log_persist(struct log *l, bool snapshot);
+/* writeback.c; with the lock of the log, which is open. The last one releases the lock meanwhile. */
+void writeback_note(struct log *l, uint32_t bytes, int64_t now_ms);
+void writeback_cancel(struct log *l); /* a flush takes its place */
+void writeback_begin(struct log *l);
+/* flush.c: when a roll or flush.ms asks for the next flush; INT64_MAX: not. [locked] */
+int64_t log_sync_due(const struct log *l);
+/* flush.c, for whoever syncs the whole file system. How far a log is written. [locked] */
+struct log_extent {
+    int64_t end; /* −1: a sync of its files would not be all that a flush does */
+    uint32_t edits;
+};
+struct log_extent log_extent(const struct log *l);
+/* All that was written by then is on the disk. Moves the recovery point; false: only log_flush can. [free] */
+bool log_note_synced(struct log *l, const struct log_extent *then);
 /* recover_files.c: lists the segments. *incomplete: the log was left so (damage.h). */
 int recover_files(struct log *l, bool *incomplete);
 /* recover.c */

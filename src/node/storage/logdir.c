@@ -7,9 +7,11 @@
  * A run of the server, as the directory sees it:
  *   open    takes the lock, reads checkpoints and names, and finds out whether the directory was closed
  *           cleanly, or holds everything that a killed process wrote (write_marks.h); writes nothing
+ *           but what a journal has left (journal.h)
  *   begin   before the first change: removes the marker of the clean stop
  *   run     appends; writes checkpoints of recovery points, log starts and high watermarks
- *   close   closes all logs, syncs everything at once, writes checkpoints, then the marker
+ *   close   closes all logs, syncs everything at once, removes the journal, writes checkpoints, then the
+ *           marker
  *
  * So a crash leaves the marker only if nothing was changed since it was written. The marker is not written
  * while a log is unverified after a crash, because the next start must not rely on it. A stop verifies what
@@ -263,6 +265,7 @@ static struct logdir *new_logdir(const struct logdir_options *o) {
     d->on_offline = o->on_offline;
     d->on_damage = o->on_damage;
     d->owner = o->owner;
+    journal_init(&d->journal, d, o->journal_bytes);
     hashmap_init(&d->logs, 0x6c6f67646972);
     hashmap_init(&d->taken, 0x74616b656e);
     hashmap_init(&d->gone, 0x676f6e65);
@@ -300,6 +303,7 @@ int logdir_open(const struct logdir_options *o, struct logdir **out) {
 
 static void free_all(struct logdir *d, bool stopped) {
     write_marks_end(d, stopped);
+    journal_free(&d->journal);
     hashmap_each (struct log, log, &d->logs) log_free(log);
     hashmap_free(&d->logs);
     ASSERT(!d->flushes.count);
@@ -400,6 +404,7 @@ static int stop_all(struct logdir *d, const struct pinned *p, int64_t now_ms, in
     if (err) return err;
     if ((err = logdir_begin_changes(d))) return err;
     if ((err = logdir_sync(d, logdir_next_sync(d))) || (err = file_notes(d, p))) return err;
+    if ((err = journal_files_remove(d->fs, d->path, (int)(d->journal.oldest % 2)))) return err;
     for (size_t i = 0; i < p->count; i++)
         if (p->logs[i]->known) p->logs[i]->recovery_point = p->logs[i]->end;
     if ((err = logdir_checkpoint(d)) || (err = logdir_write_oldest_times(d, p))) return err;

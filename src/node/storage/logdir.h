@@ -31,6 +31,7 @@ struct logdir_options {
     const char *path;                /* copied */
     const struct log_config *config; /* of logs until log_set_config; borrowed */
     int64_t now_ms;
+    int64_t journal_bytes;    /* the most that its journal takes (journal.h); 0: it has none */
     struct open_files *files; /* shared by the directories of a node (open_files.h); NULL: its own */
     /* Shared by the directories of a node while they are opened, one after the other; may be NULL. They may
      * be on one file system, which tells only the first of them that writes have failed. */

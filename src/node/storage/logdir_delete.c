@@ -211,6 +211,7 @@ static int rename_away(struct log *l, const char *suffix, struct logdir **where,
         err = fs_rename(d->fs, from, to);
         *renamed = to;
     }
+    journal_forget_log(l);
     bool was_there = l->on_disk;
     l->on_disk = false;
     /* A log that gets the name next is not clean up to where this one was. */
@@ -246,6 +247,7 @@ int logdir_begin_delete(struct log *l, int64_t now_ms) {
 static int forget_names(struct logdir *d) {
     if (!atomic_exchange(&d->deleting, false) || logdir_is_offline(d)) return 0;
     int err = fs_sync_dir(d->fs, d->path);
+    if (!err) err = logdir_sync_journal(d);
     if (err) logdir_fail(d, err);
     return err ? err : logdir_write_clean_points(d);
 }
@@ -332,6 +334,8 @@ static int replace_directories(struct log *l, struct log *f, int64_t due) {
     err = logdir_begin_changes(from);
     if (!err) err = fs_rename(from->fs, old, away);
     if (!err) err = fs_sync_dir(from->fs, from->path);
+    journal_forget_log(l);
+    if (!err) err = logdir_sync_journal(from);
     if (!err)
         logdir_doom(from, away, due, true);
     else

@@ -15,6 +15,7 @@
 #include "base/io/thread.h"
 #include "base/random.h"
 #include "base/vec.h"
+#include "node/storage/journal_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
 #include "node/storage/write_marks.h"
@@ -37,6 +38,7 @@ struct logdir {
     struct fs_stat lock_stat;
     struct write_marks write_marks;
     struct segment_list segment_list;
+    struct journal journal;
     struct open_files *files, *own_files; /* own: NULL when the owner has handed some over */
     const struct log_config *config;
     void (*on_offline)(void *owner, struct logdir *d, int err);

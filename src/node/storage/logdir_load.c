@@ -1,6 +1,6 @@
 /* What a log directory contains when it is opened, and how far that can be trusted (LogManager.loadLogs).
- * Nothing is written, and of the logs only the names are read. The rest is read when they are used, or by
- * logdir_recover_some. */
+ * A journal is replayed first. Nothing else is written, and of the logs only the names are read. The rest is
+ * read when they are used, or by logdir_recover_some. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -235,8 +235,18 @@ int logdir_load(struct logdir *d, const struct logdir_options *options) {
     d->was_clean = !fs_stat(d->fs, path, &st) && !o.past.unmarked;
     d->clean_epoch = d->marked_epoch = d->was_clean ? read_clean_epoch(d, path) : -1;
     if (!d->was_clean && o.past.holds) distrust_failed_writes(d, &o.past, options->writes_failed);
-    int err = list_logs(d, &o);
+
+    /* A marker beside a journal was left by another broker, which has recovered the logs its own way. */
+    struct journal_ends ends = {0};
+    bool whole = d->was_clean || (o.past.holds && !o.past.failed);
+    int err = journal_replay(d, whole, options->writes_failed, &ends);
+    if (err)
+        write_marks_free_past(&o.past);
+    else
+        err = list_logs(d, &o);
+    journal_tell_ends(d, &ends);
     if (err) return err;
+
     if ((err = read_checkpoint(d, RECOVERY_POINTS, see_recovery_point))) return err;
     if ((err = read_starts(d))) return err;
     if ((err = read_checkpoint(d, HIGH_WATERMARKS, see_high_watermark))) return err;

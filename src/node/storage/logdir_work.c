@@ -58,14 +58,14 @@ static struct log *take_flush(struct logdir *d, int64_t by_ms, int64_t *next) {
 static void flush_one(struct log *l, int64_t now_ms) {
     log_lock(l);
     l->flush_asked = INT64_MAX;
-    int64_t due = l->deleted ? INT64_MAX : log_flush_due(l);
-    bool soon = due - SOON_MS <= now_ms;
-    if (!soon) logdir_flush_at(l, due);
+    bool flushes = !l->deleted && log_sync_due(l) - SOON_MS <= now_ms;
+    if (!flushes && !l->deleted && log_flush_due(l) - SOON_MS <= now_ms) writeback_begin(l);
     log_unlock(l);
-    if (!soon) return;
-    int err = log_flush(l, now_ms);
+
+    int err = flushes ? log_flush(l, now_ms) : 0;
+
     log_lock(l);
-    due = l->deleted || logdir_is_offline(l->dir) ? INT64_MAX : log_flush_due(l);
+    int64_t due = l->deleted || logdir_is_offline(l->dir) ? INT64_MAX : log_flush_due(l);
     if (err && due < now_ms + AGAIN_MS) due = now_ms + AGAIN_MS;
     logdir_flush_at(l, due);
     log_unlock(l);

@@ -185,7 +185,7 @@ static int ready(struct log *l, struct log *f, int64_t now_ms) {
     if (!err) err = log_open(f, now_ms);
     if (err) return err;
     if (log_is_incomplete(l)) return OE_CORRUPT;
-    if (is_busy(l) || l->end != f->end || f->recovery_point < l->recovery_point) return OE_AGAIN;
+    if (is_busy(l) || l->end != f->end || f->recovery_point < log_flushed_offset(l)) return OE_AGAIN;
     if (l->truncations != f->followed || f->resumed) return OE_AGAIN;
     if (logdir_has_taken(f->dir, l->name)) return OE_AGAIN;
     if (f->start >= l->start) return 0;

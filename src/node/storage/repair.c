@@ -28,6 +28,7 @@
 #include "kafka/record/control.h"
 #include "kafka/record/hole.h"
 #include "node/storage/damage_internal.h"
+#include "node/storage/journal_internal.h"
 #include "node/storage/key_internal.h"
 #include "node/storage/logdir_internal.h"
 #include "node/storage/lost_markers.h"
@@ -527,6 +528,16 @@ static int correct_epoch_start(const struct repair *r) {
     return epochs_write(&l->open->epochs, log_fs(l), dir);
 }
 
+/* A replay of the journal would not fit the repaired segment, which must do without it from now on. */
+static int leave_journal(struct log *l, struct segment *s) {
+    if (!journal_holds(l)) return 0;
+
+    int err = segment_open(l, s, true);
+    if (!err) err = file_datasync(s->files->data);
+    if (!err && l->closed_unsynced) err = logdir_sync(l->dir, l->closed_unsynced);
+    return err ? err : journal_forget(l, s->base, log_segment_end(l, s));
+}
+
 static int write_piece(struct repair *r, int64_t now_ms) {
     struct log *l = r->log;
     int index = find_range(r);
@@ -539,6 +550,7 @@ static int write_piece(struct repair *r, int64_t now_ms) {
     if (err) return err;
 
     struct segment *s = log_floor(l, r->range.segment);
+    if ((err = leave_journal(l, s))) return err;
     if (fits_in_place(r)) return overwrite(r, index, s);
 
     /* Appends must not go to a file whose size is about to change. Without a record it cannot be rolled. */

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "node/storage/clean_internal.h"
 #include "node/storage/damage_internal.h"
+#include "node/storage/journal_internal.h"
 #include "node/storage/key_internal.h"
 #include "node/storage/logdir.h"
 
@@ -57,7 +58,8 @@ static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_
     struct log *l = c->log;
     struct log_open *o = l->open;
     ASSERT(count > 0 && at + count < o->count && s->base == o->segments[at].base);
-    int err = keep_time(l, s, mtime_ms);
+    int err = journal_forget(l, s->base, o->segments[at + count].base); /* clean.c has flushed them */
+    if (!err) err = keep_time(l, s, mtime_ms);
     if (!err) err = rename_all(l, s, ".cleaned", ".swap");
     for (int i = 0; i < count && !err; i++)
         err = log_set_aside(l, &o->segments[at + i], c->options->now_ms, i > 0);

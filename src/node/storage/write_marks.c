@@ -361,14 +361,18 @@ enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struc
     return found;
 }
 
+void write_marks_free_past(struct write_marks_past *p) {
+    if (p->holds) hashmap_free(&p->logs);
+    free(p->bytes);
+}
+
 int write_marks_begin(struct logdir *d, struct write_marks_past *p) {
     struct write_marks *w = &d->write_marks;
     struct hashmap_entry *e;
     int gone = 0;
     for (size_t i = 0; p->holds && (e = hashmap_next(&p->logs, &i));)
         gone += !((struct write_mark *)e->value)->seen;
-    if (p->holds) hashmap_free(&p->logs);
-    free(p->bytes);
+    write_marks_free_past(p);
     if (!w->memory.at) return gone;
     struct header *h = header_of(w);
     bool all = !identify(d, "", &h->checkpoints[0]);

@@ -10,6 +10,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/ephemeral_dir.h"
 #include "base/io/file.h"
 #include "base/io/loop.h"
 #include "base/io/process.h"
@@ -107,6 +108,8 @@ static int open_one(struct node *n, const struct directory *x, bool metadata, ch
                                      .path = x->path,
                                      .config = n->dirs->default_settings,
                                      .now_ms = clock_wall_ms(),
+                                     .journal_bytes =
+                                         files_are_ephemeral ? 0 : config_journal_bytes(n->config),
                                      .files = n->dirs->open_files,
                                      .writes_failed = &n->dirs->writes_failed,
                                      .on_offline = dir_offline,

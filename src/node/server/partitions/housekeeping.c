@@ -19,6 +19,7 @@
 #include "node/server/node.h"
 #include "node/server/partitions/key_indexer.h"
 #include "node/server/partitions/partitions.h"
+#include "node/storage/journal.h"
 #include "node/storage/log.h"
 #include "node/storage/logdir.h"
 
@@ -128,6 +129,7 @@ static void work(struct job *j) {
     k->recovering = false;
     if (logdir_is_offline(k->dir)) return;
     if (recover) k->recovering = logdir_recover_some(k->dir, now, clock_mono_ms() + RECOVER_MS);
+    if (checkpoint) logdir_trim_journal(k->dir, now); /* which moves recovery points */
     if (checkpoint) logdir_checkpoint(k->dir);
     if (marks) logdir_checkpoint_marks(k->dir);
     k->next_tick = logdir_tick(k->dir, now, now - IDLE_LOG_MS);

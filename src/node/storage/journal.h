@@ -1,0 +1,39 @@
+/* The write-ahead journal of a log directory: one sync for all its logs that have flush.messages=1.
+ *
+ * Such a log writes its segments like any other, without a sync, and also copies each write to the journal.
+ * A record is durable as soon as the journal is. The segments follow in the background, and the journal is
+ * trimmed behind them. A start after a power cut copies what they lack from the journal, before anything else
+ * looks at the logs. A clean stop removes it, so that only Kafka's files remain.
+ *
+ * The journal holds only bytes of segments. A write that depends on anything else, such as a new file's name,
+ * is left out and waits for log_flush. So is one for which there is no room: nothing ever waits for space. */
+#ifndef OTTLA_NODE_STORAGE_JOURNAL_H
+#define OTTLA_NODE_STORAGE_JOURNAL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct log;
+struct logdir;
+struct workers;
+
+/* Will the journal's next sync make the log durable up to its end? If not, log_flush does. [locked] */
+bool log_is_journaled(const struct log *l);
+
+/* `synced` is called once, on a worker and without any lock. err: 0, or the error of the disk. */
+struct journal_waiter {
+    struct journal_waiter *next;
+    void (*synced)(struct journal_waiter *w, int err);
+};
+/* Has the workers sync the journal of the log's directory, and trim it if that is due. Tells w when all that
+ * the journal holds now is durable. The log is journaled. [locked] */
+void log_await_journal(struct log *l, struct journal_waiter *w, struct workers *workers);
+
+/* Makes all that the journal holds now durable. Callers share a sync. Blocks; any thread. 0, OE_DESCRIPTORS,
+ * or an error that takes the directory offline. */
+int logdir_sync_journal(struct logdir *d);
+/* Flushes the logs that the journal holds writes of, and drops those. Does nothing while another thread
+ * trims. On a worker, without any log's lock. 0 or an error. */
+int logdir_trim_journal(struct logdir *d, int64_t now_ms);
+
+#endif
