@@ -18,7 +18,7 @@ PLANTED = {
     "the journal is not replayed": (
         "src/node/storage/journal_replay.c", "    if (!err && exists && !whole) {", "    if (!d) {", "H"),
     "the journal is trimmed before the segments are flushed": (
-        "src/node/storage/journal_trim.c", "        if (!err && !is_flushed) err = log_flush(l, now_ms);", "        (void)is_flushed;", "H"),
+        "src/node/storage/journal_trim.c", "        if (!err && !together) err = log_flush(l, now_ms);", "", "H"),
     "an offset's commit is answered before it is on the disk": (
         "src/node/server/partitions/own_append.c", "*waits = !replica_has_committed(p, *next);", "*waits = false;", "H7"),
     "the names of new segments are not synced": (

@@ -20,6 +20,8 @@
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
 
+enum { SPREAD_MS = 60 * 1000 };
+
 /* A file of a segment that is not written any more. It is opened when its turn comes: there may be thousands
  * of them. */
 struct part {
@@ -129,6 +131,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
     bool rolled = o->rolled;
     o->unflushed_since = INT64_MAX;
     o->rolled = false;
+    o->sync_at = INT64_MAX;
     writeback_cancel(l);
     int err = collect(l, &w);
     if (!err) {
@@ -141,6 +144,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
     }
     ASSERT(l->open == o && o->flushing);
     o->flushing = o->syncing_dir = false;
+    journal_end_bypass(l);
     if (err) {
         o->unflushed_since = unflushed;
         o->rolled = rolled;
@@ -182,16 +186,22 @@ struct log_extent log_extent(const struct log *l) {
     return (struct log_extent){only_bytes ? l->end : -1, l->edits};
 }
 
-bool log_note_synced(struct log *l, const struct log_extent *then) {
+void log_note_synced(struct log *l, const struct log_extent *then, int64_t now_ms) {
     log_lock(l);
+    struct log_open *o = l->open;
     bool holds = then->end >= 0 && l->edits == then->edits;
     if (holds && then->end > l->recovery_point) {
         ASSERT(then->end <= l->end);
         l->recovery_point = then->end;
-        if (l->open && l->end == then->end) l->open->unflushed_since = INT64_MAX;
+        if (o && l->end == then->end) o->unflushed_since = INT64_MAX;
+    }
+
+    /* Nobody waits for these flushes, so they are spread out. */
+    if (!holds && o && o->sync_at == INT64_MAX && !l->deleted) {
+        o->sync_at = now_ms + (int64_t)(logdir_random(l->dir) % SPREAD_MS);
+        logdir_flush_at(l, log_flush_due(l));
     }
     log_unlock(l);
-    return holds;
 }
 
 int64_t log_flushed_offset(const struct log *l) {
@@ -207,9 +217,11 @@ int64_t log_sync_due(const struct log *l) {
     const struct log_open *o = l->open;
     if (!o || l->end == l->recovery_point) return INT64_MAX;
     if (o->rolled) return 0;
-    if (l->config->flush_ms == INT64_MAX || o->unflushed_since == INT64_MAX) return INT64_MAX;
+    if (l->config->flush_ms == INT64_MAX || o->unflushed_since == INT64_MAX) return o->sync_at;
+
     int64_t due;
-    return __builtin_add_overflow(o->unflushed_since, l->config->flush_ms, &due) ? INT64_MAX : due;
+    bool never = __builtin_add_overflow(o->unflushed_since, l->config->flush_ms, &due);
+    return never || o->sync_at < due ? o->sync_at : due;
 }
 
 int64_t log_flush_due(const struct log *l) {

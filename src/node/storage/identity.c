@@ -30,18 +30,24 @@ static int write_file(struct fs *fs, const char *path, const char *text, size_t 
     return err;
 }
 
-int identity_write(struct log *l) {
-    char dir[LOG_PATH], path[LOG_PATH + 64], id[UUID_TEXT], line[64];
-    if (l->metadata || uuid_is_zero(&l->topic_id)) return 0;
-    ASSERT(l->on_disk);
-    log_path(l, dir);
-    uuid_format(&l->topic_id, id);
-    path_in(dir, NAMED, id, path);
-    int err = write_file(log_fs(l), path, "", 0);
+int identity_write_files(struct fs *fs, const char *dir, const struct uuid *topic) {
+    char path[LOG_PATH + 64], id[UUID_TEXT], line[64];
+    path_in(dir, NAMED, uuid_format(topic, id), path);
+    int err = write_file(fs, path, "", 0);
     if (err) return err;
+
     path_in(dir, METADATA, "", path);
     int n = snprintf(line, sizeof line, "version: 0\ntopic_id: %s", id);
-    err = write_file(log_fs(l), path, line, (size_t)n);
+    return write_file(fs, path, line, (size_t)n);
+}
+
+int identity_write(struct log *l) {
+    char dir[LOG_PATH];
+    if (l->metadata || uuid_is_zero(&l->topic_id)) return 0;
+    ASSERT(l->on_disk);
+
+    log_path(l, dir);
+    int err = identity_write_files(log_fs(l), dir, &l->topic_id);
     l->metadata = !err;
     l->open->dir_unsynced = true;
     return err;

@@ -5,8 +5,9 @@
  * trimmed behind them. A start after a power cut copies what they lack from the journal, before anything else
  * looks at the logs. A clean stop removes it, so that only Kafka's files remain.
  *
- * The journal holds only bytes of segments. A write that depends on anything else, such as a new file's name,
- * is left out and waits for log_flush. So is one for which there is no room: nothing ever waits for space. */
+ * The journal holds only bytes of segments, and which logs are new. A write that depends on anything else,
+ * such as the name of a later segment, is left out and waits for log_flush. So is a large one, which is
+ * cheaper to flush than to write twice, and one for which there is no room: nothing ever waits for space. */
 #ifndef OTTLA_NODE_STORAGE_JOURNAL_H
 #define OTTLA_NODE_STORAGE_JOURNAL_H
 

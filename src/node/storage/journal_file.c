@@ -4,6 +4,7 @@
  *   group    version 4 | salt 8 | generation 8 | length 4 | CRC-32C 4 | entries
  *   entry    kind 1 | length of the name 1 | name | base 8 | position 4 | length 4 | batches
  *            kind 1 | length of the name 1 | name | from 8 | to 8
+ *            kind 1 | length of the name 1 | name | topic id 16
  *
  * A file is used again and again, so a sync has only data to write, and nothing of the file system's own.
  * What an earlier generation has left in it counts for nothing. The salt is random, so that no record of a
@@ -86,6 +87,8 @@ void journal_group_add(struct journal_group *g, const struct journal_entry *e, c
     if (e->kind == JOURNAL_FORGET) {
         put_i64(p, e->from);
         put_i64(p + 8, e->to);
+    } else if (e->kind == JOURNAL_CREATE) {
+        memcpy(p, &e->topic, sizeof e->topic);
     } else {
         put_i64(p, e->base);
         put_u32(p + 8, e->position);
@@ -223,6 +226,8 @@ static int visit_entries(const uint8_t *group, int64_t at, journal_visit *each, 
         if (e.kind == JOURNAL_FORGET) {
             e.from = get_i64(p);
             e.to = get_i64(p + 8);
+        } else if (e.kind == JOURNAL_CREATE) {
+            memcpy(&e.topic, p, sizeof e.topic);
         } else {
             e.base = get_i64(p);
             e.position = get_u32(p + 8);
@@ -230,7 +235,7 @@ static int visit_entries(const uint8_t *group, int64_t at, journal_visit *each, 
         }
         p += ENTRY_FIELDS;
 
-        if (e.kind < JOURNAL_WRITE || e.kind > JOURNAL_FORGET || e.len > end - p) return OE_MALFORMED;
+        if (e.kind < JOURNAL_WRITE || e.kind > JOURNAL_CREATE || e.len > end - p) return OE_MALFORMED;
         each(to, &e, p, at + (p - group));
         p += e.len;
     }

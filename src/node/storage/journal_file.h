@@ -8,6 +8,7 @@
 #include <sys/uio.h>
 
 #include "base/io/file.h"
+#include "base/uuid.h"
 
 enum { JOURNAL_BLOCK = 4096 }; /* bytes: a file's header fills one, and each group begins at one */
 
@@ -16,6 +17,7 @@ enum journal_kind {
     /* The same, and all earlier batches of the log are durable, or in the journal. */
     JOURNAL_WRITE_IN_ORDER = 2,
     JOURNAL_FORGET = 3, /* earlier entries do not count for batches whose last offset is in [from, to) */
+    JOURNAL_CREATE = 4, /* the log is new: its directory and its segment 0 may not be durable */
 };
 
 struct journal_entry {
@@ -25,6 +27,7 @@ struct journal_entry {
     int64_t base;           /* of a write: the segment, */
     uint32_t position, len; /* and the bytes in it */
     int64_t from, to;       /* of JOURNAL_FORGET */
+    struct uuid topic;      /* of JOURNAL_CREATE */
 };
 
 /* Entries that are written together. {0} is an empty one. */

@@ -51,6 +51,8 @@ struct journal {
     struct journal_names ended_names;
     _Atomic int64_t oldest; /* the first generation that a replay would read */
 
+    _Atomic int bypassing; /* logs that wait for a flush because their writes are large */
+
     struct workers *workers;
     struct journal_waiter *waiters;
     struct job sync_job, trim_job;
@@ -93,6 +95,10 @@ int journal_forget(struct log *l, int64_t from, int64_t to);
 int journal_forget_tail(struct log *l, int64_t from);
 /* The log leaves its directory. No other may take its name there before logdir_sync_journal. */
 void journal_forget_log(struct log *l);
+/* A flush of the log has ended, or the log is closed. */
+void journal_end_bypass(struct log *l);
+/* Would a replay create the log if its directory were gone? */
+bool journal_creates(const struct log *l);
 /* Would a replay read entries of the log? */
 bool journal_holds(const struct log *l);
 

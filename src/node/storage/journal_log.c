@@ -13,6 +13,10 @@
 #include "node/storage/journal_internal.h"
 #include "node/storage/logdir_internal.h"
 
+/* From this size on, a flush of its own costs the disk less than writing the bytes twice, as long as only a
+ * few logs do that at a time. */
+enum { LARGE_WRITE = 48 << 10, BYPASSING_LOGS = 8 };
+
 /* The log is durable below `end` once the group is. */
 struct promise {
     int64_t group, end;
@@ -21,6 +25,7 @@ struct promise {
 struct log_journal {
     int64_t from, to;
     struct journal_place last; /* of its latest entry */
+    int64_t created;           /* the generation of its JOURNAL_CREATE; 0: there was none */
     /* Of the last three groups with its entries in order, newest first. At most two groups are not synced. */
     struct promise promises[3];
 };
@@ -31,10 +36,42 @@ static struct journal_entry entry_of(const struct log *l, enum journal_kind kind
 
 /* ---- writes ---- */
 
+static bool bypasses(struct log *l) {
+    struct journal *j = &l->dir->journal;
+    struct log_open *o = l->open;
+    if (o->queued_bytes < LARGE_WRITE) return false;
+
+    if (!o->bypasses_journal && j->bypassing < BYPASSING_LOGS) {
+        o->bypasses_journal = true;
+        j->bypassing++;
+    }
+    return o->bypasses_journal;
+}
+
+void journal_end_bypass(struct log *l) {
+    if (l->open->bypasses_journal) l->dir->journal.bypassing--;
+    l->open->bypasses_journal = false;
+}
+
+/* Its files are no more than what a replay creates. */
+static bool is_as_created(const struct log *l) {
+    return l->open->count == 1 && !log_active(l)->base && !l->cuts && !l->has_gaps;
+}
+
+/* The first flush of a log takes six syncs, and a new topic may have thousands of logs. */
+static void add_create(struct log *l) {
+    struct journal_entry e = entry_of(l, JOURNAL_CREATE);
+    e.topic = l->topic_id;
+    if (journal_add(&l->dir->journal, &e, NULL, 0, &l->journal->last))
+        l->journal->created = l->journal->last.generation;
+}
+
 /* Would the write's bytes be enough after a power cut? Not if a name is needed to find them. Nor for an
  * abort: should its marker be damaged, only the transaction index tells it from a commit (lost_markers.h). */
-static bool bytes_are_enough(const struct log_open *o) {
-    return !o->dir_unsynced && !o->syncing_dir && !o->aborts.n;
+static bool bytes_are_enough(const struct log *l) {
+    const struct log_open *o = l->open;
+    bool names_are_durable = !o->dir_unsynced && !o->syncing_dir;
+    return !o->aborts.n && (names_are_durable || (l->journal->created && is_as_created(l)));
 }
 
 static void promise(struct log_journal *x) {
@@ -46,12 +83,15 @@ void journal_note_write(struct log *l, const struct segment *s) {
     struct journal *j = &l->dir->journal;
     const struct log_open *o = l->open;
     ASSERT(l->config->flush_messages == 1 && o->queued);
-    if (!j->file_limit || l->future || !bytes_are_enough(o)) return;
+    if (!j->file_limit || l->future || bypasses(l)) return;
 
     if (!l->journal) {
         l->journal = xcalloc(1, sizeof *l->journal);
         l->journal->to = -1;
     }
+    if (!l->end && is_as_created(l)) add_create(l);
+    if (!bytes_are_enough(l)) return;
+
     struct log_journal *x = l->journal;
     if (x->to != l->end) x->from = l->end;
     bool in_order = l->recovery_point >= x->from;
@@ -78,6 +118,10 @@ int64_t journal_durable_end(const struct log *l) {
 }
 
 /* ---- what must not come back ---- */
+
+bool journal_creates(const struct log *l) {
+    return l->journal && l->journal->created >= l->dir->journal.oldest;
+}
 
 bool journal_holds(const struct log *l) {
     return l->journal && l->journal->last.generation >= l->dir->journal.oldest;

@@ -8,7 +8,8 @@
  *   ------------------------------------+-------------------------------------------------------------
  *   the same bytes                      | nothing
  *   zeros, bad bytes, or its end        | the batch is written
- *   no file                             | nothing: retention has deleted it
+ *   no file                             | nothing: retention has deleted it. But a new log that has no
+ *                                       | segment at all is created
  *   another whole batch, or ends before | the log is left alone: another broker has used the directory,
  *   the batch's place                   | or an older copy of it was put back
  *
@@ -35,6 +36,8 @@ struct journaled_batch {
 struct journaled_log {
     VEC(struct journaled_batch) batches;
     int in_order; /* how many of them count: see journal_log.c */
+    bool is_new;
+    struct uuid topic; /* of a new one */
     char name[];
 };
 
@@ -75,7 +78,10 @@ static void note_entry(void *to, const struct journal_entry *e, const uint8_t *b
     struct journaled_log *log = log_of(r, e);
     if (e->kind == JOURNAL_FORGET) {
         forget_batches(log, e->from, e->to);
-        return;
+        log->is_new &= e->from > 0;
+    } else if (e->kind == JOURNAL_CREATE) {
+        log->is_new = true;
+        log->topic = e->topic;
     }
 
     for (uint32_t done = 0; done < e->len;) {
@@ -90,6 +96,39 @@ static void note_entry(void *to, const struct journal_entry *e, const uint8_t *b
 }
 
 /* ---- the second pass ---- */
+
+struct names_seen {
+    bool any, segment;
+};
+
+static void see_name(void *to, const char *name, bool is_dir) {
+    struct names_seen *seen = to;
+    seen->any = true;
+    seen->segment |= strstr(name, ".log") != NULL;
+}
+
+static int create_empty_file(struct fs *fs, const char *dir, const char *name) {
+    char path[LOG_PATH + 32];
+    struct file *file = NULL;
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    int err = fs_open(fs, path, FS_WRITE | FS_CREATE, &file);
+    file_unref(file);
+    return err;
+}
+
+/* Makes what is missing of a new log's files, in the order of log_prepare. */
+static int create_log(struct logdir *d, const struct journaled_log *log) {
+    char dir[LOG_PATH];
+    struct names_seen seen = {0};
+    snprintf(dir, sizeof dir, "%s/%s", d->path, log->name);
+    int err = fs_list(d->fs, dir, see_name, &seen);
+    if (err == OE_NOTFOUND) err = fs_mkdir(d->fs, dir);
+    if (err || seen.segment) return err;
+
+    if (!seen.any) err = create_empty_file(d->fs, dir, CUT_FILE); /* see log_begin_anew */
+    if (!err && !uuid_is_zero(&log->topic)) err = identity_write_files(d->fs, dir, &log->topic);
+    return err ? err : create_empty_file(d->fs, dir, "00000000000000000000.log");
+}
 
 /* The segment that is being restored. */
 struct target {
@@ -155,7 +194,7 @@ static int restore_log(struct replay *r, const struct journaled_log *log, struct
     struct target t = {.base = -1};
     VEC(uint8_t) buffer = {0};
     int64_t end = 0;
-    int err = 0;
+    int err = log->is_new && log->in_order ? create_log(r->dir, log) : 0;
     for (int i = 0; i < log->in_order && !err; i++) {
         const struct journaled_batch *b = &log->batches.at[i];
         if (b->base != t.base) err = open_target(r, log->name, b->base, &t);

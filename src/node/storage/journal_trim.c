@@ -41,8 +41,8 @@ static int flush_logs(struct logdir *d, struct journal_names *names, int64_t now
 
     vec_each (t, &logs) {
         struct log *l = t->log;
-        bool is_flushed = !err && together && log_note_synced(l, &t->written);
-        if (!err && !is_flushed) err = log_flush(l, now_ms);
+        if (!err && together) log_note_synced(l, &t->written, now_ms);
+        if (!err && !together) err = log_flush(l, now_ms);
 
         /* Its entries are not needed any more, and this disk may be well. */
         if (err && !logdir_is_offline(d) && (l->given_up || l->dir != d)) err = 0;

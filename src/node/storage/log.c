@@ -15,6 +15,7 @@
 #include "base/search.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/eras.h"
+#include "node/storage/journal_internal.h"
 #include "node/storage/key_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
@@ -91,6 +92,7 @@ void log_free_open(struct log *l) {
     ASSERT(log_is_locked(l));
     if (!o) return;
     ASSERT(!o->flushing && !o->flush_waiters);
+    journal_end_bypass(l);
     if (l->keys) key_notes_clear(l->keys);
     for (int i = 0; i < o->count; i++) segment_close(&o->segments[i]);
     producers_free(&o->producers);
@@ -217,7 +219,7 @@ int log_open(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open = xcalloc(1, sizeof *o);
     l->retain_at = 0;
     cond_init(&o->flushed);
-    o->unflushed_since = o->writeback_at = INT64_MAX;
+    o->unflushed_since = o->sync_at = o->writeback_at = INT64_MAX;
     o->active_since = now_ms;
     o->bound_offset = -1;
     o->epochs.filed = -1;

@@ -86,6 +86,7 @@ struct log_open {
     int64_t jitter_ms;
     int64_t active_since;    /* ms; the active segment is empty since then */
     int64_t unflushed_since; /* ms; INT64_MAX: nothing */
+    int64_t sync_at;         /* ms; a flush is to move the recovery point then; INT64_MAX: none */
     int64_t dirty_bytes;     /* writeback.c: appended since it last began, */
     int64_t writeback_at;    /* and when it is due, ms; INT64_MAX: it is not */
     int64_t bound_offset;    /* the last bound looked up, and where it was */
@@ -101,9 +102,10 @@ struct log_open {
     struct cond flushed;
     int flush_waiters;
     bool flushing, dir_unsynced, rolled;
-    bool syncing_dir;     /* the flush that runs has cleared dir_unsynced */
-    uint8_t retained_for; /* change.c: why */
-    int retained;         /* segments that retention has deleted, and has not told yet */
+    bool syncing_dir;      /* the flush that runs has cleared dir_unsynced */
+    bool bypasses_journal; /* journal_log.c */
+    uint8_t retained_for;  /* change.c: why */
+    int retained;          /* segments that retention has deleted, and has not told yet */
 };
 
 struct log {
@@ -290,8 +292,9 @@ struct log_extent {
     uint32_t edits;
 };
 struct log_extent log_extent(const struct log *l);
-/* All that was written by then is on the disk. Moves the recovery point; false: only log_flush can. [free] */
-bool log_note_synced(struct log *l, const struct log_extent *then);
+/* All that was written by then is on the disk. Moves the recovery point, or has a later flush do that.
+ * [free] */
+void log_note_synced(struct log *l, const struct log_extent *then, int64_t now_ms);
 /* recover_files.c: lists the segments. *incomplete: the log was left so (damage.h). */
 int recover_files(struct log *l, bool *incomplete);
 /* recover.c */
@@ -300,6 +303,8 @@ int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts
 /* identity.c */
 /* Records the log's topic id, before anything else is in its directory. [locked] */
 int identity_write(struct log *l);
+/* The same for a directory that is no log yet. */
+int identity_write_files(struct fs *fs, const char *dir, const struct uuid *topic);
 /* With a flush, without the lock: makes that durable; then, when the directory is synced too, drops what
  * stood in for it. */
 int identity_sync(struct fs *fs, const char *dir);

@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/storage/damage.h"
+#include "node/storage/journal_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
 #include "node/storage/tiered.h"
@@ -188,6 +189,7 @@ static int ready(struct log *l, struct log *f, int64_t now_ms) {
     if (is_busy(l) || l->end != f->end || f->recovery_point < log_flushed_offset(l)) return OE_AGAIN;
     if (l->truncations != f->followed || f->resumed) return OE_AGAIN;
     if (logdir_has_taken(f->dir, l->name)) return OE_AGAIN;
+    if (journal_creates(l) && !logdir_is_offline(l->dir)) return OE_AGAIN;
     if (f->start >= l->start) return 0;
     log_set_high_watermark(f, f->end);
     if (!log_has_remote(l)) return log_delete_records(f, l->start);
@@ -208,7 +210,16 @@ static int close_both(struct log *l, struct log *f, int64_t now_ms) {
     return 0;
 }
 
+/* After a power cut in the last step, a replay would create a second log of the name where this one was. */
+static void trim_creation(struct log *l, int64_t now_ms) {
+    log_lock(l);
+    struct logdir *d = journal_creates(l) ? l->dir : NULL;
+    log_unlock(l);
+    if (d) logdir_trim_journal(d, now_ms); /* `ready` sees whether that has worked */
+}
+
 int log_move_finish(struct log *l, struct log *f, bool eager, int64_t now_ms) {
+    trim_creation(l, now_ms);
     int err = log_flush(f, now_ms);
     if (err) return err;
     log_lock(l);

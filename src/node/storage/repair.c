@@ -532,9 +532,7 @@ static int correct_epoch_start(const struct repair *r) {
 static int leave_journal(struct log *l, struct segment *s) {
     if (!journal_holds(l)) return 0;
 
-    int err = segment_open(l, s, true);
-    if (!err) err = file_datasync(s->files->data);
-    if (!err && l->closed_unsynced) err = logdir_sync(l->dir, l->closed_unsynced);
+    int err = logdir_sync(l->dir, logdir_next_sync(l->dir));
     return err ? err : journal_forget(l, s->base, log_segment_end(l, s));
 }
 

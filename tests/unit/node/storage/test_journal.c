@@ -30,6 +30,7 @@ struct env {
     struct logdir *d;
     struct log_config config;
     int64_t journal_bytes;
+    size_t value_bytes;
     struct arena arena;
     struct codec *codec;
 };
@@ -49,6 +50,7 @@ static int setup(void **state) {
     e->config = LOG_CONFIG_DEFAULT;
     e->config.flush_messages = 1;
     e->journal_bytes = 1 << 20;
+    e->value_bytes = 2000;
     arena_init(&e->arena, 64 << 20);
     e->codec = codec_create();
     return open_dir(e);
@@ -72,18 +74,18 @@ static struct log *the_log(struct env *e, int partition) {
     return l;
 }
 
-/* One record of 2,000 such letters. */
+/* One record of such letters. */
 static void append(struct env *e, int partition, char letter) {
     struct log *l = the_log(e, partition);
     struct batch_options o = BATCH_OPTIONS_NONE;
     struct batch_builder b;
-    char value[2000];
+    char *value = arena_alloc(&e->arena, e->value_bytes);
     struct log_append_args a = {
         .leader_epoch = 1, .origin = APPEND_CLIENT, .now_ms = now, .arena = &e->arena, .codec = e->codec};
     struct log_append_result r;
-    memset(value, letter, sizeof value);
+    memset(value, letter, e->value_bytes);
     batch_builder_init(&b, &o, 1 << 20);
-    assert_int_equal(batch_builder_add(&b, now, "k", 1, value, sizeof value), 0);
+    assert_int_equal(batch_builder_add(&b, now, "k", 1, value, e->value_bytes), 0);
     assert_int_equal(batch_builder_finish(&b, e->codec, &a.bytes, &a.len), 0);
 
     log_lock(l);
@@ -93,7 +95,7 @@ static void append(struct env *e, int partition, char letter) {
     batch_builder_free(&b);
 }
 
-/* Each letter is acknowledged before the next, as a replica does it. */
+/* Each letter is acknowledged before the next, as a replica does it. A log's first one is also flushed. */
 static void produce(struct env *e, int partition, const char *letters) {
     struct log *l = the_log(e, partition);
     for (const char *c = letters; *c; c++) {
@@ -101,6 +103,7 @@ static void produce(struct env *e, int partition, const char *letters) {
         assert_true(log_flush_needed(l));
         assert_int_equal(log_is_journaled(l) ? logdir_sync_journal(e->d) : log_flush(l, now), 0);
         assert_false(log_flush_needed(l));
+        if (log_end_offset(l) == 1) assert_int_equal(log_flush(l, now), 0);
     }
 }
 
@@ -137,7 +140,7 @@ static uint8_t *copy_of(struct env *e, const char *path, size_t *n) {
     return arena_memdup(&e->arena, bytes, *n);
 }
 
-/* The power cut has taken all of the segment but its first batch, which was not journaled. */
+/* The power cut has taken all of the segment but its first batch. */
 static void lose_segment_tail(struct env *e) {
     size_t n;
     const uint8_t *bytes = copy_of(e, SEGMENT, &n);
@@ -163,7 +166,7 @@ static void one_sync_serves_all_logs_and_a_trim_takes_few(void **state) {
     assert_int_equal(log_recovery_point(the_log(e, 0)), 1);
 
     assert_int_equal(logdir_trim_journal(e->d, now), 0);
-    assert_in_range(sim_disk_syncs(e->disk) - before, 2, 5);
+    assert_in_range(sim_disk_syncs(e->disk) - before, 2, MANY / 4);
     for (int i = 0; i < MANY; i++) assert_int_equal(log_recovery_point(the_log(e, i)), 3);
 
     for (int i = 0; i < MANY; i++) produce(e, i, "d");
@@ -171,6 +174,37 @@ static void one_sync_serves_all_logs_and_a_trim_takes_few(void **state) {
     assert_int_equal(open_dir(e), 0);
     assert_false(has_journal(e));
     for (int i = 0; i < MANY; i++) assert_holds(e, i, "abcd");
+}
+
+static void new_logs_need_no_sync_of_their_own(void **state) {
+    struct env *e = *state;
+    produce(e, MANY, "a");
+    int64_t before = sim_disk_syncs(e->disk);
+    for (int i = 0; i < MANY; i++) append(e, i, 'b');
+    assert_int_equal(logdir_sync_journal(e->d), 0);
+    assert_int_equal(sim_disk_syncs(e->disk) - before, 1);
+
+    cut_power(e);
+    assert_int_equal(open_dir(e), 0);
+    for (int i = 0; i < MANY; i++) {
+        assert_holds(e, i, "b");
+        assert_int_equal(log_topic_id(the_log(e, i)).b[0], 1);
+    }
+}
+
+static void a_few_large_writes_are_flushed_instead(void **state) {
+    struct env *e = *state;
+    e->value_bytes = 60000;
+    int journaled = 0;
+    for (int i = 0; i < 10; i++) {
+        append(e, i, 'a');
+        journaled += log_is_journaled(the_log(e, i));
+    }
+    assert_int_equal(journaled, 2);
+
+    assert_int_equal(log_flush(the_log(e, 0), now), 0);
+    append(e, 9, 'b');
+    assert_false(log_is_journaled(the_log(e, 9)));
 }
 
 static void records_from_before_the_setting_need_a_flush(void **state) {
@@ -261,7 +295,7 @@ static void a_damaged_group_leaves_damage_and_no_shorter_log(void **state) {
     produce(e, 0, "abcd");
     cut_power(e);
     lose_segment_tail(e);
-    sim_disk_flip(e->disk, JOURNAL, 2 * BLOCK + 100, 1); /* 'c' */
+    sim_disk_flip(e->disk, JOURNAL, 3 * BLOCK + 100, 1); /* 'c' */
     assert_int_equal(open_dir(e), 0);
 
     struct log *l = the_log(e, 0);
@@ -320,6 +354,8 @@ static void a_journal_of_a_later_version_is_refused_and_kept(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(one_sync_serves_all_logs_and_a_trim_takes_few),
+        TEST(new_logs_need_no_sync_of_their_own),
+        TEST(a_few_large_writes_are_flushed_instead),
         TEST(records_from_before_the_setting_need_a_flush),
         TEST(a_full_journal_leaves_writes_to_flushes_until_it_is_trimmed),
         TEST(a_clean_stop_leaves_no_journal),
