@@ -304,4 +304,6 @@ void loop_return(struct loop *l, uint32_t left) {
     if (l->shared) relay_return(&l->relay, left);
 }
 
+bool loop_has_one_event(const struct loop *l) { return l->event_count == 1; }
+
 bool loop_is_shared(const struct loop *l) { return l->shared && relay_is_shared(&l->relay); }

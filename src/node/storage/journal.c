@@ -17,6 +17,7 @@
 #include "node/storage/logdir_internal.h"
 
 enum { GROUP_LIMIT = 32 << 20 }; /* bytes; it bounds the memory while the disk hangs */
+enum { QUICK_NS = 500 * 1000, QUICK_BYTES = 16 << 10 };
 
 void journal_init(struct journal *j, struct logdir *d, int64_t limit) {
     *j = (struct journal){
@@ -126,8 +127,10 @@ static int write_group(struct journal *j) {
     j->wants_end = false;
 
     begin_io(j);
+    int64_t began_ns = clock_mono_ns();
     int err = group.len ? journal_file_write(&j->files[generation % 2], generation, at, &j->written) : 0;
     j->written.len = 0;
+    if (group.len) j->is_quick = clock_mono_ns() - began_ns < QUICK_NS;
     if (!err) j->synced = number;
     end_io(j, err);
 
@@ -156,6 +159,17 @@ int logdir_sync_journal(struct logdir *d) {
     int err = sync_all(&d->journal);
     mutex_unlock(&d->journal.lock);
     return err;
+}
+
+void log_sync_if_quick(struct log *l) {
+    struct journal *j = &l->dir->journal;
+    if (!log_is_journaled(l)) return;
+
+    /* A trim that is due needs the workers. */
+    mutex_lock(&j->lock);
+    bool is_idle = !j->writing && !j->sync_job_runs && j->trim != TRIM_DUE;
+    if (is_idle && j->is_quick && j->filling.len <= QUICK_BYTES) sync_all(j);
+    mutex_unlock(&j->lock);
 }
 
 int journal_end_generation(struct journal *j) {

@@ -30,6 +30,11 @@ struct journal_waiter {
  * the journal holds now is durable. The log is journaled. [locked] */
 void log_await_journal(struct log *l, struct journal_waiter *w, struct workers *workers);
 
+/* Syncs the journal on this thread, if the log is journaled, the journal is idle and holds little, and its
+ * last sync was quick. Then waking a worker, and being woken by it, would take as long as the sync. An error
+ * is left to log_await_journal. [locked] */
+void log_sync_if_quick(struct log *l);
+
 /* Makes all that the journal holds now durable. Callers share a sync. Blocks; any thread. 0, OE_DESCRIPTORS,
  * or an error that takes the directory offline. */
 int logdir_sync_journal(struct logdir *d);

@@ -6,6 +6,7 @@
 #include "node/replica/replica.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
+#include "node/storage/journal.h"
 #include "node/storage/log.h"
 
 enum { WRITTEN_TOGETHER = 64 };
@@ -24,6 +25,7 @@ void appender_add(struct appender *a, struct append_task *t) {
 static void write_queued(const struct appender *a, struct replica *p, struct append_task *first,
                          const struct append_task *end) {
     int err = log_write_queue(p->log, loop_wall(a->net->loop));
+    if (!err && a->is_alone && !p->leading) log_sync_if_quick(p->log); /* followers would wait for the loop */
     if (!err) replica_advance(p);
 
     for (struct append_task *t = first; t != end; t = t->next)
@@ -59,6 +61,7 @@ void appender_flush(struct appender *a) {
     if (!first) return;
     appender_init(a, a->net); /* `done` may add tasks, or flush again */
 
+    a->is_alone = !first->next && loop_has_one_event(a->net->loop);
     uint32_t left = loop_leave(a->net->loop);
     for (struct append_task *t = first; t;) t = append_to_one_replica(a, t);
     loop_return(a->net->loop, left);

@@ -28,6 +28,7 @@ struct append_task {
 struct appender {
     struct net *net;
     struct append_task *first, **last;
+    bool is_alone; /* while it flushes: one task is all that the loop has to do */
 };
 
 void appender_init(struct appender *a, struct net *n);
