@@ -9,6 +9,9 @@
 void *pages_alloc(size_t n);
 /* The same, but core dumps do not have it. */
 void *pages_alloc_undumped(size_t n);
+/* The same in huge pages, if the system has some. n is a multiple of HUGE_PAGE. */
+enum { HUGE_PAGE = 2 << 20 };
+void *pages_alloc_huge(size_t n);
 void pages_free(void *p, size_t n); /* n as passed to pages_alloc; p may be NULL */
 
 #endif

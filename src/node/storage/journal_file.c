@@ -29,6 +29,7 @@
 
 enum { VERSION = 1, AT_SALT = 4, AT_GENERATION = 12, AT_LENGTH = 20, AT_CRC = 24, HEADER = 28 };
 enum { ENTRY_HEAD = 2, ENTRY_FIELDS = 16 }; /* bytes before and after the name */
+enum { SMALL_GROUP = 64 << 10 };            /* bytes */
 enum { GROWTH = 1 << 20 };                  /* bytes of zeros by which a file is extended */
 
 static int64_t whole_blocks(int64_t n) { return (n + JOURNAL_BLOCK - 1) / JOURNAL_BLOCK * JOURNAL_BLOCK; }
@@ -65,8 +66,13 @@ int64_t journal_group_size(const struct journal_group *g) {
 static uint8_t *extend_group(struct journal_group *g, size_t more) {
     size_t needed = (size_t)whole_blocks((int64_t)(HEADER + g->len + more));
     if (needed > g->cap) {
-        size_t cap = needed > 2 * g->cap ? needed : 2 * g->cap;
-        uint8_t *bytes = zeroed_blocks(cap);
+        /* A direct write from scattered pages takes up to twice as long. */
+        bool is_large = needed > SMALL_GROUP;
+        size_t cap = is_large ? HUGE_PAGE : SMALL_GROUP;
+        while (cap < needed) cap *= 2;
+        uint8_t *bytes = is_large ? pages_alloc_huge(cap) : pages_alloc(cap);
+        ASSERT(bytes);
+
         if (g->len) memcpy(bytes + HEADER, g->bytes + HEADER, g->len);
         pages_free(g->bytes, g->cap);
         g->bytes = bytes;
@@ -138,7 +144,7 @@ int journal_files_create(struct fs *fs, const char *dir, struct journal_file fil
 /* Writes zeros ahead of small groups. Otherwise each of their syncs would also save the file's size. */
 static int grow_file(struct journal_file *f, int64_t end, int64_t group_size) {
     f->size = end;
-    if (group_size >= GROWTH / 8) return 0;
+    if (group_size > SMALL_GROUP) return 0;
 
     size_t n = end < GROWTH ? (size_t)end : GROWTH;
     uint8_t *zeros = zeroed_blocks(n);
