@@ -59,9 +59,11 @@ struct topic {
     struct uuid id;
     int32_t name_len;
     int32_t partitions_n;
-    int32_t partitions_cap; /* private, as are the next two */
-    uint64_t edit;          /* the generation of the image that may still change this object */
-    const char *clash;      /* the name with '.' as '_'; NULL if it has neither */
+    int32_t partitions_cap; /* private, as are the next five */
+    int32_t chain_length;   /* topic.c has the rules for this and the next two */
+    struct topic *_Atomic successor, *_Atomic predecessor;
+    uint64_t edit;     /* the generation of the image that may still change this object */
+    const char *clash; /* the name with '.' as '_'; NULL if it has neither */
     /* Of the topic as it is, for groups (node/coordinator/group/metadata_hash.c); 0: nobody has asked yet. */
     _Atomic uint64_t hash;
     /* By index. In a complete log none is NULL, but check: a damaged log may have gaps. */

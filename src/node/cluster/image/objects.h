@@ -39,7 +39,8 @@ static inline bool object_last(void *object) {
 void object_unref(void *object);
 
 struct topic *topic_new(const char *name, size_t len, const struct uuid *id, uint64_t edit);
-/* A copy that this edit may change; the partitions are shared. */
+/* A copy that this edit may change; the partitions are shared. No other thread may free t until the edit is
+ * over. */
 struct topic *topic_copy(const struct topic *t, uint64_t edit);
 /* Sets partition `index` (the topic takes over the reference). t may be changed. */
 void topic_set_partition(struct topic *t, int32_t index, struct partition *p);

@@ -7,6 +7,7 @@
 #include <pthread.h>
 
 #include "base/err.h"
+#include "base/random.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/record.h"
@@ -469,6 +470,50 @@ static void readers_go_while_it_changes(void **state) {
     image_unref(two);
 }
 
+/* Versions of a topic share their references to partitions (topic.c). Images are kept, branched from and
+ * released in any order, and each must keep its own leaders. AddressSanitizer checks the references. */
+static void kept_images_keep_their_partitions(void **state) {
+    enum { KEPT = 24, PARTITIONS = 5 };
+    struct kept {
+        struct image *image;
+        int32_t leaders[PARTITIONS];
+    } kept[KEPT], newest = {0};
+    struct record_list l;
+    struct random random;
+    random_seed(&random, 1);
+    record_list_init(&l);
+
+    add_topic(&l, "t", 1);
+    for (int32_t i = 0; i < PARTITIONS; i++) add_partition(&l, 1, i, 0);
+    newest.image = next(image_empty(), &l);
+    for (int i = 0; i < KEPT; i++) kept[i] = (struct kept){image_ref(newest.image)};
+
+    for (int32_t step = 1; step <= 2000; step++) {
+        struct kept *some = &kept[random_below(&random, KEPT)];
+        if (step % 50 == 0) { /* as when a controller drops what it has not committed */
+            image_unref(newest.image);
+            newest = *some;
+            image_ref(newest.image);
+        }
+
+        for (int changes = 0; changes < 2; changes++) {
+            int32_t index = (int32_t)random_below(&random, PARTITIONS);
+            add_leader(&l, 1, index, newest.leaders[index] = step);
+        }
+        newest.image = next(newest.image, &l);
+
+        for (int32_t i = 0; i < PARTITIONS; i++)
+            assert_int_equal(topic_partition(topic(some->image, "t"), i)->leader, some->leaders[i]);
+        image_unref(some->image);
+        *some = newest;
+        image_ref(some->image);
+    }
+
+    for (int i = 0; i < KEPT; i++) image_unref(kept[i].image);
+    image_unref(newest.image);
+    record_list_free(&l);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(topics_come_change_and_go),
@@ -482,6 +527,7 @@ int main(void) {
         cmocka_unit_test(all_topics_in_order_of_names),
         cmocka_unit_test(versions_and_features),
         cmocka_unit_test(readers_go_while_it_changes),
+        cmocka_unit_test(kept_images_keep_their_partitions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
