@@ -31,6 +31,7 @@ names += ['describe_causes', 'scrub_logs']
 names += ['alter_link', 'describe_links', 'mirror_commits']
 names += 'alter_mirrors'
 names += 'feed_mirror'
+names += 'wake_fetch'
 shapes = ['group_describe', 'share_group_state'] # like= in spec/api: structs that several APIs share
 inputs = []
 headers = ['keys.h']

@@ -8,9 +8,11 @@
 #include "base/mem.h"
 #include "node/cluster/image/image.h"
 
+static uint32_t bucket_of(int32_t id) { return (uint32_t)id % BROKER_BUCKETS; }
+
 struct known_broker *brokers_find(const struct brokers *b, int32_t id) {
-    struct known_broker *k = atomic_load(&b->first);
-    while (k && k->id != id) k = k->next;
+    struct known_broker *k = atomic_load(&b->buckets[bucket_of(id)]);
+    while (k && k->id != id) k = k->next_in_bucket;
     return k;
 }
 
@@ -22,7 +24,9 @@ struct known_broker *brokers_get(struct brokers *b, int32_t id) {
     atomic_init(&k->epoch, -1);
     atomic_init(&k->fetched_ms, -1);
     k->next = b->first;
+    k->next_in_bucket = b->buckets[bucket_of(id)];
     atomic_store(&b->first, k);
+    atomic_store(&b->buckets[bucket_of(id)], k);
     return k;
 }
 
@@ -53,5 +57,5 @@ void brokers_free(struct brokers *b) {
         free(k->dirs);
         free(k);
     }
-    b->first = NULL;
+    *b = (struct brokers){0};
 }

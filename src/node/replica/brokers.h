@@ -11,7 +11,7 @@ struct image;
 struct uuid;
 
 struct known_broker {
-    struct known_broker *next;
+    struct known_broker *next, *next_in_bucket;
     int32_t id;
     _Atomic int64_t epoch;      /* the epoch of its registration; -1: it is not registered, or fenced */
     _Atomic bool leaving;       /* in controlled shutdown */
@@ -19,6 +19,7 @@ struct known_broker {
     /* The number of partitions that this node has begun to lead and the broker has not asked for yet. Until
      * it has, its other fetches wait only briefly, because the next one may name these partitions. */
     _Atomic int32_t missing;
+    _Atomic int32_t awaited; /* those of them that are new, and have been written */
     _Atomic int64_t expected_ms;
     /* For the control thread only: */
     bool tell;         /* that has just begun */
@@ -26,8 +27,12 @@ struct known_broker {
     int32_t dirs_n;
 };
 
+enum { BROKER_BUCKETS = 256 };
+
+/* The lists grow at their heads only, so they are read without a lock. */
 struct brokers {
-    _Atomic(struct known_broker *) first; /* grows at its head only */
+    _Atomic(struct known_broker *) first;
+    _Atomic(struct known_broker *) buckets[BROKER_BUCKETS]; /* by id */
 };
 
 void brokers_free(struct brokers *b);

@@ -21,7 +21,7 @@ enum { STACK = 512 << 10 };
 struct order {
     struct replica *replica; /* a reference */
     int32_t leader, epoch;   /* leader -1: stop following it */
-    bool out_of_sync;
+    enum follower_standing standing;
 };
 
 /* All that the control thread has gathered for one fetcher, sent as one mail. */
@@ -60,8 +60,9 @@ static void apply_order(struct fetcher *fetcher, const struct order *order) {
                          .replica = replica_ref(order->replica),
                          .fetcher = fetcher,
                          .epoch = order->epoch,
-                         .out_of_sync = order->out_of_sync,
-                         .checks_start = order->out_of_sync,
+                         .is_new = order->standing == STANDING_NEW,
+                         .out_of_sync = order->standing == STANDING_OUT_OF_SYNC,
+                         .checks_start = order->standing == STANDING_OUT_OF_SYNC,
                          .last_epoch = -1,
                          .timer.on_due = follow_timer};
     void *before = hashmap_put(&fetcher->follows, &f->key, sizeof f->key, f);
@@ -111,6 +112,7 @@ static void start_missing_threads(struct fetchers *fs) {
         fetcher->all = fs;
         fetcher->loop = loop_create();
         hashmap_init(&fetcher->follows, clock_entropy());
+        hashmap_init(&fetcher->links_by_leader, fetcher->follows.seed);
 
         char name[24]; /* thread_start cuts it */
         snprintf(name, sizeof name, "fetcher-%d", i);
@@ -142,22 +144,22 @@ static int choose_thread(struct fetchers *fs, const struct replica *p) {
 }
 
 static void queue_order(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch,
-                        bool out_of_sync) {
+                        enum follower_standing standing) {
     struct orders *orders = orders_of(fs, p->fetcher);
-    vec_push(&orders->list, (struct order){replica_ref(p), leader, epoch, out_of_sync});
+    vec_push(&orders->list, (struct order){replica_ref(p), leader, epoch, standing});
 }
 
 void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch,
-                     bool out_of_sync) {
+                     enum follower_standing standing) {
     ASSERT(leader >= 0);
     if (fs->stopped || !fs->settings.threads) return;
 
     if (p->fetcher < 0) p->fetcher = choose_thread(fs, p);
-    queue_order(fs, p, leader, epoch, out_of_sync);
+    queue_order(fs, p, leader, epoch, standing);
 }
 
 void fetchers_forget(struct fetchers *fs, struct replica *p) {
-    if (p->fetcher >= 0 && !fs->stopped) queue_order(fs, p, -1, -1, false);
+    if (p->fetcher >= 0 && !fs->stopped) queue_order(fs, p, -1, -1, STANDING_COUNTED_ON);
     p->fetcher = -1;
 }
 
@@ -166,7 +168,7 @@ void fetchers_moved(struct fetchers *fs, struct replica *p) {
     if (p->fetcher < 0 || fs->stopped || choose_thread(fs, p) == p->fetcher) return;
 
     fetchers_forget(fs, p);
-    if (leader >= 0 && leader != fs->all->node_id) fetchers_follow(fs, p, leader, epoch, false);
+    if (leader >= 0 && leader != fs->all->node_id) fetchers_follow(fs, p, leader, epoch, STANDING_COUNTED_ON);
 }
 
 /* The other brokers' addresses, in a new array that goes with the orders. */
@@ -236,6 +238,7 @@ static void destroy_fetcher(struct fetcher *fetcher) {
         link_free(l);
     }
     fetcher->links = NULL;
+    hashmap_free(&fetcher->links_by_leader);
 
     hashmap_each (struct follow, f, &fetcher->follows) {
         f->link = NULL;

@@ -31,16 +31,24 @@ struct fetcher_settings {
     struct client_security *security; /* client/channel.h */
 };
 
+/* What a replica is to its partition when it begins to follow. */
+enum follower_standing {
+    STANDING_COUNTED_ON,
+    /* It is neither in the ISR nor eligible to lead, and has not fetched in this epoch, so nobody counts on
+     * its log. */
+    STANDING_OUT_OF_SYNC,
+    STANDING_NEW, /* it is in sync, and the partition has just been created */
+};
+
 struct fetchers *fetchers_create(struct replicas *all, const struct fetcher_settings *settings);
 /* ---- control thread ---- */
 /* Sets over how many threads partitions are spread from now on. Before this call all followed partitions must
  * be forgotten; after it, follow them again and tell the brokers (fetchers_brokers). */
 void fetchers_spread(struct fetchers *fs, int threads);
 int fetchers_threads(const struct fetchers *fs);
-/* The replica fetches from that leader in that epoch from now on; starts again if it did so already.
- * out_of_sync: it is neither in the ISR nor eligible to lead, and has not fetched in this epoch, so nobody
- * counts on its log. */
-void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch, bool out_of_sync);
+/* The replica fetches from that leader in that epoch from now on; starts again if it did so already. */
+void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch,
+                     enum follower_standing standing);
 /* Stops following: this node leads the partition, the replica is gone, or there is no leader. */
 void fetchers_forget(struct fetchers *fs, struct replica *p);
 /* The log has moved to another directory: if the replica follows, it does so on a thread of that one. */

@@ -6,6 +6,7 @@
 #include "api/fetch.h"
 #include "api/list_offsets.h"
 #include "api/offset_for_leader_epoch.h"
+#include "api/wake_fetch.h"
 #include "base/arena.h"
 #include "base/hashmap.h"
 #include "base/io/loop.h"
@@ -51,6 +52,7 @@ struct follow {
     int32_t backoff_ms;
     struct timer timer;
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */
+    bool is_new;                      /* STANDING_NEW, and its leader has not answered yet */
     bool out_of_sync;  /* it is neither in sync nor eligible, and no fetch has counted in this epoch */
     bool checks_start; /* it is out of sync, and has yet to compare its log start with the leader's */
     /* The leader has the offset only in remote storage. Then leader_end is from where on to copy. */
@@ -64,8 +66,8 @@ struct follow {
     bool dropped; /* freed when its mail has arrived */
 };
 
-/* One broker. At most one request is in flight: a fetch, the two questions of a reset, or one
- * about epochs. */
+/* One broker. At most one request is in flight: a fetch, the two questions of a reset, or one about epochs.
+ * A WakeFetch does not count. */
 struct link {
     struct link *next;
     struct fetcher *fetcher;
@@ -80,6 +82,14 @@ struct link {
     uint32_t session;                  /* counts them */
     int in_flight;
     bool waits; /* after an error, until its timer is due */
+    /* */
+    bool announced;     /* a WakeFetch has been sent over the present connection */
+    bool can_wake;      /* the leader has accepted the last one */
+    bool waking;        /* one is in flight */
+    bool fetch_waits;   /* a fetch is in flight, with no WakeFetch behind it */
+    bool urgent_change; /* a changed partition cannot wait for the end of that fetch */
+    struct channel_call wake_call;
+    struct wake_fetch_request wake;
     struct timer timer;
     struct arena arena; /* of the request */
     struct channel_call call, ask_end, ask_start;
@@ -99,7 +109,8 @@ struct fetcher {
     struct thread thread;
     struct hashmap follows; /* follow_key */
     struct link *links;
-    struct address *addresses;
+    struct hashmap links_by_leader;
+    struct address *addresses; /* in order of ids */
     int32_t addresses_n;
 };
 
@@ -120,7 +131,7 @@ void link_add(struct link *l, struct follow *f);
 void link_remove(struct follow *f);
 /* The address of the leader is known, or no longer known. */
 void link_locate(struct link *l);
-/* Sends the next request, if none is in flight and there is something to ask for. */
+/* Sends the next request, if there is something to ask for. If a fetch is in flight, wakes it instead. */
 void link_send(struct link *l);
 void link_free(struct link *l);
 /* The partition's fetch has changed: the next request names it. */

@@ -445,6 +445,10 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
     if (r->error_code == KERR_OFFSET_OUT_OF_RANGE || r->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE)
         comparison_end(&f->comparison);
 
+    bool leader_knows_it =
+        r->error_code != KERR_UNKNOWN_TOPIC_ID && r->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (leader_knows_it) f->is_new = false;
+
     switch (r->error_code) {
     case KERR_NONE: (f->comparison.running ? handle_compared : handle_fetched)(f, r); return;
     case KERR_OFFSET_OUT_OF_RANGE:

@@ -73,13 +73,31 @@ static void reset_follower(struct follower *f, int64_t now_ms) {
     f->caught_up_ms = f->in_isr ? now_ms : NEVER;
 }
 
+static void set_awaited(struct follower *f, bool awaited) {
+    if (f->awaited == awaited) return;
+
+    int32_t before = atomic_fetch_add(&f->broker->awaited, awaited ? 1 : -1);
+    ASSERT(awaited || before > 0);
+    f->awaited = awaited;
+}
+
 /* Each broker has a count of the partitions that it has not fetched from this leader in their epoch. */
 static void set_missing(struct follower *f, bool missing) {
+    if (!missing) set_awaited(f, false);
     if (f->missing == missing) return;
 
     int32_t before = atomic_fetch_add(&f->broker->missing, missing ? 1 : -1);
     ASSERT(missing || before > 0);
     f->missing = missing;
+}
+
+/* The follower of a new partition is in no hurry to ask for it, until it is told that it is needed. */
+static void call_missing_follower(const struct replica *p, struct follower *f) {
+    if (!f->missing || f->awaited || p->leader_epoch != 0) return;
+
+    atomic_store(&f->broker->expected_ms, replicas_now(p->all) + EXPECTED_MS);
+    set_awaited(f, true);
+    p->all->ops.expect(p->all->ops.arg, f->broker->id, true);
 }
 
 static void free_leading(struct leading *l) {
@@ -134,7 +152,7 @@ static struct leading *new_leading(struct replica *p, const struct partition *no
         const struct follower *before = find_follower(old, id);
         if (before) *f = *before;
         f->broker = brokers_get(&p->all->brokers, id);
-        f->missing = false; /* the old entry takes its own count back when it is freed */
+        f->missing = f->awaited = false; /* the old entry takes its own counts back when it is freed */
         f->lost_epoch =
             brokers_have_dir(f->broker, &now->directories[i]) ? -1 : atomic_load(&f->broker->epoch);
 
@@ -145,6 +163,7 @@ static struct leading *new_leading(struct replica *p, const struct partition *no
 
         if (!before || !same_epoch) reset_follower(f, now_ms);
         set_missing(f, !f->heard);
+        set_awaited(f, before && before->awaited);
         if (!f->heard) {
             atomic_store(&f->broker->expected_ms, now_ms + EXPECTED_MS);
             f->broker->tell = true;
@@ -210,6 +229,7 @@ void leading_appended(struct replica *p) {
         struct follower *f = &l->followers[i];
         int64_t fetched_ms = atomic_load_explicit(&f->broker->fetched_ms, memory_order_relaxed);
         if (f->end == l->end && fetched_ms > f->caught_up_ms) f->caught_up_ms = fetched_ms;
+        call_missing_follower(p, f);
     }
     l->end = end;
 }
@@ -303,6 +323,7 @@ int64_t leading_low_watermark(const struct replica *p) {
 void leading_await_low(struct replica *p, struct commit_waiter *w) {
     ASSERT(p->leading && leading_low_watermark(p) < w->offset);
     waits_add(&p->leading->low, w);
+    for (int32_t i = 0; i < p->leading->n; i++) call_missing_follower(p, &p->leading->followers[i]);
 }
 
 bool leading_has_in_sync(const struct replica *p, int32_t id) {

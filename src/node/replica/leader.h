@@ -37,7 +37,7 @@ struct follower {
     int64_t cut_to;                /* it has yet to follow a cut of the mirror to this offset; or -1 */
     bool heard;                    /* it has fetched in this epoch */
     bool lags;                     /* it was found to lag, and has not fetched since */
-    bool missing;                  /* counted among its broker's */
+    bool missing, awaited;         /* counted among its broker's */
     bool in_isr, joining, leaving; /* in the committed ISR; in the requested one */
 };
 

@@ -5,8 +5,11 @@
  * A session begins with a request of epoch 0 that names everything. After any error of a whole request a new
  * session begins: at once if the error was about the session, otherwise after a pause. `session` is the
  * session's number, so that a partition can tell whether the leader's session has it. The answer about a
- * partition counts only if the partition has not changed since the request was sent. Reference:
- * FetchSessionHandler, RemoteLeaderEndPoint, AbstractFetcherThread. */
+ * partition counts only if the partition has not changed since the request was sent.
+ *
+ * A leader that is ottla lets an idle fetch wait for seconds. In return, the link ends that wait with a
+ * WakeFetch as soon as it has something to ask (R-253). Apache Kafka does not offer that request, and never
+ * gets it. Reference: FetchSessionHandler, RemoteLeaderEndPoint, AbstractFetcherThread. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,6 +18,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/search.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/fetching.h"
 #include "node/replica/internal.h"
@@ -23,6 +27,7 @@ enum {
     CHANNEL_BACKOFF_MS = 10,
     CHANNEL_BACKOFF_MAX_MS = 1000,
     FLUSHING_WAIT_MS = 2,
+    IDLE_WAITS_PER_TIMEOUT = 4, /* so that a silent leader is noticed no later than without idle waits */
     EARLIEST = -2,
     LATEST = -1
 };
@@ -46,6 +51,7 @@ static void unlist(struct follow *f) {
 
 void link_changed(struct follow *f) {
     struct link *l = f->link;
+    if (!f->is_new || f->offset > 0) l->urgent_change = true; /* */
     if (f->changed) return;
     ASSERT(f->state == FOLLOW_FETCHES);
     f->prev_changed = l->last_changed;
@@ -177,7 +183,8 @@ static void fill(struct link *l) {
     r->replica_id = r->replica_state.replica_id = all->node_id;
     r->replica_state.replica_epoch = all->ops.broker_epoch(all->ops.arg);
     /* Producers wait for what is being flushed, so the leader must hear of it soon. */
-    r->max_wait_ms = l->flushing_n && s->wait_ms > FLUSHING_WAIT_MS ? FLUSHING_WAIT_MS : s->wait_ms;
+    bool polls = l->flushing_n && !l->can_wake && s->wait_ms > FLUSHING_WAIT_MS;
+    r->max_wait_ms = polls ? FLUSHING_WAIT_MS : s->wait_ms;
     r->min_bytes = s->min_bytes;
     r->max_bytes = s->max_bytes;
     r->session_id = l->session_id;
@@ -192,6 +199,7 @@ static void fill(struct link *l) {
         unlist(f);
     }
     ASSERT((size_t)n == room && !l->changed_n);
+    l->urgent_change = false;
     add_gone(l);
 }
 
@@ -260,6 +268,7 @@ static int take_answer(struct link *l, const struct channel_call *call, struct r
 
 static void on_fetched(struct channel_call *call, int err, struct reader *body) {
     struct link *l = container_of(call, struct link, call);
+    l->fetch_waits = false;
     if (!err) err = take_answer(l, call, body);
     if (err && l->channel) {
         LOG_LIMITED(LOG_INFO, "replica", "no answer to a fetch from broker %d: %s: %s", l->leader,
@@ -385,21 +394,68 @@ static void on_epochs(struct channel_call *call, int err, struct reader *body) {
 
 /* ---- sending ---- */
 
-static void send_request(struct link *l, struct channel_call *call, int16_t key, const void *request,
-                         void (*done)(struct channel_call *, int, struct reader *)) {
+static void send_call(struct link *l, struct channel_call *call, int16_t key, const void *request,
+                      void (*done)(struct channel_call *, int, struct reader *)) {
     const struct fetcher_settings *s = &l->fetcher->all->settings;
     *call = (struct channel_call){.key = key,
                                   .at_most = -1,
                                   .request = request,
                                   .deadline_ms = loop_now(l->fetcher->loop) + s->timeout_ms + s->wait_ms,
                                   .done = done};
-    l->in_flight++;
     channel_send(l->channel, call);
 }
 
+static void send_request(struct link *l, struct channel_call *call, int16_t key, const void *request,
+                         void (*done)(struct channel_call *, int, struct reader *)) {
+    l->in_flight++;
+    send_call(l, call, key, request, done);
+}
+
+static void wake_if_needed(struct link *l);
+
+static void on_woken(struct channel_call *call, int err, struct reader *body) {
+    struct link *l = container_of(call, struct link, wake_call);
+    struct wake_fetch_response r;
+    struct arena a;
+    arena_init(&a, SIZE_MAX / 2);
+    if (!err) err = wake_fetch_response_decode(&r, body, call->version, &a);
+    arena_free(&a);
+
+    l->waking = false;
+    if (err != OE_UNSUPPORTED && (err || r.error_code)) {
+        /* The leader may still let the present fetch wait, so can_wake stays. */
+        l->announced = false;
+        return;
+    }
+    l->can_wake = !err;
+    if (l->channel) wake_if_needed(l);
+}
+
+static void send_wake(struct link *l) {
+    wake_fetch_request_init(&l->wake);
+    l->wake.idle_wait_ms = l->fetcher->all->settings.timeout_ms / IDLE_WAITS_PER_TIMEOUT;
+    l->announced = l->waking = true;
+    l->fetch_waits = false;
+    send_call(l, &l->wake_call, API_WAKE_FETCH, &l->wake, on_woken);
+}
+
+static void wake_if_needed(struct link *l) {
+    if (!l->fetch_waits || !l->can_wake || l->waking) return;
+
+    /* After a new registration, only fetches with the new broker epoch can take it into an ISR. */
+    const struct replicas *all = l->fetcher->all->all;
+    bool registered_again = l->fetch.replica_state.replica_epoch != all->ops.broker_epoch(all->ops.arg);
+    if (l->urgent_change || l->resetting_n || l->asking_n || registered_again) send_wake(l);
+}
+
 void link_send(struct link *l) {
-    if (l->in_flight || l->waits || !l->channel) return;
+    if (l->waits || !l->channel) return;
+    if (l->in_flight) {
+        wake_if_needed(l);
+        return;
+    }
     if (!l->resetting_n && !l->asking_n && !l->fetching_n && !l->gone.count) return;
+
     arena_init(&l->arena, SIZE_MAX / 2);
     if (l->asking_n) { /* first, because a reset forgets what the one before has found */
         fill_epochs(l);
@@ -414,16 +470,21 @@ void link_send(struct link *l) {
         send_request(l, &l->ask_start, API_LIST_OFFSETS, &l->start, on_offsets);
         return;
     }
+
+    if (!l->announced && !l->waking) send_wake(l);
     fill(l);
+    l->fetch_waits = true;
     send_request(l, &l->call, API_FETCH, &l->fetch, on_fetched);
 }
 
 /* ---- life ---- */
 
+static void on_lost(void *link) { ((struct link *)link)->announced = false; }
+
 static void close_channel(struct link *l) {
     struct channel *c = l->channel;
     l->channel = NULL; /* so that what was in flight, and ends now, is not sent again */
-    l->waits = false;
+    l->waits = l->announced = false;
     loop_timer_cancel(l->fetcher->loop, &l->timer);
     channel_destroy(c);
 }
@@ -431,9 +492,9 @@ static void close_channel(struct link *l) {
 void link_locate(struct link *l) {
     const struct fetcher *t = l->fetcher;
     const struct fetcher_settings *s = &t->all->settings;
-    const struct address *at = NULL;
-    for (int32_t i = 0; i < t->addresses_n; i++)
-        if (t->addresses[i].id == l->leader) at = &t->addresses[i];
+    int32_t place = lower_bound(i, t->addresses_n, t->addresses[i].id < l->leader);
+    const struct address *at =
+        place < t->addresses_n && t->addresses[place].id == l->leader ? &t->addresses[place] : NULL;
     if (l->channel && at) {
         const struct client_address *now = channel_address(l->channel);
         if (now->port == at->at.port && !strcmp(now->host, at->at.host)) return;
@@ -451,13 +512,14 @@ void link_locate(struct link *l) {
                                 .silence_ms = s->timeout_ms,
                                 .connect_ms = s->connect_ms,
                                 .backoff_ms = CHANNEL_BACKOFF_MS,
-                                .backoff_max_ms = CHANNEL_BACKOFF_MAX_MS};
+                                .backoff_max_ms = CHANNEL_BACKOFF_MAX_MS,
+                                .lost = on_lost,
+                                .ctx = l};
     l->channel = channel_create(&o, &at->at);
 }
 
 struct link *link_of(struct fetcher *t, int32_t leader) {
-    struct link *l = t->links;
-    while (l && l->leader != leader) l = l->next;
+    struct link *l = hashmap_get(&t->links_by_leader, &leader, sizeof leader);
     if (l) return l;
     l = xcalloc(1, sizeof *l);
     l->fetcher = t;
@@ -466,6 +528,7 @@ struct link *link_of(struct fetcher *t, int32_t leader) {
     l->timer.on_due = on_due;
     l->next = t->links;
     t->links = l;
+    hashmap_put(&t->links_by_leader, &l->leader, sizeof l->leader, l);
     hashmap_init(&l->gone, t->follows.seed);
     link_locate(l);
     return l;

@@ -118,12 +118,13 @@ static void set_leader(struct replica *p, int32_t leader, int32_t epoch) {
                           memory_order_relaxed);
 }
 
-static bool is_out_of_sync(const struct replicas *rs, const struct partition *now) {
-    for (int32_t i = 0; i < now->isr_n; i++)
-        if (now->isr[i] == rs->node_id) return false;
-    for (int32_t i = 0; i < now->elr_n; i++)
-        if (now->elr[i] == rs->node_id) return false;
-    return true;
+/* first_role: the replica has just been made. */
+static enum follower_standing find_standing(const struct replica *p, const struct partition *now,
+                                            bool first_role) {
+    int32_t id = p->all->node_id;
+    bool in_isr = id_list_has(now->isr, now->isr_n, id);
+    if (in_isr && first_role && now->leader_epoch == 0 && !replica_is_mirror(p)) return STANDING_NEW;
+    return in_isr || id_list_has(now->elr, now->elr_n, id) ? STANDING_COUNTED_ON : STANDING_OUT_OF_SYNC;
 }
 
 static void take_role(struct replicas *rs, struct replica *p, const struct partition *now) {
@@ -131,6 +132,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
     ASSERT(own_place(rs, now) >= 0);
     log_lock(p->log);
     int32_t era_before = era_of(p->leader_epoch);
+    bool first_role = p->partition_epoch < 0;
     bool other_role = role_update(p, p->topic->mirror);
     if (is_news(p, now, leads)) {
         again = p->leader_epoch == now->leader_epoch && leads == p->leads;
@@ -154,7 +156,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
     if (leads || now->leader < 0)
         fetchers_forget(rs->fetchers, p);
     else
-        fetchers_follow(rs->fetchers, p, now->leader, now->leader_epoch, is_out_of_sync(rs, now));
+        fetchers_follow(rs->fetchers, p, now->leader, now->leader_epoch, find_standing(p, now, first_role));
 }
 
 /* A log that is being recovered keeps its lock for long, and the control thread does not wait for it. The
@@ -353,7 +355,7 @@ void replicas_reconfigure(struct replicas *rs, const struct image *image, const 
 /* Those whose partitions this node has just begun to lead. */
 static void tell_followers(struct replicas *rs) {
     for (struct known_broker *b = atomic_load(&rs->brokers.first); b; b = b->next) {
-        if (b->tell) rs->ops.expect(rs->ops.arg, b->id);
+        if (b->tell) rs->ops.expect(rs->ops.arg, b->id, false);
         b->tell = false;
     }
 }
@@ -421,7 +423,8 @@ void replicas_spread(struct replicas *rs, const struct image *image, int fetcher
     fetchers_brokers(rs->fetchers, image);
     for (size_t i = 0; i < n; i++) {
         int32_t epoch, leader = replica_led_by(all[i], &epoch);
-        if (leader >= 0 && leader != rs->node_id) fetchers_follow(rs->fetchers, all[i], leader, epoch, false);
+        if (leader >= 0 && leader != rs->node_id)
+            fetchers_follow(rs->fetchers, all[i], leader, epoch, STANDING_COUNTED_ON);
         replica_unref(all[i]);
     }
     free(all);
@@ -494,9 +497,10 @@ void replicas_broker_fetches(struct replicas *rs, int32_t broker, int64_t now_ms
     if (b) atomic_store_explicit(&b->fetched_ms, now_ms, memory_order_relaxed);
 }
 
-bool replicas_expect(const struct replicas *rs, int32_t broker, int64_t now_ms) {
+enum expectation replicas_expect(const struct replicas *rs, int32_t broker, bool wakes, int64_t now_ms) {
     const struct known_broker *b = brokers_find(&rs->brokers, broker);
-    return b && atomic_load(&b->missing) > 0 && now_ms < atomic_load(&b->expected_ms);
+    if (!b || !atomic_load(wakes ? &b->awaited : &b->missing)) return EXPECTED_NOTHING;
+    return now_ms < atomic_load(&b->expected_ms) ? EXPECTED_SOON : EXPECTED_OVERDUE;
 }
 
 struct replica *replicas_get(struct replicas *rs, const char *name, size_t len, int32_t index) {

@@ -89,9 +89,10 @@ struct replicas_ops {
     void (*logs_deleted)(void *arg);
     /* Calls then(then_arg) on the control thread, after each network loop has ended its burst. */
     void (*quiesce)(void *arg, void (*then)(void *), void *then_arg);
-    /* Control thread: this node leads partitions that the broker follows, but the broker may not know yet.
-     * Answers a waiting fetch of the broker, so that its next one can name them. */
-    void (*expect)(void *arg, int32_t broker);
+    /* Any thread, perhaps with a log's lock held: this node leads partitions that the broker follows, but
+     * the broker may not know yet. Answers a waiting fetch of the broker, so that its next one can name them.
+     * urgent: even if the broker can wake its fetches, because it would not do so (R-254). */
+    void (*expect)(void *arg, int32_t broker, bool urgent);
     /* Control thread: this node now leads a partition whose log had to be recovered first, later than the
      * metadata said. NULL: no such calls. */
     void (*led_late)(void *arg, const struct replica *p);
@@ -158,8 +159,10 @@ struct replica *replicas_find_by_id(struct replicas *rs, const struct uuid *id, 
                                     enum replica_missing *why);
 /* Any thread: that broker has just asked for partitions that it follows; monotonic ms. */
 void replicas_broker_fetches(struct replicas *rs, int32_t broker, int64_t now_ms);
-/* Any thread: does that broker follow partitions here that it has not asked for yet? */
-bool replicas_expect(const struct replicas *rs, int32_t broker, int64_t now_ms);
+/* Any thread: does that broker follow partitions here that it has not asked for yet? If it `wakes` its
+ * fetches, only those count for which it would not do so (R-254). */
+enum expectation { EXPECTED_NOTHING, EXPECTED_SOON, EXPECTED_OVERDUE };
+enum expectation replicas_expect(const struct replicas *rs, int32_t broker, bool wakes, int64_t now_ms);
 /* Any thread: returns a reference. */
 struct replica *replicas_get(struct replicas *rs, const char *name, size_t len, int32_t index);
 /* Any thread: all replicas, grouped by topic, each with a reference. The caller frees the array. */

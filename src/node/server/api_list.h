@@ -94,6 +94,7 @@ API(SCRUB_LOGS, scrub_logs, API_EVERYWHERE)
 API(ALTER_LINK, alter_link, 0)
 API(DESCRIBE_LINKS, describe_links, 0)
 API(MIRROR_COMMITS, mirror_commits, 0)
+API(WAKE_FETCH, wake_fetch, 0)
 ASKED(ALTER_MIRRORS)
 
 API(ENVELOPE, envelope, API_ON_CONTROLLERS)

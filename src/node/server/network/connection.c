@@ -228,6 +228,12 @@ static bool may_begin(const struct connection *c, const struct handler *h) {
     return is_pipelined(h) && is_pipelined(c->first->handler);
 }
 
+/* Later bytes of the connection wait for its first request. */
+static void interrupt_first(struct connection *c) {
+    struct request *r = c->first;
+    if (r && !r->done && r->interrupt) r->interrupt(r);
+}
+
 static int32_t max_frame_bytes(const struct connection *c) {
     return c->login ? login_max_bytes(c) : c->net->node->network->max_request_bytes;
 }
@@ -291,6 +297,7 @@ static void run_requests(struct connection *c) {
             appender_flush(&burst_here()->appender);
             send_answers(c);
             c->held = !may_begin(c, h);
+            if (c->held) interrupt_first(c);
             if (c->closing || c->held || c->out.first) return;
         }
 
@@ -450,6 +457,7 @@ static void on_events(struct loop_fd *f, uint32_t events) {
     } else { /* no more events until it is unmuted */
         c->interest = 0;
         loop_change(n->loop, &c->io, 0);
+        interrupt_first(c);
     }
 }
 

@@ -72,6 +72,8 @@ struct connection {
     int64_t broker_epoch;        /* and its epoch; -1: none has */
     struct uuid client_instance; /* the instance of client metrics that ends with it; zero: none */
     char *client_id;             /* of its first requests, for network/complaints; owned, may be NULL */
+    bool wakes_fetches;          /* a follower has sent WakeFetch on it, */
+    int32_t idle_wait_ms;        /* and its idle fetches may wait this long */
     /* network/arrivals */
     bool has_arrived;
     uint8_t answers_watched;

@@ -124,7 +124,7 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
     atomic_init(&w->state, SIGNALLED); /* its first letter is sent below */
     count_waiting(w, 1);
 
-    uint32_t left = loop_leave(w->net->loop); /* a write that hangs holds its log's lock */
+    uint32_t left = n ? loop_leave(w->net->loop) : 0; /* a write that hangs holds its log's lock */
     for (int i = 0; i < n; i++) {
         struct fetch_waiter *f = &w->waiters[i];
         *f = (struct fetch_waiter){.in_replica = {.wake = on_append, .at_end = at_end},
@@ -134,7 +134,7 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
         replica_wait(replicas[i], &f->in_replica);
         log_unlock(replicas[i]->log);
     }
-    loop_return(w->net->loop, left);
+    if (n) loop_return(w->net->loop, left);
     w->registered = n > 0;
 
     loop_timer_set(w->net->loop, &w->timer, until);

@@ -40,6 +40,7 @@ struct login {
     const char *other;            /* the mechanism of a client that logs in again with another */
     struct sasl_server *exchange; /* while there is one */
     int64_t ends_ms;              /* the session; INT64_MAX: it does not */
+    int64_t renews_ms;            /* if it does: when its last quarter begins */
     int64_t again_ms;             /* when the client began to log in again last; 0: never */
     struct timer timer;           /* of a refusal */
     struct request *refused;      /* which waits for it, or NULL */
@@ -160,6 +161,7 @@ static int admit(struct login *l, int64_t *lasts_ms) {
     }
     *lasts_ms = lifetime(l, &ends);
     l->ends_ms = ends ? now_of(l) + *lasts_ms : INT64_MAX;
+    if (ends) l->renews_ms = l->ends_ms - *lasts_ms / 4;
     sasl_server_free(s);
     l->exchange = NULL;
     l->state = KNOWN;
@@ -315,6 +317,10 @@ bool login_takes(struct connection *c, const uint8_t *frame, size_t n) {
 
 void login_versions_told(struct connection *c) {
     if (c->login && c->login->state == VERSIONS) c->login->state = HANDSHAKE;
+}
+
+int64_t login_renews_ms(const struct connection *c) {
+    return c->login && c->login->ends_ms != INT64_MAX ? c->login->renews_ms : INT64_MAX;
 }
 
 /* A client may log in again if its session expires, but not too often. */

@@ -33,6 +33,9 @@ void login_end(struct connection *c);
 int32_t login_max_bytes(const struct connection *c);
 /* A frame has arrived. true: the login consumed it; false: it is a request that may be served. */
 bool login_takes(struct connection *c, const uint8_t *frame, size_t n);
+/* From when on the client may want to log in again, which it cannot do behind a waiting request. Monotonic
+ * ms; INT64_MAX: never. */
+int64_t login_renews_ms(const struct connection *c);
 
 /* For the handlers. ApiVersions was answered with the versions. */
 void login_versions_told(struct connection *c);

@@ -6,13 +6,18 @@
  * (R-230). A partition that the follower has named before and does not name now is unchanged: the follower is
  * still alive.
  *
+ * A follower that can wake its fetches (R-253) needs no answer just to get its next turn. So its fetch waits
+ * beyond maxWaitMs while neither side has anything to say.
+ *
  * Called by server/handlers/fetch. Calls replica/serve; server/network/connection sends the slices. */
 #include "node/server/partitions/follower_fetch.h"
 
 #include "api/fetch.h"
 #include "base/assert.h"
 #include "node/replica/replicas.h"
+#include "node/server/network/connection.h"
 #include "node/server/network/fetch_wait.h"
+#include "node/server/network/login.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
@@ -28,9 +33,12 @@ struct follower_request {
     struct follower_session *session;
     struct fetch_wait *wait; /* NULL: not waiting */
     int32_t max_bytes, min_bytes;
-    int64_t deadline;
-    int64_t bytes; /* of the last read */
-    bool full;     /* the answer has all partitions */
+    int32_t max_wait_ms;
+    int64_t began_ms, deadline;
+    int64_t idle_until_ms; /* its deadline while there is nothing to say; 0: there is no such deadline */
+    bool wakeable, woken;  /* by the follower */
+    int64_t bytes;         /* of the last read */
+    bool full;             /* the answer has all partitions */
     bool at_once; /* an error, a diverging epoch, a segment's end, or a high watermark for consumers there: no
                      waiting */
 };
@@ -59,6 +67,12 @@ static void read_replica(struct follower_request *q, struct followed *f, int64_t
     if (!f->found.error && f->found.diverging_epoch < 0) f->asked = false;
 }
 
+/* The follower may have newer metadata than this node. When that arrives, waiting fetches read again. */
+static bool may_be_behind(int16_t error) {
+    return error == KERR_UNKNOWN_LEADER_EPOCH || error == KERR_UNKNOWN_TOPIC_ID ||
+           error == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
 /* *left: the bytes that the answer still has room for. *min_one: it has no records yet. */
 static void read_partition(struct follower_request *q, struct followed *f, int64_t *left, bool *min_one) {
     struct serve_answer *a = &f->found;
@@ -72,7 +86,9 @@ static void read_partition(struct follower_request *q, struct followed *f, int64
     /* Consumers that read from the follower see only what it knows to be committed. */
     bool mark_is_urgent =
         q->request->node->partitions->rack_aware && f->said_mark >= 0 && a->high_watermark != f->said_mark;
-    if (a->error || a->diverging_epoch >= 0 || a->slice.segment_ends || mark_is_urgent) q->at_once = true;
+    bool error_is_urgent = a->error && !(q->wakeable && may_be_behind(a->error));
+    if (error_is_urgent || a->diverging_epoch >= 0 || a->slice.segment_ends || mark_is_urgent)
+        q->at_once = true;
 
     if (a->slice.len) {
         *min_one = false;
@@ -88,12 +104,14 @@ static bool read_partitions(struct follower_request *q) {
     q->bytes = 0;
     q->at_once = false;
 
-    struct loop *loop = q->request->net->loop;
-    uint32_t away = loop_leave(loop);
     bool hurry = follower_session_gather(q->session);
-    for (struct followed *f = q->session->active; f; f = f->next_active)
-        read_partition(q, f, &left, &min_one);
-    loop_return(loop, away);
+    if (q->session->active) {
+        struct loop *loop = q->request->net->loop;
+        uint32_t away = loop_leave(loop);
+        for (struct followed *f = q->session->active; f; f = f->next_active)
+            read_partition(q, f, &left, &min_one);
+        loop_return(loop, away);
+    }
 
     return hurry || q->at_once || q->bytes >= q->min_bytes;
 }
@@ -163,7 +181,7 @@ static bool fill_response(struct follower_request *q, struct fetch_response *out
 
 static void stop_waiting(struct follower_request *q) {
     if (q->wait) {
-        follower_session_wait(q->session, NULL);
+        follower_session_wait(q->session, NULL, WAITS_PLAINLY);
         fetch_wait_end(q->wait);
     }
     q->wait = NULL;
@@ -188,12 +206,39 @@ static void send_response(struct follower_request *q) {
 
 /* ---- waiting ---- */
 
+/* When to answer if no records come. The session is settled. */
+static int64_t find_deadline(const struct follower_request *q) {
+    struct request *r = q->request;
+    enum expectation expected = replicas_expect(r->node->partitions->replicas, q->session->broker,
+                                                q->wakeable, loop_now(r->net->loop));
+    int64_t deadline = q->began_ms + q->max_wait_ms;
+
+    /* A follower with partitions that it has not asked for yet can add them only in its next request. */
+    if (expected == EXPECTED_SOON && q->max_wait_ms > SHORT_WAIT_MS) return q->began_ms + SHORT_WAIT_MS;
+
+    bool idle = expected == EXPECTED_NOTHING && !q->session->active;
+    return idle && q->idle_until_ms > deadline ? q->idle_until_ms : deadline;
+}
+
 static void on_signal(struct request *r, bool expired) {
     struct follower_request *q = r->state;
-    if (read_partitions(q) || expired)
+    if (read_partitions(q) || expired || q->woken) {
         send_response(q);
-    else
-        follower_session_settle(q->session, false);
+        return;
+    }
+
+    follower_session_settle(q->session, false);
+    int64_t deadline = q->wakeable ? find_deadline(q) : q->deadline;
+    if (deadline < q->deadline) {
+        q->deadline = deadline;
+        fetch_wait_until(q->wait, deadline);
+    }
+}
+
+static void on_interrupt(struct request *r) {
+    struct follower_request *q = r->state;
+    q->woken = true;
+    if (q->wait) fetch_wait_signal(q->wait);
 }
 
 static void on_cancel(struct request *r) { /* the follower has gone */
@@ -209,12 +254,17 @@ static void wait_for_records(struct follower_request *q) {
     ASSERT(!q->wait);
     follower_session_settle(q->session, false);
 
+    q->deadline = find_deadline(q);
+    enum follower_wait how = q->wakeable ? WAITS_WAKEABLE : WAITS_PLAINLY;
+    if (q->deadline == q->idle_until_ms) how = WAITS_IDLE;
+
     /* The session is registered with the replicas, so the wait needs none of its own. */
     r->cancel = on_cancel;
+    if (q->wakeable) r->interrupt = on_interrupt;
     q->wait = fetch_wait_begin(r, NULL, 0, true, q->deadline, on_signal);
 
     /* Records may have come since the partitions were read. */
-    if (follower_session_wait(q->session, q->wait)) fetch_wait_signal(q->wait);
+    if (follower_session_wait(q->session, q->wait, how)) fetch_wait_signal(q->wait);
 }
 
 static void reject_fetch(struct request *r, int16_t error) {
@@ -222,6 +272,16 @@ static void reject_fetch(struct request *r, int16_t error) {
     fetch_response_init(out);
     out->error_code = error;
     request_finish(r, out);
+}
+
+/* A follower that has just got records names their partitions. Its fetch is not idle: the high watermark will
+ * move, and the usual wait gathers such news at no cost. */
+static int64_t find_idle_until(const struct follower_request *q, const struct fetch_request *in) {
+    const struct connection *c = q->request->conn;
+    if (!q->wakeable || in->topics_n) return 0;
+
+    int64_t until = q->began_ms + c->idle_wait_ms, renews = login_renews_ms(c);
+    return until < renews ? until : renews;
 }
 
 void follower_fetch(struct request *r, const struct fetch_request *in) {
@@ -237,19 +297,19 @@ void follower_fetch(struct request *r, const struct fetch_request *in) {
     q->min_bytes = in->min_bytes < q->max_bytes ? in->min_bytes : q->max_bytes;
     if (throttle_on(r->node)) r->charged = true; /* client quotas do not apply to followers */
 
-    /* A follower with partitions that it has not asked for yet can add them only in its next request. */
-    int32_t wait_ms = in->max_wait_ms;
-    if (wait_ms > SHORT_WAIT_MS && replicas_expect(partitions->replicas, broker, now))
-        wait_ms = SHORT_WAIT_MS;
-    q->deadline = now + (wait_ms > 0 ? wait_ms : 0);
+    q->began_ms = now;
+    q->max_wait_ms = in->max_wait_ms;
+    q->wakeable = r->conn && r->conn->wakes_fetches;
+    q->idle_until_ms = find_idle_until(q, in);
     replicas_broker_fetches(partitions->replicas, broker, now);
 
+    /* The session locks the logs of partitions that join or leave it. */
     int16_t error;
-    uint32_t left =
-        loop_leave(r->net->loop); /* the session locks the logs of partitions that are new to it */
+    bool locks_logs = in->topics_n || in->forgotten_topics_data_n;
+    uint32_t left = locks_logs ? loop_leave(r->net->loop) : 0;
     q->session = follower_session_begin(partitions->follower_sessions, in, broker,
                                         in->replica_state.replica_epoch, now, &q->full, &error);
-    loop_return(r->net->loop, left);
+    if (locks_logs) loop_return(r->net->loop, left);
 
     if (!q->session)
         reject_fetch(r, error);

@@ -25,6 +25,7 @@ struct follower_sessions {
     struct node *node;
     struct mutex lock;
     struct follower_session *first;
+    struct hashmap by_id;
     int64_t sessions, partitions, partitions_max;
     uint64_t seed;
     struct random random;
@@ -41,7 +42,7 @@ static void add_due(struct followed *f, enum due due) {
         s->last_due = &f->next_due;
     }
     if (f->due < due) atomic_store(&f->due, due);
-    if (due == DUE_NOW && s->wait) fetch_wait_signal(s->wait);
+    if (s->wait && (due == DUE_NOW || s->how == WAITS_IDLE)) fetch_wait_signal(s->wait);
     mutex_unlock(&s->lock);
 }
 
@@ -151,9 +152,10 @@ void follower_session_settle(struct follower_session *s, bool answered) {
     if (served) s->last_active = last_served;
 }
 
-bool follower_session_wait(struct follower_session *s, struct fetch_wait *w) {
+bool follower_session_wait(struct follower_session *s, struct fetch_wait *w, enum follower_wait how) {
     mutex_lock(&s->lock);
     s->wait = w;
+    s->how = how;
     s->hurry = false;
     bool due = s->due != NULL;
     mutex_unlock(&s->lock);
@@ -204,6 +206,7 @@ static void let_go(struct follower_session *s) {
 static bool drop(struct follower_sessions *t, struct follower_session *s) {
     *(s->prev ? &s->prev->next : &t->first) = s->next;
     if (s->next) s->next->prev = s->prev;
+    hashmap_del(&t->by_id, &s->id, sizeof s->id);
     t->sessions--;
     t->partitions -= s->n;
     s->dropped = true;
@@ -211,9 +214,7 @@ static bool drop(struct follower_sessions *t, struct follower_session *s) {
 }
 
 static struct follower_session *find(const struct follower_sessions *t, int32_t id) {
-    struct follower_session *s = t->first; /* a few for each broker */
-    while (s && s->id != id) s = s->next;
-    return s;
+    return hashmap_get(&t->by_id, &id, sizeof id);
 }
 
 /* The session that a request replaces, and those of incarnations that are gone. */
@@ -346,6 +347,7 @@ static void register_session(struct follower_sessions *t, struct follower_sessio
         s->next = t->first;
         if (s->next) s->next->prev = s;
         t->first = s;
+        hashmap_put(&t->by_id, &s->id, sizeof s->id, s);
         t->sessions++;
         t->partitions += s->n;
     }
@@ -376,12 +378,12 @@ void follower_session_end(struct follower_session *s) {
     if (over) let_go(s);
 }
 
-void follower_sessions_hurry(struct follower_sessions *t, int32_t broker) {
+void follower_sessions_hurry(struct follower_sessions *t, int32_t broker, bool urgent) {
     mutex_lock(&t->lock);
     for (struct follower_session *s = t->first; s; s = s->next) {
         if (s->broker != broker) continue;
         mutex_lock(&s->lock);
-        s->hurry = s->wait != NULL;
+        if (s->wait && (urgent || s->how == WAITS_PLAINLY)) s->hurry = true;
         if (s->wait) fetch_wait_signal(s->wait);
         mutex_unlock(&s->lock);
     }
@@ -401,6 +403,7 @@ struct follower_sessions *follower_sessions_create(struct node *n, int64_t parti
     t->partitions_max = partitions_max;
     t->seed = seed;
     mutex_init(&t->lock);
+    hashmap_init(&t->by_id, seed);
     random_seed(&t->random, seed);
     return t;
 }
@@ -411,6 +414,7 @@ void follower_sessions_destroy(struct follower_sessions *t) {
         next = s->next;
         free_session(s);
     }
+    hashmap_free(&t->by_id);
     mutex_destroy(&t->lock);
     free(t);
 }

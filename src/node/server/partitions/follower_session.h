@@ -31,6 +31,13 @@ struct node;
 /* Is the partition on its session's list, and must the follower be told with the next answer, or at once? */
 enum due { DUE_NOT, DUE_LATER, DUE_NOW };
 
+/* How a fetch waits. */
+enum follower_wait {
+    WAITS_PLAINLY, /* the follower cannot end the wait */
+    WAITS_WAKEABLE,
+    WAITS_IDLE, /* likewise, and beyond its maxWaitMs, so it must hear even of news that can wait */
+};
+
 /* One partition of a session. */
 struct followed {
     struct {
@@ -66,8 +73,9 @@ struct follower_session {
     struct followed *first;
     int32_t n;
     struct followed *active, **last_active;
-    struct mutex lock; /* protects the next four */
+    struct mutex lock; /* protects the next five */
     bool hurry;        /* the waiting request must end */
+    enum follower_wait how;
     struct followed *due, **last_due;
     struct fetch_wait *wait; /* a request that waits for records */
     struct job job;          /* frees it */
@@ -90,10 +98,11 @@ bool follower_session_gather(struct follower_session *s);
 void follower_session_settle(struct follower_session *s, bool answered);
 /* Looks for the replica (again). If there is none, f->found.error says why. */
 void followed_find(struct followed *f);
-/* Any thread: answer the waiting fetches of that broker now, because it has more to ask. */
-void follower_sessions_hurry(struct follower_sessions *t, int32_t broker);
+/* Any thread, with or without a log's lock: that broker has more to ask, so its waiting fetches are answered
+ * now. Those that it can wake by itself only read their partitions again, unless this is urgent. */
+void follower_sessions_hurry(struct follower_sessions *t, int32_t broker, bool urgent);
 /* Signals `wait` when there are records, from now on; NULL: no longer. True: there may be some already. */
-bool follower_session_wait(struct follower_session *s, struct fetch_wait *w);
+bool follower_session_wait(struct follower_session *s, struct fetch_wait *w, enum follower_wait how);
 
 struct follower_sessions_view {
     int64_t sessions, partitions;

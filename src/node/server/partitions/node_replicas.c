@@ -181,8 +181,8 @@ static void led_late(void *arg, const struct replica *p) {
     n->hooks->led_late(n, p);
 }
 
-static void expect(void *arg, int32_t broker) {
-    follower_sessions_hurry(((struct node *)arg)->partitions->follower_sessions, broker);
+static void expect(void *arg, int32_t broker, bool urgent) {
+    follower_sessions_hurry(((struct node *)arg)->partitions->follower_sessions, broker, urgent);
 }
 
 static void flush_due(void *arg, int64_t at) {

@@ -634,7 +634,7 @@ static void each_disk_has_fetchers_of_its_own(void **state) {
             *one = (struct replica){.refs = 1, .topic = &t, .index = i, .fetcher = -1, .led_by = 2};
             struct logdir *dir = w->peers[d].dir;
             assert_int_equal(logdir_create_log(dir, "u", i, &t.id, &w->peers[d].config, &one->log), 0);
-            fetchers_follow(fs, one, 1, 0, false);
+            fetchers_follow(fs, one, 1, 0, STANDING_COUNTED_ON);
             used[d][one->fetcher] = true;
         }
     for (int i = 0; i < 4; i++) assert_int_equal(used[0][i] + used[1][i], 1);

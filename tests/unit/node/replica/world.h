@@ -178,7 +178,7 @@ HELPER void throttled_of(void *arg, const char *topic, const struct image *image
 }
 HELPER void logs_deleted(void *arg) {}
 HELPER void quiesce(void *arg, void (*then)(void *), void *then_arg) { then(then_arg); }
-HELPER void expect(void *arg, int32_t broker) {}
+HELPER void expect(void *arg, int32_t broker, bool urgent) {}
 HELPER void flush_due(void *arg, int64_t at) {}
 HELPER int64_t own_epoch(void *arg) {
     const struct peer *p = arg;
@@ -256,6 +256,7 @@ HELPER void stop(struct world *w, int32_t id, bool killed) {
         next = l->next;
         link_free(l);
     }
+    hashmap_free(&p->fetcher.links_by_leader);
     hashmap_free(&p->fetcher.follows);
     replicas_quiet(p->rs);
     replicas_stop(p->rs);
