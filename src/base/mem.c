@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cache_line.h"
+
 static void *checked(void *p) {
     if (!p) {
         fputs("FATAL out of memory\n", stderr);
@@ -16,6 +18,12 @@ static void *checked(void *p) {
 void *xmalloc(size_t n) { return checked(malloc(n ? n : 1)); }
 void *xcalloc(size_t count, size_t size) { return checked(calloc(count ? count : 1, size ? size : 1)); }
 void *xrealloc(void *p, size_t n) { return checked(realloc(p, n ? n : 1)); }
+
+void *xcalloc_lines(size_t size) {
+    size_t whole = size ? (size + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE : CACHE_LINE;
+    return memset(checked(aligned_alloc(CACHE_LINE, whole)), 0, whole);
+}
+
 void *xroom(void *first, size_t size, int count, int *cap, int *gone) {
     size_t before = (size_t)*gone * size;
     char *all = first ? (char *)first - before : NULL;
@@ -27,8 +35,14 @@ void *xroom(void *first, size_t size, int count, int *cap, int *gone) {
         return all;
     }
     *cap = *cap ? 2 * *cap : 1;
-    return (char *)xrealloc(all, before + (size_t)*cap * size) + before;
+
+    /* The last item is often one that changes, such as a log's active segment. */
+    char *larger = xcalloc_lines(before + (size_t)*cap * size);
+    if (count) memcpy(larger + before, first, (size_t)count * size);
+    free(all);
+    return larger + before;
 }
+
 char *xstrdup(const char *s) { return checked(strdup(s)); }
 char *xstrndup(const char *s, size_t n) {
     char *copy = xmalloc(n + 1);

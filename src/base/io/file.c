@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/cache_line.h"
 #include "base/err.h"
 #include "base/io/descriptors.h"
 #include "base/io/ephemeral_dir.h"
@@ -163,7 +164,7 @@ static const struct file_ops direct_file_ops = {.pread = direct_pread,
                                                 .close = real_close};
 
 static struct file *real_file(int fd) {
-    struct file *f = xcalloc(1, sizeof *f);
+    struct file *f = xcalloc_lines(sizeof *f);
     f->ops = &real_file_ops;
     f->fd = fd;
     atomic_init(&f->refs, 1);

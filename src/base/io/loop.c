@@ -9,6 +9,10 @@
  * Descriptors that yield are in a second epoll, which is itself a descriptor of the first one. After it was
  * ready, each iteration takes YIELDING events from it, until it has fewer.
  *
+ * A time limit on epoll_wait() makes the kernel start and cancel a timer in each call. So a shared loop that
+ * wakes often sets a timerfd, its alarm, and waits without a limit for as long as no timer is due before
+ * that.
+ *
  * A descriptor may be removed while its event of the same epoll_wait() is still to be handled: loop_remove()
  * blanks it. In a simulation a sim_poll stands for all three descriptors, and nothing yields. */
 #include "base/io/loop.h"
@@ -19,9 +23,11 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/cache_line.h"
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
@@ -33,6 +39,7 @@
 #include "base/mem.h"
 
 enum { EVENTS = 256, YIELDING = 32 };
+enum { OFTEN_WAITS = 16, OFTEN_MS = 64 }; /* so many waits within that time are worth the alarm */
 
 _Static_assert(LOOP_READ == (int)EPOLLIN && LOOP_WRITE == (int)EPOLLOUT, "epoll's bits");
 _Static_assert(LOOP_HANGUP == ((int)EPOLLERR | (int)EPOLLHUP), "epoll's bits");
@@ -44,6 +51,10 @@ struct loop {
     struct loop_fd yielding; /* their epoll; -1 until the first one is added */
     bool yielding_ready;
     struct heap timers;
+    struct loop_fd alarm; /* -1: there is none */
+    int64_t alarm_at;     /* INT64_MAX: it is not set */
+    int timed_waits;      /* with a limit, since timed_since */
+    int64_t timed_since;
     _Atomic int64_t now, wall; /* a thread that has left the loop may read them */
     struct epoll_event events[EVENTS + YIELDING];
     int event_count, event_at; /* of the last epoll_wait */
@@ -67,14 +78,21 @@ static void on_yielding(struct loop_fd *f, uint32_t events) {
     l->yielding_ready = true;
 }
 
+/* It is edge-triggered, so it need not be read. */
+static void on_alarm(struct loop_fd *f, uint32_t events) {
+    container_of(f, struct loop, alarm)->alarm_at = INT64_MAX;
+}
+
 static void read_clocks(struct loop *l) {
     atomic_store_explicit(&l->now, clock_mono_ms(), memory_order_relaxed);
     atomic_store_explicit(&l->wall, clock_wall_ms(), memory_order_relaxed);
 }
 
 struct loop *loop_create(void) {
-    struct loop *l = xcalloc(1, sizeof *l);
+    struct loop *l = xcalloc_lines(sizeof *l);
     read_clocks(l);
+    l->alarm = (struct loop_fd){.on_events = on_alarm, .fd = -1};
+    l->alarm_at = INT64_MAX;
     l->yielding = (struct loop_fd){.on_events = on_yielding, .fd = -1};
     if (simulated()) {
         l->sim = sim_poll_create();
@@ -99,6 +117,7 @@ void loop_destroy(struct loop *l) {
         close(l->wake.fd);
         close(l->epoll_fd);
         if (l->yielding.fd >= 0) close(l->yielding.fd);
+        if (l->alarm.fd >= 0) close(l->alarm.fd);
     }
     heap_free(&l->timers);
     free(l);
@@ -201,12 +220,31 @@ bool loop_deliver(struct loop *l) {
     return true;
 }
 
-static int wait_ms(const struct loop *l) {
+/* Counts a wait with a limit. True: the alarm is set in its place. */
+static bool set_alarm(struct loop *l, int64_t at, int64_t left_ms) {
+    if (l->alarm.fd < 0 || left_ms < OFTEN_MS) return false;
+    if (loop_now(l) - l->timed_since > OFTEN_MS) {
+        l->timed_since = loop_now(l);
+        l->timed_waits = 0;
+    }
+    if (++l->timed_waits < OFTEN_WAITS) return false;
+
+    struct itimerspec once = {.it_value = {.tv_sec = left_ms / 1000, .tv_nsec = left_ms % 1000 * 1000000}};
+    if (timerfd_settime(l->alarm.fd, 0, &once, NULL)) return false;
+    l->alarm_at = at;
+    l->timed_waits = 0;
+    return true;
+}
+
+static int wait_ms(struct loop *l) {
     if (l->taken || atomic_load_explicit(&l->mailbox, memory_order_relaxed)) return 0;
     const struct heap_node *n = heap_min(&l->timers);
-    if (!n) return -1;
+    if (!n || l->alarm_at <= n->key) return -1;
+
     int64_t left = n->key - clock_mono_ms();
-    return left <= 0 ? 0 : left > 3600000 ? 3600000 : (int)left;
+    if (left <= 0) return 0;
+    if (left > 3600000) return 3600000;
+    return set_alarm(l, n->key, left) ? -1 : (int)left;
 }
 
 static void wait_for_events(struct loop *l) {
@@ -289,6 +327,14 @@ void loop_share(struct loop *l, struct relay_watch *watch, int (*help)(void *arg
                &(struct relay_ops){.help = help, .help_arg = arg, .wake = wake_whoever, .wake_arg = l},
                watch);
     l->shared = true;
+    if (l->sim) return;
+
+    /* The loop also works without an alarm. */
+    l->alarm.fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    if (l->alarm.fd >= 0 && control(l, EPOLL_CTL_ADD, &l->alarm, EPOLLIN | EPOLLET)) {
+        close(l->alarm.fd);
+        l->alarm.fd = -1;
+    }
 }
 
 void loop_help(struct loop *l) {

@@ -21,6 +21,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/memory_file.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
@@ -241,6 +242,21 @@ static void note_recent(struct log_open *o, const uint8_t *b, uint32_t position,
                               batch_magic(b)};
 }
 
+/* The queue was written at this position. A reader that keeps up gets it from memory, which saves a system
+ * call for each record when they come one at a time. */
+static void keep_last_write(struct log_open *o, uint32_t position) {
+    bool wanted = o->has_tail_reader && o->queued_bytes <= LAST_WRITE_MAX;
+    uint8_t *to = NULL;
+
+    file_unref(o->last_write);
+    o->last_write = wanted ? memory_file_create(o->queued_bytes, &to) : NULL;
+    o->last_write_position = position;
+    o->has_tail_reader = false;
+
+    for (int i = 0; o->last_write && i < o->queued; i++)
+        to = mempcpy(to, o->queue[i].iov_base, o->queue[i].iov_len);
+}
+
 /* Adds batches that were just written to the segment's size and indexes, and to the recent ones. */
 static void index_batches(struct log *l, struct segment *s, const uint8_t *bytes, size_t n) {
     for (size_t at = 0; at < n;) {
@@ -329,6 +345,7 @@ static int write_queue(struct log *l) {
     int64_t batches = o->queued;
     for (int i = 0; i < o->queued; i++) index_batches(l, s, o->queue[i].iov_base, o->queue[i].iov_len);
     ASSERT(s->size == size_before + bytes && o->next_offset > l->end);
+    keep_last_write(o, size_before);
 
     /* Only now does the log end move. */
     l->size += bytes;

@@ -3,6 +3,7 @@
 #include "node/storage/index.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -10,6 +11,12 @@
 #include "base/mem.h"
 
 enum { TAIL_FIRST = 8, BLOCK = 512 /* entries read at once */, GUESSES = 2 };
+
+/* A copy of the file's entries from `first` on. */
+struct index_window {
+    uint32_t first, count;
+    uint8_t entries[];
+};
 
 static void decode(const struct index *x, const uint8_t *p, struct index_entry *e) {
     if (x->entry == OFFSET_ENTRY)
@@ -22,13 +29,27 @@ static int64_t key_of(const struct index_entry *e, enum index_key key) {
     return key == BY_OFFSET ? e->offset : key == BY_POSITION ? e->position : e->timestamp;
 }
 
+static void drop_window(struct index *x) {
+    free(x->window);
+    x->window = NULL;
+}
+
+bool index_peek(const struct index *x, uint32_t n, struct index_entry *e) {
+    const struct index_window *w = x->window;
+    ASSERT(n < x->count);
+
+    if (n >= x->on_disk)
+        decode(x, x->tail + (size_t)(n - x->on_disk) * x->entry, e);
+    else if (w && n >= w->first && n - w->first < w->count)
+        decode(x, w->entries + (size_t)(n - w->first) * x->entry, e);
+    else
+        return false;
+    return true;
+}
+
 int index_get(struct index *x, uint32_t n, struct index_entry *e) {
     uint8_t b[TIME_ENTRY];
-    ASSERT(n < x->count);
-    if (n >= x->on_disk) {
-        decode(x, x->tail + (size_t)(n - x->on_disk) * x->entry, e);
-        return 0;
-    }
+    if (index_peek(x, n, e)) return 0;
     ASSERT(!index_rests(x));
     int64_t k = file_pread(x->file, b, x->entry, (int64_t)n * x->entry);
     if (k != x->entry) return k < 0 ? (int)k : OE_IO;
@@ -60,6 +81,7 @@ int index_init(struct index *x, uint8_t entry, struct file *file) {
 }
 
 void index_rest(struct index *x) {
+    drop_window(x);
     file_unref(x->file);
     x->file = NULL;
 }
@@ -85,6 +107,24 @@ static uint32_t search(const struct index *x, const uint8_t *p, uint32_t n, enum
 static uint32_t guess(uint32_t lo, uint32_t hi, int64_t low, int64_t high, int64_t target) {
     if (target <= low) return lo;
     return lo + (uint32_t)((double)(hi - lo) * (double)(target - low) / (double)(high - low));
+}
+
+static void keep_window(struct index *x, const uint8_t *entries, uint32_t first, uint32_t count) {
+    x->window = xrealloc(x->window, sizeof *x->window + (size_t)count * x->entry);
+    *x->window = (struct index_window){.first = first, .count = count};
+    memcpy(x->window->entries, entries, (size_t)count * x->entry);
+}
+
+/* True: the window has both the entry and the one after it, so no other can be meant. */
+static bool search_window(const struct index *x, enum index_key key, int64_t target, struct index_entry *e,
+                          uint32_t *count) {
+    const struct index_window *w = x->window;
+    uint32_t below = w ? search(x, w->entries, w->count, key, target) : 0;
+    if (!below || below == w->count) return false;
+
+    decode(x, w->entries + (size_t)(below - 1) * x->entry, e);
+    *count = w->first + below;
+    return true;
 }
 
 /* As index_floor, in the file. Most lookups are for new records, after the last entry, so that entry is
@@ -120,6 +160,8 @@ static int search_disk(struct index *x, enum index_key key, int64_t target, stru
             lo = at + below;
             low = key_of(e, key);
         }
+        if (below && below < n && key != BY_TIMESTAMP)
+            keep_window(x, block + (size_t)(below - 1) * x->entry, lo - 1, n - below + 1);
         if (below < n) {
             struct index_entry above;
             decode(x, block + (size_t)below * x->entry, &above);
@@ -138,7 +180,7 @@ int index_floor(struct index *x, enum index_key key, int64_t target, struct inde
     if (n) {
         decode(x, x->tail + (size_t)(n - 1) * x->entry, e);
         n += x->on_disk;
-    } else if (x->on_disk) {
+    } else if (x->on_disk && !search_window(x, key, target, e, &n)) {
         int err = search_disk(x, key, target, e, &n);
         if (err) return err;
     }
@@ -187,6 +229,7 @@ int index_truncate(struct index *x, uint32_t n) {
     ASSERT(n <= x->count && (n >= x->on_disk || x->file));
     int err = n < x->on_disk ? file_truncate(x->file, (int64_t)n * x->entry) : 0;
     if (err) return err;
+    drop_window(x);
     x->count = n;
     if (n < x->on_disk) {
         x->on_disk = n;
@@ -197,6 +240,7 @@ int index_truncate(struct index *x, uint32_t n) {
 }
 
 void index_close(struct index *x) {
+    drop_window(x);
     file_unref(x->file);
     free(x->tail);
     *x = (struct index){.entry = x->entry};

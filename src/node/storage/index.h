@@ -8,7 +8,10 @@
  * The first `on_disk` entries are in the file, the others in `tail`, which is appended to the file by
  * index_flush. The file is open only for look-ups, so that a log usually needs just one descriptor. The file
  * always ends with a whole entry that was appended; Kafka accepts such a file as it accepts its own trimmed
- * one. */
+ * one.
+ *
+ * A reader that goes through a segment looks up ascending offsets. So a search of the file keeps the entries
+ * from the one that it found on, as a window, and the next few searches need no system call. */
 #ifndef OTTLA_NODE_STORAGE_INDEX_H
 #define OTTLA_NODE_STORAGE_INDEX_H
 
@@ -26,12 +29,15 @@ struct index_entry {
     uint32_t offset, position; /* relative */
 };
 
+struct index_window;
+
 struct index {
     struct file *file; /* NULL while it is not needed */
     uint8_t *tail;
-    uint32_t on_disk, count; /* entries */
-    uint16_t cap;            /* of tail */
-    uint8_t entry;           /* bytes of one */
+    struct index_window *window; /* NULL: none */
+    uint32_t on_disk, count;     /* entries */
+    uint16_t cap;                /* of tail */
+    uint8_t entry;               /* bytes of one */
     bool last_known;
     struct index_entry last; /* in the file, if it is known */
 };
@@ -44,6 +50,8 @@ static inline bool index_rests(const struct index *x) { return x->on_disk && !x-
 void index_rest(struct index *x);
 /* Entry n < count; the index does not rest. 0 or OE_IO. */
 int index_get(struct index *x, uint32_t n, struct index_entry *e);
+/* The same, if the entry is in memory. */
+bool index_peek(const struct index *x, uint32_t n, struct index_entry *e);
 /* The last entry with key ≤ target: 1 and the entry, 0 when there is none, or OE_IO. n may be NULL. */
 int index_floor(struct index *x, enum index_key key, int64_t target, struct index_entry *e, uint32_t *n);
 /* Adds to the tail; the tail has room (index_tail_full). */

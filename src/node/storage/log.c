@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/cache_line.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
@@ -72,7 +73,7 @@ struct log *log_new(struct logdir *d, const char *name, const struct log_config 
     uint16_t topic_len;
     int32_t partition;
     if (n > 255 || strchr(name, '/') || !split_name(name, &topic_len, &partition)) return NULL;
-    struct log *l = xcalloc(1, sizeof *l + n + 1);
+    struct log *l = xcalloc_lines(sizeof *l + n + 1);
     mutex_init(&l->lock);
     l->dir = d;
     l->config = c;
@@ -103,6 +104,7 @@ void log_free_open(struct log *l) {
     free(o->queue);
     vec_free(&o->aborts);
     file_unref(o->txn_index);
+    file_unref(o->last_write);
     free(o);
     l->open = NULL;
 }
@@ -216,7 +218,7 @@ int log_open(struct log *l, int64_t now_ms) {
     if (l->open) return logdir_is_offline(l->dir) ? OE_OFFLINE : 0;
     if (logdir_is_offline(l->dir)) return OE_OFFLINE;
     if (thread_hurries) return OE_AGAIN;
-    struct log_open *o = l->open = xcalloc(1, sizeof *o);
+    struct log_open *o = l->open = xcalloc_lines(sizeof *o);
     l->retain_at = 0;
     cond_init(&o->flushed);
     o->unflushed_since = o->sync_at = o->writeback_at = INT64_MAX;

@@ -38,7 +38,8 @@ enum {
     SNAPSHOT_PER_BATCH = 2048, /* as this much more: each must be read again, however small */
 };
 enum { NOT_KNOWN = -2 };
-enum { RECENT_BATCHES = 8 }; /* a power of two */
+enum { RECENT_BATCHES = 8 };    /* a power of two */
+enum { LAST_WRITE_MAX = 2048 }; /* bytes that a log keeps in memory */
 
 /* Where a batch lies in its segment. */
 struct batch_place {
@@ -95,10 +96,15 @@ struct log_open {
     struct batch_place
         recent[RECENT_BATCHES]; /* of the active segment, the last written: consumers read at the end */
     unsigned recent_next;
-    struct verified *verified; /* verified.c; NULL: nothing */
-    int64_t read_offset;       /* of the last read of old records, */
-    unsigned read_again;       /* how often in a row it was repeated, */
-    int64_t suspect_at_ms;     /* and when that becomes suspicious; monotonic */
+    /* A copy of the last write, if that was small and a reader keeps up with the log (base/io/memory_file.h).
+     * It is valid only for a batch in `recent`. */
+    struct file *last_write;      /* NULL: none */
+    uint32_t last_write_position; /* in the active segment */
+    bool has_tail_reader;         /* a recent batch was read since the last write */
+    struct verified *verified;    /* verified.c; NULL: nothing */
+    int64_t read_offset;          /* of the last read of old records, */
+    unsigned read_again;          /* how often in a row it was repeated, */
+    int64_t suspect_at_ms;        /* and when that becomes suspicious; monotonic */
     struct cond flushed;
     int flush_waiters;
     bool flushing, dir_unsynced, rolled;

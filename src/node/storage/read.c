@@ -14,6 +14,7 @@
 #include "node/storage/damage_internal.h"
 
 enum { SUSPICIOUS_READS = 3, SUSPICIOUS_MS = 500, SUSPECT_AGAIN_MS = 60000 }; /* of the same old records */
+enum { PROBED_AT_ONCE = 1 << 20 }; /* bytes that count as cached if their first and last are */
 
 static int64_t first_offset_in(const struct segment *s, int64_t from) {
     return s->base > from ? s->base : from;
@@ -102,6 +103,8 @@ static int find_upper_offset(struct log *l, struct segment *s, const struct log_
 static int collect_aborted(struct log *l, struct segment *s, int64_t from, struct log_slice *out,
                            struct arena *arena) {
     struct log_open *o = l->open;
+    if (s->base >= o->last_aborts && !s->has_aborts) return 0; /* nor has a later segment */
+
     int64_t upper;
     int err = find_upper_offset(l, s, out, &upper);
     if (err) return err;
@@ -194,13 +197,29 @@ static void notice_repeated_reads(struct log *l, int64_t offset) {
 
 /* Even without bytes to send, the answer rests on the header that was found. */
 static int check_verified(struct log *l, struct segment *s, const struct batch_place *p,
-                          const struct log_slice *slice) {
+                          struct log_slice *slice) {
     uint32_t end = p->position + (slice->len ? slice->len : p->size);
     if (!segment_is_verified(l, s, p->walked_from, end)) return OE_UNVERIFIED;
-    if (!slice->len || file_is_cached(slice->file, end - 1, 1)) return 0;
+    if (!slice->len) return 0;
 
-    segment_distrust(l, s);
-    return OE_UNVERIFIED;
+    if (!file_is_cached(slice->file, end - 1, 1)) {
+        segment_distrust(l, s);
+        return OE_UNVERIFIED;
+    }
+
+    /* Its header was just read, so both ends are in the page cache. The sender need not look again. */
+    if (slice->len <= PROBED_AT_ONCE) slice->old = false;
+    return 0;
+}
+
+/* The slice begins with a recent batch. It is moved to the copy of the last write if it lies there. */
+static void use_last_write(struct log_open *o, struct log_slice *slice) {
+    o->has_tail_reader = true;
+    if (!o->last_write || slice->position < o->last_write_position) return;
+
+    file_unref(slice->file);
+    slice->file = file_ref(o->last_write);
+    slice->position -= o->last_write_position;
 }
 
 static int read_slice(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
@@ -235,6 +254,7 @@ static int read_slice(struct log *l, int64_t offset, uint32_t max_bytes, int64_t
         if (!err && out->len) notice_repeated_reads(l, offset);
     }
     if (!err && aborted_to && out->len) err = collect_aborted(l, s, offset, out, aborted_to);
+    if (!err && verified && first.recent && out->len) use_last_write(l->open, out);
     if (!err) return 0;
 
     file_unref(out->file);

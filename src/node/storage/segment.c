@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/cache_line.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -81,7 +82,7 @@ int scan_next(struct scan *c, const uint8_t **batch, uint32_t *size, uint32_t *a
 /* ---- files ---- */
 
 struct segment_files *segment_files_new(struct log *l, int64_t base) {
-    struct segment_files *f = xcalloc(1, sizeof *f);
+    struct segment_files *f = xcalloc_lines(sizeof *f);
     f->log = l;
     f->base = base;
     f->last_time_entry = -1;
@@ -471,6 +472,7 @@ int64_t segment_first_timestamp(struct log *l, struct segment *s, int *err) {
 struct header_reader {
     struct segment *segment;
     int64_t at, have;
+    bool one_header; /* no more is read at once */
     uint8_t chunk[FIND_CHUNK];
 };
 
@@ -480,6 +482,7 @@ static int read_place(struct header_reader *r, uint32_t position, struct batch_p
     int64_t need = left < BATCH_HEADER ? left : BATCH_HEADER;
     if (position < r->at || position + need > r->at + r->have) {
         size_t n = left < sizeof r->chunk ? left : sizeof r->chunk;
+        if (r->one_header) n = (size_t)need;
         r->at = position;
         r->have = file_pread(r->segment->files->data, r->chunk, n, position);
         if (r->have < need) return r->have < 0 ? (int)r->have : OE_CORRUPT;
@@ -501,6 +504,7 @@ static int segment_find(struct log *l, struct segment *s, int64_t offset, uint32
     struct header_reader r;
     r.segment = s;
     r.at = r.have = 0;
+    r.one_header = false;
     p->walked_from = from;
     int err = segment_open(l, s, false);
     if (err) return err;
@@ -589,9 +593,35 @@ int segment_position(struct log *l, struct segment *s, int64_t offset, uint32_t 
     return found < 0 ? found : 0;
 }
 
+/* Where batches are larger than the index interval, each has an entry, which names its last offset. Then the
+ * offset is in the batch of the first entry at or above it, and only that header is read. False: it is not
+ * there, or something is wrong; the usual search finds out what. */
+static bool find_by_own_entry(struct log *l, struct segment *s, int64_t offset, struct batch_place *p) {
+    struct index_entry before, own;
+    uint32_t n;
+    if (l->damage || !s->files || !s->files->data || !s->files->indexed) return false;
+
+    struct index *x = &s->files->offsets;
+    if (index_rests(x) || index_floor(x, BY_OFFSET, offset - s->base - 1, &before, &n) <= 0) return false;
+    if (n + 1 == x->count || !index_peek(x, n + 1, &own) || own.position >= s->size) return false;
+    if (own.position < (int64_t)before.position + l->config->index_interval_bytes + FIND_CHUNK) return false;
+
+    struct header_reader r;
+    r.segment = s;
+    r.at = r.have = 0;
+    r.one_header = true;
+    p->walked_from = own.position;
+    if (s->files->in) open_files_use(s->files);
+    if (read_place(&r, own.position, p)) return false;
+    return p->magic >= 2 && p->base_offset <= offset && offset <= p->last_offset &&
+           p->last_offset == s->base + own.offset;
+}
+
 int segment_translate(struct log *l, struct segment *s, int64_t offset, struct batch_place *p) {
     uint32_t from;
     if (find_recent(l, s, offset, p)) return p->recent = true;
+    if (find_by_own_entry(l, s, offset, p)) return 1;
+
     int err = segment_position(l, s, offset, &from);
     int found = err ? err : segment_find(l, s, offset, from, p);
 

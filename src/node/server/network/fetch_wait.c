@@ -113,14 +113,15 @@ static enum measured_wait kind_of_wait(const struct request *r, bool at_end) {
 
 struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas, int n, bool at_end,
                                     int64_t until, void (*check)(struct request *r, bool expired)) {
-    struct fetch_wait *w = xcalloc(1, sizeof *w + (size_t)n * sizeof *w->waiters);
-    w->request = r;
-    w->net = r->net;
-    w->check = check;
-    w->timer.on_due = on_timer;
-    w->mail.deliver = on_mail;
-    w->n = n;
-    w->kind = kind_of_wait(r, at_end);
+    /* Not calloc(): in glibc it bypasses the thread's cache, and locks the arena. */
+    struct fetch_wait *w = xmalloc(sizeof *w + (size_t)n * sizeof *w->waiters);
+    *w = (struct fetch_wait){.request = r,
+                             .net = r->net,
+                             .check = check,
+                             .timer.on_due = on_timer,
+                             .mail.deliver = on_mail,
+                             .kind = kind_of_wait(r, at_end),
+                             .n = n};
     atomic_init(&w->state, SIGNALLED); /* its first letter is sent below */
     count_waiting(w, 1);
 

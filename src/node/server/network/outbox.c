@@ -16,7 +16,7 @@
 #include "node/server/network/net.h"
 #include "node/server/node.h"
 
-enum { PIECE = 1 << 20 };
+enum { PIECE = 1 << 20, SMALL_SLICE = 8 << 10, GATHERED = 32 << 10 };
 
 struct outpiece {
     struct outpiece *next;
@@ -122,6 +122,11 @@ static bool is_ready(struct outbox *o, struct outpiece *p, size_t n) {
 
 /* ---- to the socket ---- */
 
+static int report_short_file(void) {
+    LOG_LIMITED(LOG_ERROR, "server", "a segment file is shorter than its log; connection closed");
+    return OE_CORRUPT;
+}
+
 /* Sends a part of a file. What was sent (0: nothing now), or an error. The page cache may have lost it since
  * somebody looked, so the loop is left meanwhile. */
 static ssize_t send_file(const struct outbox *o, struct file *f, int64_t at, size_t n) {
@@ -129,10 +134,7 @@ static ssize_t send_file(const struct outbox *o, struct file *f, int64_t at, siz
     uint32_t left = loop_leave(loop);
     ssize_t sent = stream_sendfile(&o->connection->stream, f, at, n);
     loop_return(loop, left);
-    if (sent == 0) {
-        LOG_LIMITED(LOG_ERROR, "server", "a segment file is shorter than its log; connection closed");
-        return OE_CORRUPT;
-    }
+    if (sent == 0) return report_short_file();
     return sent == OE_AGAIN ? 0 : sent;
 }
 
@@ -202,15 +204,75 @@ static int put_file(struct outbox *o, const struct splice *s) {
     return first ? send_waiting(o) : 0;
 }
 
-int outbox_put(struct outbox *o, const struct writer *w) {
-    size_t at = 0;
-    int err = 0;
-    o->turn = PIECE;
-    for (int i = 0; i < w->splices_n && !err; i++) {
-        const struct splice *s = &w->splices[i];
-        err = put_bytes(o, w->buf + at, s->at - at, true);
-        if (!err) err = put_file(o, s);
-        at = s->at;
+/* ---- gathering ---- */
+
+/* Small parts of the answers, which leave together. */
+struct gathered {
+    size_t n;
+    uint8_t bytes[GATHERED];
+};
+
+static int put_gathered(struct outbox *o, struct gathered *g, bool more) {
+    size_t n = g->n;
+    g->n = 0;
+    return put_bytes(o, g->bytes, n, more);
+}
+
+/* more: a slice follows. */
+static int gather_bytes(struct outbox *o, struct gathered *g, const uint8_t *bytes, size_t n, bool more) {
+    if (n > sizeof g->bytes - g->n) {
+        int err = put_gathered(o, g, true);
+        return err ? err : put_bytes(o, bytes, n, more);
     }
-    return err ? err : put_bytes(o, w->buf + at, writer_len(w) - at, false);
+
+    memcpy(g->bytes + g->n, bytes, n);
+    g->n += n;
+    return 0;
+}
+
+/* While the socket is full, a slice stays in its file, where it takes no memory. */
+static bool is_worth_copying(const struct outbox *o, const struct splice *s) {
+    return s->len <= SMALL_SLICE && !s->old && !o->first && (size_t)s->len <= o->turn;
+}
+
+static int gather_slice(struct outbox *o, struct gathered *g, const struct splice *s) {
+    size_t n = (size_t)s->len;
+    o->turn -= n;
+
+    const uint8_t *in_memory = memory_file_bytes(s->file);
+    int err = n > sizeof g->bytes - g->n ? put_gathered(o, g, true) : 0;
+    if (err || in_memory) return err ?: gather_bytes(o, g, in_memory + s->pos, n, false);
+
+    struct loop *loop = o->connection->net->loop;
+    uint32_t left = loop_leave(loop);
+    int64_t got = file_pread(s->file, g->bytes + g->n, n, s->pos);
+    loop_return(loop, left);
+    if (got < 0) return (int)got;
+    if (got < s->len) return report_short_file();
+
+    g->n += n;
+    return 0;
+}
+
+static int put_spliced(struct outbox *o, const struct writer *w) {
+    struct gathered g;
+    size_t at = 0;
+    g.n = 0;
+
+    for (const struct splice *s = w->splices; s < w->splices + w->splices_n; at = s++->at) {
+        int err = gather_bytes(o, &g, w->buf + at, s->at - at, true);
+        if (!err && is_worth_copying(o, s))
+            err = gather_slice(o, &g, s);
+        else if (!err)
+            err = put_gathered(o, &g, true) ?: put_file(o, s);
+        if (err) return err;
+    }
+
+    int err = gather_bytes(o, &g, w->buf + at, writer_len(w) - at, false);
+    return err ? err : put_gathered(o, &g, false);
+}
+
+int outbox_put(struct outbox *o, const struct writer *w) {
+    o->turn = PIECE;
+    return w->splices_n ? put_spliced(o, w) : put_bytes(o, w->buf, writer_len(w), false);
 }

@@ -1,8 +1,10 @@
 /* The answers that a connection sends, in pieces of memory and of files, as its socket accepts them.
  *
  * One turn sends at most PIECE bytes of files, however fast the client reads, so that the loop's other
- * connections are served. Old records (krecords.old) may have to come from the disk. They are sent if the
- * page cache has them; otherwise a worker reads them first, and the connection waits for that, not the loop.
+ * connections are served. Small slices of recent records are copied, so that they leave in one send() with
+ * the bytes around them: sendfile() costs more than the copy, and makes a packet of each. Old records
+ * (krecords.old) may have to come from the disk. They are sent if the page cache has them; otherwise a worker
+ * reads them first, and the connection waits for that, not the loop.
  *
  * Thread of the connection's loop, with the connection entered. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_OUTBOX_H
