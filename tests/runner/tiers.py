@@ -53,6 +53,7 @@ ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing", "connect/postgres_sou
 ALWAYS_SLOW += ("connect/registry/from-postgresql-to-postgresql",)
 ALWAYS_SLOW += ("copies/remote_read_slow", "copies/remote_read_s3")
 ALWAYS_SLOW += ("copies/store_slow",)
+ALWAYS_SLOW += ("server/loops",)
 IN_EVERY_SHARE = ("nodes/commit",)
 BY_HAND = ("apps", "cluster/coordinators", "cluster/migration", "cluster/secured", "sql/engine/declarations-are-those-of-the-header")
 

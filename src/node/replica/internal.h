@@ -5,6 +5,7 @@
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/io/loop.h"
+#include "base/io/sharded_lock.h"
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "node/quota/pace.h"
@@ -20,7 +21,7 @@ struct replica_list {
 };
 
 struct replicas {
-    struct rwlock lock; /* protects by_name, by_id and each topic's `replicas` */
+    struct sharded_lock lock; /* protects by_name, by_id and each topic's `replicas` */
     struct hashmap by_name, by_id;
     int32_t node_id;
     struct replicas_ops ops;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/cache_line.h"
 #include "base/err.h"
 #include "base/id_list.h"
 #include "base/log.h"
@@ -139,7 +140,7 @@ static void report_isr_exit(const struct replica *p, const struct follower *f, i
 static struct leading *new_leading(struct replica *p, const struct partition *now, bool same_epoch,
                                    int64_t now_ms) {
     const struct leading *old = p->leading;
-    struct leading *l = xcalloc(1, sizeof *l + (size_t)(now->replicas_n - 1) * sizeof *l->followers);
+    struct leading *l = xcalloc_lines(sizeof *l + (size_t)(now->replicas_n - 1) * sizeof *l->followers);
     l->epoch_start = old && same_epoch ? old->epoch_start : -1;
     l->end = old ? old->end : -1;
     l->last_wish = old ? old->last_wish : 0;

@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/cache_line.h"
 #include "base/err.h"
 #include "base/id_list.h"
 #include "base/mem.h"
@@ -37,7 +38,7 @@ struct removed {
 
 struct replicas *replicas_create(int32_t node_id, const struct replicas_ops *ops, struct workers *workers) {
     struct replicas *rs = xcalloc(1, sizeof *rs);
-    rwlock_init(&rs->lock);
+    sharded_lock_init(&rs->lock);
     mutex_init(&rs->deletions.lock);
     hashmap_init(&rs->by_name, clock_entropy());
     hashmap_init(&rs->by_id, clock_entropy());
@@ -175,7 +176,7 @@ static struct replica *new_replica(struct replicas *rs, struct replica_topic *t,
     if (own_place(rs, in) < 0) return NULL;
     struct log *log = rs->ops.open_log(rs->ops.arg, t, index, in);
     if (!log) return NULL;
-    struct replica *p = xcalloc(1, sizeof *p);
+    struct replica *p = xcalloc_lines(sizeof *p);
     atomic_init(&p->refs, 1);
     p->index = index;
     p->topic = t;
@@ -230,18 +231,18 @@ static void add_topic(struct replicas *rs, const struct topic *from, const struc
     t->replicas = xcalloc((size_t)t->count, sizeof *t->replicas);
     for (int32_t i = 0; i < t->count; i++) t->replicas[i] = new_replica(rs, t, i, from->partitions[i]);
     mark_throttled(rs, t, image);
-    rwlock_write(&rs->lock);
+    sharded_lock_write(&rs->lock);
     hashmap_put(&rs->by_name, t->name, (size_t)t->name_len, t);
     hashmap_put(&rs->by_id, t->id.b, sizeof t->id.b, t);
-    rwlock_unlock(&rs->lock);
+    sharded_lock_end_write(&rs->lock);
 }
 
 static void remove_topic(struct replicas *rs, const struct topic *from) {
-    rwlock_write(&rs->lock);
+    sharded_lock_write(&rs->lock);
     struct replica_topic *t = hashmap_del(&rs->by_id, from->id.b, sizeof from->id.b);
     if (t && hashmap_get(&rs->by_name, t->name, (size_t)t->name_len) == t)
         hashmap_del(&rs->by_name, t->name, (size_t)t->name_len);
-    rwlock_unlock(&rs->lock);
+    sharded_lock_end_write(&rs->lock);
     if (!t) return;
     struct removed *gone = xcalloc(1, sizeof *gone);
     *gone = (struct removed){.count = t->count, .topic = t};
@@ -254,9 +255,9 @@ static void remove_topic(struct replicas *rs, const struct topic *from) {
 }
 
 static void put_replica(struct replicas *rs, struct replica_topic *t, int32_t index, struct replica *p) {
-    rwlock_write(&rs->lock);
+    sharded_lock_write(&rs->lock);
     t->replicas[index] = p;
-    rwlock_unlock(&rs->lock);
+    sharded_lock_end_write(&rs->lock);
 }
 
 /* A reassignment has taken the partition from this node. */
@@ -287,10 +288,10 @@ static void grow_topic(struct replicas *rs, struct replica_topic *t, const struc
         more[i] = new_replica(rs, t, i, after->partitions[i]);
     struct removed *gone = xcalloc(1, sizeof *gone);
     *gone = (struct removed){.old_array = t->replicas};
-    rwlock_write(&rs->lock);
+    sharded_lock_write(&rs->lock);
     t->replicas = more;
     t->count = after->partitions_n;
-    rwlock_unlock(&rs->lock);
+    sharded_lock_end_write(&rs->lock);
     rs->ops.quiesce(rs->ops.arg, free_removed, gone);
 }
 
@@ -461,17 +462,17 @@ static struct replica *at(const struct replica_topic *t, int32_t index, enum rep
 
 struct replica *replicas_find(struct replicas *rs, const char *name, size_t len, int32_t index,
                               enum replica_missing *why) {
-    rwlock_read(&rs->lock);
+    struct rwlock *shard = sharded_lock_read(&rs->lock);
     struct replica *p = at(hashmap_get(&rs->by_name, name, len), index, why);
-    rwlock_unlock(&rs->lock);
+    rwlock_unlock(shard);
     return p;
 }
 
 struct replica *replicas_find_by_id(struct replicas *rs, const struct uuid *id, int32_t index,
                                     enum replica_missing *why) {
-    rwlock_read(&rs->lock);
+    struct rwlock *shard = sharded_lock_read(&rs->lock);
     struct replica *p = at(hashmap_get(&rs->by_id, id->b, sizeof id->b), index, why);
-    rwlock_unlock(&rs->lock);
+    rwlock_unlock(shard);
     return p;
 }
 
@@ -505,16 +506,16 @@ enum expectation replicas_expect(const struct replicas *rs, int32_t broker, bool
 
 struct replica *replicas_get(struct replicas *rs, const char *name, size_t len, int32_t index) {
     enum replica_missing why;
-    rwlock_read(&rs->lock);
+    struct rwlock *shard = sharded_lock_read(&rs->lock);
     struct replica *p = at(hashmap_get(&rs->by_name, name, len), index, &why);
     if (p) replica_ref(p);
-    rwlock_unlock(&rs->lock);
+    rwlock_unlock(shard);
     return p;
 }
 
 struct replica **replicas_all(struct replicas *rs, size_t *n) {
     size_t room = 1;
-    rwlock_read(&rs->lock);
+    struct rwlock *shard = sharded_lock_read(&rs->lock);
     hashmap_each (struct replica_topic, topic, &rs->by_id) room += (size_t)topic->count;
     struct replica **all = xcalloc(room, sizeof(struct replica *));
     *n = 0;
@@ -522,7 +523,7 @@ struct replica **replicas_all(struct replicas *rs, size_t *n) {
         for (int32_t k = 0; k < t->count; k++)
             if (t->replicas[k]) all[(*n)++] = replica_ref(t->replicas[k]);
     }
-    rwlock_unlock(&rs->lock);
+    rwlock_unlock(shard);
     return all;
 }
 
@@ -571,6 +572,6 @@ void replicas_destroy(struct replicas *rs) {
     hashmap_free(&rs->by_id);
     brokers_free(&rs->brokers);
     deletions_free(rs);
-    rwlock_destroy(&rs->lock);
+    sharded_lock_destroy(&rs->lock);
     free(rs);
 }

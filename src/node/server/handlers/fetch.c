@@ -461,7 +461,11 @@ static int16_t check_topic(struct fetch *f, const struct fetch_item *first) {
 
     int32_t n = 0;
     for (const struct fetch_item *i = first; i && same_topic(f, first, i); i = i->next) n++;
-    return rights_on_topic(f->request, ACL_READ, f->by_id ? &first->topic_id : NULL, first->topic, n);
+
+    const struct uuid *id = f->by_id ? &first->topic_id : NULL;
+    struct kstr name = first->topic;
+    if (id && lookup_topic_name(f->request->node, id, first->partition, &name)) id = NULL;
+    return rights_on_topic(f->request, ACL_READ, id, name, n);
 }
 
 static struct replica *find_replica(struct fetch *f, const struct fetch_item *i, int16_t *error) {
@@ -607,8 +611,8 @@ void handle_fetch(struct request *r, const struct fetch_request *in) {
     f->unauthorized = unauthorized;
     init_fetch(f, in);
 
-    if (fetch_context_begin(r->node->partitions->fetch_sessions, in, r->version, f->began, &r->arena,
-                            &f->context)) {
+    if (fetch_context_begin(r->node->partitions->fetch_sessions, &r->conn->fetch_session, in, r->version,
+                            f->began, &r->arena, &f->context)) {
         request_fail(r, "the request is too large for its memory");
         return;
     }

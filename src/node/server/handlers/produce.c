@@ -631,8 +631,13 @@ static int16_t check_transaction(struct request *r, const struct produce_request
 }
 
 static int16_t check_topic(struct request *r, const struct produce_request_topic_produce_data *in) {
+    if (!access_on(r->node)) return KERR_NONE;
+
     const struct uuid *id = r->version >= FIRST_VERSION_WITH_IDS ? &in->topic_id : NULL;
-    return rights_on_topic(r, ACL_WRITE, id, in->name, in->partition_data_n);
+    struct kstr name = in->name;
+    if (id && in->partition_data_n > 0 && lookup_topic_name(r->node, id, in->partition_data[0].index, &name))
+        id = NULL;
+    return rights_on_topic(r, ACL_WRITE, id, name, in->partition_data_n);
 }
 
 /* False: no memory. */

@@ -54,6 +54,7 @@ struct tls_listener *acceptor_tls(const struct acceptor *a) {
     return a->tls;
 }
 const struct sasl_listener *acceptor_sasl(const struct acceptor *a) { return a->sasl; }
+bool acceptor_has_ended(const struct acceptor *a) { return atomic_load(&a->ended); }
 
 static struct loop *home(const struct acceptors *a) { return a->node->network->accept_net->loop; }
 static int64_t now_of(const struct acceptors *a) { return loop_now(home(a)); }
@@ -177,9 +178,8 @@ static void on_handover(struct mail *m) {
 
 static void hand_over(struct acceptor *from, int fd, const struct socket_peer *peer) {
     struct network *all = from->all->node->network;
-    struct net *to = from->kind == API_CONTROLLER
-                         ? all->accept_net
-                         : all->nets[from->all->next_net++ % (unsigned)atomic_load(&all->nets_used)];
+    struct net *to =
+        from->kind == API_CONTROLLER ? all->accept_net : balance_choose(all, from->all->next_net++);
     socket_buffers(fd, from->all->send_bytes, from->all->receive_bytes);
     if (to == all->accept_net) { /* this loop */
         connection_open(to, from, fd, peer);
@@ -342,6 +342,7 @@ static void on_end(struct mail *m) {
     struct acceptor *l = container_of(m, struct acceptor, end);
     struct network *all = l->all->node->network;
     acceptor_close(l);
+    atomic_store(&l->ended, true);
     for (int i = 0; i < all->nets_n; i++) {
         struct farewell *f = xmalloc(sizeof *f);
         *f = (struct farewell){.mail.deliver = on_farewell, .from = l, .net = all->nets[i]};

@@ -30,5 +30,7 @@ void acceptor_closed(struct acceptor *a, const struct socket_peer *peer, bool to
  * thread. */
 struct acceptor *acceptor_ref(struct acceptor *a);
 void acceptor_unref(struct acceptor *a);
+/* Any thread: was its listener removed? True before the loops are told to close its connections. */
+bool acceptor_has_ended(const struct acceptor *a);
 
 #endif

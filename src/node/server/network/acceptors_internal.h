@@ -37,6 +37,7 @@ struct acceptor {
     bool begun;                       /* acceptors_start has had it; of the list */
     bool accepting;                   /* the socket is looked at, or will be again */
     bool waiting;                     /* for room: the socket is not looked at */
+    atomic_bool ended;                /* acceptor_has_ended */
     struct acceptor *next_waiting;
     struct mail begin, end;     /* from the control thread to the accepting loop */
     struct tls_listener *tls;   /* NULL: plain */

@@ -350,6 +350,8 @@ void arrivals_sent(struct request *r, const struct destinations *to) {
     if (asks_others) r->node->hooks->client_is_absent(r->node, &absentee);
 }
 
+bool arrivals_have_timer(const struct connection *c) { return c->stay && heap_has(&c->stay->timer.node); }
+
 void arrivals_end(struct connection *c) {
     if (c->stay) loop_timer_cancel(c->net->loop, &c->stay->timer);
     free(c->stay);

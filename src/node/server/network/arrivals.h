@@ -46,6 +46,8 @@ bool arrivals_are_watched(const struct request *r);
 void arrivals_sent(struct request *r, const struct destinations *to);
 /* Loop thread: the connection ends. */
 void arrivals_end(struct connection *c);
+/* Does a timer on the connection's loop still run for it? */
+bool arrivals_have_timer(const struct connection *c);
 
 /* Has the host arrived here? Also true if there are too many hosts to tell, or `a` is NULL. */
 bool arrivals_have(struct arrivals *a, struct kstr listener, struct kstr host);

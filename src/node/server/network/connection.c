@@ -20,6 +20,9 @@
  * (base/io/relay.h). So the connection is entered first, and callbacks that come for it meanwhile only leave
  * a mark.
  *
+ * A connection moves to another loop only while it has no request in flight, nothing to send and no timer.
+ * Then nothing on the old loop points to it, and it travels as mail, with its unread bytes.
+ *
  * Called by io/loop. Calls server/network/dispatch. */
 #include "node/server/network/connection.h"
 
@@ -28,6 +31,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/cache_line.h"
 #include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/log.h"
@@ -152,7 +156,7 @@ static bool begins_small_request(const struct inbuf *b) {
 
 /* How many bytes may be read now; 0: none, memory is short. */
 static size_t may_receive(struct connection *c) {
-    enum memory_state state = request_memory_state(&c->net->node->network->request_memory);
+    enum memory_state state = net_memory_state(c->net);
     if (state == MEMORY_FREE || c->has_turn) return SIZE_MAX;
     if (state == MEMORY_SCARCE && begins_small_request(c->in)) return SMALL_FRAME;
     return take_turn(c) ? SIZE_MAX : 0;
@@ -160,7 +164,7 @@ static size_t may_receive(struct connection *c) {
 
 /* May a request of that size be decoded and run now? */
 static bool may_take_memory(struct connection *c, size_t size) {
-    enum memory_state state = request_memory_state(&c->net->node->network->request_memory);
+    enum memory_state state = net_memory_state(c->net);
     return state == MEMORY_FREE || (state == MEMORY_SCARCE && size <= SMALL_FRAME) || take_turn(c);
 }
 
@@ -274,7 +278,7 @@ static void run_requests(struct connection *c) {
     int budget = REQUESTS_AT_ONCE;
     c->held = c->whole_waits = c->has_more = false;
 
-    while (c->in && !c->closing && !c->out.first && !c->throttled) {
+    while (c->in && !c->closing && !c->out.first && !c->throttled && !c->moves_to) {
         struct inbuf *b = c->in;
         size_t have = b->to - b->from;
         if (have < LENGTH_BYTES) return;
@@ -317,6 +321,8 @@ static void run_requests(struct connection *c) {
     }
 }
 
+/* ---- the loop's list ---- */
+
 /* Moves the connection to the newest end of its loop's list, or adds it there if it is new. */
 static void mark_active(struct connection *c) {
     struct net *n = c->net;
@@ -338,6 +344,86 @@ static void mark_active(struct connection *c) {
     n->newest = c;
 }
 
+static void join_loop(struct connection *c) {
+    c->net->connections++;
+    mark_active(c);
+    net_watch_idle(c->net);
+}
+
+static void leave_loop(struct connection *c) {
+    struct net *n = c->net;
+    *(c->older ? &c->older->newer : &n->oldest) = c->newer;
+    *(c->newer ? &c->newer->older : &n->newest) = c->older;
+    c->older = c->newer = NULL;
+
+    int before = n->connections--;
+    ASSERT(before > 0);
+}
+
+/* ---- moving to another loop ---- */
+
+/* Not while it has a timer on this loop, a place in one of its queues, or a login in progress. */
+static bool may_move(const struct connection *c) {
+    if (c->listener != API_BROKER || c->closing || c->handshake || c->io.yields) return false;
+    if (c->retry_listed || c->has_turn || c->throttled || c->silence || arrivals_have_timer(c)) return false;
+    return !c->login || login_is_complete(c);
+}
+
+static void on_arrival(struct mail *m) {
+    struct connection *c = container_of(m, struct connection, arrival);
+    struct net *n = c->net;
+
+    join_loop(c);
+    inbuf_arrive(c->in, n);
+    if (c->software_name && n->measures)
+        c->counted_as = measure_software(n->measures, c->software_name, c->software_version);
+
+    /* While it was on no loop, it missed any order to close. */
+    if (acceptor_has_ended(c->acceptor))
+        connection_close(c, "its listener has been closed");
+    else if (n->index >= atomic_load(&n->node->network->nets_used))
+        connection_close(c, "num.network.threads was reduced");
+    else
+        update_interest(c);
+}
+
+static bool is_ready_to_move(const struct connection *c) {
+    return c->moves_to && !c->busy && !c->first && !c->out.first;
+}
+
+static void depart(struct connection *c) {
+    struct net *from = c->net, *to = c->moves_to;
+    c->moves_to = NULL;
+    c->has_more = c->in != NULL; /* whole requests may have waited for the move */
+    if (!may_move(c)) {          /* its last request has changed that */
+        c->has_more &= !c->throttled;
+        update_interest(c);
+        return;
+    }
+
+    unwatch(c);
+    leave_loop(c);
+    inbuf_leave(c->in, from);
+    if (c->counted_as) measure_software_end(from->measures, c->counted_as);
+    c->counted_as = NULL;
+
+    c->net = to;
+    c->busy_ns = 0;
+    c->arrival.deliver = on_arrival;
+    loop_post(to->loop, &c->arrival);
+}
+
+bool connection_move(struct connection *c, struct net *to) {
+    ASSERT(to != c->net);
+    if (c->moves_to || !may_move(c)) return false;
+
+    c->moves_to = to;
+    if (is_ready_to_move(c)) depart(c);
+    return true;
+}
+
+/* ---- bursts ---- */
+
 void connection_enter(struct connection *c) {
     struct burst *b = burst_here();
     ASSERT(!c->busy);
@@ -346,6 +432,7 @@ void connection_enter(struct connection *c) {
     b->connection = c;
     c->busy = true;
     c->again = false;
+    c->entered_ns = c->net->balance.times_connections ? clock_mono_ns() : 0;
 }
 
 void connection_leave(struct connection *c) {
@@ -354,6 +441,7 @@ void connection_leave(struct connection *c) {
 
     b->connection = c->within;
     c->busy = false;
+    if (c->entered_ns) c->busy_ns += clock_mono_ns() - c->entered_ns;
     if (c->turn_used && !c->first) end_turn(c);
 
     /* What was put off while it was entered. */
@@ -361,6 +449,8 @@ void connection_leave(struct connection *c) {
         connection_close(c, NULL);
     else if (c->again || (c->first && c->first->done))
         connection_answer(c);
+    else if (is_ready_to_move(c))
+        depart(c);
     else
         update_interest(c);
 }
@@ -427,13 +517,18 @@ static void receive_requests(struct connection *c, bool hung_up) {
     net_burst_end(n);
 }
 
+/* It is about to move, and its produce requests are not answered yet. */
+static bool waits_for_writes(const struct connection *c) {
+    return c->moves_to && c->first && is_pipelined(c->first->handler) && !c->out.first;
+}
+
 static void on_events(struct loop_fd *f, uint32_t events) {
     struct connection *c = container_of(f, struct connection, io);
     struct net *n = c->net;
 
     /* Nothing can be done now, and epoll would report the events again and again. A hang-up must wait, too: a
      * client that expects no answer may have gone, and its later requests still count. */
-    if (c->busy || (c->alone && c->alone->silent)) {
+    if (c->busy || (c->alone && c->alone->silent) || waits_for_writes(c)) {
         unwatch(c);
         return;
     }
@@ -464,7 +559,7 @@ static void on_events(struct loop_fd *f, uint32_t events) {
 /* ---- life ---- */
 
 void connection_open(struct net *n, struct acceptor *from, int fd, const struct socket_peer *peer) {
-    struct connection *c = xcalloc(1, sizeof *c);
+    struct connection *c = xcalloc_lines(sizeof *c);
     c->io = (struct loop_fd){
         .on_events = on_events, .fd = fd, .yields = acceptor_sasl(from) || acceptor_tls(from)};
     c->stream.fd = fd;
@@ -477,10 +572,8 @@ void connection_open(struct net *n, struct acceptor *from, int fd, const struct 
     outbox_init(&c->out, c);
     c->interest = UNWATCHED;
 
-    n->connections++;
+    join_loop(c);
     if (n->measures) counter_add(&n->measures->connections, 1);
-    mark_active(c);
-    net_watch_idle(n);
 
     if (acceptor_sasl(from)) login_begin(c, acceptor_sasl(from));
     if (acceptor_tls(from))
@@ -511,17 +604,7 @@ static void remove_from_loop(struct connection *c) {
     if (c->retry_listed) net_retry_forget(n, c);
     end_turn(c);
 
-    if (c->older)
-        c->older->newer = c->newer;
-    else
-        n->oldest = c->newer;
-    if (c->newer)
-        c->newer->older = c->older;
-    else
-        n->newest = c->older;
-
-    int before = n->connections--;
-    ASSERT(before > 0);
+    leave_loop(c);
     acceptor_closed(c->acceptor, &c->peer, c->told_to_leave);
 }
 

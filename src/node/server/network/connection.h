@@ -1,5 +1,5 @@
-/* A client's connection: frames come in, answers leave in the order of the requests. One network loop owns
- * it, and only that thread uses it. */
+/* A client's connection: frames come in, answers leave in the order of the requests. One network loop at
+ * a time owns it, and only that thread uses it. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_CONNECTION_H
 #define OTTLA_NODE_SERVER_NETWORK_CONNECTION_H
 
@@ -16,6 +16,7 @@ struct net;
 struct inbuf;
 struct share_link;
 struct acceptor;
+struct fetch_session;
 struct handshake;
 struct identity;
 struct login;
@@ -59,7 +60,12 @@ struct connection {
     struct throttle *throttle;                   /* owned; NULL while no quota is set */
     struct connection *older, *newer;            /* in net's list by last activity */
     int64_t active_ms;
-    struct share_link *share; /* the share session that began on it; owned, may be NULL */
+    struct share_link *share;            /* the share session that began on it; owned, may be NULL */
+    struct fetch_session *fetch_session; /* the one that it used last; a reference, may be NULL */
+    /* network/balance: the time that it has taken of its loop, and when it was entered (0: not timed) */
+    int64_t busy_ns, entered_ns;
+    struct net *moves_to; /* no new request begins until it is there; NULL: it stays */
+    struct mail arrival;  /* to that loop */
     /* when the first of the waiting bytes were read; network/measure */
     int64_t read_ns;
     /* the client's name and version from ApiVersions; owned, may be NULL */
@@ -89,6 +95,9 @@ void connection_ready(struct connection *c);
 void connection_close(struct connection *c, const char *why);
 /* The same, after the answer to this last request. */
 void connection_finish(struct connection *c, struct request *last, const void *answer);
+/* Hands it to another loop, at once or as soon as its requests in flight are answered. The client notices
+ * nothing. False: it has to stay, for example because it is logging in. */
+bool connection_move(struct connection *c, struct net *to);
 /* Continues it after net_retry_later. */
 void connection_retry(struct connection *c);
 /* Does it hold more memory than a small request, and wait for its peer? */
@@ -100,7 +109,7 @@ void connection_turn_over(struct connection *c);
 void connection_answer(struct connection *c);
 /* Call these around code that may leave the loop (base/io/relay.h) and then goes on with the connection or
  * one of its requests. Meanwhile other callbacks only leave a mark. connection_leave acts on it, and may
- * close the connection. */
+ * close the connection or hand it to another loop. */
 void connection_enter(struct connection *c);
 void connection_leave(struct connection *c);
 /* What it sends has come from the disk. */

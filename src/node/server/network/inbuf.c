@@ -34,6 +34,14 @@ void inbuf_free(struct inbuf *b, struct net *n) {
         free(b);
 }
 
+void inbuf_leave(const struct inbuf *b, struct net *n) {
+    if (b) net_hold(n, -(int64_t)b->counted);
+}
+
+void inbuf_arrive(const struct inbuf *b, struct net *n) {
+    if (b) net_hold(n, (int64_t)b->counted);
+}
+
 /* Makes room for `need` bytes from `from` on. 0 or an error. */
 static int make_room(struct inbuf **at, struct net *n, size_t need) {
     struct inbuf *b = *at;

@@ -27,6 +27,9 @@ struct inbuf {
 ssize_t inbuf_receive(struct inbuf **b, struct net *n, struct stream *from, size_t most);
 /* After a burst: frees an empty buffer, and shrinks one that holds little. */
 void inbuf_give_back(struct inbuf **b, struct net *n);
+/* Its connection leaves the loop, or has arrived at it: the loop's count of memory follows. */
+void inbuf_leave(const struct inbuf *b, struct net *n);
+void inbuf_arrive(const struct inbuf *b, struct net *n);
 void inbuf_free(struct inbuf *b, struct net *n);
 
 #endif

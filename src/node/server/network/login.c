@@ -277,6 +277,8 @@ void login_end(struct connection *c) {
     c->login = NULL;
 }
 
+bool login_is_complete(const struct connection *c) { return c->login->state == KNOWN; }
+
 int32_t login_max_bytes(const struct connection *c) {
     int32_t most = c->net->node->network->max_request_bytes, before = c->login->listener->max_bytes;
     return c->login->state == KNOWN || most < before ? most : before;

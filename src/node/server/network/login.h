@@ -29,6 +29,8 @@ struct sasl_listener;
 void login_begin(struct connection *c, const struct sasl_listener *l);
 /* The connection closes: its requests belong to nobody any more. */
 void login_end(struct connection *c);
+/* Has the client logged in, and is not doing so again? */
+bool login_is_complete(const struct connection *c);
 /* Bytes of the next frame. */
 int32_t login_max_bytes(const struct connection *c);
 /* A frame has arrived. true: the login consumed it; false: it is a request that may be served. */

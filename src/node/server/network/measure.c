@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cache_line.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "kafka/wire/api.h"
@@ -40,7 +41,7 @@ static void count_errors(struct api_measures *a, const struct error_plan *p, con
 /* ---- life ---- */
 
 struct measures *measures_new(bool brief) {
-    struct measures *m = xcalloc(1, sizeof *m + (brief ? 0 : MEASURED_SOFTWARE * sizeof *m->software));
+    struct measures *m = xcalloc_lines(sizeof *m + (brief ? 0 : MEASURED_SOFTWARE * sizeof *m->software));
     m->brief = brief;
     mutex_init(&m->software_lock);
     return m;

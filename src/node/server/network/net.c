@@ -8,9 +8,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/cache_line.h"
 #include "base/container_of.h"
 #include "base/io/file.h"
 #include "base/io/process.h"
+#include "base/io/sharded_lock.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "kafka/record/compress.h"
@@ -44,7 +46,7 @@ struct request *net_request_new(struct net *n) {
     r->net = n;
     r->node = n->node;
     arena_init_with(&r->arena, r->memory, sizeof r->memory, SIZE_MAX);
-    r->arena.meter = &n->node->network->request_memory.used;
+    r->arena.meter = &n->memory.used;
     return r;
 }
 
@@ -166,7 +168,7 @@ static void on_retry_timer(struct timer *t) {
 static void on_pressure_timer(struct timer *t) {
     struct net *n = container_of(t, struct net, pressure_timer);
     int64_t now = loop_now(n->loop);
-    if (request_memory_state(&n->node->network->request_memory) != MEMORY_FREE)
+    if (net_memory_state(n) != MEMORY_FREE)
         for (struct connection *c = n->oldest, *next; c && c->active_ms + STALLED_MS <= now; c = next) {
             next = c->newer;
             if (connection_is_stalled(c))
@@ -199,8 +201,14 @@ void net_count_handshake(struct net *n) {
         loop_timer_set(n->loop, &n->calm_timer, loop_now(n->loop) + CALM_MS);
 }
 
+enum memory_state net_memory_state(struct net *n) {
+    struct network *all = n->node->network;
+    int64_t unreported = memory_share_report(&n->memory, &all->request_memory, all->nets_n);
+    return request_memory_state_with(&all->request_memory, unreported);
+}
+
 void net_hold(struct net *n, int64_t bytes) {
-    request_memory_add(&n->node->network->request_memory, bytes);
+    atomic_fetch_add_explicit(&n->memory.used, bytes, memory_order_relaxed);
     n->held_bytes += bytes;
     ASSERT(n->held_bytes >= 0);
     if (bytes < 0)
@@ -256,8 +264,14 @@ void net_close_from(struct net *n, const struct acceptor *a) {
     }
 }
 
-/* What timers and mail set off. */
-static void end_of_iteration(void *arg) { net_burst_end(arg); }
+static void end_of_iteration(void *arg) {
+    struct net *n = arg;
+    struct network *all = n->node->network;
+
+    net_burst_end(n); /* what timers and mail have set off */
+    memory_share_report(&n->memory, &all->request_memory, all->nets_n);
+    balance_count(n);
+}
 
 /* Takes over while another thread waits. */
 static void *run_help(void *arg) {
@@ -265,6 +279,7 @@ static void *run_help(void *arg) {
     struct burst b;
     burst_init(&b, n);
     thread_own = &b;
+    sharded_lock_choose((unsigned)n->index);
     loop_help(n->loop);
     burst_free(&b);
     loop_helped(n->loop);
@@ -274,7 +289,7 @@ static void *run_help(void *arg) {
 static int start_help(void *arg) { return thread_start_detached("net-help", NET_STACK, run_help, arg); }
 
 struct net *net_create(struct node *node, int index) {
-    struct net *n = xcalloc(1, sizeof *n);
+    struct net *n = xcalloc_lines(sizeof *n);
     n->loop = loop_create();
     n->node = node;
     n->index = index;
@@ -296,6 +311,7 @@ struct net *net_create(struct node *node, int index) {
 static void *run(void *arg) {
     struct net *n = arg;
     thread_own = &n->first;
+    sharded_lock_choose((unsigned)n->index);
     loop_run(n->loop);
     while (n->oldest) connection_close(n->oldest, NULL);
     return NULL;

@@ -12,6 +12,7 @@
 #include "base/io/thread.h"
 #include "kafka/wire/writer.h"
 #include "node/server/network/appender.h"
+#include "node/server/network/balance.h"
 #include "node/server/network/network.h"
 #include "node/server/network/request.h"
 
@@ -58,13 +59,15 @@ struct net {
          */
         **retry_last;
     struct timer retry_timer;
-    int64_t held_bytes; /* parts of requests and of answers, of node->network->request_memory */
+    struct memory_share memory; /* of node->network->request_memory */
+    int64_t held_bytes;         /* of that: parts of requests and of answers */
     struct timer pressure_timer;
     struct connection *turn; /* the connection of this loop that has the turn (request_memory) */
     struct timer turn_timer;
     int handshakes; /* handshakes since memory was given back */
     struct timer calm_timer;
     _Atomic int connections;
+    struct balance balance;
     struct mail retire;
     atomic_bool retiring;
     /* requests that end together, and fetches to look at again; the newest first */
@@ -76,6 +79,8 @@ struct net {
     struct complaint_plans *plans;     /* owned; NULL before the first answer */
 };
 
+/* Is there memory for requests? */
+enum memory_state net_memory_state(struct net *n);
 /* Counts the memory of parts of requests and answers that stay; bytes < 0: it was given back. */
 void net_hold(struct net *n, int64_t bytes);
 /* The connection continues after a moment, because memory is short. */

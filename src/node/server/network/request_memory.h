@@ -12,6 +12,10 @@
  * TURN_MS does not hold up the others. While memory is short, a connection that holds some is closed after
  * STALLED_MS without sending or reading.
  *
+ * Each loop counts in a share of its own, and adds that to the node's sum only when it has changed by much,
+ * so that loops do not write to one cache line for each request. A loop knows its own share exactly; what it
+ * misses of the others is less than a sixteenth of the limit.
+ *
  * Any thread, except for the turn, which the connection's loop takes and gives back. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_REQUEST_MEMORY_H
 #define OTTLA_NODE_SERVER_NETWORK_REQUEST_MEMORY_H
@@ -30,6 +34,12 @@ struct request_memory {
     _Atomic(struct connection *) turn; /* NULL: no connection has it; never dereferenced */
 };
 
+/* What one loop's requests and connections use. */
+struct memory_share {
+    _Atomic int64_t used;
+    _Atomic int64_t reported; /* what the node's sum has of it */
+};
+
 enum memory_state { MEMORY_FREE, MEMORY_SCARCE, MEMORY_OUT };
 
 /* Bytes. configured: queued.max.request.bytes, <= 0 for none. memory: that of the machine, 0 when not known.
@@ -39,14 +49,37 @@ bool request_memory_take_turn(struct request_memory *m, struct connection *c);
 /* c must have the turn. */
 void request_memory_end_turn(struct request_memory *m, struct connection *c);
 
-static inline enum memory_state request_memory_state(const struct request_memory *m) {
-    int64_t used = atomic_load_explicit(&m->used, memory_order_relaxed);
+/* unreported: bytes that the caller knows of, and the sum does not have. */
+static inline enum memory_state request_memory_state_with(const struct request_memory *m,
+                                                          int64_t unreported) {
+    int64_t used = atomic_load_explicit(&m->used, memory_order_relaxed) + unreported;
     return used < m->limit ? MEMORY_FREE : used / 2 < m->limit ? MEMORY_SCARCE : MEMORY_OUT;
+}
+
+static inline enum memory_state request_memory_state(const struct request_memory *m) {
+    return request_memory_state_with(m, 0);
 }
 
 /* bytes < 0 gives back. */
 static inline void request_memory_add(struct request_memory *m, int64_t bytes) {
     if (bytes) atomic_fetch_add_explicit(&m->used, bytes, memory_order_relaxed);
+}
+
+static inline int64_t memory_share_unreported(const struct memory_share *s) {
+    return atomic_load_explicit(&s->used, memory_order_relaxed) -
+           atomic_load_explicit(&s->reported, memory_order_relaxed);
+}
+
+/* The share's loop, one of `loops`: updates the sum if the share has changed by much. Returns the bytes that
+ * are still unreported. */
+static inline int64_t memory_share_report(struct memory_share *s, struct request_memory *m, int loops) {
+    enum { ERROR_PART = 16 };
+    int64_t change = memory_share_unreported(s);
+    if ((change < 0 ? -change : change) * ERROR_PART * loops < m->limit) return change;
+
+    request_memory_add(m, change);
+    atomic_fetch_add_explicit(&s->reported, change, memory_order_relaxed);
+    return 0;
 }
 
 #endif

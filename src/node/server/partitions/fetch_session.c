@@ -1,6 +1,7 @@
 /* Fetch sessions of consumers (fetch_session.h). handlers/fetch.c begins a context for each request, asks for
- * each partition whether there is news, and ends the context. The cache's lock protects the tables; the items
- * of a session belong to the request that uses it. */
+ * each partition whether there is news, and ends the context. The cache's lock protects the tables. The items
+ * of a session belong to the request that has made it BUSY. They are freed when the session is REMOVED from
+ * the cache and not BUSY, by whichever thread brings that about. */
 #include "node/server/partitions/fetch_session.h"
 
 #include <stdatomic.h>
@@ -10,6 +11,7 @@
 #include "api/fetch.h"
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/cache_line.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/thread.h"
@@ -19,6 +21,8 @@
 #include "node/server/partitions/asked_partition.h"
 
 enum { FINAL_EPOCH = -1, INITIAL_EPOCH = 0, FIRST_VERSION_WITH_IDS = 13, KEY_MAX = 256 + 8 };
+enum { BUSY = 1, REMOVED = 2 }; /* bits of a session's state */
+enum { UPDATES_AT_ONCE = 16 };
 
 struct fetch_session_index {
     struct hashmap by_key;
@@ -27,8 +31,9 @@ struct fetch_session_index {
 struct fetch_sessions {
     struct mutex lock;
     struct hashmap by_id;
-    struct fetch_session *oldest, *newest;
-    int64_t items_n, items_max; /* of all sessions */
+    struct heap by_age;
+    _Atomic int64_t items_n; /* of all sessions */
+    int64_t items_max;
     int64_t evictions;
     int slots;
     int64_t eviction_ms;
@@ -113,66 +118,77 @@ static void session_add(struct fetch_sessions *c, struct fetch_session *s, const
     list_append(&s->first, &s->last, i);
 }
 
-static void session_unref(struct fetch_sessions *c, struct fetch_session *s) {
-    if (atomic_fetch_sub(&s->refs, 1) > 1) return;
-    c->items_n -= s->items_n;
+void fetch_session_unref(struct fetch_session *s) {
+    if (s && atomic_fetch_sub(&s->refs, 1) == 1) free(s);
+}
+
+/* It is REMOVED and not BUSY. An idle connection may keep the rest for long. */
+static void free_items(struct fetch_sessions *c, struct fetch_session *s) {
+    atomic_fetch_sub(&c->items_n, s->items_n);
     for (struct fetch_item *i = s->first, *next; i; i = next) {
         next = i->next;
         free(i);
     }
     hashmap_free(&s->index->by_key);
     free(s->index);
-    free(s);
+}
+
+static void release_session(struct fetch_sessions *c, struct fetch_session *s) {
+    if (atomic_fetch_and(&s->state, ~(unsigned)BUSY) & REMOVED) free_items(c, s);
 }
 
 /* ---- the cache; with its lock held ---- */
-
-static void used_remove(struct fetch_sessions *c, struct fetch_session *s) {
-    if (s->prev_used)
-        s->prev_used->next_used = s->next_used;
-    else
-        c->oldest = s->next_used;
-    if (s->next_used)
-        s->next_used->prev_used = s->prev_used;
-    else
-        c->newest = s->prev_used;
-}
-
-static void used_append(struct fetch_sessions *c, struct fetch_session *s, int64_t now) {
-    s->used_ms = now;
-    s->next_used = NULL;
-    s->prev_used = c->newest;
-    if (c->newest)
-        c->newest->next_used = s;
-    else
-        c->oldest = s;
-    c->newest = s;
-}
-
-static void cache_remove(struct fetch_sessions *c, struct fetch_session *s) {
-    if (!hashmap_del(&c->by_id, &s->id, sizeof s->id)) return;
-    used_remove(c, s);
-    session_unref(c, s);
-}
 
 static struct fetch_session *cache_get(const struct fetch_sessions *c, int32_t id) {
     return hashmap_get(&c->by_id, &id, sizeof id);
 }
 
+static struct fetch_session *cache_oldest(const struct fetch_sessions *c) {
+    return (struct fetch_session *)heap_min(&c->by_age);
+}
+
+static void cache_remove(struct fetch_sessions *c, struct fetch_session *s) {
+    if (!heap_has(&s->age)) return;
+    hashmap_del(&c->by_id, &s->id, sizeof s->id);
+    heap_remove(&c->by_age, &s->age);
+
+    if (!(atomic_fetch_or(&s->state, REMOVED) & BUSY)) free_items(c, s);
+    fetch_session_unref(s);
+}
+
+/* Requests do not touch the heap, so its keys lag. They are updated until the oldest session is known, or
+ * none can be stale and some updates were spent: then one of the older sessions is good enough. */
+static struct fetch_session *least_recently_used(struct fetch_sessions *c, int64_t now) {
+    struct fetch_session *s;
+    for (int updates = 0; (s = cache_oldest(c)); updates++) {
+        int64_t used_ms = atomic_load_explicit(&s->used_ms, memory_order_relaxed);
+        bool may_be_stale = now - s->age.key > c->eviction_ms;
+        if (used_ms == s->age.key || (!may_be_stale && updates >= UPDATES_AT_ONCE)) break;
+
+        heap_remove(&c->by_age, &s->age);
+        s->age.key = used_ms;
+        heap_insert(&c->by_age, &s->age);
+    }
+    return s;
+}
+
 static bool make_room(struct fetch_sessions *c, int64_t now, int32_t items_n) {
     if ((int)c->by_id.count < c->slots) return true;
-    struct fetch_session *s = c->oldest;
+    struct fetch_session *s = least_recently_used(c, now);
     if (!s) return false;
+
     bool stale = now - s->used_ms > c->eviction_ms;
     bool smaller = now - s->created_ms > c->eviction_ms && s->items_n <= items_n;
     if (!stale && !smaller) return false;
+
     cache_remove(c, s);
     c->evictions++;
     return true;
 }
 
 void fetch_sessions_destroy(struct fetch_sessions *s) {
-    while (s->oldest) cache_remove(s, s->oldest);
+    while (cache_oldest(s)) cache_remove(s, cache_oldest(s));
+    heap_free(&s->by_age);
     hashmap_free(&s->by_id);
     mutex_destroy(&s->lock);
     free(s);
@@ -313,50 +329,71 @@ static bool update_items(struct fetch_sessions *c, struct fetch_session *s, cons
     return true;
 }
 
-/* With the lock held. 0 or the error to answer. */
-static int16_t resume(struct fetch_sessions *cache, const struct fetch_request *in, int16_t version,
-                      int64_t now, struct fetch_context *c) {
-    struct fetch_session *s = cache_get(cache, in->session_id);
-    if (!s) return KERR_FETCH_SESSION_ID_NOT_FOUND;
-    if (s->epoch != in->session_epoch || s->busy) return KERR_INVALID_FETCH_SESSION_EPOCH;
+/* Makes *held the session with that id, or NULL. */
+static void find_session(struct fetch_sessions *cache, struct fetch_session **held, int32_t id) {
+    if (*held && (*held)->id == id && !(atomic_load(&(*held)->state) & REMOVED)) return;
+
+    fetch_session_unref(*held);
+    mutex_lock(&cache->lock);
+    *held = cache_get(cache, id);
+    if (*held) atomic_fetch_add(&(*held)->refs, 1);
+    mutex_unlock(&cache->lock);
+}
+
+/* The caller has a reference. */
+static void end_session(struct fetch_sessions *cache, struct fetch_session *s) {
+    mutex_lock(&cache->lock);
+    cache_remove(cache, s);
+    mutex_unlock(&cache->lock);
+}
+
+/* The caller has made it BUSY. 0 or the error to answer. */
+static int16_t update_session(struct fetch_sessions *cache, struct fetch_session *s,
+                              const struct fetch_request *in, int16_t version) {
+    if (s->epoch != in->session_epoch) return KERR_INVALID_FETCH_SESSION_EPOCH;
     if (s->uses_ids != (version >= FIRST_VERSION_WITH_IDS)) return KERR_FETCH_SESSION_TOPIC_ID_ERROR;
-    if (!update_items(cache, s, in)) {
-        cache_remove(cache, s);
-        return KERR_FETCH_SESSION_ID_NOT_FOUND;
+
+    bool fits = update_items(cache, s, in);
+    if (!fits || !s->items_n) end_session(cache, s);
+    return fits ? KERR_NONE : KERR_FETCH_SESSION_ID_NOT_FOUND;
+}
+
+/* 0 or the error to answer. */
+static int16_t resume(struct fetch_sessions *cache, struct fetch_session *s, const struct fetch_request *in,
+                      int16_t version, int64_t now, struct fetch_context *c) {
+    unsigned state = 0;
+    if (!s) return KERR_FETCH_SESSION_ID_NOT_FOUND;
+    if (!atomic_compare_exchange_strong(&s->state, &state, BUSY))
+        return state & REMOVED ? KERR_FETCH_SESSION_ID_NOT_FOUND : KERR_INVALID_FETCH_SESSION_EPOCH;
+
+    int16_t error = update_session(cache, s, in, version);
+    if (error || !s->items_n) {
+        release_session(cache, s);
+        return error;
     }
-    if (!s->items_n) {
-        cache_remove(cache, s);
-        return 0;
-    }
-    used_remove(cache, s);
-    used_append(cache, s, now);
+
+    atomic_store_explicit(&s->used_ms, now, memory_order_relaxed);
     s->epoch = next_epoch(s->epoch);
-    atomic_fetch_add(&s->refs, 1);
-    s->busy = true;
+    atomic_fetch_add(&s->refs, 1); /* the request may outlive its connection */
     c->session = s;
     c->first = s->first;
     c->items_n = s->items_n;
     return 0;
 }
 
-int fetch_context_begin(struct fetch_sessions *cache, const struct fetch_request *in, int16_t version,
-                        int64_t now_ms, struct arena *a, struct fetch_context *c) {
-    *c = (struct fetch_context){0};
-    if (in->session_epoch == FINAL_EPOCH || in->session_epoch == INITIAL_EPOCH) {
-        if (in->session_id) {
-            mutex_lock(&cache->lock);
-            struct fetch_session *s = cache_get(cache, in->session_id);
-            if (s) cache_remove(cache, s);
-            mutex_unlock(&cache->lock);
-        }
-        c->full = in->session_epoch == INITIAL_EPOCH;
-        return read_items(in, a, c);
-    }
-    mutex_lock(&cache->lock);
-    c->error = resume(cache, in, version, now_ms, c);
-    mutex_unlock(&cache->lock);
-    if (c->error || c->session) return 0;
-    return read_items(in, a, c);
+int fetch_context_begin(struct fetch_sessions *cache, struct fetch_session **held,
+                        const struct fetch_request *in, int16_t version, int64_t now_ms, struct arena *a,
+                        struct fetch_context *c) {
+    bool incremental = in->session_epoch != FINAL_EPOCH && in->session_epoch != INITIAL_EPOCH;
+    *c = (struct fetch_context){.full = in->session_epoch == INITIAL_EPOCH};
+    if (!incremental && !in->session_id) return read_items(in, a, c);
+
+    find_session(cache, held, in->session_id);
+    if (incremental)
+        c->error = resume(cache, *held, in, version, now_ms, c);
+    else if (*held)
+        end_session(cache, *held);
+    return c->error || c->session ? 0 : read_items(in, a, c);
 }
 
 int32_t fetch_context_keep(struct fetch_sessions *cache, struct fetch_context *c, bool uses_ids,
@@ -366,7 +403,7 @@ int32_t fetch_context_keep(struct fetch_sessions *cache, struct fetch_context *c
         mutex_unlock(&cache->lock);
         return 0;
     }
-    struct fetch_session *s = xcalloc(1, sizeof *s);
+    struct fetch_session *s = xcalloc_lines(sizeof *s);
     s->index = xcalloc(1, sizeof *s->index);
     hashmap_init(&s->index->by_key, cache->seed);
     atomic_init(&s->refs, 1);
@@ -377,7 +414,8 @@ int32_t fetch_context_keep(struct fetch_sessions *cache, struct fetch_context *c
     while (cache_get(cache, s->id));
     for (struct fetch_item *i = c->first; i; i = i->next) session_add(cache, s, i);
     hashmap_put(&cache->by_id, &s->id, sizeof s->id, s);
-    used_append(cache, s, now_ms);
+    s->age.key = s->used_ms = now_ms;
+    heap_insert(&cache->by_age, &s->age);
     int32_t id = s->id;
     mutex_unlock(&cache->lock);
     return id;
@@ -403,9 +441,7 @@ bool fetch_item_answer(struct fetch_context *c, struct fetch_item *i, int16_t er
 
 void fetch_context_end(struct fetch_sessions *cache, struct fetch_context *c) {
     if (!c->session) return;
-    mutex_lock(&cache->lock);
-    c->session->busy = false;
-    session_unref(cache, c->session);
-    mutex_unlock(&cache->lock);
+    release_session(cache, c->session);
+    fetch_session_unref(c->session);
     c->session = NULL;
 }

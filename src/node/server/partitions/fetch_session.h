@@ -2,19 +2,22 @@
  * names only what has changed, and the answer contains only what is new. Reference: FetchManager,
  * FetchContext, FetchSessionCacheShard.
  *
- * The node has one cache, with a lock. Sessions are reference-counted, and one request at a time uses a
- * session. If a second request comes while the first still waits (the client gave up and connected again), it
- * gets INVALID_FETCH_SESSION_EPOCH and begins a new session. All sessions together have at most `items`
- * partitions: a new session that would exceed this is not made, and one that grows beyond it ends. There are
- * at most max.incremental.fetch.session.cache.slots sessions. When they are used up, a new session replaces
- * the oldest one that was not used for min.incremental.fetch.session.eviction.ms; without such a one, it is
- * not made. */
+ * The node has one cache, with a lock. A connection keeps a reference to its session, so its requests need
+ * the cache only to begin and end one. One request at a time uses a session. If a second request comes while
+ * the first still waits (the client gave up and connected again), it gets INVALID_FETCH_SESSION_EPOCH and
+ * begins a new session. All sessions together have at most `items` partitions: a new session that would
+ * exceed this is not made, and one that grows beyond it ends. There are at most
+ * max.incremental.fetch.session.cache.slots sessions. When they are used up, a new session replaces the
+ * oldest one that was not used for min.incremental.fetch.session.eviction.ms; without such a one, it is not
+ * made. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_FETCH_SESSION_H
 #define OTTLA_NODE_SERVER_PARTITIONS_FETCH_SESSION_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/heap.h"
 #include "base/kstr.h"
 #include "base/uuid.h"
 
@@ -36,13 +39,15 @@ struct fetch_item {
 };
 
 struct fetch_session {
-    struct fetch_session *next_used, *prev_used; /* least recently used first */
+    struct heap_node age; /* first; key: when it was used last, as far as the cache knows */
     _Atomic int refs;
-    int32_t id, epoch; /* the epoch that the next request must have */
-    bool uses_ids, busy;
-    int64_t used_ms, created_ms;
+    _Atomic unsigned state; /* whether a request uses it, and whether it has left the cache */
+    int32_t id, epoch;      /* the epoch that the next request must have */
+    bool uses_ids;
+    _Atomic int64_t used_ms;
+    int64_t created_ms;
     struct fetch_item *first, *last;
-    int32_t items_n;
+    _Atomic int32_t items_n;
     struct fetch_session_index *index;
 };
 
@@ -60,9 +65,12 @@ struct fetch_context {
     int32_t items_n;
 };
 
-/* Reads a request (of that version). OE_LIMIT: the arena is full. */
-int fetch_context_begin(struct fetch_sessions *s, const struct fetch_request *in, int16_t version,
-                        int64_t now_ms, struct arena *a, struct fetch_context *c);
+/* Reads a request (of that version). OE_LIMIT: the arena is full. *held: the connection's reference to the
+ * session that it used last, or NULL; it may be replaced. */
+int fetch_context_begin(struct fetch_sessions *s, struct fetch_session **held, const struct fetch_request *in,
+                        int16_t version, int64_t now_ms, struct arena *a, struct fetch_context *c);
+/* Gives up such a reference. NULL is allowed. */
+void fetch_session_unref(struct fetch_session *s);
 /* A full fetch was answered with the items' high watermarks and log starts: makes the session. Returns its
  * id, or 0: there is no room. */
 int32_t fetch_context_keep(struct fetch_sessions *s, struct fetch_context *c, bool uses_ids, int64_t now_ms);

@@ -63,3 +63,9 @@ struct replica *lookup_to_count(struct node *n, const struct uuid *id, struct ks
     return topic.len > 0 ? replicas_find(n->partitions->replicas, topic.s, (size_t)topic.len, partition, &why)
                          : NULL;
 }
+
+bool lookup_topic_name(struct node *n, const struct uuid *id, int32_t partition, struct kstr *name) {
+    const struct replica *p = lookup_to_count(n, id, KSTR_NULL, partition);
+    if (p) *name = (struct kstr){p->topic->name, p->topic->name_len};
+    return p;
+}

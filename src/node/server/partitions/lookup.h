@@ -25,5 +25,8 @@ bool lookup_is_ours(struct node *n, const struct uuid *id, struct kstr topic, in
 /* For its counters only, because its log may not be ready: by the id, or without one by the name. NULL: it is
  * not here. */
 struct replica *lookup_to_count(struct node *n, const struct uuid *id, struct kstr topic, int32_t partition);
+/* The name of the topic with that id, if this node has that partition of it; valid until the end of the
+ * burst. Unlike the metadata, this takes no reference that other loops take too. */
+bool lookup_topic_name(struct node *n, const struct uuid *id, int32_t partition, struct kstr *name);
 
 #endif

@@ -16,6 +16,7 @@ enum { VERSION = 12, ITEMS = 10, EVICTION_MS = 1000 };
 
 struct fixture {
     struct fetch_sessions *sessions;
+    struct fetch_session *held; /* as by a connection */
     struct arena arena;
     struct fetch_request in;
     struct fetch_request_fetch_topic topic;
@@ -31,6 +32,7 @@ static void setup(struct fixture *f, int slots) {
 }
 
 static void teardown(struct fixture *f) {
+    fetch_session_unref(f->held);
     fetch_sessions_destroy(f->sessions);
     arena_free(&f->arena);
 }
@@ -64,7 +66,7 @@ static void forget(struct fixture *f, int32_t partition) {
 
 static struct fetch_context begin(struct fixture *f, int64_t now) {
     struct fetch_context c;
-    assert_int_equal(fetch_context_begin(f->sessions, &f->in, VERSION, now, &f->arena, &c), 0);
+    assert_int_equal(fetch_context_begin(f->sessions, &f->held, &f->in, VERSION, now, &f->arena, &c), 0);
     return c;
 }
 
@@ -128,7 +130,7 @@ static void wrong_epochs_and_ids(void **state) {
     assert_int_equal(begin(&f, 1).error, KERR_FETCH_SESSION_ID_NOT_FOUND);
     ask(&f, id, 1, 0, 0);
     struct fetch_context c;
-    assert_int_equal(fetch_context_begin(f.sessions, &f.in, 13, 1, &f.arena, &c), 0);
+    assert_int_equal(fetch_context_begin(f.sessions, &f.held, &f.in, 13, 1, &f.arena, &c), 0);
     assert_int_equal(c.error, KERR_FETCH_SESSION_TOPIC_ID_ERROR);
     c = begin(&f, 1);
     assert_int_equal(c.error, 0);
@@ -153,6 +155,36 @@ static void the_cache_is_bounded(void **state) {
     ask(&f, a, 1, 0, 0);
     assert_int_equal(begin(&f, EVICTION_MS + 6).error, KERR_FETCH_SESSION_ID_NOT_FOUND);
     assert_int_equal(fetch_sessions_count(f.sessions), 2);
+    teardown(&f);
+}
+
+/* One incremental request. */
+static int16_t use(struct fixture *f, int32_t id, int32_t epoch, int64_t now) {
+    ask(f, id, epoch, 0, 0);
+    struct fetch_context c = begin(f, now);
+    fetch_context_end(f->sessions, &c);
+    return c.error;
+}
+
+static void the_least_recently_used_is_replaced(void **state) {
+    struct fixture f;
+    setup(&f, 2);
+    int32_t first = make(&f, 4, 0), second = make(&f, 4, 10);
+    assert_int_equal(use(&f, first, 1, EVICTION_MS), 0);
+    assert_int_not_equal(make(&f, 1, EVICTION_MS + 20), 0);
+    assert_int_equal(use(&f, second, 1, EVICTION_MS + 21), KERR_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(use(&f, first, 2, EVICTION_MS + 22), 0);
+    teardown(&f);
+}
+
+static void a_connection_keeps_no_partitions_of_a_replaced_session(void **state) {
+    struct fixture f;
+    setup(&f, 1);
+    int32_t id = make(&f, 4, 0);
+    assert_int_equal(use(&f, id, 1, 1), 0);
+    assert_int_not_equal(make(&f, 1, 2 * EVICTION_MS), 0);
+    assert_int_equal(fetch_sessions_view(f.sessions).partitions, 1);
+    assert_int_equal(use(&f, id, 2, 2 * EVICTION_MS), KERR_FETCH_SESSION_ID_NOT_FOUND);
     teardown(&f);
 }
 
@@ -225,6 +257,8 @@ int main(void) {
         cmocka_unit_test(only_what_is_new_is_answered),
         cmocka_unit_test(wrong_epochs_and_ids),
         cmocka_unit_test(the_cache_is_bounded),
+        cmocka_unit_test(the_least_recently_used_is_replaced),
+        cmocka_unit_test(a_connection_keeps_no_partitions_of_a_replaced_session),
         cmocka_unit_test(the_partitions_of_all_sessions_are_bounded),
         cmocka_unit_test(forgetting_all_ends_the_session),
         cmocka_unit_test(a_partition_twice_is_one),

@@ -31,22 +31,27 @@ enum { SECONDS = 20, MANY = 1000, LISTENERS = 2, CLIENTS = 0, BROKERS = 1, CONNE
 struct fixture {
     struct network network;
     struct node node; /* as far as its network looks at it */
-    struct net *net;
+    struct net *nets[2];
+    struct net *net; /* the first; the second gets connections only if a test wants that */
+    struct net *running;
     int ports[LISTENERS];
     struct mail stop;
 };
 
 static void stop(struct mail *m) {
     struct fixture *f = container_of(m, struct fixture, stop);
-    loop_stop(f->net->loop);
+    loop_stop(f->running->loop);
 }
 
 /* One iteration of the loop. */
-static void step(struct fixture *f) {
-    thread_own = &f->net->first;
-    loop_post(f->net->loop, &f->stop);
-    loop_run(f->net->loop);
+static void step_loop(struct fixture *f, struct net *n) {
+    f->running = n;
+    thread_own = &n->first;
+    loop_post(n->loop, &f->stop);
+    loop_run(n->loop);
 }
+
+static void step(struct fixture *f) { step_loop(f, f->net); }
 
 static int begin(void **state) {
     static const char *const settings[] = {
@@ -68,9 +73,10 @@ static int begin(void **state) {
     f->network.max_request_bytes = INT32_MAX;
     f->network.connections_max_idle_ms = -1;
     request_memory_init(&f->network.request_memory, 0, 0);
-    f->net = net_create(&f->node, 0);
-    f->network.nets = &f->net;
-    f->network.nets_n = 1;
+    f->net = f->nets[0] = net_create(&f->node, 0);
+    f->nets[1] = net_create(&f->node, 1);
+    f->network.nets = f->nets;
+    f->network.nets_n = 2;
     f->network.nets_used = 1;
     f->network.accept_net = f->net;
     f->network.acceptors = acceptors_create(&f->node);
@@ -87,12 +93,13 @@ static int begin(void **state) {
 
 static int end(void **state) {
     struct fixture *f = *state;
-    while (net_settle(f->net)) continue;
+    while (net_settle(f->nets[0]) || net_settle(f->nets[1])) continue;
     acceptors_close(f->network.acceptors);
-    while (net_settle(f->net)) continue;
+    while (net_settle(f->nets[0]) || net_settle(f->nets[1])) continue;
     alarm(0);
     acceptors_destroy(f->network.acceptors);
-    net_destroy(f->net);
+    net_destroy(f->nets[0]);
+    net_destroy(f->nets[1]);
     relay_watch_destroy(f->network.relays);
     free(f->network.handlers);
     config_cell_free(&f->node.current);
@@ -124,10 +131,11 @@ static size_t received(int fd) {
     return all;
 }
 
+static const uint8_t handshake[] = {0,    0,    0, 13, 0,  API_SASL_HANDSHAKE, 0, 1, 0, 0, 0, 1,
+                                    0xff, 0xff, 0, 1,  'X'};
+enum { ANSWER = 14 }; /* bytes, to that request */
+
 static void one_client_sends_much(void **state) {
-    static const uint8_t handshake[] = {0,    0,    0, 13, 0,  API_SASL_HANDSHAKE, 0, 1, 0, 0, 0, 1,
-                                        0xff, 0xff, 0, 1,  'X'};
-    enum { ANSWER = 14 };
     struct fixture *f = *state;
     uint8_t sent[MANY * sizeof handshake];
     size_t got = 0;
@@ -227,6 +235,115 @@ static void a_listener_is_opened_while_others_wait(void **state) {
     socket_close(second);
 }
 
+/* ---- two loops ---- */
+
+/* Connects n clients to the first loop, and puts the second into use. */
+static void crowd_first_loop(struct fixture *f, int *clients, int n) {
+    for (int i = 0; i < n; i++) clients[i] = client(f, CLIENTS);
+    serve(f);
+    wait_for_connections(f, n);
+    f->network.nets_used = 2;
+}
+
+static void publish_load(struct net *n, int percent) {
+    n->balance.began_ms = loop_now(n->loop);
+    n->balance.load = percent * (FULL_LOAD / 100);
+}
+
+/* Ends a period in which the first loop's connections, the oldest first, took these percentages of it. */
+static void end_period(struct fixture *f, const int *percents) {
+    int load = 0;
+    for (struct connection *c = f->net->oldest; c; c = c->newer, percents++) {
+        c->busy_ns = *percents * INT64_C(10000000);
+        c->active_ms = loop_now(f->net->loop);
+        load += *percents;
+    }
+    f->net->balance.times_connections = true;
+    balance_end_period(f->net, load * (FULL_LOAD / 100));
+}
+
+static void connections_move_if_that_narrows_the_gap(void **state) {
+    static const struct {
+        int percents[4], of_second, moved;
+    } stories[] = {
+        {{25, 25, 25, 25}, 0, 2},  {{100, 0, 0, 0}, 0, 0}, /* it would only change places */
+        {{10, 5, 5, 80}, 0, 3},                            /* the light ones make way */
+        {{25, 25, 25, 25}, 80, 0},                         /* both are busy */
+        {{5, 5, 5, 5}, 0, 0},                              /* neither is */
+    };
+    for (size_t i = 0; i < sizeof stories / sizeof *stories; i++) {
+        int clients[4];
+        begin(state);
+        struct fixture *f = *state;
+        crowd_first_loop(f, clients, 4);
+
+        publish_load(f->nets[1], stories[i].of_second);
+        end_period(f, stories[i].percents);
+        step_loop(f, f->nets[1]);
+        assert_int_equal(f->nets[1]->connections, stories[i].moved);
+        assert_int_equal(f->net->connections, 4 - stories[i].moved);
+
+        for (int k = 0; k < 4; k++) socket_close(clients[k]);
+        end(state);
+    }
+}
+
+static void half_a_request_moves_with_its_connection(void **state) {
+    enum { HALF = 8 };
+    struct fixture *f = *state;
+    int fd;
+    crowd_first_loop(f, &fd, 1);
+    assert_int_equal(socket_send(fd, handshake, HALF, false), HALF);
+    while (!f->net->held_bytes) step(f);
+
+    assert_true(connection_move(f->net->oldest, f->nets[1]));
+    step_loop(f, f->nets[1]);
+    assert_int_equal(f->net->memory.used, 0);
+    assert_int_equal(f->nets[1]->memory.used, HALF);
+
+    assert_true(socket_send(fd, handshake + HALF, sizeof handshake - HALF, false) > 0);
+    for (size_t got = 0; got < ANSWER; got += received(fd)) step_loop(f, f->nets[1]);
+    socket_close(fd);
+}
+
+static void a_connection_moves_only_after_its_burst(void **state) {
+    struct fixture *f = *state;
+    int fd;
+    crowd_first_loop(f, &fd, 1);
+    struct connection *c = f->net->oldest;
+
+    connection_enter(c);
+    assert_true(connection_move(c, f->nets[1]));
+    assert_int_equal(f->net->connections, 1);
+    connection_leave(c);
+
+    step_loop(f, f->nets[1]);
+    assert_ptr_equal(f->nets[1]->oldest, c);
+    socket_close(fd);
+}
+
+static void a_loop_that_is_retired_takes_no_connection(void **state) {
+    struct fixture *f = *state;
+    int fd;
+    crowd_first_loop(f, &fd, 1);
+    assert_true(connection_move(f->net->oldest, f->nets[1]));
+    f->network.nets_used = 1;
+
+    while (!socket_peer_gone(fd)) step_loop(f, f->nets[1]);
+    socket_close(fd);
+}
+
+static void new_connections_avoid_a_busy_loop(void **state) {
+    struct fixture *f = *state;
+    f->network.nets_used = 2;
+    publish_load(f->nets[0], 10);
+    for (unsigned turn = 0; turn < 2; turn++)
+        assert_ptr_equal(balance_choose(&f->network, turn), f->nets[turn]);
+
+    publish_load(f->nets[0], 60);
+    for (unsigned turn = 0; turn < 2; turn++) assert_ptr_equal(balance_choose(&f->network, turn), f->nets[1]);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(one_client_sends_much, begin, end),
@@ -235,6 +352,11 @@ int main(void) {
         cmocka_unit_test_setup_teardown(it_is_told_to_leave_once, begin, end),
         cmocka_unit_test_setup_teardown(it_gives_up_its_turn, begin, end),
         cmocka_unit_test_setup_teardown(a_listener_is_opened_while_others_wait, begin, end),
+        cmocka_unit_test(connections_move_if_that_narrows_the_gap),
+        cmocka_unit_test_setup_teardown(half_a_request_moves_with_its_connection, begin, end),
+        cmocka_unit_test_setup_teardown(a_connection_moves_only_after_its_burst, begin, end),
+        cmocka_unit_test_setup_teardown(a_loop_that_is_retired_takes_no_connection, begin, end),
+        cmocka_unit_test_setup_teardown(new_connections_avoid_a_busy_loop, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

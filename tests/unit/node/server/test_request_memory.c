@@ -35,6 +35,28 @@ static void without_a_setting_it_is_a_part_of_the_memory(void **state) {
     assert_int_equal(m.limit, 1024 * MB);
 }
 
+static void a_loop_reports_only_large_changes(void **state) {
+    enum { LOOPS = 4, MUCH = LIMIT / 16 / LOOPS };
+    struct request_memory m;
+    struct memory_share share = {0};
+    request_memory_init(&m, LIMIT, MB);
+
+    share.used = MUCH - 1;
+    assert_int_equal(memory_share_report(&share, &m, LOOPS), MUCH - 1);
+    assert_int_equal(m.used, 0);
+
+    share.used = LIMIT;
+    assert_int_equal(memory_share_report(&share, &m, LOOPS), 0);
+    assert_int_equal(request_memory_state(&m), MEMORY_SCARCE);
+
+    share.used--; /* only its own loop sees that */
+    assert_int_equal(request_memory_state_with(&m, memory_share_report(&share, &m, LOOPS)), MEMORY_FREE);
+
+    share.used = 0;
+    memory_share_report(&share, &m, LOOPS);
+    assert_int_equal(m.used, 0);
+}
+
 static void one_has_the_turn(void **state) {
     struct request_memory m;
     struct connection *a = (void *)&m.used, *b = (void *)&m.limit; /* never dereferenced */
@@ -73,6 +95,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(states_follow_what_is_used),
         cmocka_unit_test(without_a_setting_it_is_a_part_of_the_memory),
+        cmocka_unit_test(a_loop_reports_only_large_changes),
         cmocka_unit_test(one_has_the_turn),
         cmocka_unit_test(arenas_are_metered),
     };

@@ -324,6 +324,10 @@ bool scrape_connections(struct scrape *s) {
 bool scrape_threads(struct scrape *s) {
     const struct request_memory *m = &s->node->network->request_memory;
     int64_t used = atomic_load_explicit(&m->used, memory_order_relaxed);
+    for (int i = 0; i < s->node->network->nets_n; i++)
+        used += memory_share_unreported(&s->node->network->nets[i]->memory);
+    if (used < 0) used = 0; /* a loop has reported meanwhile */
+
     metric_one(&s->out, METRIC_REQUEST_MEMORY, (double)used);
     metric_one(&s->out, METRIC_REQUEST_MEMORY_FREE, (double)(used < m->limit ? m->limit - used : 0));
     metric_one(&s->out, METRIC_NETWORK_IDLE, s->nets_idle);
