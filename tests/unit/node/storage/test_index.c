@@ -93,6 +93,7 @@ static void entries_are_found(void **state) {
         struct index x;
         make(&x, OFFSET_ENTRY, sizes[i], 100, 3, keys);
         look(&x, BY_OFFSET, sizes[i], keys);
+        index_close(&x);
         make(&x, TIME_ENTRY, sizes[i], 1000, 1700000000000, keys);
         look(&x, BY_TIMESTAMP, sizes[i], keys);
     }
@@ -107,6 +108,23 @@ static void batches_of_about_one_size_take_few_reads(void **state) {
     struct index_entry e;
     assert_int_equal(index_floor(&x, BY_OFFSET, keys[ENTRIES - 1], &e, NULL), 1);
     assert_int_equal(disk.reads, 0);
+    index_close(&x);
+}
+
+static void ascending_searches_seldom_read(void **state) {
+    enum { STEP = 8 };
+    struct index x;
+    struct index_entry e;
+    make(&x, OFFSET_ENTRY, ENTRIES, 100, 99, keys);
+
+    disk.reads = 0;
+    for (uint32_t i = 0, found; i < ENTRIES; i += STEP) {
+        assert_int_equal(index_floor(&x, BY_OFFSET, keys[i], &e, &found), 1);
+        assert_int_equal(found, i);
+        assert_int_equal(e.position, i);
+    }
+    assert_true(disk.reads < ENTRIES / STEP / 10);
+    index_close(&x);
 }
 
 /* Half of the entries cover one record each, the others a thousand. */
@@ -120,12 +138,14 @@ static void uneven_batches_are_found_by_halves(void **state) {
     }
     assert_int_equal(index_init(&x, OFFSET_ENTRY, &disk.file), 0);
     assert_true(look(&x, BY_OFFSET, ENTRIES, keys) <= 12);
+    index_close(&x);
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_are_found),
         cmocka_unit_test(batches_of_about_one_size_take_few_reads),
+        cmocka_unit_test(ascending_searches_seldom_read),
         cmocka_unit_test(uneven_batches_are_found_by_halves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,6 +13,7 @@
 
 #include "base/crc32c.h"
 #include "base/err.h"
+#include "base/io/memory_file.h"
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/control.h"
 #include "kafka/record/record.h"
@@ -149,6 +150,51 @@ static void assert_damaged(struct env *e, int64_t from, int64_t to) {
     assert_int_equal(ranges->from, from);
     assert_int_equal(ranges->to, to);
     assert_false(logdir_is_offline(e->d));
+}
+
+/* Reads as a consumer does, and checks that the first batch is whole, has the offset, and has values of about
+ * that size. Returns whether it came from memory. */
+static bool fetch_batch(struct env *e, int64_t offset, size_t least_bytes) {
+    struct log_slice s;
+    assert_int_equal(log_read_verified(e->l, offset, 1, log_end_offset(e->l), true, NULL, &s), 0);
+    uint8_t *bytes = arena_alloc(&e->arena, s.len);
+    assert_int_equal(file_pread(s.file, bytes, s.len, s.position), s.len);
+
+    assert_int_equal(batch_check(bytes, s.len), 0);
+    assert_true(batch_base_offset(bytes) <= offset && offset <= batch_last_offset(bytes));
+    assert_in_range(s.len, least_bytes, least_bytes + 200);
+
+    bool in_memory = memory_file_bytes(s.file);
+    file_unref(s.file);
+    return in_memory;
+}
+
+static void a_reader_that_keeps_up_reads_from_memory(void **state) {
+    struct env *e = *state;
+    fill(e, 1, 1, 100);
+    assert_false(fetch_batch(e, 0, 100));
+    fill(e, 2, 1, 400);
+    assert_true(fetch_batch(e, 1, 400) && fetch_batch(e, 2, 400));
+    assert_false(fetch_batch(e, 0, 100));
+
+    /* The copy does not outlive its bytes in the file. */
+    assert_int_equal(log_truncate_to(e->l, 1, now), 0);
+    fill(e, 1, 1, 700);
+    fetch_batch(e, 1, 700);
+
+    fill(e, 1, 1, LAST_WRITE_MAX);
+    assert_false(fetch_batch(e, 2, LAST_WRITE_MAX));
+}
+
+/* Large batches are found by their own index entries; a small one may have none. */
+static void every_offset_is_found_among_large_and_small_batches(void **state) {
+    static const size_t sizes[] = {3000, 3000, 10, 3000, 10, 10, 1000};
+    enum { KINDS = sizeof sizes / sizeof *sizes, BATCHES = 1200, RECORDS = 3 };
+    struct env *e = *state;
+    for (int i = 0; i < BATCHES; i++) fill(e, 1, RECORDS, sizes[i % KINDS]);
+
+    for (int offset = 0; offset < BATCHES * RECORDS; offset++)
+        fetch_batch(e, offset, RECORDS * sizes[offset / RECORDS % KINDS]);
 }
 
 static void append_and_read(void **state) {
@@ -1410,6 +1456,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(killed_after_an_epoch_without_records, setup, teardown),
         cmocka_unit_test_setup_teardown(a_damaged_header_is_the_log_s_own, setup, teardown),
         cmocka_unit_test_setup_teardown(records_that_nobody_can_read_are_the_log_s_own, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_reader_that_keeps_up_reads_from_memory, setup, teardown),
+        cmocka_unit_test_setup_teardown(every_offset_is_found_among_large_and_small_batches, setup, teardown),
         cmocka_unit_test_setup_teardown(row_4_index_missing_or_wrong, setup, teardown),
         cmocka_unit_test_setup_teardown(row_5_clean_but_torn, setup, teardown),
         cmocka_unit_test_setup_teardown(row_7_and_13_no_segment, setup, teardown),
