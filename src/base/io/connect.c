@@ -132,10 +132,10 @@ int connect_try(const char *host, int port, int timeout_ms) {
     if (simulated()) {
         fd = sim_connect(host, port, timeout_ms, &why);
         if (fd >= 0) socket_close(fd);
-        return fd == OE_CLOSED;
+        return fd >= 0 ? 0 : fd == OE_CLOSED ? OE_CLOSED : OE_NOTFOUND;
     }
     int64_t deadline = clock_mono_ms() + timeout_ms;
-    if (resolve_in_time(host, port, timeout_ms, &found)) return false;
+    if (resolve_in_time(host, port, timeout_ms, &found)) return OE_NOTFOUND;
     failed = try_all(found, deadline, &fd);
     freeaddrinfo(found);
     if (!failed) close(fd);
