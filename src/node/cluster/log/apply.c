@@ -187,7 +187,6 @@ static bool tell_next(struct kraft *k) {
 static void note_status(struct kraft *k) {
     const struct raft_election *e = raft_election(k->raft);
     int32_t voters = raft_history_last(raft_history(k->raft))->n;
-    int32_t replicas = raft_describe(k->raft, k->core_ms, NULL, 0);
     const struct voters_entry *entry = raft_history_entry(raft_history(k->raft));
     enum raft_state state = raft_state(k->raft);
     struct kraft_status s = {.state = state,
@@ -204,7 +203,7 @@ static void note_status(struct kraft *k) {
                              .commit_ns = k->commit_ns,
                              .changing = state == RAFT_LEADER && entry && entry->offset >= k->committed,
                              .voters = voters,
-                             .observers = replicas > voters ? replicas - voters : 0};
+                             .observers = raft_observers_n(k->raft)};
     mutex_lock(&k->status_lock);
     k->status = s;
     mutex_unlock(&k->status_lock);

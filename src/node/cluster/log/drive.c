@@ -19,6 +19,7 @@
 #include <stdlib.h>
 
 enum { STATE_LIMIT = 64 << 10, CONTROL_MEMORY = 256 << 10, APPEND_LIMIT = 1 << 30, ANSWER_MAX = 8 << 20 };
+enum { STALL_MS = 20, STALL_COUNTED_MS = 200 };
 
 /* ---- the log as the core sees it ---- */
 
@@ -332,10 +333,21 @@ static bool flush_waits(struct kraft *k) {
     return true;
 }
 
+/* R-65. A step that comes later than the core wanted shows that this thread was busy, or not scheduled. A
+ * part of that time still counts, or a node that is always late would never notice that it is alone. */
+static int64_t stall_until(const struct kraft *k, int64_t now) {
+    if (!k->expected_ms || now - STALL_MS < k->expected_ms) return 0;
+    int64_t late = now - k->expected_ms;
+    return late - (late / 4 < STALL_COUNTED_MS ? late / 4 : STALL_COUNTED_MS);
+}
+
 static void run(struct kraft *k, struct following *next) {
     struct raft_log view = kraft_log_view(k);
     int64_t now = kraft_mono_ms(k);
     if (now > k->core_ms) k->core_ms = now; /* the core's time never goes back */
+    next->event.stalled_ms = stall_until(k, now);
+    k->stalled_ms += next->event.stalled_ms;
+
     while (next->more && !k->failed) {
         struct following f = *next;
         const struct raft_actions *a = raft_step(k->raft, &f.event, &view, k->core_ms);
@@ -345,6 +357,9 @@ static void run(struct kraft *k, struct following *next) {
         if (!k->failed && !next->more && !flush_waits(k)) flush(k, next);
     }
     free_following(next);
+
+    int64_t due = raft_due_ms(k->raft);
+    k->expected_ms = k->flush_wanted >= 0 || due < k->core_ms ? k->core_ms : due;
 }
 
 int kraft_step(struct kraft *k, const struct raft_event *e) {

@@ -53,6 +53,7 @@ int kraft_load_snapshot(struct kraft *k, const char *path, struct snapshot_id id
         *image = image_ref(r.delta->after);
         (*image)->offset = id.offset - 1;
         (*image)->epoch = id.epoch;
+        k->snapshot_size = s->size;
     }
     delta_free(r.delta);
     image_unref(empty);

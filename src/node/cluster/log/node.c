@@ -95,6 +95,7 @@ int32_t kraft_epoch(const struct kraft *k) { return raft_election(k->raft)->epoc
 int64_t kraft_end_offset(const struct kraft *k) { return k->end; }
 int64_t kraft_log_start_offset(const struct kraft *k) { return k->start; }
 int64_t kraft_high_watermark(const struct kraft *k) { return k->committed; }
+int64_t kraft_stalled_ms(const struct kraft *k) { return k->stalled_ms; }
 int16_t kraft_version(const struct kraft *k) { return raft_history_version(raft_history(k->raft)); }
 const struct record_list *kraft_bootstrap(const struct kraft *k) { return &k->bootstrap; }
 const struct raft *kraft_core(const struct kraft *k) { return k->raft; }
@@ -412,6 +413,8 @@ int kraft_open(const struct kraft_options *o, struct kraft **out, char **why) {
 
 void kraft_close(struct kraft *k) {
     if (!k) return;
+    ASSERT(!k->writes_snapshot);
+    k->o.workers = NULL; /* they have ended */
     if (!k->failed && k->settled) {
         kraft_flush(k);
         if (!k->failed && kraft_mono_ms(k) >= kraft_snapshot_due_ms(k)) kraft_snapshot(k);

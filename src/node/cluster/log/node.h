@@ -34,6 +34,8 @@
 
 struct fs;
 struct logdir;
+struct loop;
+struct workers;
 struct kraft;
 
 struct kraft_options {
@@ -61,12 +63,18 @@ struct kraft_options {
     uint64_t seed; /* must differ for each start */
 
     int64_t snapshot_bytes;       /* metadata.log.max.record.bytes.between.snapshots, default 20 MiB */
+    bool snapshot_bytes_grow;     /* to the size of the newest snapshot, if that is more */
     int64_t snapshot_interval_ms; /* metadata.log.max.snapshot.interval.ms, default 1 h; 0: never by time */
     int64_t segment_bytes;        /* metadata.log.segment.bytes, default 1 GiB */
     int64_t segment_ms;           /* metadata.log.segment.ms, default 7 days */
     int64_t retention_bytes;      /* metadata.max.retention.bytes, default 100 MiB; -1: no limit */
     int64_t retention_ms;         /* metadata.max.retention.ms, default 7 days; -1: no limit */
     bool settle_later;            /* the caller will call kraft_settle */
+
+    /* A worker writes snapshots, and reports to the owner's loop. That mail must be delivered before
+     * kraft_close. NULL: the owner's thread writes them. */
+    struct workers *workers;
+    struct loop *loop;
 
     /* Milliseconds, monotonic or since 1970. NULL: the clocks of base/io/clock.h. */
     int64_t (*clock)(void *ctx, bool wall);
@@ -134,6 +142,8 @@ int32_t kraft_leader(const struct kraft *k); /* the leader's node id, or -1: not
 int64_t kraft_end_offset(const struct kraft *k);
 int64_t kraft_log_start_offset(const struct kraft *k);
 int64_t kraft_high_watermark(const struct kraft *k);
+/* For how long, since kraft_open, the owner's thread was too busy to listen, or not scheduled. */
+int64_t kraft_stalled_ms(const struct kraft *k);
 /* kraft.version: 0 static voters, 1 dynamic. */
 int16_t kraft_version(const struct kraft *k);
 /* The records of bootstrap.checkpoint (or the default ones if there is none), for controller_activate. */

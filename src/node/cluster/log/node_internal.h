@@ -52,6 +52,12 @@ struct kraft {
     int16_t saved_version; /* version of quorum-state on disk; −1: unknown */
     struct file *piece;    /* a snapshot that is being received, or NULL */
 
+    /* retain.c */
+    bool writes_snapshot;        /* a worker does */
+    int64_t snapshot_size;       /* of the last one that was loaded or written, in bytes */
+    struct snapshot_id verified; /* the last one that was found whole, for other nodes */
+    int64_t verified_until_ms;
+
     /* repair.c */
     struct damaged_range damage; /* while loading: the first one after the snapshot; to 0: none */
     struct raft_end reached;     /* of struct raft_config */
@@ -84,7 +90,8 @@ struct kraft {
     bool told_active, told_reachable;               /* told_reachable: the leader's address was known */
     int64_t bytes_since_snapshot, last_snapshot_ms; /* monotonic */
     int64_t core_ms;                                /* the core's time */
-    int failed;                                     /* the error after which nothing may be written, or 0 */
+    int64_t expected_ms, stalled_ms; /* when its next step is due, 0 before the first; kraft_stalled_ms */
+    int failed;                      /* the error after which nothing may be written, or 0 */
     bool told_failed;
     char *why; /* the reason for `failed` */
 };
@@ -151,9 +158,9 @@ void kraft_repair(struct kraft *k);
 char *kraft_snapshot_path(const struct kraft *k, struct snapshot_id id);
 /* When the next snapshot is due, in monotonic ms; INT64_MAX: never. */
 int64_t kraft_snapshot_due_ms(const struct kraft *k);
-/* Writes a snapshot of the image. Deletes old snapshots, and the log that they cover, as the retention
- * settings say. */
-int kraft_snapshot(struct kraft *k);
+/* Writes a snapshot of the image, or has a worker write it. Deletes old snapshots, and the log that they
+ * cover, as the retention settings say. */
+void kraft_snapshot(struct kraft *k);
 /* Writes a snapshot of the image, and deletes all others and the log below it. */
 int kraft_replace_snapshots(struct kraft *k);
 /* Checks a snapshot before other nodes fetch it. If it is damaged and the newest, it is replaced by a new

@@ -124,6 +124,7 @@ int kraft_cut_damage(struct kraft *k, bool alone, char **why) {
 void kraft_renew_snapshot(struct kraft *k) { k->renews = true; }
 
 int64_t kraft_repair_due_ms(const struct kraft *k) {
+    if (k->writes_snapshot) return INT64_MAX; /* a repair writes one, too, perhaps with the same name */
     return k->settled && (k->renews || log_needs_repair(k->log)) ? k->repair_ms : INT64_MAX;
 }
 

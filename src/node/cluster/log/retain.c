@@ -5,11 +5,16 @@
  * one at once, and a follower that is a moment behind would have to fetch all of it.
  *
  * The order, so that a crash at any point leaves a log that can be loaded: the log start moves up to the end
- * of the snapshot after the deleted one; then files below it are deleted; then the snapshot. */
+ * of the snapshot after the deleted one; then files below it are deleted; then the snapshot.
+ *
+ * A snapshot of a million partitions takes a second, in which a voter must go on answering. An image never
+ * changes, so a worker writes it; only one does at a time. */
 #include "node/cluster/log/node_internal.h"
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
+#include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
@@ -17,6 +22,20 @@
 
 #include <stdlib.h>
 #include <string.h>
+
+enum { VERIFIED_MS = 10000 };
+
+/* A snapshot that is to be written, with all that it needs of the node. */
+struct snapshot_job {
+    struct job job;
+    struct kraft *kraft; /* a worker reads only its directory and file system */
+    struct image *image;
+    struct snapshot_id id;
+    int16_t kraft_version;
+    struct voters *voters; /* NULL with kraft.version 0 */
+    int64_t now_ms;
+    int err;
+};
 
 /* Would a new snapshot contain anything new? */
 static bool has_news(const struct kraft *k) {
@@ -26,8 +45,12 @@ static bool has_news(const struct kraft *k) {
 }
 
 int64_t kraft_snapshot_due_ms(const struct kraft *k) {
-    if (k->failed || k->bytes_since_snapshot == 0 || !has_news(k)) return INT64_MAX;
-    if (k->bytes_since_snapshot >= k->o.snapshot_bytes) return k->last_snapshot_ms;
+    if (k->failed || k->writes_snapshot || k->bytes_since_snapshot == 0 || !has_news(k)) return INT64_MAX;
+
+    /* With a fixed distance, each record would cost more the larger the cluster is. */
+    int64_t enough = k->o.snapshot_bytes;
+    if (k->o.snapshot_bytes_grow && k->snapshot_size > enough) enough = k->snapshot_size;
+    if (k->bytes_since_snapshot >= enough) return k->last_snapshot_ms;
     return k->o.snapshot_interval_ms > 0 ? k->last_snapshot_ms + k->o.snapshot_interval_ms : INT64_MAX;
 }
 
@@ -104,55 +127,121 @@ static int clean(struct kraft *k) {
     return 0;
 }
 
-static int write_image(struct kraft *k, struct snapshot_id id) {
-    char name[SNAPSHOT_NAME];
+/* ---- writing ---- */
+
+static struct snapshot_job *begin_job(struct kraft *k) {
+    const struct raft_history *h = raft_history(k->raft);
+    struct snapshot_job *j = xcalloc(1, sizeof *j);
+    j->kraft = k;
+    j->image = image_ref(k->image);
+    j->id = (struct snapshot_id){image_end(k->image), k->image->epoch};
+    j->now_ms = kraft_wall_ms(k);
+
+    j->kraft_version = raft_history_version_at(h, k->image->offset); /* */
+    const struct voters *voters = j->kraft_version >= 1 ? raft_history_at(h, k->image->offset) : NULL;
+    if (voters) {
+        j->voters = xmalloc(sizeof *j->voters);
+        voters_copy(j->voters, voters);
+    }
+    return j;
+}
+
+static void write_file(struct job *job) { /* any thread */
+    struct snapshot_job *j = container_of(job, struct snapshot_job, job);
     struct record_list records;
     record_list_init(&records);
-    image_write(k->image, &records);
-    const struct raft_history *h = raft_history(k->raft);
-    int16_t version = raft_history_version_at(h, id.offset - 1); /* */
-    struct snapshot_content c = {&records, k->image->timestamp_ms, version,
-                                 version >= 1 ? raft_history_at(h, id.offset - 1) : NULL};
-    snapshot_name(id, name);
-    int err = record_list_ok(&records)
-                  ? snapshot_write(k->o.fs, k->dir, name, id.epoch, &c, kraft_wall_ms(k), true)
-                  : OE_LIMIT;
+    image_write(j->image, &records);
+
+    char name[SNAPSHOT_NAME];
+    snapshot_name(j->id, name);
+    struct snapshot_content c = {&records, j->image->timestamp_ms, j->kraft_version, j->voters};
+    j->err = record_list_ok(&records)
+                 ? snapshot_write(j->kraft->o.fs, j->kraft->dir, name, j->id.epoch, &c, j->now_ms, true)
+                 : OE_LIMIT;
     record_list_free(&records);
+}
+
+/* Returns its error. */
+static int end_job(struct snapshot_job *j) {
+    int err = j->err;
+    image_unref(j->image);
+    free(j->voters);
+    free(j);
     return err;
 }
 
-int kraft_snapshot(struct kraft *k) {
+static int write_image(struct kraft *k) {
+    struct snapshot_job *j = begin_job(k);
+    write_file(&j->job);
+    return end_job(j);
+}
+
+static void delete_file(struct kraft *k, struct snapshot_id id) {
+    char *path = kraft_snapshot_path(k, id);
+    fs_unlink(k->o.fs, path); /* if this fails, the next start takes care of the file */
+    free(path);
+}
+
+static void adopt_snapshot(struct kraft *k, struct snapshot_id id, int err) {
+    if (err) {
+        LOG_ERROR("kraft", "a snapshot of the metadata failed: %s", oerr_text(err));
+        return;
+    }
+
+    /* The leader's snapshot may have replaced the log meanwhile. */
+    int64_t newest = k->snapshots.n ? k->snapshots.at[k->snapshots.n - 1].offset : 0;
+    if (id.offset < newest) delete_file(k, id);
+    if (id.offset <= newest) return;
+
+    vec_push(&k->snapshots, id);
+    k->snapshot_size = snapshot_size(k, id);
+    if (!k->quit) kraft_step(k, &(struct raft_event){.kind = RAFT_ON_TRIMMED, .end = id.offset});
+    LOG_DEBUG("kraft", "snapshot %lld-%d of the metadata was written", (long long)id.offset, id.epoch);
+}
+
+static void on_file_written(struct mail *m) {
+    struct snapshot_job *j = container_of(m, struct snapshot_job, job.mail);
+    struct kraft *k = j->kraft;
+    struct snapshot_id id = j->id;
+    k->writes_snapshot = false;
+    adopt_snapshot(k, id, end_job(j));
+    if (!k->quit) kraft_apply(k);
+}
+
+void kraft_snapshot(struct kraft *k) {
     struct snapshot_id id = {image_end(k->image), k->image->epoch};
-    ASSERT(!k->failed && has_news(k) && id.offset <= k->committed);
+    ASSERT(!k->failed && !k->writes_snapshot && has_news(k) && id.offset <= k->committed);
     k->bytes_since_snapshot = 0; /* so that after a failure the next attempt waits as long again */
     k->last_snapshot_ms = kraft_mono_ms(k);
+
     int err = clean(k);
-    if (!err) err = write_image(k, id);
-    if (!err) {
-        vec_push(&k->snapshots, id);
-        kraft_step(k, &(struct raft_event){.kind = RAFT_ON_TRIMMED, .end = id.offset});
-        LOG_DEBUG("kraft", "snapshot %lld-%d of the metadata was written", (long long)id.offset, id.epoch);
+    if (err || !k->o.workers) {
+        adopt_snapshot(k, id, err ? err : write_image(k));
+        return;
     }
-    if (err) LOG_ERROR("kraft", "a snapshot of the metadata failed: %s", oerr_text(err));
-    return err;
+
+    struct snapshot_job *j = begin_job(k);
+    j->job = (struct job){
+        .work = write_file, .reply_to = k->o.loop, .mail.deliver = on_file_written, .lane = k->logdir};
+    k->writes_snapshot = true;
+    workers_submit(k->o.workers, &j->job);
 }
+
+/* ---- damage ---- */
 
 /* Replaces a damaged newest snapshot by one of the current image. */
 static int replace_newest(struct kraft *k) {
     struct snapshot_id old = k->snapshots.at[k->snapshots.n - 1], id = {image_end(k->image), k->image->epoch};
-    int err = write_image(k, id);
+    int err = write_image(k);
     if (err) return err;
     k->snapshots.at[k->snapshots.n - 1] = id;
-    if (id.offset == old.offset) return 0;
-    char *path = kraft_snapshot_path(k, old);
-    fs_unlink(k->o.fs, path); /* if this fails, the next start puts the file aside */
-    free(path);
+    if (id.offset != old.offset) delete_file(k, old);
     return 0;
 }
 
 int kraft_replace_snapshots(struct kraft *k) {
     struct snapshot_id id = {image_end(k->image), k->image->epoch};
-    int err = write_image(k, id);
+    int err = write_image(k);
     if (!err && (!k->snapshots.n || k->snapshots.at[k->snapshots.n - 1].offset < id.offset)) {
         vec_push(&k->snapshots, id);
     }
@@ -168,16 +257,24 @@ int kraft_replace_snapshots(struct kraft *k) {
 }
 
 /* Reads the whole snapshot, because no node could follow with a damaged one, and Apache Kafka's nodes would
- * end. */
+ * end. Brokers that start together share one reading. */
 bool kraft_check_snapshot(struct kraft *k, struct snapshot_id id) {
+    bool same = id.offset == k->verified.offset && id.epoch == k->verified.epoch;
+    if (same && !k->renews && kraft_mono_ms(k) < k->verified_until_ms) return true;
+
     struct snapshot_read s;
     char *path = kraft_snapshot_path(k, id);
     int err = snapshot_read(k->o.fs, path, k->codec, ignore_record, NULL, &s);
     if (err) LOG_LIMITED(LOG_ERROR, "kraft", "%s cannot be read: %s", path, oerr_text(err));
     free(path);
-    if (!err) return true;
+    if (!err) {
+        k->verified = id;
+        k->verified_until_ms = kraft_mono_ms(k) + VERIFIED_MS;
+        return true;
+    }
+
     bool newest = k->snapshots.n > 0 && k->snapshots.at[k->snapshots.n - 1].offset == id.offset;
-    if (newest && !k->in_transaction && (err = replace_newest(k)))
+    if (newest && !k->in_transaction && !k->writes_snapshot && (err = replace_newest(k)))
         LOG_LIMITED(LOG_ERROR, "kraft", "a snapshot of the metadata failed: %s", oerr_text(err));
     return false;
 }

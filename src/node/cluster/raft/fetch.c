@@ -1,6 +1,7 @@
-/* The leader's side of Fetch and FetchSnapshot (R-45, R-46, R-50, R-54, R-56). A fetch without news waits
- * until the log grows, the high watermark moves, its time is over, or the node no longer leads. A follower's
- * progress is recorded when its request arrives, not when it is answered. */
+/* The leader's side of Fetch and FetchSnapshot (R-45, R-46, R-50, R-54, R-56). A voter's fetch without news
+ * waits until the log grows, the high watermark moves, its time is over, or the node no longer leads; an
+ * observer's waits in observers.c. A follower's progress is recorded when its request arrives, not when it is
+ * answered. */
 #include "node/cluster/raft/state.h"
 
 #include "base/assert.h"
@@ -56,17 +57,21 @@ static int16_t check_fetch(const struct raft *r, const struct raft_request *q) {
     return error;
 }
 
-static bool must_wait(const struct raft *r, const struct raft_request *q) {
-    return q->max_wait_ms > 0 && q->last.offset >= r->end && q->high_watermark >= r->high_watermark &&
-           r->waiters.n < RAFT_WAITERS_MAX;
-}
+/* False: the fetch must be answered now. */
+static bool make_wait(struct raft *r, uint64_t ticket, const struct raft_request *q) {
+    struct waiter w = {.ticket = ticket,
+                       .from = q->from,
+                       .offset = q->last.offset,
+                       .due_ms = r->now_ms + q->max_wait_ms,
+                       .high_watermark = q->high_watermark,
+                       .max_bytes = q->max_bytes};
+    if (q->max_wait_ms == 0) return false;
+    if (!raft_voter(r, q->from)) return raft_park_observer(r, &w);
 
-static void add_waiter(struct raft *r, uint64_t ticket, const struct raft_request *q) {
-    vec_push(&r->waiters, (struct waiter){.ticket = ticket,
-                                          .offset = q->last.offset,
-                                          .due_ms = r->now_ms + q->max_wait_ms,
-                                          .high_watermark = q->high_watermark,
-                                          .max_bytes = q->max_bytes});
+    bool has_news = w.offset < r->end || w.high_watermark < r->high_watermark;
+    if (has_news || r->waiters.n >= RAFT_WAITERS_MAX) return false;
+    vec_push(&r->waiters, w);
+    return true;
 }
 
 void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q) {
@@ -75,21 +80,23 @@ void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q
         raft_fetched(r, q->from, q->last.offset);
         p.high_watermark = r->high_watermark; /* it may have moved since the request came */
         p.max_bytes = q->max_bytes;
-        if (must_wait(r, q)) {
-            add_waiter(r, ticket, q);
-            return;
-        }
+        if (make_wait(r, ticket, q)) return;
     }
     raft_answer(r, ticket, &p);
 }
 
+void raft_answer_waiter(struct raft *r, const struct waiter *w, int16_t error) {
+    struct raft_response p = leader_response(r, error);
+    if (!error) {
+        if (w->offset < r->end) p.read_offset = w->offset; /* still right: a leader's log only grows */
+        p.max_bytes = w->max_bytes;
+    }
+    raft_answer(r, w->ticket, &p);
+}
+
 static void answer_waiter(struct raft *r, int32_t i) {
-    struct waiter w = r->waiters.at[i];
-    struct raft_response p = leader_response(r, 0);
-    if (w.offset < r->end) p.read_offset = w.offset; /* still right: a leader's log only grows */
-    p.max_bytes = w.max_bytes;
+    raft_answer_waiter(r, &r->waiters.at[i], 0);
     vec_swap_remove(&r->waiters, i);
-    raft_answer(r, w.ticket, &p);
 }
 
 void raft_answer_waiters(struct raft *r, bool all) {
@@ -107,11 +114,9 @@ void raft_expire_waiters(struct raft *r) {
 }
 
 void raft_refuse_waiters(struct raft *r, int16_t error) {
-    for (int32_t i = 0; i < r->waiters.n; i++) {
-        struct raft_response p = leader_response(r, error);
-        raft_answer(r, r->waiters.at[i].ticket, &p);
-    }
+    vec_each (w, &r->waiters) raft_answer_waiter(r, w, error);
     vec_free(&r->waiters);
+    raft_refuse_observers(r, error);
 }
 
 void raft_on_fetch_snapshot(struct raft *r, uint64_t ticket, const struct raft_request *q) {

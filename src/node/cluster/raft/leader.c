@@ -2,7 +2,7 @@
  * check-quorum (R-62), the preferred successors (R-33). (LeaderState)
  *
  * Invariants: each of the newest voters has a replica with `voter`, and no other node has. Our own has `end`
- * = flushed. */
+ * = flushed. Observers are in observers.c. */
 #include "node/cluster/raft/state.h"
 
 #include "base/assert.h"
@@ -13,52 +13,57 @@
 
 #include <stdlib.h>
 
-enum { OBSERVER_SESSION_MS = 300000 };
-
-static struct replica *add_replica(struct raft *r, struct raft_key key) {
-    struct replica added = {.key = key, .end = -1, .fetched_ms = -1, .fetched_end = -1, .caught_up_ms = -1};
-    vec_push(&r->replicas, added);
-    return &r->replicas.at[r->replicas.n - 1];
+struct replica raft_new_replica(struct raft_key key) {
+    return (struct replica){.key = key, .end = -1, .fetched_ms = -1, .fetched_end = -1, .caught_up_ms = -1};
 }
 
-struct replica *raft_replica(struct raft *r, struct raft_key key, bool make) {
-    for (int pass = 0; pass < 2; pass++) /* voters first: a voter without a directory matches any */
-        for (int32_t i = 0; i < r->replicas.n; i++) {
-            struct replica *p = &r->replicas.at[i];
-            if (pass == 0 ? p->voter && raft_key_matches(p->key, key)
-                          : !p->voter && raft_key_equal(p->key, key))
-                return p;
-        }
-    return make && r->replicas.n < VOTERS_MAX + RAFT_OBSERVERS_MAX ? add_replica(r, key) : NULL;
+/* A voter without a directory matches any. */
+static struct replica *find_replica(struct raft *r, struct raft_key key) {
+    vec_each (p, &r->replicas)
+        if (p->voter && raft_key_matches(p->key, key)) return p;
+    vec_each (p, &r->replicas)
+        if (raft_key_equal(p->key, key)) return p;
+    return NULL;
+}
+
+struct replica *raft_voter(struct raft *r, struct raft_key key) {
+    struct replica *p = find_replica(r, key);
+    return p && p->voter ? p : NULL;
 }
 
 static bool is_self(const struct raft *r, const struct replica *p) {
     return raft_key_matches(p->key, raft_self(r));
 }
 
-/* Forgets observers that have not fetched for a long time. */
-static void forget_observers(struct raft *r) {
-    for (int32_t i = r->replicas.n; i-- > 0;) {
-        const struct replica *p = &r->replicas.at[i];
-        if (!p->voter && !is_self(r, p) && r->now_ms - p->fetched_ms >= OBSERVER_SESSION_MS)
-            vec_swap_remove(&r->replicas, i);
-    }
+static struct replica *add_replica(struct raft *r, struct raft_key key) {
+    vec_push(&r->replicas, raft_promote_observer(r, key));
+    return &r->replicas.at[r->replicas.n - 1];
 }
 
+/* Follows the newest voters record. */
 static void raft_sync_replicas(struct raft *r) {
     const struct voters *voters = raft_history_last(&r->history);
-    bool stays[VOTERS_MAX + RAFT_OBSERVERS_MAX + VOTERS_MAX] = {0};
-    forget_observers(r);
+    bool votes[2 * VOTERS_MAX + 1] = {0}; /* the former voters, the new ones, and this node */
     for (int32_t i = 0; i < voters->n; i++) {
-        struct replica *p = raft_replica(r, voter_key(&voters->v[i]), false);
+        struct replica *p = find_replica(r, voter_key(&voters->v[i]));
         if (!p) p = add_replica(r, voter_key(&voters->v[i]));
         p->key = voter_key(&voters->v[i]); /* the voters record may have added its directory */
-        stays[p - r->replicas.at] = true;
+        votes[p - r->replicas.at] = true;
     }
-    for (int32_t i = 0; i < r->replicas.n; i++) {
-        if (r->replicas.at[i].voter && !stays[i]) r->replicas.at[i].fetched = false;
-        r->replicas.at[i].voter = stays[i]; /* */
+
+    int kept = 0;
+    for (int i = 0; i < r->replicas.n; i++) {
+        struct replica p = r->replicas.at[i];
+        p.voter = votes[i];
+        p.fetched &= p.voter;
+        if (p.voter || is_self(r, &p)) {
+            r->replicas.at[kept++] = p;
+            continue;
+        }
+        struct replica *observer = raft_observer(r, p.key, true);
+        if (observer) *observer = p;
     }
+    r->replicas.n = kept;
 }
 
 static int by_end(const void *a, const void *b) {
@@ -108,8 +113,9 @@ void raft_leader_appended(struct raft *r) {
 }
 
 void raft_leader_flushed(struct raft *r) {
-    struct replica *own = raft_replica(r, raft_self(r), true);
-    ASSERT(own && own->end <= r->flushed);
+    struct replica *own = find_replica(r, raft_self(r));
+    if (!own) own = add_replica(r, raft_self(r));
+    ASSERT(own->end <= r->flushed);
     own->end = r->flushed; /* */
     update_high_watermark(r);
 }
@@ -149,6 +155,7 @@ void raft_lead(struct raft *r) {
     r->requested_version = -1;
     r->check_ms = r->now_ms + (int64_t)r->o.fetch_timeout_ms * 3 / 2;
     r->begin_ms = r->now_ms;
+    raft_forget_observers(r);
     raft_sync_replicas(r);
     if (raft_history_version(&r->history) < 1) {
         r->volatile_voters = xmalloc(sizeof *r->volatile_voters);
@@ -164,13 +171,14 @@ void raft_end_leading(struct raft *r) {
     raft_end_pending(r, KERR_NOT_LEADER_OR_FOLLOWER, NULL);
     raft_refuse_waiters(r, KERR_NOT_LEADER_OR_FOLLOWER);
     vec_free(&r->replicas);
+    raft_forget_observers(r);
     free(r->volatile_voters);
     r->volatile_voters = NULL;
 }
 
 void raft_count_for_quorum(struct raft *r, struct raft_key key) {
-    struct replica *p = raft_replica(r, key, false);
-    if (p && p->voter) p->fetched = true;
+    struct replica *p = raft_voter(r, key);
+    if (p) p->fetched = true;
     int32_t voters = 0, fetched = 0;
     bool self = false;
     for (int32_t i = 0; i < r->replicas.n; i++) {
@@ -185,8 +193,8 @@ void raft_count_for_quorum(struct raft *r, struct raft_key key) {
 
 void raft_fetched(struct raft *r, struct raft_key key, int64_t offset) {
     if (key.id < 0) return;
-    forget_observers(r);
-    struct replica *p = raft_replica(r, key, true);
+    struct replica *p = find_replica(r, key);
+    if (!p) p = raft_observer(r, key, true);
     if (!p) return;
     ASSERT(!is_self(r, p) && offset <= r->end);
     if (offset >= r->end)
@@ -207,28 +215,32 @@ static int by_role_and_id(const void *a, const void *b) {
     return (x->key.id > y->key.id) - (x->key.id < y->key.id);
 }
 
+static struct raft_replica describe(const struct raft *r, const struct replica *p, int64_t now_ms) {
+    if (is_self(r, p)) return (struct raft_replica){.key = p->key, .voter = p->voter, .end = r->end};
+    return (struct raft_replica){.key = p->key,
+                                 .voter = p->voter,
+                                 .end = p->end,
+                                 .fetched_ms_ago = p->fetched_ms < 0 ? -1 : now_ms - p->fetched_ms,
+                                 .caught_up_ms_ago = p->caught_up_ms < 0 ? -1 : now_ms - p->caught_up_ms};
+}
+
 int32_t raft_describe(const struct raft *r, int64_t now_ms, struct raft_replica *to, int32_t room) {
     int32_t n = 0;
-    for (int pass = 0; pass < 2; pass++)
-        for (int32_t i = 0; r->state == RAFT_LEADER && i < r->replicas.n; i++) {
-            const struct replica *p = &r->replicas.at[i];
-            if (p->voter != (pass == 0) ||
-                (!p->voter && !is_self(r, p) && now_ms - p->fetched_ms >= OBSERVER_SESSION_MS))
-                continue;
-            bool own = is_self(r, p);
-            if (n < room)
-                to[n] = (struct raft_replica){.key = p->key,
-                                              .voter = p->voter,
-                                              .end = own ? r->end : p->end,
-                                              .fetched_ms_ago = own                 ? 0
-                                                                : p->fetched_ms < 0 ? -1
-                                                                                    : now_ms - p->fetched_ms,
-                                              .caught_up_ms_ago = own ? 0
-                                                                  : p->caught_up_ms < 0
-                                                                      ? -1
-                                                                      : now_ms - p->caught_up_ms};
-            n++;
-        }
+    for (; n < r->replicas.n; n++)
+        if (n < room) to[n] = describe(r, &r->replicas.at[n], now_ms);
+    for (int32_t i = 0; i < r->observers.known.n; i++) {
+        const struct replica *p = &r->observers.known.at[i];
+        if (raft_observer_is_gone(p, now_ms)) continue;
+        if (n < room) to[n] = describe(r, p, now_ms);
+        n++;
+    }
+
     if (n > 1 && room > 0) qsort(to, (size_t)(n < room ? n : room), sizeof *to, by_role_and_id);
+    return n;
+}
+
+int32_t raft_observers_n(const struct raft *r) {
+    int32_t n = r->observers.known.n;
+    for (int32_t i = 0; i < r->replicas.n; i++) n += !r->replicas.at[i].voter;
     return n;
 }

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-enum { FETCH_WAIT_MS = 500, ROUNDS_MAX = 16 };
+enum { FETCH_WAIT_MS = 500, OVERDUE_MS = 100, ROUNDS_MAX = 16 };
 
 void raft_wake_at(struct raft *r, int64_t ms) {
     if (ms < r->due_ms) r->due_ms = ms;
@@ -110,6 +110,14 @@ static bool join(struct raft *r) {
     return send_to_leader(r, &q);
 }
 
+/* While the leader's answer is overdue, a voter takes a step now and then. Only if it has a time to keep can
+ * its driver see that it is late itself (R-65). */
+static void watch_leader(struct raft *r) {
+    int64_t answer_ms = r->fetch_ms - r->o.fetch_timeout_ms + FETCH_WAIT_MS;
+    raft_wake_at(r, (answer_ms > r->now_ms ? answer_ms : r->now_ms) + OVERDUE_MS);
+    raft_wake_at(r, r->fetch_ms);
+}
+
 static bool poll_follower(struct raft *r) {
     bool voter = raft_is_voter(r), stands = raft_may_stand(r), update = r->now_ms >= r->update_ms;
     if (stands && r->now_ms >= r->fetch_ms) { /* */
@@ -122,7 +130,7 @@ static bool poll_follower(struct raft *r) {
     if (update && asks) sent = voter ? update_voter(r) : join(r);
     if (update && (sent || !asks)) r->update_ms = r->now_ms + r->o.fetch_timeout_ms;
     if (!sent) fetch_from_best(r);
-    if (stands) raft_wake_at(r, r->fetch_ms);
+    if (stands) watch_leader(r);
     if (asks) raft_wake_at(r, r->update_ms > r->now_ms ? r->update_ms : r->now_ms + r->o.retry_backoff_ms);
     return false;
 }
@@ -222,6 +230,7 @@ static bool poll_leader(struct raft *r) {
         return true;
     }
     raft_expire_waiters(r);
+    raft_poll_observers(r);
     if (r->pending.kind != PENDING_NONE && r->now_ms >= r->pending.due_ms)
         raft_end_pending(r, KERR_REQUEST_TIMED_OUT, NULL);
     if (r->pending.kind != PENDING_NONE) raft_wake_at(r, r->pending.due_ms);

@@ -118,6 +118,7 @@ static void check_leader(const struct raft *r) {
     bool leads = r->state == RAFT_LEADER;
     ASSERT(leads == (r->replicas.n > 0));
     ASSERT(leads || (r->waiters.n == 0 && r->pending.kind == PENDING_NONE && !r->volatile_voters));
+    ASSERT(leads || (r->observers.known.n == 0 && r->observers.parked.n == 0 && r->observers.ready.n == 0));
     if (!leads) return;
     int32_t voters = 0;
     for (int32_t i = 0; i < r->replicas.n; i++) {
@@ -219,6 +220,7 @@ void raft_free(struct raft *r) {
     free(r->bootstrap);
     vec_free(&r->actions);
     vec_free(&r->replicas);
+    raft_forget_observers(r);
     free(r->volatile_voters);
     vec_free(&r->waiters);
     vec_free(&r->connections);
@@ -308,6 +310,14 @@ static void on_event(struct raft *r, const struct raft_event *e) {
     }
 }
 
+/* */
+static void excuse_peers(struct raft *r, int64_t ms) {
+    if (r->state == RAFT_FOLLOWER) r->fetch_ms += ms;
+    if (r->state == RAFT_LEADER) r->check_ms += ms;
+    vec_each (c, &r->connections)
+        if (c->state == CONNECTION_WAITING) c->over_ms += ms;
+}
+
 const struct raft_actions *raft_step(struct raft *r, const struct raft_event *e, const struct raft_log *log,
                                      int64_t now_ms) {
     ASSERT(now_ms >= r->now_ms);
@@ -321,6 +331,7 @@ const struct raft_actions *raft_step(struct raft *r, const struct raft_event *e,
     r->cut = false;
     bool changed = e->kind == RAFT_ON_APPENDED || e->kind == RAFT_ON_INSTALLED;
     raft_check(r, changed ? NULL : log);
+    excuse_peers(r, e->stalled_ms);
     on_event(r, e);
     raft_poll(r);
     raft_check(r, NULL); /* NULL: the log lags behind until the actions are carried out */

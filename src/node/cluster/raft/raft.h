@@ -114,6 +114,9 @@ struct raft_event {
     int32_t changes_n;
     int32_t epoch;
     int16_t version;
+    /* Any event: for so long since the last step this node could not listen to its peers, because it was busy
+     * or not scheduled. That time does not count against them (R-65). */
+    int64_t stalled_ms;
 };
 
 /* ---- actions ---- */
@@ -203,6 +206,8 @@ const struct voter_endpoints *raft_leader_at(const struct raft *r);
  * already: 0, and RAFT_ON_UPGRADE does nothing. */
 int16_t raft_can_upgrade(const struct raft *r, int16_t version, const char **why);
 
+/* How many observers a leader knows of. */
+int32_t raft_observers_n(const struct raft *r);
 /* DescribeQuorum, of a leader: its voters by id, then its observers by id. Ages in ms, −1: never. */
 struct raft_replica {
     struct raft_key key;

@@ -109,8 +109,8 @@ void raft_on_add_voter(struct raft *r, uint64_t ticket, const struct raft_reques
 }
 
 static bool is_caught_up(struct raft *r, struct raft_key key) { /* */
-    const struct replica *p = raft_replica(r, key, false);
-    return p && !p->voter && p->caught_up_ms >= 0 && p->fetched_ms > r->now_ms - CAUGHT_UP_MS;
+    const struct replica *p = raft_observer(r, key, false);
+    return p && p->caught_up_ms >= 0 && p->fetched_ms > r->now_ms - CAUGHT_UP_MS;
 }
 
 static void add_voter(struct raft *r, const struct raft_response *p) {

@@ -5,6 +5,7 @@
  *   poll.c         what happens with time: elections, fetches, resignation; when the next tick is due
  *   election.c     Vote, BeginQuorumEpoch, EndQuorumEpoch: requests and responses
  *   leader.c       replicas, high watermark, check-quorum
+ *   observers.c    the replicas that do not vote, and when their fetches are answered
  *   fetch.c        the leader's side of Fetch and FetchSnapshot
  *   follower.c     the follower's side of both
  *   reconfigure.c  AddVoter, RemoveVoter, UpdateVoter, kraft.version
@@ -18,7 +19,7 @@
 #include "base/vec.h"
 #include "node/cluster/raft/raft.h"
 
-enum { RAFT_OBSERVERS_MAX = 1024, RAFT_WAITERS_MAX = 1024, RAFT_BOOTSTRAP_MAX = 64 };
+enum { RAFT_OBSERVERS_MAX = 16384, RAFT_WAITERS_MAX = 1024, RAFT_BOOTSTRAP_MAX = 64 };
 
 static const int64_t RAFT_NEVER = INT64_MAX;
 
@@ -39,10 +40,22 @@ struct replica {
     int64_t caught_up_ms;
 };
 
+/* A fetch that waits for news. */
 struct waiter {
     uint64_t ticket;
+    struct raft_key from;
     int64_t offset, due_ms, high_watermark;
     int32_t max_bytes;
+};
+
+struct observers {
+    VEC(struct replica) known; /* in order of keys */
+    int64_t forget_ms;         /* none is forgotten before then */
+    VEC(struct waiter) parked, ready;
+    int answered;          /* the first so many of `ready` */
+    int64_t parked_due_ms; /* the earliest due_ms in `parked`, or before it */
+    int64_t announced;     /* the high watermark at which fetches were last made ready; −1: none */
+    int64_t paced_ms;      /* when the next announcement would be due if all had kept their gaps */
 };
 
 enum connection_state { CONNECTION_WAITING, CONNECTION_BACKING_OFF };
@@ -109,14 +122,15 @@ struct raft {
 
     /* Leader */
     int64_t epoch_start;
-    VEC(struct replica) replicas;
+    VEC(struct replica) replicas; /* the voters, and this node even if it is none */
+    struct observers observers;
     int64_t check_ms; /* when check-quorum ends */
     int64_t begin_ms; /* when to send the next BeginQuorumEpoch */
     bool resign;
     struct pending pending;
     struct voters *volatile_voters; /* kraft.version 0: as UpdateVoter reported them; NULL: none */
     int16_t requested_version;      /* of an upgrade whose record is already in the log; −1: none */
-    VEC(struct waiter) waiters;
+    VEC(struct waiter) waiters;     /* of voters */
 
     /* Resigned */
     struct raft_key unacked[VOTERS_MAX], ranks[VOTERS_MAX];
@@ -195,7 +209,9 @@ int16_t raft_refuse_leader_request(const struct raft *r, int32_t epoch);
 /* leader.c */
 void raft_lead(struct raft *r);
 void raft_end_leading(struct raft *r);
-struct replica *raft_replica(struct raft *r, struct raft_key key, bool make);
+struct replica raft_new_replica(struct raft_key key);
+/* NULL: it is no voter. */
+struct replica *raft_voter(struct raft *r, struct raft_key key);
 void raft_fetched(struct raft *r, struct raft_key key, int64_t offset);
 void raft_count_for_quorum(struct raft *r, struct raft_key key);
 void raft_leader_appended(struct raft *r);
@@ -203,9 +219,23 @@ void raft_leader_flushed(struct raft *r);
 /* The other voters, those with the longest logs first, for EndQuorumEpoch. */
 int32_t raft_successors(const struct raft *r, struct raft_key to[VOTERS_MAX]);
 
+/* observers.c. NULL: it is not known, or there is no room for it. */
+struct replica *raft_observer(struct raft *r, struct raft_key key, bool make);
+/* Has it been silent for so long that it is to be forgotten? */
+bool raft_observer_is_gone(const struct replica *p, int64_t now_ms);
+/* It has become a voter: takes it out, and returns what is known of it. */
+struct replica raft_promote_observer(struct raft *r, struct raft_key key);
+/* False: the fetch must be answered now. */
+bool raft_park_observer(struct raft *r, const struct waiter *w);
+void raft_poll_observers(struct raft *r);
+void raft_refuse_observers(struct raft *r, int16_t error);
+void raft_forget_observers(struct raft *r);
+
 /* fetch.c */
 void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q);
 void raft_on_fetch_snapshot(struct raft *r, uint64_t ticket, const struct raft_request *q);
+/* With the records and the high watermark as they are now, or with an error. */
+void raft_answer_waiter(struct raft *r, const struct waiter *w, int16_t error);
 void raft_answer_waiters(struct raft *r, bool all);
 void raft_expire_waiters(struct raft *r);
 void raft_refuse_waiters(struct raft *r, int16_t error);

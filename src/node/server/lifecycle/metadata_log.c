@@ -37,6 +37,7 @@ static void set_quorum_options(struct node *n, const struct config_node *c, stru
 
 static void set_log_options(const struct node *n, struct kraft_options *o) {
     o->snapshot_bytes = config_int(n->config, CFG_METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS);
+    o->snapshot_bytes_grow = !config_raw(n->config, "metadata.log.max.record.bytes.between.snapshots");
     o->snapshot_interval_ms = config_int(n->config, CFG_METADATA_LOG_MAX_SNAPSHOT_INTERVAL_MS);
     o->segment_bytes = config_int(n->config, CFG_METADATA_LOG_SEGMENT_BYTES);
     o->segment_ms = config_int(n->config, CFG_METADATA_LOG_SEGMENT_MS);

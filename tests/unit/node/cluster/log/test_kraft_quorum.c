@@ -8,6 +8,8 @@
 #include "quorum_world.h"
 
 #include "base/err.h"
+#include "base/io/thread.h"
+#include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
@@ -525,6 +527,114 @@ static int name_seed(void **state) {
     return 0;
 }
 
+/* A job that keeps the only worker of its lane busy until the lock is free. */
+struct gate {
+    struct job job;
+    struct mutex lock;
+};
+
+static void wait_at_gate(struct job *j) {
+    mutex_lock(&((struct gate *)j)->lock);
+    mutex_unlock(&((struct gate *)j)->lock);
+}
+
+static int32_t snapshots_of(struct member *m) {
+    struct snapshot_id *ids;
+    int32_t n;
+    assert_int_equal(snapshot_list(m->o.fs, METADATA_DIR, &ids, &n), 0);
+    free(ids);
+    return n;
+}
+
+/* The node goes on while its worker is slow, and even gets a newer snapshot from the leader. */
+static void a_worker_writes_snapshots(void **state) {
+    struct world *w = begin_small(24, 4, 3);
+    struct member *m = &w->members[3];
+    kworld_stop(w, 4);
+    m->o.workers = workers_create(1);
+    m->o.loop = loop_create();
+    kworld_start(w, 4);
+
+    struct gate gate = {.job = {.work = wait_at_gate, .lane = kraft_logdir(m->k)}};
+    mutex_init(&gate.lock);
+    mutex_lock(&gate.lock);
+    workers_submit(m->o.workers, &gate.job);
+    append_some(w, 100);
+    kworld_check(w);
+    assert_int_equal(snapshots_of(m), 0);
+
+    kworld_part(w, 1U << 4);
+    append_some(w, 400);
+    kworld_part(w, 0);
+    kworld_run(w, 5000);
+    char *leaders = newest_snapshot(m);
+
+    mutex_unlock(&gate.lock);
+    workers_destroy(m->o.workers);
+    assert_int_equal(snapshots_of(m), 2);
+    loop_deliver(m->o.loop);
+    assert_int_equal(snapshots_of(m), 1);
+    assert_non_null(sim_disk_bytes(m->disk, leaders, &(size_t){0}));
+    kworld_check(w);
+
+    free(leaders);
+    mutex_destroy(&gate.lock);
+    loop_destroy(m->o.loop);
+    kworld_free(w);
+}
+
+/* */
+static void a_snapshot_is_verified_once_for_many(void **state) {
+    struct world *w = begin_small(25, 3, 3);
+    append_some(w, 200);
+    struct member *m = &w->members[kworld_leader(w) - 1];
+    struct snapshot_id *ids;
+    int32_t n;
+    assert_int_equal(snapshot_list(m->o.fs, METADATA_DIR, &ids, &n), 0);
+    struct raft_request q = {.api = RAFT_FETCH_SNAPSHOT,
+                             .epoch = kraft_epoch(m->k),
+                             .snapshot = {ids[n - 1].offset, ids[n - 1].epoch},
+                             .max_bytes = 100};
+    free(ids);
+
+    int64_t before = sim_disk_opened(m->disk);
+    for (q.from.id = 100; q.from.id < 150; q.from.id++) {
+        kworld_ask(w, m->id, &q);
+        assert_int_equal(w->answered, 0);
+    }
+    assert_int_equal(sim_disk_opened(m->disk) - before, 50 + 1); /* a piece for each */
+
+    /* Not for ever. */
+    char *path = newest_snapshot(m);
+    sim_disk_flip(m->disk, path, 500, 3);
+    free(path);
+    kworld_run(w, 10000);
+    kworld_ask(w, m->id, &q);
+    assert_int_equal(w->answered, KERR_SNAPSHOT_NOT_FOUND);
+    kworld_free(w);
+}
+
+/* Returns how many snapshots a single voter writes for 600 topics. */
+static int32_t snapshots_for_many_topics(bool grow) {
+    struct world *w = kworld_create(26, 1, 1, false);
+    w->members[0].o.snapshot_bytes = 500;
+    w->members[0].o.snapshot_bytes_grow = grow;
+    kworld_start(w, 1);
+    for (int i = 0; i < 600; i++) {
+        assert_int_equal(kworld_append(w, 1), 0);
+        if (i % 10 == 9) kworld_run(w, 1);
+    }
+
+    int32_t n = snapshots_of(&w->members[0]);
+    kworld_free(w);
+    return n;
+}
+
+static void larger_snapshots_are_written_less_often(void **state) {
+    assert_in_range(snapshots_for_many_topics(true), 5, 20);
+    assert_int_equal(snapshots_for_many_topics(false), 60);
+}
+
 int main(void) {
     log_set_level(getenv("VERBOSE") ? LOG_DEBUG : LOG_FATAL);
     const struct CMUnitTest tests[] = {
@@ -537,6 +647,9 @@ int main(void) {
         cmocka_unit_test(a_part_of_a_snapshot_that_is_gone_goes_too),
         cmocka_unit_test(a_damaged_snapshot_is_written_anew),
         cmocka_unit_test(who_is_a_moment_behind_needs_no_snapshot),
+        cmocka_unit_test(a_worker_writes_snapshots),
+        cmocka_unit_test(a_snapshot_is_verified_once_for_many),
+        cmocka_unit_test(larger_snapshots_are_written_less_often),
         cmocka_unit_test(a_cut_installation_is_done_again),
         cmocka_unit_test(a_log_that_fails_ends_its_node_alone),
         cmocka_unit_test(a_leader_that_cannot_read_its_log_ends),

@@ -977,6 +977,122 @@ static void describe_names_voters_then_observers(void **state) {
     end(&s);
 }
 
+/* ---- overload ---- */
+
+/* The leader appends a record, and node 2 fetches it. */
+static void commit_one(struct story *s) {
+    assert_true(host_append(&s->host, 1, 1, s->now));
+    flush(s);
+    ask_fetch(s, 2, 1, s->host.end, 1, -1);
+}
+
+/* How many fetches were answered since the last call. */
+static int answers(struct story *s) {
+    int n = 0;
+    for (const char *at = strbuf_str(&s->seen); (at = strstr(at, "answer fetch")); at++) n++;
+    ignore(s);
+    return n;
+}
+
+static void observe(struct story *s, int observers) {
+    for (int i = 0; i < observers; i++) ask_fetch(s, 100 + i, 1, s->host.end, 1, s->host.end);
+}
+
+/* Takes the steps that are due now, and returns the number of their answers. */
+static int answers_now(struct story *s) {
+    while (raft_due_ms(s->host.raft) <= s->now) after(s, 0);
+    return answers(s);
+}
+
+/* */
+static void an_observer_is_answered_at_the_commit(void **state) {
+    struct story s;
+    begin(&s, 1, 3, false);
+    lead(&s);
+    ask_fetch(&s, 2, 1, 1, 1, -1);
+    observe(&s, 1);
+    ignore(&s);
+
+    assert_true(host_append(&s.host, 1, 2, s.now));
+    flush(&s);
+    expect(&s, "flush to 3\n");
+    ask_fetch(&s, 2, 1, 3, 1, 1);
+    expect(&s, "committed 3\n"
+               "answer fetch epoch 1 leader 1 hw 3\n" /* the voter first */
+               "answer fetch epoch 1 leader 1 hw 3 read 1\n");
+
+    observe(&s, 1);
+    after(&s, 499);
+    assert_int_equal(answers(&s), 0);
+    after(&s, 1);
+    assert_int_equal(answers(&s), 1);
+    end(&s);
+}
+
+/* */
+static void thousands_of_observers_are_answered_in_turns(void **state) {
+    enum { OBSERVERS = 2000, GAP_MS = 250 };
+    struct story s;
+    begin(&s, 1, 3, false);
+    lead(&s);
+    ask_fetch(&s, 2, 1, 1, 1, -1);
+    s.now += 1000;
+
+    /* After a quiet time the first commits are announced at once, but no step answers many. */
+    for (int i = 0; i < 4; i++) {
+        ignore(&s);
+        observe(&s, OBSERVERS);
+        assert_int_equal(answers(&s), 0);
+        commit_one(&s);
+        int first = answers(&s) - 1; /* without the voter's */
+        assert_in_range(first, 1, 16);
+        assert_int_equal(first + answers_now(&s), OBSERVERS);
+    }
+    assert_int_equal(raft_observers_n(s.host.raft), OBSERVERS);
+
+    /* Those that follow closely share one answer. */
+    observe(&s, OBSERVERS);
+    for (int i = 0; i < 50; i++) commit_one(&s);
+    assert_int_equal(answers_now(&s), 50);
+    s.now += GAP_MS;
+    assert_int_equal(answers_now(&s), OBSERVERS);
+
+    /* No fetch is forgotten when the leadership ends, whether it was about to be answered or not. */
+    observe(&s, OBSERVERS);
+    s.now += GAP_MS;
+    commit_one(&s);
+    ask_begin(&s, 2, 2);
+    assert_int_equal(answers(&s), OBSERVERS + 1);
+    end(&s);
+}
+
+static void stall(struct story *s, int64_t ms) {
+    s->now += ms;
+    host_step(&s->host, &(struct raft_event){.kind = RAFT_ON_TICK, .stalled_ms = ms}, s->now);
+}
+
+/* */
+static void a_stall_does_not_count_against_peers(void **state) {
+    struct story s;
+    begin(&s, 1, 3, false);
+    follow(&s, 2, 1);
+    stall(&s, 10000);
+    after(&s, 1999);
+    expect(&s, "");
+    after(&s, 1);
+    assert_int_equal(raft_state(s.host.raft), RAFT_PROSPECTIVE);
+    end(&s);
+
+    begin(&s, 1, 3, false);
+    lead(&s);
+    stall(&s, 10000);
+    after(&s, 2999);
+    assert_int_equal(raft_state(s.host.raft), RAFT_LEADER);
+    after(&s, 1);
+    assert_int_equal(raft_state(s.host.raft), RAFT_RESIGNED);
+    end(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_only_voter_leads_at_once),
@@ -1012,6 +1128,9 @@ int main(void) {
         cmocka_unit_test(a_follower_tells_its_leader_where_it_is),
         cmocka_unit_test(an_observer_joins),
         cmocka_unit_test(describe_names_voters_then_observers),
+        cmocka_unit_test(an_observer_is_answered_at_the_commit),
+        cmocka_unit_test(thousands_of_observers_are_answered_in_turns),
+        cmocka_unit_test(a_stall_does_not_count_against_peers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
