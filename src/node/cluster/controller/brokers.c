@@ -250,13 +250,17 @@ int16_t controller_begin_shutdown(struct controller *c, int32_t broker, int64_t 
     return 0;
 }
 
+void broker_add_fence(const struct broker *b, struct record_list *records) {
+    add_change(b->id, b->epoch, CHANGE_SET, 0, records);
+}
+
 int16_t controller_fence_broker(struct controller *c, int32_t broker, int64_t epoch,
                                 struct record_list *records) {
     int16_t code = broker_check_epoch(c->image, broker, epoch);
     if (code || image_broker(c->image, broker)->fenced) return code;
     records->atomic = false;
     elections_add(c, broker, NO_LEADER, NO_LEADER, records);
-    add_change(broker, epoch, CHANGE_SET, 0, records);
+    broker_add_fence(image_broker(c->image, broker), records);
     return 0;
 }
 

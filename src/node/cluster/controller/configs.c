@@ -283,7 +283,10 @@ static struct api_error validate(struct edit *e, bool creating) {
 static void add_records(struct edit *e, struct record_list *to) {
     for (int32_t k = 0; k < e->records_n; k++) {
         record_add_config(to, 0, &e->records[k]);
-        if (kstr_is(e->records[k].name, unclean)) e->c->unclean_ms = e->x->mono_ms; /* */
+        if (kstr_is(e->records[k].name, unclean)) { /* */
+            e->c->unclean_ms = e->x->mono_ms;
+            sweep_end(&e->c->unclean);
+        }
     }
 }
 

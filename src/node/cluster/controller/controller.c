@@ -71,6 +71,7 @@ static void update_indexes(struct controller *c, struct image *image) {
 
 void controller_set_image(struct controller *c, struct image *image) {
     ASSERT(c->image && image->offset >= c->image->offset);
+    if (image == c->image) return;
     update_indexes(c, image);
 
     struct image *old = c->image;
@@ -198,6 +199,9 @@ void controller_resign(struct controller *c) {
     c->image = NULL;
     c->rules.topic = NULL;
     c->sessions.n = 0;
+    c->ended = (struct ended_brokers){.fence_ms = INT64_MAX};
+    sweep_end(&c->balance);
+    sweep_end(&c->unclean);
 }
 
 /* ---- periodic tasks ---- */
@@ -213,6 +217,7 @@ int64_t controller_due_ms(const struct controller *c) {
     if (!c->image) return INT64_MAX;
 
     int64_t due = c->silence_ms == INT64_MAX ? INT64_MAX : c->silence_ms + 1;
+    if (c->ended.fence_ms < due) due = c->ended.fence_ms;
     if (c->config.balance_check_ms > 0 && isr_index_members(&c->isrs, OTHER_LEADS) > 0 && c->balance_ms < due)
         due = c->balance_ms;
     if (isr_index_members(&c->isrs, NO_LEADER) > 0 && c->unclean_ms < due) due = c->unclean_ms;
@@ -221,9 +226,8 @@ int64_t controller_due_ms(const struct controller *c) {
     return due;
 }
 
-/* When a task runs next: soon, if it has reached its limit, because there may be more to do. */
-static int64_t next_check(const struct controller_context *x, int32_t done, int32_t most, int64_t interval) {
-    return x->mono_ms + (done < most ? interval : AGAIN_MS);
+static int64_t next_check(const struct controller_context *x, bool has_more, int64_t interval) {
+    return x->mono_ms + (has_more ? AGAIN_MS : interval);
 }
 
 void controller_catch_up(struct controller *c) { c->expiry_ms = INT64_MIN; }
@@ -233,21 +237,21 @@ void controller_tick(struct controller *c, const struct controller_context *x, s
     if (!c->image) return;
 
     /* Fencing and preferred elections end the tick: the next election needs an image with their records. */
-    if (sessions_fence_silent(c, x, records)) return;
+    if (sessions_fence_lost(c, x, records) || sessions_fence_silent(c, x, records)) return;
     if (c->config.balance_check_ms > 0 && x->mono_ms >= c->balance_ms) {
         int32_t elected = elections_add_preferred(c, records);
-        c->balance_ms = next_check(x, elected, MAX_ELECTIONS, c->config.balance_check_ms);
+        c->balance_ms = next_check(x, c->balance.refs.n > 0, c->config.balance_check_ms);
         if (elected > 0) LOG_INFO("control", "%d partitions return to their preferred leaders", elected);
     }
     if (records->n > 0) return;
 
     if (x->mono_ms >= c->unclean_ms) {
-        int32_t elected = elections_add_unclean(c, records);
-        c->unclean_ms = next_check(x, elected, MAX_ELECTIONS, c->config.unclean_check_ms);
+        elections_add_unclean(c, records);
+        c->unclean_ms = next_check(x, c->unclean.refs.n > 0, c->config.unclean_check_ms);
     }
     if (x->mono_ms >= c->expiry_ms) {
         int32_t expired = tokens_add_expired(c, x, records);
-        c->expiry_ms = next_check(x, expired, MAX_EXPIRED, c->config.token_check_ms);
+        c->expiry_ms = next_check(x, expired == MAX_EXPIRED, c->config.token_check_ms);
     }
     if (writes_no_ops(c) && x->mono_ms >= c->idle_ms) {
         c->idle_ms = x->mono_ms + c->config.max_idle_ms;

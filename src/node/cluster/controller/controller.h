@@ -261,10 +261,12 @@ void controller_alter_partition(struct controller *c, const struct controller_co
                                 const struct alter_partition_request *request,
                                 struct alter_partition_response *response, struct record_list *records);
 
-/* Time has passed. Fences silent brokers, one for each call. Some thousand partitions for each call return to
- * their preferred leaders, or get a leader by an unclean election if their topic allows it. Delegation tokens
- * whose time is over are removed. */
+/* Time has passed. Fences lost brokers, some for each call, and silent ones, one for each call. A thousand
+ * partitions for each call return to their preferred leaders, or get a leader by an unclean election if their
+ * topic allows it. Delegation tokens whose time is over are removed. */
 void controller_tick(struct controller *c, const struct controller_context *x, struct record_list *records);
+/* For so long the owner could not read heartbeats. That time does not count against brokers. */
+void controller_stalled(struct controller *c, int64_t ms, int64_t now_ms);
 /* The wall clock was moved: the next tick looks at the tokens. */
 void controller_catch_up(struct controller *c);
 /* Monotonic time of the next tick, which may have passed already; INT64_MAX: none. Ask after each command. */
@@ -288,7 +290,7 @@ bool controller_doubts_former(const struct controller *c, const struct controlle
                               const struct broker_registration_request *request);
 /* A broker's process is known to have ended. It is fenced without waiting for its session, which is always
  * safe, and may register again at once. Does nothing if the broker has another epoch, or has sent anything
- * since controller_cut or the claim. */
+ * since controller_cut or the claim. When many end at once, a tick fences them together (R-129). */
 void controller_lost(struct controller *c, const struct controller_context *x, int32_t broker, int64_t epoch,
                      struct record_list *records);
 /* A broker's connection has ended, for an unknown reason. */

@@ -6,6 +6,8 @@
 #include "kafka/features/version.h"
 #include "node/cluster/controller/partition_change.h"
 
+enum { MAX_LOOKS = 20000 }; /* partitions that a sweep looks at in one tick */
+
 static bool is_in_sync(const struct partition *p, int32_t broker) {
     return id_list_has(p->isr, p->isr_n, broker);
 }
@@ -35,7 +37,7 @@ struct refs {
     const struct partition *p;
 };
 
-static struct refs refs_of(struct controller *c, int32_t broker) {
+static struct refs refs_of(struct controller *c, int64_t broker) {
     struct refs r = {.image = c->image};
     r.v = isr_index_get(&c->isrs, broker, &r.n);
     return r;
@@ -57,13 +59,49 @@ void elections_add(struct controller *c, int32_t remove, int32_t add, int32_t un
                    struct record_list *records) {
     ASSERT((remove != NO_LEADER) + (add != NO_LEADER) + (unclean != NO_LEADER) == 1);
 
-    /* A broker that is unfenced matters only to partitions without a leader: the list of NO_LEADER. */
-    int32_t list = remove != NO_LEADER ? remove : unclean;
+    /* A broker that is unfenced matters only to partitions without a leader. */
+    int64_t list = remove != NO_LEADER ? remove : unclean;
+    if (add != NO_LEADER) list = leaderless_on(add);
+
     for (struct refs r = refs_of(c, list); refs_next(&r);) {
         /* A broker that is fenced or stops remains eligible; one that has crashed does not. */
         if (remove != NO_LEADER && !is_in_sync(r.p, remove)) continue;
         change_for_broker(c, r.t, r.index, remove, add, unclean, records);
     }
+}
+
+/* Takes all lost brokers out of one partition, unless that was done for one with a lower id than `broker`. */
+static void change_for_lost(struct controller *c, const struct refs *r, struct broker_ids lost,
+                            int32_t broker, struct record_list *records) {
+    struct partition_change x;
+    partition_change_init(&x, c, r->t, r->index, records);
+    x.lost = lost;
+    if (unclean_election_allowed(c, r->t)) x.election = ELECTION_UNCLEAN;
+
+    x.isr = broker_ids_of(arena_calloc(x.arena, (size_t)r->p->isr_n, sizeof(int32_t)), 0);
+    ASSERT(x.isr.v);
+    for (int32_t i = 0; i < r->p->isr_n; i++) {
+        int32_t id = r->p->isr[i];
+        if (!partition_change_loses(&x, id))
+            x.isr.v[x.isr.n++] = id;
+        else if (id < broker)
+            return;
+    }
+
+    /* Without eligible replicas one stays in sync: the leader, as if it had been fenced last. */
+    if (x.isr.n == 0 && !x.elr_on)
+        x.isr.v[x.isr.n++] = is_in_sync(r->p, r->p->leader) ? r->p->leader : broker;
+    partition_change_add(&x, records);
+}
+
+int32_t elections_add_lost(struct controller *c, const int32_t *brokers, int32_t n,
+                           struct record_list *records) {
+    int32_t done = 0;
+    for (; done < n && records->n < MAX_RECORDS_PER_OP; done++)
+        for (struct refs r = refs_of(c, brokers[done]); refs_next(&r);)
+            if (is_in_sync(r.p, brokers[done]))
+                change_for_lost(c, &r, broker_ids_of(brokers, n), brokers[done], records);
+    return done;
 }
 
 void elections_add_restarted(struct controller *c, const struct broker *b, struct record_list *records) {
@@ -106,20 +144,44 @@ static bool run_election(struct controller *c, const struct topic *t, int32_t in
     return partition_change_add(&x, records);
 }
 
-int32_t elections_add_preferred(struct controller *c, struct record_list *records) {
+void sweep_end(struct sweep *s) {
+    vec_free(&s->refs);
+    s->at = 0;
+}
+
+/* A sweep works on a copy of the index's list: reading that costs its whole length after each change. */
+static void sweep_begin(struct sweep *s, struct controller *c, int32_t list) {
+    struct refs r = refs_of(c, list);
+    vec_reserve(&s->refs, r.n);
+    for (int32_t i = 0; i < r.n; i++) s->refs.at[s->refs.n++] = r.v[i];
+}
+
+static int32_t sweep_on(struct sweep *s, struct controller *c, enum election election,
+                        struct record_list *records) {
     int32_t before = records->n;
-    for (struct refs r = refs_of(c, OTHER_LEADS); records->n - before < MAX_ELECTIONS && refs_next(&r);) {
-        run_election(c, r.t, r.index, ELECTION_PREFERRED, records);
+    for (int looked = 0; s->at < s->refs.n && looked < MAX_LOOKS; looked++) {
+        if (records->n - before == MAX_ELECTIONS) break;
+
+        const struct partition_ref *ref = &s->refs.at[s->at++];
+        const struct topic *t = image_topic_by_id(c->image, &ref->topic);
+        const struct partition *p = t ? topic_partition(t, ref->index) : NULL;
+        if (!p) continue;
+        if (election == ELECTION_PREFERRED || (p->leader == NO_LEADER && unclean_election_allowed(c, t)))
+            run_election(c, t, ref->index, election, records);
     }
+
+    if (s->at == s->refs.n) sweep_end(s);
     return records->n - before;
 }
 
+int32_t elections_add_preferred(struct controller *c, struct record_list *records) {
+    if (c->balance.refs.n == 0) sweep_begin(&c->balance, c, OTHER_LEADS);
+    return sweep_on(&c->balance, c, ELECTION_PREFERRED, records);
+}
+
 int32_t elections_add_unclean(struct controller *c, struct record_list *records) {
-    int32_t before = records->n;
-    for (struct refs r = refs_of(c, NO_LEADER); records->n - before < MAX_ELECTIONS && refs_next(&r);) {
-        if (unclean_election_allowed(c, r.t)) run_election(c, r.t, r.index, ELECTION_UNCLEAN, records);
-    }
-    return records->n - before;
+    if (c->unclean.refs.n == 0) sweep_begin(&c->unclean, c, NO_LEADER);
+    return sweep_on(&c->unclean, c, ELECTION_UNCLEAN, records);
 }
 
 /* While too few replicas are in sync, the high watermark rests, and the replicas that have left have

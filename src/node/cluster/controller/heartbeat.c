@@ -29,6 +29,12 @@ enum {
     CHANGE_WITH_DIRS = 2
 }; /* the first version of BrokerRegistrationChangeRecord that has log directories */
 enum { DOUBT_MS = 100 };
+enum {                  /* */
+       WAVE_MS = 1000,  /* processes that end within this time of each other belong together */
+       WAVE_LEAST = 3,  /* from this one on they are gathered, */
+       GATHER_MS = 100, /* until no other has ended for so long, */
+       GATHER_MAX_MS = 2000
+};
 
 /* ---- sessions ---- */
 
@@ -186,7 +192,8 @@ void controller_heartbeat(struct controller *c, const struct controller_context 
     int32_t left_n, offline = newly_offline(c, b, request, left, &left_n);
     struct session *s = session_of(c, b, x->mono_ms);
     bool no_disk = offline > 0 && left_n == 0;
-    bool want_fence = request->want_fence || no_disk;
+    /* One that was taken for lost may be out of some partitions, and only its unfencing elects it again. */
+    bool want_fence = request->want_fence || no_disk || s->lost;
 
     enum broker_state next = next_state(c, x, b, s, request, want_fence);
     /* R-152, **stricter**: a fenced broker that has just lost a directory is not unfenced with the same
@@ -209,7 +216,7 @@ void controller_heartbeat(struct controller *c, const struct controller_context 
                           records);
 
     renew_session(c, s, x->mono_ms);
-    s->cut = false;
+    s->cut = s->lost = false;
     s->alive = next != SHUTDOWN_NOW;
     s->metadata = request->current_metadata_offset;
     if (next != CONTROLLED_SHUTDOWN)
@@ -224,14 +231,60 @@ void controller_heartbeat(struct controller *c, const struct controller_context 
 
 /* ---- silence ---- */
 
+/* Fencing them one by one would elect leaders that have ended, too, and change each partition once for every
+ * replica. A single loss, which is the common case, waits for nothing. */
+static void plan_fencing(struct ended_brokers *l, int64_t now_ms) {
+    l->count = now_ms - l->last_ms <= WAVE_MS ? l->count + 1 : 1;
+    l->last_ms = now_ms;
+    if (l->fence_ms == INT64_MAX) l->latest_ms = now_ms + GATHER_MAX_MS;
+
+    l->fence_ms = l->count < WAVE_LEAST ? now_ms : now_ms + GATHER_MS;
+    if (l->fence_ms > l->latest_ms) l->fence_ms = l->latest_ms;
+}
+
 void controller_lost(struct controller *c, const struct controller_context *x, int32_t broker, int64_t epoch,
                      struct record_list *records) {
     struct session *s = session_find(c, broker, epoch);
     if (broker_check_epoch(c->image, broker, epoch) || (s && !s->cut)) return;
     if (s) s->alive = false;
-    if (image_broker(c->image, broker)->fenced) return;
-    LOG_INFO("control", "broker %d is fenced: its process has ended", broker);
-    controller_fence_broker(c, broker, epoch, records);
+
+    const struct broker *b = image_broker(c->image, broker);
+    if (b->fenced || (s && s->lost)) return;
+    session_of(c, b, x->mono_ms)->lost = true;
+    plan_fencing(&c->ended, x->mono_ms);
+    sessions_fence_lost(c, x, records);
+}
+
+bool sessions_fence_lost(struct controller *c, const struct controller_context *x,
+                         struct record_list *records) {
+    if (x->mono_ms < c->ended.fence_ms) return false;
+
+    VEC(int32_t) lost = {0};
+    vec_each (s, &c->sessions) {
+        s->lost = s->lost && !broker_check_epoch(c->image, s->broker, s->epoch) &&
+                  !image_broker(c->image, s->broker)->fenced;
+        if (s->lost) vec_push(&lost, s->broker);
+    }
+
+    records->atomic = false;
+    int32_t done = elections_add_lost(c, lost.at, lost.n, records);
+    for (int32_t i = 0; i < done; i++) {
+        const struct broker *b = image_broker(c->image, lost.at[i]);
+        LOG_INFO("control", "broker %d is fenced: its process has ended", b->id);
+        broker_add_fence(b, records);
+        session_find(c, b->id, b->epoch)->lost = false;
+    }
+
+    if (done == lost.n) c->ended.fence_ms = INT64_MAX;
+    vec_free(&lost);
+    return done > 0;
+}
+
+void controller_stalled(struct controller *c, int64_t ms, int64_t now_ms) {
+    vec_each (s, &c->sessions) {
+        s->heard_ms = s->heard_ms + ms < now_ms ? s->heard_ms + ms : now_ms;
+        if (now_ms <= s->heard_ms + c->config.session_timeout_ms) s->doubted_ms = 0;
+    }
 }
 
 void controller_cut(struct controller *c, int32_t broker, int64_t epoch) {

@@ -15,24 +15,27 @@
 
 enum { SLACK = 64 }; /* entries that may be stale in any list */
 
-static bool belongs(const struct partition *p, int32_t broker) {
+static bool belongs(const struct partition *p, int64_t broker) {
     if (!p) return false;
     if (broker == NO_LEADER) return p->leader == NO_LEADER;
     if (broker == OTHER_LEADS) return p->replicas_n > 0 && p->leader != p->replicas[0];
-    return id_list_has(p->isr, p->isr_n, broker) || id_list_has(p->elr, p->elr_n, broker);
+    if (broker > INT32_MAX)
+        return p->leader == NO_LEADER &&
+               id_list_has(p->replicas, p->replicas_n, (int32_t)(broker - leaderless_on(0)));
+    return id_list_has(p->isr, p->isr_n, (int32_t)broker) || id_list_has(p->elr, p->elr_n, (int32_t)broker);
 }
 
 /* Where the list of the broker is, or belongs. */
-static int32_t place_of(const struct isr_index *x, int32_t broker) {
+static int32_t place_of(const struct isr_index *x, int64_t broker) {
     return lower_bound(i, x->lists.n, x->lists.at[i].broker < broker);
 }
 
-static const struct isr_list *find_list(const struct isr_index *x, int32_t broker) {
+static const struct isr_list *find_list(const struct isr_index *x, int64_t broker) {
     int32_t at = place_of(x, broker);
     return at < x->lists.n && x->lists.at[at].broker == broker ? &x->lists.at[at] : NULL;
 }
 
-static struct isr_list *list_of(struct isr_index *x, int32_t broker) {
+static struct isr_list *list_of(struct isr_index *x, int64_t broker) {
     int32_t at = place_of(x, broker);
     if (at < x->lists.n && x->lists.at[at].broker == broker) return &x->lists.at[at];
     vec_insert(&x->lists, at, (struct isr_list){.broker = broker});
@@ -48,28 +51,32 @@ struct change {
     const struct partition *before, *after; /* or NULL */
 };
 
-static void add_member(const struct change *c, int32_t broker) {
+static void add_member(const struct change *c, int64_t broker) {
     if (belongs(c->before, broker)) return;
     struct isr_list *l = list_of(c->index, broker);
     vec_push(&l->refs, (struct partition_ref){*c->topic, c->partition});
     l->members++;
 }
 
-static void remove_member(const struct change *c, int32_t broker) {
+static void remove_member(const struct change *c, int64_t broker) {
     if (!belongs(c->after, broker)) list_of(c->index, broker)->members--;
 }
 
 /* Every broker to which p belongs. */
 static void each_member(const struct change *c, const struct partition *p,
-                        void (*call)(const struct change *c, int32_t broker)) {
+                        void (*call)(const struct change *c, int64_t broker)) {
     if (!p) return;
     for (int32_t i = 0; i < p->isr_n; i++)
         if (!id_list_has(p->isr, i, p->isr[i])) call(c, p->isr[i]);
     for (int32_t i = 0; i < p->elr_n; i++)
         if (!id_list_has(p->elr, i, p->elr[i]) && !id_list_has(p->isr, p->isr_n, p->elr[i]))
             call(c, p->elr[i]);
-    if (belongs(p, NO_LEADER)) call(c, NO_LEADER);
     if (belongs(p, OTHER_LEADS)) call(c, OTHER_LEADS);
+    if (!belongs(p, NO_LEADER)) return;
+
+    call(c, NO_LEADER);
+    for (int32_t i = 0; i < p->replicas_n; i++)
+        if (!id_list_has(p->replicas, i, p->replicas[i])) call(c, leaderless_on(p->replicas[i]));
 }
 
 static void topic_changed(void *ctx, void *before, void *after) {
@@ -146,7 +153,7 @@ int32_t isr_index_members(const struct isr_index *x, int32_t broker) {
     return l ? l->members : 0;
 }
 
-const struct partition_ref *isr_index_get(struct isr_index *x, int32_t broker, int32_t *n) {
+const struct partition_ref *isr_index_get(struct isr_index *x, int64_t broker, int32_t *n) {
     int32_t at = place_of(x, broker);
     *n = 0;
     if (at == x->lists.n || x->lists.at[at].broker != broker) return NULL;

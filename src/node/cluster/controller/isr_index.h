@@ -12,13 +12,16 @@
  * leader. NO_LEADER asks only for those without a leader. */
 enum { OTHER_LEADS = -2 };
 
+/* A pseudo broker for the partitions without a leader of which this broker has a replica. */
+static inline int64_t leaderless_on(int32_t broker) { return (INT64_C(1) << 33) + broker; }
+
 struct partition_ref {
     struct uuid topic;
     int32_t index;
 };
 
 struct isr_list {
-    int32_t broker;
+    int64_t broker;
     int32_t members, leads;         /* how many partitions it belongs to, and leads */
     VEC(struct partition_ref) refs; /* all of those, besides some that it has left, and some twice */
 };
@@ -37,6 +40,6 @@ void isr_index_free(struct isr_index *x);
 int32_t isr_index_leads(const struct isr_index *x, int32_t broker);
 int32_t isr_index_members(const struct isr_index *x, int32_t broker);
 /* Its partitions, each once, *n of them; valid until the next update. */
-const struct partition_ref *isr_index_get(struct isr_index *x, int32_t broker, int32_t *n);
+const struct partition_ref *isr_index_get(struct isr_index *x, int64_t broker, int32_t *n);
 
 #endif

@@ -18,6 +18,7 @@
 #include "base/assert.h"
 #include "base/id_list.h"
 #include "base/log.h"
+#include "base/search.h"
 #include "kafka/features/version.h"
 
 #include <stdlib.h>
@@ -117,9 +118,14 @@ bool directory_online(const struct image *image, const struct partition *p, int3
     return place >= 0 && broker_has_dir(b, &p->directories[place]);
 }
 
+bool partition_change_loses(const struct partition_change *x, int32_t id) {
+    int32_t at = lower_bound(i, x->lost.n, x->lost.v[i] < id);
+    return at < x->lost.n && x->lost.v[at] == id;
+}
+
 /* Can the broker lead, whatever records it has? */
 static bool is_acceptable(const struct partition_change *x, int32_t id) {
-    if (id == x->remove || id == x->unclean) return false;
+    if (id == x->remove || id == x->unclean || partition_change_loses(x, id)) return false;
     /* The image does not show yet that x->add is being unfenced. */
     if (id != x->add && !broker_is_active(x->image, id)) return false;
 
@@ -177,6 +183,10 @@ static void compute_elr(struct partition_change *x) {
             x->elr.v[x->elr.n++] = id;
     }
     qsort(x->elr.v, (size_t)x->elr.n, sizeof(int32_t), id_list_compare);
+
+    /* Where one replica in sync is enough, only one may be eligible; eligible_keep says why. */
+    if (x->lost.n > 0 && x->min_isr <= 1 && broker_ids_have(x->elr, p->leader))
+        x->elr = broker_ids_one(x->arena, p->leader);
 }
 
 /* Sets the leader in the record if it changes. True: by an unclean election. */

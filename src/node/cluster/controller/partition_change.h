@@ -26,6 +26,7 @@ struct partition_change {
     const struct partition *p;
     int32_t index;
     int32_t remove, add, unclean; /* brokers that leave, join, or have returned after a crash; or NO_LEADER */
+    struct broker_ids lost;       /* brokers that leave together, in order of ids */
     int32_t min_isr;
     bool elr_on;
     enum election election;
@@ -50,6 +51,7 @@ struct broker_ids broker_ids_one(struct arena *a, int32_t id);
  */
 void partition_change_init(struct partition_change *x, struct controller *c, const struct topic *t,
                            int32_t index, struct record_list *records);
+bool partition_change_loses(const struct partition_change *x, int32_t id); /* is it in x->lost? */
 /* Adds the record; false: there is no difference. */
 bool partition_change_add(struct partition_change *x, struct record_list *records);
 /* The effective unclean.leader.election.enable of a topic. */

@@ -22,6 +22,21 @@ struct session {
     bool alive;         /* it has been heard from, and has not shut down */
     bool own;           /* it runs in this process: alive as long as we are */
     bool cut;           /* its connection has ended, or it never had one */
+    bool lost;          /* its process has ended, and it is not fenced yet */
+};
+
+/* Processes of brokers that have ended shortly after each other. Times are monotonic. */
+struct ended_brokers {
+    int32_t count;
+    int64_t last_ms;
+    int64_t fence_ms;  /* when those that are not fenced yet will be; INT64_MAX: there are none */
+    int64_t latest_ms; /* however many follow */
+};
+
+/* A pass over many partitions that takes several ticks. Some may have changed or gone since it began. */
+struct sweep {
+    VEC(struct partition_ref) refs; /* empty: none is under way */
+    int at;
 };
 
 struct controller {
@@ -33,6 +48,8 @@ struct controller {
     VEC(struct session) sessions; /* in order of brokers */
     int64_t silence_ms;           /* no session ends before; monotonic, as are the next four */
     int64_t balance_ms, unclean_ms, expiry_ms, idle_ms; /* when it is time for these */
+    struct ended_brokers ended;
+    struct sweep balance, unclean;
     struct { /* of the topic that was asked for last in this image */
         const struct topic *topic;
         int32_t min_isr;
@@ -86,12 +103,18 @@ struct uuid broker_default_dir(const struct image *i, int32_t id);
 /* 0, or STALE_BROKER_EPOCH: it is not registered, or with another epoch. */
 int16_t broker_check_epoch(const struct image *i, int32_t id, int64_t epoch);
 
+/* The record that fences it. Its partitions must have been changed before. */
+void broker_add_fence(const struct broker *b, struct record_list *records);
+
 /* Sessions. A session of any incarnation but the registered one is ignored. */
 struct session *session_find(const struct controller *c, int32_t broker, int64_t epoch);
 /* A new one, in place of what there was of the broker. */
 struct session *session_begin(struct controller *c, int32_t broker, int64_t epoch, bool own, int64_t now_ms);
 /* Was it heard of in time? */
 bool session_valid(const struct controller *c, const struct session *s, int64_t now_ms);
+/* Fences brokers whose processes have ended, if it is time for that; false: there is none. */
+bool sessions_fence_lost(struct controller *c, const struct controller_context *x,
+                         struct record_list *records);
 /* Fences one broker that has been silent for too long; false: there is none. */
 bool sessions_fence_silent(struct controller *c, const struct controller_context *x,
                            struct record_list *records);
@@ -134,6 +157,11 @@ const char *topic_config(const struct controller *c, const struct topic *t, cons
  * (it came back after a crash). */
 void elections_add(struct controller *c, int32_t remove, int32_t add, int32_t unclean,
                    struct record_list *records);
+/* As with `remove`, for brokers whose processes have ended, in order of ids; one record for each partition.
+ * It stops after some thousand records, and returns how many of the brokers, from the first on, are in no
+ * in-sync set any more. */
+int32_t elections_add_lost(struct controller *c, const int32_t *brokers, int32_t n,
+                           struct record_list *records);
 /* As with `remove`, for a broker that registers after a clean stop; b has its id and its directories now. A
  * replica whose directory is not among them will start over, and counts as after a crash. */
 void elections_add_restarted(struct controller *c, const struct broker *b, struct record_list *records);
@@ -144,9 +172,11 @@ void election_add(struct controller *c, const struct topic *t, int32_t index, in
 void elections_add_offline(struct controller *c, int32_t broker, const struct uuid *dirs, int32_t n,
                            struct record_list *records);
 /* Returns partitions to their preferred leaders, and holds unclean elections for leaderless ones that allow
- * it. At most MAX_ELECTIONS; returns how many. */
+ * it. Each call continues a sweep, with at most MAX_ELECTIONS; returns how many. */
 int32_t elections_add_preferred(struct controller *c, struct record_list *records);
 int32_t elections_add_unclean(struct controller *c, struct record_list *records);
+/* The next call begins with the first partition again. */
+void sweep_end(struct sweep *s);
 /* Removes delegation tokens whose time is over, at most MAX_EXPIRED; returns how many. */
 int32_t tokens_add_expired(struct controller *c, const struct controller_context *x,
                            struct record_list *records);

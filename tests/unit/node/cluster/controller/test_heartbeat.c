@@ -476,6 +476,102 @@ static void an_idle_cluster_says_that_it_lives(void **state) {
     assert_int_equal(pass(w, 1), 1);
 }
 
+/* */
+static void brokers_that_end_together_are_fenced_together(void **state) {
+    struct world *w = *state;
+    add_brokers(w, 2, 6);
+    configure(w, CONFIG_BROKER, "", "min.insync.replicas", "2");
+    TOPIC_ON(w, 4, 5, 6);
+
+    for (int32_t id = 2; id <= 6; id++) {
+        lose(w, id, broker(w, id)->epoch);
+        assert_int_equal(commit(w), id <= 3); /* the first two wait for nothing */
+        assert_int_equal(pass(w, 50), 0);
+    }
+    assert_int_equal(controller_due_ms(w->c), w->x.mono_ms + 50);
+    assert_int_equal(pass(w, 50), 4); /* the partition once, and three brokers */
+    assert_partition(w, NO_LEADER, "", "4,5,6");
+    assert_true(broker(w, 4)->fenced && broker(w, 5)->fenced && broker(w, 6)->fenced);
+
+    /* Whichever returns first leads. */
+    register_broker(w, 6, 2, broker(w, 6)->epoch);
+    beat(w, 6, 0);
+    assert_partition(w, 6, "6", "4,5");
+
+    /* After a quiet time, the next loss is a single one again. */
+    w->x.mono_ms += 1000;
+    lose(w, 6, broker(w, 6)->epoch);
+    assert_int_equal(commit(w), 2);
+}
+
+/* */
+static void losses_are_not_gathered_forever(void **state) {
+    struct world *w = *state;
+    add_brokers(w, 2, 40);
+    TOPIC_ON(w, 5, 4, 6);
+    for (int32_t id = 2; id <= 26; id++) {
+        assert_false(broker(w, 4)->fenced);
+        lose(w, id, broker(w, id)->epoch);
+        commit(w);
+        pass(w, 90);
+    }
+    assert_true(broker(w, 4)->fenced && broker(w, 26)->fenced);
+    assert_partition(w, NO_LEADER, "", "5"); /* min.insync.replicas is 1 */
+
+    /* A broker that was taken for lost is fenced even if it speaks again: it may have left some ISRs. */
+    lose(w, 40, broker(w, 40)->epoch);
+    assert_int_equal(commit(w), 0);
+    assert_true(beat(w, 40, 0).is_fenced);
+    assert_false(beat(w, 40, 0).is_fenced);
+    assert_int_equal(pass(w, 100), 0);
+}
+
+/* */
+static void a_stall_does_not_count_against_brokers(void **state) {
+    struct world *w = *state;
+    add_broker(w, 2);
+    w->x.mono_ms += 20000;
+    controller_stalled(w->c, 19000, w->x.mono_ms);
+    assert_int_equal(pass(w, 0), 0);
+    assert_int_equal(pass(w, SESSION_MS - 1000), 0);
+
+    assert_int_equal(pass(w, 1), 0);
+    assert_int_equal(pass(w, DOUBT_MS), 1);
+}
+
+/* It takes several ticks, and a topic may be deleted in between. */
+static void many_leaders_return_in_turns(void **state) {
+    struct world *w = *state;
+    struct uuid id = {{9}}, dirs[] = {dir_id(1), dir_id(2)};
+    int32_t replicas[] = {1, 2};
+    add_broker(w, 2);
+    record_add_topic(&w->records, 0, &(struct topic_record){KSTR("many"), id});
+    for (int32_t i = 0; i < 3500; i++) {
+        struct partition_record p;
+        partition_record_init(&p);
+        p.topic_id = id;
+        p.partition_id = i;
+        p.replicas = p.isr = replicas;
+        p.directories = dirs;
+        p.replicas_n = p.isr_n = p.directories_n = p.leader = 2;
+        record_add_partition(&w->records, 2, &p);
+    }
+    commit(w);
+
+    struct controller_config config = world_config();
+    config.balance_check_ms = 1000;
+    controller_free(w->c);
+    w->c = controller_new(&config);
+    controller_claim(w->c, &w->x, w->image, false, NULL, &w->records);
+
+    assert_int_equal(pass(w, 1000), 1000);
+    assert_int_equal(pass(w, 10), 1000);
+    record_add_remove_topic(&w->records, 0, &(struct remove_topic_record){id});
+    commit(w);
+    assert_int_equal(pass(w, 10), 0);
+    assert_true(controller_due_ms(w->c) > w->x.mono_ms + 1000);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         STORY(who_has_caught_up_is_unfenced),
@@ -499,6 +595,10 @@ int main(void) {
         STORY(a_replica_whose_directory_was_taken_out_is_not_eligible),
         STORY(cordoned_directories_are_told),
         STORY(an_idle_cluster_says_that_it_lives),
+        STORY(brokers_that_end_together_are_fenced_together),
+        STORY(losses_are_not_gathered_forever),
+        STORY(a_stall_does_not_count_against_brokers),
+        STORY(many_leaders_return_in_turns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -170,6 +170,20 @@ static void broker_event(struct life *l) {
     }
 }
 
+/* many processes end at once, and the controller learns it. */
+static void wave_event(struct life *l) {
+    struct world *w = l->w;
+    for (int32_t b = 2; b <= BROKERS; b++) {
+        if (below(l, 4) == 0) continue;
+        l->brokers[b].up = false;
+        controller_cut(w->c, b, image_broker(w->image, b)->epoch);
+        controller_lost(w->c, &w->x, b, image_broker(w->image, b)->epoch, &w->records);
+        commit(w);
+        check(l);
+    }
+    pass(w, 100);
+}
+
 static void time_passes(struct life *l) {
     for (int32_t b = 1; b <= BROKERS; b++)
         if (l->brokers[b].up && below(l, 20)) {
@@ -286,7 +300,10 @@ static void step(struct life *l) {
         break;
     }
     case 9:
-        if (below(l, 4) == 0) claim_event(l);
+        if (below(l, 4) == 0)
+            claim_event(l);
+        else if (below(l, 4) == 0)
+            wave_event(l);
         break;
     case 10:
     case 11:
