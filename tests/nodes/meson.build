@@ -30,5 +30,9 @@ if get_option('b_sanitize') != 'thread'
   client_sim = executable('client_sim', 'client/faults.c', 'client/stories.c', 'client/world.c', generated, include_directories: inc,
     link_with: libottla, dependencies: deps)
   test('client', client_sim, suite: 'sim', timeout: 600)
+  overload_sim = executable('overload_sim', 'overload.c', generated, include_directories: inc, link_with: libottla, dependencies: deps)
+  foreach story : ['paused', 'leaderless']
+    test('overload/' + story, overload_sim, args: [story], suite: 'sim', timeout: 120)
+  endforeach
   test('nodes-replay', find_program('replay.py'), args: [ottla], suite: 'sim', timeout: 300)
 endif

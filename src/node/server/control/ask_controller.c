@@ -193,7 +193,14 @@ static int16_t strict_since(int16_t key) {
     }
 }
 
-static void on_asked(struct mail *m) { route_question((struct question *)m); }
+static void on_turn(struct mail *m) { route_question((struct question *)m); }
+
+static void on_asked(struct mail *m) { /* control thread */
+    const struct request *r = ((struct question *)m)->request;
+    bool of_session = r->handler->key == API_BROKER_HEARTBEAT || r->handler->key == API_BROKER_REGISTRATION;
+    m->deliver = on_turn;
+    backlog_add(&r->node->control->backlog, of_session ? BACKLOG_SESSIONS : BACKLOG_OTHERS, m);
+}
 
 void ask_controller_for(struct request *r, const void *in, void *out, void (*finish)(struct request *r)) {
     struct question *q = request_alloc(r, sizeof *q);

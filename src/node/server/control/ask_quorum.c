@@ -140,6 +140,22 @@ static void put_to_quorum(struct mail *m) { /* control thread */
     request_resume(r, finish);
 }
 
+static bool is_from_observer(const struct state *s, const struct kraft *k) {
+    int16_t key = s->request->handler->key;
+    if (key != API_FETCH && key != API_FETCH_SNAPSHOT) return false;
+    return !voters_find_key(raft_history_last(raft_history(kraft_core(k))), s->question.from);
+}
+
+static void on_asked(struct mail *m) { /* control thread */
+    struct state *s = (struct state *)m;
+    struct control *c = s->request->node->control;
+    m->deliver = put_to_quorum;
+    if (is_from_observer(s, c->kraft))
+        backlog_add(&c->backlog, BACKLOG_OBSERVERS, m);
+    else
+        put_to_quorum(m);
+}
+
 void ask_quorum_answer(uint64_t ticket, const struct raft_response *p, uint8_t *records, size_t len) {
     struct request *r = (struct request *)(uintptr_t)ticket; // NOLINT(performance-no-int-to-ptr)
     struct state *s = r->state;
@@ -155,7 +171,7 @@ void ask_quorum_answer(uint64_t ticket, const struct raft_response *p, uint8_t *
 void ask_quorum(struct request *r, const void *in) {
     struct state *s = request_alloc(r, sizeof *s);
     int16_t key = r->handler->key, error = 0;
-    *s = (struct state){.mail.deliver = put_to_quorum,
+    *s = (struct state){.mail.deliver = on_asked,
                         .request = r,
                         .in = in,
                         .names = {r->node->cluster_id, copied(r, request_listener(r))}};

@@ -56,6 +56,8 @@ struct broker_life {
     int32_t offline_n;
     int64_t offline_since; /* an offline directory that no controller knows of; 0: none */
     int64_t began_ms, registered_ms, leaving_ms, answered_ms;
+    int64_t refused_ms; /* since when every registration has been refused; 0: the last was not */
+    int timeouts;       /* of registrations, in a row */
     int leaving_steps;
     struct timer timer;
     struct mail leave, look;
@@ -209,13 +211,26 @@ static void registered(struct broker_life *l, int64_t epoch) {
     if (!l->at_start || l->ready) send_in(l, 0);
 }
 
+/* Since when nothing suggests that a registration will succeed. Controllers that are overloaded, or are
+ * electing a leader, answer fetches, and are worth waiting for (R-111). */
+static int64_t hopeless_since(const struct broker_life *l, int err) {
+    int64_t heard_ms = l->node->control->quorum_heard_ms;
+    if (!err) return l->refused_ms;
+    return heard_ms > l->began_ms ? heard_ms : l->began_ms;
+}
+
 static void not_registered(struct broker_life *l, int err, int16_t error) {
     bool duplicate = !err && error == KERR_DUPLICATE_BROKER_REGISTRATION;
     int64_t most = setting(l, CFG_INITIAL_BROKER_REGISTRATION_TIMEOUT_MS);
     l->refused = error;
+    if (err)
+        l->refused_ms = 0;
+    else if (!l->refused_ms)
+        l->refused_ms = clock_mono_ms();
+
     LOG_LIMITED(LOG_WARN, "control", "broker %d is not registered yet: %s", l->node->id,
                 err ? "no active controller has answered" : kerr_message(error));
-    if (l->node->broker_epoch < 0 && clock_mono_ms() > l->began_ms + most) {
+    if (l->node->broker_epoch < 0 && clock_mono_ms() > hopeless_since(l, err) + most) {
         LOG_AT(LOG_FATAL, "control", "broker %d could not register for %lld ms: %s", l->node->id,
                (long long)most, err ? "no active controller has answered" : kerr_message(error));
         process_exit(1);
@@ -229,6 +244,8 @@ static void registration_answered(struct controller_call *call, int err, const v
     l->under_way = false;
     if (err == OE_CLOSED || l->state == OVER) return;
     if (!err) l->answered_ms = clock_mono_ms();
+    l->timeouts = err == OE_TIMEOUT ? l->timeouts + 1 : 0;
+
     if (l->state == LEAVING && (err || p->error_code) && gives_up(l))
         end(l);
     else if (err || p->error_code)
@@ -354,6 +371,15 @@ static void heartbeat_answered(struct controller_call *call, int err, const void
 
 /* ---- saying it ---- */
 
+/* A registration that is given up is carried out all the same, and its repetition is one more record for a
+ * controller that is slow already. So each attempt waits longer, up to the time of a session. */
+static int64_t patience_ms(const struct broker_life *l) {
+    int64_t interval = setting(l, CFG_BROKER_HEARTBEAT_INTERVAL_MS), ms = interval * (l->timeouts + 1);
+    int64_t session = setting(l, CFG_BROKER_SESSION_TIMEOUT_MS),
+            most = session > interval ? session : interval;
+    return ms < most ? ms : most;
+}
+
 static void send_to_controller(struct broker_life *l) {
     if (l->under_way) {
         l->at_once = true;
@@ -361,8 +387,7 @@ static void send_to_controller(struct broker_life *l) {
     }
     l->under_way = true;
     l->asked_here = l->node->control->active;
-    l->call = (struct controller_call){.deadline_ms =
-                                           clock_mono_ms() + setting(l, CFG_BROKER_HEARTBEAT_INTERVAL_MS)};
+    l->call = (struct controller_call){.deadline_ms = clock_mono_ms() + patience_ms(l)};
     if (l->registered) {
         fill_heartbeat(l);
         l->call.key = API_BROKER_HEARTBEAT;

@@ -24,8 +24,8 @@ void broker_life_destroy(struct broker_life *l); /* NULL is allowed */
 
 /* Control thread, or before it runs. Registers the broker. If the active controller is in this process, the
  * broker is registered when this returns; if that fails: an error, and *why (to be freed). Otherwise
- * registration continues in the background, and ends the process if it takes longer than
- * initial.broker.registration.timeout.ms. */
+ * registration continues in the background, and ends the process if, for
+ * initial.broker.registration.timeout.ms, it is refused or no controller can be reached. */
 int broker_life_begin(struct broker_life *l, char **why);
 /* Control thread, or before it runs: the replicas are open, so the controller may unfence the broker. */
 void broker_life_ready(struct broker_life *l);

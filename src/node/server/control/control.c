@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "kafka/features/version.h"
+#include "kafka/wire/kerr.h"
 #include "node/cluster/log/format.h"
 #include "node/server/control/ask_quorum.h"
 #include "node/server/control/broker_life.h"
@@ -288,7 +289,9 @@ static void on_send(void *arg, uint64_t ticket, const struct raft_peer *to, cons
 }
 
 static void on_quorum_answered(void *arg, uint64_t ticket, const struct raft_response *p) {
-    kraft_response(((struct control *)arg)->kraft, ticket, p);
+    struct control *c = arg;
+    if (!p->top_error && p->error != KERR_UNKNOWN_TOPIC_ID) c->quorum_heard_ms = clock_mono_ms();
+    kraft_response(c->kraft, ticket, p);
 }
 
 /* The authorizer has all rules that it needs to decide. */
@@ -299,17 +302,29 @@ static void let_in(const struct control *c) {
     acceptors_start(c->node->network->acceptors, API_CONTROLLER);
 }
 
-/* The end of a round: what was appended becomes durable, and the timer stands at what is due next. */
+/* */
+static void excuse_brokers(struct control *c) {
+    int64_t ms = kraft_stalled_ms(c->kraft) - c->stalled_ms;
+    c->stalled_ms += ms;
+    if (ms > 0 && c->active) controller_stalled(c->controller, ms, clock_mono_ms());
+}
+
+/* The end of a round: some waiting requests are carried out, what was appended becomes durable, and the timer
+ * stands at what is due next. */
 static void end_of_round(void *arg) {
     struct control *c = arg;
+    excuse_brokers(c);
+    backlog_deliver_some(&c->backlog);
     while (c->flush_soon) {
         c->flush_soon = false;
         kraft_flush(c->kraft);
     }
     c->node->kraft_version = kraft_version(c->kraft);
     let_in(c);
+
     int64_t due = kraft_due_ms(c->kraft), own = c->active ? controller_due_ms(c->controller) : INT64_MAX;
     if (own < due) due = own;
+    if (c->backlog.waiting) due = 0;
     if (due == INT64_MAX)
         loop_timer_cancel(c->loop, &c->tick);
     else
@@ -319,6 +334,7 @@ static void end_of_round(void *arg) {
 static void on_tick(struct timer *t) {
     struct control *c = container_of(t, struct control, tick);
     kraft_tick(c->kraft);
+    excuse_brokers(c);
     if (c->active && controller_due_ms(c->controller) <= clock_mono_ms()) tick_controller(c);
 }
 
@@ -356,6 +372,8 @@ int control_open(struct control *c, struct kraft_options *o, char **why) {
     struct node *n = c->node;
     o->ctx = c;
     o->settle_later = true;
+    o->workers = n->workers;
+    o->loop = c->loop;
     o->send = on_send;
     o->answer = on_answer;
     o->room = on_room;
@@ -403,6 +421,7 @@ static void *run(void *arg) {
     if (c->node->format) settle(c);
     end_of_round(c);
     loop_run(c->loop);
+    backlog_close(&c->backlog);
     return NULL;
 }
 

@@ -17,6 +17,7 @@
 #include "client/channel.h"
 #include "node/cluster/controller/controller.h"
 #include "node/cluster/log/node.h"
+#include "node/server/control/backlog.h"
 #include "node/server/network/request.h"
 
 struct broker_life;
@@ -37,6 +38,9 @@ struct control {
     _Atomic bool alone;            /* and the only voter, and there is no other broker */
     bool flush_soon;               /* kraft_flush at the end of the round */
     struct timer tick;             /* kraft's and the controller's */
+    struct backlog backlog;
+    int64_t stalled_ms;      /* kraft_stalled_ms, as far as the controller has been told */
+    int64_t quorum_heard_ms; /* when a controller of this cluster last answered; monotonic, 0: never */
     struct to_controller *to;
     struct registration *registration; /* as a controller */
     struct broker_life *life;          /* as a broker */

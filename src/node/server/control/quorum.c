@@ -125,6 +125,7 @@ static void open_channel(struct quorum *q, struct peer *p) {
                                 .traffic = q->o.traffic,
                                 .client_id = "raft-client",
                                 .max_response = MAX_RESPONSE,
+                                .silence_ms = q->o.request_timeout_ms,
                                 .connect_ms = q->o.request_timeout_ms,
                                 .backoff_ms = BACKOFF_MS,
                                 .backoff_max_ms = BACKOFF_MAX_MS,

@@ -199,8 +199,16 @@ static struct suspect *suspect(struct node *n, int32_t broker, int64_t epoch, en
     return s;
 }
 
+/* It must not overtake the connection's last heartbeat, which would then look like a sign of life. */
+static void on_cut(struct mail *m) {
+    m->deliver = probe_if_relevant;
+    backlog_add(&((struct suspect *)m)->node->control->backlog, BACKLOG_SESSIONS, m);
+}
+
 void suspect_broker(struct node *n, int32_t broker, int64_t epoch) {
-    loop_post(n->control->loop, &suspect(n, broker, epoch, CUT)->mail);
+    struct suspect *s = suspect(n, broker, epoch, CUT);
+    s->mail.deliver = on_cut;
+    loop_post(n->control->loop, &s->mail);
 }
 
 void suspects_claimed(struct suspects *all, const struct image *image) {
