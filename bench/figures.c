@@ -3,6 +3,7 @@
  * follow those of the one below. */
 #include "bench/figures.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +13,7 @@
 void fail(const char *format, ...) {
     va_list args;
     va_start(args, format);
-    fputs("load: ", stderr);
+    fprintf(stderr, "%s: ", program_invocation_short_name);
     vfprintf(stderr, format, args);
     fputc('\n', stderr);
     va_end(args);

@@ -6,6 +6,12 @@ floor = executable('floor', ['floor.c', 'seal.c'], generated, include_directorie
 coordinate = executable('coordinate', ['coordinate.c', 'exchange.c', 'transactions.c', 'rebalance.c', 'rebalance_classic.c',
   'rebalance_consumer.c', 'commits.c', 'target.c', 'figures.c'], generated, include_directories: [inc, include_directories('..')],
   link_with: libottla, dependencies: deps)
+# A thousand simulated brokers and their controllers. ThreadSanitizer does not follow a switch of stacks.
+if get_option('b_sanitize') != 'thread'
+  controller = executable('controller', ['controller.c', 'crowd.c', 'figures.c'], generated,
+    include_directories: [inc, include_directories('..')], link_with: libottla, dependencies: deps)
+  test('controller', controller, args: ['-e', '-b', '60', '-p', '3000'], suite: 'bench', timeout: 120)
+endif
 test('load and floor', python, args: [files('test_bench.py'), load, floor], suite: 'bench', timeout: 120)
 test('coordinate', python, args: [files('test_coordinate.py'), coordinate, ottla], suite: 'bench', timeout: 120)
 test('load by TLS', python, args: [files('test_secured.py'), load, floor, ottla], suite: 'bench', timeout: 120)

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/assert.h"
 #include "base/io/sim/sim_core.h"
@@ -182,6 +183,26 @@ static void run_task(struct sim *s, struct sim_task *t) {
     s->now += SWITCH_NS + (int64_t)random_below(&s->random, SWITCH_SPREAD_NS);
 }
 
+static int64_t real_cpu_ns(void) {
+    struct timespec t;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return t.tv_sec * INT64_C(1000000000) + t.tv_nsec;
+}
+
+int64_t sim_busy_ns(const struct sim *s) {
+    return s->current->host->metered ? real_cpu_ns() - s->began_cpu_ns : 0;
+}
+
+static void run_metered(struct sim *s, struct sim_task *t) {
+    struct sim_host *h = t->host; /* the task may end */
+    s->began_cpu_ns = real_cpu_ns();
+    run_task(s, t);
+
+    int64_t took = real_cpu_ns() - s->began_cpu_ns;
+    h->cpu_ns += took;
+    if (!h->paused) sim_host_pause(h, took);
+}
+
 static void let_happen(struct sim *s) {
     for (struct heap_node *n; (n = heap_min(&s->events)) && n->key <= s->now;) {
         heap_remove(&s->events, n);
@@ -195,7 +216,10 @@ void sim_run(struct sim *s) {
         let_happen(s);
         struct sim_task *t = pick(s);
         if (t) {
-            run_task(s, t);
+            if (t->host->metered)
+                run_metered(s, t);
+            else
+                run_task(s, t);
             continue;
         }
         struct heap_node *n = heap_min(&s->events);

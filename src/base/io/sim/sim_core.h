@@ -48,6 +48,8 @@ struct sim_host {
     int slow_times;
     int boot, life; /* how often the machine, and a process, has started */
     bool up, paused;
+    bool metered;   /* sim_host_meter */
+    int64_t cpu_ns; /* real processor time of its tasks, if it is metered */
     struct sim_event resume;
     struct sim_task *tasks;
     VEC(struct sim_task *) ready;
@@ -64,6 +66,7 @@ struct sim {
     struct heap events;
     struct fiber main;
     struct sim_task *current; /* NULL: the scheduler */
+    int64_t began_cpu_ns;     /* real_cpu_ns when that was picked, if its host is metered */
     struct sim_task *gone;    /* a task that has ended; its stack is in use until the next switch */
     struct sim_host *hosts;
     int hosts_n;
@@ -88,6 +91,8 @@ static inline void sim_note(struct sim *s, uint64_t what) {
     s->hash ^= s->hash >> 29;
 }
 struct sim_host *sim_current_host(void);
+/* For how long the running task has computed since it was picked; 0 unless its host is metered. */
+int64_t sim_busy_ns(const struct sim *s);
 /* Converts a time of the host's monotonic clock to the simulation's time. */
 int64_t sim_time_of(const struct sim_host *h, int64_t mono_ns);
 

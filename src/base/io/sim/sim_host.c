@@ -200,6 +200,9 @@ void sim_host_pause(struct sim_host *h, int64_t ns) {
     sim_event_set(h->sim, &h->resume, h->sim->now + ns);
 }
 
+void sim_host_meter(struct sim_host *h) { h->metered = true; }
+int64_t sim_host_cpu_ns(const struct sim_host *h) { return h->cpu_ns; }
+
 void sim_host_slow_disk(struct sim_host *h, int times, int64_t ns) {
     sim_note(h->sim, 8);
     h->slow_times = times;
@@ -217,7 +220,7 @@ static int64_t own_time(const struct sim_host *h, int64_t now) {
 
 int64_t sim_mono_ns(void) {
     const struct sim_host *h = sim_current_host();
-    return own_time(h, h->sim->now) + h->mono_offset_ns;
+    return own_time(h, h->sim->now + sim_busy_ns(h->sim)) + h->mono_offset_ns;
 }
 
 int64_t sim_time_of(const struct sim_host *h, int64_t mono_ns) {

@@ -77,6 +77,10 @@ void sim_host_power_on(struct sim_host *h);
 void sim_host_limit_descriptors(struct sim_host *h, int n);
 /* Stops the host's process for a while; the machine runs on. */
 void sim_host_pause(struct sim_host *h, int64_t ns);
+/* For benchmarks: from now on the host has one processor like the real one. Whatever its tasks really take is
+ * counted, and the host is busy for that long. Such a run does not replay. */
+void sim_host_meter(struct sim_host *h);
+int64_t sim_host_cpu_ns(const struct sim_host *h);
 /* For a while, waiting for the host's disk takes this many times as long. */
 void sim_host_slow_disk(struct sim_host *h, int times, int64_t ns);
 /* Makes the host's wall clock jump. */
