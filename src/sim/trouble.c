@@ -87,16 +87,18 @@ static void stop_it(struct trouble *t, struct member *m) {
     t->counts.stops++;
 }
 
-/* All nodes end at about the same time: either all stop cleanly, or each is killed or loses power. */
+/* All nodes end at about the same time: all stop cleanly, all lose power, or each is killed or loses
+ * power. */
 static void end_all(struct trouble *t, struct member *m) {
     struct cluster *c = m->cluster;
-    bool asked = !below(t, 3);
+    uint64_t how = below(t, 3);
+    bool asked = how == 0, blackout = how == 1 && c->flushes;
     for (int i = 0; i < c->members_n; i++) c->members[i].stop = asked;
     for (int i = 0, first = (int)(m - c->members); i < c->members_n; i++) {
         struct member *o = &c->members[(first + i) % c->members_n];
         if (asked)
             stop_it(t, o);
-        else if (below(t, 2))
+        else if (!blackout && below(t, 2))
             kill_it(t, o);
         else
             cut_it(t, o);

@@ -188,5 +188,26 @@ def a_disk_that_is_put_back_is_older():
     last_in_sync_is_on_a_disk_that(goes_back_to_before=True)
 
 
+@case(seconds=60, needs=())
+def flushed_records_outlast_a_power_cut():
+    """Only the journal is synced, and the page cache has the rest."""
+    with Nodes("controller", "broker", later=2) as nodes:
+        with with_a_disk_of_its_own(nodes, nodes[2], {"log.flush.interval.messages": 1}) as disk:
+            equal(nodes.create(nodes[2], "t", 20, 1), 0, "the creation")
+            wanted = [b"%08d" % i for i in range(30)]
+            for partition in range(20):
+                wait_for(lambda p=partition: write(nodes[2], "t", p, wanted[:10]), "it to know that it leads")
+                check(write(nodes[2], "t", partition, wanted[10:]), "not written")
+
+            nodes[2].kill()
+            disk.remember()
+            disk.go_back()
+            nodes[2].start()
+            wait_for(lambda: nodes[2].says("are restored from its journal"), "the replay")
+            for partition in range(20):
+                wait_for(lambda p=partition: write(nodes[2], "t", p, [b"later"]), "it to lead again")
+                equal(read(nodes[2], "t", partition, 31), [*wanted, b"later"], f"partition {partition}")
+
+
 if __name__ == "__main__":
     main()

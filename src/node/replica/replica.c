@@ -258,15 +258,30 @@ bool replica_forget(struct replica *p, struct commit_waiter *w) {
 
 /* ---- the disk ---- */
 
+enum { JOURNAL_WAITS_MS = 10 };
+
 static void end_flush(struct replica *p, int err);
 
 static void run_flush(struct job *j) { /* on a worker */
     struct replica *p = container_of(j, struct replica, flush_job);
-    end_flush(p, log_flush(p->log, clock_wall_ms()));
+    int err = log_flush(p->log, clock_wall_ms());
+    log_lock(p->log);
+    end_flush(p, err);
+}
+
+static void submit_flush(struct replica *p) {
+    p->flush_job = (struct job){.work = run_flush, .lane = log_dir(p->log)};
+    workers_submit(p->all->workers, &p->flush_job);
 }
 
 static void on_journal_synced(struct journal_waiter *w, int err) { /* on a worker */
-    end_flush(container_of(w, struct replica, journal_waiter), err);
+    struct replica *p = container_of(w, struct replica, journal_waiter);
+
+    /* All partitions of the directory wait for this thread, and the lock may be held for another disk. */
+    if (log_lock_within(p->log, JOURNAL_WAITS_MS))
+        end_flush(p, err);
+    else
+        submit_flush(p);
 }
 
 static void want_flush(struct replica *p) {
@@ -278,13 +293,12 @@ static void want_flush(struct replica *p) {
         p->journal_waiter.synced = on_journal_synced;
         log_await_journal(p->log, &p->journal_waiter, p->all->workers);
     } else {
-        p->flush_job = (struct job){.work = run_flush, .lane = log_dir(p->log)};
-        workers_submit(p->all->workers, &p->flush_job);
+        submit_flush(p);
     }
 }
 
+/* With the log's lock, which it releases. */
 static void end_flush(struct replica *p, int err) {
-    log_lock(p->log);
     ASSERT(p->flushing);
     p->flushing = false;
     if (err) {

@@ -213,7 +213,7 @@ bool log_flush_needed(const struct log *l) {
     return l->open && l->end - log_flushed_offset(l) >= l->config->flush_messages;
 }
 
-int64_t log_sync_due(const struct log *l) {
+int64_t log_durable_due(const struct log *l) {
     const struct log_open *o = l->open;
     if (!o || l->end == l->recovery_point) return INT64_MAX;
     if (o->rolled) return 0;
@@ -225,6 +225,6 @@ int64_t log_sync_due(const struct log *l) {
 }
 
 int64_t log_flush_due(const struct log *l) {
-    int64_t due = log_sync_due(l);
+    int64_t due = log_durable_due(l);
     return l->open && l->open->writeback_at < due ? l->open->writeback_at : due;
 }

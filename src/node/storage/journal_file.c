@@ -253,8 +253,9 @@ int journal_reader_scan(struct journal_reader *r, journal_visit *each, void *to)
     for (int64_t at = JOURNAL_BLOCK; r->generation && at < r->size;) {
         uint8_t *group;
         int found = read_group(r, at, &group);
-        if (found < 0) return found;
-        if (!found) {
+        if (found < 0 && found != OE_IO) return found;
+        if (found <= 0) {
+            r->damaged |= found == OE_IO;
             skipped = true;
             at += JOURNAL_BLOCK;
             continue;

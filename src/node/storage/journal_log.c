@@ -82,7 +82,7 @@ static void promise(struct log_journal *x) {
 void journal_note_write(struct log *l, const struct segment *s) {
     struct journal *j = &l->dir->journal;
     const struct log_open *o = l->open;
-    ASSERT(l->config->flush_messages == 1 && o->queued);
+    ASSERT(o->queued);
     if (!j->file_limit || l->future || bypasses(l)) return;
 
     if (!l->journal) {

@@ -10,7 +10,7 @@
  *   zeros, bad bytes, or its end        | the batch is written
  *   no file                             | nothing: retention has deleted it. But a new log that has no
  *                                       | segment at all is created
- *   another whole batch, or ends before | the log is left alone: another broker has used the directory,
+ *   another whole batch, or ends before | the log gets no more: another broker has used the directory,
  *   the batch's place                   | or an older copy of it was put back
  *
  * A crash in between changes nothing for the next replay. */
@@ -46,6 +46,7 @@ struct replay {
     struct file *reading;
     struct hashmap logs; /* by name */
     bool damaged;        /* entries are missing */
+    bool unmounted;      /* a log is a link that leads nowhere */
     int64_t restored;    /* batches */
 };
 
@@ -87,9 +88,14 @@ static void note_entry(void *to, const struct journal_entry *e, const uint8_t *b
     for (uint32_t done = 0; done < e->len;) {
         int64_t size = batch_peek(bytes + done, e->len - done);
         if (size <= 0 || size > e->len - done) break;
-        vec_push(&log->batches,
-                 (struct journaled_batch){r->reading, at + done, e->base, batch_last_offset(bytes + done),
-                                          e->position + done, (uint32_t)size});
+
+        /* Offsets go back only after a truncation. Its entry is missing if the journal is damaged. */
+        int64_t last_offset = batch_last_offset(bytes + done);
+        if (log->batches.n &&
+            log->batches.at[log->batches.n - 1].last_offset >= batch_base_offset(bytes + done))
+            forget_batches(log, batch_base_offset(bytes + done), INT64_MAX);
+        vec_push(&log->batches, (struct journaled_batch){r->reading, at + done, e->base, last_offset,
+                                                         e->position + done, (uint32_t)size});
         done += (uint32_t)size;
     }
     if (e->kind == JOURNAL_WRITE_IN_ORDER) log->in_order = log->batches.n;
@@ -209,12 +215,23 @@ static int restore_log(struct replay *r, const struct journaled_log *log, struct
 
     if (!err && end) vec_push(ends, (struct journal_end){xstrdup(log->name), end});
     if (err != OE_EXISTS) return err;
-    LOG_WARN("storage", "%s/%s was changed or replaced after the crash, so the journal is not applied to it",
+    LOG_WARN("storage", "%s/%s was changed or replaced after the crash, so the journal does not fit it",
              r->dir->path, log->name);
     return 0;
 }
 
 /* ---- the whole ---- */
+
+/* Such a log would seem deleted, and lack its last records once its disk is back. */
+static void see_dangling_link(void *to, const struct fs_entry *e) {
+    struct replay *r = to;
+    const struct journaled_log *log = hashmap_get(&r->logs, e->name, strlen(e->name));
+    if (!log || !log->in_order || !e->is_link || e->is_dir) return;
+
+    LOG_ERROR("storage", "%s/%s is a link that leads nowhere: mount its disk, or remove the link",
+              r->dir->path, e->name);
+    r->unmounted = true;
+}
 
 static int restore_logs(struct logdir *d, struct journal_reader files[2], int older,
                         struct journal_ends *ends) {
@@ -228,6 +245,8 @@ static int restore_logs(struct logdir *d, struct journal_reader files[2], int ol
     }
     if (r.damaged)
         LOG_ERROR("storage", "%s: its journal is damaged: records that only it held may be missing", d->path);
+    if (!err) err = fs_list_entries(d->fs, d->path, see_dangling_link, &r);
+    if (!err && r.unmounted) err = OE_NOTFOUND;
 
     hashmap_each (struct journaled_log, log, &r.logs) {
         if (!err) err = restore_log(&r, log, ends);
@@ -248,6 +267,8 @@ int journal_replay(struct logdir *d, bool whole, bool *writes_failed, struct jou
     int older = files[1].generation < files[0].generation;
 
     if (!err && exists && !whole) {
+        write_marks_void_past(d); /* the next start would not be told of failed writes again */
+
         /* Writes that have failed until now must not be taken for those of the replay. */
         if (file_sync_fs(d->lock_file) && writes_failed) *writes_failed = true;
         err = restore_logs(d, files, older, ends);
@@ -257,6 +278,7 @@ int journal_replay(struct logdir *d, bool whole, bool *writes_failed, struct jou
     if (!err && exists) err = fs_sync_all(d->fs, d->path);
     if (!err && exists) err = file_sync_fs(d->lock_file); /* see logdir_sync */
     if (!err && exists) err = journal_files_remove(d->fs, d->path, older);
+    if (err) write_marks_void_past(d);
 
     if (err == OE_UNSUPPORTED)
         LOG_ERROR("storage",
@@ -271,6 +293,7 @@ void journal_tell_ends(struct logdir *d, struct journal_ends *ends) {
         struct log *l = logdir_get(d, end->name);
         if (l && l->trust == TRUST_FLUSHED && l->written < end->offset) {
             l->written = end->offset;
+            l->written_is_least = true;
             l->epochs_noted = false;
         }
         free(end->name);

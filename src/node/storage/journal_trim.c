@@ -27,8 +27,10 @@ static void hold_logs(struct logdir *d, struct journal_names *names, struct trim
         if (!l) continue;
 
         log_lock(l);
-        vec_push(logs, (struct trimmed_log){l, log_extent(l)});
+        bool is_here = l->dir == d;
+        if (is_here) vec_push(logs, (struct trimmed_log){l, log_extent(l)});
         log_unlock(l);
+        if (!is_here) logdir_release(l);
     }
 }
 

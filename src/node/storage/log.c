@@ -249,6 +249,7 @@ int log_open(struct log *l, int64_t now_ms) {
     l->unverified = l->must_be_read = l->noted = false;
     l->known = true;
     l->written = 0;
+    l->written_is_least = false;
     l->latest_epoch = epochs_latest(&o->epochs);
     write_marks_note(l);
     log_check(l);

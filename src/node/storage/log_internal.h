@@ -150,6 +150,7 @@ struct log {
     uint8_t trust;             /* enum log_trust, of what is on disk, until it has been opened */
     bool on_disk;              /* its directory exists */
     bool lacks_files;          /* log_lacks_files */
+    bool written_is_least;     /* `written` is from the journal: flushed records may follow */
     bool epochs_noted;         /* the files have the epochs of all records below `written` */
     bool has_gaps;             /* log_keep_gaps, write_marks_keep_gap */
     bool metadata;             /* partition.metadata is known to be there */
@@ -291,7 +292,7 @@ void writeback_note(struct log *l, uint32_t bytes, int64_t now_ms);
 void writeback_cancel(struct log *l); /* a flush takes its place */
 void writeback_begin(struct log *l);
 /* flush.c: when a roll or flush.ms asks for the next flush; INT64_MAX: not. [locked] */
-int64_t log_sync_due(const struct log *l);
+int64_t log_durable_due(const struct log *l);
 /* flush.c, for whoever syncs the whole file system. How far a log is written. [locked] */
 struct log_extent {
     int64_t end; /* −1: a sync of its files would not be all that a flush does */

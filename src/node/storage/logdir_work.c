@@ -58,7 +58,7 @@ static struct log *take_flush(struct logdir *d, int64_t by_ms, int64_t *next) {
 static void flush_one(struct log *l, int64_t now_ms) {
     log_lock(l);
     l->flush_asked = INT64_MAX;
-    bool flushes = !l->deleted && log_sync_due(l) - SOON_MS <= now_ms;
+    bool flushes = !l->deleted && log_durable_due(l) - SOON_MS <= now_ms;
     if (!flushes && !l->deleted && log_flush_due(l) - SOON_MS <= now_ms) writeback_begin(l);
     log_unlock(l);
 

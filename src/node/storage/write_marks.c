@@ -361,6 +361,10 @@ enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struc
     return found;
 }
 
+void write_marks_void_past(struct logdir *d) {
+    if (d->write_marks.bound) shmem_forget(d->fs, d->write_marks.name);
+}
+
 void write_marks_free_past(struct write_marks_past *p) {
     if (p->holds) hashmap_free(&p->logs);
     free(p->bytes);

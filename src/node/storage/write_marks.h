@@ -76,7 +76,9 @@ enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struc
 /* Call when all logs are known: from now on the memory holds. Returns how many logs have disappeared since
  * the process before, and frees what it had left. */
 int write_marks_begin(struct logdir *d, struct write_marks_past *p);
-/* In its place, if the start fails before write_marks_create. */
+/* Before write_marks_create: should this start not get that far, the next one will find no marks. */
+void write_marks_void_past(struct logdir *d);
+/* In the place of write_marks_begin, if the start fails before write_marks_create. */
 void write_marks_free_past(struct write_marks_past *p);
 
 /* Makes the directory name the memory. Call before the first change, or when an epoch is to be kept. */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -306,6 +307,52 @@ static void a_damaged_group_leaves_damage_and_no_shorter_log(void **state) {
     log_unlock(l);
 }
 
+static void a_truncation_holds_although_its_entry_is_damaged(void **state) {
+    struct env *e = *state;
+    produce(e, 0, "abc");
+    struct log *l = the_log(e, 0);
+    log_lock(l);
+    assert_int_equal(log_truncate_to(l, 1, now), 0); /* the fourth group */
+    log_unlock(l);
+    assert_int_equal(log_flush(l, now), 0);
+    produce(e, 0, "xy");
+    cut_power(e);
+
+    lose_segment_tail(e);
+    sim_disk_flip(e->disk, JOURNAL, 4 * BLOCK + 30, 1);
+    assert_int_equal(open_dir(e), 0);
+    assert_holds(e, 0, "axy");
+}
+
+static void a_failed_write_is_not_forgotten_by_a_start_that_fails(void **state) {
+    struct env *e = *state;
+    produce(e, 0, "abc");
+    logdir_abandon(e->d);
+    assert_true(sim_disk_fail_writeback(e->disk, SEGMENT));
+    sim_disk_fault_at(e->disk, 3, SIM_KILL);
+    assert_int_not_equal(open_dir(e), 0);
+    sim_disk_restart(e->disk);
+
+    assert_int_equal(open_dir(e), 0);
+    cut_power(e);
+    assert_int_equal(open_dir(e), 0);
+    assert_holds(e, 0, "abc");
+}
+
+/* A disk with larger blocks refuses in the same way. */
+static void a_write_that_cannot_be_direct_goes_through_the_page_cache(void **state) {
+    char path[] = "/tmp/ottla-direct-XXXXXX", found[4] = "";
+    struct file *f;
+    close(mkstemp(path));
+    assert_int_equal(fs_open(fs_real(), path, FS_WRITE | FS_DIRECT, &f), 0);
+    unlink(path);
+    assert_int_equal(file_pwrite(f, "abc", 3, 1), 0);
+    assert_int_equal(file_datasync(f), 0);
+    assert_int_equal(file_pread(f, found, 3, 1), 3);
+    assert_string_equal(found, "abc");
+    file_unref(f);
+}
+
 /* Another broker ignores the journal, cuts the log, goes on with other records, and is killed. */
 static void assert_left_alone_after(struct env *e, int64_t cut, const char *appended, const char *expected) {
     size_t n;
@@ -363,6 +410,9 @@ int main(void) {
         TEST(a_flipped_bit_in_a_segment_is_mended),
         TEST(a_damaged_header_loses_nothing),
         TEST(a_damaged_group_leaves_damage_and_no_shorter_log),
+        TEST(a_truncation_holds_although_its_entry_is_damaged),
+        TEST(a_failed_write_is_not_forgotten_by_a_start_that_fails),
+        TEST(a_write_that_cannot_be_direct_goes_through_the_page_cache),
         TEST(records_of_another_broker_are_not_overwritten),
         TEST(a_log_that_another_broker_has_cut_gets_no_hole),
         TEST(a_journal_of_a_later_version_is_refused_and_kept),
