@@ -2,29 +2,54 @@
  * makes it even again has the loop, or has freed it for another. A thread that returns and finds `turns`
  * changed has lost the loop.
  *
+ * A leave sets the alarm to twice RELAY_MS, unless that was done within the last RELAY_MS. So a loop that is
+ * left when its alarm is due has been left for at least RELAY_MS. A leave changes `turns` and then reads
+ * `renew_ms`; the watch clears `renew_ms` and then reads `turns`. So one of them sees the other.
+ *
+ * The alarm is a timerfd: putting it off costs far less than waking a thread. In a simulation, or without
+ * descriptors, the watch wakes at the time that it knows, and finds that the alarm was put off.
+ *
  * In a simulation a loop is sometimes taken as soon as it is left. */
 #include "base/io/relay.h"
 
 #include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/io/sim/sim_host.h"
 #include "base/mem.h"
 
-enum { STACK = 64 << 10, SIM_TAKEN = 16 };
+enum { STACK = 64 << 10, SIM_TAKEN = 16, EVENTS = 64 };
 
 struct relay_watch {
     struct mutex lock;
     struct cond wake;
     struct thread thread;
     struct relay *first;
-    _Atomic bool asleep;
+    int epoll_fd; /* of the alarms and stop_fd; -1: it waits for `wake` instead */
+    int stop_fd;
     bool stopping;
 };
 
+/* Takes the result of creating a descriptor. If that has failed, the watch does without any. */
+static int add_descriptor(struct relay_watch *w, int fd) {
+    struct epoll_event e = {.events = EPOLLIN | EPOLLET};
+    if (fd < 0 || epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, fd, &e)) {
+        close(w->epoll_fd);
+        w->epoll_fd = -1;
+    }
+    return fd;
+}
+
 void relay_init(struct relay *r, const struct relay_ops *ops, struct relay_watch *watch) {
-    *r = (struct relay){.watch = watch, .unseen = &watch->asleep, .ops = *ops};
+    *r = (struct relay){.watch = watch, .alarm_fd = -1, .ops = *ops};
+    if (watch->epoll_fd >= 0)
+        r->alarm_fd = add_descriptor(watch, timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC));
+
     mutex_init(&r->lock);
     cond_init(&r->changed);
     mutex_lock(&watch->lock);
@@ -34,6 +59,7 @@ void relay_init(struct relay *r, const struct relay_ops *ops, struct relay_watch
 }
 
 void relay_free(struct relay *r) {
+    if (r->alarm_fd >= 0) close(r->alarm_fd);
     mutex_destroy(&r->lock);
     cond_destroy(&r->changed);
 }
@@ -66,30 +92,56 @@ static void take_over(struct relay *r) {
 
 /* ---- the watch ---- */
 
-/* Has any loop been left since the last look? Takes over those that had already been left by then. */
-static bool check_loops(struct relay_watch *w) {
-    bool active = false;
-    for (struct relay *r = w->first; r; r = r->next) {
-        uint32_t turns = atomic_load(&r->turns);
-        if (turns == r->seen && turns & 1) take_over(r);
-        active |= turns != r->seen || turns & 1;
-        r->seen = turns;
+static void start_timer(struct relay *r) {
+    struct itimerspec once = {.it_value.tv_nsec = 2 * RELAY_MS * 1000000};
+    timerfd_settime(r->alarm_fd, 0, &once, NULL);
+}
+
+/* Takes over a loop whose alarm is due and that is still left. Returns when its next alarm is, or
+ * INT64_MAX. */
+static int64_t check_loop(struct relay *r, int64_t now_ms) {
+    int64_t renew_ms = atomic_load(&r->renew_ms);
+    if (!renew_ms) return INT64_MAX;
+    if (now_ms < renew_ms + RELAY_MS || !atomic_compare_exchange_strong(&r->renew_ms, &renew_ms, 0))
+        return renew_ms + RELAY_MS;
+
+    if (atomic_load(&r->turns) & 1) take_over(r);
+    if (!(atomic_load(&r->turns) & 1)) return INT64_MAX;
+
+    /* No thread may be added now: try again later. */
+    atomic_store(&r->renew_ms, now_ms + RELAY_MS);
+    if (r->watch->epoll_fd >= 0) start_timer(r);
+    return now_ms + 2 * RELAY_MS;
+}
+
+/* With the lock, which it releases meanwhile. */
+static void wait_for_alarm(struct relay_watch *w, int64_t due_ms) {
+    struct epoll_event events[EVENTS];
+
+    if (w->epoll_fd >= 0) {
+        mutex_unlock(&w->lock);
+        epoll_wait(w->epoll_fd, events, EVENTS, -1);
+        mutex_lock(&w->lock);
+    } else if (due_ms == INT64_MAX) {
+        cond_wait(&w->wake, &w->lock);
+    } else {
+        cond_wait_until(&w->wake, &w->lock, due_ms * 1000000);
     }
-    return active;
 }
 
 static void *run(void *arg) {
     struct relay_watch *w = arg;
     mutex_lock(&w->lock);
+
     while (!w->stopping) {
-        if (check_loops(w)) {
-            cond_wait_until(&w->wake, &w->lock, clock_mono_ns() + RELAY_MS * INT64_C(1000000));
-            continue;
+        int64_t now_ms = clock_mono_ms(), first_ms = INT64_MAX;
+        for (struct relay *r = w->first; r; r = r->next) {
+            int64_t due_ms = check_loop(r, now_ms);
+            if (due_ms < first_ms) first_ms = due_ms;
         }
-        atomic_store(&w->asleep, true);
-        if (!check_loops(w)) cond_wait(&w->wake, &w->lock); /* a loop may have been left just before */
-        atomic_store(&w->asleep, false);
+        wait_for_alarm(w, first_ms);
     }
+
     mutex_unlock(&w->lock);
     return NULL;
 }
@@ -98,6 +150,8 @@ struct relay_watch *relay_watch_create(void) {
     struct relay_watch *w = xcalloc(1, sizeof *w);
     mutex_init(&w->lock);
     cond_init(&w->wake);
+    w->epoll_fd = simulated() ? -1 : epoll_create1(EPOLL_CLOEXEC);
+    w->stop_fd = w->epoll_fd >= 0 ? add_descriptor(w, eventfd(0, EFD_CLOEXEC)) : -1;
     return w;
 }
 
@@ -111,22 +165,33 @@ void relay_watch_stop(struct relay_watch *w) {
     w->stopping = true;
     cond_signal(&w->wake);
     mutex_unlock(&w->lock);
+
+    /* A loop may still put its alarm off, so the watch is woken by a descriptor that is always ready. */
+    if (w->epoll_fd >= 0)
+        epoll_ctl(w->epoll_fd, EPOLL_CTL_MOD, w->stop_fd, &(struct epoll_event){.events = EPOLLOUT});
     thread_join(&w->thread);
 }
 
 void relay_watch_destroy(struct relay_watch *w) {
+    if (w->epoll_fd >= 0) close(w->epoll_fd);
+    if (w->stop_fd >= 0) close(w->stop_fd);
     mutex_destroy(&w->lock);
     cond_destroy(&w->wake);
     free(w);
 }
 
-void relay_rouse(struct relay *r) {
+void relay_set_alarm(struct relay *r) {
     struct relay_watch *w = r->watch;
+    bool was_set = atomic_exchange(&r->renew_ms, clock_mono_ms() + RELAY_MS);
     if (simulated() && !(sim_draw(sim_running) % SIM_TAKEN)) take_over(r);
-    if (!atomic_exchange(&w->asleep, false)) return;
-    mutex_lock(&w->lock);
-    cond_signal(&w->wake);
-    mutex_unlock(&w->lock);
+
+    if (w->epoll_fd >= 0) {
+        start_timer(r);
+    } else if (!was_set) {
+        mutex_lock(&w->lock);
+        cond_signal(&w->wake);
+        mutex_unlock(&w->lock);
+    }
 }
 
 /* ---- the threads ---- */

@@ -15,7 +15,8 @@
  *     the loop may need.
  *
  * A loop always keeps its first thread. Up to RELAY_MOST others come when they are needed, and end when the
- * first one is back. One more thread, the watch, looks after several loops. It sleeps while all of them
+ * first one is back. One more thread, the watch, looks after several loops. Each loop has an alarm that
+ * wakes it, and keeps putting that off, so the watch sleeps while the loops work as well as while they
  * sleep. */
 #ifndef OTTLA_BASE_IO_RELAY_H
 #define OTTLA_BASE_IO_RELAY_H
@@ -24,6 +25,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/io/clock.h"
 #include "base/io/thread.h"
 
 enum { RELAY_MS = 10, RELAY_MOST = 32 };
@@ -39,9 +41,12 @@ struct relay_ops {
 };
 
 struct relay {
-    _Atomic uint32_t turns;     /* odd: the thread that has the loop has left it */
-    _Atomic int wanted;         /* threads that wait for it */
-    const _Atomic bool *unseen; /* the watch sleeps */
+    _Atomic uint32_t turns; /* odd: the thread that has the loop has left it */
+    _Atomic int wanted;     /* threads that wait for it */
+    /* The alarm is due RELAY_MS after this time, and a leave from this time on puts it off. 0: it is not
+     * set. */
+    _Atomic int64_t renew_ms;
+    int alarm_fd; /* -1: none */
     struct relay_watch *watch;
     struct relay_ops ops;
     struct mutex lock; /* protects what follows */
@@ -51,10 +56,10 @@ struct relay {
     int returning;    /* those of them that are waiting for it now; they go first */
     int others;       /* all threads but the first */
     struct relay *next;
-    uint32_t seen; /* turns when the watch last looked */
 };
 
-/* The first thread has the loop. `watch` is borrowed. Call relay_free after that has stopped. */
+/* The first thread has the loop. `watch` is borrowed, and has not started. Call relay_free after that has
+ * stopped. */
 void relay_init(struct relay *r, const struct relay_ops *ops, struct relay_watch *watch);
 void relay_free(struct relay *r);
 
@@ -65,14 +70,14 @@ void relay_watch_stop(struct relay_watch *w);
 void relay_watch_destroy(struct relay_watch *w);
 
 /* The slow paths of the two functions below. */
-void relay_rouse(struct relay *r);
+void relay_set_alarm(struct relay *r);
 void relay_take_back(struct relay *r);
 
 /* The thread that has the loop. Pass what relay_leave returns to relay_return. */
 static inline uint32_t relay_leave(struct relay *r) {
     uint32_t left = atomic_load_explicit(&r->turns, memory_order_relaxed) + 1;
     atomic_store(&r->turns, left);
-    if (atomic_load(r->unseen) || simulated()) relay_rouse(r);
+    if (simulated() || clock_mono_ms() >= atomic_load(&r->renew_ms)) relay_set_alarm(r);
     return left;
 }
 static inline void relay_return(struct relay *r, uint32_t left) {
