@@ -26,7 +26,7 @@
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/partitions.h"
 
-enum { FIRST_VERSION_WITH_LEADERS = 16, SHORT_WAIT_MS = 10 };
+enum { FIRST_VERSION_WITH_LEADERS = 16, SHORT_WAIT_MS = 10, IDLE_TICKS = 8 };
 
 struct follower_request {
     struct request *request;
@@ -280,7 +280,11 @@ static int64_t find_idle_until(const struct follower_request *q, const struct fe
     const struct connection *c = q->request->conn;
     if (!q->wakeable || in->topics_n) return 0;
 
-    int64_t until = q->began_ms + c->idle_wait_ms, renews = login_renews_ms(c);
+    /* Idle waits end on a coarse grid. Waking a thread costs more than the answer, so several share one. */
+    int64_t until = q->began_ms + c->idle_wait_ms, tick_ms = c->idle_wait_ms / IDLE_TICKS;
+    if (tick_ms > 0) until -= until % tick_ms;
+
+    int64_t renews = login_renews_ms(c);
     return until < renews ? until : renews;
 }
 

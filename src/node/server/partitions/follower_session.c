@@ -384,7 +384,9 @@ void follower_sessions_hurry(struct follower_sessions *t, int32_t broker, bool u
         if (s->broker != broker) continue;
         mutex_lock(&s->lock);
         if (s->wait && (urgent || s->how == WAITS_PLAINLY)) s->hurry = true;
-        if (s->wait) fetch_wait_signal(s->wait);
+
+        /* An idle fetch has no partition that it could read again. */
+        if (s->wait && (urgent || s->how != WAITS_IDLE)) fetch_wait_signal(s->wait);
         mutex_unlock(&s->lock);
     }
     mutex_unlock(&t->lock);
