@@ -495,7 +495,8 @@ void replicas_throttle(struct replicas *rs, int64_t as_leader, int64_t as_follow
 
 void replicas_broker_fetches(struct replicas *rs, int32_t broker, int64_t now_ms) {
     struct known_broker *b = brokers_find(&rs->brokers, broker);
-    if (b) atomic_store_explicit(&b->fetched_ms, now_ms, memory_order_relaxed);
+    if (b && atomic_load_explicit(&b->fetched_ms, memory_order_relaxed) != now_ms) /* all loops read it */
+        atomic_store_explicit(&b->fetched_ms, now_ms, memory_order_relaxed);
 }
 
 enum expectation replicas_expect(const struct replicas *rs, int32_t broker, bool wakes, int64_t now_ms) {

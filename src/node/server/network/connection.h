@@ -17,6 +17,7 @@ struct inbuf;
 struct share_link;
 struct acceptor;
 struct fetch_session;
+struct follower_session;
 struct handshake;
 struct identity;
 struct login;
@@ -60,8 +61,9 @@ struct connection {
     struct throttle *throttle;                   /* owned; NULL while no quota is set */
     struct connection *older, *newer;            /* in net's list by last activity */
     int64_t active_ms;
-    struct share_link *share;            /* the share session that began on it; owned, may be NULL */
-    struct fetch_session *fetch_session; /* the one that it used last; a reference, may be NULL */
+    struct share_link *share;                  /* the share session that began on it; owned, may be NULL */
+    struct fetch_session *fetch_session;       /* the one that it used last; a reference, may be NULL */
+    struct follower_session *follower_session; /* likewise */
     /* network/balance: the time that it has taken of its loop, and when it was entered (0: not timed) */
     int64_t busy_ns, entered_ns;
     struct net *moves_to; /* no new request begins until it is there; NULL: it stays */

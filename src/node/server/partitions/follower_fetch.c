@@ -311,7 +311,7 @@ void follower_fetch(struct request *r, const struct fetch_request *in) {
     int16_t error;
     bool locks_logs = in->topics_n || in->forgotten_topics_data_n;
     uint32_t left = locks_logs ? loop_leave(r->net->loop) : 0;
-    q->session = follower_session_begin(partitions->follower_sessions, in, broker,
+    q->session = follower_session_begin(partitions->follower_sessions, &r->conn->follower_session, in, broker,
                                         in->replica_state.replica_epoch, now, &q->full, &error);
     if (locks_logs) loop_return(r->net->loop, left);
 

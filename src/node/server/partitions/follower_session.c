@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "api/fetch.h"
+#include "base/cache_line.h"
 #include "base/container_of.h"
 #include "base/io/file.h"
 #include "base/mem.h"
@@ -20,6 +21,7 @@
 #include "node/server/partitions/partitions.h"
 
 enum { FINAL_EPOCH = -1, INITIAL_EPOCH = 0, STALE_MS = 120000 };
+enum { BUSY = 1, DROPPED = 2 }; /* bits of a session's state */
 
 struct follower_sessions {
     struct node *node;
@@ -166,16 +168,21 @@ bool follower_session_wait(struct follower_session *s, struct fetch_wait *w, enu
 
 static struct follower_session *new_session(struct follower_sessions *t, int32_t broker,
                                             int64_t broker_epoch) {
-    struct follower_session *s = xcalloc(1, sizeof *s);
+    struct follower_session *s = xcalloc_lines(sizeof *s);
     s->table = t;
     s->broker = broker;
     s->broker_epoch = broker_epoch;
-    s->busy = true;
+    s->refs = 1;
+    s->state = BUSY;
     s->last_active = &s->active;
     s->last_due = &s->due;
     hashmap_init(&s->by_key, t->seed);
     mutex_init(&s->lock);
     return s;
+}
+
+void follower_session_unref(struct follower_session *s) {
+    if (s && atomic_fetch_sub(&s->refs, 1) == 1) free(s);
 }
 
 static void free_session(struct follower_session *s) {
@@ -187,7 +194,7 @@ static void free_session(struct follower_session *s) {
     }
     hashmap_free(&s->by_key);
     mutex_destroy(&s->lock);
-    free(s);
+    follower_session_unref(s);
 }
 
 static void free_slowly(struct job *j) { free_session(container_of(j, struct follower_session, job)); }
@@ -208,9 +215,8 @@ static bool drop(struct follower_sessions *t, struct follower_session *s) {
     if (s->next) s->next->prev = s->prev;
     hashmap_del(&t->by_id, &s->id, sizeof s->id);
     t->sessions--;
-    t->partitions -= s->n;
-    s->dropped = true;
-    return !s->busy;
+    t->partitions -= s->counted;
+    return !(atomic_fetch_or(&s->state, DROPPED) & BUSY);
 }
 
 static struct follower_session *find(const struct follower_sessions *t, int32_t id) {
@@ -225,7 +231,7 @@ static void drop_old(struct follower_sessions *t, int32_t id, int32_t broker, in
     for (struct follower_session *s = t->first, *next; s; s = next) {
         next = s->next;
         bool replaced = s->broker == broker && s->broker_epoch < broker_epoch;
-        if (s->id != id && !replaced && (s->busy || now_ms - s->used_ms < STALE_MS)) continue;
+        if (s->id != id && !replaced && (s->state & BUSY || now_ms - s->used_ms < STALE_MS)) continue;
         if (!drop(t, s)) continue;
         s->next = gone;
         gone = s;
@@ -311,27 +317,47 @@ static void change(struct follower_session *s, const struct fetch_request *in) {
     forget(s, in);
 }
 
-static struct follower_session *resume(struct follower_sessions *t, const struct fetch_request *in,
-                                       int64_t now_ms, int16_t *error) {
+/* Makes *held the session with that id, or NULL, and returns it. */
+static struct follower_session *find_and_hold(struct follower_sessions *t, struct follower_session **held,
+                                              int32_t id) {
+    if (*held && (*held)->id == id && !((*held)->state & DROPPED)) return *held;
+
+    follower_session_unref(*held);
     mutex_lock(&t->lock);
-    struct follower_session *s = find(t, in->session_id);
+    *held = find(t, id);
+    if (*held) atomic_fetch_add(&(*held)->refs, 1);
+    mutex_unlock(&t->lock);
+    return *held;
+}
+
+/* Makes it BUSY. 0 or the error to answer. */
+static int16_t claim(struct follower_session *s, const struct fetch_request *in) {
     /* A broker that has registered again names everything that it fetches once more: the leaders must hear it
      * from this incarnation (R-213, R-232). */
-    if (s && s->broker_epoch != in->replica_state.replica_epoch) s = NULL;
-    *error = !s                                         ? KERR_FETCH_SESSION_ID_NOT_FOUND
-             : s->busy || s->epoch != in->session_epoch ? KERR_INVALID_FETCH_SESSION_EPOCH
-                                                        : KERR_NONE;
-    if (!*error) {
-        s->busy = true;
-        s->used_ms = now_ms;
-        s->epoch = s->epoch == INT32_MAX ? 1 : s->epoch + 1;
-    }
-    mutex_unlock(&t->lock);
+    if (!s || s->broker_epoch != in->replica_state.replica_epoch) return KERR_FETCH_SESSION_ID_NOT_FOUND;
+
+    unsigned state = 0;
+    if (!atomic_compare_exchange_strong(&s->state, &state, BUSY))
+        return state & DROPPED ? KERR_FETCH_SESSION_ID_NOT_FOUND : KERR_INVALID_FETCH_SESSION_EPOCH;
+    if (s->epoch == in->session_epoch) return KERR_NONE;
+
+    follower_session_end(s);
+    return KERR_INVALID_FETCH_SESSION_EPOCH;
+}
+
+static struct follower_session *resume(struct follower_sessions *t, struct follower_session *s,
+                                       const struct fetch_request *in, int64_t now_ms, int16_t *error) {
+    *error = claim(s, in);
     if (*error) return NULL;
-    int32_t before = s->n;
+
+    atomic_store_explicit(&s->used_ms, now_ms, memory_order_relaxed);
+    s->epoch = s->epoch == INT32_MAX ? 1 : s->epoch + 1;
     change(s, in);
+    if (s->n == s->counted) return s;
+
     mutex_lock(&t->lock);
-    if (!s->dropped) t->partitions += s->n - before;
+    if (!(s->state & DROPPED)) t->partitions += s->n - s->counted;
+    s->counted = s->n;
     mutex_unlock(&t->lock);
     return s;
 }
@@ -350,16 +376,18 @@ static void register_session(struct follower_sessions *t, struct follower_sessio
         hashmap_put(&t->by_id, &s->id, sizeof s->id, s);
         t->sessions++;
         t->partitions += s->n;
+        s->counted = s->n;
     }
     mutex_unlock(&t->lock);
 }
 
-struct follower_session *follower_session_begin(struct follower_sessions *t, const struct fetch_request *in,
-                                                int32_t broker, int64_t broker_epoch, int64_t now_ms,
-                                                bool *full, int16_t *error) {
+struct follower_session *follower_session_begin(struct follower_sessions *t, struct follower_session **held,
+                                                const struct fetch_request *in, int32_t broker,
+                                                int64_t broker_epoch, int64_t now_ms, bool *full,
+                                                int16_t *error) {
     *error = KERR_NONE;
     *full = in->session_epoch == FINAL_EPOCH || in->session_epoch == INITIAL_EPOCH;
-    if (!*full) return resume(t, in, now_ms, error);
+    if (!*full) return resume(t, find_and_hold(t, held, in->session_id), in, now_ms, error);
     drop_old(t, in->session_id, broker, broker_epoch, now_ms);
     struct follower_session *s = new_session(t, broker, broker_epoch);
     s->whole = true;
@@ -370,12 +398,14 @@ struct follower_session *follower_session_begin(struct follower_sessions *t, con
 
 void follower_session_end(struct follower_session *s) {
     struct follower_sessions *t = s->table;
-    mutex_lock(&t->lock);
-    s->busy = false;
-    bool over = s->dropped || !s->id;
-    if (!over && !s->n) over = drop(t, s);
-    mutex_unlock(&t->lock);
-    if (over) let_go(s);
+    bool is_single_use = !s->id;
+    if (!is_single_use && !s->n) {
+        mutex_lock(&t->lock);
+        if (!(s->state & DROPPED)) drop(t, s);
+        mutex_unlock(&t->lock);
+    }
+
+    if (is_single_use || atomic_fetch_and(&s->state, ~(unsigned)BUSY) & DROPPED) let_go(s);
 }
 
 void follower_sessions_hurry(struct follower_sessions *t, int32_t broker, bool urgent) {

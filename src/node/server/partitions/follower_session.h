@@ -65,9 +65,12 @@ struct follower_session {
     /* id 0: for a single request. epoch: the one that the next request must have */
     int32_t id, epoch;
     int32_t broker;
-    int64_t broker_epoch, used_ms;
-    bool busy, dropped;
-    bool whole; /* every partition stays on the list until the answer, which names all of them */
+    int64_t broker_epoch;
+    _Atomic int64_t used_ms;
+    _Atomic int refs;       /* one until it is freed, and those of connections, which keep only the struct */
+    _Atomic unsigned state; /* whether a request uses it, and whether it has left the table */
+    int32_t counted;        /* its partitions in the table's sum; changes with the table's lock */
+    bool whole;             /* every partition stays on the list until the answer, which names all of them */
     struct follower_sessions *table;
     struct hashmap by_key;
     struct followed *first;
@@ -86,11 +89,15 @@ void follower_sessions_destroy(struct follower_sessions *t);
 
 /* The meaning of a request: a session that belongs to the request until follower_session_end, with the
  * requested changes made. NULL: answer with *error. *full: the request names all partitions, and the answer
- * must contain all. */
-struct follower_session *follower_session_begin(struct follower_sessions *t, const struct fetch_request *in,
-                                                int32_t broker, int64_t broker_epoch, int64_t now_ms,
-                                                bool *full, int16_t *error);
+ * must contain all. *held: the connection's reference to the session that it used last, or NULL; it may be
+ * replaced. With it a request needs the table's lock only if the number of partitions changes. */
+struct follower_session *follower_session_begin(struct follower_sessions *t, struct follower_session **held,
+                                                const struct fetch_request *in, int32_t broker,
+                                                int64_t broker_epoch, int64_t now_ms, bool *full,
+                                                int16_t *error);
 void follower_session_end(struct follower_session *s);
+/* Gives up a connection's reference. NULL is allowed. */
+void follower_session_unref(struct follower_session *s);
 /* Gathers the partitions that may have news into `active`. True: answer, whatever there is. */
 bool follower_session_gather(struct follower_session *s);
 /* Takes partitions off the list that have no news, or whose news the answer contains completely. answered:

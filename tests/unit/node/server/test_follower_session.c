@@ -14,6 +14,7 @@ struct fixture {
     struct partitions partitions;
     struct node node; /* only the parts that sessions use */
     struct follower_sessions *sessions;
+    struct follower_session *held; /* as by a connection */
     int64_t broker_epoch;
     int16_t error; /* of the last request */
     bool full;
@@ -34,6 +35,7 @@ static int begin(void **state) {
 
 static int end(void **state) {
     struct fixture *f = *state;
+    follower_session_unref(f->held);
     follower_sessions_destroy(f->sessions);
     mutex_destroy(&f->node.image_lock);
     teardown((void **)&f->w);
@@ -68,7 +70,7 @@ static struct follower_session *ask(struct fixture *f, int32_t id, int32_t epoch
     in.topics_n = n > 0;
     in.forgotten_topics_data = &forgotten;
     in.forgotten_topics_data_n = 1;
-    return follower_session_begin(f->sessions, &in, BROKER, f->broker_epoch, f->w->now_ms, &f->full,
+    return follower_session_begin(f->sessions, &f->held, &in, BROKER, f->broker_epoch, f->w->now_ms, &f->full,
                                   &f->error);
 }
 
