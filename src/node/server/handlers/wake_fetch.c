@@ -1,6 +1,6 @@
-/* WakeFetch, a request of ottla's own (R-253). With the first one on a connection, a follower promises to send
- * another whenever it has something to ask while its fetch waits. In return, its idle fetches may wait for
- * idleWaitMs. A later one has done its work by arriving: it has ended the wait of the fetch before it
+/* WakeFetch, a request of ottla's own (R-253). With the first one on a connection, a follower promises to
+ * send another whenever it has something to ask while its fetch waits. In return, its idle fetches may wait
+ * for idleWaitMs. A later one has done its work by arriving: it has ended the wait of the fetch before it
  * (server/partitions/follower_fetch). */
 #include "node/server/handlers/handlers.h"
 
