@@ -49,8 +49,15 @@ def read(path):
 
 
 def task(broker, name):
-    """The folder of its thread in /proc."""
-    return next(t for t in glob.glob(f"/proc/{broker.process.pid}/task/*") if read(f"{t}/comm").strip() == name)
+    """The folder of its thread in /proc. A new thread has no name yet, and workers come and go."""
+
+    def find():
+        with contextlib.suppress(OSError):
+            threads = glob.glob(f"/proc/{broker.process.pid}/task/*")
+            return next((t for t in threads if read(f"{t}/comm").strip() == name), None)
+        return None
+
+    return wait_for(find, f"the thread {name}")
 
 
 def create_topic(broker, partitions):
