@@ -263,6 +263,8 @@ HELPER void stop(struct world *w, int32_t id, bool killed) {
     while (loop_deliver(w->control))
         ;
     workers_destroy(p->workers);
+    while (loop_deliver(w->control)) /* a job that has only just ended still holds its replica */
+        ;
     replicas_settle(p->rs);
     if (killed)
         logdir_abandon(p->dir);
