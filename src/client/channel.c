@@ -547,9 +547,9 @@ static void speak(struct channel *c) {
 static void shake_hands(struct channel *c) {
     char what[TLS_WHY + 8];
     c->resume_ms = 0;
-    thread_hurries = true;
+    this_thread.hurries = true;
     int err = tls_handshake(c->stream.tls);
-    thread_hurries = false;
+    this_thread.hurries = false;
 
     if (!err) {
         speak(c);

@@ -232,7 +232,7 @@ static int locked_step(struct world *w, int i, struct log *l, uint64_t what) {
         return err;
     }
     if (what < 50) {
-        thread_own = w; /* like a client's request, which does not wait for descriptors */
+        this_thread.own = w; /* like a client's request, which does not wait for descriptors */
         for (int n = 1 + (int)below(w, 5); n && !err; n--)
             err = below(w, 4) ? append_data(w, i, l) : append_marker(w, i, l);
         if (!err || err == OE_DESCRIPTORS) {
@@ -240,7 +240,7 @@ static int locked_step(struct world *w, int i, struct log *l, uint64_t what) {
             CHECK(written != OE_DESCRIPTORS);
             if (!err) err = written;
         }
-        thread_own = NULL;
+        this_thread.own = NULL;
     } else if (what < 54) {
         err = log_roll(l, w->now);
     } else if (what < 60) {

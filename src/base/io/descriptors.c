@@ -43,7 +43,7 @@ int descriptor_lower(int fd) {
 }
 
 bool descriptors_wait(void) {
-    if (thread_own) return false;
+    if (this_thread.own) return false;
     LOG_LIMITED(LOG_ERROR, "io", "out of file descriptors: waiting until one is free (ulimit -n is %d)",
                 descriptors_limit());
     clock_sleep_ms(WAIT_MS);

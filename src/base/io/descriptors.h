@@ -7,8 +7,9 @@
  * checkpoints, and directories that are synced.
  *
  * Descriptors can still run out, because the whole machine has none left or the limit was lowered. Then a
- * thread that serves clients (thread_own) gets OE_DESCRIPTORS and refuses one request. Any other thread waits
- * until something was closed, because it may be in the middle of a change that must not be left half done.
+ * thread that serves clients (this_thread.own) gets OE_DESCRIPTORS and refuses one request. Any other thread
+ * waits until something was closed, because it may be in the middle of a change that must not be left half
+ * done.
  *
  * In a simulation each host has its own limit (sim_host_limit_descriptors). Any thread. */
 #ifndef OTTLA_BASE_IO_DESCRIPTORS_H

@@ -28,7 +28,7 @@
 /* Translates errno for callers, and logs what is unexpected. */
 static int fs_error(const char *what, const char *path) {
     int e = errno;
-    if (e == EAGAIN && thread_hurries) return OE_AGAIN;
+    if (e == EAGAIN && this_thread.hurries) return OE_AGAIN;
     if (e == ENOENT) return OE_NOTFOUND;
     if (e == EEXIST || e == ENOTEMPTY) return OE_EXISTS;
     if (descriptors_are_out(e)) return OE_DESCRIPTORS;
@@ -56,8 +56,8 @@ static bool real_is_cached(struct file *f, int64_t at, size_t n) {
 static int64_t real_pread(struct file *f, void *to, size_t n, int64_t at) {
     size_t done = 0;
     while (done < n) {
-        ssize_t k =
-            (thread_hurries ? pread_cached : pread)(f->fd, (char *)to + done, n - done, at + (int64_t)done);
+        ssize_t k = (this_thread.hurries ? pread_cached : pread)(f->fd, (char *)to + done, n - done,
+                                                                 at + (int64_t)done);
         if (k < 0 && errno == EINTR) continue;
         if (k < 0) return fs_error("reading", "a file");
         if (!k) break;
@@ -182,7 +182,7 @@ static int open_cached(const char *path, int how) {
 static int real_open(struct fs *fs, const char *path, unsigned flags, struct file **f) {
     int how = O_CLOEXEC | (flags & FS_WRITE ? O_RDWR : O_RDONLY) | (flags & FS_CREATE ? O_CREAT : 0) |
               (flags & FS_EXCL ? O_EXCL : 0) | (flags & FS_TRUNC ? O_TRUNC : 0);
-    int fd = thread_hurries ? open_cached(path, how) : open(path, how, 0644);
+    int fd = this_thread.hurries ? open_cached(path, how) : open(path, how, 0644);
     if (fd < 0) return fs_error("opening", path);
     *f = real_file(fd);
     if (flags & FS_DIRECT && !fcntl(fd, F_SETFL, O_DIRECT)) (*f)->ops = &direct_file_ops;

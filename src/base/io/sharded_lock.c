@@ -11,8 +11,6 @@ struct lock_shard {
     _Alignas(CACHE_LINE) struct rwlock lock;
 };
 
-static _Thread_local unsigned own_shard;
-
 static unsigned count_shards(void) { return simulated() ? 1 : 1 + (unsigned)machine_cores(); }
 
 void sharded_lock_init(struct sharded_lock *l) {
@@ -26,10 +24,10 @@ void sharded_lock_destroy(struct sharded_lock *l) {
     free(l->shards);
 }
 
-void sharded_lock_choose(unsigned number) { own_shard = 1 + number % (unsigned)machine_cores(); }
+void sharded_lock_choose(unsigned number) { this_thread.lock_shard = 1 + number % (unsigned)machine_cores(); }
 
 struct rwlock *sharded_lock_read(struct sharded_lock *l) {
-    struct rwlock *shard = &l->shards[own_shard < l->n ? own_shard : 0].lock;
+    struct rwlock *shard = &l->shards[this_thread.lock_shard < l->n ? this_thread.lock_shard : 0].lock;
     rwlock_read(shard);
     return shard;
 }

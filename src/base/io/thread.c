@@ -11,8 +11,7 @@
 
 enum { GIVING_WAY = 10 }; /* nice: about a tenth of what others get */
 
-_Thread_local void *thread_own;
-_Thread_local bool thread_hurries;
+_Thread_local struct thread_state this_thread;
 
 struct beginning {
     void *(*run)(void *arg);

@@ -49,12 +49,16 @@ int64_t thread_cpu_ns(const struct thread *t);
 int thread_start_detached(const char *name, size_t stack, void *(*run)(void *arg), void *arg);
 /* From now on the running thread gives way to others when there are more of them than processors. */
 void thread_give_way(void);
-/* A pointer that each thread keeps for itself, NULL at first. It has one user in the program: the network
- * loops. */
-extern _Thread_local void *thread_own;
-/* While this is set, the running thread reads only from the page cache: reads and opens of files
- * (base/io/file.h) that would need the disk fail with OE_AGAIN. The code that sets it must clear it. */
-extern _Thread_local bool thread_hurries;
+
+/* What each thread keeps for itself; all zero at first. */
+struct thread_state {
+    void *own; /* it has one user in the program: the network loops */
+    /* While this is set, the thread reads only from the page cache: reads and opens of files (base/io/file.h)
+     * that would need the disk fail with OE_AGAIN. The code that sets it must clear it. */
+    bool hurries;
+    unsigned lock_shard; /* base/io/sharded_lock.h */
+};
+extern _Thread_local struct thread_state this_thread;
 
 static inline void mutex_init(struct mutex *m) {
     if (simulated())

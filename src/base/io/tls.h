@@ -28,7 +28,7 @@ struct tls *tls_client(struct ssl_ctx_st *context, int fd, const char *host, boo
 /* A step of the handshake: uses the processor for up to some milliseconds, never waits. 0: it is over;
  * OE_AGAIN: call again after the event of tls_waits_to_write; OE_CLOSED: the peer has gone; OE_INVALID: it
  * failed, tls_why says why, and the peer was told. It may wait for a revocation list, though; a client under
- * thread_hurries gets OE_NOTFOUND instead, and calls again a little later. */
+ * this_thread.hurries gets OE_NOTFOUND instead, and calls again a little later. */
 int tls_handshake(struct tls *t);
 /* After OE_AGAIN of tls_handshake: for room to send, rather than for bytes. */
 bool tls_waits_to_write(const struct tls *t);

@@ -8,7 +8,7 @@
  * 4. With revocation, each certificate below the anchor needs a current list that does not name it. That is
  *    checked in a second pass, because a certificate says where its list is, and a stranger's must not make
  *    this process fetch anything. A handshake waits for a list that is fetched for the first time. A client
- *    on a loop says so with thread_hurries, and its handshake pauses instead. OpenSSL cannot pause a
+ *    on a loop says so with this_thread.hurries, and its handshake pauses instead. OpenSSL cannot pause a
  *    server's handshake, so those run on workers. */
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -123,7 +123,7 @@ static bool pause_for_lists(struct trust *trust, X509_STORE_CTX *shown, STACK_OF
     bool is_ready = true;
     for (int i = 0; trust->points && i < sk_X509_num(chain) - 1; i++)
         is_ready &= revocation_prepare(trust->points, sk_X509_value(chain, i));
-    if (is_ready || trust->is_server || !thread_hurries) return false;
+    if (is_ready || trust->is_server || !this_thread.hurries) return false;
 
     SSL *connection = X509_STORE_CTX_get_ex_data(shown, SSL_get_ex_data_X509_STORE_CTX_idx());
     return SSL_set_retry_verify(connection);

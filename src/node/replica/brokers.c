@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "node/cluster/image/image.h"
@@ -57,5 +58,5 @@ void brokers_free(struct brokers *b) {
         free(k->dirs);
         free(k);
     }
-    *b = (struct brokers){0};
+    memset(b, 0, sizeof *b);
 }

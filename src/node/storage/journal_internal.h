@@ -44,7 +44,7 @@ struct journal {
     struct journal_group written;
     struct journal_file files[2];
     struct cond idle;
-    bool is_quick; /* the last sync was */
+    bool is_quick;          /* the last sync was */
     _Atomic int64_t synced; /* the last group that is durable */
 
     /* The generation before the present one, while it is not trimmed. */

@@ -217,7 +217,7 @@ int log_open(struct log *l, int64_t now_ms) {
     if (now_ms > l->last_used) l->last_used = now_ms;
     if (l->open) return logdir_is_offline(l->dir) ? OE_OFFLINE : 0;
     if (logdir_is_offline(l->dir)) return OE_OFFLINE;
-    if (thread_hurries) return OE_AGAIN;
+    if (this_thread.hurries) return OE_AGAIN;
     struct log_open *o = l->open = xcalloc_lines(sizeof *o);
     l->retain_at = 0;
     cond_init(&o->flushed);

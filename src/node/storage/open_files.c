@@ -106,7 +106,7 @@ int open_files_open(struct segment_files *f, const char *path, unsigned flags, s
         if (!err && !descriptor_is_reserved(file_fd(*file), FOR_FILE)) return 0;
         bool closed = close_oldest(c, f->log, f, AT_ONCE) > 0;
         if (!err && closed) (*file)->fd = descriptor_lower((*file)->fd);
-        if (!err && (closed || !thread_own)) return 0;
+        if (!err && (closed || !this_thread.own)) return 0;
         if (!err) {
             file_unref(*file);
             *file = NULL;

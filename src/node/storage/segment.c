@@ -235,7 +235,7 @@ int segment_load_index(struct log *l, struct segment *s) {
 }
 
 static int rebuild_index(struct log *l, struct segment *s) {
-    if (thread_hurries) return OE_AGAIN;
+    if (this_thread.hurries) return OE_AGAIN;
     LOG_WARN("storage", "%s: the index of segment %lld is missing or wrong and is rebuilt", l->name,
              (long long)s->base);
     int err = logdir_begin_changes(l->dir);

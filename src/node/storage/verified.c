@@ -232,7 +232,7 @@ static int verify(struct log *l, int64_t offset, uint32_t bytes, bool again) {
 }
 
 int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes) {
-    ASSERT(!thread_hurries);
+    ASSERT(!this_thread.hurries);
     log_lock(l);
     int err = verify(l, offset, max_bytes > LEAST_BYTES ? max_bytes : LEAST_BYTES, false);
     log_unlock(l);

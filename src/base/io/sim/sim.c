@@ -169,16 +169,14 @@ static void run_task(struct sim *s, struct sim_task *t) {
     sim_note(s, (uint64_t)s->now << 16 ^ t->id);
     s->switches++;
     s->current = t;
-    thread_own = t->own;
-    thread_hurries = t->hurries;
+    this_thread = t->saved;
     fiber_switch(&s->main, &t->fiber);
     s->current = NULL;
     if (s->gone == t) {
         s->gone = NULL;
         free_task(t);
     } else {
-        t->own = thread_own;
-        t->hurries = thread_hurries;
+        t->saved = this_thread;
     }
     s->now += SWITCH_NS + (int64_t)random_below(&s->random, SWITCH_SPREAD_NS);
 }

@@ -7,6 +7,7 @@
 #include "base/io/sim/fiber.h"
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_host.h"
+#include "base/io/thread.h"
 #include "base/random.h"
 #include "base/vec.h"
 
@@ -28,8 +29,8 @@ struct sim_task {
     struct sim_task *next;           /* in that queue */
     struct sim_queue joiners;
     void *(*run)(void *arg);
-    void *arg, *own; /* own: saves thread_own while the task does not run */
-    bool hurries;    /* saves thread_hurries likewise */
+    void *arg;
+    struct thread_state saved; /* this_thread, while the task does not run */
     uint32_t id;
     bool timed_out, ended, detached, first; /* first: the process ends with this task */
     char name[16];

@@ -144,7 +144,7 @@ static bool sim_is_cached(struct file *file, int64_t at, size_t n) {
 static int64_t sim_pread(struct file *file, void *to, size_t n, int64_t at) {
     struct sim_file *f = (struct sim_file *)file;
     if (stale(f)) return OE_IO;
-    if (thread_hurries && is_cold(f->disk)) return OE_AGAIN;
+    if (this_thread.hurries && is_cold(f->disk)) return OE_AGAIN;
     takes(f->disk, false);
     if ((uint64_t)at >= f->node->size) return 0;
     if (n > f->node->size - (size_t)at) n = f->node->size - (size_t)at;

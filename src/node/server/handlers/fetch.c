@@ -82,9 +82,9 @@ static void read_on_loop(struct fetch *f, bool hurries) {
     struct loop *loop = f->request->net->loop;
 
     uint32_t left = loop_leave(loop);
-    thread_hurries = hurries;
+    this_thread.hurries = hurries;
     fetch_read(&f->read);
-    thread_hurries = false;
+    this_thread.hurries = false;
     loop_return(loop, left);
 
     f->read.heard |= !f->read.cold;

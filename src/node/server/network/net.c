@@ -115,7 +115,7 @@ void net_settled(struct net *n, struct mail *m) {
     while (!atomic_compare_exchange_weak(&n->settled, &m->next, m))
         ;
     /* The thread's own burst ends soon, unless it is one that has lost the loop and waits. */
-    if (!thread_own || burst_here()->net != n || loop_is_shared(n->loop)) deliver_soon(n);
+    if (!this_thread.own || burst_here()->net != n || loop_is_shared(n->loop)) deliver_soon(n);
 }
 
 void net_burst_end(struct net *n) {
@@ -278,7 +278,7 @@ static void *run_help(void *arg) {
     struct net *n = arg;
     struct burst b;
     burst_init(&b, n);
-    thread_own = &b;
+    this_thread.own = &b;
     sharded_lock_choose((unsigned)n->index);
     loop_help(n->loop);
     burst_free(&b);
@@ -310,7 +310,7 @@ struct net *net_create(struct node *node, int index) {
 
 static void *run(void *arg) {
     struct net *n = arg;
-    thread_own = &n->first;
+    this_thread.own = &n->first;
     sharded_lock_choose((unsigned)n->index);
     loop_run(n->loop);
     while (n->oldest) connection_close(n->oldest, NULL);
@@ -328,11 +328,11 @@ void net_stop(struct net *n) { loop_stop(n->loop); }
 void net_join(struct net *n) { thread_join(&n->thread); }
 
 bool net_settle(struct net *n) {
-    thread_own = &n->first;
+    this_thread.own = &n->first;
     bool any = loop_deliver(n->loop);
     while (n->oldest) connection_close(n->oldest, NULL);
     net_burst_end(n);
-    thread_own = NULL;
+    this_thread.own = NULL;
     return any;
 }
 

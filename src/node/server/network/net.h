@@ -40,7 +40,7 @@ struct burst {
 };
 
 /* Of this thread, which runs a network loop or has left it. */
-static inline struct burst *burst_here(void) { return thread_own; }
+static inline struct burst *burst_here(void) { return this_thread.own; }
 
 struct net {
     struct loop *loop;

@@ -97,12 +97,12 @@ static int16_t read_verified(struct fetch_read *f, struct fetched *p, int64_t of
     struct arena *aborted_to = f->read_committed ? &f->request->arena : NULL;
     if (offset >= bound) return KERR_NONE;
 
-    if (!thread_hurries && !f->on_worker)
+    if (!this_thread.hurries && !f->on_worker)
         return kerr_of_storage(
             replica_read(p->replica, offset, limit, bound, min_one, aborted_to, &p->slice));
 
     int err = log_read_verified(log, offset, limit, bound, min_one, aborted_to, &p->slice);
-    if (err == OE_AGAIN || (err == OE_UNVERIFIED && thread_hurries)) f->cold = log_dir(log);
+    if (err == OE_AGAIN || (err == OE_UNVERIFIED && this_thread.hurries)) f->cold = log_dir(log);
     p->unverified = err == OE_UNVERIFIED;
     if (err != OE_CORRUPT) return p->unverified ? KERR_NONE : kerr_of_storage(err);
 
@@ -173,8 +173,8 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
 /* A worker waits for one disk only (waits_for); on any other it hurries. False: the log is on another disk,
  * and a thread keeps its lock, perhaps because that disk hangs. */
 static bool lock_log(struct fetch_read *f, struct log *log) {
-    if (f->waits_for) thread_hurries = log_dir(log) != f->waits_for;
-    if (!f->waits_for || !thread_hurries) {
+    if (f->waits_for) this_thread.hurries = log_dir(log) != f->waits_for;
+    if (!f->waits_for || !this_thread.hurries) {
         log_lock(log);
         return true;
     }
@@ -198,7 +198,7 @@ static void read_replica(struct fetch_read *f, struct fetched *p, uint32_t limit
         if (p->error) break;
     }
 
-    if (f->waits_for) thread_hurries = false; /* lock_log may have set it */
+    if (f->waits_for) this_thread.hurries = false; /* lock_log may have set it */
 }
 
 /* *left: the bytes that the answer still has room for. *min_one: it has no records yet, so its first batch is

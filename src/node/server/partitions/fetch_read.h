@@ -66,8 +66,8 @@ struct fetch_read {
 };
 
 /* Any thread, off the loop: logs are locked, and read from. If it must not wait for the disk
- * (thread_hurries), it ends at the first part that is not in the page cache. Each time all parts are read
- * again; fetch_read_drop comes first. */
+ * (this_thread.hurries), it ends at the first part that is not in the page cache. Each time all parts are
+ * read again; fetch_read_drop comes first. */
 void fetch_read(struct fetch_read *f);
 /* Gives back the slices. */
 void fetch_read_drop(struct fetch_read *f);

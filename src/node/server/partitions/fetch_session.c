@@ -414,7 +414,8 @@ int32_t fetch_context_keep(struct fetch_sessions *cache, struct fetch_context *c
     while (cache_get(cache, s->id));
     for (struct fetch_item *i = c->first; i; i = i->next) session_add(cache, s, i);
     hashmap_put(&cache->by_id, &s->id, sizeof s->id, s);
-    s->age.key = s->used_ms = now_ms;
+    s->used_ms = now_ms;
+    s->age.key = now_ms;
     heap_insert(&cache->by_age, &s->age);
     int32_t id = s->id;
     mutex_unlock(&cache->lock);

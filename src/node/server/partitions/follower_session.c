@@ -320,13 +320,14 @@ static void change(struct follower_session *s, const struct fetch_request *in) {
 /* Makes *held the session with that id, or NULL, and returns it. */
 static struct follower_session *find_and_hold(struct follower_sessions *t, struct follower_session **held,
                                               int32_t id) {
-    if (*held && (*held)->id == id && !((*held)->state & DROPPED)) return *held;
-
-    follower_session_unref(*held);
-    mutex_lock(&t->lock);
-    *held = find(t, id);
-    if (*held) atomic_fetch_add(&(*held)->refs, 1);
-    mutex_unlock(&t->lock);
+    bool is_held = *held && (*held)->id == id && !((*held)->state & DROPPED);
+    if (!is_held) {
+        follower_session_unref(*held);
+        mutex_lock(&t->lock);
+        *held = find(t, id);
+        if (*held) atomic_fetch_add(&(*held)->refs, 1);
+        mutex_unlock(&t->lock);
+    }
     return *held;
 }
 

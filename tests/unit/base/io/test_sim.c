@@ -138,8 +138,8 @@ static void loops_and_workers_run_in_it(void **state) { play(3, loops, NULL); }
 
 /* Counts how many jobs its thread has run. */
 static void count_jobs(struct job *j) {
-    thread_own = (void *)((intptr_t)thread_own + 1);
-    ((struct errand *)j)->done = (int)(intptr_t)thread_own;
+    this_thread.own = (void *)((intptr_t)this_thread.own + 1);
+    ((struct errand *)j)->done = (int)(intptr_t)this_thread.own;
 }
 
 static void *jobs_far_apart(void *arg) {

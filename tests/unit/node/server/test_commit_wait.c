@@ -32,14 +32,14 @@ static int begin(void **state) {
     f->net = net_create(&f->node, 0);
     f->request = net_request_new(f->net);
     f->request->state = f;
-    thread_own = &f->net->first;
+    this_thread.own = &f->net->first;
     *state = f;
     return 0;
 }
 
 static int end(void **state) {
     struct fixture *f = *state;
-    thread_own = NULL;
+    this_thread.own = NULL;
     net_request_free(f->net, f->request);
     net_destroy(f->net);
     relay_watch_destroy(f->network.relays);

@@ -188,7 +188,7 @@ static void descriptors_run_out(void **state) {
     struct env *e = *state;
     struct log_slice held[2];
     fill(e, 30);
-    thread_own = e; /* a thread that serves clients */
+    this_thread.own = e; /* a thread that serves clients */
     sim_disk_limit_files(e->disk, 4);
     for (int64_t offset = 0; offset < 30; offset++) read_one(e, e->l, offset, 0);
     for (int i = 0; i < 2; i++) assert_int_equal(log_read(e->l, i, 1 << 20, 30, true, NULL, &held[i]), 0);
@@ -201,7 +201,7 @@ static void descriptors_run_out(void **state) {
     fill(e, 5);
     assert_int_equal(log_end_offset(e->l), 35);
     for (int64_t offset = 0; offset < 35; offset++) read_one(e, e->l, offset, 0);
-    thread_own = NULL;
+    this_thread.own = NULL;
 }
 
 /* The file of a new segment is made, but its descriptor is one of the reserve. The next batch is smaller, and
@@ -224,9 +224,9 @@ static void a_roll_that_is_refused_leaves_no_file(void **state) {
     close(next);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &was), 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)next + 8, was.rlim_max}), 0);
-    thread_own = e;
+    this_thread.own = e;
     int refused = append_record(l, e->codec, 1, e->now, 800);
-    thread_own = NULL;
+    this_thread.own = NULL;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &was), 0);
     file_unref(sent.file);
     assert_int_equal(refused, OE_DESCRIPTORS);
