@@ -32,6 +32,11 @@ static bool is_ours(int fd) {
            !fstatfs(fd, &fs) && fs.f_type == TMPFS_MAGIC;
 }
 
+static bool is_empty(int fd) {
+    struct stat st;
+    return !fstat(fd, &st) && !st.st_size;
+}
+
 /* Opens and locks the file (LOCK_SH, LOCK_EX); a descriptor or an error. */
 static int open_locked(const char *name, int flags, int lock) {
     char path[sizeof FOLDER PREFIX + SHMEM_NAME + 1];
@@ -40,7 +45,12 @@ static int open_locked(const char *name, int flags, int lock) {
     do fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW | flags, 0600);
     while (fd < 0 && descriptors_are_out(errno) && descriptors_wait());
     if (fd < 0) return errno == ENOENT ? OE_NOTFOUND : OE_IO;
-    int err = !is_ours(fd) ? OE_IO : flock(fd, lock | LOCK_NB) ? OE_AGAIN : 0;
+
+    /* A file cannot be created and locked in one step. It stays empty until its maker has the lock, and
+     * meanwhile must not pass for that of a dead process. */
+    bool is_being_made = !(flags & O_CREAT) && is_empty(fd);
+    int err = is_ours(fd) ? 0 : OE_IO;
+    if (!err && (is_being_made || flock(fd, lock | LOCK_NB))) err = OE_AGAIN;
     if (!err) return fd;
     close(fd);
     return err;

@@ -375,6 +375,15 @@ static void nothing_is_left_over(void **state) {
     assert_int_equal(pieces(e), before);
 }
 
+/* Another node of this machine has created its file, and is about to lock it. */
+static void memory_that_is_being_made_is_no_leftover(void **state) {
+    char path[64], command[100];
+    snprintf(path, sizeof path, "/dev/shm/ottla-new-%d", (int)getpid());
+    snprintf(command, sizeof command, "umask 077; : > %s", path);
+    kill_and(*state, command);
+    assert_int_equal(unlink(path), 0);
+}
+
 /* Other programs may write to the file by mistake. */
 static void nonsense_is_left(void **state) {
     struct env *e = *state;
@@ -408,6 +417,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(the_disk_has_failed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_copy_of_the_directory, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_is_left_over, setup, teardown),
+        cmocka_unit_test_setup_teardown(memory_that_is_being_made_is_no_leftover, setup, teardown),
         cmocka_unit_test_setup_teardown(nonsense_is_left, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
