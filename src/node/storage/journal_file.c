@@ -121,7 +121,7 @@ int journal_file_reset(struct journal_file *f, int64_t generation) {
     return err ? err : file_datasync(f->file);
 }
 
-int journal_files_create(struct fs *fs, const char *dir, struct journal_file files[2]) {
+int journal_files_create(struct fs *fs, const char *dir, struct journal_file *files) {
     uint64_t salt = clock_entropy();
     int err = 0;
     for (int generation = 1; generation <= 2 && !err; generation++) {

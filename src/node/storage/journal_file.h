@@ -49,8 +49,8 @@ struct journal_file {
     int64_t size;
     uint64_t salt;
 };
-/* Creates both files, for generations 1 and 2. */
-int journal_files_create(struct fs *fs, const char *dir, struct journal_file files[2]);
+/* Creates files[0] and files[1], for the first two generations. */
+int journal_files_create(struct fs *fs, const char *dir, struct journal_file *files);
 int journal_file_write(struct journal_file *f, int64_t generation, int64_t at, struct journal_group *g);
 /* Drops the file's groups: from now on it holds this generation. */
 int journal_file_reset(struct journal_file *f, int64_t generation);
