@@ -57,8 +57,7 @@ int32_t said_count(const struct hashmap *said, struct kstr name) {
 
 struct consumer *consumer_create(struct group_shard *s, struct kstr id) {
     struct consumer *c = xcalloc(1, sizeof *c);
-    modern_init(&c->m, &consumer_kind, id, s->seed);
-    c->life = ++s->lives;
+    modern_init(&c->m, &consumer_kind, id, s);
     hashmap_init(&c->by_instance, s->seed);
     hashmap_init(&c->assignors, s->seed);
     hashmap_init(&c->regexes, s->seed);

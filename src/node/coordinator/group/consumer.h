@@ -41,7 +41,6 @@ struct consumer {
     struct hashmap assignors, regexes, protocols; /* name → struct said */
     struct hashmap resolved;                      /* regular expression → struct resolved */
     struct hashmap owned;                         /* topic and partition → struct owned_partition */
-    uint64_t life;                                /* differs for each group that has had this id */
     int32_t classic_n;                            /* members that speak the classic protocol */
     bool has_partition_metadata;                  /* a record of an older release is there */
 };

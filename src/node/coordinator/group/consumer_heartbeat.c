@@ -8,10 +8,10 @@
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/group/consumer_step.h"
 #include "node/coordinator/group/own.h"
+#include "node/coordinator/group/target_job.h"
 
 enum {
     MEMBER_ID_VERSION = 1, /* from which clients make their own ids */
-    PENDING_MS = 500,      /* until a member asks again for a target that is being computed */
 };
 
 int32_t consumer_session_ms(const struct group_shard *s, struct kstr group) {
@@ -210,7 +210,7 @@ static struct consumer_group_heartbeat_response *build_response(
     r->member_epoch = st->now.m.epoch;
     r->heartbeat_interval_ms = modern_setting(st->s, st->c->m.id, "consumer.heartbeat.interval.ms",
                                               &st->s->config->consumer.heartbeat_interval);
-    if (st->pending && r->heartbeat_interval_ms > PENDING_MS) r->heartbeat_interval_ms = PENDING_MS;
+    if (st->pending) r->heartbeat_interval_ms = target_job_interval(r->heartbeat_interval_ms);
     if (!needs_assignment(st, q)) return r;
 
     r->assignment = copy_assignment(st);

@@ -133,11 +133,12 @@ int modern_replay(struct group_shard *s, int64_t offset, int16_t record_type, st
     return err;
 }
 
-void modern_init(struct modern *m, const struct modern_kind *kind, struct kstr id, uint64_t seed) {
-    *m = (struct modern){.kind = kind, .id = kstr_own(id), .epoch = 1, .assignment_epoch = 1};
-    hashmap_init(&m->members, seed);
-    hashmap_init(&m->topics, seed);
-    hashmap_init(&m->targets, seed);
+void modern_init(struct modern *m, const struct modern_kind *kind, struct kstr id, struct group_shard *s) {
+    *m = (struct modern){
+        .kind = kind, .id = kstr_own(id), .life = ++s->lives, .epoch = 1, .assignment_epoch = 1};
+    hashmap_init(&m->members, s->seed);
+    hashmap_init(&m->topics, s->seed);
+    hashmap_init(&m->targets, s->seed);
 }
 
 static void free_target(struct target *t) {

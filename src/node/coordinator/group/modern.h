@@ -65,6 +65,7 @@ struct target {
 struct modern {
     const struct modern_kind *kind;
     struct kstr id; /* owned */
+    uint64_t life;  /* differs for each group that has had this id */
     int32_t epoch, assignment_epoch;
     int64_t assignment_ms; /* wall clock; 0: not known */
     int64_t metadata_hash;
@@ -119,7 +120,7 @@ bool modern_of_member(int16_t record_type); /* there is one for each member, not
 int modern_replay(struct group_shard *s, int64_t offset, int16_t record_type, struct reader *key,
                   struct kbytes value);
 
-void modern_init(struct modern *m, const struct modern_kind *kind, struct kstr id, uint64_t seed);
+void modern_init(struct modern *m, const struct modern_kind *kind, struct kstr id, struct group_shard *s);
 /* Everything but the members themselves (the map of them, not what it points to) and m. */
 void modern_free_parts(struct modern *m);
 void modern_member_free_parts(struct modern_member *m);
@@ -157,6 +158,12 @@ bool subscriptions_shared_by(const struct hashmap *topics, size_t members);
 struct hashmap subscriptions_copy(const struct hashmap *topics);
 
 /* ---- target assignment ---- */
+
+enum target_outcome {
+    TARGET_WRITTEN,
+    TARGET_PENDING, /* a worker computes it (target_job.h) */
+    TARGET_FAILED,  /* no memory */
+};
 
 /* Is the last assignment long enough ago for another one? key: the group's own setting. */
 bool modern_may_assign(const struct group_shard *s, const struct modern *m, const char *key,

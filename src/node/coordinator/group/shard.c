@@ -19,6 +19,7 @@
 #include "node/coordinator/group/streams.h"
 #include "node/coordinator/group/uncommitted.h"
 #include "records/group.h"
+#include "node/coordinator/group/target_job.h"
 
 enum {
     SCRATCH_LIMIT = 512 << 20
@@ -186,6 +187,7 @@ static void begin(struct group_shard *s, struct shard_now now, struct shard_resu
     ASSERT(!s->result && now.mono >= s->now.mono);
     arena_reset(&s->scratch);
     consumer_drop_prepared(s);
+    target_job_confirm(s);
     *result = (struct shard_result){.replay = true, .atomic = true};
     s->now = now;
     s->result = result;

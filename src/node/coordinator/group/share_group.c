@@ -18,7 +18,7 @@ static void free_topics(struct share_topics *t) {
 
 struct share_group *share_create(struct group_shard *s, struct kstr id) {
     struct share_group *g = xcalloc(1, sizeof *g);
-    modern_init(&g->m, &share_kind, id, s->seed);
+    modern_init(&g->m, &share_kind, id, s);
     return g;
 }
 

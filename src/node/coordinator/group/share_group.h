@@ -64,6 +64,18 @@ void record_share_states(struct group_shard *s, const struct share_group *old, s
                          const struct uuid *deleting, int32_t deleting_n);
 void record_share_member_gone(struct group_shard *s, struct kstr group, struct kstr member);
 
+/* ---- the target (share_target.c) ---- */
+
+struct share_assigning {
+    struct group_shard *s;
+    const struct share_group *g;
+    const struct modern_member *now; /* the member of this step, which may be new or changed */
+    const struct hashmap *topics;    /* the group's subscriptions with that member's */
+    int32_t epoch;
+};
+/* Only with TARGET_WRITTEN is *mine set: what `now` is to have, in scratch. */
+enum target_outcome share_assign(const struct share_assigning *a, const struct assigned **mine);
+
 /* ---- steps ---- */
 
 void share_heartbeat_step(struct group_shard *s, const struct group_event *e);

@@ -14,7 +14,7 @@
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/share_answer.h"
 #include "node/coordinator/group/share_group.h"
-#include "node/coordinator/group/target.h"
+#include "node/coordinator/group/target_job.h"
 
 enum { MESSAGE_MAX = 512 };
 
@@ -26,6 +26,7 @@ struct share_step {
     struct share_member old, now;
     int32_t epoch;
     bool bumped;
+    bool pending;                 /* a new target is being computed: the member is to ask again soon */
     struct hashmap changed;       /* the group's subscriptions with those of this step, if they differ */
     const struct hashmap *topics; /* these, or the group's own */
     int16_t error;
@@ -164,63 +165,23 @@ static void update_metadata(struct share_step *st, bool bump) {
 
 /* ---- target ---- */
 
-static int by_id(const void *a, const void *b) {
-    return kstr_compare(((const struct target_member *)a)->id, ((const struct target_member *)b)->id);
-}
-
-static struct target_member *members_of(struct share_step *st, int32_t *n) {
-    struct target_member *list = arena_calloc(&st->s->scratch, st->g->m.members.count + 1, sizeof *list);
-    struct hashmap_entry *e;
-    bool listed = false;
-    *n = 0;
-    for (size_t i = 0; list && (e = hashmap_next(&st->g->m.members, &i));) {
-        const struct modern_member *m = e->value;
-        bool changed = kstr_equal(m->id, st->now.m.id);
-        const struct target *t = modern_target(&st->g->m, m->id);
-        list[(*n)++] = (struct target_member){.id = m->id,
-                                              .instance_id = KSTR_NULL,
-                                              .topics = changed ? st->now.m.topics : m->topics,
-                                              .current = t ? t->partitions : NULL};
-        listed |= changed;
-    }
-    if (list && !listed)
-        list[(*n)++] =
-            (struct target_member){.id = st->now.m.id, .instance_id = KSTR_NULL, .topics = st->now.m.topics};
-    if (list) qsort(list, (size_t)*n, sizeof *list, by_id);
-    return list;
-}
-
+/* Returns the epoch that *mine is for. */
 static int32_t update_target(struct share_step *st, const struct assigned **mine) {
     struct group_shard *s = st->s;
-    const struct target *t = modern_target(&st->g->m, st->now.m.id);
-    struct assign_input in = {.arena = &s->scratch};
-    int32_t n, changed = 0;
+    const struct modern *g = &st->g->m;
+    const struct target *t = modern_target(g, st->now.m.id);
     *mine = t ? t->partitions : NULL;
-    if (st->g->m.assignment_epoch >= st->epoch ||
-        !modern_may_assign(s, &st->g->m, "share.assignment.interval.ms",
-                           &s->config->share.assignment_interval))
-        return st->g->m.assignment_epoch;
-    struct target_member *members = members_of(st, &n);
-    in.homogeneous = members && subscriptions_shared_by(st->topics, (size_t)n);
-    if (!members || !target_input(s->image, &in, members, n) ||
-        !assign_simple(&in, st->g->initialized.partitions)) {
+    if (g->assignment_epoch >= st->epoch ||
+        !modern_may_assign(s, g, "share.assignment.interval.ms", &s->config->share.assignment_interval))
+        return g->assignment_epoch;
+
+    struct share_assigning a = {
+        .s = s, .g = st->g, .now = &st->now.m, .topics = st->topics, .epoch = st->epoch};
+    enum target_outcome outcome = share_assign(&a, mine);
+    if (outcome == TARGET_FAILED)
         fail(st, KERR_UNKNOWN_SERVER_ERROR, "The group is too large to be assigned.");
-        return st->g->m.assignment_epoch;
-    }
-    for (int32_t m = 0; m < in.members_n; m++) {
-        const struct target *before = modern_target(&st->g->m, in.members[m].id);
-        if (kstr_equal(in.members[m].id, st->now.m.id)) *mine = in.members[m].result;
-        if (before && assigned_equal(before->partitions, in.members[m].result, false)) continue;
-        record_share_target(s, st->g->m.id, in.members[m].id, in.members[m].result);
-        changed++;
-    }
-    ASSERT(st->epoch > st->g->m.assignment_epoch); /* it never goes back */
-    record_share_target_epoch(s, st->g->m.id, st->epoch, s->now.wall);
-    LOG_INFO(
-        "group",
-        "%.*s: target assignment of epoch %d: %d members, %d topics, %d members get different partitions",
-        KSTR_ARG(st->g->m.id), st->epoch, in.members_n, in.topics_n, changed);
-    return st->epoch;
+    st->pending = outcome == TARGET_PENDING;
+    return outcome == TARGET_WRITTEN ? st->epoch : g->assignment_epoch;
 }
 
 static void reconcile(struct share_step *st, int32_t target_epoch, const struct assigned *target) {
@@ -351,8 +312,9 @@ static void answer(struct share_step *st, const struct share_group_heartbeat_req
     struct group_shard *s = st->s;
     a->response.member_id = q->member_id;
     a->response.member_epoch = st->now.m.epoch;
-    a->response.heartbeat_interval_ms =
+    int32_t interval_ms =
         modern_setting(s, st->g->m.id, "share.heartbeat.interval.ms", &s->config->share.heartbeat_interval);
+    a->response.heartbeat_interval_ms = st->pending ? target_job_interval(interval_ms) : interval_ms;
     if (q->member_epoch == EPOCH_JOIN || q->subscribed_topic_names_n >= 0 ||
         !assigned_equal(st->old.assigned, st->now.assigned, false)) {
         a->response.assignment = assignment(st);

@@ -68,13 +68,15 @@ struct group_shard {
     struct expiry expiry;
     struct hashmap member_timers;   /* of modern groups; modern.c */
     struct image *image;            /* the newest metadata, a reference; NULL: none yet */
-    size_t large_group;             /* members and topics beyond which a worker computes a target */
-    uint64_t lives;                 /* classic and consumer groups that there were */
+    size_t large_group;             /* items of work beyond which a worker computes a target */
+    uint64_t lives;                 /* groups that there were */
     struct hashmap jobs;            /* id of a group → its struct group_job that is under way */
     int64_t topics_added;           /* offset of the newest image that brought a new topic; -1: none yet */
     struct classic *prepared;       /* for the replay of this step's group record; consumer_convert.c */
     const char *prepared_rebalance; /* why it then has to rebalance; NULL: it has not */
     bool is_loaded;                 /* what is replayed from now on happens now */
+    /* Of the step before. */
+    struct target_job *unconfirmed_job; /* target_job_confirm */
     /* Of the step under way. */
     struct arena scratch;  /* records, and responses that go through reply */
     struct arena decoding; /* of the record that is replayed */

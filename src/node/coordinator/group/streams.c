@@ -62,7 +62,7 @@ struct streams_pairs streams_config(struct group_shard *s, struct kstr group) {
 
 struct streams *streams_create(struct group_shard *s, struct kstr id) {
     struct streams *g = xcalloc(1, sizeof *g);
-    modern_init(&g->m, &streams_kind, id, s->seed);
+    modern_init(&g->m, &streams_kind, id, s);
     g->shutdown_by = KSTR_NULL;
     return g;
 }

@@ -117,8 +117,8 @@ struct streams_assigning {
     const struct configured *configured;
     int32_t epoch, standbys;
 };
-/* Writes what differs. *mine: what `now` is to have, in scratch. false: no memory. */
-bool streams_assign(const struct streams_assigning *a, struct tasks *mine);
+/* Only with TARGET_WRITTEN is *mine set: what `now` is to have, in scratch. */
+enum target_outcome streams_assign(const struct streams_assigning *a, struct tasks *mine);
 
 struct streams_reconciling {
     struct group_shard *s;

@@ -6,6 +6,7 @@
 #include "node/coordinator/group/own.h"
 #include "node/coordinator/group/streams_result.h"
 #include "node/coordinator/group/streams_step.h"
+#include "node/coordinator/group/target_job.h"
 
 void streams_add_status(struct streams_step *st, enum streams_status code, const char *detail) {
     ASSERT(st->statuses_n < STREAMS_STATUSES_MAX);
@@ -157,6 +158,7 @@ void streams_answer(struct streams_step *st) {
         r->response.member_epoch = st->now.m.epoch;
         r->response.heartbeat_interval_ms = r->heartbeat_interval_ms = modern_setting(
             st->s, st->g->m.id, "streams.heartbeat.interval.ms", &st->s->config->streams.heartbeat_interval);
+        if (st->pending) r->response.heartbeat_interval_ms = target_job_interval(r->heartbeat_interval_ms);
         answer_tasks(st, &r->response);
         answer_endpoints(st, &r->response);
         answer_missing(st, r);

@@ -269,8 +269,10 @@ static int32_t find_target(struct streams_step *st, struct tasks *target) {
                                         .configured = g->configured,
                                         .epoch = st->epoch,
                                         .standbys = streams_standbys(st->s, g->m.id)};
-    if (!streams_assign(&a, target)) streams_fail_inside(st);
-    return st->epoch;
+    enum target_outcome outcome = streams_assign(&a, target);
+    if (outcome == TARGET_FAILED) streams_fail_inside(st);
+    st->pending = outcome == TARGET_PENDING;
+    return outcome == TARGET_WRITTEN ? st->epoch : g->m.assignment_epoch;
 }
 
 static void reconcile(struct streams_step *st) {
@@ -384,7 +386,7 @@ static void assign_delayed(struct group_shard *s, struct streams *g) {
     if (too_soon(s, g)) return;
     const struct streams_assigning a = {
         .s = s, .g = g, .configured = g->configured, .epoch = g->m.epoch, .standbys = recorded_standbys(g)};
-    if (!streams_assign(&a, &nobodys)) s->out_of_memory = true;
+    if (streams_assign(&a, &nobodys) == TARGET_FAILED) s->out_of_memory = true;
 }
 
 void streams_due(struct group_shard *s, struct modern *m, struct kstr member, enum member_timer which,

@@ -21,6 +21,7 @@ struct streams_step {
     const struct topology *topology; /* the group's, after this step */
     int32_t epoch;                   /* the group's, after this step */
     bool bump;
+    bool pending; /* a new target is being computed: the member is to ask again soon */
     struct streams_group_heartbeat_response_status statuses[STREAMS_STATUSES_MAX];
     int32_t statuses_n;
     int16_t error; /* the step failed: its records are dropped */

@@ -1,5 +1,5 @@
 /* Prepares the input of an assignor, for consumer groups (consumer_target.c) and share groups
- * (share_heartbeat.c). Topics that are subscribed to and exist get numbers in order of their ids, so that
+ * (share_target.c). Topics that are subscribed to and exist get numbers in order of their ids, so that
  * assignors work with arrays. A member whose subscription equals the one before shares its list. */
 #include "node/coordinator/group/target.h"
 
@@ -7,7 +7,10 @@
 
 #include "base/assert.h"
 #include "base/hashmap.h"
+#include "base/log.h"
 #include "node/cluster/image/image.h"
+#include "node/coordinator/group/modern.h"
+#include "node/coordinator/group/own.h"
 
 enum { SEED = 0x746172 };
 
@@ -23,6 +26,14 @@ struct builder {
     const struct target_member *members;
     struct hashmap topics; /* name → struct wanted_topic */
 };
+
+static int by_member_id(const void *a, const void *b) {
+    return kstr_compare(((const struct target_member *)a)->id, ((const struct target_member *)b)->id);
+}
+
+void target_sort_members(struct target_member *members, int32_t n) {
+    qsort(members, (size_t)n, sizeof *members, by_member_id);
+}
 
 static int by_topic_id(const void *a, const void *b) {
     return memcmp(((const struct assign_topic *)a)->id.b, ((const struct assign_topic *)b)->id.b, 16);
@@ -123,4 +134,29 @@ bool target_input(const struct image *image, struct assign_input *in, const stru
     bool ok = fill(&b, n);
     hashmap_free(&b.topics);
     return ok;
+}
+
+/* ---- the result ---- */
+
+const struct assigned *target_result(const struct assign_input *in, struct kstr member) {
+    for (int32_t m = 0; m < in->members_n; m++)
+        if (kstr_equal(in->members[m].id, member)) return in->members[m].result;
+    return NULL;
+}
+
+void target_write(struct group_shard *s, const struct modern *g, const struct assign_input *in, int32_t epoch,
+                  target_recorder *record) {
+    ASSERT(epoch > g->assignment_epoch); /* it never goes back */
+
+    int32_t changed = 0;
+    for (int32_t m = 0; m < in->members_n; m++) {
+        const struct target *before = modern_target(g, in->members[m].id);
+        if (before && assigned_equal(before->partitions, in->members[m].result, false)) continue;
+        record(s, g->id, in->members[m].id, in->members[m].result);
+        changed++;
+    }
+    LOG_INFO(
+        "group",
+        "%.*s: target assignment of epoch %d: %d members, %d topics, %d members get different partitions",
+        KSTR_ARG(g->id), epoch, in->members_n, in->topics_n, changed);
 }

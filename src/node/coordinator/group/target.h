@@ -1,12 +1,14 @@
-/* From members' subscriptions by name to an assignor's input by number. Private to group/. Source:
- * TargetAssignmentBuilder, TopicIds. */
+/* From members' subscriptions by name to an assignor's input by number, and from its result to records.
+ * Private to group/. Source: TargetAssignmentBuilder, TopicIds. */
 #ifndef OTTLA_NODE_COORDINATOR_GROUP_TARGET_H
 #define OTTLA_NODE_COORDINATOR_GROUP_TARGET_H
 
 #include "node/coordinator/group/assignor.h"
 #include "node/coordinator/group/names.h"
 
+struct group_shard;
 struct image;
+struct modern;
 
 struct target_member {
     struct kstr id, instance_id;
@@ -15,9 +17,20 @@ struct target_member {
     const struct assigned *current; /* its target until now */
 };
 
+void target_sort_members(struct target_member *members, int32_t n); /* by id */
+
 /* Fills in the topics that exist and the members; members are in order of ids. in->arena is set. false: no
  * memory. Any thread. */
 bool target_input(const struct image *image, struct assign_input *in, const struct target_member *members,
                   int32_t n);
+
+/* What the assignor has given to the member; NULL: nothing. */
+const struct assigned *target_result(const struct assign_input *in, struct kstr member);
+
+/* Calls `record` for each member whose target differs from the group's. The caller then writes the epoch. */
+typedef void target_recorder(struct group_shard *s, struct kstr group, struct kstr member,
+                             const struct assigned *target);
+void target_write(struct group_shard *s, const struct modern *g, const struct assign_input *in, int32_t epoch,
+                  target_recorder *record);
 
 #endif

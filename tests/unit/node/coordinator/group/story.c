@@ -285,14 +285,26 @@ static void write_result(struct story *t, struct shard_result *r, const struct g
     group_shard_check(t->shard);
 }
 
-/* A job runs at once and returns. */
+/* A job runs at once and returns, unless it is held back. */
 static void run_job(struct story *t, struct shard_job *job) {
     struct shard_result r;
     if (!job) return;
+    if (t->hold_job) {
+        assert_null(t->job);
+        t->job = job;
+        return;
+    }
     job->run(job);
     group_shard_job_done(t->shard, job, t->now, &r);
     write_result(t, &r, NULL);
     assert_null(r.job);
+}
+
+void story_run_job(struct story *t) {
+    assert_non_null(t->job);
+    t->hold_job = false;
+    run_job(t, t->job);
+    t->job = NULL;
 }
 
 void story_commit(struct story *t, int16_t error) {
@@ -398,6 +410,7 @@ void story_pass(struct story *t, int64_t ms) {
         t->now.wall += by;
         assert_true(group_shard_tick(t->shard, t->now, &r));
         write_result(t, &r, NULL);
+        run_job(t, r.job);
     }
     t->now.wall += until - t->now.mono;
     t->now.mono = until;

@@ -49,6 +49,8 @@ struct story {
         struct shard_result result;
     } held[64];
     int held_n;
+    bool hold_job; /* the next job does not run until story_run_job() */
+    struct shard_job *job;
     struct logged {
         struct kbytes key, value;
         int64_t producer_id;
@@ -66,6 +68,8 @@ void story_end(struct story *t);
 void story_pass(struct story *t, int64_t ms);
 /* Commits what was held back, or makes it fail. */
 void story_commit(struct story *t, int16_t error);
+/* Runs the job that was held back. */
+void story_run_job(struct story *t);
 /* Restarts the broker: a new shard loads the log. */
 void story_restart(struct story *t);
 /* All that the log has is committed, and nothing that follows. */

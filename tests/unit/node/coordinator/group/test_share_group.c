@@ -96,6 +96,47 @@ static void members_share(void **state) {
     story_end(t);
 }
 
+/* A job computes the target of a large group. A member that leaves meanwhile gets none. */
+static void target_of_a_large_group(void **state) {
+    struct story *t = story_begin();
+    story_topic(t, "t", 2);
+    struct ask *a = settled(t, "a", "t", "t:0,1");
+    t->shard->large_group = 0;
+    t->hold_job = true;
+
+    struct ask *b = SHARE(t, .member = "b", .topics = "t");
+    assert_int_equal(b->generation, a->generation);
+    assert_given(b, "");
+    assert_ok(SHARE(t, .member = "a", .epoch = -1));
+    story_run_job(t);
+    assert_int_equal(group_of(t)->m.targets.count, 1);
+
+    b = SHARE(t, .member = "b", .epoch = b->generation); /* starts the job for the epoch without "a" */
+    assert_given(b, "t:0");
+    assert_given(SHARE(t, .member = "b", .epoch = b->generation), "t:0,1");
+    story_end(t);
+}
+
+/* The join of "b" is not written, and that of "c" gets the same epoch. The job for "b" does not count. */
+static void target_of_an_epoch_that_was_not_written(void **state) {
+    struct story *t = story_begin();
+    story_topic(t, "t", 2);
+    struct ask *a = settled(t, "a", "t", "t:0,1");
+    t->shard->large_group = 0;
+    t->hold_job = true;
+
+    t->append_error = KERR_NOT_ENOUGH_REPLICAS;
+    assert_int_not_equal(SHARE(t, .member = "b", .topics = "t")->error, 0);
+    t->append_error = 0;
+    struct ask *c = SHARE(t, .member = "c", .topics = "t");
+    story_run_job(t);
+    assert_int_equal(group_of(t)->m.assignment_epoch, a->generation);
+
+    c = SHARE(t, .member = "c", .epoch = c->generation);
+    assert_given(SHARE(t, .member = "c", .epoch = c->generation), "t:0");
+    story_end(t);
+}
+
 /* Once everything is assigned, a heartbeat looks at the topics only if they have changed. */
 static void quiet_heartbeats(void **state) {
     struct story *t = story_begin();
@@ -319,6 +360,8 @@ int main(void) {
         cmocka_unit_test(states_come_first),
         cmocka_unit_test(states_that_fail),
         cmocka_unit_test(members_share),
+        cmocka_unit_test(target_of_a_large_group),
+        cmocka_unit_test(target_of_an_epoch_that_was_not_written),
         cmocka_unit_test(quiet_heartbeats),
         cmocka_unit_test(epochs_are_fenced),
         cmocka_unit_test(kinds_do_not_mix),

@@ -53,6 +53,27 @@ static void tasks_move(void **state) {
     story_end(t);
 }
 
+/* A job computes the target of a large group. It works on copies, so members and topics may change. */
+static void target_of_a_large_group(void **state) {
+    struct story *t = story_begin();
+    story_topic(t, "t", 4);
+    assert_given(STREAM(t, .member = "a", .sources = "t"), "0:0,1,2,3/");
+    t->shard->large_group = 0;
+    t->hold_job = true;
+
+    assert_int_equal(STREAM(t, .member = "b", .sources = "t")->generation, 2);
+    assert_ok(STREAM(t, .member = "a", .epoch = -1));
+    story_topic(t, "t", 5);
+    assert_false(STREAM(t, .member = "b", .epoch = 2, .active = "")->has_assignment);
+    story_run_job(t);
+    assert_int_equal(group_of(t)->m.targets.count, 1);
+
+    assert_given(STREAM(t, .member = "b", .epoch = 2, .active = ""), "0:2,3/");
+    assert_given(STREAM(t, .member = "b", .epoch = 3, .active = "2,3"), "0:0,1,2,3,4/");
+    assert_string_equal(state_of(t), "Stable");
+    story_end(t);
+}
+
 /* The response with the tasks was lost. A member that says it has none gets them again. (sim streams 6) */
 static void lost_answer(void **state) {
     struct story *t = story_begin();
@@ -311,6 +332,7 @@ static void one_life(uint64_t seed) {
     struct random random;
     int32_t partitions = 3;
     random_seed(&random, seed);
+    if (seed % 2) t->shard->large_group = 0; /* targets are computed by jobs */
     story_topic(t, "t", partitions);
     story_topic(t, "c", 9);
     story_topic(t, "t", partitions = 9);
@@ -359,6 +381,7 @@ static void random_lives(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tasks_move),
+        cmocka_unit_test(target_of_a_large_group),
         cmocka_unit_test(standbys_are_elsewhere),
         cmocka_unit_test(time_outs),
         cmocka_unit_test(epochs_are_fenced),
