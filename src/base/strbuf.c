@@ -64,13 +64,18 @@ void strbuf_addf(struct strbuf *b, const char *format, ...) {
     va_end(again);
 }
 
-void strbuf_add_int(struct strbuf *b, int64_t v) {
-    char digits[20], *end = digits + sizeof digits, *at = end;
+char *print_int_before(char *end, int64_t v) {
     uint64_t left = v < 0 ? -(uint64_t)v : (uint64_t)v;
-    do *--at = (char)('0' + left % 10);
+    do *--end = (char)('0' + left % 10);
     while (left /= 10);
-    if (v < 0) *--at = '-';
-    strbuf_add(b, at, (size_t)(end - at));
+    if (v < 0) *--end = '-';
+    return end;
+}
+
+void strbuf_add_int(struct strbuf *b, int64_t v) {
+    char room[INT64_TEXT], *end = room + sizeof room;
+    const char *digits = print_int_before(end, v);
+    strbuf_add(b, digits, (size_t)(end - digits));
 }
 
 char *strbuf_detach(struct strbuf *b) {

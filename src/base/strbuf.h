@@ -28,4 +28,8 @@ char *strbuf_detach(struct strbuf *b);
 static inline bool strbuf_ok(const struct strbuf *b) { return !b->failed; }
 static inline const char *strbuf_str(const struct strbuf *b) { return b->s ? b->s : ""; }
 
+/* Writes v in decimal, without a NUL, into the INT64_TEXT bytes before `end`. Returns where it begins. */
+enum { INT64_TEXT = 20 };
+char *print_int_before(char *end, int64_t v);
+
 #endif

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/json/value.h"
 #include "base/mem.h"
+#include "data/formats/avro/json.h"
 #include "data/formats/format.h"
 
 enum { BYTES_MAX = 1 << 30 };
@@ -99,6 +100,21 @@ static void compare(const struct jvalue *request, struct json *answer) {
     json_close(answer, ']');
 }
 
+/* Gives the doubles in a tree of schema_read_fields their text, so that it can be printed and compared. */
+static void spell_doubles(const struct jvalue *v, struct arena *arena) {
+    for (uint32_t i = 0; i < jvalue_count(v); i++) spell_doubles(&v->items[i], arena);
+    for (uint32_t i = 0; v->kind == J_OBJECT && i < v->len; i++) spell_doubles(&v->members[i].value, arena);
+
+    double real;
+    if (!field_is_double(v, &real)) return;
+    struct strbuf text;
+    strbuf_init(&text, BYTES_MAX);
+    avro_print_real(real, REAL_DOUBLE | REAL_SPELLED, &text);
+    *(struct jvalue *)(uintptr_t)v =
+        (struct jvalue){J_NUMBER, (uint32_t)text.len, .text = arena_memdup(arena, text.s, text.len)};
+    strbuf_free(&text);
+}
+
 /* Prints the fields that schema_read_fields gives for the names of the request. */
 static int read_fields(const struct schema *s, const struct jvalue *names, const struct schema_data *in,
                        struct strbuf *out, struct schema_problem *why) {
@@ -112,6 +128,7 @@ static int read_fields(const struct schema *s, const struct jvalue *names, const
     struct jvalue fields;
     arena_init(&arena, BYTES_MAX);
     int err = schema_read_fields(s, in, &wanted, &arena, &fields, why);
+    if (!err) spell_doubles(&fields, &arena);
     if (!err) jvalue_print(&fields, JPRINT_AS_WRITTEN, out);
     arena_free(&arena);
     vec_free(&wanted);
@@ -130,6 +147,7 @@ static void compare_fields(const struct schema *s, const struct schema_data *in,
     int64_t steps = INT64_MAX;
     int err = schema_read_fields(s, in, &wanted, arena, &some, &(struct schema_problem){0});
     ASSERT(!err && some.kind == whole->kind);
+    spell_doubles(&some, arena);
     ASSERT(count || !jvalue_compare(&some, whole, &steps));
     vec_each (name, &wanted) ASSERT(jvalue_member(&some, name));
     for (uint32_t i = 0; count && i < some.len; i++) {

@@ -70,6 +70,9 @@ static struct cel_value read_number(struct run *r, enum cel_type type, const cha
 
 /* An int if it is written as one and fits, or else a double. */
 static struct cel_value json_number(struct run *r, const struct jvalue *j) {
+    double d;
+    if (field_is_double(j, &d)) return real(d);
+
     uint32_t negative = j->text[0] == '-', at = negative;
     int64_t i = 0;
     for (; at < j->len && at < SURE_DIGITS && j->text[at] >= '0' && j->text[at] <= '9'; at++)

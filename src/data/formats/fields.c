@@ -1,4 +1,4 @@
-/* A format either has the tree anyway (JSON Schema checks one), or writes the wanted fields as JSON, which is
+/* A format either builds the tree itself (Avro, JSON Schema), or writes the wanted fields as JSON, which is
  * read back. So only the decoders know what a logical or well-known type looks like. */
 #include "data/formats/fields.h"
 
@@ -40,7 +40,7 @@ bool field_set_has(const struct field_set *set, const char *name) {
 int schema_read_fields(const struct schema *s, const struct schema_data *data, const struct field_set *wanted,
                        struct arena *arena, struct jvalue *out, struct schema_problem *why) {
     const struct format *format = format_of(s);
-    if (format->read_tree) return format->read_tree(s, data, arena, out, why);
+    if (format->read_tree) return format->read_tree(s, data, wanted, arena, out, why);
 
     struct strbuf json;
     strbuf_init(&json, FIELDS_TEXT_MAX);

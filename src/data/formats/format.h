@@ -26,9 +26,9 @@ struct format {
     int (*encode)(const struct schema *s, const struct schema_data *json, struct strbuf *out,
                   struct schema_problem *why);
     struct schema_shortcut (*shortcut)(const struct schema *s); /* may be NULL */
-    /* For schema_read_fields, if checking builds the tree of the whole value anyway; or NULL. */
-    int (*read_tree)(const struct schema *s, const struct schema_data *data, struct arena *arena,
-                     struct jvalue *out, struct schema_problem *why);
+    /* For schema_read_fields, if the format can build the tree without writing JSON; or NULL. */
+    int (*read_tree)(const struct schema *s, const struct schema_data *data, const struct field_set *wanted,
+                     struct arena *arena, struct jvalue *out, struct schema_problem *why);
 };
 
 const struct format *format_of(const struct schema *s);

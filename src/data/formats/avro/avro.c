@@ -89,4 +89,5 @@ const struct format avro_format = {.parse = avro_parse,
                                    .check = avro_check,
                                    .shortcut = shortcut,
                                    .decode = avro_decode,
+                                   .read_tree = avro_read_tree,
                                    .encode = avro_encode};

@@ -125,6 +125,14 @@ static void decode(struct decoder *d, const struct avro_type *t) {
     }
 }
 
+const uint8_t *avro_decode_plain(const struct avro_type *t, const uint8_t *at, const uint8_t *end,
+                                 struct strbuf *out) {
+    struct decoder d = {at, end, true, {*out, .escapes = ESCAPES_JACKSON}};
+    decode(&d, t);
+    *out = d.json.out;
+    return d.at;
+}
+
 int avro_decode(const struct schema *s, const struct schema_data *data, enum json_style style,
                 const struct field_set *wanted, struct strbuf *out, struct schema_problem *why) {
     int err = avro_check(s, data, why);

@@ -133,11 +133,16 @@ bool avro_reads(const struct schema *reader, const struct schema *writer, const 
 int avro_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why);
 int avro_decode(const struct schema *s, const struct schema_data *data, enum json_style style,
                 const struct field_set *wanted, struct strbuf *out, struct schema_problem *why);
+int avro_read_tree(const struct schema *s, const struct schema_data *data, const struct field_set *wanted,
+                   struct arena *arena, struct jvalue *out, struct schema_problem *why);
 int avro_encode(const struct schema *s, const struct schema_data *json, struct strbuf *out,
                 struct schema_problem *why);
 
 /* Where the next value begins, in data that avro_check has accepted. */
 const uint8_t *avro_skip(const struct avro_member *m, const uint8_t *at, const uint8_t *end);
+/* The same, and appends the value as JSON_PLAIN. The caller checks strbuf_ok. */
+const uint8_t *avro_decode_plain(const struct avro_type *t, const uint8_t *at, const uint8_t *end,
+                                 struct strbuf *out);
 
 /* 0 if the field's default is a value of its type. loosely: as Java judges it, for which any string is a
  * symbol, or a fixed value. *steps is the work that may still be done. OE_MALFORMED, OE_LIMIT, OE_NOMEM. */

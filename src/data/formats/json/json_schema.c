@@ -123,9 +123,9 @@ static bool name(const struct schema *s, const struct message_indexes *message, 
     return true;
 }
 
-/* Parses and checks the data. */
-static int read_tree(const struct schema *s, const struct schema_data *data, struct arena *arena,
-                     struct jvalue *out, struct schema_problem *why) {
+/* Parses and checks the data. That needs all fields, whichever are wanted. */
+static int read_tree(const struct schema *s, const struct schema_data *data, const struct field_set *wanted,
+                     struct arena *arena, struct jvalue *out, struct schema_problem *why) {
     const struct document *d = document_of(s);
     struct jvalue_rules rules = {.unique_names = true};
     int err = jvalue_parse_with((const char *)data->bytes, data->len, rules, arena, out, why->text);
@@ -145,7 +145,7 @@ static int pass(const struct schema *s, const struct schema_data *data, struct s
     struct arena arena;
     struct jvalue value;
     arena_init_with(&arena, memory, sizeof memory, DATA_MEMORY_MAX);
-    int err = read_tree(s, data, &arena, &value, why);
+    int err = read_tree(s, data, NULL, &arena, &value, why);
     if (!err && out) {
         jvalue_print(&value, JPRINT_AS_WRITTEN, out);
         if (!strbuf_ok(out)) err = schema_refuse(why, OE_LIMIT, "the value is too large");

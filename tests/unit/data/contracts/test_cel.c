@@ -1,4 +1,5 @@
 /* The language of rules: what a condition says of a message, by CEL's language definition. */
+#include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -178,6 +179,23 @@ static void a_rule_is_left_out_only_if_it_says_so(void **state) {
     conditions_free(r);
 }
 
+/* A double reaches the rule without having been text. A float counts as its shortest digits. */
+static void avro_numbers_are_as_consumers_show_them(void **state) {
+    const char *set = "{\"domainRules\":[{\"type\":\"CEL\",\"expr\":\"message in [0.1, 'NaN', -7]\"}]}";
+    struct schema_problem why;
+    struct conditions *r;
+    assert_int_equal(conditions_compile(set, &r, &why), 0);
+
+    const double doubles[] = {0.1, NAN, -7, 0.10000000000000002};
+    for (int i = 0; i < 4; i++)
+        assert_int_equal(check_record(r, SCHEMA_AVRO, "\"double\"", (const void *)&doubles[i], 8, &why),
+                         i < 3 ? 0 : OE_MALFORMED);
+    assert_int_equal(check_record(r, SCHEMA_AVRO, "\"float\"", (const void *)&(float){0.1f}, 4, &why), 0);
+    assert_int_equal(check_record(r, SCHEMA_AVRO, "\"long\"", "\15", 1, &why), 0);
+    assert_int_equal(check_record(r, SCHEMA_AVRO, "\"long\"", "\16", 1, &why), OE_MALFORMED);
+    conditions_free(r);
+}
+
 /* The problem, or "". */
 static const char *verdict_on(const char *expression, const char *json) {
     static struct schema_problem why;
@@ -243,6 +261,7 @@ int main(void) {
         cmocka_unit_test(what_is_not_understood_does_not_compile),
         cmocka_unit_test(size_and_work_are_bounded),
         cmocka_unit_test(a_rule_is_left_out_only_if_it_says_so),
+        cmocka_unit_test(avro_numbers_are_as_consumers_show_them),
         cmocka_unit_test(a_huge_number_leaves_the_others_exact),
         cmocka_unit_test(the_memory_for_a_message_is_bounded),
         cmocka_unit_test(a_condition_knows_the_fields_that_it_reads),
