@@ -111,13 +111,13 @@ def promote_with_late_markers(a, b):
     equal(read_committed(b.bootstrap, "t"), [b"first", b"acknowledged"], "the records")
 
 
-@case(200, needs=())
+@case(200, needs=["python"])
 def a_promotion_waits_for_the_markers_of_a_committed_transaction():
     with source_with_a_broker_down() as (a, b):
         promote_with_late_markers(a, b)
 
 
-@case(400, needs=["reference"])
+@case(400, needs=["reference", "python"])
 def it_does_so_at_apache_kafka():
     with source_with_a_broker_down(kafka=1) as (a, b):
         promote_with_late_markers(a, b)
@@ -138,7 +138,7 @@ def offsets_of_a_committed_transaction_are_waited_for():
             equal((b.committed("g", "t"), b.commits("idle")), (1, {}), f"the commits after {verb}")
 
 
-@case(200, needs=())
+@case(200, needs=["python"])
 def a_transaction_that_the_link_may_not_see_is_not_aborted():
     with Cluster(authorizer_class_name=AUTHORIZER, allow_everyone_if_no_acl_found="true") as a, Cluster() as b:
         a.create_topic("t")
@@ -153,7 +153,7 @@ def a_transaction_that_the_link_may_not_see_is_not_aborted():
         equal(read_committed(b.bootstrap, "t"), [b"kept"], "the records")
 
 
-@case(1200, needs=("java",))
+@case(1200, needs=["java", "python"])
 def apache_kafka_2_1_cannot_tell_so_its_transactions_must_end():
     with OldKafka() as kafka, Cluster() as b:
         open_one = Transaction(kafka, "open")

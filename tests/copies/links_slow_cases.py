@@ -2,10 +2,9 @@
 
 import concurrent.futures
 import contextlib
+import importlib
 import os
 import signal
-
-import confluent_kafka as librdkafka
 
 from lib import records, wire
 from lib.broker import reference
@@ -185,13 +184,18 @@ def a_node_stops_while_verbs_wait():
         equal(b.link()["state"], "running", "the link afterwards")
 
 
+def librdkafka():
+    """Only cases that need "python" have it."""
+    return importlib.import_module("confluent_kafka")
+
+
 def transactional_producer(bootstrap, name):
-    producer = librdkafka.Producer({"bootstrap.servers": bootstrap, "transactional.id": name, "transaction.timeout.ms": 600000, "log_level": 0})
+    producer = librdkafka().Producer({"bootstrap.servers": bootstrap, "transactional.id": name, "transaction.timeout.ms": 600000, "log_level": 0})
     producer.init_transactions(60)
     return producer
 
 
-@case(300, needs=())
+@case(300, needs=["python"])
 def a_reversal_waits_for_transactions_and_undoes_itself():
     with clusters(THREE, THREE) as (a, b):
         a.create_topic("t", 3)
@@ -221,12 +225,12 @@ def a_reversal_waits_for_transactions_and_undoes_itself():
 
 def consumer_of(bootstrap, group, **more):
     settings = {"bootstrap.servers": bootstrap, "group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest"}
-    return librdkafka.Consumer({**settings, "isolation.level": "read_committed", **more})
+    return librdkafka().Consumer({**settings, "isolation.level": "read_committed", **more})
 
 
 def read_committed(bootstrap, topic, partition=0):
     consumer = consumer_of(bootstrap, "reader", **{"enable.partition.eof": True})
-    consumer.assign([librdkafka.TopicPartition(topic, partition, librdkafka.OFFSET_BEGINNING)])
+    consumer.assign([librdkafka().TopicPartition(topic, partition, librdkafka().OFFSET_BEGINNING)])
     values = []
     while not (record := wait_for(lambda: [r for r in [consumer.poll(1)] if r is not None], "a record", 60, 0)[0]).error():
         values.append(record.value())
@@ -241,7 +245,7 @@ def move_with_librdkafka(bootstrap, count):
     for _ in range(count):
         record = wait_for(lambda: consumer.poll(1), "a record", 120, 0)
         check(not record.error(), f"consuming: {record.error()}")
-        position = librdkafka.TopicPartition("in", record.partition(), record.offset() + 1, leader_epoch=record.leader_epoch())
+        position = librdkafka().TopicPartition("in", record.partition(), record.offset() + 1, leader_epoch=record.leader_epoch())
         producer.begin_transaction()
         producer.produce("librdkafka-out", record.value())
         producer.send_offsets_to_transaction([position], consumer.consumer_group_metadata(), 60)
@@ -256,7 +260,7 @@ def move_with_both(bootstrap, count):
         moved.result()
 
 
-@case(600, needs=["reference"])
+@case(600, needs=["reference", "python"])
 def applications_move_over_from_apache_kafka_exactly_once():
     with Cluster(kafka=1, log_retention_hours=999) as kafka, Cluster(*THREE) as here:
         kafka.create_topic("in", 2)

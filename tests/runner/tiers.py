@@ -61,8 +61,8 @@ TIMES = times.read(times.RECORDED)
 
 
 def is_quick(test):
-    """A new test is quick until its times are recorded."""
-    if test.is_among(ALWAYS_QUICK):
+    """A new test is quick until its times are recorded. So is the failure of a program that cannot list its cases."""
+    if test.is_among(ALWAYS_QUICK) or test.command[-1] == "--list":
         return True
     if test.is_among(ALWAYS_SLOW + BY_HAND) or not QUICK_FIXTURES.issuperset(test.needs):
         return False
