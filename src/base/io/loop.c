@@ -248,6 +248,10 @@ static int wait_ms(struct loop *l) {
 }
 
 static void wait_for_events(struct loop *l) {
+    /* A thread that takes the loop over drops the events that are left. Only the alarm's does not come
+     * again. */
+    if (l->event_at < l->event_count) l->alarm_at = INT64_MAX;
+
     int n = l->sim ? sim_poll_wait(l->sim, l->events, EVENTS, wait_ms(l))
                    : epoll_wait(l->epoll_fd, l->events, EVENTS, wait_ms(l));
     ASSERT(n >= 0 || errno == EINTR);

@@ -6,12 +6,13 @@
  * left when its alarm is due has been left for at least RELAY_MS. A leave changes `turns` and then reads
  * `renew_ms`; the watch clears `renew_ms` and then reads `turns`. So one of them sees the other.
  *
- * The alarm is a timerfd: putting it off costs far less than waking a thread. In a simulation, or without
- * descriptors, the watch wakes at the time that it knows, and finds that the alarm was put off.
+ * The alarm is a timerfd: putting it off costs far less than waking a thread. In a simulation the watch
+ * wakes at the time that it knows, and finds that the alarm was put off.
  *
  * In a simulation a loop is sometimes taken as soon as it is left. */
 #include "base/io/relay.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -20,6 +21,7 @@
 
 #include "base/assert.h"
 #include "base/io/clock.h"
+#include "base/io/descriptors.h"
 #include "base/io/sim/sim_host.h"
 #include "base/mem.h"
 
@@ -35,20 +37,21 @@ struct relay_watch {
     bool stopping;
 };
 
-/* Takes the result of creating a descriptor. If that has failed, the watch does without any. */
-static int add_descriptor(struct relay_watch *w, int fd) {
-    struct epoll_event e = {.events = EPOLLIN | EPOLLET};
-    if (fd < 0 || epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, fd, &e)) {
-        close(w->epoll_fd);
-        w->epoll_fd = -1;
-    }
-    return fd;
+/* Takes the result of creating a descriptor. True: there may be one now. */
+static bool must_retry(int fd) { return fd < 0 && descriptors_are_out(errno) && descriptors_wait(); }
+
+static void add_descriptor(struct relay_watch *w, int fd) {
+    int err = epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLIN | EPOLLET});
+    ASSERT(err == 0);
 }
 
 void relay_init(struct relay *r, const struct relay_ops *ops, struct relay_watch *watch) {
     *r = (struct relay){.watch = watch, .alarm_fd = -1, .ops = *ops};
-    if (watch->epoll_fd >= 0)
-        r->alarm_fd = add_descriptor(watch, timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC));
+    if (watch->epoll_fd >= 0) {
+        do r->alarm_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+        while (must_retry(r->alarm_fd));
+        add_descriptor(watch, r->alarm_fd);
+    }
 
     mutex_init(&r->lock);
     cond_init(&r->changed);
@@ -150,8 +153,14 @@ struct relay_watch *relay_watch_create(void) {
     struct relay_watch *w = xcalloc(1, sizeof *w);
     mutex_init(&w->lock);
     cond_init(&w->wake);
-    w->epoll_fd = simulated() ? -1 : epoll_create1(EPOLL_CLOEXEC);
-    w->stop_fd = w->epoll_fd >= 0 ? add_descriptor(w, eventfd(0, EFD_CLOEXEC)) : -1;
+    w->epoll_fd = w->stop_fd = -1;
+    if (simulated()) return w;
+
+    do w->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    while (must_retry(w->epoll_fd));
+    do w->stop_fd = eventfd(0, EFD_CLOEXEC);
+    while (must_retry(w->stop_fd));
+    add_descriptor(w, w->stop_fd);
     return w;
 }
 

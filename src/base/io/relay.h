@@ -58,7 +58,7 @@ struct relay {
     struct relay *next;
 };
 
-/* The first thread has the loop. `watch` is borrowed, and has not started. Call relay_free after that has
+/* The first thread has the loop. `watch` is borrowed, and may be running. Call relay_free after that has
  * stopped. */
 void relay_init(struct relay *r, const struct relay_ops *ops, struct relay_watch *watch);
 void relay_free(struct relay *r);

@@ -4,10 +4,12 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 #include <cmocka.h>
 
 #include "base/assert.h"
+#include "base/io/clock.h"
 #include "base/io/loop.h"
 #include "base/io/relay.h"
 #include "base/io/thread.h"
@@ -18,7 +20,7 @@ struct story {
     struct loop *loop;
     struct mail mails[WAITERS + 1];
     sem_t go_on;
-    int waiting, done, inside; /* belong to the loop: only the thread that has it changes them */
+    int waiting, done, inside, turns; /* belong to the loop: only the thread that has it changes them */
 };
 
 static struct story *the_story;
@@ -81,7 +83,56 @@ static void a_loop_goes_on_while_its_threads_wait(void **state) {
     }
 }
 
+/* A busy loop sets an alarm for its next timer. That becomes due together with a descriptor, whose callback
+ * waits for the timer after it. So another thread takes over before the alarm's event is handled. */
+enum { BUSY_TURNS = 40, TIMER_MS = 200 };
+
+static void on_readable(struct loop_fd *f, uint32_t events) {
+    struct story *s = the_story;
+    if (++s->turns == BUSY_TURNS) usleep(2 * TIMER_MS * 1000);
+    if (s->turns <= BUSY_TURNS) return;
+
+    loop_remove(s->loop, f);
+    uint32_t left = loop_leave(s->loop);
+    while (sem_wait(&s->go_on)) continue;
+    loop_return(s->loop, left);
+    loop_stop(s->loop);
+}
+
+static void on_timer(struct timer *t) {
+    struct story *s = the_story;
+    if (++s->done == 2)
+        sem_post(&s->go_on);
+    else
+        loop_timer_set(s->loop, t, clock_mono_ms() + TIMER_MS);
+}
+
+static void timers_fire_after_a_takeover(void **state) {
+    struct story s = {.loop = loop_create()};
+    struct relay_watch *watch = relay_watch_create();
+    the_story = &s;
+    sem_init(&s.go_on, 0, 0);
+    relay_watch_start(watch);
+    loop_share(s.loop, watch, help, &s);
+
+    struct loop_fd always = {.fd = eventfd(1, 0), .on_events = on_readable};
+    struct timer timer = {.on_due = on_timer};
+    assert_int_equal(loop_add(s.loop, &always, LOOP_READ), 0);
+    loop_timer_set(s.loop, &timer, clock_mono_ms() + TIMER_MS);
+    alarm(20);
+    loop_run(s.loop);
+    alarm(0);
+    assert_int_equal(s.done, 2);
+
+    relay_watch_stop(watch);
+    loop_destroy(s.loop);
+    relay_watch_destroy(watch);
+    sem_destroy(&s.go_on);
+    close(always.fd);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_loop_goes_on_while_its_threads_wait)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_loop_goes_on_while_its_threads_wait),
+                                       cmocka_unit_test(timers_fire_after_a_takeover)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
