@@ -24,8 +24,6 @@ struct run {
     struct arena arena;
 };
 
-static struct cel_value evaluate(struct run *r, const struct cel_node *n);
-
 static struct cel_value error_about(struct run *r, const char *problem, struct jvalue detail) {
     r->problem = problem;
     r->detail = detail;
@@ -47,7 +45,7 @@ static struct cel_value truth(bool b) { return (struct cel_value){.type = TYPE_B
 static struct cel_value whole(int64_t i) { return (struct cel_value){.type = TYPE_INT, .i = i}; }
 static struct cel_value real(double d) { return (struct cel_value){.type = TYPE_DOUBLE, .d = d}; }
 static struct cel_value text(const char *s, size_t len) {
-    return (struct cel_value){.type = TYPE_STRING, .s = s, .len = len};
+    return (struct cel_value){.type = TYPE_STRING, .s = s, .len = (uint32_t)len};
 }
 static bool is_number(struct cel_value v) { return v.type == TYPE_INT || v.type == TYPE_DOUBLE; }
 /* Exact for both kinds. */
@@ -55,6 +53,15 @@ static long double number_of(struct cel_value v) { return v.type == TYPE_INT ? (
 
 /* false: there are no steps left. */
 static bool pay(struct run *r, size_t steps) { return (r->steps -= (int64_t)steps + 1) >= 0; }
+
+static struct cel_value apply(struct run *r, const struct cel_node *n);
+
+/* Half of all nodes are leaves, which need no call. */
+static inline struct cel_value evaluate(struct run *r, const struct cel_node *n) {
+    if (!pay(r, 0)) return error(r, "");
+    if (n->op == OP_CONSTANT) return n->value;
+    return n->op == OP_VARIABLE ? r->variables[n->variable] : apply(r, n);
+}
 
 /* The whole text as a number of that type, or TYPE_NULL. A double is rounded, if need be to infinity. */
 static struct cel_value read_number(struct run *r, enum cel_type type, const char *s, size_t len) {
@@ -97,7 +104,7 @@ static struct cel_value value_of(struct run *r, const struct jvalue *j) {
 /* ---- lists and maps ---- */
 
 static struct cel_value item_of(struct run *r, struct cel_value list, size_t i) {
-    return list.json ? value_of(r, &list.json->items[i]) : list.items[i];
+    return list.is_spelled ? list.items[i] : value_of(r, &list.json->items[i]);
 }
 
 static struct jvalue name_of(struct cel_value key) {
@@ -154,7 +161,7 @@ static struct cel_value make_list(struct run *r, const struct cel_node *n) {
     if (!items) return error(r, "it needs too much memory");
     for (const struct cel_node *item = n->a; item; item = item->next, to++)
         if ((*to = evaluate(r, item)).type == TYPE_ERROR) return *to;
-    return (struct cel_value){.type = TYPE_LIST, .items = items, .len = n->value.len};
+    return (struct cel_value){.type = TYPE_LIST, .is_spelled = true, .items = items, .len = n->value.len};
 }
 
 /* Over the items of a list, or the keys of a map. */
@@ -308,11 +315,8 @@ static struct cel_value of_one(struct run *r, const struct cel_node *n, struct c
     }
 }
 
-static struct cel_value evaluate(struct run *r, const struct cel_node *n) {
-    if (!pay(r, 0)) return error(r, "");
+static struct cel_value apply(struct run *r, const struct cel_node *n) {
     switch (n->op) {
-    case OP_CONSTANT: return n->value;
-    case OP_VARIABLE: return r->variables[n->variable];
     case OP_LIST: return make_list(r, n);
     case OP_OR:
     case OP_AND: return logic(r, n);
@@ -332,7 +336,8 @@ static struct cel_value evaluate(struct run *r, const struct cel_node *n) {
 enum cel_outcome cel_evaluate(const struct cel *c, const struct jvalue *message, int64_t *steps,
                               struct schema_problem *why) {
     uint64_t memory[256];
-    struct run r = {.steps = *steps};
+    struct run r; /* clearing it would take as long as a simple condition */
+    r.steps = *steps;
     arena_init_with(&r.arena, memory, sizeof memory, MEMORY_MAX);
     r.variables[0] = value_of(&r, message);
     struct cel_value v = c->guard ? evaluate(&r, c->guard) : truth(true);

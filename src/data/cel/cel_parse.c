@@ -175,7 +175,8 @@ static struct cel_node *fold(struct parser *p, struct cel_node *list) {
         if (!items || item->op != OP_CONSTANT) return list;
         *to++ = item->value;
     }
-    return constant(p, (struct cel_value){.type = TYPE_LIST, .items = items, .len = list->value.len});
+    return constant(
+        p, (struct cel_value){.type = TYPE_LIST, .is_spelled = true, .items = items, .len = list->value.len});
 }
 
 /* After the bracket. */

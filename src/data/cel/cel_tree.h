@@ -9,17 +9,19 @@ enum { CEL_VARIABLES = 8 }; /* `message`, and those of macros within macros */
 
 enum cel_type { TYPE_ERROR, TYPE_NULL, TYPE_BOOL, TYPE_INT, TYPE_DOUBLE, TYPE_STRING, TYPE_LIST, TYPE_MAP };
 
+/* 16 bytes, so that it is passed and returned in registers. */
 struct cel_value {
-    enum cel_type type;
-    size_t len; /* bytes of a string, items of a list or map */
+    uint16_t type;       /* enum cel_type */
+    uint16_t is_spelled; /* a list that the condition spells out */
+    uint32_t len;        /* bytes of a string, items of a list or map */
     union {
         bool b;
         int64_t i;
         double d;
         const char *s;                 /* may have NULs, and has none after it */
-        const struct cel_value *items; /* of a list that the condition spells out */
+        const struct cel_value *items; /* of a spelled list */
+        const struct jvalue *json;     /* a list or map of the message */
     };
-    const struct jvalue *json; /* a list or map of the message */
 };
 
 enum cel_op {

@@ -38,6 +38,7 @@ enum {
     WORK_OF_JSON = 16,             /* for each byte, also where rules apply */
     WORK_BETWEEN_LOOKS = 32 << 10, /* at the clock */
     HURRIED_WORK_MAX = 1 << 20,    /* of one value */
+    HURRIED_TREE_MAX = 2 << 20,    /* bytes of its fields for rules; values of no bytes can make very many */
     INVALID = 1,                   /* returned beside 0 and errors */
 };
 
@@ -257,7 +258,8 @@ static int check_rules(const struct contract *c, struct part *p) {
     uint64_t memory[512]; /* enough for most records */
     struct arena arena;
     struct jvalue message;
-    arena_init_with(&arena, memory, sizeof memory, CONDITIONS_MEMORY_MAX);
+    arena_init_with(&arena, memory, sizeof memory,
+                    p->data.briefly ? HURRIED_TREE_MAX : CONDITIONS_MEMORY_MAX);
 
     int err =
         schema_read_fields(c->schema, &p->data, conditions_fields(c->conditions), &arena, &message, &p->why);

@@ -20,12 +20,14 @@ enum avro_kind avro_kind_named(const char *name) {
 }
 
 const struct avro_member *avro_find(const struct avro_type *t, const char *name, size_t len) {
-    if (memchr(name, 0, len)) return NULL;
+    if (len > UINT16_MAX) return NULL;
+
+    const struct jvalue wanted = {J_STRING, (uint32_t)len, .text = name};
     for (uint32_t low = 0, high = t->count; low < high;) {
         uint32_t middle = low + (high - low) / 2;
         const struct avro_member *m = &t->members[t->members[middle].sorted];
-        int order = strncmp(m->name, name, len);
-        if (!order && !m->name[len]) return m;
+        int order = jvalue_order(&(struct jvalue){J_STRING, m->name_len, .text = m->name}, &wanted);
+        if (!order) return m;
         if (order < 0)
             low = middle + 1;
         else

@@ -178,12 +178,6 @@ static int walk(const struct avro_member *root, const uint8_t *at, size_t len, s
 }
 
 const uint8_t *avro_skip(const struct avro_member *m, const uint8_t *at, const uint8_t *end) {
-    if (m->kind == AVRO_STRING) { /* its UTF-8 need not be checked again */
-        int64_t len = 0;
-        at += get_varlong(at, end, &len);
-        return at + len;
-    }
-
     struct checker c; /* not cleared, as in walk */
     c.end = end;
     c.values = c.empty_items = INT64_MAX;

@@ -335,6 +335,7 @@ static bool sort_members(struct builder *b, struct avro_type *t, const char *wha
     qsort_r(order, t->count, sizeof *order, compare_members, t->members);
     for (uint32_t i = 0; i < t->count; i++) {
         t->members[i].sorted = order[i];
+        t->members[i].name_len = (uint16_t)strlen(t->members[i].name);
         if (i && !compare_members(&order[i - 1], &order[i], t->members))
             refuse(b, OE_MALFORMED, "the %s '%s' is there twice", what, t->members[order[i]].name);
     }

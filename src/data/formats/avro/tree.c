@@ -14,15 +14,23 @@ struct tree_reader {
 };
 
 /* Functions that return false have run out of memory. */
-static bool read_value(struct tree_reader *r, const struct avro_type *t, struct jvalue *out);
+static inline bool read_value(struct tree_reader *r, const struct avro_type *t, struct jvalue *out);
 
-static int64_t take_long(struct tree_reader *r) {
-    int64_t value = 0;
+static inline int64_t take_long(struct tree_reader *r) {
+    int64_t value = *r->at;
+    if (value < 0x80) { /* as most lengths, counts and indexes are */
+        r->at++;
+        return value >> 1 ^ -(value & 1);
+    }
     r->at += get_varlong(r->at, r->end, &value);
     return value;
 }
 
-static struct jvalue take_string(struct tree_reader *r) {
+static struct jvalue name_of(const struct avro_member *m) {
+    return (struct jvalue){J_STRING, m->name_len, .text = m->name};
+}
+
+static inline struct jvalue take_string(struct tree_reader *r) {
     uint32_t len = (uint32_t)take_long(r);
     r->at += len;
     return (struct jvalue){J_STRING, len, .text = (const char *)r->at - len};
@@ -124,12 +132,25 @@ static bool read_record(struct tree_reader *r, const struct avro_type *t, struct
 
     for (uint32_t i = 0; i < t->count; i++) {
         struct jmember *m = &members[members[i].written];
-        m->name = jvalue_string(t->members[i].name);
+        m->name = name_of(&t->members[i]);
         m->offset = 0;
         if (!read_value(r, t->members[i].type, &m->value)) return false;
     }
     *out = (struct jvalue){J_OBJECT, t->count, .members = members};
     return true;
+}
+
+/* avro_skip checks the value again, so it gets only the less common kinds. */
+static void skip_field(struct tree_reader *r, const struct avro_member *m) {
+    if (m->kind == AVRO_UNION) m = &m->type->members[take_long(r)];
+
+    if (m->kind == AVRO_STRING || m->kind == AVRO_BYTES) {
+        take_string(r);
+    } else if (m->kind == AVRO_INT || m->kind == AVRO_LONG || m->kind == AVRO_ENUM) {
+        while (*r->at++ & 0x80) continue;
+    } else if (m->kind != AVRO_NULL) {
+        r->at = avro_skip(m, r->at, r->end);
+    }
 }
 
 /* It stops after the last one that is wanted. */
@@ -144,14 +165,14 @@ static bool read_wanted_fields(struct tree_reader *r, const struct avro_type *t,
         const struct jvalue *name = &wanted->at[i];
         const struct avro_member *field = avro_find(t, name->text, name->len);
         if (!field) continue;
-        members[n] = (struct jmember){.name = {J_STRING, name->len, .text = field->name}};
+        members[n] = (struct jmember){.name = name_of(field)};
         member_of_field[field - t->members] = &members[n++];
     }
 
     for (uint32_t i = 0, read = 0; read < n; i++) {
         struct jmember *m = member_of_field[i];
         if (!m) {
-            r->at = avro_skip(&t->members[i], r->at, r->end);
+            skip_field(r, &t->members[i]);
             continue;
         }
         members[read++].written = (uint32_t)(m - members);
@@ -161,14 +182,15 @@ static bool read_wanted_fields(struct tree_reader *r, const struct avro_type *t,
     return true;
 }
 
-static bool read_value(struct tree_reader *r, const struct avro_type *t, struct jvalue *out) {
+__attribute__((always_inline)) static inline bool read_value(struct tree_reader *r, const struct avro_type *t,
+                                                             struct jvalue *out) {
     if (t->kind == AVRO_UNION) t = t->members[take_long(r)].type;
 
     switch (t->kind) {
     case AVRO_NULL: *out = (struct jvalue){J_NULL}; return true;
     case AVRO_BOOLEAN: *out = (struct jvalue){*r->at++ ? J_TRUE : J_FALSE}; return true;
     case AVRO_STRING: *out = take_string(r); return true;
-    case AVRO_ENUM: *out = jvalue_string(t->members[take_long(r)].name); return true;
+    case AVRO_ENUM: *out = name_of(&t->members[take_long(r)]); return true;
     case AVRO_INT:
     case AVRO_LONG: return t->logical ? read_through_json(r, t, out) : read_integer(r, out);
     case AVRO_DOUBLE: return read_double(r, t, out);

@@ -59,6 +59,7 @@ struct avro_member {
     const struct avro_type *type; /* NULL for a symbol */
     const struct avro_notes *notes;
     uint32_t sorted;   /* the index of the member that would stand here if they were sorted by name */
+    uint16_t name_len; /* not of items */
     uint8_t kind;      /* the type's, so that checking a primitive value reads nothing else */
     bool default_fits; /* there is a default, and it is a value of the type */
 };
