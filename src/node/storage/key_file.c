@@ -138,21 +138,23 @@ static inline uint32_t page_of(uint32_t hash, uint32_t head_crc, uint32_t pages)
 /* A pair has up to three bits in each of two words. That is nearly as precise as six bits anywhere, and takes
  * much less time. */
 struct probe {
-    uint32_t at[2]; /* bytes into the page */
-    uint64_t bits[2];
+    size_t at[2]; /* bytes into the page */
+    uint64_t choice[2];
 };
 
-static inline uint64_t bits_of(uint64_t x, int probes) {
+/* The word with the bits that a probe chooses. */
+static inline uint64_t with_bits(uint64_t word, uint64_t choice, int probes) {
     const uint64_t one = 1;
-    return one << (x & 63) | (uint64_t)(probes > 1) << (x >> 6 & 63) |
-           (uint64_t)(probes > 2) << (x >> 12 & 63);
+    word |= one << (choice & 63);
+    if (probes > 1) word |= one << (choice >> 6 & 63);
+    if (probes > 2) word |= one << (choice >> 12 & 63);
+    return word;
 }
 
-static inline struct probe probe_of(uint32_t hash, const struct key_block *b, int probes) {
+static inline struct probe probe_of(uint32_t hash, const struct key_block *b) {
     uint64_t x = key_hash_mix((uint64_t)b->end << 32 | hash, 0xd6e8feb86659fd93);
-    return (struct probe){{8 + 8 * part_of((uint32_t)(x >> 50) << 18, WORDS),
-                           8 + 8 * part_of((uint32_t)(x >> 36) << 18, WORDS)},
-                          {bits_of(x, probes), bits_of(x >> 18, probes)}};
+    return (struct probe){{8 + 8 * ((x >> 50) * WORDS >> 14), 8 + 8 * ((x >> 36 & 0x3fff) * WORDS >> 14)},
+                          {x, x >> 18}};
 }
 
 static size_t head_size(int blocks) { return HEAD + (size_t)blocks * BLOCK_ENTRY; }
@@ -170,9 +172,9 @@ static int probes_for(uint32_t keys, uint32_t pages) {
     return best < 1 ? 1 : best > PROBES_MOST ? PROBES_MOST : (int)best;
 }
 
-static inline void set_bits(uint8_t *at, uint64_t bits) {
-    bits |= key_hash_word(at);
-    memcpy(at, &bits, sizeof bits);
+static inline void set_bits(uint8_t *at, uint64_t choice, int probes) {
+    uint64_t word = with_bits(key_hash_word(at), choice, probes);
+    memcpy(at, &word, sizeof word);
 }
 
 static void fill_pages(uint8_t *restrict to, uint32_t pages, int probes, uint32_t crc,
@@ -182,9 +184,9 @@ static void fill_pages(uint8_t *restrict to, uint32_t pages, int probes, uint32_
         const struct key_block block = d->span.blocks[b];
         for (const uint32_t *end = d->hashes + d->keys_end[b]; hash < end; hash++) {
             uint8_t *page = to + (size_t)page_of(*hash, crc, pages) * PAGE;
-            struct probe p = probe_of(*hash, &block, probes);
-            set_bits(page + p.at[0], p.bits[0]);
-            set_bits(page + p.at[1], p.bits[1]);
+            struct probe p = probe_of(*hash, &block);
+            set_bits(page + p.at[0], p.choice[0], probes);
+            set_bits(page + p.at[1], p.choice[1], probes);
         }
     }
     for (uint32_t n = 0; n < pages; n++, to += PAGE) put_u32(to, crc32c(crc + n, to + 4, PAGE - 4));
@@ -199,10 +201,12 @@ bool key_piece_search(struct file *index, const struct key_piece *p, uint32_t ha
     uint8_t page[PAGE];
     if (p->pages && !read_page(index, p, page_of(hash, p->crc, p->pages), page)) return false;
     for (int b = 0; b < p->span.blocks_n; b++) {
-        struct probe probe = probe_of(hash, &p->span.blocks[b], p->probes);
+        struct probe probe = probe_of(hash, &p->span.blocks[b]);
         bool all = p->pages > 0;
-        for (int k = 0; all && k < 2; k++)
-            all = (key_hash_word(page + probe.at[k]) & probe.bits[k]) == probe.bits[k];
+        for (int k = 0; all && k < 2; k++) {
+            uint64_t word = key_hash_word(page + probe.at[k]);
+            all = with_bits(word, probe.choice[k], p->probes) == word;
+        }
         may[b] = all || p->span.blocks[b].opaque;
     }
     return true;
