@@ -3,6 +3,7 @@
  * back; security/ and quota/ give them meaning. */
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/family.h"
 #include "node/cluster/image/token.h"
@@ -51,8 +52,7 @@ int quotas_replay(struct replay *r, const struct client_quota_record *q) {
 
 void quotas_write(const struct image *i, struct record_list *to) {
     pmap_each (const struct quota_entity, q, &i->quotas) {
-        struct client_quota_record_entity_data *e = arena_calloc(&to->arena, (size_t)q->parts_n, sizeof *e);
-        ASSERT(e);
+        struct client_quota_record_entity_data *e = xcalloc((size_t)q->parts_n, sizeof *e);
         for (int32_t k = 0; k < q->parts_n; k++) {
             e[k].entity_type = kstr_of(q->parts[k].type);
             e[k].entity_name = kstr_of(q->parts[k].name);
@@ -64,6 +64,7 @@ void quotas_write(const struct image *i, struct record_list *to) {
                                               .value = q->values[k].value};
             record_add_client_quota(to, 0, &rec);
         }
+        free(e);
     }
 }
 

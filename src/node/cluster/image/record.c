@@ -43,6 +43,11 @@ static struct meta_record *next(struct record_list *l) {
 }
 
 void record_add_raw(struct record_list *l, const void *frame, size_t len) {
+    if (l->drain && l->n == RECORD_LIST_DRAINED) {
+        l->drain(l);
+        record_list_free(l); /* it stays usable */
+    }
+
     struct meta_record *to = l->failed ? NULL : next(l);
     if (!to) return;
     to->data = arena_memdup(&l->arena, frame, len);

@@ -27,9 +27,13 @@ struct record_list {
     bool atomic; /* they form one batch; otherwise they may be split into batches at any record */
     /* an allocation failed or a limit was exceeded: check with record_list_ok before appending */
     bool failed;
+    /* If set, it is given the records whenever there are RECORD_LIST_DRAINED of them. Then the list and its
+     * arena are emptied, so what a caller puts into the arena lasts for one record only. */
+    void (*drain)(struct record_list *l);
 };
 
 enum { RECORD_LIST_LIMIT = 1 << 30 }; /* bytes */
+enum { RECORD_LIST_DRAINED = 1024 };
 
 void record_list_init(struct record_list *l);
 void record_list_free(struct record_list *l);

@@ -18,7 +18,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
-#include "node/cluster/image/snapshot.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -148,17 +147,11 @@ static struct snapshot_job *begin_job(struct kraft *k) {
 
 static void write_file(struct job *job) { /* any thread */
     struct snapshot_job *j = container_of(job, struct snapshot_job, job);
-    struct record_list records;
-    record_list_init(&records);
-    image_write(j->image, &records);
-
     char name[SNAPSHOT_NAME];
     snapshot_name(j->id, name);
-    struct snapshot_content c = {&records, j->image->timestamp_ms, j->kraft_version, j->voters};
-    j->err = record_list_ok(&records)
-                 ? snapshot_write(j->kraft->o.fs, j->kraft->dir, name, j->id.epoch, &c, j->now_ms, true)
-                 : OE_LIMIT;
-    record_list_free(&records);
+
+    struct snapshot_content c = {NULL, j->image->timestamp_ms, j->kraft_version, j->voters, j->image};
+    j->err = snapshot_write(j->kraft->o.fs, j->kraft->dir, name, j->id.epoch, &c, j->now_ms, true);
 }
 
 /* Returns its error. */

@@ -3,18 +3,21 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
+#include "kafka/record/batch.h"
+#include "node/cluster/image/snapshot.h"
 #include "records/control.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { FILE_LIMIT = 2000 << 20, CONTROL_MEMORY = 64 << 10 };
+enum { WRITE_LIMIT = 2000 << 20, READ_BYTES = 256 << 10, CONTROL_MEMORY = 64 << 10 };
 
 static const char suffix[] = ".checkpoint", part[] = ".checkpoint.part";
 static const char deleted[] = ".checkpoint.deleted"; /* how the reference marks files to be deleted */
@@ -80,8 +83,24 @@ int snapshot_list(struct fs *fs, const char *dir, struct snapshot_id **ids, int3
 
 /* ---- writing ---- */
 
-/* Builds the content of the whole file. Offsets begin at 0, as in the reference. */
-static int build(int32_t epoch, const struct snapshot_content *c, int64_t now_ms, struct strbuf *out) {
+struct writing {
+    struct file *file;
+    int64_t position, offset; /* of the next batch; offsets begin at 0, as in the reference */
+    int32_t epoch;
+    int64_t now_ms;
+    struct strbuf batches;      /* that are not written yet */
+    struct record_list records; /* likewise, of an image */
+    int err;                    /* of draining those */
+};
+
+static int write_batches(struct writing *out) {
+    int err = file_pwrite(out->file, out->batches.s, out->batches.len, out->position);
+    out->position += (int64_t)out->batches.len;
+    out->batches.len = 0;
+    return err;
+}
+
+static int add_header(struct writing *out, const struct snapshot_content *c) {
     struct writer w;
     struct control_value v[3];
     size_t at[4] = {0};
@@ -106,39 +125,71 @@ static int build(int32_t epoch, const struct snapshot_content *c, int64_t now_ms
         v[i].value = w.buf + at[i];
         v[i].len = at[i + 1] - at[i];
     }
-    if (!err) err = batches_control(v, n, 0, epoch, now_ms, out);
-    if (!err) err = batches_build(c->records, n, epoch, now_ms, out);
-    writer_reset(&w);
-    struct snapshot_footer_record footer = {0};
-    if (!err) err = snapshot_footer_record_encode(&footer, &w, 0);
-    v[0] = (struct control_value){CONTROL_SNAPSHOT_FOOTER, w.buf, writer_len(&w)};
-    if (!err) err = batches_control(v, 1, n + c->records->n, epoch, now_ms, out);
+    if (!err) err = batches_control(v, n, 0, out->epoch, out->now_ms, &out->batches);
+    out->offset = n;
     writer_free(&w);
     return err;
 }
 
-static int write_part(struct fs *fs, const char *path, const struct strbuf *b, bool durable) {
-    struct file *f;
-    int err = fs_open(fs, path, FS_WRITE | FS_CREATE | FS_TRUNC, &f);
-    if (err) return err;
-    err = file_pwrite(f, b->s, b->len, 0);
-    if (!err && durable) err = file_datasync(f);
-    file_unref(f);
+static int add_records(struct writing *out, const struct record_list *records) {
+    if (!record_list_ok(records)) return OE_LIMIT;
+
+    int err = batches_build(records, out->offset, out->epoch, out->now_ms, &out->batches);
+    out->offset += records->n;
+    return err;
+}
+
+static void drain_records(struct record_list *records) {
+    struct writing *out = container_of(records, struct writing, records);
+    if (!out->err) out->err = add_records(out, records);
+    if (!out->err) out->err = write_batches(out);
+}
+
+static int add_image(struct writing *out, const struct image *image) {
+    record_list_init(&out->records);
+    out->records.drain = drain_records;
+    image_write(image, &out->records);
+
+    int err = out->err ? out->err : add_records(out, &out->records);
+    record_list_free(&out->records);
+    return err;
+}
+
+static int add_footer(struct writing *out) {
+    struct writer w;
+    writer_init(&w, CONTROL_MEMORY);
+    int err = snapshot_footer_record_encode(&(struct snapshot_footer_record){0}, &w, 0);
+
+    struct control_value footer = {CONTROL_SNAPSHOT_FOOTER, w.buf, writer_len(&w)};
+    if (!err) err = batches_control(&footer, 1, out->offset, out->epoch, out->now_ms, &out->batches);
+    writer_free(&w);
+    return err;
+}
+
+static int write_content(struct writing *out, const struct snapshot_content *c) {
+    strbuf_init(&out->batches, WRITE_LIMIT);
+    int err = add_header(out, c);
+    if (!err) err = c->records ? add_records(out, c->records) : add_image(out, c->image);
+    if (!err) err = add_footer(out);
+    if (!err) err = write_batches(out);
+    strbuf_free(&out->batches);
     return err;
 }
 
 int snapshot_write(struct fs *fs, const char *dir, const char *name, int32_t epoch,
                    const struct snapshot_content *c, int64_t now_ms, bool durable) {
     ASSERT(ends_with(name, suffix));
-    struct strbuf b;
-    strbuf_init(&b, FILE_LIMIT);
     char *path = xasprintf("%s/%s", dir, name), *temporary = xasprintf("%s.part", path);
-    int err = build(epoch, c, now_ms, &b);
-    if (!err) err = write_part(fs, temporary, &b, durable);
+
+    struct writing out = {.epoch = epoch, .now_ms = now_ms};
+    int err = fs_open(fs, temporary, FS_WRITE | FS_CREATE | FS_TRUNC, &out.file);
+    if (!err) err = write_content(&out, c);
+    if (!err && durable) err = file_datasync(out.file);
+    file_unref(out.file);
+
     if (!err) err = fs_rename(fs, temporary, path);
     if (err) fs_unlink(fs, temporary); /* if the disk is full, the log needs the space */
     if (!err && durable) err = fs_sync_dir(fs, dir);
-    strbuf_free(&b);
     free(path);
     free(temporary);
     return err;
@@ -195,18 +246,43 @@ static int see_record(void *ctx, int64_t offset, int32_t epoch, int64_t timestam
     return r->header && !r->footer ? r->record(r->ctx, value, len) : OE_CORRUPT;
 }
 
+/* Reads a little at a time, or one batch if that is larger. */
+static int walk_file(struct file *f, int64_t size, struct codec *codec, const struct batch_visitor *v) {
+    int64_t room = READ_BYTES;
+    uint8_t *bytes = xmalloc((size_t)room);
+    int err = 0;
+
+    for (int64_t at = 0; at < size && !err;) {
+        size_t used = 0;
+        int64_t got = file_pread(f, bytes, (size_t)room, at);
+        err = got < 0 ? (int)got : batches_walk(bytes, (size_t)got, codec, v, &used);
+        at += (int64_t)used;
+        if (err || used) continue;
+
+        int64_t needed = batch_peek(bytes, (size_t)got);
+        if (needed <= room || needed > size - at) {
+            err = OE_CORRUPT; /* the last batch is cut short */
+        } else {
+            room = needed;
+            bytes = xrealloc(bytes, (size_t)room);
+        }
+    }
+    free(bytes);
+    return err;
+}
+
 int snapshot_read(struct fs *fs, const char *path, struct codec *codec,
                   int (*record)(void *ctx, const uint8_t *value, size_t len), void *ctx,
                   struct snapshot_read *s) {
-    uint8_t *bytes = NULL;
-    size_t n = 0, used = 0;
+    struct file *f;
     *s = (struct snapshot_read){0};
-    int err = fs_read_all(fs, path, FILE_LIMIT, &bytes, &n);
+    int err = fs_open(fs, path, FS_READ, &f);
     if (err) return err;
+
     struct reading r = {.s = s, .record = record, .ctx = ctx};
     struct batch_visitor v = {.ctx = &r, .record = see_record, .control = see_control};
-    err = batches_walk(bytes, n, codec, &v, &used);
-    free(bytes);
-    s->size = (int64_t)n;
-    return err ? err : used == n && r.header && r.footer ? 0 : OE_CORRUPT;
+    s->size = file_size(f);
+    err = s->size < 0 ? (int)s->size : walk_file(f, s->size, codec, &v);
+    file_unref(f);
+    return err || (r.header && r.footer) ? err : OE_CORRUPT;
 }

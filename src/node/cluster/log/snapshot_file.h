@@ -10,6 +10,7 @@
 #include "node/cluster/raft/voters.h"
 
 struct fs;
+struct image;
 
 struct snapshot_id {
     int64_t offset; /* the offset after the last record that it contains */
@@ -27,9 +28,10 @@ struct snapshot_content {
     int64_t last_timestamp; /* of the last batch that it contains */
     int16_t kraft_version;
     const struct voters *voters; /* with kraft_version 1; may be NULL */
+    const struct image *image;   /* if `records` is NULL */
 };
-/* Writes <dir>/<name>, but not durably: the caller must sync file and directory before anything relies on it.
- */
+/* Writes <dir>/<name>. Without `durable`, the caller must sync file and directory before anything relies on
+ * it. An image is written batch by batch, so it takes no memory of its size. */
 int snapshot_write(struct fs *fs, const char *dir, const char *name, int32_t epoch,
                    const struct snapshot_content *c, int64_t now_ms, bool durable);
 
