@@ -24,11 +24,14 @@ struct backlog {
     } queues[BACKLOG_KINDS];
     int waiting, turn;
     bool closed;
+    bool only_observers; /* set by the owner, also during a delivery: the other kinds wait */
 };
 
 /* The mail is delivered later; once the backlog is closed, before this returns. */
 void backlog_add(struct backlog *b, enum backlog_kind kind, struct mail *m);
-/* Delivers the share of one round: at least one, if any is waiting. */
+/* Is any waiting that may be delivered now? */
+bool backlog_is_ready(const struct backlog *b);
+/* Delivers the share of one round: at least one, if it is ready. */
 void backlog_deliver_some(struct backlog *b);
 /* There are no more rounds: delivers everything. */
 void backlog_close(struct backlog *b);

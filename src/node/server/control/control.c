@@ -34,6 +34,7 @@
 #include "node/server/node.h"
 
 enum { CONTROL_STACK = 2 << 20, LEAVE_MS = 5000, LOOK_MS = 10, ASK_MS = 100 };
+enum { UNCOMMITTED_MAX = 20000 }; /* records; R-67 */
 
 /* What a request takes to the control thread. */
 struct command {
@@ -76,9 +77,19 @@ static void refresh(struct control *c) {
     if (control_decides(c)) controller_set_image(c->controller, kraft_latest(c->kraft));
 }
 
+static bool is_too_far_ahead(const struct control *c) {
+    return control_decides(c) &&
+           kraft_end_offset(c->kraft) - kraft_high_watermark(c->kraft) > UNCOMMITTED_MAX;
+}
+
 static int append(struct control *c, const struct record_list *records, struct kraft_write *w) {
     int err = kraft_append(c->kraft, records, w);
     refresh(c);
+
+    if (!c->ahead_ms && is_too_far_ahead(c)) {
+        c->ahead_ms = clock_mono_ms();
+        c->backlog.only_observers = true;
+    }
     return err;
 }
 
@@ -309,11 +320,28 @@ static void excuse_brokers(struct control *c) {
     if (ms > 0 && c->active) controller_stalled(c->controller, ms, clock_mono_ms());
 }
 
+static int64_t next_decision_ms(const struct control *c) {
+    return c->active && !c->ahead_ms ? controller_due_ms(c->controller) : INT64_MAX;
+}
+
+/* The controller's own work comes first, or a stream of large requests would keep it waiting. */
+static void resume_decisions(struct control *c) {
+    if (!c->ahead_ms || is_too_far_ahead(c)) return;
+
+    int64_t now = clock_mono_ms();
+    if (c->active)
+        controller_stalled(c->controller, now - c->ahead_ms, now); /* heartbeats have waited, too */
+    c->ahead_ms = 0;
+    c->backlog.only_observers = false;
+    if (next_decision_ms(c) <= now) tick_controller(c);
+}
+
 /* The end of a round: some waiting requests are carried out, what was appended becomes durable, and the timer
  * stands at what is due next. */
 static void end_of_round(void *arg) {
     struct control *c = arg;
     excuse_brokers(c);
+    resume_decisions(c);
     backlog_deliver_some(&c->backlog);
     while (c->flush_soon) {
         c->flush_soon = false;
@@ -322,9 +350,9 @@ static void end_of_round(void *arg) {
     c->node->kraft_version = kraft_version(c->kraft);
     let_in(c);
 
-    int64_t due = kraft_due_ms(c->kraft), own = c->active ? controller_due_ms(c->controller) : INT64_MAX;
+    int64_t due = kraft_due_ms(c->kraft), own = next_decision_ms(c);
     if (own < due) due = own;
-    if (c->backlog.waiting) due = 0;
+    if (backlog_is_ready(&c->backlog) || (c->ahead_ms && !is_too_far_ahead(c))) due = 0;
     if (due == INT64_MAX)
         loop_timer_cancel(c->loop, &c->tick);
     else
@@ -335,7 +363,7 @@ static void on_tick(struct timer *t) {
     struct control *c = container_of(t, struct control, tick);
     kraft_tick(c->kraft);
     excuse_brokers(c);
-    if (c->active && controller_due_ms(c->controller) <= clock_mono_ms()) tick_controller(c);
+    if (next_decision_ms(c) <= clock_mono_ms()) tick_controller(c);
 }
 
 /* ---- life ---- */

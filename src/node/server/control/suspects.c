@@ -234,7 +234,7 @@ void suspects_meet(struct suspects *all, const struct image *image) {
     all->met_n = n;
 }
 
-static void answered(struct mail *m) {
+static void decide_registration(struct mail *m) {
     struct suspect *s = of_job(m);
     struct decision *d = s->registration;
     d->context.former_silent = s->silent;
@@ -242,6 +242,12 @@ static void answered(struct mail *m) {
     struct control *c = s->node->control;
     free(s);
     control_decide_now(c, d);
+}
+
+/* It may change all of a broker's partitions, so it waits for its turn like any other request. */
+static void on_former_asked(struct mail *m) {
+    m->deliver = decide_registration;
+    backlog_add(&of_job(m)->node->control->backlog, BACKLOG_SESSIONS, m);
 }
 
 void suspects_ask_former(struct suspects *all, struct decision *d) {
@@ -253,7 +259,7 @@ void suspects_ask_former(struct suspects *all, struct decision *d) {
     }
     struct suspect *s = suspect(all->node, b->id, b->epoch, WANTED);
     s->registration = d;
-    submit(s, ask_former, answered);
+    submit(s, ask_former, on_former_asked);
 }
 
 /* ---- life ---- */

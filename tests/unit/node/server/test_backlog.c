@@ -67,10 +67,29 @@ static void a_long_request_ends_the_round(void **state) {
     assert_int_equal(late.place, 3);
 }
 
+/* */
+static void only_observers_are_served_while_decisions_wait(void **state) {
+    struct letter heartbeat, change, fetch;
+    struct backlog b = {.only_observers = true};
+    int delivered = 0;
+    add(&b, BACKLOG_SESSIONS, &heartbeat, &delivered);
+    add(&b, BACKLOG_OTHERS, &change, &delivered);
+    add(&b, BACKLOG_OBSERVERS, &fetch, &delivered);
+
+    while (backlog_is_ready(&b)) backlog_deliver_some(&b);
+    assert_int_equal(fetch.place, 1);
+    assert_int_equal(delivered, 1);
+
+    b.only_observers = false;
+    while (backlog_is_ready(&b)) backlog_deliver_some(&b);
+    assert_int_equal(delivered, 3);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_heartbeat_does_not_wait_for_a_crowd),
         cmocka_unit_test(a_long_request_ends_the_round),
+        cmocka_unit_test(only_observers_are_served_while_decisions_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
