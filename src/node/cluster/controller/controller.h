@@ -265,6 +265,8 @@ void controller_alter_partition(struct controller *c, const struct controller_co
  * partitions for each call return to their preferred leaders, or get a leader by an unclean election if their
  * topic allows it. Delegation tokens whose time is over are removed. */
 void controller_tick(struct controller *c, const struct controller_context *x, struct record_list *records);
+/* A heartbeat has arrived, and may wait for its turn. The session counts from now. */
+void controller_heard(struct controller *c, int32_t broker, int64_t epoch, int64_t now_ms);
 /* For so long the owner could not read heartbeats. That time does not count against brokers. */
 void controller_stalled(struct controller *c, int64_t ms, int64_t now_ms);
 /* The wall clock was moved: the next tick looks at the tokens. */

@@ -195,6 +195,15 @@ void controller_heartbeat(struct controller *c, const struct controller_context 
     /* One that was taken for lost may be out of some partitions, and only its unfencing elects it again. */
     bool want_fence = request->want_fence || no_disk || s->lost;
 
+    /* R-129: it would hand its partitions to brokers that have ended and are not fenced yet. It asks
+     * again. */
+    if (request->want_shut_down && !want_fence && !b->fenced && c->ended.fence_ms != INT64_MAX) {
+        renew_session(c, s, x->mono_ms);
+        response->is_caught_up = true;
+        response->is_fenced = false;
+        return;
+    }
+
     enum broker_state next = next_state(c, x, b, s, request, want_fence);
     /* R-152, **stricter**: a fenced broker that has just lost a directory is not unfenced with the same
      * records that say so, for it could be elected for what it has lost. It asks again. */
@@ -278,6 +287,11 @@ bool sessions_fence_lost(struct controller *c, const struct controller_context *
     if (done == lost.n) c->ended.fence_ms = INT64_MAX;
     vec_free(&lost);
     return done > 0;
+}
+
+void controller_heard(struct controller *c, int32_t broker, int64_t epoch, int64_t now_ms) {
+    struct session *s = session_find(c, broker, epoch);
+    if (s) renew_session(c, s, now_ms);
 }
 
 void controller_stalled(struct controller *c, int64_t ms, int64_t now_ms) {

@@ -196,10 +196,17 @@ static int16_t strict_since(int16_t key) {
 static void on_turn(struct mail *m) { route_question((struct question *)m); }
 
 static void on_asked(struct mail *m) { /* control thread */
-    const struct request *r = ((struct question *)m)->request;
+    const struct question *q = (struct question *)m;
+    const struct request *r = q->request;
+    struct control *c = r->node->control;
+    if (r->handler->key == API_BROKER_HEARTBEAT && c->active) {
+        const struct broker_heartbeat_request *beat = q->in;
+        controller_heard(c->controller, beat->broker_id, beat->broker_epoch, clock_mono_ms());
+    }
+
     bool of_session = r->handler->key == API_BROKER_HEARTBEAT || r->handler->key == API_BROKER_REGISTRATION;
     m->deliver = on_turn;
-    backlog_add(&r->node->control->backlog, of_session ? BACKLOG_SESSIONS : BACKLOG_OTHERS, m);
+    backlog_add(&c->backlog, of_session ? BACKLOG_SESSIONS : BACKLOG_OTHERS, m);
 }
 
 void ask_controller_for(struct request *r, const void *in, void *out, void (*finish)(struct request *r)) {

@@ -85,11 +85,7 @@ static bool is_too_far_ahead(const struct control *c) {
 static int append(struct control *c, const struct record_list *records, struct kraft_write *w) {
     int err = kraft_append(c->kraft, records, w);
     refresh(c);
-
-    if (!c->ahead_ms && is_too_far_ahead(c)) {
-        c->ahead_ms = clock_mono_ms();
-        c->backlog.only_observers = true;
-    }
+    if (is_too_far_ahead(c)) c->backlog.only_observers = true; /* until resume_decisions */
     return err;
 }
 
@@ -321,19 +317,15 @@ static void excuse_brokers(struct control *c) {
 }
 
 static int64_t next_decision_ms(const struct control *c) {
-    return c->active && !c->ahead_ms ? controller_due_ms(c->controller) : INT64_MAX;
+    return c->active && !c->backlog.only_observers ? controller_due_ms(c->controller) : INT64_MAX;
 }
+
+static bool may_resume(const struct control *c) { return c->backlog.only_observers && !is_too_far_ahead(c); }
 
 /* The controller's own work comes first, or a stream of large requests would keep it waiting. */
 static void resume_decisions(struct control *c) {
-    if (!c->ahead_ms || is_too_far_ahead(c)) return;
-
-    int64_t now = clock_mono_ms();
-    if (c->active)
-        controller_stalled(c->controller, now - c->ahead_ms, now); /* heartbeats have waited, too */
-    c->ahead_ms = 0;
     c->backlog.only_observers = false;
-    if (next_decision_ms(c) <= now) tick_controller(c);
+    if (next_decision_ms(c) <= clock_mono_ms()) tick_controller(c);
 }
 
 /* The end of a round: some waiting requests are carried out, what was appended becomes durable, and the timer
@@ -341,7 +333,7 @@ static void resume_decisions(struct control *c) {
 static void end_of_round(void *arg) {
     struct control *c = arg;
     excuse_brokers(c);
-    resume_decisions(c);
+    if (may_resume(c)) resume_decisions(c);
     backlog_deliver_some(&c->backlog);
     while (c->flush_soon) {
         c->flush_soon = false;
@@ -352,7 +344,7 @@ static void end_of_round(void *arg) {
 
     int64_t due = kraft_due_ms(c->kraft), own = next_decision_ms(c);
     if (own < due) due = own;
-    if (backlog_is_ready(&c->backlog) || (c->ahead_ms && !is_too_far_ahead(c))) due = 0;
+    if (backlog_is_ready(&c->backlog) || may_resume(c)) due = 0;
     if (due == INT64_MAX)
         loop_timer_cancel(c->loop, &c->tick);
     else

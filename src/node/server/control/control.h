@@ -40,7 +40,6 @@ struct control {
     struct timer tick;             /* kraft's and the controller's */
     struct backlog backlog;
     int64_t stalled_ms;      /* kraft_stalled_ms, as far as the controller has been told */
-    int64_t ahead_ms;        /* since when decisions wait for the quorum; monotonic, 0: they do not */
     int64_t quorum_heard_ms; /* when a controller of this cluster last answered; monotonic, 0: never */
     struct to_controller *to;
     struct registration *registration; /* as a controller */

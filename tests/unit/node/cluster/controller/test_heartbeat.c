@@ -539,6 +539,37 @@ static void a_stall_does_not_count_against_brokers(void **state) {
     assert_int_equal(pass(w, DOUBT_MS), 1);
 }
 
+/* */
+static void a_heartbeat_counts_before_its_turn(void **state) {
+    struct world *w = *state;
+    add_brokers(w, 2, 3);
+    w->x.mono_ms += SESSION_MS;
+    controller_heard(w->c, 2, broker(w, 2)->epoch, w->x.mono_ms);
+    controller_heard(w->c, 3, broker(w, 3)->epoch - 1, w->x.mono_ms);
+
+    for (int i = 0; i < 3; i++) pass(w, DOUBT_MS);
+    assert_false(broker(w, 2)->fenced);
+    assert_true(broker(w, 3)->fenced);
+}
+
+/* Broker 4 may have lost its disk, so it must not be the last replica in sync. */
+static void a_shutdown_hands_nothing_to_a_broker_that_has_ended(void **state) {
+    struct world *w = *state;
+    add_brokers(w, 2, 5);
+    TOPIC_ON(w, 5, 4);
+    for (int32_t id = 2; id <= 4; id++) {
+        lose(w, id, broker(w, id)->epoch);
+        commit(w);
+    }
+
+    assert_false(beat(w, 5, WANTS_SHUTDOWN).should_shut_down);
+    assert_partition(w, 5, "5,4", "");
+    pass(w, 100);
+    assert_partition(w, 5, "5", "");
+    beat(w, 5, WANTS_SHUTDOWN);
+    assert_true(broker(w, 5)->in_controlled_shutdown);
+}
+
 /* It takes several ticks, and a topic may be deleted in between. */
 static void many_leaders_return_in_turns(void **state) {
     struct world *w = *state;
@@ -598,6 +629,8 @@ int main(void) {
         STORY(brokers_that_end_together_are_fenced_together),
         STORY(losses_are_not_gathered_forever),
         STORY(a_stall_does_not_count_against_brokers),
+        STORY(a_heartbeat_counts_before_its_turn),
+        STORY(a_shutdown_hands_nothing_to_a_broker_that_has_ended),
         STORY(many_leaders_return_in_turns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
