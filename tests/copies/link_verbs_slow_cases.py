@@ -262,7 +262,8 @@ def a_rewind_waits_while_a_replica_that_has_missed_the_cut_may_be_elected():
 
         leader.kill()
         follower.start()
-        b.leader("t")
+        # It may have stopped before it heard of the high watermark, and then tells no offsets while it is alone.
+        wait_for(lambda: follower.says_since_start("the mirror is cut back from offset 5 to 3"), "the new leader to cut its log", 60)
         leader.start()
         b.complete()
         b.await_end("t", a.offset("t"))
