@@ -9,7 +9,7 @@
 #include "base/arena.h"
 #include "kafka/wire/message.h"
 
-enum { LINK_IN_FLIGHT_MAX = 64, KEYS_MAX = 128 };
+enum { LINK_IN_FLIGHT_MAX = 64, KEYS_MAX = 256 };
 
 struct exchange {
     int epoll, port;
