@@ -139,6 +139,17 @@ static struct verify_limits verify_limits_of(const struct recovery *c, const str
     return limits;
 }
 
+/* Only the next segment can contradict the epoch of a segment's last batch. If it cannot be read, that shows
+ * when its turn comes. */
+static void find_next_epoch(struct log *l, struct segment *s, struct verify_limits *limits) {
+    uint8_t b[BATCH_HEADER];
+    if (s == log_active(l) || segment_open(l, s + 1, false)) return;
+    if (file_pread(s[1].files->data, b, sizeof b, 0) != sizeof b || batch_magic(b) != 2) return;
+
+    limits->next_epoch = batch_leader_epoch(b);
+    limits->has_next_epoch = limits->next_epoch >= 0 && batch_base_offset(b) >= s[1].base;
+}
+
 /* The old index knows of markers that are damaged or lost. Without them, a producer's transactions would be
  * taken for one, and end as the last of them did. */
 static void add_rebuilt_abort(struct reading *r, struct txn_end *end) {
@@ -186,10 +197,11 @@ static int replay_batch(struct log *l, struct segment *s, const struct stretch *
 static int read_batches(struct recovery *c, struct segment *s, uint32_t position, int64_t next,
                         struct reading *r) {
     struct log *l = c->log;
+    struct verify_limits limits = verify_limits_of(c, s);
+    find_next_epoch(l, s, &limits);
     int err = segment_open(l, s, false), step;
     if (err) return err;
 
-    struct verify_limits limits = verify_limits_of(c, s);
     struct verifier v;
     struct stretch found;
     r->size = s->size;
@@ -477,10 +489,11 @@ static int epochs_from_batches(struct log *l) {
     epochs_clear(&o->epochs);
 
     for (struct segment *s = o->segments; s < o->segments + o->count && !step; s++) {
+        struct verify_limits limits = segment_limits(l, s);
+        find_next_epoch(l, s, &limits);
         step = segment_open(l, s, false);
         if (step) break;
 
-        struct verify_limits limits = segment_limits(l, s);
         struct verifier v;
         struct stretch found;
         limits.epochs_end = 0;

@@ -181,6 +181,9 @@ static int is_epoch_spike(struct verifier *v, const struct candidate *c) {
     int32_t own = batch_leader_epoch(c->head), before = epochs_for_offset(v->limits.epochs, c->first);
     if (own <= before) return 0;
 
+    if (c->position + c->size == v->limits.size)
+        return v->limits.has_next_epoch && before <= v->limits.next_epoch && v->limits.next_epoch < own;
+
     int found = read_successor(v, c, &successor);
     if (found <= 0) return found;
     int32_t after = batch_leader_epoch(successor.head);

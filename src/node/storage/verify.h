@@ -36,6 +36,8 @@ struct verify_limits {
     bool contiguous;             /* it is known that no offset is left out between two batches */
     const struct epochs *epochs; /* borrowed; NULL: they are not checked */
     int64_t epochs_end;          /* they are right below this offset */
+    bool has_next_epoch;
+    int32_t next_epoch; /* of the next segment's first batch */
 };
 
 enum verify_step { VERIFY_END, VERIFY_BATCH, VERIFY_DAMAGE, VERIFY_TORN };

@@ -285,6 +285,21 @@ static void an_epoch_that_stands_out_is_not_believed(void **state) {
     copy_destroy(whole);
 }
 
+static void an_epoch_that_the_next_segment_contradicts_is_not_believed(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    copy_stop(c, STOP_POWER_CUT);
+    flip(c, 39, 13, 2);
+    sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", 0, 3); /* so that it is rebuilt */
+    copy_start(c);
+    assert_int_equal(log_latest_epoch(c->l), 4);
+
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    copy_repair(c, whole);
+    assert_same_segment(c, whole, 20);
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
 /* The list of epochs begins with the log start, so it cannot contradict such a batch. */
 static void an_epoch_below_the_log_start_is_not_believed(void **state) {
     static const int offsets[] = {27, 39, 41, 46};
@@ -855,6 +870,7 @@ int main(void) {
         cmocka_unit_test(a_removed_segment_is_fetched_again),
         cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
         cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
+        cmocka_unit_test(an_epoch_that_the_next_segment_contradicts_is_not_believed),
         cmocka_unit_test(a_log_start_beyond_the_end_deletes_nothing),
         cmocka_unit_test(a_damaged_time_index_does_not_make_records_old),
         cmocka_unit_test(a_damaged_log_start_hides_no_record),
