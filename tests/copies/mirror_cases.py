@@ -164,6 +164,22 @@ def a_batch_of_another_producer_with_the_same_id_is_no_repeat():
 
 
 @case(needs=())
+def producers_may_share_an_id_in_a_topic_that_never_was_a_mirror():
+    with Broker("ottla") as broker:
+        Side(broker.start().bootstrap).create("own", 1)
+        own = Topic([broker], "own")
+        equal(send(own, [b"a"], 0), 0, "the first producer")
+        equal(send(own, [b"b"], 0), 0, "without a mirror, the numbers decide, as in Apache Kafka")
+
+        Topic([broker], "moved").create().end()
+        for when in "after the mirror's end", "after a restart":
+            equal(send(own, [b"b"], 0), "UNKNOWN_PRODUCER_ID", f"the second producer {when}")
+            equal(send(own, [b"a"], 0), 0, f"a repeat {when}")
+            broker.kill()
+            broker.start()
+
+
+@case(needs=())
 def a_transaction_takes_no_batch_of_another_producer_with_the_same_id():
     with Broker("ottla", extra={"transaction.state.log.num.partitions": 1}) as broker:
         topic = Topic([broker.start()], "t").create()

@@ -64,11 +64,12 @@ struct logdir {
     struct uuid asking; /* at the start: the incarnation whose registration was not answered; zero: none */
     struct uuid asked, marked_asked; /* likewise now, and in the marker of a clean stop */
     _Atomic bool offline, changing;
-    _Atomic bool left;            /* logdir_leave has begun */
-    _Atomic int64_t verify_until; /* monotonic, of a stop; 0: it runs */
-    bool has_starts_sum;          /* there may be such a file */
-    _Atomic bool stale;           /* checkpoints are missing, damaged, or name logs that were not found */
-    _Atomic bool full;            /* reserve.c: only what helps against it is written */
+    _Atomic bool ids_may_be_shared; /* shared_ids.h */
+    _Atomic bool left;              /* logdir_leave has begun */
+    _Atomic int64_t verify_until;   /* monotonic, of a stop; 0: it runs */
+    bool has_starts_sum;            /* there may be such a file */
+    _Atomic bool stale;             /* checkpoints are missing, damaged, or name logs that were not found */
+    _Atomic bool full;              /* reserve.c: only what helps against it is written */
     bool reserved;
     _Atomic bool marks_moved;          /* high watermarks, since they were written */
     int64_t looked_ms;                 /* wall clock: logs that were used since are looked for */

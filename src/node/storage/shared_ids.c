@@ -13,10 +13,10 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "kafka/link/state.h"
 #include "kafka/record/compress.h"
 #include "kafka/record/record.h"
 #include "node/storage/log_internal.h"
+#include "node/storage/logdir_internal.h"
 
 enum {
     SEARCHED_BATCHES = 4096,
@@ -25,7 +25,9 @@ enum {
 
 enum likeness { LIKENESS_UNKNOWN, LIKENESS_SAME, LIKENESS_OTHER };
 
-static bool has_had_era(const struct log *l) { return era_of(log_latest_epoch(l)) > 0; }
+void logdir_expect_shared_ids(struct logdir *d) { atomic_store(&d->ids_may_be_shared, true); }
+
+static bool ids_may_be_shared(const struct log *l) { return atomic_load(&l->dir->ids_may_be_shared); }
 
 /* ---- finding the stored batch ---- */
 
@@ -119,7 +121,7 @@ static enum likeness compare_batch(const uint8_t *stored, size_t stored_len, con
 enum append_fault log_confirm_repeat(struct log *l, const uint8_t *batch, size_t len,
                                      const struct producer_change *change, int64_t now_ms) {
     ASSERT(change->duplicate);
-    if (!has_had_era(l)) return FAULT_NONE;
+    if (!ids_may_be_shared(l)) return FAULT_NONE;
     if (log_write_queue(l, now_ms)) return FAULT_IO;
 
     uint8_t *stored = NULL;
@@ -150,12 +152,12 @@ static uint32_t owner_of(struct kstr transactional_id) {
 }
 
 void log_note_txn_owner(struct log *l, const uint8_t *batch, struct kstr transactional_id) {
-    if (!has_had_era(l) || !batch_is_transactional(batch)) return;
+    if (!ids_may_be_shared(l) || !batch_is_transactional(batch)) return;
     producers_find(&l->open->producers, batch_producer_id(batch))->txn_owner = owner_of(transactional_id);
 }
 
 bool log_doubts_txn_owner(const struct log *l, int64_t producer_id, struct kstr transactional_id) {
-    if (!l->open || !has_had_era(l)) return false;
+    if (!l->open || !ids_may_be_shared(l)) return false;
 
     const struct producer *e = producers_find(&l->open->producers, producer_id);
     return e && e->txn_owner != owner_of(transactional_id);

@@ -1,10 +1,11 @@
 /* Two producers with one id (R-409).
  *
  * A producer that moves over from a mirror's source keeps its id, which an older producer of this cluster may
- * have, too. So in a log that has had an era (eras.h), an id and sequence numbers do not prove that a batch
- * is a repeat, or that it belongs to the open transaction. Other logs are not affected.
+ * have, too. It may write to any topic. So in a cluster that has had a mirror, an id and sequence numbers do
+ * not prove that a batch is a repeat, or that it belongs to the open transaction. Other clusters are not
+ * affected.
  *
- * With the log's lock held, and the log open. */
+ * log_* is called with the log's lock held, and the log open. */
 #ifndef OTTLA_NODE_STORAGE_SHARED_IDS_H
 #define OTTLA_NODE_STORAGE_SHARED_IDS_H
 
@@ -16,7 +17,11 @@
 #include "kafka/record/validate.h"
 
 struct log;
+struct logdir;
 struct producer_change;
+
+/* Turns these checks on for the directory's logs, until it is closed. Any thread. */
+void logdir_expect_shared_ids(struct logdir *d);
 
 /* For a client's batch that producers_check takes for a duplicate. May write the queue, and read the log.
  *   FAULT_NONE           it is a repeat

@@ -14,9 +14,12 @@
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/delta.h"
+#include "node/cluster/image/links.h"
+#include "node/server/control/node_dirs.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/network/request.h"
 #include "node/server/node.h"
+#include "node/storage/shared_ids.h"
 
 enum {
     SHORT = 100, /* ids that are left when the next block is asked for */
@@ -44,6 +47,7 @@ struct producer_ids {
     struct controller_call call;
     struct allocate_producer_ids_request in;
     struct node *node;
+    bool has_seen_delta; /* control thread */
 };
 
 struct producer_ids *producer_ids_create(struct node *n) {
@@ -183,8 +187,29 @@ static bool ends_a_mirror(const struct image_delta *delta) {
     return false;
 }
 
+static bool was_mirror(const struct topic *t) {
+    return t && t->partitions_n && t->partitions[0] && era_of(t->partitions[0]->leader_epoch);
+}
+
+/* is_first: what the node has loaded at its start was in no delta. */
+static bool shows_another_cluster(const struct image_delta *delta, bool is_first) {
+    for (int32_t i = 0; i < delta->topics_n; i++)
+        if (was_mirror(delta->topics[i].after)) return true;
+    if (is_first)
+        pmap_each (const struct topic, t, &delta->after->topics_by_id)
+            if (was_mirror(t)) return true;
+
+    int32_t links;
+    image_link_entries(delta->after, &links);
+    return links > 0;
+}
+
 /* A block that is on its way may have been allocated before the end, so add_block checks it, too. */
 void producer_ids_apply(struct producer_ids *p, const struct image_delta *delta) {
+    const struct node_dirs *dirs = p->node->dirs;
+    if (shows_another_cluster(delta, !p->has_seen_delta))
+        for (int i = 0; i < dirs->logdirs_n; i++) logdir_expect_shared_ids(dirs->logdirs[i]);
+    p->has_seen_delta = true;
     if (!ends_a_mirror(delta)) return;
 
     mutex_lock(&p->lock);

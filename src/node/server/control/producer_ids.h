@@ -20,7 +20,8 @@ void producer_ids_ensure(struct request *r, void (*then)(struct request *r));
  * request's loop. id -1: the controller gave none. */
 void producer_ids_next(struct request *r, void (*then)(struct request *r, int64_t id));
 /* Control thread. When a mirror ends, gives up the blocks that were allocated before. The source has handed
- * out the same ids, and its producers may move here with them. R-407 */
+ * out the same ids, and its producers may move here with them. Also tells the logs to expect that. R-407,
+ * R-409 */
 void producer_ids_apply(struct producer_ids *p, const struct image_delta *delta);
 
 #endif
