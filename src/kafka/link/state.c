@@ -221,6 +221,7 @@ static bool read_mirror_field(struct kstr name, struct kstr value, struct mirror
     if (kstr_is(name, "source")) return read_id(value, &mirror->source_topic_id);
     if (kstr_is(name, "revision")) return read_int32(value, &mirror->revision);
     if (kstr_is(name, "since")) return read_int64(value, &mirror->since_ms);
+    if (kstr_is(name, "rewound")) return read_int64(value, &mirror->rewound_ms);
     if (kstr_is(name, "partition")) return read_int32(value, &mirror->partition);
     if (kstr_is(name, "offset")) return read_int64(value, &mirror->offset);
 
@@ -266,6 +267,8 @@ char *mirror_config_print(const struct mirror_config *mirror, char text[MIRROR_V
                      mirror_state_name(mirror->state), mirror->link, uuid_format(&mirror->link_id, link_id),
                      uuid_format(&mirror->source_topic_id, source), mirror->revision, mirror->since_ms);
 
+    if (mirror->rewound_ms)
+        n += snprintf(text + n, MIRROR_VALUE_MAX - (size_t)n, ",rewound=%" PRId64, mirror->rewound_ms);
     if (mirror->reason != MIRROR_REASON_NONE)
         snprintf(text + n, MIRROR_VALUE_MAX - (size_t)n, ",reason=%s,partition=%d,offset=%" PRId64,
                  mirror_reason_name(mirror->reason), mirror->partition, mirror->offset);

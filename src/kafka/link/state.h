@@ -133,6 +133,7 @@ struct mirror_config {
     struct uuid source_topic_id;  /* zero: the source has none (before Kafka 2.8) */
     int32_t revision;             /* counts the changes of this value, from 0 */
     int64_t since_ms;             /* when it came into this state */
+    int64_t rewound_ms;           /* when its last rewind ended; 0: it has had none */
     enum mirror_reason reason;    /* why it was stopped; kept while REWINDING */
     int32_t partition;            /* where that was noticed, or -1 */
     int64_t offset;               /* the first offset there that the source lacks, or -1 */

@@ -23,6 +23,7 @@
 #include "node/storage/eras.h"
 #include "node/storage/log.h"
 #include "node/storage/logdir.h"
+#include "node/storage/rewinds.h"
 
 enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, RATE_MS = 1000 };
 
@@ -188,7 +189,8 @@ void follow_begin(struct follow *f) {
     if (may_cut) log_await_flush(p->log);
     bool follows = still_follows(f), flushes = false;
     int err = follows ? open_log(f, loop_wall(f->fetcher->loop)) : 0;
-    if (follows && !err && f->checks_start) f->checks_start = may_lack_beginning(p->log);
+    if (follows && !err && f->checks_start)
+        f->checks_start = may_lack_beginning(p->log) || role_missed_rewind(p);
     if (follows && !err && !f->checks_start) {
         find_position(f);
         /* The previous process may have ended between writing and flushing, and the first fetch says that
@@ -504,20 +506,29 @@ static int fit_to_leader(struct follow *f, int64_t now_ms) {
     return log_truncate_fully(log, f->leader_start, now_ms);
 }
 
-/* With the log's lock held. R-248 */
+/* With the log's lock held. */
 static int check_start(struct follow *f, int64_t now_ms) {
-    struct log *log = f->replica->log;
+    struct replica *p = f->replica;
+    struct log *log = p->log;
     f->checks_start = false;
-    if (log_start_offset(log) <= f->leader_start) return 0;
-
-    int err = replica_open(f->replica, now_ms);
+    int err = replica_open(p, now_ms);
     if (err) return err;
 
-    LOG_WARN("replica", "%s: offsets %lld to %lld are missing: rebuilding the log from broker %d",
-             log_name(log), (long long)f->leader_start, (long long)log_start_offset(log) - 1,
-             f->link->leader);
+    bool missed_rewind = role_missed_rewind(p);
+    if (!missed_rewind && (!may_lack_beginning(log) || log_start_offset(log) <= f->leader_start)) return 0;
+
+    if (!missed_rewind)
+        LOG_WARN("replica", "%s: offsets %lld to %lld are missing: rebuilding the log from broker %d",
+                 log_name(log), (long long)f->leader_start, (long long)log_start_offset(log) - 1,
+                 f->link->leader);
+    else if (log_end_offset(log))
+        LOG_WARN("replica", "%s: may have missed a rewind of the mirror: rebuilding the log from broker %d",
+                 log_name(log), f->link->leader);
+
     log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
-    return log_truncate_fully(log, 0, now_ms);
+    err = log_truncate_fully(log, 0, now_ms);
+    if (!err && missed_rewind) log_note_rewind(log, p->last_rewind);
+    return err;
 }
 
 void follow_reset(struct follow *f) {

@@ -76,6 +76,11 @@ void replicas_recovered(struct replicas *rs, struct replica *p);
 /* ---- role.c; with the log's lock held ---- */
 /* mirror NULL: the topic has no such key. True: the replica has become a mirror, or has stopped being one. */
 bool role_update(struct replica *p, const struct mirror_config *mirror);
+/* R-405. Takes the topic's last rewind from the metadata, after the leader epoch. counted_on: the same
+ * metadata has this replica in sync or eligible, so it has taken part. */
+void role_learn_rewind(struct replica *p, const struct mirror_config *mirror, bool counted_on);
+/* Is it compacted, and may it have been away while its leader started over? Then it may lack keys. */
+bool role_missed_rewind(const struct replica *p);
 /* An ordinary leader begins its epoch in the log, and perhaps an era. 0 or an error of the disk. */
 int role_begin_epoch(struct replica *p, int64_t now_ms);
 

@@ -65,6 +65,7 @@ struct replica {
     int32_t replicas_n, isr_n; /* isr_n: while it leads */
     _Atomic uint8_t mirror;    /* enum mirror_state, see role.h */
     uint32_t mirror_turn;      /* mirror.h */
+    int64_t last_rewind;       /* role_learn_rewind */
     char *refusal;             /* why it is read-only; NULL: it is not */
     bool leads;
     bool deleted;                         /* the topic is gone, or the replica has moved to other nodes */

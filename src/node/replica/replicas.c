@@ -135,6 +135,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
     int32_t era_before = era_of(p->leader_epoch);
     bool first_role = p->partition_epoch < 0;
     bool other_role = role_update(p, p->topic->mirror);
+    enum follower_standing standing = find_standing(p, now, first_role);
     if (is_news(p, now, leads)) {
         again = p->leader_epoch == now->leader_epoch && leads == p->leads;
         set_leader(p, now->leader, now->leader_epoch);
@@ -148,6 +149,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
         if (!again) replica_wake(p);
         replica_check(p);
     }
+    role_learn_rewind(p, p->topic->mirror, standing != STANDING_OUT_OF_SYNC);
 
     /* Nobody may ever use the log, and Apache Kafka, should it take over, knows nothing of eras. */
     bool new_era = other_role || era_of(p->leader_epoch) != era_before;
@@ -157,7 +159,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
     if (leads || now->leader < 0)
         fetchers_forget(rs->fetchers, p);
     else
-        fetchers_follow(rs->fetchers, p, now->leader, now->leader_epoch, find_standing(p, now, first_role));
+        fetchers_follow(rs->fetchers, p, now->leader, now->leader_epoch, standing);
 }
 
 /* A log that is being recovered keeps its lock for long, and the control thread does not wait for it. The
@@ -210,7 +212,8 @@ static void mark_throttled(struct replicas *rs, const struct replica_topic *t, c
 static bool read_mirror(struct replica_topic *t, const struct topic *from, const struct image *image) {
     struct mirror_config now = image_mirror(image, from);
     if (!t->mirror && now.state == MIRROR_NONE) return false;
-    if (t->mirror && t->mirror->state == now.state && uuid_equal(&t->mirror->link_id, &now.link_id))
+    if (t->mirror && t->mirror->state == now.state && t->mirror->rewound_ms == now.rewound_ms &&
+        uuid_equal(&t->mirror->link_id, &now.link_id))
         return false;
 
     free(t->mirror);

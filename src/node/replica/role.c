@@ -10,6 +10,9 @@
 #include "node/replica/leader.h"
 #include "node/storage/eras.h"
 #include "node/storage/log.h"
+#include "node/storage/rewinds.h"
+
+enum { REWIND_UNKNOWN = -1 }; /* it was a mirror, and its link has been deleted */
 
 bool role_update(struct replica *p, const struct mirror_config *mirror) {
     if (!mirror && p->mirror == MIRROR_NONE) return false;
@@ -24,6 +27,19 @@ bool role_update(struct replica *p, const struct mirror_config *mirror) {
     p->mirror_turn++;
     p->begun = false;
     return true;
+}
+
+void role_learn_rewind(struct replica *p, const struct mirror_config *mirror, bool counted_on) {
+    p->last_rewind = mirror ? mirror->rewound_ms : era_of(p->leader_epoch) ? REWIND_UNKNOWN : 0;
+    if (counted_on && role_missed_rewind(p)) log_note_rewind(p->log, p->last_rewind);
+}
+
+bool role_missed_rewind(const struct replica *p) {
+    if (!p->last_rewind || !log_config(p->log)->cleanup_compact) return false;
+
+    bool has_own_records =
+        !replica_is_mirror(p) && era_of(log_latest_epoch(p->log)) == era_of(p->leader_epoch);
+    return !has_own_records && log_noted_rewind(p->log) != p->last_rewind;
 }
 
 int role_begin_epoch(struct replica *p, int64_t now_ms) {

@@ -8,7 +8,7 @@ sources += files(
   'swap.c', 'verified.c', 'verify.c', 'write_marks.c',
 )
 sources += files('export.c', 'tiered.c')
-sources += files('eras.c', 'shared_ids.c')
+sources += files('eras.c', 'rewinds.c', 'shared_ids.c')
 sources += files('aborts.c')
 sources += files('eras.c')
 sources += files('aborts.c', 'segment_list.c')

@@ -93,6 +93,7 @@ static void write_state(struct topic_step *t, enum mirror_state state) {
     bool has_key = mirror->state != MIRROR_NONE;
 
     mirror->revision = has_key && mirror->revision < INT32_MAX ? mirror->revision + 1 : 0;
+    if (mirror->state == MIRROR_REWINDING) mirror->rewound_ms = t->s->x->now_ms;
     mirror->state = state;
     mirror->since_ms = t->s->x->now_ms;
     write_key(t->s, t->asked->name, mirror);

@@ -13,16 +13,24 @@ static const int32_t all[] = {1, 2, 3};
 /* ---- the metadata ---- */
 
 /* Changes the topic's key and the leader epoch in one step, as the controller does. */
-static void set_state(struct world *w, enum mirror_state state, int32_t epoch) {
-    struct mirror_config mirror = {
-        .state = state, .link = "east", .link_id = {{1}}, .partition = -1, .offset = -1};
+static void set_key(struct world *w, enum mirror_state state, int64_t rewound_ms, int32_t epoch) {
+    struct mirror_config mirror = {.state = state,
+                                   .rewound_ms = rewound_ms,
+                                   .link = "east",
+                                   .link_id = {{1}},
+                                   .partition = -1,
+                                   .offset = -1};
     char text[MIRROR_VALUE_MAX];
     struct record_list l;
     record_list_init(&l);
-    struct kstr value = kstr_of(mirror_config_print(&mirror, text));
+    struct kstr value = state == MIRROR_NONE ? KSTR_NULL : kstr_of(mirror_config_print(&mirror, text));
     record_add_config(&l, 0, &(struct config_record){CONFIG_TOPIC, KSTR("t"), KSTR(MIRROR_KEY), value});
     image_write_leader_epoch(w->image, image_topic_by_id(w->image, &topic_id), 0, epoch, &l);
     publish(w, &l);
+}
+
+static void set_state(struct world *w, enum mirror_state state, int32_t epoch) {
+    set_key(w, state, 0, epoch);
 }
 
 static void follow_all(struct world *w) {
@@ -406,6 +414,42 @@ static void a_compacted_replica_starts_over_whatever_its_checkpoints_say(void **
     assert_all_hold(w, 0, 995);
 }
 
+/* Node 3 lacks offsets 0 to 4, which records beyond its end had replaced. */
+static void miss_a_rewind(struct world *w, enum mirror_state state, int32_t epoch) {
+    for (int i = 0; i < NODES; i++) w->peers[i].config.cleanup_compact = true;
+    begin(w);
+
+    char same[500] = {0};
+    copy_range(w, 5, 1000, 1, memset(same, 's', sizeof same - 1));
+    settle(w);
+    stop(w, 3, false);
+    change_partition(w, -2, all, 2);
+    copy_range(w, 1000, 1020, 1, same);
+    cut(w, 1010);
+    copy_range(w, 0, 1010, 1, same);
+    settle(w);
+    set_key(w, state, WALL_MS, epoch);
+    follow_all(w);
+
+    restart(w, 3);
+    assert_all_hold(w, 0, 1010);
+
+    /* Both have taken part now, and keep their logs. */
+    change_partition(w, -2, all, 1);
+    for (int32_t id = 2; id <= 3; id++) {
+        restart(w, id);
+        assert_false(role_missed_rewind(replica_at(w, id)));
+    }
+}
+
+static void a_compacted_replica_that_missed_a_rewind_starts_over(void **state) { /* */
+    miss_a_rewind(*state, MIRROR_FOLLOWING, MIRROR_EPOCH + 5);
+}
+
+static void a_missed_rewind_outlasts_the_link(void **state) { /* */
+    miss_a_rewind(*state, MIRROR_NONE, ERA_EPOCHS);
+}
+
 static void a_replica_that_was_down_compares(void **state) { /* */
     struct world *w = *state;
     char old[500] = {0}, new[500] = {0}; /* the logs part many windows below their end */
@@ -673,6 +717,8 @@ int main(void) {
         TEST(followers_follow_a_cut),
         TEST(a_compacted_mirror_starts_over),
         TEST(a_compacted_replica_starts_over_whatever_its_checkpoints_say),
+        TEST(a_compacted_replica_that_missed_a_rewind_starts_over),
+        TEST(a_missed_rewind_outlasts_the_link),
         TEST(a_replica_that_was_down_compares),
         TEST(the_leader_ends_within_a_batch_of_the_follower),
         TEST(the_logs_part_in_a_gap),

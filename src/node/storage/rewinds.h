@@ -1,0 +1,17 @@
+/* The last rewind of a compacted mirror that a log has taken part in (R-405), by a number that is not 0.
+ *
+ * A replica that has missed one may lack keys, although all its batches are the leader's. So only this note
+ * tells. If it is lost, the log is copied once more, and nothing worse. With the log's lock held. */
+#ifndef OTTLA_NODE_STORAGE_REWINDS_H
+#define OTTLA_NODE_STORAGE_REWINDS_H
+
+#include <stdint.h>
+
+struct log;
+
+/* 0: there is no note, or it cannot be read. */
+int64_t log_noted_rewind(const struct log *l);
+/* Does not wait for the disk. A log that has no folder yet notes nothing. */
+void log_note_rewind(struct log *l, int64_t rewind);
+
+#endif
