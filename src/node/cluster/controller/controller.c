@@ -184,6 +184,7 @@ void controller_claim(struct controller *c, const struct controller_context *x, 
 
     c->balance_ms = x->mono_ms + c->config.balance_check_ms;
     c->unclean_ms = x->mono_ms + c->config.unclean_check_ms;
+    c->leaderless_ms = isr_index_members(&c->isrs, NO_LEADER) > 0 ? x->mono_ms : INT64_MAX;
     c->expiry_ms = x->mono_ms + c->config.token_check_ms;
     c->idle_ms = x->mono_ms + c->config.max_idle_ms;
 
@@ -202,6 +203,7 @@ void controller_resign(struct controller *c) {
     c->ended = (struct ended_brokers){.fence_ms = INT64_MAX};
     sweep_end(&c->balance);
     sweep_end(&c->unclean);
+    sweep_end(&c->leaderless);
 }
 
 /* ---- periodic tasks ---- */
@@ -221,6 +223,7 @@ int64_t controller_due_ms(const struct controller *c) {
     if (c->config.balance_check_ms > 0 && isr_index_members(&c->isrs, OTHER_LEADS) > 0 && c->balance_ms < due)
         due = c->balance_ms;
     if (isr_index_members(&c->isrs, NO_LEADER) > 0 && c->unclean_ms < due) due = c->unclean_ms;
+    if (c->leaderless_ms < due) due = c->leaderless_ms;
     if (c->image->tokens.count > 0 && c->expiry_ms < due) due = c->expiry_ms;
     if (writes_no_ops(c) && c->idle_ms < due) due = c->idle_ms;
     return due;
@@ -238,6 +241,11 @@ void controller_tick(struct controller *c, const struct controller_context *x, s
 
     /* Fencing and preferred elections end the tick: the next election needs an image with their records. */
     if (sessions_fence_lost(c, x, records) || sessions_fence_silent(c, x, records)) return;
+    if (x->mono_ms >= c->leaderless_ms) {
+        int32_t elected = elections_add_leaderless(c, records);
+        c->leaderless_ms = c->leaderless.refs.n > 0 ? x->mono_ms + AGAIN_MS : INT64_MAX;
+        if (elected > 0) return;
+    }
     if (c->config.balance_check_ms > 0 && x->mono_ms >= c->balance_ms) {
         int32_t elected = elections_add_preferred(c, records);
         c->balance_ms = next_check(x, c->balance.refs.n > 0, c->config.balance_check_ms);

@@ -156,6 +156,22 @@ static void sweep_begin(struct sweep *s, struct controller *c, int32_t list) {
     for (int32_t i = 0; i < r.n; i++) s->refs.at[s->refs.n++] = r.v[i];
 }
 
+static bool has_unfenced(const struct image *image, const int32_t *ids, int32_t n) {
+    for (int32_t i = 0; i < n; i++) {
+        const struct broker *b = image_broker(image, ids[i]);
+        if (b && !b->fenced) return true;
+    }
+    return false;
+}
+
+static bool is_swept(struct controller *c, const struct topic *t, const struct partition *p,
+                     enum election election) {
+    if (election == ELECTION_PREFERRED) return true;
+    if (p->leader != NO_LEADER) return false;
+    if (election == ELECTION_UNCLEAN) return unclean_election_allowed(c, t);
+    return has_unfenced(c->image, p->isr, p->isr_n) || has_unfenced(c->image, p->elr, p->elr_n);
+}
+
 static int32_t sweep_on(struct sweep *s, struct controller *c, enum election election,
                         struct record_list *records) {
     int32_t before = records->n;
@@ -166,8 +182,7 @@ static int32_t sweep_on(struct sweep *s, struct controller *c, enum election ele
         const struct topic *t = image_topic_by_id(c->image, &ref->topic);
         const struct partition *p = t ? topic_partition(t, ref->index) : NULL;
         if (!p) continue;
-        if (election == ELECTION_PREFERRED || (p->leader == NO_LEADER && unclean_election_allowed(c, t)))
-            run_election(c, t, ref->index, election, records);
+        if (is_swept(c, t, p, election)) run_election(c, t, ref->index, election, records);
     }
 
     if (s->at == s->refs.n) sweep_end(s);
@@ -182,6 +197,11 @@ int32_t elections_add_preferred(struct controller *c, struct record_list *record
 int32_t elections_add_unclean(struct controller *c, struct record_list *records) {
     if (c->unclean.refs.n == 0) sweep_begin(&c->unclean, c, NO_LEADER);
     return sweep_on(&c->unclean, c, ELECTION_UNCLEAN, records);
+}
+
+int32_t elections_add_leaderless(struct controller *c, struct record_list *records) {
+    if (c->leaderless.refs.n == 0) sweep_begin(&c->leaderless, c, NO_LEADER);
+    return sweep_on(&c->leaderless, c, ELECTION_ONLINE, records);
 }
 
 /* While too few replicas are in sync, the high watermark rests, and the replicas that have left have

@@ -47,9 +47,9 @@ struct controller {
     struct token_index tokens;    /* likewise */
     VEC(struct session) sessions; /* in order of brokers */
     int64_t silence_ms;           /* no session ends before; monotonic, as are the next four */
-    int64_t balance_ms, unclean_ms, expiry_ms, idle_ms; /* when it is time for these */
+    int64_t balance_ms, unclean_ms, leaderless_ms, expiry_ms, idle_ms; /* when it is time for these */
     struct ended_brokers ended;
-    struct sweep balance, unclean;
+    struct sweep balance, unclean, leaderless;
     struct { /* of the topic that was asked for last in this image */
         const struct topic *topic;
         int32_t min_isr;
@@ -175,6 +175,8 @@ void elections_add_offline(struct controller *c, int32_t broker, const struct uu
  * it. Each call continues a sweep, with at most MAX_ELECTIONS; returns how many. */
 int32_t elections_add_preferred(struct controller *c, struct record_list *records);
 int32_t elections_add_unclean(struct controller *c, struct record_list *records);
+/* The same for clean elections, after a failover. */
+int32_t elections_add_leaderless(struct controller *c, struct record_list *records);
 /* The next call begins with the first partition again. */
 void sweep_end(struct sweep *s);
 /* Removes delegation tokens whose time is over, at most MAX_EXPIRED; returns how many. */

@@ -505,6 +505,27 @@ static void brokers_that_end_together_are_fenced_together(void **state) {
 }
 
 /* */
+static void a_failover_within_a_fencing_leaves_no_partition_without_a_leader(void **state) {
+    struct world *w = *state;
+    add_brokers(w, 2, 5);
+    TOPIC_ON(w, 4, 5);
+    for (int32_t id = 2; id <= 5; id++) {
+        lose(w, id, broker(w, id)->epoch);
+        commit(w);
+    }
+
+    w->x.mono_ms += 100;
+    controller_tick(w->c, &w->x, &w->records);
+    record_list_truncate(&w->records, 1); /* the partition's change, without those of the brokers */
+    commit(w);
+    assert_partition(w, NO_LEADER, "", "4");
+
+    controller_claim(w->c, &w->x, w->image, false, NULL, &w->records);
+    assert_int_equal(pass(w, 0), 1);
+    assert_partition(w, 4, "4", "");
+}
+
+/* */
 static void losses_are_not_gathered_forever(void **state) {
     struct world *w = *state;
     add_brokers(w, 2, 40);
@@ -627,6 +648,7 @@ int main(void) {
         STORY(cordoned_directories_are_told),
         STORY(an_idle_cluster_says_that_it_lives),
         STORY(brokers_that_end_together_are_fenced_together),
+        STORY(a_failover_within_a_fencing_leaves_no_partition_without_a_leader),
         STORY(losses_are_not_gathered_forever),
         STORY(a_stall_does_not_count_against_brokers),
         STORY(a_heartbeat_counts_before_its_turn),
