@@ -4,6 +4,8 @@
     slow      CI runs a share of fixed size: tests whose paths have changed, and the others in rotation
     by hand   only `make test-all`, or when they are named: they take hours together
 
+The cases of a program named *_slow_cases.py are always slow.
+
 Both loops keep their length as tests are added: the share has a budget, and so has the quick tier (check_budget)."""
 
 import os
@@ -38,21 +40,14 @@ ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts")
 ALWAYS_QUICK += tuple(f"crash/crash-{fault}" for fault in ("clean-cut", "clean-kill", "eio", "nospc", "short", "unplug"))
 ALWAYS_SLOW = ("collect/slow", "packages", "connect/faults", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
 ALWAYS_SLOW += ("sim/more-tiering", "sim/more-links")
-ALWAYS_SLOW += ("copies/tiering_slow",)
-ALWAYS_SLOW += ("copies/mirror_slow",)
-ALWAYS_SLOW += ("copies/links_slow", "copies/link_verbs_slow")
-ALWAYS_SLOW += ("copies/copier_slow",)
-ALWAYS_SLOW += ("copies/backup_slow",)
-ALWAYS_SLOW += ("copies/link_cli_slow",)
 ALWAYS_SLOW += ("copies/people/a-preview-asks-the-source", "copies/people/routes-need-rights-and-keep-secrets")
 ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
     "http/a-server-that-is-away", "objects/s3-that-is-away", "objects/kills-around-the-upload", "objects/kills-under-load", "objects/seaweedfs",
     "people/alerts-for-a-slot", "postgres_copy", "postgres_sink/database-changes-or-is-away",
 ))  # fmt: skip
-ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing", "connect/postgres_source_slow")
+ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing",)
 ALWAYS_SLOW += ("connect/registry/from-postgresql-to-postgresql",)
-ALWAYS_SLOW += ("copies/remote_read_slow", "copies/remote_read_s3")
-ALWAYS_SLOW += ("copies/store_slow",)
+ALWAYS_SLOW += ("copies/remote_read_s3",)
 ALWAYS_SLOW += ("server/loops",)
 IN_EVERY_SHARE = ("nodes/commit",)
 BY_HAND = ("apps", "cluster/coordinators", "cluster/migration", "cluster/secured", "sql/engine/declarations-are-those-of-the-header")
@@ -64,7 +59,7 @@ def is_quick(test):
     """A new test is quick until its times are recorded. So is the failure of a program that cannot list its cases."""
     if test.is_among(ALWAYS_QUICK) or test.command[-1] == "--list":
         return True
-    if test.is_among(ALWAYS_SLOW + BY_HAND) or not QUICK_FIXTURES.issuperset(test.needs):
+    if "_slow/" in test.name or test.is_among(ALWAYS_SLOW + BY_HAND) or not QUICK_FIXTURES.issuperset(test.needs):
         return False
     took = TIMES.get(test.name)
     return not took or (took.cpu <= QUICK_CPU and took.wall <= (QUICK_CPU if test.alone else QUICK_WALL))
