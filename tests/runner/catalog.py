@@ -10,7 +10,10 @@ import sys
 from lib.case import ROOT
 
 TESTS = os.path.join(ROOT, "tests")
-GROUPS = ("formats", "server", "web", "sql", "connect", "collect", "copies", "clients", "compat", "cli", "packages", "nodes", "apps", "cluster")
+GROUPS = (
+    "formats", "server", "web", "sql", "connect", "collect", "copies", "clients", "compat", "cli",
+    "manual", "incidents", "deploy", "packages", "nodes", "apps", "cluster",
+)
 SLOWER = float(os.environ.get("SLOWER", 1))  # times the limits of Meson's tests: a sanitizer's programs are slow
 
 

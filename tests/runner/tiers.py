@@ -32,6 +32,7 @@ PATHS = {
     "collect": ("src/services/collect/", "src/cli/collect/", "src/client/", "src/base/io/"),
     "copies": ("src/client/", "src/cli/", *NODE),
     "cli": ("src/cli/", "src/client/"),
+    "manual": ("docs/", "README.md", "src/cli/"),
     "sim": ("src/sim/", *NODE),
     "nodes": ("src/sim/", *NODE),
     "": (*NODE, "spec/", "gen/"),
