@@ -6,8 +6,9 @@
 
 #include "client/admin/words.h"
 #include "services/alerts/judge.h"
+#include "services/alerts/trend.h"
 
-enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS, MARKS = 5 };
+enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS };
 
 /* ---- words ---- */
 
@@ -22,34 +23,6 @@ static void found_on_node(struct look *l, int32_t id, const char *summary, const
 }
 
 static void blind_to_node(struct look *l, int32_t id) { look_blind(l, LABEL_NODE, look_text(l, "%d", id)); }
-
-/* ---- a value over time ---- */
-
-/* Marks that are a quarter of the rule's window apart, the oldest first. */
-struct trend {
-    int n;
-    struct mark {
-        int64_t at_ms, value;
-    } marks[MARKS];
-};
-
-/* Returns the subject's trend if it covers the window by now, otherwise NULL. */
-static const struct trend *follow(struct look *l, const struct subject *s, int64_t value) {
-    struct trend *t = look_past(l, s, sizeof *t, true);
-    if (!t->n || l->now.mono_ms - t->marks[t->n - 1].at_ms >= (l->values->window_ms + 3) / (MARKS - 1)) {
-        if (t->n == MARKS) memmove(t->marks, t->marks + 1, sizeof *t->marks * (size_t)--t->n);
-        t->marks[t->n++] = (struct mark){l->now.mono_ms, value};
-    }
-    return t->n == MARKS ? t : NULL;
-}
-
-/* A backlog rises and falls with each commit. So it must rise at every mark to fire, then fall to clear. */
-static bool keeps_rising(struct look *l, const struct subject *s, const struct trend *t, int64_t value) {
-    bool rises = t && value > t->marks[0].value;
-    for (int i = 1; rises && i < MARKS && !look_is_firing(l, s); i++)
-        rises = t->marks[i].value > t->marks[i - 1].value;
-    return rises;
-}
 
 /* ---- nodes ---- */
 
@@ -299,9 +272,9 @@ static void judge_room(struct look *l, const struct seen_directory *d, const str
 
 /* The slower half of the window counts, so that one burst of writes predicts nothing. */
 static void judge_trend(struct look *l, const struct seen_directory *d, const struct subject *s) {
-    const struct trend *t = d->failure || d->total <= 0 ? NULL : follow(l, s, d->free);
+    const struct trend *t = d->failure || d->total <= 0 ? NULL : trend_follow(l, s, d->free);
     if (!t) return;
-    const struct mark *first = &t->marks[0], *middle = &t->marks[MARKS / 2];
+    const struct mark *first = &t->marks[0], *middle = &t->marks[TREND_MARKS / 2];
     double early = ((double)first->value - (double)middle->value) / (double)(middle->at_ms - first->at_ms);
     double late = ((double)middle->value - (double)d->free) / (double)(l->now.mono_ms - middle->at_ms);
     double rate = early < late ? early : late; /* bytes a millisecond */
@@ -348,167 +321,3 @@ void check_lost(struct look *l) {
     find_ranges(l, true,
                 "they were damaged on the disk, and no replica had a whole copy; consumers pass them");
 }
-
-/* ---- groups ---- */
-
-/* A group without members raises no alert, but it does not resolve one by losing its last member. */
-static void each_reader(struct look *l,
-                        void (*check)(struct look *l, const struct seen_reader *r, const struct subject *s)) {
-    l->is_blind = !l->survey->has_all_groups;
-    for (int i = 0; i < l->survey->readers_n; i++) {
-        const struct seen_reader *r = &l->survey->readers[i];
-        struct subject s = {.labels = {[LABEL_TOPIC] = r->topic, [LABEL_GROUP] = r->group}};
-        if (!r->topic)
-            look_blind(l, LABEL_GROUP, r->group);
-        else if (l->values->all || (!r->internal && (!r->empty || look_is_firing(l, &s))))
-            check(l, r, &s);
-    }
-}
-
-/* guess: the cause, if the group's coordinator has not told it. */
-static void found_reader(struct look *l, const struct seen_reader *r, const struct subject *s,
-                         const char *what, const char *guess) {
-    look_found(l, s, look_text(l, "group %.200s %s", r->group, what),
-               r->empty   ? "no member reads the topic"
-               : r->cause ? r->cause
-                          : guess,
-               NULL);
-}
-
-static void judge_age(struct look *l, const struct seen_reader *r, const struct subject *s) {
-    if (r->lag_ms < 0) look_blind(l, LABEL_GROUP, r->group);
-    if (r->lag_ms <= l->values->threshold * 1000) return;
-    found_reader(l, r, s,
-                 look_text(l, "is %s behind in %s (%s)", look_duration(l, r->lag_ms), r->topic,
-                           look_count(l, r->lag, "record")),
-                 "it reads more slowly than records arrive");
-}
-
-static void judge_growth(struct look *l, const struct seen_reader *r, const struct subject *s) {
-    const struct trend *t = follow(l, s, r->lag);
-    if (r->lag < l->values->threshold || !keeps_rising(l, s, t, r->lag)) return;
-    found_reader(l, r, s,
-                 look_text(l, "falls behind in %s: from %lld to %s in %s", r->topic,
-                           (long long)t->marks[0].value, look_count(l, r->lag, "record"),
-                           look_duration(l, l->now.mono_ms - t->marks[0].at_ms)),
-                 "it reads more slowly than records arrive");
-}
-
-/* The time counts from the first record that arrives after the commit. A lag that never changes is no proof:
- * the last offset of a transactional topic is a marker, which many clients never commit. */
-static void judge_commits(struct look *l, const struct seen_reader *r, const struct subject *s) {
-    struct standstill {
-        struct seen_position at;
-        bool is_known, has_waited;
-        int64_t since_ms;
-    } *past = look_past(l, s, sizeof *past * (size_t)r->positions_n, true), *longest = NULL;
-    for (int32_t i = 0; i < r->positions_n; i++) {
-        const struct seen_position *now = &r->positions[i];
-        struct standstill *p = &past[i];
-        if (!p->is_known || p->at.partition != now->partition || p->at.committed != now->committed ||
-            now->end <= now->committed)
-            *p = (struct standstill){*now, true};
-        else if (!p->has_waited && now->end > p->at.end)
-            *p = (struct standstill){*now, true, true, l->now.mono_ms};
-        if (p->has_waited && (!longest || p->since_ms < longest->since_ms)) longest = p;
-    }
-    if (!longest || l->now.mono_ms - longest->since_ms < l->values->window_ms) return;
-    found_reader(l, r, s,
-                 look_text(l, "has been stuck at offset %lld of %s:%d for %s",
-                           (long long)longest->at.committed, r->topic, longest->at.partition,
-                           look_duration(l, l->now.mono_ms - longest->since_ms)),
-                 "records arrive, but it commits nothing: a consumer hangs, or fails on that record");
-}
-
-void check_behind(struct look *l) { each_reader(l, judge_age); }
-void check_lag_growing(struct look *l) { each_reader(l, judge_growth); }
-void check_stuck(struct look *l) { each_reader(l, judge_commits); }
-
-/* ---- connectors ---- */
-
-static void each_connector(struct look *l, void (*check)(struct look *l, const struct seen_connector *c,
-                                                         const struct subject *s)) {
-    for (int i = 0; i < l->connectors->n; i++) {
-        const struct seen_connector *c = &l->connectors->at[i];
-        if (*c->name && strlen(c->name) <= LABEL_MAX)
-            check(l, c, &(struct subject){.labels[LABEL_CONNECTOR] = c->name});
-    }
-}
-
-/* The reason is left to `ottla connector describe`, because it may quote a record. */
-static void judge_failed_connector(struct look *l, const struct seen_connector *c, const struct subject *s) {
-    if (!c->has_failed) return;
-
-    const char *cause = "it cannot run here, or not as it is configured";
-    if (c->failed_tasks)
-        cause = look_text(l, "%d of its %s met an error that does not pass by itself, and will not try again",
-                          c->failed_tasks, look_count(l, c->tasks, "task"));
-    if (c->has_slot)
-        cause = look_text(l, "%s; meanwhile PostgreSQL keeps all new WAL for its replication slot", cause);
-    look_found(l, s, look_text(l, "connector %.200s has failed", c->name), cause, NULL);
-}
-
-static void judge_waiting(struct look *l, const struct seen_connector *c, const struct subject *s) {
-    if (c->waits_for)
-        look_found(l, s, look_text(l, "connector %.200s is waiting", c->name), c->waits_for, NULL);
-}
-
-/* The time is remembered, because a task that moves or is stopped no longer tells it. */
-static void judge_skipping(struct look *l, const struct seen_connector *c, const struct subject *s) {
-    int64_t *last_ms = look_past(l, s, sizeof *last_ms, c->skipped_at_ms > 0);
-    if (!last_ms) return;
-
-    if (c->skipped_at_ms > *last_ms) *last_ms = c->skipped_at_ms;
-    if (l->now.wall_ms - *last_ms >= l->values->window_ms) return;
-    look_found(l, s, look_text(l, "connector %.200s has skipped records", c->name),
-               "errors.tolerance=all has left out bad ones without dead letters, or they were gone before it "
-               "read them; its worker's log says which",
-               NULL);
-}
-
-static void judge_slot_size(struct look *l, const struct seen_connector *c, const struct subject *s) {
-    if (c->has_slot && c->slot_bytes < 0) look_blind(l, LABEL_CONNECTOR, c->name);
-    if (c->slot_bytes < 0) return;
-
-    const struct trend *t = follow(l, s, c->slot_bytes);
-    if (c->slot_bytes < l->values->threshold << 20 || !keeps_rising(l, s, t, c->slot_bytes)) return;
-
-    const char *cause = "it reads more slowly than the database writes, or is still in its snapshot; "
-                        "PostgreSQL's disk holds all that it has not read";
-    if (!c->is_started || c->has_failed || c->waits_for)
-        cause = "it is paused, stopped, failed or waiting, and PostgreSQL keeps all new WAL for the slot";
-    else if (c->behind_bytes < c->slot_bytes / 2)
-        cause =
-            "it keeps up, so an open transaction holds the WAL; end the oldest of: SELECT pid, xact_start "
-            "FROM pg_stat_activity WHERE backend_xid IS NOT NULL";
-    look_found(l, s,
-               look_text(l, "the replication slot of connector %.200s has grown from %s to %s in %s", c->name,
-                         look_bytes(l, (double)t->marks[0].value), look_bytes(l, (double)c->slot_bytes),
-                         look_duration(l, l->now.mono_ms - t->marks[0].at_ms)),
-               cause, NULL);
-}
-
-/* This needs no figure, so it also tells of a slot whose database cannot be asked. */
-static void judge_slot_use(struct look *l, const struct seen_connector *c, const struct subject *s) {
-    if (!c->has_slot) return;
-
-    struct pause {
-        bool has_begun;
-        int64_t since_ms;
-    } *p = look_past(l, s, sizeof *p, true);
-    if (c->is_started || !p->has_begun) *p = (struct pause){!c->is_started, l->now.mono_ms};
-    if (l->now.mono_ms - p->since_ms < l->values->window_ms) return;
-
-    look_found(
-        l, s,
-        look_text(l, "connector %.200s has not read its replication slot for %s", c->name,
-                  look_duration(l, l->now.mono_ms - p->since_ms)),
-        "it is paused or stopped, and PostgreSQL keeps all new WAL for the slot until its disk is full",
-        NULL);
-}
-
-void check_connector_failed(struct look *l) { each_connector(l, judge_failed_connector); }
-void check_connector_waiting(struct look *l) { each_connector(l, judge_waiting); }
-void check_connector_skipping(struct look *l) { each_connector(l, judge_skipping); }
-void check_slot_growing(struct look *l) { each_connector(l, judge_slot_size); }
-void check_slot_unread(struct look *l) { each_connector(l, judge_slot_use); }

@@ -3,3 +3,4 @@ sources += files(
   'rules.c', 'store.c', 'survey.c', 'survey_copies.c', 'survey_groups.c', 'watch.c', 'watch_cluster.c', 'watch_sender.c', 'watch_state.c',
   'watch_topic.c',
 )
+sources += files('checks_connectors.c', 'checks_groups.c', 'trend.c')

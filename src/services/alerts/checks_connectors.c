@@ -1,0 +1,91 @@
+/* The rules about connectors and their replication slots. See checks.h. */
+#include "services/alerts/checks.h"
+#include "services/alerts/judge.h"
+#include "services/alerts/trend.h"
+
+static void each_connector(struct look *l, void (*check)(struct look *l, const struct seen_connector *c,
+                                                         const struct subject *s)) {
+    for (int i = 0; i < l->connectors->n; i++) {
+        const struct seen_connector *c = &l->connectors->at[i];
+        if (*c->name && strlen(c->name) <= LABEL_MAX)
+            check(l, c, &(struct subject){.labels[LABEL_CONNECTOR] = c->name});
+    }
+}
+
+/* The reason is left to `ottla connector describe`, because it may quote a record. */
+static void judge_failed_connector(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (!c->has_failed) return;
+
+    const char *cause = "it cannot run here, or not as it is configured";
+    if (c->failed_tasks)
+        cause = look_text(l, "%d of its %s met an error that does not pass by itself, and will not try again",
+                          c->failed_tasks, look_count(l, c->tasks, "task"));
+    if (c->has_slot)
+        cause = look_text(l, "%s; meanwhile PostgreSQL keeps all new WAL for its replication slot", cause);
+    look_found(l, s, look_text(l, "connector %.200s has failed", c->name), cause, NULL);
+}
+
+static void judge_waiting(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (c->waits_for)
+        look_found(l, s, look_text(l, "connector %.200s is waiting", c->name), c->waits_for, NULL);
+}
+
+/* The time is remembered, because a task that moves or is stopped no longer tells it. */
+static void judge_skipping(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    int64_t *last_ms = look_past(l, s, sizeof *last_ms, c->skipped_at_ms > 0);
+    if (!last_ms) return;
+
+    if (c->skipped_at_ms > *last_ms) *last_ms = c->skipped_at_ms;
+    if (l->now.wall_ms - *last_ms >= l->values->window_ms) return;
+    look_found(l, s, look_text(l, "connector %.200s has skipped records", c->name),
+               "errors.tolerance=all has left out bad ones without dead letters, or they were gone before it "
+               "read them; its worker's log says which",
+               NULL);
+}
+
+static void judge_slot_size(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (c->has_slot && c->slot_bytes < 0) look_blind(l, LABEL_CONNECTOR, c->name);
+    if (c->slot_bytes < 0) return;
+
+    const struct trend *t = trend_follow(l, s, c->slot_bytes);
+    if (c->slot_bytes < l->values->threshold << 20 || !trend_keeps_rising(l, s, t, c->slot_bytes)) return;
+
+    const char *cause = "it reads more slowly than the database writes, or is still in its snapshot; "
+                        "PostgreSQL's disk holds all that it has not read";
+    if (!c->is_started || c->has_failed || c->waits_for)
+        cause = "it is paused, stopped, failed or waiting, and PostgreSQL keeps all new WAL for the slot";
+    else if (c->behind_bytes < c->slot_bytes / 2)
+        cause =
+            "it keeps up, so an open transaction holds the WAL; end the oldest of: SELECT pid, xact_start "
+            "FROM pg_stat_activity WHERE backend_xid IS NOT NULL";
+    look_found(l, s,
+               look_text(l, "the replication slot of connector %.200s has grown from %s to %s in %s", c->name,
+                         look_bytes(l, (double)t->marks[0].value), look_bytes(l, (double)c->slot_bytes),
+                         look_duration(l, l->now.mono_ms - t->marks[0].at_ms)),
+               cause, NULL);
+}
+
+/* This needs no figure, so it also tells of a slot whose database cannot be asked. */
+static void judge_slot_use(struct look *l, const struct seen_connector *c, const struct subject *s) {
+    if (!c->has_slot) return;
+
+    struct pause {
+        bool has_begun;
+        int64_t since_ms;
+    } *p = look_past(l, s, sizeof *p, true);
+    if (c->is_started || !p->has_begun) *p = (struct pause){!c->is_started, l->now.mono_ms};
+    if (l->now.mono_ms - p->since_ms < l->values->window_ms) return;
+
+    look_found(
+        l, s,
+        look_text(l, "connector %.200s has not read its replication slot for %s", c->name,
+                  look_duration(l, l->now.mono_ms - p->since_ms)),
+        "it is paused or stopped, and PostgreSQL keeps all new WAL for the slot until its disk is full",
+        NULL);
+}
+
+void check_connector_failed(struct look *l) { each_connector(l, judge_failed_connector); }
+void check_connector_waiting(struct look *l) { each_connector(l, judge_waiting); }
+void check_connector_skipping(struct look *l) { each_connector(l, judge_skipping); }
+void check_slot_growing(struct look *l) { each_connector(l, judge_slot_size); }
+void check_slot_unread(struct look *l) { each_connector(l, judge_slot_use); }
