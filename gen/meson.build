@@ -56,6 +56,7 @@ foreach name : [
     'nodes.js',
     'overview.js',
     'produce.js',
+    'rights.js',
     'schemas.js',
     'security.js',
     'shapes.js',

@@ -8,6 +8,7 @@ import { refresh } from "./live.js";
 import { moves } from "./moves.js";
 import { node, nodes } from "./nodes.js";
 import { overview } from "./overview.js";
+import { resetRights } from "./rights.js";
 import { topics } from "./topics.js";
 import { topic } from "./topic.js";
 import { groups, group } from "./groups.js";
@@ -111,6 +112,7 @@ async function start() {
   if (who.status === 401) return login();
   const out = h("button", { class: "plain", onclick: async () => (await attempt(() => ask("/api/session", "DELETE"))) && login() }, "Log out");
   document.getElementById("who").replaceChildren(...(who.user ? [h("span", {}, who.user), " ", out] : []));
+  resetRights(who);
   sign(true);
   await show();
 }
