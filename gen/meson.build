@@ -51,6 +51,7 @@ foreach name : [
     'index.html',
     'links.js',
     'live.js',
+    'login.js',
     'messages.js',
     'moves.js',
     'nodes.js',

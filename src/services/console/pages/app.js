@@ -1,10 +1,11 @@
 // The address behind "#" is the view: #/topics/orders/messages?from=start. Each screen is a function that gets the rest of the path, the query,
 // and a signal that says when the reader has left, and gives its element.
-import { ask, attempt, h } from "./ui.js";
+import { h } from "./ui.js";
 import { alerts, sign } from "./alerts.js";
 import { connector, connectors } from "./connectors.js";
 import { link, links } from "./links.js";
 import { refresh } from "./live.js";
+import { loadSession, showLogin } from "./login.js";
 import { moves } from "./moves.js";
 import { node, nodes } from "./nodes.js";
 import { overview } from "./overview.js";
@@ -50,25 +51,7 @@ function login() {
   nav.hidden = true;
   sign(false);
   main.ariaBusy = null;
-  document.getElementById("who").replaceChildren();
-  const trouble = h("div", { class: "note error", role: "alert", hidden: true });
-  const form = h("form", { class: "card login" }, h("h1", {}, "Log in to Kafka"),
-    h("p", { class: "quiet" }, "Use your Kafka user name and password. You see what your ACLs allow."),
-    h("label", {}, "Name", h("input", { name: "user", autocomplete: "username", required: true })),
-    h("label", {}, "Password", h("input", { name: "password", type: "password", autocomplete: "current-password", required: true })),
-    trouble, h("button", { class: "main" }, "Log in"));
-  form.onsubmit = async (event) => {
-    event.preventDefault();
-    try {
-      await ask("/api/session", "POST", Object.fromEntries(new FormData(form)));
-      await start();
-    } catch (e) {
-      trouble.textContent = e.message;
-      trouble.hidden = false;
-    }
-  };
-  main.replaceChildren(form);
-  form.elements.user.focus();
+  return showLogin(main, start);
 }
 
 function decode(text) {
@@ -108,11 +91,7 @@ async function show(focus) {
 
 async function start() {
   nav.hidden = false;
-  const who = await ask("/api/session").catch((e) => e);
-  if (who.status === 401) return login();
-  const out = h("button", { class: "plain", onclick: async () => (await attempt(() => ask("/api/session", "DELETE"))) && login() }, "Log out");
-  document.getElementById("who").replaceChildren(...(who.user ? [h("span", {}, who.user), " ", out] : []));
-  resetRights(who);
+  if (!(await loadSession())) return login();
   sign(true);
   await show();
 }
