@@ -103,7 +103,7 @@ def users_have_their_own_rights():
                 cookie = answer.headers["Set-Cookie"]
             check("HttpOnly" in cookie and "SameSite=Strict" in cookie, cookie)
             mine = {"Cookie": cookie.split(";")[0]}
-            equal(web.ask("/api/session", headers=mine), (200, {"login": True, "user": "alice"}), "session")
+            equal(web.ask("/api/session", headers=mine), (200, {"login": True, "user": "alice", "read_only": False}), "session")
             equal(web.ask("/api/session", "DELETE", headers=mine)[0], 204, "log out")
             equal(web.ask("/api/session", headers=mine)[0], 401, "the cookie is worth nothing any more")
             codes = [web.ask("/api/session", "POST", {"user": "alice", "password": str(i)})[0] for i in range(12)]

@@ -15,6 +15,7 @@
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "cli/run/web_supervisor.h"
+#include "kafka/config/rest.h"
 #include "kafka/config/sql.h"
 #include "services/connect/connectors/objects/parquet_process.h"
 #include "services/sql/continuous/run/worker.h"
@@ -137,6 +138,7 @@ static int run(struct cli *c) {
     int status = cli_check_jvm_options(false);
     if (!status) status = client_config_of(c, &f);
     if (status) return status;
+    if (cli_has(c, "read-only")) client_config_set(f, CONFIG_REST_READ_ONLY, "true", false);
     const char *file = cli_get(c, "certificate");
     if (file) client_config_set(f, "https.ssl.keystore.type", "PEM", false);
     if (file) client_config_set(f, "https.ssl.keystore.location", file, false);
@@ -168,6 +170,7 @@ static const struct cli_option options[] = {
     {0, "certificate", "FILE", "for HTTPS:// and SSL://: the certificate with its chain and key, as PEM",
      NULL, HINT_FILE},
     {0, "name", "NAMES", "additional host names that browsers use for this server, separated by commas"},
+    {0, "read-only", NULL, "refuse every change, in the console, the HTTP APIs and SQL"},
     {0, "kept", NULL, "for `ottla server`: exit when standard input ends"},
     {0, "sql-backend", NULL, "for `ottla web` itself: serve one connection of SQL"},
     {0, "sql-worker", NULL, "for `ottla web` itself: run a share of one continuous query"},

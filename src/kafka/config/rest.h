@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define CONFIG_REST "ottla.rest."
+#define CONFIG_REST_READ_ONLY CONFIG_REST "read.only"
 
 /* What follows the prefix; NULL: it is another key. */
 static inline const char *config_rest_name(const char *key) {

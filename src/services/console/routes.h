@@ -21,14 +21,15 @@
     ROUTE(GET, "/api/nodes/{broker}/logs", api_node_logs, 0, "the logs on the disks of a broker") \
     ROUTE(DELETE, "/api/nodes/{broker}", api_unregister_node, 0, "forget a broker that will not come back") \
     ROUTE(GET, "/api/moves", api_moves, 0, "the moves of replicas, with their progress") \
-    ROUTE(POST, "/api/moves/plan", api_plan_moves, 0, "plan moves that balance the brokers, or empty one") \
+    ROUTE(POST, "/api/moves/plan", api_plan_moves, ROUTE_READS, \
+          "plan moves that balance the brokers, or empty one") \
     ROUTE(POST, "/api/moves", api_begin_moves, ROUTE_LARGE, "start moves") \
     ROUTE(PUT, "/api/moves/throttle", api_throttle_moves, 0, "limit the rate of moves, or remove the limit") \
     ROUTE(DELETE, "/api/moves", api_cancel_moves, 0, "cancel all moves") \
     ROUTE(DELETE, "/api/moves/{topic}/{partition}", api_cancel_move, 0, "cancel the move of a partition") \
     ROUTE(POST, "/api/elections", api_elect, 0, "elect the preferred leaders") \
     ROUTE(GET, "/api/acl/test", api_test_acl, 0, "whether a user may do something, and why") \
-    ROUTE(POST, "/api/configs/preview", api_preview_configs, 0, \
+    ROUTE(POST, "/api/configs/preview", api_preview_configs, ROUTE_READS, \
           "convert units, and see what retention would delete") \
     ROUTE(GET, "/api/users", api_users, 0, "the users whose passwords the cluster knows") \
     ROUTE(POST, "/api/users", api_set_user, ROUTE_ACCESS, "add a user, or set the password") \
@@ -40,7 +41,8 @@
     ROUTE(POST, "/api/quotas", api_set_quotas, 0, "set or remove quotas") \
     ROUTE(GET, "/api/groups", api_groups, 0, "the groups of all kinds") \
     ROUTE(GET, "/api/groups/{group}", api_group, 0, "a group with its members and lags") \
-    ROUTE(POST, "/api/groups/{group}/reset", api_reset_group, 0, "preview or apply new offsets for a group") \
+    ROUTE(POST, "/api/groups/{group}/reset", api_reset_group, ROUTE_READS, \
+          "preview or apply new offsets for a group") \
     ROUTE(DELETE, "/api/groups/{group}", api_delete_group, 0, "delete a group") \
     ROUTE(GET, "/api/topics/{topic}/messages", api_messages, 0, "search the records of a topic") \
     /* ---- history; the query may have span and end (ms), and points ---- */ \
@@ -57,9 +59,9 @@
     ROUTE(GET, "/api/why/addresses", api_why_addresses, 0, \
           "clients that never arrived at an advertised address") \
     /* ---- SQL ---- */ \
-    ROUTE(POST, "/api/sql", api_sql, 0, "run a statement of SQL") \
+    ROUTE(POST, "/api/sql", api_sql, ROUTE_READS, "run a statement of SQL") \
     ROUTE(GET, "/api/sql/statements", api_sql_statements, 0, "the user's statements that run now") \
-    ROUTE(DELETE, "/api/sql/statements/{process}", api_cancel_sql, 0, "cancel one of them") \
+    ROUTE(DELETE, "/api/sql/statements/{process}", api_cancel_sql, ROUTE_READS, "cancel one of them") \
     /* ---- links ---- */ \
     ROUTE(GET, "/api/links", api_links, 0, "the links to other clusters, with their lags") \
     ROUTE(POST, "/api/links", api_create_link, 0, "create a link") \

@@ -43,8 +43,17 @@ static int read_peers(struct web_settings *s, const char *list, struct strbuf *e
     return 0;
 }
 
+static int read_boolean(const char *name, const char *value, bool *out, struct strbuf *error) {
+    *out = !strcasecmp(value, "true");
+    if (*out || !strcasecmp(value, "false")) return 0;
+
+    strbuf_addf(error, CONFIG_REST "%s: write true or false", name);
+    return OE_INVALID;
+}
+
 static int read_one(struct web_settings *s, const char *name, const char *value, struct strbuf *error) {
     if (!strcmp(name, "peers")) return read_peers(s, value, error);
+    if (!strcmp(name, "read.only")) return read_boolean(name, value, &s->is_read_only, error);
     if (!strncmp(name, "ssl.", 4)) {
         s->has_tls = true;
         return 0;

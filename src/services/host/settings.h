@@ -12,6 +12,7 @@ struct web_settings {
     int64_t store_ms;       /* for a read or change of `_schemas`, with all its attempts */
     int64_t login_check_ms; /* after this long, the cluster is asked again whether a login is valid */
     int64_t login_age_ms;   /* a session of the console ends this long after its login */
+    bool is_read_only;      /* no request may change anything */
     /* of consumer instances */
     int64_t instance_ms; /* how long one lives without a request */
     int64_t instances_max;

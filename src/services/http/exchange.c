@@ -178,6 +178,7 @@ static bool admit_header(struct exchange *x) {
     if (!check_syntax_and_host(x)) return false;
     if (x->all->site.answer_file(q, header(x, "Accept-Encoding"), header(x, "If-None-Match"))) return false;
     if (!find_route(x)) return false;
+    if (route_makes_changes(x->route) && !web_may_change(q)) return false;
 
     bool is_own_api = !strncmp(x->route->path, "/api/", strlen("/api/"));
     q->is_lenient = !is_own_api && !header_is(x, "X-Requested-With", "console");
@@ -593,6 +594,7 @@ void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
     q->secure = listener->secure;
     q->account = body_account_of_everybody(&all->bodies);
     q->budget = &all->host->budget;
+    q->settings = &all->host->settings;
     q->users = all->host->users;
     q->services = all->site.services;
 

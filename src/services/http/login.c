@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/err.h"
+#include "services/host/settings.h"
 
 enum { WHY_MAX = 2000, COOKIE_NAME = 16 };
 
@@ -169,6 +170,7 @@ static void write_user(struct web_request *q, const struct web_user *user) {
     json_open(&q->json, '{');
     json_bool(&q->json, "login", web_users_log_in(q->users));
     json_text(&q->json, "user", user ? web_user_name(user) : NULL);
+    json_bool(&q->json, "read_only", q->settings->is_read_only);
     json_close(&q->json, '}');
 }
 

@@ -10,8 +10,9 @@
 /* clang-format off */
 #define LOGIN_ROUTES(ROUTE) \
     ROUTE(GET, "/api/session", web_show_session, 0, "the logged-in user") \
-    ROUTE(POST, "/api/session", web_log_in, ROUTE_OPEN, "log in with a Kafka user name and password") \
-    ROUTE(DELETE, "/api/session", web_log_out, ROUTE_OPEN, "log out")
+    ROUTE(POST, "/api/session", web_log_in, ROUTE_OPEN | ROUTE_READS, \
+          "log in with a Kafka user name and password") \
+    ROUTE(DELETE, "/api/session", web_log_out, ROUTE_OPEN | ROUTE_READS, "log out")
 /* clang-format on */
 
 LOGIN_ROUTES(ROUTE_DECLARE)

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "client/admin/why.h"
 #include "kafka/wire/kerr.h"
+#include "services/host/settings.h"
 #include "services/host/users.h"
 
 enum { MESSAGE_MAX = 2000 };
@@ -33,6 +34,13 @@ void web_refuse(struct web_request *q, int status, int code, const char *format,
     json_int(&q->json, "error_code", code ? code : status);
     json_text(&q->json, "message", text);
     json_close(&q->json, '}');
+}
+
+bool web_may_change(struct web_request *q) {
+    if (!q->settings->is_read_only) return true;
+
+    web_refuse(q, 403, 40399, "this server is read-only; use another one, or the command line, for changes");
+    return false;
 }
 
 /* The HTTP status for an error of Kafka's, as the REST proxy maps them: KafkaExceptionMapper. */

@@ -15,6 +15,7 @@ enum web_method { WEB_GET, WEB_POST, WEB_PUT, WEB_PATCH, WEB_DELETE, WEB_METHODS
 enum { WEB_ARGS = 8, WEB_HEADERS = 4 };
 
 struct services;
+struct web_settings;
 struct web_user;
 struct web_users;
 
@@ -38,6 +39,7 @@ struct web_request {
     int fd;                   /* of its connection */
     bool by_script;           /* it has X-Requested-With, as the requests of the console have */
 
+    const struct web_settings *settings;
     struct web_users *users;
     struct web_user *user;
     const struct services *services; /* services/host/services.h */
@@ -76,6 +78,8 @@ void web_refuse(struct web_request *q, int status, int code, const char *format,
     __attribute__((format(printf, 4, 5)));
 /* The same for an error of Kafka's about `what`; message: of the broker, may be null. */
 void web_refuse_kafka(struct web_request *q, const char *what, int16_t code, struct kstr message);
+/* false: the server is read-only, and an error answer is set. */
+bool web_may_change(struct web_request *q);
 /* The answer is not ready. After the wait, which takes no worker, `again` goes on with it, unless the client
  * has gone. What it allocates from the arena lives only until it returns. */
 void web_pause(struct web_request *q, void (*again)(struct web_request *q), const struct wait *wait);

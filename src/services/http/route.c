@@ -65,3 +65,8 @@ const struct route *route_find(const struct web_site *site, struct web_request *
     }
     return NULL;
 }
+
+bool route_makes_changes(const struct route *route) {
+    if (route->flags & ROUTE_READS) return false;
+    return route->method != WEB_GET || route->flags & ROUTE_CONSUMES;
+}

@@ -20,6 +20,9 @@ enum route_flags {
     /* Changes who gets in, so the login is checked first: its user may have just been deleted. */
     ROUTE_ACCESS = 32,
     ROUTE_AT_ONCE = 64, /* web_site.answer_at_once is tried before a worker gets the request */
+    /* A read-only server refuses all but GET, unless the route has this flag: it changes nothing in the
+     * cluster, or asks web_may_change before it does. */
+    ROUTE_READS = 128,
 };
 
 struct route {
@@ -53,6 +56,8 @@ struct web_site {
 /* The first route that fits, with q->args and q->context set. NULL: none; then *methods has a bit
  * (1 << enum web_method) for each method that the path has. */
 const struct route *route_find(const struct web_site *site, struct web_request *q, unsigned *methods);
+/* Must a read-only server refuse it? */
+bool route_makes_changes(const struct route *route);
 /* HEAD counts as GET. An unknown method gives WEB_METHODS, which no route has. */
 enum web_method web_method_parse(const char *text);
 const char *web_method_name(enum web_method method);

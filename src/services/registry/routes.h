@@ -16,7 +16,7 @@
     ROUTE(GET, "/schemas/types", sr_types, ROUTE_REGISTRY, "the formats of schemas") \
     ROUTE(GET, "/schemas", sr_schemas, ROUTE_REGISTRY, "the versions of all subjects") \
     ROUTE(GET, "/subjects", sr_subjects, ROUTE_REGISTRY, "the subjects") \
-    ROUTE(POST, "/subjects/{subject}", sr_look_up, ROUTE_REGISTRY | ROUTE_LARGE, \
+    ROUTE(POST, "/subjects/{subject}", sr_look_up, ROUTE_REGISTRY | ROUTE_LARGE | ROUTE_READS, \
           "find a schema in a subject") \
     ROUTE(DELETE, "/subjects/{subject}", sr_delete_subject, ROUTE_REGISTRY, "delete a subject") \
     ROUTE(GET, "/subjects/{subject}/metadata", sr_with_metadata, ROUTE_REGISTRY, \
@@ -33,10 +33,12 @@
           "the ids that refer to it") \
     ROUTE(POST, "/subjects/{subject}/versions/{version}/tags", sr_tag, ROUTE_REGISTRY | ROUTE_LARGE, \
           "register it again with other tags or rules") \
-    ROUTE(POST, "/compatibility/subjects/{subject}/versions", sr_check_all, ROUTE_REGISTRY | ROUTE_LARGE, \
+    ROUTE(POST, "/compatibility/subjects/{subject}/versions", sr_check_all, \
+          ROUTE_REGISTRY | ROUTE_LARGE | ROUTE_READS, \
           "check a schema as a registration would") \
     ROUTE(POST, \
-          "/compatibility/subjects/{subject}/versions/{version}", sr_check, ROUTE_REGISTRY | ROUTE_LARGE, \
+          "/compatibility/subjects/{subject}/versions/{version}", sr_check, \
+          ROUTE_REGISTRY | ROUTE_LARGE | ROUTE_READS, \
           "check a schema against one version") \
     ROUTE(GET, "/config", sr_config, ROUTE_REGISTRY, "the registry's configuration") \
     ROUTE(PUT, "/config", sr_set_config, ROUTE_REGISTRY, "change it") \
@@ -62,7 +64,7 @@
           "create or change its associations") \
     ROUTE(DELETE, "/associations/resources/{resource}", sr_dissociate, ROUTE_REGISTRY, "delete them") \
     ROUTE(POST, "/associations", sr_associate, ROUTE_REGISTRY, "associate a topic with subjects") \
-    ROUTE(POST, "/associations:batchGet", sr_get_associations, ROUTE_REGISTRY, \
+    ROUTE(POST, "/associations:batchGet", sr_get_associations, ROUTE_REGISTRY | ROUTE_READS, \
           "the associations of many topics") \
     ROUTE(POST, "/associations:batchMutate", sr_change_associations, ROUTE_REGISTRY, "change them") \
     ROUTE(GET, "/v1/metadata/id", sr_cluster_id, ROUTE_REGISTRY, "the id of the registry's cluster") \

@@ -268,6 +268,7 @@ void api_reset_group(struct web_request *q) {
         !web_member_bool(q, body, "execute", &execute) || !ask(q, &g, &missing) ||
         !choose(q, body, offsets, &g) || group_ask_ends(&q->admin, &g))
         return;
+    if (execute && !web_may_change(q)) return;
     if (execute && g.members_n) {
         web_refuse(q, 409, 0, "%s has %d members; stop them first", q->args[0].s, g.members_n);
         return;

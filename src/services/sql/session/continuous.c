@@ -39,9 +39,7 @@ static int check_alone(const struct sql_portal *portal, struct sql_error *error)
     const struct sql_session *session = portal->session;
     if (sql_transaction_is_block(session) || session->transaction.has_written)
         return sql_fail(error, "25001", "%s cannot run inside a transaction block", portal->tag);
-    if (sql_settings_is(session->settings, "transaction_read_only", "on"))
-        return sql_fail(error, "25006", "cannot execute %s in a read-only transaction", portal->tag);
-    return 0;
+    return sql_transaction_check_writable(session, portal->tag, error);
 }
 
 static int run_command(struct sql_portal *portal, struct sql_error *error) {

@@ -62,6 +62,7 @@ struct sql_session_options {
     int64_t timeout_max_ms; /* statement_timeout is never longer; 0: no bound */
     struct sql_receiver *receiver;
     const char *continuous_user; /* the Kafka user that keeps continuous queries running; may be NULL */
+    bool is_read_only;           /* nothing can be written, whatever the client sets */
 };
 
 /* Neither connects nor starts the engine. */

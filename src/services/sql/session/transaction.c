@@ -150,9 +150,17 @@ int sql_transaction_note_read(struct sql_session *session, struct sql_error *err
     return 0;
 }
 
-int sql_transaction_note_write(struct sql_session *session, const char *command, struct sql_error *error) {
+int sql_transaction_check_writable(const struct sql_session *session, const char *command,
+                                   struct sql_error *error) {
+    if (session->options.is_read_only)
+        return sql_fail(error, "25006", "cannot execute %s on a read-only server", command);
     if (sql_settings_is(session->settings, "transaction_read_only", "on"))
         return sql_fail(error, "25006", "cannot execute %s in a read-only transaction", command);
+    return 0;
+}
+
+int sql_transaction_note_write(struct sql_session *session, const char *command, struct sql_error *error) {
+    if (sql_transaction_check_writable(session, command, error)) return OE_INVALID;
     if (session->transaction.has_read_topics && check_serializable(session, error)) return OE_INVALID;
 
     session->transaction.has_written = true;

@@ -38,6 +38,9 @@ void sql_transaction_abort(struct sql_session *session);
 void sql_transaction_roll_back(struct sql_session *session);
 bool sql_transaction_is_block(const struct sql_session *session);
 
+/* Before any change: fails if the server or the transaction is read-only. command: "INSERT". */
+int sql_transaction_check_writable(const struct sql_session *session, const char *command,
+                                   struct sql_error *error);
 /* Before a statement reads topics, and before one writes: fail if the transaction's modes do not allow it. */
 int sql_transaction_note_read(struct sql_session *session, struct sql_error *error);
 int sql_transaction_note_write(struct sql_session *session, const char *command, struct sql_error *error);

@@ -9,6 +9,7 @@
 #include "base/io/machine.h"
 #include "base/io/process.h"
 #include "client/security.h"
+#include "kafka/config/rest.h"
 #include "services/sql/wire/reply.h"
 #include "services/sql/wire/results.h"
 #include "services/sql/wire/settings.h"
@@ -222,6 +223,9 @@ static int open_session(struct backend *backend, const struct sql_setup *setup,
                                                     .timeout_max_ms = settings.statement_ms,
                                                     .receiver = &backend->results.receiver,
                                                     .continuous_user = settings.continuous_user};
+
+    const char *read_only = sql_setup_get(setup, CONFIG_REST_READ_ONLY);
+    backend->options.is_read_only = read_only && !strcasecmp(read_only, "true");
 
     if (sql_setup_get(setup, "sasl.username"))
         backend->results.login =
