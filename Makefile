@@ -25,6 +25,7 @@
 #                            whole nodes; quorum: elections and the metadata log); SEEDS=1: replays one seed exactly, with its trace
 #   make soak                one node under everything at once for MINUTES (30), and what must hold then
 #   make fuzz                fuzz each target for SECONDS=60; TARGETS="tests/fuzz/fuzz_messages.c": only these
+#   make reference           writes the pages of all settings and metrics again, after a change in spec/
 #   make install             build/ottla, manual pages, Tab completion, a systemd unit; PREFIX=/usr/local, DESTDIR=
 #   make deps                the packages of packages.txt; DEPS=0 skips them everywhere
 #   make format              rewrite the C sources as .clang-format says
@@ -70,7 +71,7 @@ SAN_ENV += TSAN_OPTIONS=halt_on_error=1:report_thread_leaks=0
 TESTS := $(or $(TESTS),--quick unit wire fuzz sim/nodes server/broker)
 endif
 
-.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-share test-all test-apps test-cluster check bench bench-cluster sim soak fuzz install deps deps-build deps-sql deps-check deps-test format lint clean
+.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-share test-all test-apps test-cluster check bench bench-cluster sim soak fuzz install deps deps-build deps-sql deps-check deps-test format lint reference clean
 all: build
 
 deps: deps-build deps-sql deps-check deps-test
@@ -134,6 +135,11 @@ test-apps: build deps-test
 check: build deps-check
 	@tools/lint --self-test
 	@tools/lint --build $(B) --analyzed $(ANALYZED) --format $(if $(filter 1,$(FORMAT)),error,warning)
+
+REFERENCE ?= docs/reference
+reference:
+	@python3 gen/configs.py docs $(addprefix spec/configs/,broker topic group client-metrics) $(REFERENCE)/settings.md
+	@python3 gen/metrics.py docs spec/metrics $(REFERENCE)/metrics.md spec/metrics-absent
 
 bench-cluster: build
 	@bench/cluster $(if $(QUICK),--quick) $(BENCH)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""spec/configs/{broker,topic,group,client-metrics} -> ids and tables of config/, and configuration.md.
+"""spec/configs/{broker,topic,group,client-metrics} -> ids and tables of config/, and docs/reference/settings.md.
 
 usage: configs.py ids  SOURCE... TARGET    enum cfg_id, tcfg_id, gcfg_id, mcfg_id (kafka/config/def.h)
        configs.py rows SOURCE... TARGET    the tables of struct config_def (kafka/config/def.c)
@@ -14,7 +14,7 @@ import sys
 PREFIX = {"broker": "CFG", "topic": "TCFG", "group": "GCFG", "client-metrics": "MCFG"}
 TYPES = ["BOOLEAN", "STRING", "INT", "SHORT", "LONG", "DOUBLE", "LIST", "CLASS", "PASSWORD"]
 MODES = ["read-only", "cluster", "broker", "dynamic"]
-FLAGS = ["internal", "dynamic-only"]
+FLAGS = ["internal", "dynamic-only", "ignored"]
 IMPORTANCE = ["high", "medium", "low"]
 NAMED_CHECKS = ["non-empty", "non-null", "gzip-level", "throttled-replicas", "share-reset", "voters",
                 "bootstrap-servers"]
@@ -136,21 +136,21 @@ def write_rows(sections, out):
                 fields.append(f".choices = {p}_choices_{i}")
             if key.synonyms:
                 fields.append(f".same = {p}_same_{i}, .same_n = {len(key.synonyms)}")
-            fields += [f".{flag.replace('-', '_')} = true" for flag in key.flags]
+            fields += [f".{flag.replace('-', '_')} = true" for flag in key.flags if flag != "ignored"]
             if key.required:
                 fields.append(".required = true")
             out.write(f"    [{key.id(section)}] = {{{', '.join(fields)}}},\n")
         out.write("};\n")
 
 
-MODE_TEXT = {"read-only": "restart", "cluster": "at run time, for all brokers or one",
+MODE_TEXT = {"read-only": "with a restart", "cluster": "at run time, for all brokers or one",
              "broker": "at run time, one broker"}
-INTRO = """# Configuration
+INTRO = """# All settings
 
-Made from `spec/configs` by `gen/configs.py`; do not edit. Names, types and defaults are those of
-Apache Kafka 4.3.1. A broker key goes into `server.properties` or `--override key=value`; `ottla config` shows all
-and changes what can change at run time.
+The names, types and defaults are those of Apache Kafka 4.3.1. [Settings](../settings.md) says where to put them, and lists
+[the keys that ottla adds](../settings.md#ottlas-own-keys) for a node. `make reference` generates this page from `spec/configs`.
 """
+OWN_PREFIXES = ("ottla.", "confluent.")  # hidden from Kafka's clients, but not from readers
 TITLES = {"broker": "Broker and node", "topic": "Topics", "group": "Groups",
           "client-metrics": "Client metrics subscriptions"}
 
@@ -164,24 +164,26 @@ def allowed(key):
 def default_text(key):
     if key.required:
         return "required"
-    return "no default" if key.default is None else f"default `{key.default}`" if key.default else "default empty"
+    return "none" if key.default is None else f"`{key.default}`" if key.default else "empty"
+
+
+def docs_row(section: str, key: Key) -> str:
+    values = key.type.lower() + (f": {allowed(key)}" if allowed(key) else "")
+    last = MODE_TEXT[key.mode] if section == "broker" else ", ".join(f"`{name}`" for name, _ in key.synonyms)
+    cells = (f"`{key.name}`", key.doc, values, default_text(key), last)
+    return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |\n"
 
 
 def write_docs(sections, out):
     out.write(INTRO)
     for section, keys in sections.items():
-        out.write(f"\n## {TITLES[section]}\n")
-        for key in keys:
-            if "internal" in key.flags:
-                continue
-            facts = [key.type.lower(), default_text(key)]
-            if allowed(key):
-                facts.append(allowed(key))
-            if section == "broker":
-                facts.append(f"changes: {MODE_TEXT[key.mode]}")
-            elif key.synonyms:
-                facts.append("broker default: " + ", ".join(f"`{name}`" for name, _ in key.synonyms))
-            out.write(f"\n### {key.name}\n\n{key.doc}\n\n*{'; '.join(facts)}*\n")
+        last = "changes" if section == "broker" else "the broker's key for its default"
+        out.write(f"\n## {TITLES[section]}\n\n| key | meaning | values | default | {last} |\n|---|---|---|---|---|\n")
+        shown = [key for key in keys if "internal" not in key.flags or key.name.startswith(OWN_PREFIXES)]
+        out.writelines(docs_row(section, key) for key in shown if "ignored" not in key.flags)
+
+    out.write("\n## Accepted without effect\n\nThese tune parts of Apache Kafka that ottla builds differently, or name Java classes.\n\n")
+    out.writelines(f"- `{key.name}`\n" for key in sections["broker"] if "ignored" in key.flags)
 
 
 FIELD = {"int32": ("int32_t", "(int32_t)config_int"), "int64": ("int64_t", "config_int"), "bool": ("bool", "config_bool")}

@@ -59,13 +59,14 @@ def absent(source):
 
 
 def document(found, missing):
-    out = ["# Metrics", "", "Made from spec/metrics, which says how the names follow from Apache Kafka's MBeans.", ""]
-    out += ["| name | type | labels | Apache Kafka | what |", "|---|---|---|---|---|"]
+    out = ["# All metrics", "", "[Settings](../settings.md#metrics-and-health) says how to scrape them."]
+    out += ["`make reference` generates this page from `spec/metrics`.", ""]
+    out += ["| name | type | labels | MBean in Apache Kafka | meaning |", "|---|---|---|---|---|"]
     for f in found:
         mbean = f"`{f['mbean']}`" if f["mbean"].startswith("kafka") else ""
         names = ", ".join(f"`{name}`" for name in (f["name"], *f["aliases"]))
         out.append(f"| {names} | {f['type']} | {', '.join(f['labels'])} | {mbean} | {f['help']} |")
-    out += ["", "## What Apache Kafka has besides", "", "| MBean | why not |", "|---|---|"]
+    out += ["", "## Only in Apache Kafka", "", "| MBean | why not |", "|---|---|"]
     out += [f"| `{mbean}` | {why} |" for mbean, why in missing.items()]
     return "\n".join(out) + "\n"
 
