@@ -1,0 +1,115 @@
+"""Somebody who types in the manual's examples, in a private network where the usual ports are free and nothing else can be reached.
+
+An example runs as it is printed, except that host names become addresses of that network, and absolute paths lead into a temporary
+folder."""
+
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import tempfile
+
+from cluster import net
+from lib import bound
+from lib.broker import ottla_binary
+from lib.case import Failure, Skip, check, run, wait_for
+from pages import block
+
+PATIENCE = 120  # seconds
+HOSTS = {"h1": 11, "h2": 12, "h3": 13, "h4": 14, "main1": 11, "standby1": 12, "broker:": 11, "new-broker:": 12}
+AS_MAKE_RUN = ("ottla.web.listeners=HTTP://127.0.0.1:8080", "ottla.sql.listeners=PLAINTEXT://127.0.0.1:5432")
+
+# `ottla` in the reader's path. A command that names no cluster gets the test's own, and never a default.
+WRAPPER = """#!/bin/sh
+case " $* " in *" -b "*) ;; *) if "$OTTLA" "$@" --help 2>&1 | grep -q '^  -b, '; then set -- "$@" -b "$OTTLA_BOOTSTRAP"; fi ;; esac
+exec "$OTTLA" "$@"
+"""
+
+
+class Reader:
+    """with Reader("find.md") as reader: …"""
+
+    def __init__(self, page):
+        try:
+            net.enter()
+        except net.Unavailable as e:
+            raise Skip(f"unavailable: {e}") from None
+
+        self.page, self.hosts = page, {}
+        self.cleanup = contextlib.ExitStack()
+        self.folder = pathlib.Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="manual-", ignore_cleanup_errors=True)))
+        self.net = self.cleanup.enter_context(contextlib.closing(net.Net()))
+        self.variables = {"PATH": f"{self.folder}/bin:{os.environ['PATH']}", "HOME": str(self.folder), "OTTLA": os.path.abspath(ottla_binary()),
+                          "OTTLA_BOOTSTRAP": "127.0.0.1:9092", "AWS_EC2_METADATA_DISABLED": "true", "LANG": "C.UTF-8"}
+        self.write("bin/ottla", WRAPPER, localize=False).chmod(0o755)
+        self.write(".curlrc", "fail\nsilent\nshow-error\n")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.cleanup.close()
+
+    def localize(self, text, host=""):
+        for name, number in HOSTS.items():
+            pattern = rf"{name[:-1]}(?=:\d)" if name.endswith(":") else rf"{name}(?![\w.])"
+            text = re.sub(rf"(?<![\w-]){pattern}", f"{net.PREFIX}{number}", text)
+        return re.sub(r"(?<![\w.])/(?=tmp/|srv/|etc/ottla|var/l)", f"{self.folder / host}/", text)
+
+    def write(self, name, text, host="", localize=True):
+        path = self.folder / host / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(self.localize(text, host) if localize else text, encoding="utf-8")
+        return path
+
+    def example(self, words):
+        return block(self.page, words)
+
+    def start(self, script, host=""):
+        """Returns its process, and a function that gives its output so far. What it leaves running ends with the reader."""
+        command = ["bash", "-euo", "pipefail", "-c", self.localize(script, host)]
+        if host and host not in self.hosts:
+            self.hosts[host] = self.net.add(host, HOSTS[host])
+            (self.folder / host).mkdir(exist_ok=True)
+
+        output = self.cleanup.enter_context(tempfile.NamedTemporaryFile("ab"))
+        process = bound.popen(self.hosts[host].inside(*command) if host else command, cwd=self.folder / host, env=self.variables,
+                              stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+        self.cleanup.callback(end_group, process)
+        return process, lambda: pathlib.Path(output.name).read_text(encoding="utf-8", errors="replace")
+
+    def shell(self, script, shows="", host="", ends=True):
+        """Fails unless all its commands succeed, and print `shows`. ends=False: the last one goes on until Ctrl-C."""
+        process, output = self.start(script, host)
+        with contextlib.suppress(Failure):
+            wait_for(lambda: process.poll() is not None or (not ends and shows in output()), "its end", PATIENCE)
+
+        succeeded = process.returncode == 0 or (not ends and process.returncode is None)
+        check(succeeded and shows in output(), lambda: f"{self.page}:\n{script}\nstatus {process.returncode}, wanted {shows!r}:\n{output()[-3000:]}")
+        return output()
+
+    def types(self, words, shows="", **how):
+        """Runs the example that has these words."""
+        return self.shell(self.example(words), shows, **how)
+
+    def serve(self, arguments, host="", waits=True):
+        """Starts a node, which must know all its settings. Returns its process."""
+        process, log = self.start(f"exec ottla server {arguments}", host)
+        if waits:
+            with contextlib.suppress(Failure):
+                wait_for(lambda: "Kafka Server started" in log() or process.poll() is not None, "the node", PATIENCE)
+            check("Kafka Server started" in log() and "no effect" not in log(), lambda: f"{self.page}: the node says\n{log()[-3000:]}")
+        return process
+
+    def make_run(self, *settings):
+        """A node with a console and SQL."""
+        self.serve(" ".join(f"--override '{setting}'" for setting in (*AS_MAKE_RUN, *settings)))
+        run(["curl", "-sf", "--retry", "60", "--retry-delay", "1", "--retry-all-errors", "127.0.0.1:8080/subjects"], seconds=PATIENCE)
+
+
+def end_group(process):
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(process.pid, signal.SIGKILL)
+    process.wait()
