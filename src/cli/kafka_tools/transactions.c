@@ -5,13 +5,13 @@
 #include "base/io/clock.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
-#include "cli/manage/txn.h"
 #include "cli/output.h"
+#include "client/admin/transactions.h"
 #include "kafka/wire/kerr.h"
 
-enum { CALL_MS = 60000, FENCE_MS = 30000, MINUTE_MS = 60000, STANDARD_MINUTES = 15 };
+enum { CALL_MS = 60000, FENCE_MS = 30000, MINUTE_MS = 60000 };
 
-/* Call this after a function of cli/manage/txn.h, which has either printed its error or left it in r->why. */
+/* Call this after a function of client/admin/transactions.h, which has left its error in r->why. */
 static bool done(struct tool_run *r, int status) {
     if (status && !*r->why) r->status = 1;
     return !status;
@@ -138,7 +138,7 @@ static bool find_hanging(struct tool_run *r) {
     static const char *const headings[] = {"Topic",         "Partition",        "ProducerId",
                                            "ProducerEpoch", "CoordinatorEpoch", "StartOffset",
                                            "LastTimestamp", "Duration(min)"};
-    int64_t now = clock_wall_ms(), most = tool_number(r, "max-transaction-timeout", STANDARD_MINUTES);
+    int64_t now = clock_wall_ms(), most = tool_number(r, "max-transaction-timeout", TXN_HANGING_MINUTES);
     struct txn_finding f = {.replica = (int32_t)tool_number(r, "broker-id", -1),
                             .open_only = true,
                             .before_ms = now - most * MINUTE_MS};

@@ -8,46 +8,10 @@
 #include "cli/command.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
-#include "client/admin/send.h"
-#include "kafka/wire/kerr.h"
 
 enum { FILTERS_MAX = 64 };
 
 /* ---- list ---- */
-
-int txn_ask_list(struct admin *a, const struct list_transactions_request *q,
-                 struct list_transactions_response_transaction_state **v, int32_t **from, int32_t *n) {
-    struct list_transactions_response r;
-    const int32_t *ids;
-    int count;
-    *v = NULL;
-    *from = NULL;
-    *n = 0;
-    int status = admin_done(a, admin_try_nodes(a, &ids, &count));
-    if (status) return status;
-
-    for (int i = 0; i < count; i++) {
-        status = admin_done(a, admin_send_node(a, ids[i], 0, API_LIST_TRANSACTIONS, q, &r));
-        if (status) return status;
-        if (r.error_code) return admin_refused("txn list", r.error_code, KSTR_NULL);
-        if (r.unknown_state_filters_n)
-            return cli_wrong_usage("--state %s: there is no such state",
-                                   admin_cstr(a, r.unknown_state_filters[0]));
-        size_t have = (size_t)*n, more = (size_t)r.transaction_states_n;
-        struct list_transactions_response_transaction_state *all =
-            arena_calloc(&a->arena, have + more + 1, sizeof *all);
-        int32_t *where = arena_calloc(&a->arena, have + more + 1, sizeof *where);
-        if (!all || !where) return cli_fail("too many transactions");
-        if (have) memcpy(all, *v, have * sizeof *all);
-        if (have) memcpy(where, *from, have * sizeof *where);
-        if (more) memcpy(all + have, r.transaction_states, more * sizeof *all);
-        for (size_t k = 0; k < more; k++) where[have + k] = ids[i];
-        *v = all;
-        *from = where;
-        *n += r.transaction_states_n;
-    }
-    return 0;
-}
 
 static int fill_filters(struct cli *c, struct admin *a, struct list_transactions_request *q) {
     const char *value;
@@ -87,17 +51,6 @@ static int txn_list(struct cli *c, struct admin *a) {
 }
 
 /* ---- describe ---- */
-
-int txn_ask(struct admin *a, const char *id, struct describe_transactions_response_transaction_state **s) {
-    struct kstr name = kstr_of(id);
-    struct describe_transactions_request q = {.transactional_ids = &name, .transactional_ids_n = 1};
-    struct describe_transactions_response r;
-    int status = admin_done(a, admin_send_coordinator(a, id, API_DESCRIBE_TRANSACTIONS, &q, &r));
-    if (status) return status;
-    if (r.transaction_states_n != 1) return cli_fail("%s: the answer is about something else", id);
-    *s = r.transaction_states;
-    return 0;
-}
 
 static void describe_json(struct json *j, const struct describe_transactions_response_transaction_state *s) {
     json_open(j, '{');
