@@ -181,6 +181,8 @@ bool watch_board(struct watch *w, struct board *b) {
     return fits;
 }
 
+const char *watch_cluster_name(const struct watch *w) { return w->options.cluster_name; }
+
 void watch_rules(struct watch *w, struct rule_values values[RULES]) {
     mutex_lock(&w->lock);
     memcpy(values, w->book.values, sizeof w->book.values);

@@ -18,6 +18,8 @@ int watch_open(const struct web_cluster *c, const struct config_layer *all, bool
                bool supervised, const char *console, struct watch **out, struct strbuf *error);
 /* Waits for requests and deliveries that are under way. NULL is allowed. */
 void watch_close(struct watch *w);
+/* ottla.alerts.cluster.name, or NULL. It lives as long as the watch. */
+const char *watch_cluster_name(const struct watch *w);
 
 /* The result is in the arena. It may block. false: they cannot be listed now. */
 typedef bool connector_lister(void *ctx, struct arena *arena, struct seen_connectors *out);

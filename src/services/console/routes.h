@@ -8,7 +8,13 @@
 #define CONSOLE_ROUTES(ROUTE) \
     ROUTE(GET, "/api/overview", api_overview, 0, "the brokers, their disks, and the cluster's totals") \
     ROUTE(GET, "/api/health", api_health, 0, "problems, and how to fix them") \
+    ROUTE(GET, "/api/cluster", api_cluster, 0, "the cluster's name, id and version") \
+    ROUTE(GET, "/api/events", api_events, 0, "brokers that have stopped or returned, and rebalances") \
+    ROUTE(GET, "/api/rights/{kind}", api_rights, 0, \
+          "what the user may not do with the cluster, a topic, a group or a subject") \
     ROUTE(GET, "/api/topics", api_topics, 0, "the topics, with their sizes") \
+    ROUTE(GET, "/api/contents", api_contents, 0, "the records, retention and validation of topics") \
+    ROUTE(POST, "/api/topics/{topic}/purge", api_purge, 0, "delete the records before given offsets") \
     ROUTE(GET, "/api/topics/{topic}/partitions", api_partitions, 0, \
           "the partitions of a topic, with their replicas, offsets and sizes") \
     ROUTE(GET, "/api/topics/{topic}/read-only", api_read_only, 0, "whether a topic refuses writes, and why") \
@@ -28,6 +34,8 @@
     ROUTE(DELETE, "/api/moves", api_cancel_moves, 0, "cancel all moves") \
     ROUTE(DELETE, "/api/moves/{topic}/{partition}", api_cancel_move, 0, "cancel the move of a partition") \
     ROUTE(POST, "/api/elections", api_elect, 0, "elect the preferred leaders") \
+    ROUTE(POST, "/api/elections/unclean/{topic}/{partition}", api_elect_unclean, 0, \
+          "elect an out-of-sync leader, which may lose records") \
     ROUTE(GET, "/api/acl/test", api_test_acl, 0, "whether a user may do something, and why") \
     ROUTE(POST, "/api/configs/preview", api_preview_configs, ROUTE_READS, \
           "convert units, and see what retention would delete") \
@@ -58,6 +66,9 @@
     ROUTE(GET, "/api/why/clients", api_why_clients, 0, "what clients were refused or throttled for") \
     ROUTE(GET, "/api/why/addresses", api_why_addresses, 0, \
           "clients that never arrived at an advertised address") \
+    /* ---- transactions ---- */ \
+    ROUTE(GET, "/api/transactions", api_transactions, 0, "the open and the hanging transactions") \
+    ROUTE(POST, "/api/transactions/abort", api_abort_transaction, 0, "abort one of them") \
     /* ---- SQL ---- */ \
     ROUTE(POST, "/api/sql", api_sql, ROUTE_READS, "run a statement of SQL") \
     ROUTE(GET, "/api/sql/statements", api_sql_statements, 0, "the user's statements that run now") \

@@ -155,6 +155,7 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     struct describe_causes_response *out = request_alloc(r, sizeof *out);
     describe_causes_response_init(out);
     out->node_id = r->node->id;
+    out->release = KSTR(OTTLA_VERSION);
     out->since_ms = event_log_since_ms(r->node->event_log);
     out->partial = !access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
     if (in->visitor && access_cluster(r, ACL_CLUSTER_ACTION))

@@ -69,13 +69,14 @@ static void add_group(struct web_request *q, const struct list_groups_response_l
                       const struct ends *e) {
     struct group_view g = {.name = kstr_of(admin_cstr(&q->admin, l->group_id))};
     int64_t lag = 0;
-    int32_t read = 0;
+    int32_t read = 0, unknown = 0;
     if (kstr_is(l->group_type, "share") || group_ask_committed(&q->admin, &g)) return;
     for (int32_t i = 0; i < g.partitions_n; i++) {
         const struct group_partition *p = &g.partitions[i];
         const struct offset_at key = {.topic = p->topic, .partition = p->partition},
                                *end = bsearch(&key, e->v, (size_t)e->n, sizeof *e->v, by_partition);
         read += end != NULL;
+        unknown += end && end->error;
         if (end && !end->error && p->committed >= 0 && end->offset > p->committed)
             lag += end->offset - p->committed;
     }
@@ -85,6 +86,7 @@ static void add_group(struct web_request *q, const struct list_groups_response_l
     json_str(&q->json, "state", l->group_state);
     json_int(&q->json, "partitions", read);
     json_int(&q->json, "lag", lag);
+    if (unknown) json_int(&q->json, "unknown", unknown); /* partitions that are missing from the lag */
     json_close(&q->json, '}');
 }
 

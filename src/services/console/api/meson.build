@@ -2,3 +2,4 @@ sources += files(
   'alerts.c', 'configs.c', 'ends.c', 'groups.c', 'history.c', 'links.c', 'messages.c', 'moves.c', 'nodes.c',
   'overview.c', 'security.c', 'sql.c', 'sql_lines.c', 'subjects.c', 'topic.c', 'topics.c', 'why.c',
 )
+sources += files('cluster.c', 'contents.c', 'purge.c', 'rights.c', 'transactions.c')

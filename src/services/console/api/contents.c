@@ -1,0 +1,101 @@
+/* What topics hold, and for how long: their records, and the settings of retention and validation. This costs
+ * more than the list of topics, so the pages ask for it apart, and less often. */
+#include <stdlib.h>
+
+#include "client/admin/configs.h"
+#include "client/admin/offsets.h"
+#include "kafka/wire/acl.h"
+#include "services/console/routes.h"
+#include "services/rest/v3/v3.h"
+
+enum { PARTITIONS_MAX = 50000 }; /* a broker opens a log to tell its offsets */
+
+typedef struct metadata_response_metadata_response_topic topic_metadata;
+typedef struct describe_configs_response_describe_configs_result topic_configs;
+
+static int by_topic(const void *x, const void *y) {
+    const topic_configs *a = x, *b = y;
+    return kstr_compare(a->resource_name, b->resource_name);
+}
+
+/* Of the topics whose settings the user may see, sorted by name. false: an error answer is set. */
+static bool ask_configs(struct web_request *q, const struct metadata_response *metadata,
+                        struct describe_configs_response *answer) {
+    struct kstr keys[] = {KSTR("cleanup.policy"), KSTR("retention.ms"), KSTR("retention.bytes"),
+                          KSTR("ottla.key.validation"), KSTR("ottla.value.validation")};
+    struct describe_configs_request request = {0};
+    request.resources =
+        arena_calloc(&q->admin.arena, (size_t)metadata->topics_n + 1, sizeof *request.resources);
+    if (!request.resources) {
+        web_refuse(q, 507, 0, "too many topics");
+        return false;
+    }
+
+    for (int32_t i = 0; i < metadata->topics_n; i++)
+        if (metadata->topics[i].topic_authorized_operations & 1 << ACL_DESCRIBE_CONFIGS)
+            request.resources[request.resources_n++] =
+                (struct describe_configs_request_describe_configs_resource){
+                    CONFIG_TOPIC, metadata->topics[i].name, keys, sizeof keys / sizeof *keys};
+    if (!web_call_any(q, API_DESCRIBE_CONFIGS, &request, answer)) return false;
+
+    if (answer->results_n > 0)
+        qsort(answer->results, (size_t)answer->results_n, sizeof *answer->results, by_topic);
+    return true;
+}
+
+static void add_configs(struct json *j, struct kstr topic, const struct describe_configs_response *all) {
+    const topic_configs key = {.resource_name = topic}, *found = NULL;
+    if (all->results_n > 0) found = bsearch(&key, all->results, (size_t)all->results_n, sizeof key, by_topic);
+
+    json_open_member(j, "configs", '{');
+    for (int32_t i = 0; found && i < found->configs_n; i++) {
+        json_key_bytes(j, found->configs[i].name.s, (size_t)found->configs[i].name.len);
+        json_str(j, NULL, found->configs[i].value);
+    }
+    json_close(j, '}');
+}
+
+/* The offsets between the starts and ends of n partitions, as text. NULL: one of them has not answered. */
+static const char *count_records(struct web_request *q, const struct offset_at *starts,
+                                 const struct offset_at *ends, int32_t n) {
+    uint64_t sum = 0;
+    for (int32_t i = 0; i < n; i++) {
+        if (starts[i].error || ends[i].error) return NULL;
+        if (ends[i].offset > starts[i].offset) sum += (uint64_t)(ends[i].offset - starts[i].offset);
+    }
+    return arena_printf(&q->admin.arena, "%llu", (unsigned long long)sum);
+}
+
+/* Of all topics, or of the one in ?topic=. */
+void api_contents(struct web_request *q) {
+    struct metadata_request_metadata_request_topic one = {.name = target_value(&q->target, "topic")};
+    struct metadata_request request = {
+        .topics = &one, .topics_n = one.name.len < 0 ? -1 : 1, .include_topic_authorized_operations = true};
+    struct metadata_response metadata;
+    struct describe_configs_response configs;
+    if (!web_call_any(q, API_METADATA, &request, &metadata)) return;
+    if (one.name.len >= 0 && !v3_check_topic(q, one.name, &metadata)) return;
+    if (!ask_configs(q, &metadata, &configs)) return;
+
+    int n;
+    struct offset_at *starts = offsets_of_topics(&q->admin, &metadata, OFFSET_EARLIEST, &n);
+    struct offset_at *ends = offsets_of_topics(&q->admin, &metadata, OFFSET_LATEST, &n);
+    bool is_counted = starts && ends && n <= PARTITIONS_MAX;
+    if (is_counted && (offsets_try(&q->admin, starts, n) || offsets_try(&q->admin, ends, n))) return;
+
+    struct json *j = &q->json;
+    json_open(j, '[');
+    for (int32_t i = 0, first = 0; i < metadata.topics_n; i++) {
+        const topic_metadata *topic = &metadata.topics[i];
+        if (topic->error_code) continue;
+
+        json_open(j, '{');
+        json_str(j, "topic", topic->name);
+        json_text(j, "records",
+                  is_counted ? count_records(q, &starts[first], &ends[first], topic->partitions_n) : NULL);
+        add_configs(j, topic->name, &configs);
+        json_close(j, '}');
+        first += topic->partitions_n;
+    }
+    json_close(j, ']');
+}
