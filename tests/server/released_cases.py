@@ -8,12 +8,13 @@ import glob
 import hashlib
 import json
 import os
+import re
 import subprocess
 import sys
 import tarfile
 import tempfile
 
-from lib.broker import Broker, free_port, ottla_binary
+from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main
 
 # The directories grow old, and nothing in them may expire.
@@ -35,6 +36,21 @@ def records(port, topic, isolation):
     return [len(lines), hashlib.sha256(whole.encode()).hexdigest()]
 
 
+def state_of_format_2(port):
+    """What came with that format: the registry, alerts and key indexes. Also users and their rights."""
+
+    def as_json(*words):
+        return json.loads(ask(port, *words, "--json"))
+
+    return {
+        "schemas": {subject: ask(port, "schema", "get", subject) for subject in as_json("schema", "list")},
+        "rights": [as_json("user", "list"), as_json("acl", "list"), as_json("quota", "describe")],
+        "rules": {r["rule"]: r["settings"] for r in as_json("alert", "rules") if r["settings"] != r["defaults"]},
+        "silences": as_json("alert", "silences"),
+        "found": [json.loads(line)["offset"] for line in ask(port, "find", "keyed", "--key", "k0", "--history", "-f", "json").splitlines()],
+    }
+
+
 def state(port):
     topics = [line.split()[0] for line in ask(port, "topic", "list").splitlines() if line.strip()]
     topics = [t for t in topics if not t.startswith(("__", "TOPIC", "NAME"))]
@@ -43,6 +59,7 @@ def state(port):
         "uncommitted": {t: records(port, t, "read_uncommitted") for t in topics},
         "configs": {t: json.loads(ask(port, "config", "describe", "topic", t, "--json")) for t in topics},
         "groups": json.loads(ask(port, "group", "describe", "--json")),
+        **(state_of_format_2(port) if "keyed" in topics else {}),
     }
 
 
@@ -57,7 +74,7 @@ class Released(Broker):
             text = f.read()
         super().__init__("ottla", folder)
         self.temporary, self.formatted_by = True, "ottla"
-        text = text.replace("@DIR@", folder).replace("@PORT@", str(self.port)).replace("27601", str(free_port()))
+        text = re.sub(r":\d+", f":{self.controller_port}", text).replace("@DIR@", folder).replace("@PORT@", str(self.port))
         with open(self.properties, "w", encoding="ascii") as f:
             f.write(text + FOR_EVER)
 
