@@ -45,6 +45,7 @@ int admin_begin(struct cli *c, struct admin *a) {
                                .security = a->security};
     if (client_create(&o, &a->client))
         return cli_wrong_usage("--bootstrap-server: %s", client_why(a->client));
+    client_set_probing(a->client, true);
     return 0;
 }
 

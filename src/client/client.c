@@ -54,6 +54,7 @@ struct client {
     bool is_stale;   /* nodes: look again before they are used */
     bool has_asked;  /* for the nodes; otherwise they are borrowed, if there are any */
     bool is_reached; /* a server has answered */
+    bool is_probing;
     int32_t *ids;
     int32_t controller;  /* -1: not known */
     int32_t coordinator; /* of coordinator_for; -1: not known */
@@ -143,6 +144,8 @@ void client_destroy(struct client *c) {
 struct client_attachment *client_attachment(struct client *c) {
     return &c->attachment;
 }
+void client_set_probing(struct client *c, bool is_probing) { c->is_probing = is_probing; }
+
 const char *client_why(const struct client *c) { return c->why; }
 uint64_t client_unanswered(const struct client *c) { return c->unanswered; }
 bool client_is_reached(const struct client *c) { return c->is_reached; }
@@ -266,6 +269,7 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
     int err = version;
     if (version >= 0) {
         c->last_version = (int16_t)version;
+        k->is_probing = c->is_probing;
         err = client_exchange(k, call->key, (int16_t)version, call->request, call->response, call->arena,
                               deadline);
         if (err == OE_CLOSED || err == OE_TIMEOUT) c->unanswered++;

@@ -41,6 +41,9 @@ struct client_call {
 /* 0; OE_MALFORMED when bootstrap is not an address list (client_why names the bad one). Does not connect. */
 int client_create(const struct client_options *o, struct client **c);
 void client_destroy(struct client *c); /* NULL is allowed */
+/* Whether its requests that only describe are probes (kafka/wire/probe.h) from now on. At first they are
+ * not. */
+void client_set_probing(struct client *c, bool is_probing);
 /* What failed last, for a human. */
 const char *client_why(const struct client *c);
 /* Kafka's error code if the last call failed because a broker refused to name its coordinator; otherwise

@@ -19,6 +19,7 @@
 #include "client/node_access.h"
 #include "client/security.h"
 #include "kafka/wire/kerr.h"
+#include "kafka/wire/probe.h"
 
 enum {
     REQUEST_MAX = 1 << 30,
@@ -66,19 +67,35 @@ void client_connection_close(struct client_connection *c) {
 
 /* ---- frames ---- */
 
-int client_frame(struct writer *w, const struct api *api, int16_t version, int32_t correlation,
-                 const char *client_id, const void *request) {
+static int write_frame(struct writer *w, const struct api *api, int16_t version, int32_t correlation,
+                       const char *client_id, bool is_probe, const void *request) {
     struct request_header h;
     request_header_init(&h);
     h.request_api_key = api->key;
     h.request_api_version = version;
     h.correlation_id = correlation;
     h.client_id = kstr_of(client_id);
+
     write_i32(w, 0);
-    request_header_encode(&h, w, api_request_header_version(api->key, version));
+    int16_t header_version = api_request_header_version(api->key, version);
+    if (is_probe && header_version == 2) {
+        /* Version 2 is version 1 followed by the tagged fields: here one, of no bytes. */
+        request_header_encode(&h, w, 1);
+        write_uvarint(w, 1);
+        write_uvarint(w, PROBE_TAG);
+        write_uvarint(w, 0);
+    } else {
+        request_header_encode(&h, w, header_version);
+    }
+
     int err = api->request->encode(request, w, version);
     writer_patch_i32(w, 0, (int32_t)(writer_total(w) - 4));
     return err ? err : w->err;
+}
+
+int client_frame(struct writer *w, const struct api *api, int16_t version, int32_t correlation,
+                 const char *client_id, const void *request) {
+    return write_frame(w, api, version, correlation, client_id, false, request);
 }
 
 int client_unframe(const struct client_pending *p, const uint8_t *frame, size_t n, void *response,
@@ -161,6 +178,10 @@ int client_send(struct client_connection *c, int16_t key, int16_t version, const
     return client_send_behind(c, key, version, request, deadline_ms, NULL, NULL);
 }
 
+static bool is_ottla(const struct client_connection *c) {
+    return c->ranges[API_DESCRIBE_CAUSES].last >= c->ranges[API_DESCRIBE_CAUSES].first;
+}
+
 int client_send_behind(struct client_connection *c, int16_t key, int16_t version, const void *request,
                        int64_t deadline_ms, client_drain *drain, void *ctx) {
     ASSERT(client_connection_is_open(c));
@@ -171,7 +192,8 @@ int client_send_behind(struct client_connection *c, int16_t key, int16_t version
     struct writer w;
     writer_init_with(&w, first, sizeof first, REQUEST_MAX);
     int32_t correlation = c->next_correlation;
-    int err = client_frame(&w, api, version, correlation, c->client_id, request);
+    bool is_probe = c->is_probing && api_may_probe(api) && is_ottla(c);
+    int err = write_frame(&w, api, version, correlation, c->client_id, is_probe, request);
     if (err)
         snprintf(c->why, sizeof c->why, "%s request cannot be written: %s", api->name, oerr_text(err));
     else

@@ -40,6 +40,7 @@ struct client_connection {
     struct client_address address;
     const char *client_id; /* borrowed */
     size_t max_response;   /* bytes of a response's frame; larger ones are an error */
+    bool is_probing;       /* its requests that only describe are probes (kafka/wire/probe.h) */
     int32_t next_correlation;
     struct client_pending pending[CLIENT_IN_FLIGHT_MAX]; /* a ring, oldest first */
     int pending_at, pending_n;

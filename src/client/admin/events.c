@@ -163,7 +163,7 @@ const char *event_sentence(struct admin *a, const struct node_event *event) {
     char time[DURATION_TEXT];
     if (e->user.len > 0) who = arena_printf(&a->arena, "%s (user %s)", who, admin_cstr(a, e->user));
     if (!who) return text;
-    if (e->chapter == EVENTS_REFUSAL)
+    if (e->chapter == EVENTS_REFUSAL || e->chapter == EVENTS_PROBE)
         whole = refusal(a, e, who);
     else if (e->chapter == EVENTS_THROTTLE)
         whole = arena_printf(&a->arena, "%s exceeded its quota %s, and had to wait for %s in all", who,

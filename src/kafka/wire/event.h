@@ -15,6 +15,7 @@ enum event_chapter {
     EVENTS_REFUSAL,    /* requests that were denied, or answered with an error */
     EVENTS_THROTTLE,   /* answers that a quota delayed */
     EVENTS_ADDRESS,    /* clients that never arrived at an advertised address */
+    EVENTS_PROBE,      /* the refusals of ottla's own probes (kafka/wire/probe.h) */
     EVENT_CHAPTERS
 };
 
@@ -29,8 +30,8 @@ enum { EVENT_RECENT_MS = 10 * 60 * 1000 };
 #define EVENT_DEAD_LETTERS "dead-letters" /* a cause among refusals; its amount is in records */
 
 static inline const char *event_chapter_name(int chapter) {
-    static const char *const names[] = {"group",   "replica",  "broker", "connection",
-                                        "refusal", "throttle", "address"};
+    static const char *const names[] = {"group",   "replica",  "broker",  "connection",
+                                        "refusal", "throttle", "address", "probe"};
     return chapter >= 0 && chapter < EVENT_CHAPTERS ? names[chapter] : "other";
 }
 

@@ -107,6 +107,7 @@ static struct broker *broker_of(struct prober *p, int32_t id) {
     vec_insert(&p->brokers, at, b);
     b->seen = (struct seen_node){.id = id, .is_broker = true};
     client_connection_init(&b->connection, client_id, RESPONSE_MAX, p->security);
+    b->connection.is_probing = true;
     return b;
 }
 

@@ -67,6 +67,7 @@ bool watch_client_update(struct watch_client *c, const struct watch *w) {
                                .security = w->options.security};
     if (c->addresses && !c->admin.client && client_create(&o, &c->admin.client))
         replace_text(&c->addresses, NULL);
+    if (c->addresses) client_set_probing(c->admin.client, true);
     return c->addresses != NULL;
 }
 

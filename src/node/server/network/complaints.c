@@ -1,5 +1,7 @@
 /* See complaints.h. An error in a response is described by the structs around it: the innermost that names a
  * topic, a group or a partition. */
+#include "kafka/record/own_topics.h"
+#include "kafka/wire/probe.h"
 #include "node/server/network/complaints.h"
 
 #include <stdarg.h>
@@ -35,6 +37,19 @@ static struct event event_of(const struct request *r, enum event_chapter chapter
     return e;
 }
 
+static bool is_probe(const struct request *r) {
+    return r->has_probe_tag && api_may_probe(api_find(r->handler->key));
+}
+
+static bool is_denied_probe(const struct request *r, enum acl_operation op, struct kstr name) {
+    bool only_looks = op == ACL_DESCRIBE || op == ACL_DESCRIBE_CONFIGS ||
+                      r->handler->key == API_DESCRIBE_PRODUCERS; /* which needs Read */
+    if (!is_probe(r) || !only_looks) return false;
+
+    /* Whoever wants to read, write or delete a topic that is hidden from them is stopped at Metadata. */
+    return r->handler->key != API_METADATA || topic_is_own(name.s, name.len);
+}
+
 void complain_of_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *format,
                       ...) {
     struct event e = event_new(EVENTS_CONNECTION, cause);
@@ -52,7 +67,8 @@ void complain_of_peer(struct node *n, const struct socket_peer *peer, const char
 void complain_of_denial(struct request *r, enum acl_operation op, enum acl_resource type, struct kstr name) {
     char text[COMPLAINT_TEXT];
     if (r->sender) return;
-    struct event e = event_of(r, EVENTS_REFUSAL, "not-authorized");
+    struct event e =
+        event_of(r, is_denied_probe(r, op, name) ? EVENTS_PROBE : EVENTS_REFUSAL, "not-authorized");
     snprintf(text, sizeof text, "the ACLs do not allow %s", acl_operation_name((int)op));
     e.text = kstr_of(text);
     e.resource_type = (int8_t)type;
@@ -101,9 +117,6 @@ static bool is_worth_telling(const struct request *r, int16_t code) {
     case KERR_GROUP_ID_NOT_FOUND:
         return r->handler->key == API_CONSUMER_GROUP_HEARTBEAT; /* tools try each kind */
     case KERR_CLUSTER_AUTHORIZATION_FAILED:
-        /* The console and `ottla topic describe` send these for any user, and do without the answer. */
-        if (r->handler->key == API_DESCRIBE_LINKS || r->handler->key == API_DESCRIBE_TIERS) return false;
-        return !r->is_denial_told;
     case KERR_TOPIC_AUTHORIZATION_FAILED:
     case KERR_GROUP_AUTHORIZATION_FAILED:
     case KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED: return !r->is_denial_told;
@@ -163,6 +176,12 @@ static void log_error_event(struct search *s, const struct place *where, int16_t
     for (const struct place *p = where; p && !e.resource_type; p = p->within) name_resource(&e, p, image);
     if (e.resource_type && message && !kstr_equal(*message, e.text)) e.detail = *message;
     if (e.resource_type == ACL_TOPIC && partition) e.partition = *partition;
+
+    /* ottla's services create their topics only when they need them, and until then keep asking for them. */
+    bool awaits_own_topic = code == KERR_UNKNOWN_TOPIC_OR_PARTITION && r->handler->key == API_METADATA &&
+                            topic_is_own(e.resource.s, e.resource.len);
+    if (awaits_own_topic || is_probe(r)) e.chapter = EVENTS_PROBE;
+
     event_log_note(r->node->event_log, &e);
     image_unref(image);
     s->left =

@@ -1,5 +1,8 @@
 /* Tells the event log what clients were refused or throttled for. The functions are called only when that
- * happens, but for complain_of_response. */
+ * happens, but for complain_of_response.
+ *
+ * The refusals of probes (kafka/wire/probe.h) go to a chapter of their own, so that they bury nothing. No
+ * denial is dropped, and that of reading records or of a change never goes there. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_COMPLAINTS_H
 #define OTTLA_NODE_SERVER_NETWORK_COMPLAINTS_H
 

@@ -5,6 +5,7 @@
  * with UNSUPPORTED_VERSION); a header or body that cannot be decoded.
  *
  * Called by server/network/connection. Calls the handler of the API (handlers/<api>.c). */
+#include "kafka/wire/probe.h"
 #include "node/server/network/dispatch.h"
 
 #include <string.h>
@@ -40,10 +41,20 @@ static void reject_frame(struct connection *c, const char *what, int16_t key, in
     c->closing = true;
 }
 
+static void read_header_tags(struct reader *in, struct request *r) {
+    for (uint32_t left = read_uvarint(in); left && !in->err; left--) {
+        uint32_t tag = 0;
+        const uint8_t *end = read_tag(in, &tag);
+        r->has_probe_tag |= tag == PROBE_TAG;
+        in->p = in->end;
+        read_tag_end(in, end);
+    }
+}
+
 /* The rest of the header: client id, and tagged fields when it is flexible. */
 static int read_header(struct reader *in, struct request *r) {
     r->client_id = read_string(in, false, true);
-    if (r->version >= r->handler->flexible) read_no_tags(in);
+    if (r->version >= r->handler->flexible) read_header_tags(in, r);
     return in->err;
 }
 

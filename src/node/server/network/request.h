@@ -119,8 +119,9 @@ struct request {
     bool failed;   /* done, and the connection closes after it */
     /* network/complaints: a Produce or Fetch has an error; the event log has its denial */
     bool has_errors, is_denial_told;
-    struct kstr group; /* likewise: the group that it is about, or empty */
-    bool watched;      /* metered, or timed */
+    bool has_probe_tag; /* kafka/wire/probe.h */
+    struct kstr group;  /* likewise: the group that it is about, or empty */
+    bool watched;       /* metered, or timed */
     /* network/throttle: quotas were set when it began, so its time is counted */
     bool metered, charged;
     int32_t throttle_ms;  /* how long a quota wants the client to be silent after the answer */

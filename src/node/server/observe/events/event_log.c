@@ -19,7 +19,7 @@ static const struct limit {
 } limits[EVENT_CHAPTERS] = {
     [EVENTS_GROUP] = {2048, 200},    [EVENTS_REPLICA] = {2048, 512}, [EVENTS_BROKER] = {128, 128},
     [EVENTS_CONNECTION] = {256, 16}, [EVENTS_REFUSAL] = {512, 32},   [EVENTS_THROTTLE] = {512, 16},
-    [EVENTS_ADDRESS] = {64, 16},
+    [EVENTS_ADDRESS] = {64, 16},     [EVENTS_PROBE] = {256, 32},
 };
 
 enum { IN_CHAPTER, IN_SUBJECT, LISTS };
@@ -148,7 +148,8 @@ static uint64_t mix(uint64_t hash, struct kstr s) {
 }
 
 static uint64_t subject_of(const struct event *e, uint64_t seed) {
-    return 1 << e->chapter & EVENTS_OF_CLIENTS ? mix(mix(seed, e->host), e->user) : mix(seed, e->resource);
+    bool is_of_client = 1 << e->chapter & EVENTS_OF_CLIENTS || e->chapter == EVENTS_PROBE;
+    return is_of_client ? mix(mix(seed, e->host), e->user) : mix(seed, e->resource);
 }
 
 static uint64_t key_of(const struct event *e, uint64_t subject) {
