@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "node/server/control/pure_controllers.h"
 #include "node/server/network/access.h"
+#include "node/server/observe/history/departures.h"
 #include "node/server/observe/history/recorder.h"
 #include "node/server/observe/history/series.h"
 
@@ -134,6 +135,10 @@ static void read_history(struct describe *d) {
     add_series(d, &from, total);
     if (total && !d->no_memory) add_topics(d, from.rings, total);
     free(total);
+
+    struct request *r = d->request;
+    if (!d->out.error_code && r->handler->listener == API_BROKER)
+        d->no_memory |= !departures_list(r->node->event_log, d->image, &r->arena, &d->out);
 }
 
 /* ---- nodes that are only controllers ---- */

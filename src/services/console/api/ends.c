@@ -17,7 +17,8 @@ enum {
 };
 
 struct ends {
-    struct offset_at *v; /* by topic and partition */
+    struct offset_at *v;      /* by topic and partition */
+    struct offset_at *starts; /* likewise; only for groups */
     int n;
 };
 
@@ -69,25 +70,46 @@ static void add_group(struct web_request *q, const struct list_groups_response_l
                       const struct ends *e) {
     struct group_view g = {.name = kstr_of(admin_cstr(&q->admin, l->group_id))};
     int64_t lag = 0;
+    bool is_known = true;
     int32_t read = 0, unknown = 0;
     if (kstr_is(l->group_type, "share") || group_ask_committed(&q->admin, &g)) return;
     for (int32_t i = 0; i < g.partitions_n; i++) {
         const struct group_partition *p = &g.partitions[i];
         const struct offset_at key = {.topic = p->topic, .partition = p->partition},
                                *end = bsearch(&key, e->v, (size_t)e->n, sizeof *e->v, by_partition);
-        read += end != NULL;
-        unknown += end && end->error;
-        if (end && !end->error && p->committed >= 0 && end->offset > p->committed)
-            lag += end->offset - p->committed;
+        if (!end) continue;
+
+        struct group_partition known = *p;
+        known.start = e->starts[end - e->v].offset;
+        known.end = end->error ? -1 : end->offset;
+        read++;
+        is_known &= known.end >= 0;
+        lag += group_partition_lag(&known);
     }
     if (!read) return;
     json_open(&q->json, '{');
     json_str(&q->json, "name", l->group_id);
     json_str(&q->json, "state", l->group_state);
     json_int(&q->json, "partitions", read);
-    json_int(&q->json, "lag", lag);
+    if (is_known)
+        json_int(&q->json, "lag", lag);
+    else
+        json_nil(&q->json, "lag");
     if (unknown) json_int(&q->json, "unknown", unknown); /* partitions that are missing from the lag */
     json_close(&q->json, '}');
+}
+
+/* Deleted records are no lag. false: an error answer is set. */
+static bool ask_starts(struct web_request *q, struct ends *e) {
+    e->starts = arena_calloc(&q->admin.arena, (size_t)e->n + 1, sizeof *e->starts);
+    if (!e->starts) return !admin_fail(&q->admin, "too many partitions");
+
+    for (int i = 0; i < e->n; i++) {
+        e->starts[i] = e->v[i];
+        e->starts[i].timestamp = OFFSET_EARLIEST;
+        if (e->v[i].error) e->starts[i].leader = -1; /* do not wait for it again */
+    }
+    return !offsets_try(&q->admin, e->starts, e->n);
 }
 
 /* {"groups":[…],"left":how many there was no time for} */
@@ -96,7 +118,7 @@ static void answer_groups(struct web_request *q, struct kstr topic) {
     struct ends e;
     int64_t until = clock_mono_ms() + GROUPS_MS;
     int32_t n, i = 0;
-    if (!ask_ends(q, topic, &e) || group_ask_list(&q->admin, &v, &n)) return;
+    if (!ask_ends(q, topic, &e) || group_ask_list(&q->admin, &v, &n) || (n && !ask_starts(q, &e))) return;
     json_open(&q->json, '{');
     json_open_member(&q->json, "groups", '[');
     for (; i < n && q->status == 200 && clock_mono_ms() < until; i++) {

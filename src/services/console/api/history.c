@@ -3,6 +3,8 @@
  *
  *   start, step   ms; value i of a series stands for the time from start + i * step to the next value
  *   series        {name: [number or null]}: of all brokers together, by the rules below
+ *   at_least      like series, for the points that are null there because a broker has taken its part with it:
+ *                 what the others know. Absent if there are none
  *   nodes         [{id, state, series}]: state is one of `states`; series only for the cluster, and only some
  *   partial       a node had no room for the topic or group in some steps: values are too low, or null
  *   allowed       false: the user may not describe the cluster, so there are only topics
@@ -43,6 +45,7 @@ struct history {
     int32_t n;
     const struct describe_history_response *grid; /* the finest answer that has series; NULL: none has */
     bool partial, denied;
+    int64_t whole_from_ms; /* earlier sums lack the part of a broker that is away */
 };
 
 /* ---- asking ---- */
@@ -132,6 +135,31 @@ static bool is_allowed(struct history *h, const char *what) {
 
 /* ---- putting together ---- */
 
+/* The node that has run longest knows best. INT64_MAX: it is not fenced, and may be serving. */
+static int64_t departure_of(const struct history *h, int32_t broker) {
+    int64_t earliest = INT64_MAX;
+    for (const struct answer *a = h->answers; a < h->answers + h->n; a++)
+        for (int32_t i = 0; i < a->r.departures_n; i++)
+            if (a->r.departures[i].broker_id == broker && a->r.departures[i].time_ms < earliest)
+                earliest = a->r.departures[i].time_ms;
+    return earliest;
+}
+
+static void miss_broker(struct history *h, int32_t broker) {
+    for (const struct answer *a = h->answers; a < h->answers + h->n; a++)
+        if (a->node == broker && a->state != AWAY) return; /* it has just returned */
+
+    int64_t time_ms = departure_of(h, broker);
+    if (time_ms > h->whole_from_ms) h->whole_from_ms = time_ms;
+}
+
+static void find_missing_past(struct history *h) {
+    for (const struct answer *a = h->answers; a < h->answers + h->n; a++) {
+        if (a->is_broker) miss_broker(h, a->node);
+        for (int32_t i = 0; i < a->r.departures_n; i++) miss_broker(h, a->r.departures[i].broker_id);
+    }
+}
+
 static const series *series_named(const struct answer *a, struct kstr name) {
     for (int32_t i = 0; i < a->r.series_n; i++)
         if (kstr_equal(a->r.series[i].name, name)) return &a->r.series[i];
@@ -174,11 +202,12 @@ static double together(struct history *h, const series *const *of, enum rule rul
         if (v < 0 && rule == SUM && a->is_broker && point && point == h->grid->series[0].points_n - 1 &&
             value_at(h, a, of[i], point - 1) > 0)
             return NONE;
-        /* Nor must a node that ran, but could not tell its groups' lag, look like groups that have caught
-         * up. */
-        if (v < 0 && of[i] && a->is_broker && is_lag(of[i]) &&
-            value_at(h, a, series_named(a, KSTR("memory")), point) >= 0)
-            return NONE;
+        /* Nor must groups seem to have caught up because their node ran but could not tell their lag, or had
+         * just died and was not replaced yet. */
+        if (v < 0 && of[i] && a->is_broker && is_lag(of[i])) {
+            const series *memory = series_named(a, KSTR("memory"));
+            if (value_at(h, a, memory, point) >= 0 || value_at(h, a, memory, point - 1) >= 0) return NONE;
+        }
         if (v < 0) continue;
         if (all >= 0 && rule == SUM)
             all += v;
@@ -199,16 +228,22 @@ static void add_value(struct json *j, double v) {
         strbuf_addf(&j->out, v < 1000 ? "%.4g" : "%.0f", v);
 }
 
-static void add_series(struct history *h) {
+/* lower_bounds: the points that lack a broker's part, instead of the others. */
+static void add_series(struct history *h, const char *key, bool lower_bounds) {
     struct json *j = &h->q->json;
     const series **of = arena_calloc(&h->q->admin.arena, (size_t)h->n + 1, sizeof(const series *));
-    json_open_member(j, "series", '{');
+    json_open_member(j, key, '{');
     for (int32_t k = 0; of && h->grid && k < h->grid->series_n; k++) {
         struct kstr name = h->grid->series[k].name;
         enum rule rule = rule_of(h, name);
+        if (lower_bounds && rule == LOWEST) continue;
+
         for (int32_t i = 0; i < h->n; i++) of[i] = series_named(&h->answers[i], name);
         json_open_member(j, admin_cstr(&h->q->admin, name), '[');
-        for (int32_t p = 0; p < h->grid->series[0].points_n; p++) add_value(j, together(h, of, rule, p));
+        for (int32_t p = 0; p < h->grid->series[0].points_n; p++) {
+            bool is_whole = h->grid->start_ms + p * h->grid->step_ms >= h->whole_from_ms;
+            add_value(j, is_whole == lower_bounds ? NONE : together(h, of, rule, p));
+        }
         json_close(j, ']');
     }
     json_close(j, '}');
@@ -308,7 +343,7 @@ static bool read_query(struct history *h) {
 /* in: says what it is about. */
 static void answer(struct web_request *q, const struct describe_history_request *in, int32_t node,
                    const char *what) {
-    struct history h = {.q = q, .in = *in};
+    struct history h = {.q = q, .in = *in, .whole_from_ms = INT64_MIN};
     struct json *j = &q->json;
     if (in->topic.len > INT16_MAX || in->group.len > INT16_MAX) {
         web_refuse(q, 400, 0, "the name is too long");
@@ -316,10 +351,15 @@ static void answer(struct web_request *q, const struct describe_history_request 
     }
     if (!read_query(&h) || !ask_brokers(&h, node) || !is_allowed(&h, what)) return;
     if (in->top) ask_controllers(&h);
+
+    /* The figures of a node or a group come from one node at a time, so they are whole or missing. */
+    if (node < 0 && in->group.len < 0) find_missing_past(&h);
+
     json_open(j, '{');
     json_int(j, "start", h.grid ? h.grid->start_ms : 0);
     json_int(j, "step", h.grid ? h.grid->step_ms : 0);
-    add_series(&h);
+    add_series(&h, "series", false);
+    if (h.grid && h.grid->start_ms < h.whole_from_ms) add_series(&h, "at_least", true);
     json_bool(j, "partial", h.partial);
     json_bool(j, "allowed", !h.denied);
     add_nodes(&h);

@@ -1,1 +1,1 @@
-sources += files('recorder.c', 'rings.c', 'row.c', 'sample.c', 'series.c')
+sources += files('departures.c', 'recorder.c', 'rings.c', 'row.c', 'sample.c', 'series.c')

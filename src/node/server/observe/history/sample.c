@@ -237,6 +237,11 @@ static void look_at_groups(struct job *j) {
     bool whole = !l->incomplete && all_groups_have_a_coordinator(s, image);
     for (int t = 0; t < l->topics.n;) whole &= add_group(s, l, &t, &counts, now - s->groups_at_ns, row);
     if (!whole) row->figures[FIGURE_LAG_RECORDS] = row->figures[FIGURE_LAG_SECONDS] = NAN;
+
+    /* Records wait, but the age of none of them is known. */
+    for (int i = 0; i < l->n && row->figures[FIGURE_LAG_SECONDS] <= 0; i++)
+        if (l->at[i].seconds < 0) row->figures[FIGURE_LAG_SECONDS] = NAN;
+
     row_trim(row, ROW_GROUPS, ROW_ENTRIES);
     hashmap_free_with_values(&s->groups);
     s->groups = counts;
