@@ -97,7 +97,7 @@ static void print_partitions(const struct cli *c, struct admin *a, const struct 
         for (int32_t i = 0; i < l->view.partitions_n; i++) {
             const struct group_partition *p = &l->view.partitions[i];
             if ((int)lag_cause_of(&l->facts, &l->partitions[i]) != cause ||
-                (!l->partitions[i].records && !cli_has(c, "all")))
+                (!cause && !l->partitions[i].records && !cli_has(c, "all")))
                 continue;
             left += shown == most;
             if (shown == most) continue;
@@ -122,10 +122,15 @@ static void print_group(const struct cli *c, struct admin *a, const struct expla
     char members[COUNT_TEXT], records[COUNT_TEXT], age[DURATION_TEXT];
     printf("%s: %s group, %s, %s\n", harmless(a, x->name), harmless(a, admin_cstr(a, l->view.type)),
            harmless(a, admin_cstr(a, l->view.state)), format_count(members, l->view.members_n, "member"));
-    printf("lag:   %s", format_count(records, l->verdict.records, "record"));
+    if (lag_records(l) < 0 && !l->verdict.records)
+        printf("lag:   -");
+    else
+        printf("lag:   %s%s", lag_records(l) < 0 ? "at least " : "",
+               format_count(records, l->verdict.records, "record"));
     if (l->verdict.age_ms > 0) printf(", %s", format_duration(age, l->verdict.age_ms));
     if (l->verdict.unknown)
         printf("; not known in %s", format_count(records, l->verdict.unknown, "partition"));
+    if (l->verdict.lost) printf("\nlost:  %s", format_count(records, l->verdict.lost, "record"));
     printf("\ncause: %s: %s\n", lag_cause_names[l->verdict.cause], harmless(a, lag_sentence(a, l)));
     print_mend(a, 7, lag_mend(a, l));
     print_partitions(c, a, l);
@@ -135,8 +140,8 @@ static void print_group(const struct cli *c, struct admin *a, const struct expla
 static void add_group(struct admin *a, const struct group_lag *l, struct table *t, struct json *j) {
     table_add(t, "%s", harmless(a, admin_cstr(a, l->view.name)));
     table_add(t, "%d", l->view.members_n);
-    table_add_known(t, l->verdict.records);
-    add_duration(t, l->verdict.age_ms);
+    table_add_known(t, lag_records(l));
+    add_duration(t, lag_records(l) < 0 ? -1 : l->verdict.age_ms);
     table_add(t, "%s", lag_cause_names[l->verdict.cause]);
     table_add(t, "%s", harmless(a, lag_sentence(a, l)));
     json_open(j, '{');
@@ -243,7 +248,8 @@ static int why_node(struct cli *c, struct admin *a) {
 
 static int why_client(struct cli *c, struct admin *a) {
     struct explanation x;
-    int status = explain_client(a, c->args_n ? c->args[0] : NULL, &x);
+    const char *name = c->args_n ? c->args[0] : NULL;
+    int status = cli_has(c, "probes") ? explain_probes(a, name, &x) : explain_client(a, name, &x);
     if (!status) print(c, a, &x, NULL);
     return status;
 }
@@ -266,6 +272,11 @@ static const struct cli_option group_options[] = {
 };
 static const struct cli_option options[] = {{'a', "all", NULL, "show all events, not only the last ones"},
                                             {0}};
+static const struct cli_option client_options[] = {
+    {'a', "all", NULL, "show all events, not only the last ones"},
+    {0, "probes", NULL, "show instead what ottla's console, alerts and commands were not allowed to look at"},
+    {0},
+};
 static const struct cli_example group_examples[] = {
     {"ottla why group", "every group with its lag and the cause"},
     {"ottla why group billing", "one group, with its last rebalances"},
@@ -291,7 +302,7 @@ static const struct cli_command commands[] = {
      .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = 1, .with_admin = why_topic},
     {"node", "ID", "why a broker is down or out of sync", admin_run, NULL, options, node_examples,
      .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = 1, .with_admin = why_node},
-    {"client", "[NAME]", "what a client was refused or throttled for", admin_run, NULL, options,
+    {"client", "[NAME]", "what a client was refused or throttled for", admin_run, NULL, client_options,
      client_examples, .flags = CLI_CLIENT | CLI_JSON, .most = 1, .with_admin = why_client},
     {0},
 };

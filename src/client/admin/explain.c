@@ -79,6 +79,13 @@ int explain_client(struct admin *a, const char *name, struct explanation *x) {
     return status;
 }
 
+int explain_probes(struct admin *a, const char *name, struct explanation *x) {
+    *x = (struct explanation){.about = "client", .name = name};
+    int status = explain_events(a, x, 1 << EVENTS_PROBE, name, "refusals");
+    if (!status && name) explain_filter(x, is_of_client, name);
+    return status;
+}
+
 int explain_addresses(struct admin *a, struct explanation *x) {
     *x = (struct explanation){.about = "cluster"};
     int status = events_ask(a, 1 << EVENTS_ADDRESS, NULL, &x->events);
@@ -148,6 +155,7 @@ int explain_group(struct admin *a, const char *name, int watch_ms, struct explan
                    (!x->lag->progress || x->lag->verdict.cause == CAUSE_BEHIND);
     if (is_open && watch_ms > 0) status = watch(a, x, watch_ms);
     if (status || x->missing) return status;
+    lag_ask_transaction(a, x->lag);
     status = explain_events(a, x, 1 << EVENTS_GROUP | 1 << EVENTS_REFUSAL, name, "rebalances");
     if (!status) status = find_rebalances(a, x);
     explain_filter(x, is_refusal_in_group, name);

@@ -55,6 +55,8 @@ int explain_topic(struct admin *a, const char *name, struct explanation *x);
 int explain_node(struct admin *a, int32_t id, struct explanation *x);
 /* name: a client id, a user or an address; NULL: all clients. */
 int explain_client(struct admin *a, const char *name, struct explanation *x);
+/* The same for what ottla's own probes were refused (kafka/wire/probe.h). */
+int explain_probes(struct admin *a, const char *name, struct explanation *x);
 /* The clients that have lately not arrived at an advertised address. */
 int explain_addresses(struct admin *a, struct explanation *x);
 /* The same; whether this machine reaches each broker; the cluster's health; and recent refusals
@@ -63,7 +65,7 @@ int explain_cluster(struct admin *a, const char *bootstrap, struct explanation *
 
 /* One object. Offsets are strings, because JavaScript's numbers end at 2^53. */
 void explanation_json(struct admin *a, const struct explanation *x, struct json *j);
-/* Adds lag, lag_seconds, cause, why and mend to the open object. */
+/* Adds lag, lag_seconds, lost, cause, why and mend to the open object. */
 void explanation_lag_json(struct admin *a, const struct group_lag *lag, struct json *j);
 /* Adds lag_seconds, still_seconds and cause of the view's partition i. */
 void explanation_partition_json(const struct group_lag *lag, int32_t i, struct json *j);

@@ -52,9 +52,9 @@ static void add_events(struct admin *a, struct json *j, const struct node_event 
 }
 
 void explanation_lag_json(struct admin *a, const struct group_lag *l, struct json *j) {
-    bool is_known = !l->verdict.unknown || l->verdict.unknown < l->verdict.added;
-    add_known(j, "lag", is_known ? l->verdict.records : -1);
-    add_seconds(j, "lag_seconds", is_known ? l->verdict.age_ms : -1);
+    add_known(j, "lag", lag_records(l));
+    add_seconds(j, "lag_seconds", lag_records(l) < 0 ? -1 : l->verdict.age_ms);
+    add_known(j, "lost", l->verdict.unreachable && !l->verdict.lost ? -1 : l->verdict.lost);
     json_text(j, "cause", lag_cause_names[l->verdict.cause]);
     json_text(j, "why", lag_sentence(a, l));
     add_name(j, "mend", kstr_of(lag_mend(a, l)));

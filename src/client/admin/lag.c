@@ -1,6 +1,9 @@
 /* Gathers the facts that kafka/wire/cause.h judges. Kafka's requests give members, offsets and ends.
  * DescribeCauses adds when the offsets moved (the coordinator) and when the next records were written (the
- * leaders). */
+ * leaders).
+ *
+ * A loss that the group has moved past needs both: the leader tells that a consumer has asked for deleted
+ * records, and the coordinator that this group's offset jumped over them afterwards. */
 #include "client/admin/lag.h"
 
 #include <stdlib.h>
@@ -9,17 +12,28 @@
 #include "api/fetch.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/mem.h"
+#include "client/admin/held_back.h"
 #include "client/admin/send.h"
 #include "client/admin/shares.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 
-enum { FETCHED_MAX = 32, FETCH_BY_NAME = 12, PATIENCE_MS = 2000, BATCH_MEMORY = 256 << 20 };
+enum { FETCHED_MAX = 32, FETCH_BY_NAME = 12, PATIENCE_MS = 2000, ROUNDING_MS = 2, BATCH_MEMORY = 256 << 20 };
 
-/* A partition in which records wait. */
-struct behind {
+/* A record that its leader is asked about. */
+struct question {
     const struct group_partition *at;
     struct partition_facts *facts;
+    struct commits *commits;
+    bool is_last_read; /* otherwise it is the next one to read */
+};
+
+/* What is known of a partition's commits while the facts are gathered. */
+struct commits {
+    const struct describe_causes_response_partition *told; /* by the coordinator; may be NULL */
+    int64_t told_ms;                                       /* monotonic: when its answer came */
+    bool was_in_backlog;                                   /* the last one was for an old record */
 };
 
 static int64_t next_offset(const struct group_partition *p) {
@@ -43,6 +57,8 @@ static void take_view(struct group_lag *l) {
     l->facts = (struct group_facts){.members = g->members_n,
                                     .rebalancing = is_rebalancing(g->state),
                                     .awake_ms = -1,
+                                    .left_ms = -1,
+                                    .rebalanced_ms = -1,
                                     .patience_ms = CAUSE_PATIENCE_MS};
     for (int32_t i = 0; i < g->partitions_n; i++) l->facts.has_offsets |= g->partitions[i].committed >= 0;
     l->facts.has_offsets |= kstr_is(g->type, "share"); /* its members commit nothing */
@@ -51,11 +67,18 @@ static void take_view(struct group_lag *l) {
         for (end = i; end < g->partitions_n && kstr_equal(g->partitions[end].topic, g->partitions[i].topic);)
             subscribed |= g->partitions[end++].member >= 0;
         for (int32_t k = i; k < end; k++) {
-            int64_t records = group_partition_lag(&g->partitions[k]);
-            if (!l->facts.has_offsets && g->partitions[k].start >= 0 && g->partitions[k].end >= 0)
-                records = g->partitions[k].end - g->partitions[k].start;
-            l->partitions[k] = (struct partition_facts){
-                .records = records, .age_ms = records ? -1 : 0, .still_ms = -1, .subscribed = subscribed};
+            const struct group_partition *p = &g->partitions[k];
+            int64_t records = group_partition_lag(p);
+            if (!l->facts.has_offsets && p->start >= 0 && p->end >= 0) records = p->end - p->start;
+            l->partitions[k] = (struct partition_facts){.records = records,
+                                                        .age_ms = records ? -1 : 0,
+                                                        .still_ms = -1,
+                                                        .subscribed = subscribed,
+                                                        .is_unreachable = p->committed >= 0 && p->end < 0};
+
+            /* A share group may have acknowledged any of the records after its start offset. */
+            if (p->committed >= 0 && !kstr_is(g->type, "share"))
+                l->partitions[k].deleted = next_offset(p) - p->committed;
         }
     }
 }
@@ -65,7 +88,7 @@ static int16_t progress_code(const void *response) {
     return r->progress ? r->progress->error_code : 0;
 }
 
-static int ask_progress(struct admin *a, struct group_lag *l) {
+static int ask_progress(struct admin *a, struct group_lag *l, struct commits *commits) {
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
@@ -80,10 +103,16 @@ static int ask_progress(struct admin *a, struct group_lag *l) {
     if (status) return status == ADMIN_NOT_OFFERED ? 0 : status;
     if (!r.progress || r.progress->error_code == KERR_GROUP_ID_NOT_FOUND) return 0;
     if (r.progress->error_code) return admin_reject(a, l->view.name.s, r.progress->error_code, KSTR_NULL);
+
+    /* Members and state stay as the view has them, which the words refer to. */
+    struct group_facts told = group_facts_of(r.progress);
+    told.members = l->facts.members;
+    told.rebalancing = l->facts.rebalancing;
+    told.has_offsets = l->facts.has_offsets;
+    l->facts = told;
     l->progress = r.progress;
-    l->facts.recent_rebalances = r.progress->recent_rebalances;
-    l->facts.awake_ms = r.progress->awake_ms;
-    l->facts.patience_ms = r.progress->patience_ms;
+
+    int64_t now = clock_mono_ms();
     for (int32_t t = 0; t < r.progress->topics_n; t++)
         for (int32_t i = 0; i < r.progress->topics[t].partitions_n; i++) {
             const struct describe_causes_response_topic *topic = &r.progress->topics[t];
@@ -94,14 +123,36 @@ static int ask_progress(struct admin *a, struct group_lag *l) {
             f->subscribed = topic->subscribed;
             f->still_ms = p->still_ms;
             f->from_outside = p->from_outside;
+            if (p->offset != at->committed) f->deleted = 0; /* it has just committed */
+            commits[at - l->view.partitions] = (struct commits){.told = p, .told_ms = now};
         }
     return 0;
 }
 
 /* ---- the leaders ---- */
 
+/* asked_ms: monotonic, when the leader was asked. The clocks of the two nodes play no part. */
+static void take_missed_reads(const struct question *q, const struct describe_causes_response_record *r,
+                              int64_t asked_ms) {
+    for (int32_t i = 0; i < r->missed_reads_n; i++)
+        q->facts->was_missed |= r->missed_reads[i].offset >= q->at->committed;
+
+    for (int32_t k = 0; q->commits->told && k < q->commits->told->jumps_n; k++) {
+        const struct describe_causes_response_jump *jump = &q->commits->told->jumps[k];
+        int64_t jumped_ms = q->commits->told_ms - jump->ago_ms + ROUNDING_MS, most = 0;
+
+        for (int32_t i = 0; i < r->missed_reads_n; i++) {
+            const struct describe_causes_response_missed_read *m = &r->missed_reads[i];
+            bool is_passed = jump->first_offset <= m->offset && m->log_start_offset <= jump->end_offset;
+            if (is_passed && asked_ms - m->ago_ms <= jumped_ms && m->log_start_offset - m->offset > most)
+                most = m->log_start_offset - m->offset;
+        }
+        q->facts->passed += most;
+    }
+}
+
 /* 0, or an error of client_do. */
-static int ask_leader(struct admin *a, struct behind *v, int32_t n) {
+static int ask_leader(struct admin *a, struct question *v, int32_t n, int64_t patience_ms) {
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
@@ -110,11 +161,23 @@ static int ask_leader(struct admin *a, struct behind *v, int32_t n) {
     for (; q.positions_n < n; q.positions_n++) {
         const struct group_partition *p = v[q.positions_n].at;
         q.positions[q.positions_n] = (struct describe_causes_request_position){
-            .topic = p->topic, .partition = p->partition, .offset = next_offset(p)};
+            .topic = p->topic,
+            .partition = p->partition,
+            .offset = next_offset(p) - v[q.positions_n].is_last_read};
     }
+
+    int64_t asked_ms = clock_mono_ms();
     int err = admin_send_node(a, v->at->leader, 0, API_DESCRIBE_CAUSES, &q, &r);
     for (int32_t i = 0; !err && i < n && i < r.records_n; i++) {
-        v[i].facts->age_ms = age_of(r.records[i].timestamp, r.now_ms);
+        int64_t age_ms = age_of(r.records[i].timestamp, r.now_ms);
+        if (v[i].is_last_read) {
+            v[i].commits->was_in_backlog = age_ms - v[i].facts->still_ms >= patience_ms;
+            continue;
+        }
+
+        take_missed_reads(&v[i], &r.records[i], asked_ms);
+        if (v[i].facts->records <= 0) continue;
+        v[i].facts->age_ms = age_ms;
         v[i].facts->is_marker = r.records[i].is_marker;
         v[i].facts->in_transaction = r.records[i].in_transaction;
     }
@@ -122,7 +185,7 @@ static int ask_leader(struct admin *a, struct behind *v, int32_t n) {
 }
 
 /* The smallest fetch gets one batch, whose header has the time. */
-static void fetch_next(struct admin *a, struct behind *b) {
+static void fetch_next(struct admin *a, struct question *b) {
     struct fetch_request_fetch_partition partition;
     struct fetch_request_fetch_topic topic = {
         .topic = b->at->topic, .partitions = &partition, .partitions_n = 1};
@@ -159,37 +222,73 @@ static void fetch_next(struct admin *a, struct behind *b) {
 }
 
 static int by_leader(const void *x, const void *y) {
-    const struct behind *a = x, *b = y;
+    const struct question *a = x, *b = y;
     return (a->at->leader > b->at->leader) - (a->at->leader < b->at->leader);
 }
 
 static int by_records(const void *x, const void *y) {
-    const struct behind *a = x, *b = y;
+    const struct question *a = x, *b = y;
     return (a->facts->records < b->facts->records) - (a->facts->records > b->facts->records);
 }
 
+static bool any_stands_still(const struct group_lag *l) {
+    for (int32_t i = 0; i < l->view.partitions_n; i++)
+        if (l->partitions[i].records > 0 && l->partitions[i].still_ms >= l->facts.patience_ms) return true;
+    return false;
+}
+
 /* If a leader does not answer, the ages in its partitions stay unknown. */
-static int ask_ages(struct admin *a, struct group_lag *l) {
-    struct behind *v = arena_calloc(&a->arena, (size_t)l->view.partitions_n + 1, sizeof *v);
+static int ask_leaders(struct admin *a, struct group_lag *l, struct commits *commits) {
+    struct question *v = arena_calloc(&a->arena, 2 * (size_t)l->view.partitions_n + 1, sizeof *v);
     int32_t n = 0, left = 0;
     if (!v) return admin_fail(a, "too many partitions");
-    for (int32_t i = 0; i < l->view.partitions_n; i++)
-        if (l->partitions[i].records > 0) v[n++] = (struct behind){&l->view.partitions[i], &l->partitions[i]};
+
+    bool may_be_stuck = any_stands_still(l);
+    for (int32_t i = 0; i < l->view.partitions_n; i++) {
+        struct question q = {&l->view.partitions[i], &l->partitions[i], &commits[i]};
+        if (q.facts->records < 0 || (!q.facts->records && !q.commits->told)) continue;
+        v[n++] = q;
+        q.is_last_read = true;
+        if (may_be_stuck && q.at->committed > q.at->start) v[n++] = q;
+    }
+
     qsort(v, (size_t)n, sizeof *v, by_leader);
     for (int32_t i = 0, end; i < n; i = end) {
         for (end = i; end < n && v[end].at->leader == v[i].at->leader;) end++;
-        if (ask_leader(a, v + i, end - i) != OE_UNSUPPORTED) continue;
+        if (ask_leader(a, v + i, end - i, l->facts.patience_ms) != OE_UNSUPPORTED) continue;
         memmove(v + left, v + i, (size_t)(end - i) * sizeof *v);
         left += end - i;
     }
     qsort(v, (size_t)left, sizeof *v, by_records);
-    for (int32_t i = 0; i < left && i < FETCHED_MAX; i++) fetch_next(a, &v[i]);
+    for (int32_t i = 0; i < left && i < FETCHED_MAX && v[i].facts->records > 0; i++) fetch_next(a, &v[i]);
     return 0;
 }
 
 /* ---- the verdict ---- */
 
-static void judge(struct group_lag *l) {
+/* Tells each partition when its consumer last committed in a backlog. Partitions that are assigned to no
+ * member count as those of one consumer. */
+static void find_other_backlogs(struct group_lag *l, const struct commits *commits) {
+    int64_t *still_ms = xcalloc((size_t)l->view.members_n + 1, sizeof *still_ms); /* by member, from -1 on */
+    for (int32_t i = 0; i <= l->view.members_n; i++) still_ms[i] = INT64_MAX;
+
+    for (int32_t i = 0; i < l->view.partitions_n; i++) {
+        const struct partition_facts *p = &l->partitions[i];
+        int64_t *least = &still_ms[l->view.partitions[i].member + 1];
+        bool is_backlog = p->age_ms >= l->facts.patience_ms || commits[i].was_in_backlog;
+        if (is_backlog && p->still_ms >= 0 && p->still_ms < *least) *least = p->still_ms;
+    }
+
+    for (int32_t i = 0; i < l->view.partitions_n; i++) {
+        struct partition_facts *p = &l->partitions[i];
+        p->other_still_ms = still_ms[l->view.partitions[i].member + 1];
+        p->has_other_backlog = p->other_still_ms < p->still_ms;
+    }
+    free(still_ms);
+}
+
+static void judge(struct group_lag *l, const struct commits *commits) {
+    find_other_backlogs(l, commits);
     l->verdict = lag_verdict_begin(&l->facts);
     for (int32_t i = 0; i < l->view.partitions_n; i++)
         lag_verdict_add(&l->verdict, &l->facts, &l->partitions[i]);
@@ -204,22 +303,43 @@ int lag_ask(struct admin *a, const char *group, struct group_lag *l, bool *missi
     if (!status) status = group_ask_ends(a, &l->view);
     if (status) return status;
     l->partitions = arena_calloc(&a->arena, (size_t)l->view.partitions_n + 1, sizeof *l->partitions);
-    if (!l->partitions) return admin_fail(a, "too many partitions");
+    struct commits *commits = arena_calloc(&a->arena, (size_t)l->view.partitions_n + 1, sizeof *commits);
+    if (!l->partitions || !commits) return admin_fail(a, "too many partitions");
+
     take_view(l);
-    status = ask_progress(a, l);
-    if (!status) status = ask_ages(a, l);
-    if (!status) judge(l);
+    status = ask_progress(a, l, commits);
+    if (!status) status = ask_leaders(a, l, commits);
+    if (!status) judge(l, commits);
     return status;
+}
+
+void lag_ask_transaction(struct admin *a, struct group_lag *l) {
+    int32_t worst = l->verdict.worst;
+    if (worst < 0 || !l->partitions[worst].in_transaction) return;
+
+    const struct group_partition *p = &l->view.partitions[worst];
+    l->held_back = held_back_ask(a, admin_cstr(a, p->topic), p->partition);
+}
+
+int64_t lag_records(const struct group_lag *l) {
+    const struct lag_verdict *v = &l->verdict;
+    return v->unreachable || (v->unknown && v->unknown == v->added) ? -1 : v->records;
 }
 
 void lag_compare(struct group_lag *l, const struct group_lag *earlier, int64_t ms) {
     if (ms < l->facts.patience_ms) l->facts.patience_ms = ms;
+    struct commits *commits = xcalloc((size_t)l->view.partitions_n + 1, sizeof *commits);
+
     for (int32_t i = 0; i < l->view.partitions_n; i++) {
         const struct group_partition *now = &l->view.partitions[i];
         const struct group_partition *then = group_find_partition(&earlier->view, now->topic, now->partition);
         if (!then || l->partitions[i].still_ms >= 0) continue;
         l->partitions[i].still_ms = then->committed == now->committed ? ms : 0;
         l->partitions[i].from_outside = !earlier->facts.members && now->committed > then->committed;
+        commits[i].was_in_backlog =
+            earlier->partitions[then - earlier->view.partitions].age_ms >= l->facts.patience_ms;
     }
-    judge(l);
+
+    judge(l, commits);
+    free(commits);
 }

@@ -1,57 +1,145 @@
 /* A partition is judged by the first of these that holds:
- *   1. no record waits                                                     none
- *   2. nobody reads: no members, and no recent commit from outside         gone
- *   3. the members do not subscribe to the topic                           unsubscribed
- *   4. the group has no offsets, though it has had time to commit          never-committed
- *   5. the next record is younger than the patience                        none
- *   6. the group is rebalancing                                            rebalancing
- *   7. it is not known when the offset moved                               behind
- *   8. the offset has stayed for the patience, while there were members    stuck
- *   9. the group has rebalanced again and again                            rebalancing
- *  10. otherwise                                                           slow
+ *   1. its leader does not answer                                          unknown
+ *   2. the offset points to deleted records                                lost
+ *   3. no record waits                                                     none
+ *   4. the members do not subscribe to the topic                           unsubscribed
+ *   5. the offset has stayed through several restarts of members           crashing
+ *   6. nobody reads: no members, and no recent commit from outside         gone
+ *   7. the group has no offsets, though it has had time to commit          never-committed
+ *   8. the next record is younger than the patience                        none
+ *   9. the group is rebalancing                                            rebalancing
+ *  10. it is not known when the offset moved                               behind
+ *  11. the offset has stayed for the patience, while there were members    stuck
+ *  12. the group has rebalanced again and again                            rebalancing
+ *  13. otherwise                                                           slow
  *
- * A record that crashes its consumer causes rebalances, too. That is why 8 comes before 9. */
+ * Consumers work off what they have fetched of one partition before they turn to the next. So 5 and 11 do not
+ * hold while the partition's consumer makes progress in the backlog of another one. */
 #include "kafka/wire/cause.h"
 
-enum { MANY_REBALANCES = 3 };
+#include "api/describe_causes.h"
 
-const char *const lag_cause_names[LAG_CAUSES] = {
-    "none", "unsubscribed", "behind", "slow", "never-committed", "gone", "stuck", "rebalancing"};
+enum {
+    MANY_REBALANCES = 3,
+    RESTART_PATIENCES = 10, /* Kubernetes waits up to five minutes before it restarts a container */
+};
+
+const char *const lag_cause_names[LAG_CAUSES] = {"none",        "unsubscribed",    "unknown", "behind",
+                                                 "slow",        "never-committed", "gone",    "stuck",
+                                                 "rebalancing", "crashing",        "lost"};
+
+static int64_t add_capped(int64_t a, int64_t b) { return b > INT64_MAX - a ? INT64_MAX : a + b; }
+
+/* ---- a group ---- */
+
+struct group_facts group_facts_of(const struct describe_causes_response_progress *p) {
+    return (struct group_facts){.members = p->members,
+                                .recent_rebalances = p->recent_rebalances,
+                                .rebalancing = p->rebalancing,
+                                .awake_ms = p->awake_ms,
+                                .patience_ms = p->patience_ms,
+                                .rebalanced_ms = p->rebalanced_ms,
+                                .left_ms = p->left_ms,
+                                .timed_out = p->timed_out,
+                                .keeps_restarting =
+                                    p->restarts_ms >= 0 && p->left_ms / RESTART_PATIENCES < p->patience_ms,
+                                .restarts_ms = p->restarts_ms};
+}
+
+bool group_churns(const struct group_facts *g) {
+    return g->recent_rebalances >= CHURN_REBALANCES && g->rebalanced_ms < g->patience_ms;
+}
+
+/* ---- a partition ---- */
 
 /* Consumers commit the offset after their last record, so the marker that follows it stays in their lag. */
 static bool waits(const struct partition_facts *p) { return p->records > p->is_marker; }
 
-enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_facts *p) {
-    bool is_read_outside = p->from_outside && p->still_ms < g->patience_ms;
+/* For that reason a single deleted offset is no loss: nobody can tell any more whether it was a marker. */
+static int64_t without_marker(int64_t offsets) { return offsets > 1 ? offsets : 0; }
+
+static bool is_read(const struct group_facts *g, const struct partition_facts *p) {
+    return g->members || (p->from_outside && p->still_ms < g->patience_ms);
+}
+
+int64_t lag_lost_ahead(const struct group_facts *g, const struct partition_facts *p) {
+    if (g->members && !p->subscribed) return 0;
+
+    /* A consumer that is at work may have fetched them in time, and only not have committed yet. */
+    bool is_at_work = is_read(g, p) && p->still_ms >= 0 && p->still_ms < g->patience_ms;
+    return is_at_work && !p->was_missed ? 0 : without_marker(p->deleted);
+}
+
+int64_t lag_lost(const struct group_facts *g, const struct partition_facts *p) {
+    return add_capped(lag_lost_ahead(g, p), without_marker(p->passed));
+}
+
+/* Has the offset stayed for that long, although its consumer had nothing older to work on? */
+static bool has_stalled_for(const struct partition_facts *p, int64_t ms) {
+    bool waits_its_turn = p->has_other_backlog && p->other_still_ms < ms && !p->in_transaction;
+    return p->still_ms >= ms && !waits_its_turn;
+}
+
+static bool is_crashing(const struct group_facts *g, const struct partition_facts *p) {
+    int64_t ms = g->restarts_ms > g->patience_ms ? g->restarts_ms : g->patience_ms;
+    return g->keeps_restarting && !p->in_transaction && p->age_ms >= ms && has_stalled_for(p, ms);
+}
+
+static enum lag_cause present_cause(const struct group_facts *g, const struct partition_facts *p) {
     bool had_time = g->awake_ms < 0 || g->awake_ms >= g->patience_ms;
+
+    if (p->is_unreachable) return CAUSE_UNKNOWN;
+    if (lag_lost_ahead(g, p)) return CAUSE_LOST;
     if (!waits(p)) return CAUSE_NONE;
-    if (!g->members && !is_read_outside) return CAUSE_GONE;
     if (g->members && !p->subscribed) return CAUSE_UNSUBSCRIBED;
+    if (is_crashing(g, p)) return CAUSE_CRASHING;
+    if (!is_read(g, p)) return CAUSE_GONE;
     if (!g->has_offsets) return had_time ? CAUSE_NEVER_COMMITTED : CAUSE_NONE;
     if (p->age_ms >= 0 && p->age_ms < g->patience_ms) return CAUSE_NONE;
     if (g->rebalancing) return CAUSE_REBALANCING;
     if (p->still_ms < 0) return CAUSE_BEHIND;
-    if (p->still_ms >= g->patience_ms && had_time) return CAUSE_STUCK;
+    if (had_time && has_stalled_for(p, g->patience_ms)) return CAUSE_STUCK;
     if (p->age_ms < 0) return CAUSE_NONE;
     return g->recent_rebalances >= MANY_REBALANCES ? CAUSE_REBALANCING : CAUSE_SLOW;
 }
 
+enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_facts *p) {
+    enum lag_cause cause = present_cause(g, p);
+    return cause <= CAUSE_SLOW && lag_lost(g, p) ? CAUSE_LOST : cause;
+}
+
+/* ---- the verdict ---- */
+
+/* The order of enum lag_cause, with room after `slow` for a loss that the group has moved past. */
+static int rank_of(enum lag_cause cause) { return 2 * (int)cause; }
+
 struct lag_verdict lag_verdict_begin(const struct group_facts *g) {
-    return (struct lag_verdict){.cause = g->rebalancing ? CAUSE_REBALANCING : CAUSE_NONE, .worst = -1};
+    enum lag_cause cause = g->rebalancing || group_churns(g) ? CAUSE_REBALANCING : CAUSE_NONE;
+    return (struct lag_verdict){.cause = cause, .rank = rank_of(cause), .worst = -1};
 }
 
 void lag_verdict_add(struct lag_verdict *v, const struct group_facts *g, const struct partition_facts *p) {
     enum lag_cause cause = lag_cause_of(g, p);
+    int rank = cause == present_cause(g, p) ? rank_of(cause) : rank_of(CAUSE_SLOW) + 1;
     int32_t index = v->added++;
+
     v->unknown += p->records < 0;
-    if (p->records > 0 && __builtin_add_overflow(v->records, p->records, &v->records)) v->records = INT64_MAX;
-    if (cause > v->cause) v->cause = cause;
-    if (!waits(p)) return;
-    if (cause != CAUSE_UNSUBSCRIBED && (!v->age_ms || p->age_ms > v->age_ms)) v->age_ms = p->age_ms;
-    if (v->worst >= 0 &&
-        (cause < v->worst_cause || (cause == v->worst_cause && p->age_ms <= v->worst_age_ms)))
-        return;
+    v->unreachable += p->is_unreachable;
+    v->stalled += cause == CAUSE_STUCK || cause == CAUSE_CRASHING;
+    v->lost = add_capped(v->lost, lag_lost(g, p));
+    if (p->records > 0) v->records = add_capped(v->records, p->records);
+    if (waits(p) && cause != CAUSE_UNSUBSCRIBED && (!v->age_ms || p->age_ms > v->age_ms))
+        v->age_ms = p->age_ms;
+
+    if (rank > v->rank) {
+        v->rank = rank;
+        v->cause = cause;
+    }
+
+    bool is_worse =
+        v->worst < 0 || rank > v->worst_rank || (rank == v->worst_rank && p->age_ms > v->worst_age_ms);
+    if (!is_worse || (cause == CAUSE_NONE && !waits(p))) return;
     v->worst = index;
-    v->worst_cause = cause;
+    v->worst_rank = rank;
     v->worst_age_ms = p->age_ms;
 }

@@ -6,28 +6,46 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A group has the last of these that any of its partitions has. */
+struct describe_causes_response_progress;
+
+/* A group has the last of these that any of its partitions has. A loss that it has moved past is the
+ * exception: that does not hide what is wrong now. */
 enum lag_cause {
     CAUSE_NONE,            /* it keeps up */
     CAUSE_UNSUBSCRIBED,    /* it has offsets of a topic that its members no longer read */
+    CAUSE_UNKNOWN,         /* a partition's leader does not answer */
     CAUSE_BEHIND,          /* slow or stuck: nobody knows when its offsets last moved */
     CAUSE_SLOW,            /* its offsets move, but the records that it reads are old */
     CAUSE_NEVER_COMMITTED, /* it has members, and records to read, but no offsets */
     CAUSE_GONE,            /* records wait, and it has no members */
     CAUSE_STUCK,           /* it has members, but an offset stays at one record */
-    CAUSE_REBALANCING,     /* now, or so often that it is behind */
+    CAUSE_REBALANCING,     /* now, or again and again */
+    CAUSE_CRASHING,        /* its members come and go, and an offset stays at one record */
+    CAUSE_LOST,            /* records were deleted before it read them */
     LAG_CAUSES
 };
 extern const char *const lag_cause_names[LAG_CAUSES]; /* "none", "unsubscribed", …, "never-committed" */
 
-enum { CAUSE_PATIENCE_MS = 60000 }; /* the default of ottla.group.patience.ms */
+enum {
+    CAUSE_PATIENCE_MS = 60000, /* the default of ottla.group.patience.ms */
+    RECENT_PATIENCES = 5,      /* rebalances are counted over so many times the patience, */
+    REBALANCES_COUNTED = 32,   /* up to this number */
+    CHURN_REBALANCES = 10,     /* so many are a problem even if the group keeps up */
+    CRASH_RESTARTS = 3,        /* so many at one offset are no accident */
+    LOSS_PATIENCES = 60,       /* for so long a loss is told after the group has moved past it */
+};
 
 struct group_facts {
     int32_t members;
-    int32_t recent_rebalances; /* of its last three, those that began within five times its patience */
+    int32_t recent_rebalances;
     bool rebalancing, has_offsets;
-    int64_t awake_ms;    /* for how long it has had members, short gaps aside */
-    int64_t patience_ms; /* how long a record may wait, and an offset stay, before that needs a cause */
+    int64_t awake_ms;      /* for how long it has had members, short gaps aside */
+    int64_t patience_ms;   /* how long a record may wait, and an offset stay, before that needs a cause */
+    int64_t rebalanced_ms; /* since its last rebalance began */
+    int64_t left_ms;       /* since a member last left */
+    bool timed_out;        /* that member did not say goodbye */
+    bool keeps_restarting; /* members have come and left CRASH_RESTARTS times, the last one lately, */
+    int64_t restarts_ms;   /* and the first one so long ago */
 };
 
 struct partition_facts {
@@ -38,7 +56,25 @@ struct partition_facts {
     bool from_outside;   /* a consumer that is no member, as with assign(), last moved the offset forward */
     bool is_marker;      /* the next offset holds the end of a transaction, which consumers do not get */
     bool in_transaction; /* the next record comes after the start of a transaction that is still open */
+    bool is_unreachable; /* it has an offset, but the leader has not told the partition's end */
+
+    bool has_other_backlog; /* its consumer has worked on old records of another partition, */
+    int64_t other_still_ms; /* and has last committed there so long ago */
+
+    int64_t deleted; /* offsets between the committed one and the partition's start */
+    bool was_missed; /* a consumer has asked for them in vain */
+    int64_t passed;  /* deleted offsets that the group has asked for in vain, and has lately moved past */
 };
+
+/* What the coordinator tells; without `has_offsets`. */
+struct group_facts group_facts_of(const struct describe_causes_response_progress *p);
+/* It has rebalanced far more often than a healthy group does, and has not calmed down yet. */
+bool group_churns(const struct group_facts *g);
+
+/* The records that were deleted before the group read them, and that its offset still points to. */
+int64_t lag_lost_ahead(const struct group_facts *g, const struct partition_facts *p);
+/* Those, and the ones that it has moved past. */
+int64_t lag_lost(const struct group_facts *g, const struct partition_facts *p);
 
 enum lag_cause lag_cause_of(const struct group_facts *g, const struct partition_facts *p);
 
@@ -49,8 +85,11 @@ struct lag_verdict {
     int64_t age_ms;  /* of the oldest record that waits, in the topics that the group reads; 0: none waits */
     int32_t worst;   /* the partition that shows the cause best, counted as they were added; -1: none */
     int32_t added, unknown; /* partitions; those whose lag is not known */
+    int32_t unreachable;    /* of those, the ones whose leader does not answer */
+    int32_t stalled;        /* partitions that are stuck or crashing */
+    int64_t lost;           /* records */
     /* private */
-    enum lag_cause worst_cause;
+    int rank, worst_rank;
     int64_t worst_age_ms;
 };
 

@@ -37,6 +37,7 @@ void replica_unref(struct replica *p) {
     if (p->deleted) logdir_release(p->log);
     replica_topic_unref(p->topic);
     free(p->leading);
+    free(p->missed_reads);
     free(p->refusal);
     topic_unref(p->later);
     free(p);

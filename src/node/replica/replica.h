@@ -92,12 +92,13 @@ struct replica {
     struct commit_waits commits, flushes;
     struct job flush_job, recover_job;
     struct journal_waiter journal_waiter;
-    struct topic *later;          /* control thread: the role to take once the log is recovered */
-    int fetcher;                  /* control thread: which one follows it, or -1 */
-    bool removed;                 /* control thread: it is in no table any more, and will be deleted */
-    bool steps_aside;             /* control thread: it is damaged, and the controller must not let it lead */
-    int64_t stepped_aside_ms;     /* control thread: when it last did so; monotonic, 0: never */
-    struct replica *next_deleted; /* deletion.c */
+    struct topic *later;      /* control thread: the role to take once the log is recovered */
+    int fetcher;              /* control thread: which one follows it, or -1 */
+    bool removed;             /* control thread: it is in no table any more, and will be deleted */
+    bool steps_aside;         /* control thread: it is damaged, and the controller must not let it lead */
+    int64_t stepped_aside_ms; /* control thread: when it last did so; monotonic, 0: never */
+    struct missed_reads *missed_reads; /* missed_reads.h; NULL: there were none */
+    struct replica *next_deleted;      /* deletion.c */
 };
 
 struct replica *replica_ref(struct replica *p);

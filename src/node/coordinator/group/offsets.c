@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "kafka/wire/cause.h"
 #include "node/coordinator/group/own.h"
 
 void offsets_init(struct offsets *o, uint64_t seed) {
@@ -72,10 +73,33 @@ static void assign(struct committed *to, const struct committed *from) {
     kstr_disown(&metadata);
 }
 
-struct committed offsets_follow(const struct committed *before, struct committed next) {
+/* Of any two numbers, since they come from clients and from records. 0 unless `to` is the higher one. */
+static uint32_t distance(int64_t from, int64_t to) {
+    uint64_t difference = to > from ? (uint64_t)to - (uint64_t)from : 0;
+    return difference < UINT32_MAX ? (uint32_t)difference : UINT32_MAX;
+}
+
+static void follow_jumps(const struct committed *before, struct committed *next, int64_t patience_ms) {
+    for (int i = 0; i < JUMPS; i++) {
+        bool is_recent = distance(before->jumps[i].commit_ms, next->commit_ms) / LOSS_PATIENCES < patience_ms;
+        next->jumps[i] = is_recent ? before->jumps[i] : (struct jump){0};
+    }
+    if (before->offset < 0 || next->offset <= before->offset) return;
+
+    const struct jump jump = {.from = before->offset,
+                              .commit_ms = next->commit_ms,
+                              .records = distance(before->offset, next->offset),
+                              .stayed_ms = distance(before->moved_ms, next->commit_ms)};
+    if (jump.records > next->jumps[JUMP_WIDEST].records) next->jumps[JUMP_WIDEST] = jump;
+    if (jump.stayed_ms > next->jumps[JUMP_AFTER_LONGEST_STAY].stayed_ms)
+        next->jumps[JUMP_AFTER_LONGEST_STAY] = jump;
+}
+
+struct committed offsets_follow(const struct committed *before, struct committed next, int64_t patience_ms) {
     bool stays = before && before->offset == next.offset;
     next.moved_ms = stays ? before->moved_ms : next.commit_ms;
     next.has_advanced = stays ? before->has_advanced : before && next.offset > before->offset;
+    if (before) follow_jumps(before, &next, patience_ms);
     return next;
 }
 

@@ -15,6 +15,15 @@
 #include "base/uuid.h"
 #include "base/vec.h"
 
+/* A commit that moved an offset forward. A consumer that passes over deleted records does so either after a
+ * long stay (it was down or stuck) or in one wide step (retention has overtaken it), so the recent extremes
+ * of both are kept. client/admin/lag.c compares them with the fetches that found records gone. */
+enum { JUMP_WIDEST, JUMP_AFTER_LONGEST_STAY, JUMPS };
+struct jump {
+    int64_t from, commit_ms;
+    uint32_t records, stayed_ms; /* both saturate; records 0: there was none */
+};
+
 struct committed {
     int64_t offset, commit_ms, expire_ms; /* expire_ms -1: the broker's retention applies */
     int64_t record_offset;                /* of the record in __consumer_offsets */
@@ -23,6 +32,7 @@ struct committed {
     struct kstr metadata;                 /* owned by the store's copy */
     int64_t moved_ms;  /* commit_ms of the commit that changed the offset; see offsets_follow */
     bool has_advanced; /* that commit moved it forward */
+    struct jump jumps[JUMPS];
 };
 
 struct topic_offsets {
@@ -61,8 +71,8 @@ bool offsets_is_empty(const struct offsets *o); /* neither committed, nor pendin
 struct topic_offsets *offsets_topic(const struct offsets *o, struct kstr topic);
 struct committed *offsets_get(const struct offsets *o, struct kstr topic, int32_t partition);
 struct committed *topic_offsets_get(const struct topic_offsets *t, int32_t partition);
-/* A commit, with what follows from the one before it; that may be NULL. */
-struct committed offsets_follow(const struct committed *before, struct committed next);
+/* A commit, with what follows from the one before it; that may be NULL. patience_ms: of groups. */
+struct committed offsets_follow(const struct committed *before, struct committed next, int64_t patience_ms);
 /* Copies; true if it is new. */
 bool offsets_put(struct offsets *o, struct kstr topic, const struct committed *value);
 bool offsets_remove(struct offsets *o, struct kstr topic, int32_t partition); /* true if it was there */

@@ -6,11 +6,14 @@
 #include "node/coordinator/group/state.h"
 #include "node/coordinator/group/uncommitted.h"
 
-enum { AWAITED_MAX = 8, RECENT_PATIENCES = 5 };
+enum { AWAITED_MAX = 8 };
 
 static int64_t since(const struct group_shard *s, int64_t ms) {
     return ms >= s->now.wall ? 0 : ms < 0 ? s->now.wall : s->now.wall - ms;
 }
+
+/* Of a time in a group's story; -1: it has not happened. */
+static int64_t since_event(const struct group_shard *s, int64_t ms) { return ms ? since(s, ms) : -1; }
 
 static void await(struct group_shard *s, const struct group_event *e,
                   struct describe_causes_response_progress *r, struct story_member m) {
@@ -42,6 +45,21 @@ static void add_modern(struct group_shard *s, const struct group_event *e, const
     }
 }
 
+static bool add_jumps(const struct group_shard *s, const struct group_event *e, const struct committed *c,
+                      struct describe_causes_response_partition *p) {
+    for (const struct jump *jump = c->jumps; jump != c->jumps + JUMPS; jump++) {
+        int64_t ago_ms = since(s, jump->commit_ms);
+        bool is_told = p->jumps_n && p->jumps[0].first_offset == jump->from;
+        if (!jump->records || is_told || ago_ms / LOSS_PATIENCES >= s->config->patience_ms) continue;
+
+        if (!p->jumps) p->jumps = arena_calloc(e->arena, JUMPS, sizeof *p->jumps);
+        if (!p->jumps) return false;
+        p->jumps[p->jumps_n++] = (struct describe_causes_response_jump){
+            .first_offset = jump->from, .end_offset = jump->from + jump->records, .ago_ms = ago_ms};
+    }
+    return true;
+}
+
 static bool add_topic(struct group_shard *s, const struct group_event *e, const struct group *g,
                       const struct topic_offsets *of, struct describe_causes_response_topic *t) {
     struct hashmap_entry *entry;
@@ -57,6 +75,7 @@ static bool add_topic(struct group_shard *s, const struct group_event *e, const 
             .still_ms = since(s, c->moved_ms),
             .committed_ms = since(s, c->commit_ms),
             .from_outside = c->has_advanced && c->moved_ms > g->story.left_ms};
+        if (!add_jumps(s, e, c, &t->partitions[t->partitions_n - 1])) return false;
     }
     return t->partitions;
 }
@@ -84,8 +103,12 @@ static bool describe(struct group_shard *s, const struct group_event *e, struct 
                      struct describe_causes_response_progress *r) {
     r->patience_ms = s->config->patience_ms;
     r->awake_ms = since(s, g->story.awake_ms);
+    r->left_ms = since_event(s, g->story.left_ms);
+    r->timed_out = g->story.timed_out;
+    r->restarts_ms = since_event(s, g->story.restarted_ms[CRASH_RESTARTS - 1]);
+    r->rebalanced_ms = since_event(s, g->story.began_ms[0]);
     r->rebalances = g->story.rebalances;
-    for (int i = 0; i < STORY_RECENT && i < r->rebalances; i++)
+    for (int i = 0; i < REBALANCES_COUNTED && i < r->rebalances; i++)
         r->recent_rebalances += since(s, g->story.began_ms[i]) < RECENT_PATIENCES * r->patience_ms;
     r->awaited = arena_calloc(e->arena, AWAITED_MAX, sizeof *r->awaited);
     if (!r->awaited) return false;

@@ -28,15 +28,33 @@ static void note_event(const struct group_shard *s, struct event e, struct kstr 
     event_note(&s->config->events, &e);
 }
 
+static void push_time(int64_t *times, size_t n, int64_t now) {
+    memmove(times + 1, times, (n - 1) * sizeof *times);
+    times[0] = now;
+}
+
+static void count_exit(const struct group_shard *s, struct story *y, bool timed_out) {
+    if (y->has_newcomer) push_time(y->restarted_ms, CRASH_RESTARTS, s->now.wall);
+    y->has_newcomer = false;
+    y->left_ms = s->now.wall;
+    y->timed_out = timed_out;
+}
+
 /* A consumer that crashes and returns again and again has been there all the time. */
 void story_came(struct group_shard *s, struct kstr group, struct story_member m) {
     struct group *g = group_find(s, group);
     if (g && group_is_empty(g) && group_elapsed(s->now, g->story.left_ms, s->config->patience_ms))
         g->story.awake_ms = s->now.wall;
+    if (g) g->story.has_newcomer = true;
     note_event(s, event_of(group, m, "joined", "joined"), KSTR_NULL);
 }
 
 void story_returned(struct group_shard *s, struct kstr group, struct story_member m) {
+    struct group *g = group_find(s, group);
+    if (g) {
+        count_exit(s, &g->story, false); /* of its former process, which may have ended unnoticed */
+        g->story.has_newcomer = true;
+    }
     note_event(s, event_of(group, m, "returned", "took its place as a static member again"), KSTR_NULL);
 }
 
@@ -55,7 +73,7 @@ void story_left(struct group_shard *s, struct kstr group, struct story_member m,
     };
     struct group *g = group_find(s, group);
     char text[TEXT];
-    if (g) g->story.left_ms = s->now.wall;
+    if (g) count_exit(s, &g->story, exits[why].setting != NULL);
     if (exits[why].setting)
         snprintf(text, sizeof text, "was removed: it %s within %s (%d ms)", exits[why].text,
                  exits[why].setting, timeout_ms);
@@ -76,8 +94,7 @@ void story_began(struct group_shard *s, struct group *g) {
     if (y->is_rebalancing) return;
     y->is_rebalancing = true;
     y->rebalances++;
-    memmove(y->began_ms + 1, y->began_ms, (STORY_RECENT - 1) * sizeof *y->began_ms);
-    y->began_ms[0] = s->now.wall;
+    push_time(y->began_ms, REBALANCES_COUNTED, s->now.wall);
 }
 
 void story_ended(struct group_shard *s, struct group *g, int32_t generation, int32_t members) {

@@ -4,18 +4,22 @@
 #define OTTLA_NODE_COORDINATOR_GROUP_STORY_H
 
 #include "base/kstr.h"
+#include "kafka/wire/cause.h"
 
 struct group;
 struct group_shard;
 
-enum { STORY_RECENT = 3 };
-
 /* Times of the wall clock; 0: never. */
 struct story {
-    int64_t awake_ms;               /* since when it has had members, short gaps aside */
-    int64_t left_ms;                /* when a member last left */
-    int64_t began_ms[STORY_RECENT]; /* its last rebalances, the newest first */
+    int64_t awake_ms;                     /* since when it has had members, short gaps aside */
+    int64_t left_ms;                      /* when a member last left */
+    int64_t began_ms[REBALANCES_COUNTED]; /* its last rebalances, the newest first */
     int64_t rebalances;
+    /* The last times that a member left after one had come, the newest first. So members that stop together
+     * count once. */
+    int64_t restarted_ms[CRASH_RESTARTS];
+    bool has_newcomer; /* since the last of those */
+    bool timed_out;    /* the member that left last did not say goodbye */
     bool is_rebalancing;
 };
 

@@ -115,6 +115,7 @@ static void set_lag(struct lag *lag, const struct measure_lags_response_lag *fou
     int64_t now = clock_wall_ms();
     if (found->records < 0) return;
     lag->records = found->records;
+    if (found->next_offset > lag->committed) lag->deleted = found->next_offset - lag->committed;
     if (!found->records || found->timestamp >= now)
         lag->seconds = 0;
     else if (found->timestamp >= 0)

@@ -22,6 +22,7 @@ enum { LAG_PATIENCE_MS = 500 }; /* for the lock of a log, which a disk that hang
 
 struct lag {
     int64_t committed, records; /* records −1: not known */
+    int64_t deleted;            /* offsets between the committed one and the partition's start */
     double seconds;             /* −1: not known */
     int32_t partition;
 };

@@ -2,7 +2,8 @@
  * request is optional:
  *   chapters, about  events of the event log (node/server/observe/events/event_log.h)
  *   groupId          the progress of a group that this node coordinates; needs DESCRIBE on it
- *   positions        the records at these offsets, without their contents; needs DESCRIBE on their topics
+ *   positions        the records at these offsets, without their contents, and the missed reads of their
+ *                    partitions (node/replica/missed_reads.h); needs DESCRIBE on their topics
  *   visitor          whether this host has arrived here (network/arrivals.h); needs CLUSTER_ACTION
  *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
  *
@@ -13,6 +14,7 @@
 
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
+#include "node/replica/missed_reads.h"
 #include "node/replica/next_record.h"
 #include "node/replica/replica.h"
 #include "node/server/coordination/coord_call.h"
@@ -85,8 +87,20 @@ static bool add_events(struct request *r, const struct describe_causes_request *
 
 /* ---- records ---- */
 
+/* With the log's lock held. */
+static void add_missed_reads(struct request *r, const struct missed_reads *all,
+                             struct describe_causes_response_record *out) {
+    out->missed_reads = request_array(r, (size_t)all->n, sizeof *out->missed_reads);
+    for (int i = 0; out->missed_reads && i < all->n; i++)
+        out->missed_reads[out->missed_reads_n++] =
+            (struct describe_causes_response_missed_read){.offset = all->at[i].offset,
+                                                          .log_start_offset = all->at[i].log_start,
+                                                          .ago_ms = clock_mono_ms() - all->at[i].first_ms};
+}
+
 static int16_t find_record(struct request *r, const struct describe_causes_request_position *at,
-                           struct next_record *next) {
+                           struct describe_causes_response_record *out) {
+    struct next_record next = {.timestamp = -1};
     int16_t code = 0;
     if (!access_allowed(r, ACL_DESCRIBE, ACL_TOPIC, at->topic)) return KERR_TOPIC_AUTHORIZATION_FAILED;
     struct replica *p = lookup_by_name(r->node, at->topic, at->partition, &code);
@@ -94,9 +108,14 @@ static int16_t find_record(struct request *r, const struct describe_causes_reque
     log_lock(p->log);
     code = replica_check_leader(p, -1);
     if (!code && replica_open(p, clock_wall_ms())) code = KERR_KAFKA_STORAGE_ERROR;
-    if (!code) next_record_find(p, at->offset, next);
+    if (!code) next_record_find(p, at->offset, &next);
+    if (!code && p->missed_reads) add_missed_reads(r, p->missed_reads, out);
     log_unlock(p->log);
-    next_record_read(next);
+
+    next_record_read(&next);
+    out->timestamp = next.timestamp;
+    out->is_marker = next.is_marker;
+    out->in_transaction = next.in_transaction;
     return code;
 }
 
@@ -109,13 +128,9 @@ static bool add_records(struct request *r, const struct describe_causes_request 
     if (!out->records) return false;
     uint32_t left = loop_leave(r->net->loop);
     for (; out->records_n < n; out->records_n++) {
-        struct next_record next = {.timestamp = -1};
-        int16_t code = find_record(r, &in->positions[out->records_n], &next);
-        out->records[out->records_n] =
-            (struct describe_causes_response_record){.error_code = code,
-                                                     .timestamp = next.timestamp,
-                                                     .is_marker = next.is_marker,
-                                                     .in_transaction = next.in_transaction};
+        struct describe_causes_response_record *record = &out->records[out->records_n];
+        describe_causes_response_record_init(record);
+        record->error_code = find_record(r, &in->positions[out->records_n], record);
     }
     loop_return(r->net->loop, left);
     return true;

@@ -8,6 +8,7 @@
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/leader.h"
+#include "node/replica/missed_reads.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
@@ -161,8 +162,11 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
 
     if (p->item->last_fetched_epoch >= 0) error = check_divergence(p);
     if (error || p->diverging_epoch >= 0) return error;
-    if (p->item->fetch_offset > log_end_offset(log) || p->item->fetch_offset < p->log_start)
+    if (p->item->fetch_offset > log_end_offset(log) || p->item->fetch_offset < p->log_start) {
+        if (p->item->fetch_offset < p->log_start && !f->for_repair)
+            missed_reads_note(p->replica, p->item->fetch_offset, p->log_start);
         return KERR_OFFSET_OUT_OF_RANGE;
+    }
 
     int64_t bound = f->read_committed ? p->last_stable : p->high_watermark;
     if (f->for_repair) bound = log_end_offset(log);

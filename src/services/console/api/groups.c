@@ -87,6 +87,8 @@ void api_group(struct web_request *q) {
         web_refuse(q, 404, 0, "there is no group %s", q->args[0].s);
         return;
     }
+    lag_ask_transaction(&q->admin, &l);
+
     json_open(j, '{');
     json_str(j, "name", g->name);
     json_str(j, "type", g->type);

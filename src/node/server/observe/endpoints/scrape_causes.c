@@ -19,6 +19,8 @@ typedef struct describe_causes_response_progress progress;
 typedef struct describe_causes_response_topic topic_progress;
 typedef struct describe_causes_response_partition partition_progress;
 
+typedef VEC(struct partition_facts) partition_list;
+
 static int by_name(const void *a, const void *b) {
     return kstr_compare(((const topic_progress *)a)->name, ((const topic_progress *)b)->name);
 }
@@ -48,7 +50,7 @@ static bool may_be_marker(struct scrape *s, struct kstr topic, const struct lag 
 
 /* The offsets of the topic at place `t` of the lags. */
 static void add_committed(struct scrape *s, int t, const progress *g, const struct group_facts *facts,
-                          struct lag_verdict *v) {
+                          partition_list *partitions) {
     const struct group_lags *l = s->lags;
     topic_progress *of = bsearch(&(topic_progress){.name = l->topics.at[t].topic}, g->topics,
                                  (size_t)g->topics_n, sizeof *of, by_name);
@@ -64,9 +66,24 @@ static void add_committed(struct scrape *s, int t, const progress *g, const stru
                                     .age_ms = lag->seconds < 0 ? -1 : (int64_t)(lag->seconds * 1000),
                                     .still_ms = at->still_ms,
                                     .subscribed = of->subscribed,
-                                    .from_outside = at->from_outside};
+                                    .from_outside = at->from_outside,
+                                    .deleted = lag->deleted};
         p.is_marker = p.records == 1 && lag_cause_of(facts, &p) && may_be_marker(s, of->name, lag);
-        lag_verdict_add(v, facts, &p);
+        vec_push(partitions, p);
+    }
+}
+
+/* Which member reads a partition is not known here, so progress in any backlog counts for all partitions. */
+static void judge_committed(partition_list *partitions, const struct group_facts *facts,
+                            struct lag_verdict *v) {
+    int64_t still_ms = INT64_MAX;
+    vec_each (p, partitions)
+        if (p->age_ms >= facts->patience_ms && p->still_ms < still_ms) still_ms = p->still_ms;
+
+    vec_each (p, partitions) {
+        p->has_other_backlog = still_ms < p->still_ms;
+        p->other_still_ms = still_ms;
+        lag_verdict_add(v, facts, p);
     }
 }
 
@@ -92,15 +109,16 @@ static void add_cause(struct scrape *s, struct kstr name, progress *g) {
     if (first < l->topics.n && kstr_equal(l->topics.at[first].group, name))
         s->lag_topic = group_lags_next_group(l, first);
     if (!g) return;
-    const struct group_facts facts = {.members = g->members,
-                                      .recent_rebalances = g->recent_rebalances,
-                                      .rebalancing = g->rebalancing,
-                                      .has_offsets = g->topics_n && g->topics->partitions_n,
-                                      .awake_ms = g->awake_ms,
-                                      .patience_ms = g->patience_ms};
+
+    struct group_facts facts = group_facts_of(g);
+    facts.has_offsets = g->topics_n && g->topics->partitions_n;
+    partition_list partitions = {0};
     struct lag_verdict v = lag_verdict_begin(&facts);
     qsort(g->topics, (size_t)g->topics_n, sizeof *g->topics, by_name);
-    for (int t = first; t < s->lag_topic; t++) add_committed(s, t, g, &facts, &v);
+    for (int t = first; t < s->lag_topic; t++) add_committed(s, t, g, &facts, &partitions);
+    judge_committed(&partitions, &facts, &v);
+    vec_free(&partitions);
+
     for (int32_t i = 0; !facts.has_offsets && i < g->topics_n; i++)
         add_subscribed(s, g->topics[i].name, &facts, &v);
     const struct metric_label labels[] = {{"group", name}, {"cause", kstr_of(lag_cause_names[v.cause])}, {0}};

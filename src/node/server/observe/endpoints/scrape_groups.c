@@ -121,11 +121,17 @@ static bool add_most(struct scrape *s, const struct lag_family *f) {
     int at = first_of(l, (int)s->at);
     int64_t records = -1;
     double seconds = -1;
+    bool is_counted = true, is_timed = true;
     for (s->at = group_lags_next_group(l, s->at); at < first_of(l, s->at); at++) {
+        is_counted &= l->at[at].records >= 0;
+        is_timed &= l->at[at].seconds >= 0;
         if (l->at[at].records > records) records = l->at[at].records;
         if (l->at[at].seconds > seconds) seconds = l->at[at].seconds;
     }
-    add_sample(s, f, group, KSTR_NULL, -1, records, seconds);
+
+    /* The partition that is not known may be the one that is furthest behind. */
+    if (!is_timed && seconds <= 0) seconds = -1;
+    if (is_counted) add_sample(s, f, group, KSTR_NULL, -1, records, seconds);
     return true;
 }
 
