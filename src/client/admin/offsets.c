@@ -107,6 +107,10 @@ int offsets_try(struct admin *a, struct offset_at *q, int n) {
     return ask(a, q, n, HIGH_WATERMARK, false) ? admin_fail(a, "too many partitions") : 0;
 }
 
+int offsets_try_stable(struct admin *a, struct offset_at *q, int n) {
+    return ask(a, q, n, LAST_STABLE, false) ? admin_fail(a, "too many partitions") : 0;
+}
+
 int offsets_try_written(struct admin *a, struct offset_at *q, int n) {
     return ask(a, q, n, LOG_END, false) ? admin_fail(a, "too many partitions") : 0;
 }

@@ -20,6 +20,8 @@ int offsets_ask(struct admin *a, struct offset_at *q, int n, bool committed);
 /* The same for callers that only display the offsets: if a leader does not answer, its partitions get
  * none. */
 int offsets_try(struct admin *a, struct offset_at *q, int n);
+/* The same, but "latest" is the last stable offset: where the first open transaction begins. */
+int offsets_try_stable(struct admin *a, struct offset_at *q, int n);
 /* The same, but "latest" is the end of the log, whether or not it is replicated. `leader` may be any broker
  * with a replica. */
 int offsets_try_written(struct admin *a, struct offset_at *q, int n);

@@ -6,6 +6,10 @@
  * partition before the first record of another one is shown. What waits to be merged has a limit: of a window
  * that holds more, only the newest records are kept, and the others belong to the next window.
  *
+ * An ordered search always merges, in both directions. It shows a record when each other partition has one
+ * waiting, has ended, or has been read past that record's time. Times only decide whose turn it is: each
+ * partition is shown in the order of its offsets, so one offset says how far it has come.
+ *
  * With a key, a cursor jumps over the offsets that the leader's index rules out. Where there is no index yet,
  * it asks again from time to time, because the first question has made the leader begin one.
  *
@@ -32,6 +36,7 @@ enum {
     WINDOW_BYTES = 8 << 20,   /* one that has so many does not grow */
     WAITING_MAX = 16 << 20,   /* of all records that wait to be merged */
     WAITING_LEAST = 64 << 10, /* a partition's part of them */
+    STEP_BYTES = 4 << 20,     /* of records, from one step of a resumable search */
     MEMORY_MAX = 64 << 20,    /* for questions about leaders and offsets */
     SCAN_BYTES = 32 << 20,    /* without an index; less is read in a moment */
     LOCATE_AGAIN_MS = 500,
@@ -53,10 +58,14 @@ struct cursor {
     int64_t until;       /* of the window [at, until) that is being read, up to `end` so far; -1: none */
     int64_t bytes;       /* read in it */
     bool missing;        /* nobody tells its offsets */
+    int64_t began, high; /* the first value of `at`, and where the offsets that may be shown end */
+    int64_t reached_ms;  /* the time of the record that borders on what is left to read; -1: not known */
+    int64_t window_ms;   /* the time of the window's first record; -1: it has none yet */
     struct located located;
     int64_t located_ms;
-    struct strbuf found; /* records of the window, the oldest first; the newest go first */
+    struct strbuf found; /* records of the window, the oldest first */
     VEC(struct line) lines;
+    int lines_shown; /* forwards; backwards, a line that is shown is removed */
 };
 
 struct search {
@@ -65,6 +74,7 @@ struct search {
     struct search_options o;
     struct search_report report;
     struct cursor *cursors, *now;
+    struct admin_fetch *fetch; /* of `now`, while it is read */
     struct strbuf *out;
     int n, turn;
     bool back;
@@ -83,7 +93,7 @@ static bool is_reading(const struct cursor *c) { return c->until >= 0; }
 
 /* Is there nothing to do for it now? */
 static bool is_over(const struct search *s, const struct cursor *c) {
-    if (!s->back) return c->at >= c->end;
+    if (!s->back) return c->lines.n || c->at >= c->end;
     return !is_reading(c) && (c->lines.n || c->at <= c->low);
 }
 
@@ -107,7 +117,7 @@ static struct offset_at *ask_offsets(struct search *s, const struct cursor *c, i
     for (int i = 0; i < n; i++)
         v[i] = (struct offset_at){s->topic, c[i].partition, c[i].leader, timestamp, 0, 0};
     struct arena kept = borrow_memory(s);
-    int failed = offsets_try(s->admin, v, n);
+    int failed = s->o.resumable ? offsets_try_stable(s->admin, v, n) : offsets_try(s->admin, v, n);
     return_memory(s, kept);
     if (!failed) return v;
     free(v);
@@ -216,38 +226,86 @@ static void leave_oldest(struct cursor *c) {
     for (int i = 0; i < c->lines.n; i++) c->lines.at[i].at -= bytes;
     c->at = c->lines.at[0].offset;
     c->window = c->until - c->at;
+    c->window_ms = c->lines.at[0].timestamp;
+}
+
+static bool is_wanted(const struct search_options *o, int32_t partition, const struct record *r) {
+    if (o->since_ms && r->timestamp < o->since_ms) return false;
+    return o->fits ? o->fits(o->ctx, partition, r) : filter_fits(&o->filter, partition, r);
 }
 
 static void on_record(void *ctx, const struct record *r) {
     struct search *s = ctx;
     struct cursor *c = s->now;
+
     s->report.seen++;
-    if (!(s->o.fits ? s->o.fits(s->o.ctx, c->partition, r) : filter_fits(&s->o.filter, c->partition, r)))
-        return;
-    if (!s->back) {
+    if (!s->back) c->reached_ms = r->timestamp;
+    if (c->window_ms < 0) c->window_ms = r->timestamp;
+    if (!is_wanted(&s->o, c->partition, r)) return;
+
+    if (!s->back && !s->o.ordered) {
         if (s->report.shown == s->o.limit) return;
         s->report.shown++;
         s->o.format(s->o.ctx, s->out, c->partition, r);
+        if (s->o.resumable && s->out->len > STEP_BYTES) s->fetch->to = r->offset + 1;
         return;
     }
+
     vec_push(&c->lines, (struct line){c->found.len, r->timestamp, r->offset});
     s->o.format(s->o.ctx, &c->found, c->partition, r);
-    if (c->found.len > s->share && c->lines.n > 1) leave_oldest(c);
+
+    bool is_full = c->found.len > s->share;
+    if (s->back && is_full && c->lines.n > 1) leave_oldest(c);
+    /* One record beyond the limit tells that there is another page. */
+    if (!s->back && (is_full || c->lines.n > s->o.limit - s->report.shown)) s->fetch->to = r->offset + 1;
 }
 
-/* The newest record that has been found backwards, and is not shown yet. *is_certain: no partition that has
- * more to read has nothing to show. */
-static struct cursor *newest_found(const struct search *s, bool *is_certain) {
-    struct cursor *newest = NULL;
-    *is_certain = true;
+/* The record that the cursor shows next; NULL: none waits. */
+static const struct line *next_line(const struct search *s, const struct cursor *c) {
+    if (!c->lines.n || is_reading(c)) return NULL;
+    return &c->lines.at[s->back ? c->lines.n - 1 : c->lines_shown];
+}
+
+/* The cursor with the newest waiting record, or forwards the oldest; NULL: none waits. Ties are broken in
+ * opposite ways, so that a page has the same records from either side. */
+static struct cursor *next_to_show(const struct search *s) {
+    struct cursor *best = NULL;
+    int64_t best_ms = 0;
+
     for (struct cursor *c = s->cursors; c < s->cursors + s->n; c++) {
-        *is_certain &= is_over(s, c);
-        if (!c->lines.n || is_reading(c)) continue;
-        if (!newest ||
-            c->lines.at[c->lines.n - 1].timestamp > newest->lines.at[newest->lines.n - 1].timestamp)
-            newest = c;
+        const struct line *l = next_line(s, c);
+        if (!l || (best && (l->timestamp > best_ms) != s->back)) continue;
+        best = c;
+        best_ms = l->timestamp;
     }
-    return newest;
+    return best;
+}
+
+/* May a partition yet find a record that is due before one of this time? */
+static bool may_be_overtaken(const struct search *s, int64_t timestamp) {
+    for (const struct cursor *c = s->cursors; c < s->cursors + s->n; c++) {
+        if (is_over(s, c)) continue;
+        if (!s->o.ordered || s->o.newest || c->reached_ms < 0) return true;
+        if (s->back ? c->reached_ms >= timestamp : c->reached_ms <= timestamp) return true;
+    }
+    return false;
+}
+
+/* Moves the cursor's next line to the output. */
+static void show_line(struct search *s, struct cursor *c, const struct line *l) {
+    bool is_last = l == &c->lines.at[c->lines.n - 1];
+    strbuf_add(s->out, c->found.s + l->at, (is_last ? c->found.len : l[1].at) - l->at);
+    s->report.shown++;
+
+    if (s->back) {
+        c->found.len = l->at;
+        c->lines.n--;
+    } else if (is_last) {
+        strbuf_reset(&c->found);
+        c->lines.n = c->lines_shown = 0;
+    } else {
+        c->lines_shown++;
+    }
 }
 
 /* One record has been found. The other partitions need only be scanned from their first newer record on. */
@@ -265,16 +323,15 @@ static bool narrow(struct search *s, int64_t timestamp) {
 
 /* False: the search has failed. */
 static bool show_found(struct search *s) {
-    bool scans = s->by_index ? s->report.scanned : filter_is_set(&s->o.filter), is_certain;
-    for (struct cursor *c; s->report.shown < s->o.limit && (c = newest_found(s, &is_certain));) {
-        const struct line *l = &c->lines.at[c->lines.n - 1];
-        if (!is_certain && !scans) break;
+    bool scans = s->by_index ? s->report.scanned : filter_is_set(&s->o.filter);
+
+    for (struct cursor *c; s->report.shown < s->o.limit && (c = next_to_show(s));) {
+        const struct line *l = next_line(s, c);
+        bool is_certain = !may_be_overtaken(s, l->timestamp);
+        if (!is_certain && (!scans || s->o.ordered)) break;
         if (!is_certain && s->o.newest)
             return s->narrowed || l->timestamp < 0 || l->timestamp == INT64_MAX || narrow(s, l->timestamp);
-        strbuf_add(s->out, c->found.s + l->at, c->found.len - l->at);
-        c->found.len = l->at;
-        c->lines.n--;
-        s->report.shown++;
+        show_line(s, c, l);
     }
     return true;
 }
@@ -305,6 +362,7 @@ static void end_window(const struct search *s, struct cursor *c) {
     if (c->found.len < s->share / 4 && c->bytes < WINDOW_BYTES && c->until - c->at >= c->window &&
         c->window < INT64_MAX / 2)
         c->window *= 2;
+    c->reached_ms = c->window_ms;
     c->until = -1;
 }
 
@@ -315,6 +373,7 @@ static int16_t read_some(struct search *s, struct cursor *c) {
         c->until = c->at;
         c->end = c->at = greatest(c->at - c->window, r ? greatest(r->from_offset, c->low) : c->low);
         c->bytes = 0;
+        c->window_ms = -1;
     }
     struct admin_fetch f = {.topic = s->topic,
                             .partition = c->partition,
@@ -327,7 +386,9 @@ static int16_t read_some(struct search *s, struct cursor *c) {
                             .each = on_record,
                             .ctx = s};
     s->now = c;
+    s->fetch = &f;
     int16_t code = admin_fetch(s->admin, &f);
+    s->fetch = NULL;
     if (code == KERR_OFFSET_OUT_OF_RANGE) return relocate(s, c) ? 0 : FAILED;
     if (code) return code;
     if (f.unreadable && !s->report.unreadable) {
@@ -341,7 +402,7 @@ static int16_t read_some(struct search *s, struct cursor *c) {
         c->bytes += f.received;
         if (stands || c->end >= c->until) end_window(s, c);
     } else {
-        c->at = stands ? c->end : r ? least(f.next, f.to) : f.next;
+        c->at = stands ? c->end : least(f.next, f.to);
     }
     return 0;
 }
@@ -396,7 +457,7 @@ enum search_state search_step(struct search *s, struct strbuf *out) {
     if (needs_locating(s, c, now)) locate(s, now);
     if (!is_over(s, c) && (!s->by_index || is_reading(c) || is_located(s, c))) code = read_some(s, c);
     jump(s, c);
-    if (code == FAILED || (s->back && !show_found(s))) return SEARCH_FAILED;
+    if (code == FAILED || !show_found(s)) return SEARCH_FAILED;
     if (!code) {
         s->trouble_ms = 0;
         return SEARCH_GOES_ON;
@@ -424,6 +485,19 @@ int32_t search_next_missing(const struct search *s, int *at) {
     return -1;
 }
 
+struct search_span search_span(const struct search *s, int32_t partition) {
+    const struct cursor *c = s->cursors, *end = s->cursors + s->n;
+    while (c < end && c->partition != partition) c++;
+    if (c == end) return (struct search_span){0};
+    if (c->missing) return (struct search_span){c->began, c->began, c->began, c->began};
+
+    const struct line *waiting = next_line(s, c);
+    if (!s->back) return (struct search_span){c->low, c->began, waiting ? waiting->offset : c->at, c->high};
+
+    int64_t unread_end = is_reading(c) ? c->until : c->at;
+    return (struct search_span){c->low, waiting ? waiting->offset + 1 : unread_end, c->began, c->high};
+}
+
 /* 1, 0, or -1: the user may not know. */
 static int is_compacted(struct search *s) {
     struct describe_configs_response r;
@@ -445,6 +519,7 @@ static bool is_whole_history(const struct search *s) {
     struct filter others = s->o.filter;
     int at = 0;
     others.key = KSTR_NULL;
+    if (s->o.since_ms || s->o.end_ms || s->o.after.offsets || s->o.before.offsets) return false;
     return s->by_index && !s->report.unreadable && !filter_is_set(&others) && s->o.partition < 0 &&
            s->o.from <= SEARCH_START && search_next_missing(s, &at) < 0;
 }
@@ -470,29 +545,70 @@ bool search_losses(struct search *s, struct search_losses *l) {
 
 /* ---- the beginning ---- */
 
-/* First and last offsets, and where to begin. */
+static int64_t offset_in(struct search_position position, int32_t partition) {
+    return partition < position.n ? position.offsets[partition] : 0;
+}
+
+/* What the leaders are asked before a search. */
+enum landmark { LOG_START, LOG_END, FROM_TIME, SINCE_TIME, END_TIME, LANDMARKS };
+
+/* Where the options say that a partition begins. That may lie outside it. */
+static int64_t wanted_start(const struct search *s, int32_t partition, int64_t at_time) {
+    struct search_position position = s->back ? s->o.before : s->o.after;
+    if (position.offsets) return offset_in(position, partition);
+
+    switch (s->o.from) {
+    case SEARCH_END: return INT64_MAX;
+    case SEARCH_OFFSET: return s->o.at;
+    case SEARCH_TIME: return at_time;
+    default: return 0;
+    }
+}
+
+/* answers: by landmark, each with an entry for every cursor; NULL where nothing was asked. */
+static void place_cursor(struct search *s, int index, struct offset_at *const answers[LANDMARKS]) {
+    struct cursor *c = &s->cursors[index];
+    int64_t offsets[LANDMARKS] = {[END_TIME] = INT64_MAX};
+
+    for (int i = 0; i < LANDMARKS; i++) {
+        if (!answers[i]) continue;
+        const struct offset_at *answer = &answers[i][index];
+        c->missing |= answer->error != 0;
+        /* A time after the last record has no offset. */
+        if (!answer->error) offsets[i] = answer->offset < 0 ? offsets[LOG_END] : answer->offset;
+    }
+    c->began = wanted_start(s, c->partition, offsets[FROM_TIME]);
+    if (c->missing) return;
+
+    c->low = greatest(offsets[LOG_START], offsets[SINCE_TIME]);
+    c->end = c->high = least(offsets[LOG_END], offsets[END_TIME]);
+    if (s->o.before.offsets) c->end = least(c->end, offset_in(s->o.before, c->partition));
+    c->at = c->began = greatest(least(c->began, c->end), c->low);
+    s->trimmed |= offsets[LOG_START] > 0;
+}
+
+/* False: the search has failed. */
 static bool place_cursors(struct search *s) {
     const struct search_options *o = &s->o;
-    struct offset_at *first = ask_offsets(s, s->cursors, s->n, OFFSET_EARLIEST),
-                     *last = first ? ask_offsets(s, s->cursors, s->n, OFFSET_LATEST) : NULL,
-                     *time = last && o->from == SEARCH_TIME ? ask_offsets(s, s->cursors, s->n, o->at) : NULL;
-    bool good = last && (time || o->from != SEARCH_TIME);
-    for (int i = 0; good && i < s->n; i++) {
-        struct cursor *c = &s->cursors[i];
-        c->missing = first[i].error || last[i].error || (time && time[i].error);
-        if (c->missing) continue;
-        c->low = first[i].offset;
-        c->end = last[i].offset;
-        c->at = time                      ? (time[i].offset < 0 ? c->end : time[i].offset)
-                : o->from == SEARCH_END   ? c->end
-                : o->from == SEARCH_START ? c->low
-                                          : o->at;
-        c->at = greatest(c->at, c->low);
-        s->trimmed |= c->low > 0;
+    const struct {
+        bool is_needed;
+        int64_t timestamp;
+    } questions[LANDMARKS] = {
+        [LOG_START] = {true, OFFSET_EARLIEST},         [LOG_END] = {true, OFFSET_LATEST},
+        [FROM_TIME] = {o->from == SEARCH_TIME, o->at}, [SINCE_TIME] = {o->since_ms > 0, o->since_ms},
+        [END_TIME] = {o->end_ms > 0, o->end_ms},
+    };
+    struct offset_at *answers[LANDMARKS] = {0};
+    bool good = true;
+
+    for (int i = 0; good && i < LANDMARKS; i++) {
+        if (!questions[i].is_needed) continue;
+        answers[i] = ask_offsets(s, s->cursors, s->n, questions[i].timestamp);
+        good = answers[i] != NULL;
     }
-    free(first);
-    free(last);
-    free(time);
+    for (int i = 0; good && i < s->n; i++) place_cursor(s, i, answers);
+
+    for (int i = 0; i < LANDMARKS; i++) free(answers[i]);
     return good;
 }
 
@@ -513,6 +629,7 @@ struct search *search_begin(struct admin *a, const struct metadata_response_meta
         *c = (struct cursor){.partition = p->partition_index,
                              .leader = p->leader_id,
                              .until = -1,
+                             .reached_ms = -1,
                              .window = filter_is_set(&o->filter) ? SEARCH_WINDOW : least(s->o.limit, WINDOW)};
         strbuf_init(&c->found, SIZE_MAX);
     }

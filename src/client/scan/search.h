@@ -9,6 +9,12 @@
 
 enum search_from { SEARCH_END, SEARCH_START, SEARCH_OFFSET, SEARCH_TIME };
 
+/* A place between the records of a topic: for each partition, the first offset after it. */
+struct search_position {
+    const int64_t *offsets; /* borrowed, by partition; NULL: there is no position */
+    int32_t n;              /* later partitions have the offset 0 */
+};
+
 struct search_options {
     struct filter filter;  /* what it points to is borrowed until the end */
     int32_t partition;     /* -1: all */
@@ -17,6 +23,15 @@ struct search_options {
     int64_t limit;         /* records */
     bool newest; /* backwards: the limit is 1, and no other partition has a newer record that fits */
     bool live;   /* goes on with what is written */
+    /* Times in ms; 0: none. Each partition ends before its first record of end_ms or later. */
+    int64_t since_ms, end_ms;
+    /* The next four are not for a live search. */
+    struct search_position after;  /* forwards, it begins there, whatever `from` says */
+    struct search_position before; /* backwards it begins there, and forwards it ends there */
+    /* Another search can go on where this one has stopped (search_span). So it ends at the first open
+     * transaction, and a step yields a few MiB at most. With a limit, it must be ordered too. */
+    bool resumable;
+    bool ordered; /* the partitions are merged by time, also forwards and with a filter */
     /* Appends a record in the form in which it is shown. */
     void (*format)(void *ctx, struct strbuf *to, int32_t partition, const struct record *r);
     /* In place of filter_fits, for an owner that decodes records first. May be NULL. */
@@ -60,6 +75,14 @@ struct search_report search_report(const struct search *s);
 /* The partitions that are left out because they have no leader, one at each call. Start with *at 0; -1 at the
  * end. */
 int32_t search_next_missing(const struct search *s, int *at);
+
+/* Offsets of one partition. Each record of [from, to) that fits has been shown, and no other. The search's
+ * times allow [first, end). Of a partition that is left out, both ranges are empty. */
+struct search_span {
+    int64_t first, from, to, end;
+};
+/* Of a resumable search, between any two steps. */
+struct search_span search_span(const struct search *s, int32_t partition);
 
 /* Why a key may once have had more records than a search finds. A tombstone says that a key was deleted;
  * these leave no trace. */
