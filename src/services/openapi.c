@@ -6,6 +6,8 @@
 #include "services/rest/v2/v2.h"
 #include "services/routes.h"
 
+#define MESSAGE_QUERY                                                                                        \
+    "from since until now partition key key_base64 value find header where key_decoder value_decoder"
 #define HISTORY_QUERY "span end points"
 #define ACL_QUERY "resource_type resource_name pattern_type principal host operation permission"
 #define ACL                                                                                                  \
@@ -179,7 +181,10 @@ static const struct details {
     {api_silence, "201", "{'rule':'NodeDown','labels':{'node':'2'},'duration':'2h','reason':'new disk'}"},
     {api_unsilence, "204"},
     {api_why_clients, "200", NULL, "name"},
-    {api_messages, "200", NULL, "from live partition key key_base64 value find header where newest limit"},
+    {api_messages, "200", NULL, MESSAGE_QUERY " live newest limit paged before after"},
+    {api_copy_messages, "200",
+     "{'to':'orders-copy','keep_partitions':false,'keep_timestamps':false,'execute':false}", MESSAGE_QUERY},
+    {api_replay_messages, "200", "{'include_returned':false,'execute':false}", MESSAGE_QUERY},
     {api_sql, "200", "{'sql':'select count(*) from orders','limit':1000,'time_zone':'Europe/Paris'}"},
     {api_cancel_sql, "204"},
     {api_history, "200", NULL, HISTORY_QUERY},

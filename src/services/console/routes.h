@@ -53,6 +53,10 @@
           "preview or apply new offsets for a group") \
     ROUTE(DELETE, "/api/groups/{group}", api_delete_group, 0, "delete a group") \
     ROUTE(GET, "/api/topics/{topic}/messages", api_messages, 0, "search the records of a topic") \
+    ROUTE(POST, "/api/topics/{topic}/copy", api_copy_messages, ROUTE_READS, \
+          "preview or copy a portion of records to another topic") \
+    ROUTE(POST, "/api/topics/{topic}/replay", api_replay_messages, ROUTE_READS, \
+          "preview or replay a portion of dead letters") \
     /* ---- history; the query may have span and end (ms), and points ---- */ \
     ROUTE(GET, "/api/history", api_history, 0, "the cluster's figures over time, and its busiest topics") \
     ROUTE(GET, "/api/nodes/{node}/history", api_node_history, 0, "a node's figures over time") \
