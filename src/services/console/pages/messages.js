@@ -1,190 +1,391 @@
+// The Messages screen: a search, and one page of its records. The address has the API's parameters (api/message_query.h) and `columns`.
+//
+// A page lies between two positions, each with an offset for every partition. The next page begins at one of them, so records that are
+// written meanwhile shift nothing. A page that is read against the order of the list is drawn from the bottom up.
 import { keep } from "./app.js";
-import { link, shown } from "./schemas.js";
-import { exportAs } from "./transfer.js";
-import { absolute, choice, count, field, h, indent, lines, note, number, time, url, zone } from "./ui.js";
+import { copyRecords, offsetRange, replayRecords } from "./copy.js";
+import { DECODERS, encodeKey, fieldsOf, parseFields } from "./message_fields.js";
+import { columnHeads, readable, recordRow } from "./message_record.js";
+import { SearchBox, chipsOf, queryOf } from "./message_search.js";
+import { sendAgain } from "./produce.js";
+import { needs } from "./rights.js";
+import { base64, exportAs, exportDecoded } from "./transfer.js";
+import { attempt, count, dialog, field, h, lines, number, remember, tick, time, url } from "./ui.js";
+
+/**
+ * @typedef {import("./message_fields.js").KafkaRecord} KafkaRecord
+ * @typedef {{before?: string, after?: string, now?: string}} Turn where a page begins; {} is the first page
+ */
 
 const SHOWN = 5000; // more are not drawn; a live view forgets the oldest
+const COLOURED = 200; // larger pages have plain rows
 const KEPT = 256 << 20; // characters that a page holds
-
-/** {decoded}, {text} or {base64} as text for people, of `most` characters. */
-function plain(b, most = Infinity) {
-  if (b === null) return "null";
-  return (b.decoded ?? b.text)?.slice(0, most) ?? atob(b.base64.slice(0, 4 * Math.ceil(most / 3))).replace(/[^\x20-\x7e]/g, "·");
-}
-
-/** The beginning, for a row of the list. */
-const glimpse = (b, most) => plain(b, most).replace(/[^\P{Cc}\s]/gu, "·");
-
-function pretty(b) {
-  if (b === null) return h("p", { class: "quiet" }, "none (null)");
-  const box = (text) => h("pre", { tabindex: "0" }, text);
-  if (b.decoded) return box(indent(b.decoded));
-  if (b.base64 !== undefined) return box(hex(Uint8Array.from(atob(b.base64), (c) => c.charCodeAt(0))));
-  if (b.undecoded) return box(hex(new TextEncoder().encode(b.text))); // it is text only by chance
-  return box(/^\s*[[{]/.test(b.text) ? indent(b.text) : b.text);
-}
-
-function hex(bytes) {
-  const out = [];
-  for (let i = 0; i < bytes.length && i < 16384; i += 16) {
-    const part = Array.from(bytes.subarray(i, i + 16));
-    out.push(`${i.toString(16).padStart(8, "0")}  ${part.map((b) => b.toString(16).padStart(2, "0")).join(" ").padEnd(48)} ${part.map((b) => (b > 31 && b < 127 ? String.fromCharCode(b) : "·")).join("")}`);
-  }
-  return out.join("\n");
-}
-
-/** A key or value under its heading, with the schema that it names. */
-function part(name, b) {
-  const schema = b?.schema && [" ", h("a", { href: link(b.schema.subject, b.schema.version) }, `${shown(b.schema.subject)}, version ${b.schema.version}`),
-    b.schema.message && `, message ${b.schema.message}`, `, schema id ${b.schema.id}`];
-  return [h("h2", {}, name, schema && h("small", {}, schema)),
-    b?.undecoded && h("p", { class: b.schema ? "warn" : "quiet" }, `${b.schema ? "It does not fit its schema" : "It seems to name a schema, but was not decoded"}: ${b.undecoded}`), pretty(b)];
-}
-
-function record(r, again, history) {
-  const e = h("details", { class: "record" }, h("summary", {}, time(r.timestamp), h("span", { class: "quiet" }, r.partition), h("span", {}, number(r.offset)),
-    h("span", { class: "mono" }, r.key === null ? h("span", { class: "quiet" }, "no key") : glimpse(r.key, 200)),
-    h("span", { class: "mono" }, r.value === null ? h("span", { class: "tag warn", title: "A record without a value: it deletes its key" }, "tombstone") : glimpse(r.value, 600))));
-  e.ontoggle = () => {
-    if (!e.open || e.childElementCount > 1) return;
-    e.append(h("div", { class: "inside" }, part("Key", r.key), part("Value", r.value),
-      r.value?.size && !r.value.decoded ? h("p", { class: "warn" }, `Only the beginning is shown; it has ${number(r.value.size)} bytes.`) : null,
-      r.headers.length ? [h("h2", {}, "Headers"), h("pre", {}, r.headers.map((x) => `${x.name}: ${plain(x.value)}`).join("\n"))] : null,
-      h("div", { class: "bar" }, again && h("button", { onclick: () => again(r) }, "Send again"), r.key && !r.key.size && h("button", { onclick: () => history(r.key) }, "History of this key"),
-        navigator.clipboard && h("button", { onclick: () => navigator.clipboard.writeText(plain(r.value)).then(() => note("Copied")) }, "Copy the value"))));
-  };
-  return e;
-}
-
-/** The times in a condition are the reader's, too. */
-function withZones(where) {
-  return where.replace(/(\btimestamp\s*[<>=!]+\s*)'([^']*)'/gi, (_, comparison, at) => `${comparison}'${absolute(at)}'`);
-}
+const PAGE_SIZES = [20, 50, 200, 1000, 5000, 100000], PAGE_SIZE = 50, LIVE_LIMIT = 1000000;
+const ORDERS = [["end", "Newest first"], ["start", "Oldest first"], ["newest", "Only the newest"], ["live", "Live"]];
 
 /** Why a search by key reads so much. */
 const SLOW = { none: "this broker has no key index", incomplete: "the key index is being built" };
 
-/** The warning for a line of progress, or the last line, that tells of a damaged batch. */
-const damage = (topic, { damaged_at: at }) => at && h("p", { class: "note error" }, `The batch at offset ${at.offset} of ${topic}, partition ${at.partition}, is damaged. What cannot be read is left out.`);
+/** @type {(values: Object) => Object} */
+const withoutEmpty = (values) => Object.fromEntries(Object.entries(values).filter(([, value]) => value));
 
-/** What the records of a key do not show: `end` is the last line of the answer. */
-function verdict(q, found, end) {
-  const inOrder = q.from === "end" && (q.newest || end.index === "used") && !end.missing && !end.damaged && !(q.partition || q.find || q.value || q.header || q.where);
-  const deleted = end.index && inOrder && found[0]?.value === null;
-  return [deleted && h("p", { class: "note warning" }, "This key was deleted at ", time(found[0].timestamp), ": its newest record is a tombstone."),
-    end.note && h("p", { class: "note" }, found.length ? `${end.note[0].toUpperCase()}${end.note.slice(1)}.` : `No record has this key; ${end.note}.`)].filter(Boolean);
+/** @type {(label: string, options: Array[], chosen: string | number, onchange: () => void) => HTMLSelectElement} */
+const select = (label, options, chosen, onchange) => h("select", { "aria-label": label, onchange },
+  options.map(([value, text]) => h("option", { value, selected: value === chosen }, text)));
+
+/** @param {Object<string, string>} query of the address */
+function orderOf(query) {
+  if (query.live) return "live";
+  if (query.newest) return "newest";
+  return query.from && query.from !== "end" ? "start" : "end";
 }
 
-export async function messages(topic, query, left, again) {
-  const start = query.from && !["end", "start"].includes(query.from) ? "at" : query.from ?? "end";
-  const form = h("form", { class: "bar" },
-    choice("Show", "from", [["end", "newest first"], ["newest", "only the newest"], ["start", "from the start"], ["at", "from a time or offset"], ["live", "live"]], query.live ? "live" : query.newest ? "newest" : start),
-    field("Time or offset", { name: "at", placeholder: "2026-01-31T12:00:00 or 15m", value: start === "at" ? query.from : "" }),
-    field("Partition", { name: "partition", type: "number", min: 0, max: 999999, value: query.partition ?? "", placeholder: "all" }),
-    field("At most", { name: "limit", type: "number", min: 1, max: 1000000, value: query.limit ?? 50 }),
-    field("Key is", { name: "key", oninput: () => setKey({ text: form.elements.key.value }) }),
-    field("Contains", { name: "find", type: "search", value: query.value ?? query.find ?? "" }),
-    choice("In", "within", [["find", "any part"], ["value", "the value"]], query.value ? "value" : "find"),
-    field("Header", { name: "header", placeholder: "name or name=value", value: query.header ?? "" }),
-    field("Where", { name: "where", class: "mono", size: 40, spellcheck: "false", placeholder: "value.total > 100 AND key LIKE 'eu-%'", value: query.where ?? "" }),
-    h("button", { class: "main" }, "Search"), h("button", { type: "button", hidden: true }, "Stop"));
-  const [, halt] = form.querySelectorAll("button");
-  const state = h("span", { class: "quiet" });
-  const list = h("div", { class: "scroll" });
-  const meter = h("progress", { hidden: true, "aria-label": "Part that has been searched" });
-  const notes = h("div", { role: "status" });
-  let keyName;
-  /** A key that is no text is written as base64. */
-  const setKey = (key) => {
-    keyName = key.base64 ? "key_base64" : "key";
-    form.elements.key.value = key.base64 ?? key.text;
-    form.elements.key.previousSibling.textContent = key.base64 ? "Key is (base64)" : "Key is";
-  };
-  const history = (key) => {
-    for (const name of ["partition", "find", "header", "where"]) form.elements[name].value = "";
-    form.elements.from.value = "end";
-    form.elements.from.onchange();
-    setKey(!key.text || !/[\0\r\n]/.test(key.text) ? key : { base64: btoa(String.fromCharCode(...new TextEncoder().encode(key.text))) });
-    form.elements.key.focus();
-    form.requestSubmit();
-  };
-  setKey({ base64: query.key_base64, text: query.key ?? "" });
-  let found = [], sizes = [], held = 0, search = null;
-  const tools = h("div", { class: "bar" }, meter, state, h("span", { class: "quiet" }, "· Export:"), h("button", { class: "plain", onclick: () => exportAs(topic, found, "csv") }, "CSV"), h("button", { class: "plain", onclick: () => exportAs(topic, found, "json") }, "JSON"));
-  left?.addEventListener("abort", () => search?.abort());
-  form.elements.from.onchange = () => (form.elements.at.parentElement.hidden = form.elements.from.value !== "at");
-  form.elements.from.onchange();
-  halt.onclick = () => search?.abort();
+/**
+ * What was left out.
+ * @param {string} topic
+ * @param {Object} line of progress, or the last one
+ */
+function omissions(topic, { damaged_at: at, missing, held_back: heldBack }) {
+  return [at && h("p", { class: "note error" }, `The batch at offset ${at.offset} of ${topic}, partition ${at.partition}, is damaged. What cannot be read is left out.`),
+    missing && h("p", { class: "note error" }, `These partitions have no leader, or could not be searched, and were left out: ${missing.join(", ")}`),
+    heldBack && h("p", { class: "note warning" }, `${heldBack[0].toUpperCase()}${heldBack.slice(1).replace(/\.?$/, ".")} `, h("a", { href: `#/transactions?q=${url(topic)}` }, "Show transactions"))].filter(Boolean);
+}
 
-  const run = async () => {
-    const f = Object.fromEntries(new FormData(form));
-    const live = f.from === "live";
-    const q = { from: f.from === "at" ? absolute(f.at) : f.from === "start" ? "start" : "end", live: live ? "true" : "", newest: f.from === "newest" ? "true" : "",
-      partition: f.partition, [keyName]: f.key, [f.within]: f.find, header: f.header, where: withZones(f.where), limit: live ? 1000000 : f.limit };
-    keep(q);
-    search?.abort();
-    const mine = (search = new AbortController());
-    found = [];
-    sizes = [];
-    held = 0;
-    list.replaceChildren(h("div", { class: "empty busy" }, live ? "Waiting for new records…" : "Searching…"));
-    notes.replaceChildren();
-    halt.hidden = false;
-    meter.hidden = true;
-    let total = 0;
-    const say = (text) => (state.textContent = text);
-    const progress = (p) => {
-      if (p.damaged_at && !notes.firstChild) notes.append(damage(topic, p));
-      total = Math.max(total, p.left + p.seen);
-      Object.assign(meter, { hidden: live || !p.left, max: total, value: total - p.left });
-      say(`${count(found.length, "record")}; ${number(p.seen)} read${p.left ? `, at most ${number(p.left)} left` : ""}${SLOW[p.index] ? `: ${SLOW[p.index]}` : ""}`);
+/**
+ * What the records of a key do not show.
+ * @param {Object<string, string>} query
+ * @param {KafkaRecord[]} found
+ * @param {Object} end the last line of the answer
+ */
+function keyVerdict(query, found, end) {
+  const isNarrowed = ["from", "until", "before", "after", "partition", "find", "value", "header", "where"].some((name) => query[name]);
+  const beginsWithNewest = end.index && (query.newest || end.index === "used") && !end.missing && !end.damaged && !end.held_back && !isNarrowed;
+  const isAbsent = !found.length && !end.held_back;
+
+  return [beginsWithNewest && found[0]?.value === null && h("p", { class: "note warning" }, "This key was deleted at ", time(found[0].timestamp), ": its newest record is a tombstone."),
+    end.note && h("p", { class: "note" }, isAbsent ? `No record has this key; ${end.note}.` : `${end.note[0].toUpperCase()}${end.note.slice(1)}.`)].filter(Boolean);
+}
+
+class MessagesScreen {
+  /** The search in view: its filters, the records in the order of their arrival with their sizes, and its page once that is complete. */
+  #result = { filters: {}, records: [] };
+
+  #notes = h("div", { role: "status" });
+  #heads = h("div", { class: "record-heads" });
+  #rows = h("div", { onkeydown: (event) => this.#moveInRows(event) });
+  #grid = h("div", { class: "records" }, this.#heads, this.#rows);
+  #state = h("span", { class: "quiet" });
+  #progress = h("progress", { hidden: true, "aria-label": "Part that has been searched" });
+  #stop = h("button", { hidden: true, onclick: () => this.#result.search.abort() }, "Stop");
+  #first = h("button", { onclick: () => this.#turn(this.#first) }, "First");
+  #previous = h("button", { onclick: () => this.#turn(this.#previous) }, "‹ Newer");
+  #next = h("button", { onclick: () => this.#turn(this.#next) }, "Older ›");
+  #pager = h("nav", { "aria-label": "Pages" }, this.#first, this.#previous, this.#next);
+  #copy = h("button", { hidden: true, onclick: () => copyRecords(this.topic, this.#scopes()), ...needs() }, "Copy to topic");
+  #replay = h("button", { class: "main", hidden: true, onclick: () => this.#replayAll(), ...needs() }, "Replay dead letters");
+  /** @type {Map<HTMLElement, ?Turn>} where each button of the pager leads */
+  #turns = new Map();
+
+  /**
+   * @param {string} topic
+   * @param {Object<string, string>} query of the address
+   * @param {AbortSignal} left
+   * @param {boolean} isWritable
+   */
+  constructor(topic, query, left, isWritable) {
+    Object.assign(this, { topic, isWritable });
+    /** @type {import("./message_record.js").View} */
+    this.view = {
+      columns: parseFields(query.columns ?? ""),
+      actions: (record) => this.#actions(record),
+      toggleColumn: (path) => this.#setColumns(this.view.columns.includes(path) ? this.view.columns.filter((other) => other !== path) : [...this.view.columns, path]),
+      addCondition: (value) => {
+        this.box.add({ name: "where", value });
+        this.#search();
+      },
     };
-    const end = (l) => {
-      notes.replaceChildren(...[damage(topic, l), ...verdict(q, found, l)].filter(Boolean));
-      const why = l.end === "all" || l.end === "limit" ? "" : `: ${l.end}`;
-      const missing = l.missing ? `; partitions that have no leader, or could not be searched, were left out: ${l.missing.join(", ")}` : "";
-      const more = !live && found.length > SHOWN ? `; the first ${number(SHOWN)} are shown, an export has all` : "";
-      say(`${count(found.length, "record")}${why}; ${number(l.seen)} read${l.index === "none" ? `: ${SLOW.none}` : ""}${missing}${l.damaged ? "; damaged records were left out" : ""}${more}`);
+
+    const size = Number(query.limit) > 0 && !query.live ? Number(query.limit) : PAGE_SIZE;
+    const sizes = [...new Set([...PAGE_SIZES, size])].sort((a, b) => a - b).map((n) => [n, `${number(n)} per page`]);
+    const reload = () => this.#search(this.#result.turn);
+    this.box = new SearchBox(chipsOf(query), () => this.#fields(), () => this.#search());
+    this.order = select("Order", ORDERS, orderOf(query), () => this.#changeOrder());
+    this.size = select("Page size", sizes, size, reload);
+    this.keyDecoder = select("Key decoder", DECODERS, query.key_decoder, reload);
+    this.valueDecoder = select("Value decoder", DECODERS, query.value_decoder, reload);
+    this.#pager.append(this.size);
+
+    this.element = this.#layOut();
+    this.#drawColumns();
+    left.addEventListener("abort", () => this.#result.search?.abort());
+    if (!left.aborted) this.#search(withoutEmpty({ before: query.before, after: query.after, now: query.now }));
+  }
+
+  #layOut() {
+    const submit = (event) => {
+      event.preventDefault();
+      this.#search();
     };
+    const exporter = (label, title, save) => h("button", { class: "plain", title, onclick: () => save(this.#result.isReversed ? this.#result.records.toReversed() : this.#result.records) }, label);
+
+    return h("div", { class: "messages" },
+      h("form", { class: "bar", role: "search", onsubmit: submit }, this.box.element, this.order, h("button", { class: "main" }, "Search")),
+      h("div", { class: "bar view" }, h("label", { class: "row" }, "Key", this.keyDecoder), h("label", { class: "row" }, "Value", this.valueDecoder),
+        h("button", { class: "grow", onclick: () => this.#chooseColumns() }, "Columns"),
+        h("span", { class: "quiet" }, "Export this page:",
+          exporter("Decoded CSV", "For a spreadsheet, with a column for each field", (records) => exportDecoded(this.topic, records, this.view.columns)),
+          exporter("Raw CSV", "The exact bytes, which can be imported", (records) => exportAs(this.topic, records, "csv")),
+          exporter("JSON", "The exact bytes, and what their schemas decode", (records) => exportAs(this.topic, records, "json"))),
+        this.#copy, this.#replay),
+      this.#notes, h("div", { class: "scroll" }, this.#grid),
+      h("div", { class: "bar foot" }, this.#pager, this.#stop, this.#progress, this.#state));
+  }
+
+  // ---- searching ----
+
+  /** Drops the chips that the new order contradicts. */
+  #changeOrder() {
+    const dropped = this.order.value === "live" ? ["offset", "until"] : ["offset"];
+    this.box.set(this.box.chips.filter((chip) => !dropped.includes(chip.name)));
+    this.#search();
+  }
+
+  /**
+   * Reads the controls, and keeps them in the address. Throws an Error if the user has typed something wrong.
+   * @param {Turn} turn
+   * @returns {{filters: Object, query: Object}} which records are meant, and the whole query for this page
+   */
+  #readControls(turn) {
+    this.box.commit();
+    this.view.decoders = { key: this.keyDecoder.value, value: this.valueDecoder.value };
+    const filters = withoutEmpty({ ...queryOf(this.box.chips), key_decoder: this.keyDecoder.value, value_decoder: this.valueDecoder.value });
+    if (filters.from && this.order.value !== "live") this.order.value = "start";
+
+    const order = this.order.value, limit = order === "live" ? LIVE_LIMIT : Number(this.size.value);
+    const from = filters.from ?? (order === "start" && "start");
+    const mode = withoutEmpty({ from, live: order === "live", newest: order === "newest", limit: limit !== PAGE_SIZE && limit, ...turn });
+    keep({ ...filters, ...mode, columns: this.view.columns.join(",") });
+    this.view.isColoured = limit <= COLOURED;
+
+    const key = filters.key && encodeKey(filters.key, this.keyDecoder.value);
+    if (key) Object.assign(filters, { key: null, key_base64: key });
+    const query = { ...filters, ...mode, paged: order === "end" || order === "start" };
+    if (turn.before) query.from = null; // that page is read backwards
+    if (query.live && query.since) query.from ??= "start";
+    return { filters: withoutEmpty(filters), query: withoutEmpty(query) };
+  }
+
+  /** @param {Turn} turn */
+  async #search(turn = {}) {
+    if (this.box.input.value.trim()) turn = {}; // it is another search
+    this.#result.search?.abort();
+    const result = (this.#result = { search: new AbortController(), turn, records: [], sizes: [], held: 0, total: 0 });
+    this.#notes.replaceChildren();
+    this.#state.textContent = "";
+    this.#copy.hidden = this.#replay.hidden = this.#progress.hidden = true;
+
     try {
-      await lines(`/api/topics/${url(topic)}/messages?${new URLSearchParams(Object.entries(q).filter(([, v]) => v !== ""))}`, mine.signal, (l, length) => {
-        if (l.progress) return progress(l.progress);
-        if (l.end) return end(l);
-        if (!found.length) list.replaceChildren();
-        found.push(l);
-        sizes.push(length);
-        held += length;
-        if (live) {
-          list.prepend(record(l, again, history));
-          for (; found.length > SHOWN || (held > KEPT && found.length > 1); held -= sizes.shift()) {
-            found.shift();
-            list.lastElementChild.remove();
-          }
-        } else if (found.length <= SHOWN) {
-          list.append(record(l, again, history));
-        } else if (held > KEPT) {
-          mine.abort();
-        }
+      Object.assign(result, this.#readControls(turn));
+      result.isReversed = Boolean(this.order.value === "start" ? turn.before : turn.after);
+      this.#drawPager();
+      this.#showEmpty(result.query.live ? "Waiting for new records…" : "Searching…", "busy");
+      this.#stop.hidden = false;
+      this.#copy.hidden = !result.query.paged;
+
+      await lines(`/api/topics/${url(this.topic)}/messages?${new URLSearchParams(result.query)}`, result.search.signal, (line, length) => {
+        if (result.search.signal.aborted) return;
+        if (line.progress) this.#showProgress(line.progress);
+        else if (line.end) this.#showEnd(line);
+        else this.#addRecord(line, length);
       });
-      if (!found.length) list.replaceChildren(h("div", { class: "empty" }, "No record fits."));
-    } catch (e) {
-      if (mine !== search) return;
-      if (e.name === "AbortError") {
-        say(`${count(found.length, "record")}; stopped`);
-        if (!found.length) list.replaceChildren(h("div", { class: "empty" }, "No record fits so far."));
-      } else {
-        say("");
-        if (!found.length) list.replaceChildren();
-        list.prepend(h("div", { class: "note error" }, e instanceof TypeError ? "The connection to the server was lost." : e.message));
-      }
+      result.search.signal.throwIfAborted();
+      if (!result.hasEnded) throw new Error("The search broke off before its end. Search again.");
+    } catch (error) {
+      if (result !== this.#result) return;
+      this.#showFailure(error);
     }
-    if (mine === search) halt.hidden = meter.hidden = true;
-  };
-  form.onsubmit = (event) => {
+
+    this.#stop.hidden = this.#progress.hidden = true;
+    this.#drawPager();
+  }
+
+  /**
+   * @param {KafkaRecord} record
+   * @param {number} length of its line
+   */
+  #addRecord(record, length) {
+    const result = this.#result, { records, sizes, query } = result;
+    if (!records.length) this.#rows.replaceChildren();
+    if (record.dead_letter && query.paged) this.#replay.hidden = false;
+    records.push(record);
+    sizes.push(length);
+    result.held += length;
+    result.fields = null;
+
+    if (query.live || records.length <= SHOWN) this.#rows[query.live || result.isReversed ? "prepend" : "append"](recordRow(record, this.view));
+    if (!query.live && result.held > KEPT) result.search.abort();
+
+    while (query.live && (records.length > SHOWN || (result.held > KEPT && records.length > 1))) {
+      records.shift();
+      result.held -= sizes.shift();
+      this.#rows.lastElementChild.remove();
+    }
+  }
+
+  /**
+   * @param {string} text stands in place of the records, if there are none
+   * @param {string} kind
+   */
+  #showEmpty(text, kind = "") {
+    if (!this.#result.records.length) this.#rows.replaceChildren(h("div", { class: `empty ${kind}` }, text));
+  }
+
+  /** @param {{seen: number, left: number, index?: string}} progress */
+  #showProgress(progress) {
+    const result = this.#result, { seen, left, index } = progress;
+    if (!this.#notes.firstChild) this.#notes.append(...omissions(this.topic, progress));
+
+    result.total = Math.max(result.total, left + seen);
+    Object.assign(this.#progress, { hidden: Boolean(result.query.live) || !left, max: result.total, value: result.total - left });
+    this.#state.textContent = `${count(result.records.length, "record")}; ${number(seen)} read${left ? `, at most ${number(left)} left` : " so far"}${SLOW[index] ? `: ${SLOW[index]}` : ""}`;
+  }
+
+  /** @param {Object} end the last line of the answer */
+  #showEnd(end) {
+    const { records, query, turn } = Object.assign(this.#result, { page: end.page, hasEnded: true });
+    const leftOut = omissions(this.topic, end);
+    this.#notes.replaceChildren(...leftOut, ...keyVerdict(query, records, end));
+    if (end.end !== "all" && end.end !== "limit") throw new Error(`The search broke off: ${end.end}`);
+
+    const undrawn = records.length > SHOWN ? `; ${number(SHOWN)} are shown, an export has all` : "";
+    this.#state.textContent = `${count(records.length, "record")}; ${number(end.seen)} read${end.index === "none" ? `: ${SLOW.none}` : ""}${undrawn}`;
+
+    if (leftOut.length) this.#showEmpty("No record was found in what could be read.");
+    else if (turn.before || turn.after) this.#showEmpty(`There are no ${turn.before ? "older" : "newer"} records.`);
+    else this.#showEmpty(this.box.chips.length ? "No record matches." : "This topic has no records.");
+  }
+
+  /** @param {Error} error */
+  #showFailure(error) {
+    if (error.name === "AbortError") {
+      this.#state.textContent = `${count(this.#result.records.length, "record")}; stopped`;
+      return this.#showEmpty("No record matches so far.");
+    }
+    if (error.status === 401) document.dispatchEvent(new Event("logged-out"));
+
+    this.#state.textContent = "";
+    this.#notes.prepend(h("p", { class: "note error" }, error instanceof TypeError ? "The connection to the server was lost." : error.message));
+    this.#showEmpty("The search has failed.");
+  }
+
+  // ---- pages ----
+
+  #drawPager() {
+    const { page, turn } = this.#result;
+    const older = ["Older", page?.older && { before: page.start, now: page.now }], newer = ["Newer", page?.newer && { after: page.end, now: page.now }];
+    const [previous, next] = this.order.value === "start" ? [older, newer] : [newer, older];
+
+    this.#pager.hidden = ["live", "newest"].includes(this.order.value);
+    this.#previous.textContent = `‹ ${previous[0]}`;
+    this.#next.textContent = `${next[0]} ›`;
+    this.#turns = new Map([[this.#first, (turn.before || turn.after) && {}], [this.#previous, previous[1]], [this.#next, next[1]]]);
+    for (const [button, to] of this.#turns) button.ariaDisabled = to ? null : "true"; // a disabled button would lose the focus
+  }
+
+  /** @param {HTMLElement} button of the pager */
+  #turn(button) {
+    if (this.#turns.get(button)) this.#search(this.#turns.get(button));
+  }
+
+  /** @param {KeyboardEvent} event */
+  #moveInRows(event) {
+    const sibling = { ArrowDown: "nextElementSibling", ArrowUp: "previousElementSibling" }[event.key];
+    if (!sibling || !event.target.matches("summary")) return;
+
     event.preventDefault();
-    run();
-  };
-  run();
-  const heads = [`Time, ${zone}`, "Partition", "Offset", "Key", "Value"].map((name) => h("span", {}, name));
-  return h("div", {}, form, tools, notes, h("div", { class: "record-heads" }, heads), list);
+    (event.target.parentElement[sibling]?.firstChild ?? (event.key === "ArrowUp" ? this.box.input : this.#next)).focus();
+  }
+
+  // ---- columns ----
+
+  /** @returns {string[]} */
+  #fields() {
+    return (this.#result.fields ??= fieldsOf(this.#result.records));
+  }
+
+  #drawColumns() {
+    this.#grid.style.setProperty("--fields", this.view.columns.length + 1); // with the key
+    this.#heads.replaceChildren(...columnHeads(this.view));
+    for (const row of this.#rows.children) row.redraw?.();
+  }
+
+  /** @param {string[]} columns */
+  #setColumns(columns) {
+    this.view.columns = [...new Set(columns)];
+    remember({ columns: this.view.columns.join(",") });
+    this.#drawColumns();
+  }
+
+  #chooseColumns() {
+    const { columns } = this.view, offered = [...new Set([...columns, ...this.#fields()])];
+    dialog("Fields as columns", "Apply", [
+      offered.length ? h("div", { class: "field-list" }, offered.map((path) => tick(path, { name: "column", value: path, checked: columns.includes(path) })))
+        : h("p", { class: "quiet" }, "The records on this page have no JSON fields and no headers."),
+      field("Another field", { name: "other", class: "mono", placeholder: "value.items[0].price" }),
+    ], (form) => {
+      const other = form.get("other").trim();
+      if (other && parseFields(other)[0] !== other) throw new Error('Write a field like value.customer.name, key.id or header."trace-id".');
+      this.#setColumns([...form.getAll("column"), ...parseFields(other)]);
+    });
+  }
+
+  // ---- actions ----
+
+  /** @returns {[string, import("./copy.js").Range][]} what a copy or a replay can cover */
+  #scopes() {
+    const { filters, page, records } = this.#result, query = withoutEmpty({ ...filters, now: page?.now });
+    const isFiltered = Object.keys(filters).some((name) => !name.endsWith("_decoder"));
+    const all = [isFiltered ? "All that match the search" : `All of ${this.topic}`, { query }];
+    return page ? [all, [`Only the ${number(records.length)} on this page`, { query, after: page.start, before: page.end }]] : [all];
+  }
+
+  #replayAll() {
+    replayRecords(this.topic, this.#scopes(), Boolean(this.#result.filters.header?.startsWith("ottla.replay=")));
+  }
+
+  /** @param {import("./message_fields.js").Part} key */
+  #showHistory(key) {
+    const isTypable = key.text && !/\p{Cc}/u.test(key.text) && ["", "text", "json"].includes(this.keyDecoder.value);
+    this.box.set([isTypable ? { name: "key", value: key.text } : { name: "key64", value: key.base64 ?? base64(key.text) }]);
+    this.box.input.value = "";
+    this.box.input.focus();
+    this.order.value = "end";
+    this.#search();
+  }
+
+  /** @param {KafkaRecord} record */
+  #actions(record) {
+    const { topic } = this, { key, partition, offset, dead_letter: letter } = record;
+    const scopes = [[`Partition ${partition}, offset ${number(offset)}`, offsetRange(partition, offset, offset)]];
+    const place = withoutEmpty({ partition: String(partition), from: offset, key_decoder: this.view.decoders.key, value_decoder: this.view.decoders.value });
+
+    return [
+      letter && h("button", { class: "main", onclick: () => replayRecords(topic, scopes, letter.returned), ...needs("Write", "topic", letter.topic) }, `Replay to ${letter.topic}`),
+      !letter && this.isWritable && h("button", { onclick: () => sendAgain(topic, record), ...needs("Write", "topic", topic) }, "Produce again"),
+      h("button", { onclick: () => copyRecords(topic, scopes), ...needs() }, "Copy to topic"),
+      key && key.text !== "" && !key.size && h("button", { onclick: () => this.#showHistory(key) }, "History of this key"),
+      h("a", { class: "button", href: `#/topics/${url(topic)}/messages?${new URLSearchParams(place)}` }, "Show in its partition"),
+      navigator.clipboard && h("button", { onclick: () => attempt(() => navigator.clipboard.writeText(readable(record.value)), "Copied") }, "Copy the value"),
+    ];
+  }
+}
+
+/**
+ * @param {string} topic
+ * @param {Object<string, string>} query of the address
+ * @param {AbortSignal} left
+ * @param {boolean} isWritable false for a mirror
+ */
+export async function messages(topic, query, left, isWritable) {
+  return new MessagesScreen(topic, query, left, isWritable).element;
 }

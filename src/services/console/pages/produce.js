@@ -1,5 +1,6 @@
 // Writes records: one that the reader types, perhaps into the form of a schema, one that is sent again, or those of a file.
 import { checked, formOf } from "./form.js";
+import { needs } from "./rights.js";
 import { link, named, shown } from "./schemas.js";
 import { shapeOf } from "./shapes.js";
 import { base64, imported } from "./transfer.js";
@@ -62,9 +63,13 @@ async function write(topic, record) {
 }
 
 /** What the reader leaves alone is sent byte for byte: a form knows no bytes, and has other line ends. What had a schema keeps it. */
-export function sendAgain(topic, from) {
-  if ([from.key, from.value, ...from.headers.map((x) => x.value)].some((b) => b?.size)) return note("Only the beginning of this record is here, so it cannot be sent again.", "error");
-  const box = dialog(`Write to ${topic}`, "Write", fields(from), async (form) => {
+export function sendAgain(topic, original) {
+  // Only a schema can turn decoded text into bytes again.
+  const editable = (b) => (b?.decoded && !b.schema ? { base64: b.base64 ?? base64(b.text), size: b.size } : b);
+  const from = { ...original, key: editable(original.key), value: editable(original.value) };
+  if ([from.key, from.value, ...from.headers.map((x) => x.value)].some((b) => b?.size)) return note("Only the beginning of this record is here, so it cannot be produced again.", "error");
+
+  const box = dialog(`Produce to ${topic}`, "Produce", fields(from), async (form) => {
     const record = typed(form);
     const isKept = (part) => form.get(part) === first.get(part);
     const asItWas = (x) => (x.value?.text === "" && from.headers.find((old) => old.name === x.name && old.value?.base64)) || x;
@@ -142,7 +147,7 @@ async function writer(topic) {
   const [keys, values] = await Promise.all([offer("Key", key, "value"), offer("Value", value, "key")]);
   const content = h("fieldset", { class: "fields" }, values.elements);
   tombstone.onchange = (e) => (content.disabled = e.target.checked);
-  return card("Write a record", [keys.elements, content, tombstone, rest], h("button", { class: "main" }, "Write"), async (form, say) => {
+  return card("Produce a record", [keys.elements, content, tombstone, rest], h("button", { class: "main", ...needs("Write", "topic", topic) }, "Produce"), async (form, say) => {
     const record = typed(form);
     record.key = (await keys.read()) ?? record.key;
     record.value &&= (await values.read()) ?? record.value;
@@ -196,11 +201,11 @@ function importer(topic, left) {
     mine?.then((all) => mine === reading && say("", preview(all)), (e) => say("error", e.message));
   };
   const { form, say } = card("Import a file", [
-    h("p", { class: "quiet" }, "CSV or JSON, as the Messages tab exports it or ottla consume -f json prints it. A CSV file of your own needs a header with the column value, and perhaps key."),
+    h("p", { class: "quiet" }, "Raw CSV or JSON, as the Messages tab exports it or ottla consume -f json prints it. A CSV file of your own needs a header with the column value, and perhaps key."),
     field("File", { type: "file", accept: ".csv,.tsv,.txt,.json,.jsonl,.ndjson,.gz", required: true, onchange: chosen }),
     tick("Keep each record's partition", { name: "partitions" }),
     tick("Keep each record's time; retention may then delete old ones at once", { name: "times" }),
-  ], [h("button", { class: "main" }, "Import"), stop], async (f) => {
+  ], [h("button", { class: "main", ...needs("Write", "topic", topic) }, "Import"), stop], async (f) => {
     const records = (await reading).records.map((r) => ({ ...r, partition: f.get("partitions") && r.partition, timestamp: f.get("times") && r.timestamp }));
     await checkPlaces(topic, records);
     const progress = (n) => say("", meter(n / records.length, "written"), h("span", {}, `${number(n)} of ${count(records.length, "record")}`));

@@ -5,6 +5,7 @@
 // are read, too. In CSV (csv.js) `headers` is JSON, and `encoding` names what is not plain text: "key=base64 value=cut".
 import { csvRows, csvText } from "./csv.js";
 import { textOf } from "./decode.js";
+import { fieldValues, fieldsOf, unquoted } from "./message_fields.js";
 import { compact, members, values } from "./typed.js";
 import { absolute, h, utc } from "./ui.js";
 
@@ -37,6 +38,7 @@ function partJson(name, b) {
 const jsonLine = (topic, r) => `{"topic":${quoted(topic)},"partition":${r.partition},"offset":${r.offset},"timestamp":${r.timestamp},`
   + `${partJson("key", r.key)},${partJson("value", r.value)},"headers":${headersJson(r.headers)}${isCut(r) ? ',"cut":true' : ""}}\n`;
 
+/** @param {import("./message_fields.js").KafkaRecord} r */
 function csvRow(r) {
   const whole = (b) => b && (b.text ?? b.base64);
   const encoding = ["key", "value"].flatMap((part) => [r[part]?.base64 !== undefined && `${part}=base64`, r[part]?.size && `${part}=cut`]);
@@ -55,6 +57,25 @@ export function download(name, type, parts) {
 export function exportAs(topic, records, kind) {
   if (kind === "json") download(`${topic}.jsonl`, "application/x-ndjson", records.map((r) => jsonLine(topic, r)));
   else download(`${topic}.csv`, "text/csv", [csvText([COLUMNS, ...records.map(csvRow)])]);
+}
+
+/**
+ * CSV for a spreadsheet. It has no column `value`, so that an import refuses it instead of writing JSON in place of the bytes.
+ * @param {string} topic
+ * @param {import("./message_fields.js").KafkaRecord[]} records
+ * @param {string[]} columns fields; without any, those of the keys and values
+ */
+export function exportDecoded(topic, records, columns) {
+  const fields = columns.length ? columns : fieldsOf(records).filter((path) => !path.startsWith("header"));
+  const decoded = (part) => (part?.decoded ? { text: unquoted(part.decoded) } : part);
+  const withFields = (row, cells) => row.toSpliced(COLUMNS.indexOf("value"), 0, ...cells);
+
+  const head = withFields(COLUMNS.map((name) => (name === "key" || name === "value" ? `decoded_${name}` : name)), fields);
+  const rows = records.map((r) => withFields(csvRow({ ...r, key: decoded(r.key), value: decoded(r.value) }),
+    fieldValues(r, fields).map((json) => (json === null || json === "null" ? null : unquoted(json)))));
+
+  // Excel reads UTF-8 only after a byte order mark.
+  download(`${topic}-decoded.csv`, "text/csv", ["\ufeff", csvText([head, ...rows], head.map(() => true))]);
 }
 
 // ---- import ----
