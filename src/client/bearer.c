@@ -373,11 +373,26 @@ static int take_kept(struct bearer *b, struct strbuf *out, struct strbuf *error)
 
 int bearer_token(struct bearer *b, struct strbuf *out, struct strbuf *error) {
     if (b->way == GIVEN) {
+        mutex_lock(&b->lock);
         strbuf_adds(out, strbuf_str(&b->token));
+        mutex_unlock(&b->lock);
         return 0;
     }
     if (b->way == FROM_FILE) return take_file(b->url + 5, out, error);
     if (b->way != UNSIGNED) return take_kept(b, out, error);
     jwt_write_unsigned(b->subject, clock_wall_ms(), b->lifetime_ms, out);
     return 0;
+}
+
+bool bearer_is_token(const char *text) {
+    size_t n = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~+/=");
+    return n && n <= BEARER_MAX && !text[n];
+}
+
+void bearer_replace_token(struct bearer *b, const char *token) {
+    mutex_lock(&b->lock);
+    if (b->token.s) explicit_bzero(b->token.s, b->token.len);
+    strbuf_reset(&b->token);
+    strbuf_adds(&b->token, token);
+    mutex_unlock(&b->lock);
 }

@@ -13,6 +13,8 @@
 /* The setting by which `ottla web` passes on the token that a visitor has sent. */
 #define BEARER_GIVEN "ottla.oauthbearer.token"
 
+enum { BEARER_MAX = 64 << 10 }; /* bytes of such a token */
+
 struct bearer;
 struct jaas;
 
@@ -24,5 +26,10 @@ void bearer_free(struct bearer *b); /* NULL is allowed */
 /* A token for the login that begins now. Asking a provider blocks. Any thread. 0, or an error with one line.
  */
 int bearer_token(struct bearer *b, struct strbuf *out, struct strbuf *error);
+/* May the text be passed on as a token? Only with RFC 6750's characters, because another could end the token
+ * within SASL's message. */
+bool bearer_is_token(const char *text);
+/* Of a bearer that was made with BEARER_GIVEN: later logins use a copy of this token. Any thread. */
+void bearer_replace_token(struct bearer *b, const char *token);
 
 #endif

@@ -84,12 +84,12 @@ static bool has_mechanism(const struct config *c, const struct listener *l, cons
     return has_sasl && enabled && strstr(enabled, name);
 }
 
-/* The first mechanism that users with passwords can use. */
+/* The first mechanism that users with passwords can use. Without one, the console must not ask for them. */
 static const char *password_mechanism(const struct config *c, const struct listener *l) {
     static const char *const known[] = {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (has_mechanism(c, l, known[i])) return known[i];
-    return known[0];
+    return has_mechanism(c, l, "OAUTHBEARER") ? "OAUTHBEARER" : known[0];
 }
 
 static void add_address(struct strbuf *b, const char *name, const struct listener *l, const char *own_name) {

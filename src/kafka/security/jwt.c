@@ -222,6 +222,18 @@ int jwt_check(const char *token, size_t n, const struct jwt_rules *r, const stru
     return err;
 }
 
+const struct jvalue *jwt_read_claims(const char *token, struct arena *arena) {
+    const char *payload = token + strcspn(token, ".");
+    payload += *payload == '.';
+    size_t n = strcspn(payload, ".");
+
+    struct strbuf text;
+    strbuf_init(&text, n + 4);
+    const struct jvalue *claims = jose_decode(payload, n, &text) ? NULL : parse_object(&text, arena);
+    strbuf_free(&text);
+    return claims;
+}
+
 /* ---- writing ---- */
 
 static void add_part(const char *text, struct strbuf *out) {

@@ -12,6 +12,9 @@
 #include "kafka/config/def.h"
 #include "kafka/security/jwks.h"
 
+struct arena;
+struct jvalue;
+
 struct jwt_rules {
     bool is_unsigned;                        /* accept only unsigned tokens */
     const char *subject_claim, *scope_claim; /* "sub", "scope" */
@@ -30,6 +33,8 @@ struct jwt {
  * is new; OE_RANGE: a scope is missing. */
 int jwt_check(const char *token, size_t n, const struct jwt_rules *rules, const struct jwks *keys,
               int64_t now_ms, struct jwt *out, struct strbuf *why);
+/* What a token claims, without any check, in the arena. NULL: it is no JWT. */
+const struct jvalue *jwt_read_claims(const char *token, struct arena *arena);
 /* An unsigned token of that subject. */
 void jwt_write_unsigned(const char *subject, int64_t now_ms, int64_t lifetime_ms, struct strbuf *out);
 

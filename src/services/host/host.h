@@ -8,6 +8,7 @@
 
 #include "base/io/worker.h"
 #include "services/host/budget.h"
+#include "services/host/oidc/flow.h"
 #include "services/host/settings.h"
 #include "services/host/users.h"
 #include "base/io/waiting.h"
@@ -16,6 +17,7 @@
 struct service_host {
     struct web_settings settings;
     struct web_users *users;
+    struct oidc_flow oidc; /* zeros without single sign-on; the host owns its provider */
     struct web_budget budget;
     struct workers *workers; /* these two: after service_host_start */
     struct waiting *waiting;

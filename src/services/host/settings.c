@@ -54,6 +54,7 @@ static int read_boolean(const char *name, const char *value, bool *out, struct s
 static int read_one(struct web_settings *s, const char *name, const char *value, struct strbuf *error) {
     if (!strcmp(name, "peers")) return read_peers(s, value, error);
     if (!strcmp(name, "read.only")) return read_boolean(name, value, &s->is_read_only, error);
+    if (!strncmp(name, "oidc.", 5)) return oidc_settings_set(&s->oidc, name + 5, value, error);
     if (!strncmp(name, "ssl.", 4)) {
         s->has_tls = true;
         return 0;
@@ -71,10 +72,11 @@ static int read_one(struct web_settings *s, const char *name, const char *value,
 
 int web_settings_read(struct web_settings *s, const struct config_layer *all, struct strbuf *error) {
     int err = 0;
+    *s = (struct web_settings){0};
     for (const struct number *n = numbers; n < numbers + NUMBERS; n++) *place_of(s, n) = n->standard;
     for (int32_t i = 0; i < all->n && !err; i++) {
         const char *name = config_rest_name(all->pairs[i].name);
         if (name && all->pairs[i].value) err = read_one(s, name, all->pairs[i].value, error);
     }
-    return err;
+    return err ? err : oidc_settings_finish(&s->oidc, error);
 }

@@ -4,6 +4,7 @@
 
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
+#include "services/host/oidc/settings.h"
 
 enum { WEB_PEERS_MAX = 64, WEB_PEER_URL = 300 }; /* of the peers */
 
@@ -19,6 +20,8 @@ struct web_settings {
     int64_t session_ms;
     const char *peers; /* URLs of the peers, with commas; NULL: they find each other. Borrowed */
     bool has_tls;      /* there are keys ottla.rest.ssl.… */
+
+    struct oidc_settings oidc;
 };
 
 /* 0, or OE_INVALID with one line in *error. */

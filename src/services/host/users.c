@@ -11,20 +11,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 #include "base/json/value.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "base/siphash.h"
 #include "client/bearer.h"
 #include "client/client.h"
 #include "client/known_brokers.h"
 #include "client/security.h"
+#include "kafka/security/jwt.h"
 #include "kafka/security/revocation.h"
 #include "services/host/lockout.h"
+#include "services/host/oidc/grant.h"
 #include "services/host/settings.h"
 
 enum {
@@ -36,14 +38,14 @@ enum {
     IDLE_MS = 60 * 1000, /* then a client's connections are closed */
     CALL_MS = 15 * 1000,
     RESPONSE_MAX = 256 << 20,
-    BEARER_MAX = 64 << 10,
 };
 
 #define BARRED "too many wrong passwords from this address; try again in a minute"
 
 struct web_user {
-    uint64_t key[2];       /* of name and password */
-    char *name, *password; /* with a bearer token: "", and the token */
+    uint64_t key[2];          /* of name and password */
+    char *name, *password;    /* with a bearer token: "", and the token */
+    struct oidc_grant *grant; /* of single sign-on, or NULL. Its newer tokens are in security->bearer */
     const struct web_cluster *cluster;
     struct client_security *security; /* NULL: in the clear */
     struct idle {
@@ -96,6 +98,7 @@ static const char *setting(const void *from, const char *name) {
 static void free_user(struct web_user *u) {
     for (int i = 0; i < u->idle_n; i++) client_destroy(u->idle[i].client);
     client_security_free(u->security);
+    oidc_grant_free(u->grant);
     if (u->password) explicit_bzero(u->password, strlen(u->password));
     free(u->password);
     free(u->name);
@@ -126,18 +129,8 @@ struct client_security *web_user_security(const struct web_user *user) {
 
 /* Initializes the arena, which has the result. NULL: it is no JSON Web Token. */
 static const struct jvalue *read_claims(const char *token, struct arena *arena) {
-    const char *payload = token + strcspn(token, ".");
-    payload += *payload == '.';
-
-    struct strbuf text;
-    const struct jvalue *claims = NULL;
-    strbuf_init(&text, BEARER_MAX);
-    arena_init(arena, SIZE_MAX); /* the text is bounded */
-    if (!base64_decode_url(payload, strcspn(payload, "."), &text))
-        claims = jvalue_load(text.s, text.len, (struct jvalue_rules){.no_nul = true, .int64_only = true},
-                             arena, NULL);
-    strbuf_free(&text);
-    return claims;
+    arena_init(arena, SIZE_MAX); /* the token is bounded */
+    return jwt_read_claims(token, arena);
 }
 
 /* Appends whose token it claims to be. One without a subject stands only for itself. */
@@ -180,7 +173,22 @@ bool web_user_same_password(const struct web_user *a, const struct web_user *b) 
     return !a->password || !strcmp(a->password, b->password);
 }
 
-const char *web_user_secret(const struct web_user *user) { return user->password; }
+bool web_user_has_login(const struct web_user *user) { return user->name != NULL; }
+
+const struct oidc_grant *web_user_grant(const struct web_user *user) { return user->grant; }
+
+char *web_user_copy_secret(const struct web_user *user) {
+    if (!user->grant) return secret_copy(user->password);
+
+    struct strbuf token;
+    strbuf_init(&token, 2 * BEARER_MAX);
+    bearer_token(user->security->bearer, &token, NULL); /* a given token cannot fail */
+    char *copy = secret_copy(strbuf_str(&token));
+
+    if (token.s) explicit_bzero(token.s, token.len);
+    strbuf_free(&token);
+    return copy;
+}
 
 static struct client *new_client(struct web_users *u, struct web_user *user, int timeout_ms) {
     struct client *c;
@@ -272,27 +280,51 @@ static bool is_check_due(const struct web_users *u, const struct web_user *user,
     return overdue_ms >= (user->checks ? CHECK_MS : 0);
 }
 
+static void close_idle_clients(struct web_users *u, struct web_user *user) {
+    struct client *old[IDLE_CLIENTS];
+    int old_n = 0;
+
+    mutex_lock(&u->lock);
+    while (user->idle_n) old[old_n++] = user->idle[--user->idle_n].client;
+    mutex_unlock(&u->lock);
+
+    for (int i = 0; i < old_n; i++) client_destroy(old[i]);
+}
+
 /* If the cluster does not answer, the user stays logged in and can see what is wrong. But the old connections
  * are closed then, too, so that nothing reaches the cluster without a new login. */
 static void check_login(struct web_users *u, struct web_user *user) {
-    struct client *old[IDLE_CLIENTS], *c = new_client(u, user, CHECK_MS);
+    struct client *c = new_client(u, user, CHECK_MS);
     int64_t began_ms = clock_mono_ms();
     const int32_t *ids;
-    int brokers, old_n = 0, err = client_nodes(c, &ids, &brokers);
+    int brokers, err = client_nodes(c, &ids, &brokers);
     client_destroy(c);
+    if (err) close_idle_clients(u, user);
 
     mutex_lock(&u->lock);
     user->checks--;
     user->checked_ms = began_ms;
     user->is_revoked |= err == OE_INVALID;
     if (!err && user->until_ms) user->until_ms = began_ms + LOGIN_MS;
-    while (err && user->idle_n) old[old_n++] = user->idle[--user->idle_n].client;
     mutex_unlock(&u->lock);
+}
 
-    for (int i = 0; i < old_n; i++) client_destroy(old[i]);
+/* Keeps the token of single sign-on valid. Errors: those of web_user_confirm. */
+static int refresh_token(struct web_users *u, struct web_user *user, enum web_proof proof) {
+    if (!user->grant || !oidc_grant_is_due(user->grant)) return 0;
+    if (proof == WEB_PROOF_AT_ONCE) return OE_AGAIN;
+
+    /* The cluster will close the connections of the old token. Clients that are in use then connect again. */
+    bool is_replaced;
+    int err = oidc_grant_refresh(user->grant, user->security->bearer, &is_replaced);
+    if (is_replaced) close_idle_clients(u, user);
+    return err;
 }
 
 int web_user_confirm(struct web_users *u, struct web_user *user, enum web_proof proof) {
+    int err = refresh_token(u, user, proof);
+    if (err) return err;
+
     mutex_lock(&u->lock);
     bool is_due = is_check_due(u, user, proof);
     if (is_due && proof != WEB_PROOF_AT_ONCE) {
@@ -302,7 +334,7 @@ int web_user_confirm(struct web_users *u, struct web_user *user, enum web_proof 
         mutex_lock(&u->lock);
         is_due = false;
     }
-    int err = user->is_revoked ? OE_INVALID : is_due ? OE_AGAIN : 0;
+    err = user->is_revoked ? OE_INVALID : is_due ? OE_AGAIN : 0;
     mutex_unlock(&u->lock);
     return err;
 }
@@ -458,15 +490,15 @@ static int log_in(struct web_users *u, struct kstr name, struct kstr password,
 }
 
 /* The other mechanisms would ignore the password, and log in with the web process's own token or ticket. */
-static bool checks_passwords(const struct web_cluster *c) {
-    const char *name = c->get(c->from, "sasl.mechanism");
+bool web_users_take_passwords(const struct web_users *u) {
+    const char *name = u->cluster.get(u->cluster.from, "sasl.mechanism");
     return !name || !strcasecmp(name, "PLAIN") || !strncasecmp(name, "SCRAM-", strlen("SCRAM-"));
 }
 
 int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password,
                           const struct web_caller *caller, struct web_user **out, struct strbuf *why) {
     *out = NULL;
-    if (!checks_passwords(&u->cluster)) {
+    if (!web_users_take_passwords(u)) {
         strbuf_adds(why, "this server's sasl.mechanism takes no passwords; send a bearer token, or start it "
                          "with PLAIN or SCRAM");
         return OE_INVALID;
@@ -492,16 +524,25 @@ int web_users_by_proof(struct web_users *u, struct kstr name, const char *addres
     return OE_LIMIT;
 }
 
-/* Only RFC 6750's characters, because another could end the token within SASL's message. */
-static bool is_token(const char *text) {
-    size_t n = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~+/=");
-    return n && n <= BEARER_MAX && !text[n];
-}
-
 int web_users_by_token(struct web_users *u, const char *token, const struct web_caller *caller,
                        struct web_user **out, struct strbuf *why) {
     *out = NULL;
-    return is_token(token) ? log_in(u, KSTR(""), kstr_of(token), caller, out, why) : OE_INVALID;
+    return bearer_is_token(token) ? log_in(u, KSTR(""), kstr_of(token), caller, out, why) : OE_INVALID;
+}
+
+/* The user stays out of by_login: whoever has its first token must not get the use of the later ones. */
+int web_users_by_grant(struct web_users *u, struct oidc_grant *grant, struct web_user **out,
+                       struct strbuf *why) {
+    struct kstr token = kstr_of(oidc_grant_first_token(grant));
+    int err = try_login(u, KSTR(""), token, out, why);
+    if (err) {
+        oidc_grant_free(grant);
+        return err;
+    }
+
+    key_of(u, KSTR(""), token, (*out)->key);
+    (*out)->grant = grant;
+    return 0;
 }
 
 void web_user_digest(const struct web_users *u, const struct web_user *user, struct kstr about,
@@ -541,12 +582,13 @@ static void drop_old_sessions(struct web_users *u) {
     } while (true);
 }
 
+void web_random_token(char token[WEB_TOKEN]) {
+    snprintf(token, WEB_TOKEN, "%016" PRIx64 "%016" PRIx64, clock_entropy(), clock_entropy());
+}
+
 void web_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]) {
     struct session *s = xcalloc(1, sizeof *s);
-    for (int i = 0; i < WEB_TOKEN - 1; i += 16) {
-        uint64_t x = clock_entropy();
-        for (int k = 0; k < 16; k++, x >>= 4) s->token[i + k] = "0123456789abcdef"[x & 15];
-    }
+    web_random_token(s->token);
     memcpy(token, s->token, WEB_TOKEN);
     s->began_ms = clock_mono_ms();
     mutex_lock(&u->lock);
@@ -556,11 +598,13 @@ void web_session_begin(struct web_users *u, struct web_user *user, char token[WE
     mutex_unlock(&u->lock);
 }
 
-void web_session_end(struct web_users *u, const char *token) {
+struct web_user *web_session_end(struct web_users *u, const char *token) {
     mutex_lock(&u->lock);
     struct session *s = hashmap_get(&u->sessions, token, strlen(token));
+    struct web_user *user = s ? hold(s->user) : NULL;
     if (s) drop_session(u, s);
     mutex_unlock(&u->lock);
+    return user;
 }
 
 struct web_user *web_users_by_session(struct web_users *u, const char *token, enum web_proof proof) {

@@ -1,7 +1,7 @@
 /* The user of a request. If the cluster requires a login, each user of the web process gives a Kafka
- * password. The web process logs in to the cluster as that user, so the cluster alone decides what is
- * allowed. Otherwise, and when the web process was started with a login of its own, everybody who reaches it
- * has the web process's rights.
+ * password or a token. The web process logs in to the cluster as that user, so the cluster alone decides
+ * what is allowed. Otherwise, and when the web process was started with a login of its own, everybody who
+ * reaches it has the web process's rights.
  *
  * A login costs the cluster milliseconds, so it is remembered: by a session, whose token the front gives
  * to its client, or for a minute by name and password. While it is in use, it is checked again. Any
@@ -17,6 +17,7 @@
 struct client;
 struct client_security;
 struct config_outside;
+struct oidc_grant;
 struct web_settings;
 struct web_user;
 struct web_users;
@@ -37,6 +38,8 @@ int web_users_create(const struct web_cluster *c, const struct web_settings *set
 void web_users_free(struct web_users *u); /* nobody is held any more */
 /* Must users log in? */
 bool web_users_log_in(const struct web_users *u);
+/* If so, can they do it with a password? */
+bool web_users_take_passwords(const struct web_users *u);
 
 /* How lately the cluster must have accepted a login. */
 enum web_proof {
@@ -58,6 +61,9 @@ int web_users_by_password(struct web_users *u, struct kstr name, struct kstr pas
 /* The same by a bearer token, for the cluster's OAUTHBEARER. *why stays empty if the text is no token. */
 int web_users_by_token(struct web_users *u, const char *token, const struct web_caller *caller,
                        struct web_user **out, struct strbuf *why);
+/* The same after single sign-on. Takes the grant over, and keeps its token fresh. */
+int web_users_by_grant(struct web_users *u, struct oidc_grant *grant, struct web_user **out,
+                       struct strbuf *why);
 /* For a login whose proof the caller has checked itself: only the lockout decides, with the same results.
  * Each wrong proof counts as another password. No user is held. */
 int web_users_by_proof(struct web_users *u, struct kstr name, const char *address, bool is_right,
@@ -84,11 +90,18 @@ const char *web_user_subject(const struct web_user *user, char text[WEB_NAME_MAX
 bool web_user_same_password(const struct web_user *a, const struct web_user *b);
 /* For connections of its own; lives as long as the user is held. NULL: in the clear. */
 struct client_security *web_user_security(const struct web_user *user);
-/* The password or the bearer token, to log in at a peer. NULL: nobody in particular. */
-const char *web_user_secret(const struct web_user *user);
+/* false: it is nobody in particular. */
+bool web_user_has_login(const struct web_user *user);
+/* The password or the current token, to log in at a peer; for secret_free. NULL: nobody in particular. */
+char *web_user_copy_secret(const struct web_user *user);
+/* Lives as long as the user is held. NULL: the login was not by single sign-on. */
+const struct oidc_grant *web_user_grant(const struct web_user *user);
 
+/* A secret for a cookie. */
+void web_random_token(char token[WEB_TOKEN]);
 void web_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]);
-void web_session_end(struct web_users *u, const char *token);
+/* Returns its user, who is held; NULL: there is no such session. */
+struct web_user *web_session_end(struct web_users *u, const char *token);
 
 /* A client of the cluster that is logged in as the user; give it back. NULL with one line in *why. */
 struct client *web_user_client(struct web_users *u, struct web_user *user);

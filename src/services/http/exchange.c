@@ -152,6 +152,8 @@ static bool find_route(struct exchange *x) {
 /* Does it come from a page of another site? */
 static bool check_origin(struct exchange *x) {
     struct guard_request r = {.host = x->q.host,
+                              .public_host =
+                                  x->q.settings->oidc.is_enabled ? x->q.settings->oidc.authority : NULL,
                               .origin = header(x, "Origin"),
                               .referer = header(x, "Referer"),
                               .fetch_site = header(x, "Sec-Fetch-Site"),
@@ -595,6 +597,7 @@ void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
     q->account = body_account_of_everybody(&all->bodies);
     q->budget = &all->host->budget;
     q->settings = &all->host->settings;
+    q->oidc = &all->host->oidc;
     q->users = all->host->users;
     q->services = all->site.services;
 

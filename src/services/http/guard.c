@@ -41,11 +41,15 @@ static bool is_from(const char *url, const char *host) {
     return at && !strncasecmp(at + 3, host, n) && (!at[3 + n] || at[3 + n] == '/');
 }
 
+static bool is_own_page(const struct guard_request *r, const char *url) {
+    return is_from(url, r->host) || (r->public_host && is_from(url, r->public_host));
+}
+
 static bool is_equal(const char *header, const char *value) { return header && !strcmp(header, value); }
 
 /* "none": the user has typed the address. */
 static bool is_foreign(const struct guard_request *r) {
-    if (r->origin && !is_from(r->origin, r->host)) return true;
+    if (r->origin && !is_own_page(r, r->origin)) return true;
     return r->fetch_site && !is_equal(r->fetch_site, "same-origin") && !is_equal(r->fetch_site, "none");
 }
 
@@ -54,7 +58,7 @@ static bool is_foreign(const struct guard_request *r) {
 static bool may_be_foreign(const struct guard_request *r) {
     bool is_browser = r->user_agent && !strncmp(r->user_agent, "Mozilla/", strlen("Mozilla/")) && r->language;
     if (r->origin || r->fetch_site) return is_foreign(r);
-    return r->referer ? !is_from(r->referer, r->host) : is_browser && !r->requested_with;
+    return r->referer ? !is_own_page(r, r->referer) : is_browser && !r->requested_with;
 }
 
 const char *guard_refuses_host(const struct guard *g, const char *host) {

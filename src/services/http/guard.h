@@ -22,6 +22,7 @@ struct guard_request {
     const char *fetch_site, *fetch_destination; /* Sec-Fetch-Site, Sec-Fetch-Dest */
     const char *user_agent, *language;          /* User-Agent, Accept-Language */
     const char *requested_with;
+    const char *public_host; /* from the settings: what Host was before a proxy has replaced it */
 };
 
 /* These two return why the request is refused, or NULL. host: the header, or NULL. */

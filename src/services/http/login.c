@@ -5,24 +5,31 @@
 
 #include "base/base64.h"
 #include "base/err.h"
+#include "base/io/http_client.h"
+#include "base/log.h"
+#include "base/secret.h"
+#include "services/host/oidc/flow.h"
 #include "services/host/settings.h"
 
-enum { WHY_MAX = 2000, COOKIE_NAME = 16 };
+enum { WHY_MAX = 2000, COOKIE_NAME = 24, UNTIL_BROWSER_CLOSES = -1 };
 
-/* ---- the cookie ---- */
+/* ---- cookies ---- */
+
+#define SESSION_COOKIE "ottla"
+#define BROWSER_COOKIE "ottla-oidc" /* ties a single sign-on to the browser that has begun it */
 
 /* The name includes the port, because browsers share cookies between ports. */
-static const char *cookie_name(const char *host, char name[COOKIE_NAME]) {
+static const char *cookie_name(const char *kind, const char *host, char name[COOKIE_NAME]) {
     const char *port = strrchr(host, ':');
     bool has_port = port && !strchr(port, ']');
-    snprintf(name, COOKIE_NAME, "ottla%s%.5s", has_port ? "-" : "", has_port ? port + 1 : "");
+    snprintf(name, COOKIE_NAME, "%s%s%.5s", kind, has_port ? "-" : "", has_port ? port + 1 : "");
     return name;
 }
 
 /* The token in the request's header Cookie; NULL: there is none. */
-static const char *session_token(const struct web_request *q, char token[WEB_TOKEN]) {
+static const char *read_cookie(const struct web_request *q, const char *kind, char token[WEB_TOKEN]) {
     char name[COOKIE_NAME];
-    size_t len = strlen(cookie_name(q->host, name));
+    size_t len = strlen(cookie_name(kind, q->host, name));
 
     for (const char *p = q->cookie; p && *p; p += strcspn(p, ";"), p += strspn(p, "; ")) {
         if (strncmp(p, name, len) != 0 || p[len] != '=') continue;
@@ -33,6 +40,19 @@ static const char *session_token(const struct web_request *q, char token[WEB_TOK
         return token;
     }
     return NULL;
+}
+
+static void set_cookie(struct web_request *q, const char *kind, const char *token, int seconds) {
+    char name[COOKIE_NAME], age[32] = "";
+    if (seconds != UNTIL_BROWSER_CLOSES) snprintf(age, sizeof age, "; Max-Age=%d", seconds);
+
+    /* Behind a proxy, the browser may use HTTPS although this request does not. */
+    const char *public_url = q->settings->oidc.redirect_url;
+    bool is_secure = q->secure || (public_url && url_is_https(public_url));
+
+    web_add_header(q, "Set-Cookie",
+                   arena_printf(&q->admin.arena, "%s=%s; Path=/%s; HttpOnly; SameSite=Strict%s",
+                                cookie_name(kind, q->host, name), token, age, is_secure ? "; Secure" : ""));
 }
 
 /* ---- the header Authorization ---- */
@@ -84,18 +104,19 @@ static int log_in_by_header(struct web_request *q, enum web_proof proof, struct 
 }
 
 void web_user_add_authorization(const struct web_user *user, struct strbuf *out) {
-    const char *name = web_user_name(user), *secret = web_user_secret(user);
-    if (!secret) return;
-    if (!name) {
-        strbuf_addf(out, "Bearer %s", secret);
-        return;
-    }
+    const char *name = web_user_name(user);
+    char *secret = web_user_copy_secret(user);
 
-    char pair[2 * WEB_NAME_MAX + 2];
-    snprintf(pair, sizeof pair, "%s:%s", name, secret);
-    strbuf_adds(out, "Basic ");
-    base64_add(out, pair, strlen(pair));
-    explicit_bzero(pair, sizeof pair);
+    if (name) {
+        char pair[2 * WEB_NAME_MAX + 2];
+        snprintf(pair, sizeof pair, "%s:%s", name, secret);
+        strbuf_adds(out, "Basic ");
+        base64_add(out, pair, strlen(pair));
+        explicit_bzero(pair, sizeof pair);
+    } else if (secret) {
+        strbuf_addf(out, "Bearer %s", secret);
+    }
+    secret_free(secret);
 }
 
 /* ---- the user of a request ---- */
@@ -107,7 +128,7 @@ static bool uses_session(const struct web_request *q) {
 
 static struct web_user *user_of_session(const struct web_request *q, enum web_proof proof) {
     char token[WEB_TOKEN];
-    return web_users_by_session(q->users, session_token(q, token), proof);
+    return web_users_by_session(q->users, read_cookie(q, SESSION_COOKIE, token), proof);
 }
 
 static void demand_login(struct web_request *q, const char *why) {
@@ -167,22 +188,32 @@ bool web_is_still_logged_in(struct web_request *q) {
 /* ---- the routes ---- */
 
 static void write_user(struct web_request *q, const struct web_user *user) {
+    const struct oidc_grant *grant = web_user_grant(user);
+
     json_open(&q->json, '{');
     json_bool(&q->json, "login", web_users_log_in(q->users));
-    json_text(&q->json, "user", user ? web_user_name(user) : NULL);
+    json_text(&q->json, "user", grant ? oidc_grant_name(grant) : web_user_name(user));
     json_bool(&q->json, "read_only", q->settings->is_read_only);
     json_close(&q->json, '}');
 }
 
 void web_show_session(struct web_request *q) { write_user(q, q->user); }
 
-static void begin_session(struct web_request *q, struct web_user *user) {
-    char token[WEB_TOKEN], name[COOKIE_NAME];
+void web_show_login_methods(struct web_request *q) {
+    json_open(&q->json, '{');
+    json_bool(&q->json, "password", web_users_log_in(q->users) && web_users_take_passwords(q->users));
+    json_text(&q->json, "oidc_redirect_url", q->settings->oidc.redirect_url);
+    json_close(&q->json, '}');
+}
 
+/* Answers a login that has succeeded, and releases its user. */
+static void begin_session(struct web_request *q, struct web_user *user) {
+    char token[WEB_TOKEN];
     web_session_begin(q->users, user, token);
-    web_add_header(q, "Set-Cookie",
-                   arena_printf(&q->admin.arena, "%s=%s; Path=/; HttpOnly; SameSite=Strict%s",
-                                cookie_name(q->host, name), token, q->secure ? "; Secure" : ""));
+    set_cookie(q, SESSION_COOKIE, token, UNTIL_BROWSER_CLOSES);
+
+    write_user(q, user);
+    web_user_release(q->users, user);
 }
 
 /* POST {"user":…,"password":…} */
@@ -197,22 +228,107 @@ void web_log_in(struct web_request *q) {
     strbuf_init(&why, WHY_MAX);
     int err = web_users_by_password(q->users, name, password,
                                     &(struct web_caller){q->client, WEB_PROOF_FRESH}, &user, &why);
-    if (err) {
+    if (err)
         web_refuse(q, status_of_failed_login(err), 0, "%s", strbuf_str(&why));
-    } else {
+    else
         begin_session(q, user);
-        write_user(q, user);
-        web_user_release(q->users, user);
-    }
     strbuf_free(&why);
 }
 
-void web_log_out(struct web_request *q) {
-    char token[WEB_TOKEN], name[COOKIE_NAME];
+/* Tells the page where to go next. */
+static void write_url(struct web_request *q, const struct strbuf *url) {
+    json_open(&q->json, '{');
+    json_text(&q->json, "url", strbuf_str(url));
+    json_close(&q->json, '}');
+}
 
-    if (session_token(q, token)) web_session_end(q->users, token);
-    web_add_header(q, "Set-Cookie",
-                   arena_printf(&q->admin.arena, "%s=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict",
-                                cookie_name(q->host, name)));
-    q->status = 204;
+void web_log_out(struct web_request *q) {
+    char token[WEB_TOKEN];
+    struct web_user *user = read_cookie(q, SESSION_COOKIE, token) ? web_session_end(q->users, token) : NULL;
+    set_cookie(q, SESSION_COOKIE, "", 0);
+
+    struct strbuf url;
+    strbuf_init(&url, OIDC_TEXT_MAX);
+    if (user && web_user_grant(user)) oidc_grant_add_logout_url(web_user_grant(user), &url);
+    if (url.len)
+        write_url(q, &url);
+    else
+        q->status = 204;
+
+    strbuf_free(&url);
+    web_user_release(q->users, user);
+}
+
+/* ---- the routes of single sign-on ---- */
+
+/* false: an error answer is set. */
+static bool check_oidc_is_enabled(struct web_request *q) {
+    if (q->settings->oidc.is_enabled) return true;
+
+    web_refuse(q, 404, 0, "this server has no single sign-on; " CONFIG_OIDC "issuer turns it on");
+    return false;
+}
+
+/* Most causes are the operator's to fix, so the log has them, too. */
+static void reject_oidc(struct web_request *q, int err, const struct strbuf *why) {
+    LOG_LIMITED(LOG_WARN, "web", "single sign-on from %s has failed: %s", q->client, strbuf_str(why));
+    web_refuse(q, status_of_failed_login(err), 0, "single sign-on has failed: %s", strbuf_str(why));
+}
+
+void web_begin_oidc(struct web_request *q) {
+    if (!check_oidc_is_enabled(q)) return;
+
+    /* A browser keeps its secret, so that logins in several tabs do not undo each other. */
+    char browser[WEB_TOKEN];
+    bool has_secret =
+        read_cookie(q, BROWSER_COOKIE, browser) && !browser[strspn(browser, "0123456789abcdef")];
+    if (!has_secret) web_random_token(browser);
+
+    struct strbuf url, why;
+    strbuf_init(&url, OIDC_TEXT_MAX);
+    strbuf_init(&why, WHY_MAX);
+    int err = oidc_flow_begin(q->oidc, browser, &url, &why);
+    if (err) {
+        reject_oidc(q, err, &why);
+    } else {
+        set_cookie(q, BROWSER_COOKIE, browser, OIDC_LOGIN_SECONDS);
+        write_url(q, &url);
+    }
+    strbuf_free(&url);
+    strbuf_free(&why);
+}
+
+/* Errors: those of web_users_by_password. */
+static int log_in_by_code(struct web_request *q, const char *state, const char *code, struct web_user **user,
+                          struct strbuf *why) {
+    char browser[WEB_TOKEN];
+    struct oidc_grant *grant;
+    int err = oidc_flow_finish(q->oidc, read_cookie(q, BROWSER_COOKIE, browser), state, code, &grant, why);
+    if (err) return err;
+
+    err = web_users_by_grant(q->users, grant, user, why);
+    if (err == OE_INVALID)
+        strbuf_addf(why,
+                    ". The cluster does not accept the provider's %s token, and the node's log says why. "
+                    "Check its sasl.oauthbearer settings, and " CONFIG_OIDC "token",
+                    q->settings->oidc.uses_id_token ? "ID" : "access");
+    return err;
+}
+
+/* PUT {"state":…,"code":…} */
+void web_finish_oidc(struct web_request *q) {
+    struct kstr state = KSTR(""), code = KSTR("");
+    const struct jvalue *body = check_oidc_is_enabled(q) ? web_body(q) : NULL;
+    if (!body || !web_member_text(q, body, "state", &state) || !web_member_text(q, body, "code", &code))
+        return;
+
+    struct web_user *user;
+    struct strbuf why;
+    strbuf_init(&why, WHY_MAX);
+    int err = log_in_by_code(q, state.s, code.s, &user, &why);
+    if (err)
+        reject_oidc(q, err, &why);
+    else
+        begin_session(q, user);
+    strbuf_free(&why);
 }

@@ -1,6 +1,9 @@
 /* The user of an HTTP request. A program names it in the header Authorization. The console logs in once, with
- * a Kafka user name and password, and keeps the token of its session in a cookie. The host checks both
- * (services/host/users.h). These functions may block, except with WEB_PROOF_AT_ONCE. */
+ * a Kafka user name and password or by single sign-on, and keeps the token of its session in a cookie. The
+ * host checks both (services/host/users.h). These functions may block, except with WEB_PROOF_AT_ONCE.
+ *
+ * An identity provider sends the browser back to the console's page, which posts the code. So no request
+ * from another site needs a cookie, and all cookies are SameSite=Strict. */
 #ifndef OTTLA_SERVICES_HTTP_LOGIN_H
 #define OTTLA_SERVICES_HTTP_LOGIN_H
 
@@ -12,6 +15,10 @@
     ROUTE(GET, "/api/session", web_show_session, 0, "the logged-in user") \
     ROUTE(POST, "/api/session", web_log_in, ROUTE_OPEN | ROUTE_READS, \
           "log in with a Kafka user name and password") \
+    ROUTE(GET, "/api/session/methods", web_show_login_methods, ROUTE_OPEN, "the ways to log in") \
+    ROUTE(POST, "/api/session/oidc", web_begin_oidc, ROUTE_OPEN | ROUTE_READS, "begin a single sign-on") \
+    ROUTE(PUT, "/api/session/oidc", web_finish_oidc, ROUTE_OPEN | ROUTE_READS, \
+          "finish it with the provider's code") \
     ROUTE(DELETE, "/api/session", web_log_out, ROUTE_OPEN | ROUTE_READS, "log out")
 /* clang-format on */
 

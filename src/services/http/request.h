@@ -14,6 +14,7 @@ enum web_method { WEB_GET, WEB_POST, WEB_PUT, WEB_PATCH, WEB_DELETE, WEB_METHODS
 
 enum { WEB_ARGS = 8, WEB_HEADERS = 4 };
 
+struct oidc_flow;
 struct services;
 struct web_settings;
 struct web_user;
@@ -40,6 +41,7 @@ struct web_request {
     bool by_script;           /* it has X-Requested-With, as the requests of the console have */
 
     const struct web_settings *settings;
+    const struct oidc_flow *oidc; /* only if the settings enable it */
     struct web_users *users;
     struct web_user *user;
     const struct services *services; /* services/host/services.h */

@@ -67,6 +67,9 @@ static int allow_host_names(struct web_server *server, const char *extra_names, 
         }
     }
 
+    const struct oidc_settings *oidc = &server->all.host->settings.oidc;
+    if (oidc->is_enabled) guard->names[guard->n++] = oidc->host;
+
     server->extra_names = xstrdup(extra_names ? extra_names : "");
     for (char *rest = server->extra_names, *name; (name = strsep(&rest, ", "));) {
         if (!*name) continue;

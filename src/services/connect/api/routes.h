@@ -32,7 +32,7 @@
     ROUTE(PUT, ONE_CONNECTOR "/topics/reset", kc_reset_topics, 0, "empty that list") \
     ROUTE(GET, "/connector-plugins", kc_plugins, 0, "the classes that are built in") \
     ROUTE(GET, ONE_PLUGIN "/config", kc_plugin_keys, 0, "the keys of one") \
-    ROUTE(PUT, ONE_PLUGIN "/config/validate", kc_validate, ROUTE_READS, "check a connector's configuration")
+    ROUTE(PUT, ONE_PLUGIN "/config/validate", kc_validate, 0, "check a connector's configuration")
 /* clang-format on */
 
 CONNECT_ROUTES(ROUTE_DECLARE)

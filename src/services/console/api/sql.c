@@ -16,6 +16,7 @@
 #include "base/io/socket.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/secret.h"
 #include "client/security.h"
 #include "services/console/api/sql_lines.h"
 #include "services/console/routes.h"
@@ -49,7 +50,7 @@ struct run {
 
 /* As in struct sql_login. The result may borrow from `room`. */
 static const char *name_user(const struct web_request *q, char room[WEB_OWNER]) {
-    if (!web_user_secret(q->user)) return NULL;
+    if (!web_user_has_login(q->user)) return NULL;
     const char *name = web_user_name(q->user);
     return name ? name : web_user_owner(q->users, q->user, room);
 }
@@ -76,7 +77,7 @@ static void add_parameter(struct strbuf *startup, const char *name, const char *
 static int connect_backend(struct web_request *q, const char *zone, struct sql_error *error) {
     char room[WEB_OWNER];
     const struct client_security *security = web_user_security(q->user);
-    struct sql_login login = {.user = name_user(q, room), .secret = (char *)web_user_secret(q->user)};
+    struct sql_login login = {.user = name_user(q, room), .secret = web_user_copy_secret(q->user)};
     login.is_bearer = login.user && !web_user_name(q->user);
     if (security && security->mechanism) login.mechanism = sasl_mechanism_name(security->mechanism);
 
@@ -97,6 +98,7 @@ static int connect_backend(struct web_request *q, const char *zone, struct sql_e
                                                       (struct kstr){startup.s, (int32_t)startup.len}, error)
                                  : sql_fail_memory(error);
     strbuf_free(&startup);
+    secret_free(login.secret);
     return fd;
 }
 

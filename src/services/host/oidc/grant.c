@@ -1,0 +1,229 @@
+#include "services/host/oidc/grant.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/thread.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/secret.h"
+#include "client/bearer.h"
+#include "kafka/security/jwt.h"
+
+enum {
+    RETRY_MS = 2000,             /* after the provider has not answered */
+    UNKNOWN_LIFE_S = 5 * 60,     /* of a token for which the provider states none */
+    LIFE_MAX_S = 30 * 24 * 3600, /* as the longest session */
+    WHY_MAX = 2000,
+};
+
+struct oidc_grant {
+    struct oidc_provider *provider;
+    const struct oidc_endpoints *endpoints;
+    char *subject, *name;
+    char *first_token, *first_id_token;
+
+    /* Held during a refresh, because providers end a login whose refresh token is used twice. */
+    struct mutex lock;
+    char *refresh_token; /* NULL: there is none, or it was refused */
+    int64_t retry_ms;
+    _Atomic int64_t due_ms, expires_ms; /* of the cluster's token; monotonic. Read without the lock */
+};
+
+static const char *text_of(const struct jvalue *object, const char *name) {
+    return jvalue_text(jvalue_get(object, name));
+}
+
+/* Picks the cluster's token from the provider's answer. NULL: see *why. */
+static const char *choose_token(const struct oidc_provider *provider, const struct jvalue *tokens,
+                                struct strbuf *why) {
+    const char *name = oidc_provider_settings(provider)->uses_id_token ? "id_token" : "access_token";
+    const char *token = text_of(tokens, name);
+    if (token && bearer_is_token(token)) return token;
+
+    strbuf_addf(why, "the identity provider has sent no usable %s", name);
+    return NULL;
+}
+
+static void schedule_refresh(struct oidc_grant *grant, const char *token, const struct jvalue *tokens,
+                             struct arena *arena) {
+    int64_t life_s = UNKNOWN_LIFE_S, expiry_s;
+    jvalue_integer(jvalue_get(tokens, "expires_in"), 1, LIFE_MAX_S, &life_s);
+    int64_t life_ms = life_s * 1000;
+
+    /* The cluster goes by the token itself. */
+    if (jvalue_integer(jvalue_get(jwt_read_claims(token, arena), "exp"), 0, INT64_MAX / 2000, &expiry_s))
+        life_ms = expiry_s * 1000 - clock_wall_ms();
+
+    int64_t expires_ms = clock_mono_ms() + life_ms;
+    atomic_store(&grant->expires_ms, expires_ms);
+    atomic_store(&grant->due_ms, expires_ms - life_ms / 4);
+}
+
+static const char *choose_name(const struct jvalue *claims) {
+    static const char *const names[] = {"preferred_username", "email", "name"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *name = text_of(claims, names[i]);
+        if (name && *name) return name;
+    }
+    return text_of(claims, "sub");
+}
+
+int oidc_grant_create(struct oidc_provider *provider, const struct jvalue *tokens, const char *nonce,
+                      struct oidc_grant **out, struct strbuf *why) {
+    const char *token = choose_token(provider, tokens, why), *id_token = text_of(tokens, "id_token");
+    if (!token) return OE_INVALID;
+    if (!id_token) {
+        strbuf_adds(why, "the identity provider has sent no id_token");
+        return OE_INVALID;
+    }
+
+    struct arena arena;
+    const struct jvalue *claims;
+    arena_init(&arena, SIZE_MAX); /* the tokens are bounded */
+    int err = oidc_provider_verify(provider, id_token, &arena, &claims, why);
+    if (err) goto out;
+    if (!kstr_is(jvalue_kstr(jvalue_get(claims, "nonce")), nonce)) {
+        strbuf_adds(why, "the ID token belongs to another login: its nonce differs");
+        err = OE_INVALID;
+        goto out;
+    }
+
+    struct oidc_grant *grant = *out = xcalloc(1, sizeof *grant);
+    mutex_init(&grant->lock);
+    grant->provider = provider;
+    grant->endpoints = oidc_provider_discover(provider, why); /* known by now */
+    grant->subject = xstrdup(text_of(claims, "sub"));
+    grant->name = xstrdup(choose_name(claims));
+    grant->first_token = secret_copy(token);
+    grant->first_id_token = secret_copy(id_token);
+    grant->refresh_token = secret_copy(text_of(tokens, "refresh_token"));
+    schedule_refresh(grant, token, tokens, &arena);
+
+out:
+    arena_free(&arena);
+    return err;
+}
+
+void oidc_grant_free(struct oidc_grant *grant) {
+    if (!grant) return;
+    secret_free(grant->first_token);
+    secret_free(grant->first_id_token);
+    secret_free(grant->refresh_token);
+    free(grant->subject);
+    free(grant->name);
+    mutex_destroy(&grant->lock);
+    free(grant);
+}
+
+const char *oidc_grant_name(const struct oidc_grant *grant) { return grant->name; }
+
+const char *oidc_grant_first_token(const struct oidc_grant *grant) { return grant->first_token; }
+
+/* ---- refreshing ---- */
+
+bool oidc_grant_is_due(const struct oidc_grant *grant) {
+    return clock_mono_ms() >= atomic_load(&grant->due_ms);
+}
+
+static bool has_expired(const struct oidc_grant *grant) {
+    return clock_mono_ms() >= atomic_load(&grant->expires_ms);
+}
+
+/* With the lock. */
+static void replace_refresh_token(struct oidc_grant *grant, const char *token) {
+    secret_free(grant->refresh_token);
+    grant->refresh_token = secret_copy(token);
+}
+
+/* OpenID Connect Core 1.0, 12.2: a refresh need not bring an ID token, but one must be of the same person. */
+static int check_same_person(struct oidc_grant *grant, const char *id_token, struct arena *arena,
+                             struct strbuf *why) {
+    if (!id_token) return 0;
+
+    const struct jvalue *claims;
+    int err = oidc_provider_verify(grant->provider, id_token, arena, &claims, why);
+    if (err || !strcmp(text_of(claims, "sub"), grant->subject)) return err;
+
+    strbuf_adds(why, "the new ID token names another subject");
+    return OE_INVALID;
+}
+
+/* With the lock. Errors: those of provider.h. */
+static int exchange_refresh_token(struct oidc_grant *grant, struct bearer *bearer, struct arena *arena,
+                                  struct strbuf *why) {
+    struct strbuf form;
+    strbuf_init(&form, OIDC_TEXT_MAX);
+    strbuf_adds(&form, "grant_type=refresh_token");
+    oidc_add_parameter(&form, "refresh_token", grant->refresh_token);
+
+    const struct jvalue *tokens;
+    int err = oidc_provider_request_tokens(grant->provider, &form, arena, &tokens, why);
+    if (err) return err;
+
+    /* The old one is spent, even if the rest fails. */
+    const char *next = text_of(tokens, "refresh_token");
+    if (next) replace_refresh_token(grant, next);
+
+    err = check_same_person(grant, text_of(tokens, "id_token"), arena, why);
+    if (err) return err;
+    const char *token = choose_token(grant->provider, tokens, why);
+    if (!token) return OE_MALFORMED;
+
+    bearer_replace_token(bearer, token);
+    schedule_refresh(grant, token, tokens, arena);
+    return 0;
+}
+
+/* With the lock. true: the bearer has a new token. */
+static bool try_refresh(struct oidc_grant *grant, struct bearer *bearer) {
+    struct arena arena;
+    struct strbuf why;
+    secret_arena_init(&arena);
+    strbuf_init(&why, WHY_MAX);
+
+    int err = exchange_refresh_token(grant, bearer, &arena, &why);
+    if (err == OE_INVALID) {
+        LOG_INFO("web", "the login of %s has ended: %s", grant->name, strbuf_str(&why));
+        replace_refresh_token(grant, NULL);
+        atomic_store(&grant->expires_ms, 0);
+    } else if (err) {
+        LOG_LIMITED(LOG_WARN, "web", "the token of %s cannot be refreshed: %s", grant->name,
+                    strbuf_str(&why));
+        grant->retry_ms = clock_mono_ms() + RETRY_MS;
+    }
+
+    strbuf_free(&why);
+    secret_arena_free(&arena);
+    return !err;
+}
+
+int oidc_grant_refresh(struct oidc_grant *grant, struct bearer *bearer, bool *is_replaced) {
+    *is_replaced = false;
+
+    /* While one request refreshes, the others go on with the old token if they can. */
+    if (has_expired(grant))
+        mutex_lock(&grant->lock);
+    else if (!mutex_trylock(&grant->lock))
+        return 0;
+
+    if (oidc_grant_is_due(grant) && grant->refresh_token && clock_mono_ms() >= grant->retry_ms)
+        *is_replaced = try_refresh(grant, bearer);
+    mutex_unlock(&grant->lock);
+    return has_expired(grant) ? OE_INVALID : 0;
+}
+
+/* ---- logging out ---- */
+
+void oidc_grant_add_logout_url(const struct oidc_grant *grant, struct strbuf *url) {
+    const struct oidc_settings *settings = oidc_provider_settings(grant->provider);
+    if (!settings->logs_out_at_provider || !grant->endpoints->end_session) return;
+
+    oidc_provider_begin_url(grant->provider, grant->endpoints->end_session, url);
+    oidc_add_parameter(url, "post_logout_redirect_uri", settings->redirect_url);
+
+    /* A token that opens the cluster must not get into the browser's history. */
+    if (!settings->uses_id_token) oidc_add_parameter(url, "id_token_hint", grant->first_id_token);
+}

@@ -1,0 +1,1 @@
+sources += files('flow.c', 'grant.c', 'provider.c', 'settings.c')

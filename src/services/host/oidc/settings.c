@@ -1,0 +1,102 @@
+#include "services/host/oidc/settings.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/io/connect.h"
+#include "base/io/http_client.h"
+
+static int reject_key(const char *name, const char *advice, struct strbuf *error) {
+    strbuf_addf(error, CONFIG_OIDC "%s: %s", name, advice);
+    return OE_INVALID;
+}
+
+int oidc_settings_set(struct oidc_settings *settings, const char *name, const char *value,
+                      struct strbuf *error) {
+    const struct {
+        const char *name, **place;
+    } keys[] = {
+        {"issuer", &settings->issuer},
+        {"client.id", &settings->client_id},
+        {"client.secret", &settings->client_secret},
+        {"redirect.url", &settings->redirect_url},
+        {"scopes", &settings->scopes},
+        {"parameters", &settings->parameters},
+        {"token", &settings->token},
+        {"logout", &settings->logout},
+    };
+
+    settings->is_enabled = true;
+    if (!strncmp(name, "ssl.", strlen("ssl."))) return 0; /* provider.c reads these */
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        if (strcmp(keys[i].name, name) != 0) continue;
+        *keys[i].place = *value ? value : NULL;
+        return 0;
+    }
+    return reject_key(name, "there is no such setting", error);
+}
+
+bool oidc_url_is_safe(const char *url) {
+    int port;
+    char *host = url ? url_host(url, &port) : NULL;
+    bool is_safe = host && (url_is_https(url) || connect_is_loopback(host));
+    free(host);
+    return is_safe;
+}
+
+/* Sets authority and host. false: the URL has more than these, or is none. */
+static bool split_redirect_url(struct oidc_settings *settings) {
+    const char *url = settings->redirect_url;
+    int port;
+    char *host = url && strstr(url, "://") ? url_host(url, &port) : NULL;
+    if (!host) return false;
+
+    /* Browsers leave the scheme's usual port out. */
+    char suffix[16] = "";
+    if (port != (url_is_https(url) ? 443 : 80)) snprintf(suffix, sizeof suffix, ":%d", port);
+    snprintf(settings->authority, OIDC_HOST_MAX, strchr(host, ':') ? "[%s]%s" : "%s%s", host, suffix);
+    snprintf(settings->host, OIDC_HOST_MAX, "%s", host);
+    free(host);
+
+    const char *rest = strpbrk(strstr(url, "://") + strlen("://"), "/?#@");
+    return !rest || !strcmp(rest, "/");
+}
+
+static bool has_word(const char *list, const char *word) {
+    for (const char *p = list; *(p += strspn(p, " ")); p += strcspn(p, " "))
+        if (strcspn(p, " ") == strlen(word) && !strncmp(p, word, strlen(word))) return true;
+    return false;
+}
+
+int oidc_settings_finish(struct oidc_settings *settings, struct strbuf *error) {
+    if (!settings->is_enabled) return 0;
+
+    if (!oidc_url_is_safe(settings->issuer) || strstr(settings->issuer, "/.well-known/"))
+        return reject_key("issuer", "write the provider's https:// address, as its tokens have it in iss",
+                          error);
+    if (!settings->client_id)
+        return reject_key("client.id", "write the id under which the provider knows the console", error);
+    if (!split_redirect_url(settings))
+        return reject_key("redirect.url",
+                          "write the console's address without a path, like https://kafka.example.com/",
+                          error);
+
+    if (!settings->scopes) settings->scopes = "openid profile email";
+    if (!has_word(settings->scopes, "openid"))
+        return reject_key("scopes", "include openid, and separate the scopes by spaces", error);
+    if (settings->parameters && (!strchr(settings->parameters, '=') || strpbrk(settings->parameters, " #?")))
+        return reject_key("parameters", "write them as in a URL, like audience=kafka&prompt=consent", error);
+
+    const char *token = settings->token ? settings->token : "access";
+    settings->uses_id_token = !strcmp(token, "id");
+    if (!settings->uses_id_token && strcmp(token, "access") != 0)
+        return reject_key("token", "write access or id", error);
+
+    const char *logout = settings->logout ? settings->logout : "provider";
+    settings->logs_out_at_provider = !strcmp(logout, "provider");
+    if (!settings->logs_out_at_provider && strcmp(logout, "console") != 0)
+        return reject_key("logout", "write provider or console", error);
+    return 0;
+}
