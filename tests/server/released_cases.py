@@ -47,7 +47,7 @@ def state_of_format_2(port):
         "rights": [as_json("user", "list"), as_json("acl", "list"), as_json("quota", "describe")],
         "rules": {r["rule"]: r["settings"] for r in as_json("alert", "rules") if r["settings"] != r["defaults"]},
         "silences": as_json("alert", "silences"),
-        "found": [json.loads(line)["offset"] for line in ask(port, "find", "keyed", "--key", "k0", "--history", "-f", "json").splitlines()],
+        "found": [json.loads(line)["offset"] for line in ask(port, "find", "keyed", "--key", "k0", "--history", "--json").splitlines()],
     }
 
 
