@@ -4,8 +4,9 @@ const { check, go, judge, reach, tell } = require("./reader.js");
 
 tell({
   async find(page) {
-    const search = async (fields, result) => {
-      for (const [label, text] of Object.entries(fields)) await page.getByLabel(label, { exact: true }).fill(text);
+    const search = async (text, result) => {
+      for (const chip of (await page.getByRole("button", { name: /^Remove / }).all()).reverse()) await chip.press("Enter");
+      await page.getByLabel("Search records").fill(text);
       await page.keyboard.press("Enter");
       await page.getByText(result).waitFor();
     };
@@ -17,18 +18,17 @@ tell({
     await page.keyboard.press("Enter");
     await page.getByText(/^3 records; \d+ read$/).waitFor();
     await judge(page, "the history of a key");
-    await search({ "Key is": "4712" }, "No record has this key; the topic is not compacted");
-    await search({ "Key is": "", Where: "value.total >" }, "where: expected a number");
-    await search({ Where: "value.total > 100", Header: "step" }, /^1 record; 3,006 read$/);
+    await search("key:4712", "No record has this key; the topic is not compacted");
+    await search("value.total >", "where: expected a number");
+    await search("value.total > 100 header:step", /^1 record; 3,006 read$/);
     check(page.url().includes("where=value.total"), "a link does not have the condition");
-    await search({ Where: "", Header: "", Contains: "binary" }, /^3 records; 3,006 read$/);
+    await search("binary", /^3 records; 3,006 read$/);
     await page.locator("summary").first().press("Enter");
     await page.getByRole("button", { name: "History of this key" }).press("Enter");
     await page.getByText(/^3 records; \d+ read$/).waitFor();
     await page.reload();
-    check((await page.getByLabel("Key is (base64)").inputValue()) === "AP8=", "a link does not have the key that is no text");
-    await page.locator("select[name=from]").selectOption("live");
-    await page.getByRole("button", { name: "Search" }).press("Enter");
+    await page.getByText("key64: AP8=").waitFor();
+    await page.getByLabel("Order").selectOption("live");
     await page.getByRole("button", { name: "Stop" }).press("Enter");
     await page.getByText("0 records; stopped").waitFor();
     await page.setViewportSize({ width: 390, height: 800 });

@@ -35,7 +35,7 @@ async function register(page, subject, schema, references = "") {
 }
 
 async function written(page, offset) {
-  await press(page, "Write");
+  await press(page, "Produce");
   await page.locator("main").getByRole("link", { name: `partition 0, offset ${offset}` }).waitFor();
 }
 
@@ -145,8 +145,8 @@ tell({
     await page.getByText('{"id":9223372036854775807,').click();
     await page.getByRole("link", { name: "orders-value, version 1" }).waitFor();
     await judgeBoth(page, "a decoded record");
-    await press(page, "Send again");
-    await confirm(page, "Write");
+    await press(page, "Produce again");
+    await confirm(page, "Produce");
     await closed(page);
 
     await go(page, "#/topics/orders/write", "orders");
@@ -156,7 +156,7 @@ tell({
 
     await go(page, "#/topics/users/write", "users");
     await box("age").fill("-1");
-    await press(page, "Write");
+    await press(page, "Produce");
     await page.getByText("/age is -1, but minimum is 0").waitFor();
     await box("age").fill("36");
     await page.getByLabel(HOSTILE).selectOption("true");
@@ -170,7 +170,7 @@ tell({
     await press(page, "Edit the value as JSON", "checkbox");
     check(JSON.parse(await box("Value as JSON").inputValue()).friend.age === 1, "the JSON is not that of the form");
     await box("Value as JSON").fill('{"age":2},"key":{');
-    await press(page, "Write");
+    await press(page, "Produce");
     await page.getByText("Value is not JSON").waitFor();
     await box("Value as JSON").fill('{\n"age": 2\n}');
     await written(page, 1);
@@ -187,10 +187,10 @@ tell({
     await go(page, "#/topics/clicks/messages", "clicks");
     await page.getByText('{"by":4}').click();
     await page.getByText("message web.Scroll").waitFor();
-    await press(page, "Send again");
+    await press(page, "Produce again");
     await box(/^Value, as JSON/).fill('{"by":5}');
     await judge(page, "a decoded record that is edited");
-    await confirm(page, "Write");
+    await confirm(page, "Produce");
     await closed(page);
 
     await go(page, "#/topics/bills/write", "bills");
@@ -202,7 +202,7 @@ tell({
     await page.getByText("····c·").click();
     await page.getByText("00 00 00 00 63 02").waitFor();
     await page.getByText("[[[[").click();
-    await page.getByRole("button", { name: "Send again" }).nth(1).waitFor();
+    await page.getByRole("button", { name: "Produce again" }).nth(1).waitFor();
     await go(page, "#/schemas", "Schemas");
     await page.getByRole("link", { name: "\\u{202e}a" }).waitFor();
     await press(page, "␣", "link");

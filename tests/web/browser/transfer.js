@@ -18,7 +18,7 @@ tell({
   async exchange(page) {
     await go(page, "#/topics/from/messages?from=start", "from");
     await page.getByText(/^\d+ records; \d+ read$/).waitFor();
-    for (const kind of ["CSV", "JSON"]) {
+    for (const kind of ["Raw CSV", "JSON"]) {
       const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: kind }).click()]);
       await file.saveAs(path.join(folder, file.suggestedFilename()));
     }

@@ -1,0 +1,169 @@
+// A person who browses, copies and replays records (reader.js). browse_slow_cases.py and copy_slow_cases.py prepare the topics and judge them.
+"use strict";
+const { check, go, judge, meanwhile, tell } = require("./reader.js");
+
+const button = (page, name) => page.getByRole("button", { name, exact: true }).last();
+const press = (page, name) => button(page, name).press("Enter");
+const sees = (page, text) => page.getByText(text).first().waitFor();
+const box = (page) => page.getByLabel("Search records");
+const range = (first, last) => Array.from({ length: Math.abs(last - first) + 1 }, (_, i) => first + Math.sign(last - first) * i);
+
+async function search(page, text) {
+  await box(page).fill(text);
+  await box(page).press("Enter");
+}
+
+/** Waits for the end of the search, and checks the numbers of its orders. */
+async function shows(page, numbers) {
+  await sees(page, /^\d+ records?; \d+ read$/);
+  const keys = await page.locator("summary > :nth-child(4)").allTextContents();
+  check(keys.join() === numbers.map((n) => `order-${n}`).join(), `${page.url()} shows ${keys}, not ${numbers}`);
+}
+
+async function judgeLooks(page, name) {
+  for (const [width, colorScheme] of [[390, "dark"], [1400, "light"]]) {
+    await page.setViewportSize({ width, height: 900 });
+    await page.emulateMedia({ colorScheme });
+    await judge(page, `${name} ${width}`);
+  }
+}
+
+async function turnPages(page) {
+  await go(page, "#/topics/orders/messages?limit=20", "orders");
+  await shows(page, range(44, 25));
+  for (const [name, numbers] of [["Older ›", range(24, 5)], ["Older ›", range(4, 0)], ["Older ›", range(4, 0)], ["‹ Newer", range(24, 5)]]) {
+    await press(page, name);
+    await shows(page, numbers);
+  }
+  await page.reload();
+  await shows(page, range(24, 5));
+
+  // Addresses that other screens link to, and that people have saved.
+  await go(page, "#/topics/orders/messages?partition=1&from=5&limit=2", "orders");
+  await shows(page, [16, 19]);
+  await press(page, "‹ Older");
+  await shows(page, [10, 13]);
+  await go(page, "#/topics/orders/messages?from=2023-11-14T22:14:00Z&value=Neil", "orders");
+  await shows(page, [40, 43]);
+}
+
+async function typeFilters(page) {
+  await go(page, "#/topics/orders/messages", "orders");
+  for (const key of ["/", "ArrowDown"]) await page.keyboard.press(key);
+  await page.emulateMedia({ colorScheme: "dark" });
+  await judge(page, "the offered filters");
+  await page.keyboard.press("Enter");
+  await page.keyboard.type("order-7\n");
+  await shows(page, [7]);
+  for (const key of ["Backspace", "Backspace", "8", "Enter"]) await page.keyboard.press(key);
+  await shows(page, [8]);
+  await press(page, "Remove key: order-8");
+
+  await search(page, "partition:one");
+  await sees(page, "partition: needs a whole number");
+  await search(page, "Åse O'Neil until:2023-11-14 22:13:39Z value.total > 10 OR key = 'a key:b'");
+  await shows(page, [19, 16, 13]);
+}
+
+async function readRecord(page) {
+  await press(page, "Columns");
+  await page.getByLabel("value.id", { exact: true }).check();
+  await page.getByLabel("Another field").fill("value.items[0].sku");
+  await press(page, "Apply");
+  await page.reload();
+  await shows(page, [19, 16, 13]);
+  const cells = await page.locator("summary").first().locator(".field").allTextContents();
+  check(cells.join() === "9223372036854775788,A-17", `the columns have ${cells}`);
+
+  await page.locator("summary").first().press("ArrowDown");
+  await page.keyboard.press("Enter");
+  const tree = page.locator(".json");
+  await sees(tree, '"id": 9223372036854775791,');
+  await judgeLooks(page, "an open record");
+  await press(page, "value.items");
+  await tree.getByText("A-17").waitFor({ state: "hidden" });
+  await press(page, "value.scans");
+  await press(page, "Show more (50 are left)");
+  await sees(tree, /^249$/);
+
+  await tree.getByText('"id":').hover();
+  await button(page, "Filter").click();
+  await shows(page, [16]);
+}
+
+async function chooseDecoders(page) {
+  await go(page, "#/topics/counts/messages", "counts");
+  await page.getByLabel("Key decoder").selectOption("Int64");
+  await page.getByLabel("Value decoder").selectOption("Double");
+  await search(page, "key:9223372036854775808");
+  await sees(page, "is not valid as Int64");
+  await search(page, "key:4611686018427387905");
+  await sees(page, /^1 record;/);
+  await sees(page, /^1\.5$/);
+  await page.getByLabel("Value decoder").selectOption("Hex");
+  await sees(page, "3ff8000000000000");
+}
+
+async function previewCopy(page, from, to) {
+  await go(page, `#/topics/${from}/messages`, from);
+  await press(page, "Copy to topic");
+  await page.keyboard.type(to);
+  await press(page, "Preview");
+  await button(page, "Copy 5 records").waitFor();
+}
+
+async function copyWithTrouble(page) {
+  await previewCopy(page, "mixed", "compacted");
+  await press(page, "Copy 5 records");
+  await sees(page, "Wrote 2 of 5 records");
+  await sees(page, "Partition 0, offsets 1 to 2 (2 records for compacted)");
+  await judge(page, "a copy that has failed");
+  await meanwhile("stop_compacting");
+  await press(page, "Retry the failed records");
+  await sees(page, "Wrote 5 of 5 records");
+
+  await previewCopy(page, "large", "stopped");
+  await page.route("**/copy?*", (route) => page.keyboard.press("Escape").then(() => page.locator("dialog").waitFor({ state: "detached" })).then(() => route.continue()), { times: 1 });
+  await press(page, "Copy 5 records");
+  await sees(page, "Not tried yet");
+  await press(page, "Continue");
+  await sees(page, "Wrote 5 of 5 records");
+
+  await previewCopy(page, "mixed", "stopped");
+  await page.route("**/copy?*", (route) => route.abort());
+  await press(page, "Copy 5 records");
+  await sees(page, "some of these may be written");
+  check(!(await button(page, "Continue").count()), "it offers to write what may be written already");
+}
+
+tell({
+  async browse(page, exportPath) {
+    for (const chapter of [turnPages, typeFilters, readRecord, chooseDecoders]) await chapter(page);
+
+    await go(page, "#/topics/orders/messages?from=start&limit=3", "orders");
+    await shows(page, [0, 1, 2]);
+    const [file] = await Promise.all([page.waitForEvent("download"), press(page, "Decoded CSV")]);
+    await file.saveAs(exportPath);
+  },
+
+  async replay(page) {
+    await go(page, "#/topics/orders.dlq/messages", "orders.dlq");
+    await press(page, "Replay dead letters");
+    await sees(page, "3 records will be written to orders.");
+    await sees(page, "orders puts invalid records into orders.dlq");
+    await judgeLooks(page, "the preview of a replay");
+    await press(page, "Replay 3 records");
+    await sees(page, "3 records have already failed again");
+    await page.getByRole("link", { name: "Show them" }).press("Enter");
+
+    await meanwhile("stop_validating");
+    await page.locator("summary", { hasText: /order-1.*failed again/ }).press("Enter");
+    await sees(page, "A dead letter from orders");
+    await judge(page, "a dead letter");
+    await press(page, "Replay to orders");
+    await press(page, "Replay 1 record");
+    await sees(page, "Wrote 1 of 1 record");
+
+    await copyWithTrouble(page);
+  },
+});

@@ -1,0 +1,170 @@
+"""Copies and replays of records, by their routes and in the console (browser/messages.js)."""
+
+import contextlib
+import struct
+
+from lib.broker import Broker
+from lib.case import case, check, equal, main, wait_for
+from lib.messages import NOW, create, stored, write
+from lib.web import Web
+
+story = case(seconds=180, needs=())
+VALIDATED = {"ottla.value.validation": "schema", "ottla.invalid.records": "dead-letter"}
+
+
+@contextlib.contextmanager
+def console():
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        yield web
+
+
+def portions(web, path, **body):
+    """The answers of a whole run."""
+    answers = []
+    while not answers or not answers[-1]["done"]:
+        status, answer = web.ask(f"/api/topics/{path}", "POST", body)
+        check(status == 200 and len(answers) < 100, answer)
+        body.update(after=answer["after"], before=answer["before"])
+        answers.append(answer)
+    return answers
+
+
+def total(answers, what):
+    return sum(topic[what] for answer in answers for topic in answer["topics"])
+
+
+def failures(answers):
+    return [failure for answer in answers for failure in answer["failed"]]
+
+
+def configure(web, topic, name, value):
+    equal(web.v3(f"topics/{topic}/configs/{name}", "PUT", {"value": value})[0], 204, name)
+    wait_for(lambda: web.v3(f"topics/{topic}/configs/{name}")[1]["value"] == value, name)
+
+
+@story
+def a_copy_is_exact():
+    odd = [(None, None, []), (b"", b"", [("h", None), ("h", b""), ("", b"\xff")]), (b"\xff\0", b"\xfe" * (5 << 20), []), (b"after", b"it", [])]
+    many = [(b"k", b"%d" % n, []) for n in range(3000)]
+    with console() as web:
+        for topic in ("from", "to", "some"):
+            create(web, topic, 2, {"max.message.bytes": str(8 << 20)})
+        write(web, "from", odd, 0)
+        write(web, "from", many, 1, range(3000))
+
+        preview = portions(web, "from/copy", to="to")
+        equal((total(preview, "records"), stored(web, "to", 0), stored(web, "to", 1)), (3004, [], []), "the preview")
+        write(web, "from", [(b"k", b"later than the preview", [])], 1, [3000])
+        answers = portions(web, "from/copy", to="to", execute=True, keep_partitions=True, keep_timestamps=True, before=preview[0]["before"])
+        check(len(answers) > 1, "it was only one portion")
+        equal((total(answers, "written"), stored(web, "to", 0), stored(web, "to", 1)), (3004, odd, many), "the copy")
+        equal(web.messages("to", limit=1)[0]["timestamp"], NOW + 2999, "the last record's time")
+
+        portions(web, f"from/copy?key=k&value=99&until={NOW + 300}", to="some", execute=True)
+        found = web.messages("some")[:-1]
+        equal([(r["value"]["text"], r["timestamp"] > NOW + 3000) for r in found], [("299", True), ("199", True), ("99", True)], "a search")
+
+
+@story
+def a_wrong_request_writes_nothing():
+    with console() as web:
+        create(web, "from", 2)
+        create(web, "to")
+        write(web, "from", [(b"k", b"v", [])])
+        for path, body, words in (("copy", {"to": None}, "name the topic"), ("copy", {"to": "from"}, "already"), ("copy", {"to": "typo"}, "not exist"),
+                                  ("copy", {"to": "_schemas"}, "internal"), ("copy", {"keep_partitions": True}, "too few"), ("copy?kye=a", {}, "kye"),
+                                  ("copy?limit=1", {}, "limit"), ("copy", {"key": "a"}, "query"), ("copy", {"after": "0"}, "before"),
+                                  ("replay", {}, "came from")):
+            status, answer = web.ask(f"/api/topics/from/{path}", "POST", {"to": "to", "execute": True, **body})
+            check(status == 400 and words in answer["message"], f"{path} {body}: {answer}")
+
+        with Web(web.bootstrap, "--read-only") as reader:
+            equal(total(portions(reader, "from/copy", to="to"), "records"), 1, "a preview in a read-only console")
+            equal(reader.ask("/api/topics/from/copy", "POST", {"to": "to", "execute": True})[0], 403, "a copy there")
+        equal((stored(web, "to"), web.v3("topics/typo")[0]), ([], 404), "afterwards")
+
+
+def with_keyless_records(web):
+    create(web, "mixed")
+    create(web, "compacted", 1, {"cleanup.policy": "compact"})
+    write(web, "mixed", [(key, b"%d" % n, []) for n, key in enumerate((b"a", None, None, b"b", None))])
+
+
+@story
+def refused_records_are_named():
+    with console() as web:
+        with_keyless_records(web)
+        answers = portions(web, "mixed/copy", to="compacted", execute=True)
+        equal([(f["first"], f["last"], f["records"], f["in_doubt"]) for f in failures(answers)], [("1", "2", 2, False), ("4", "4", 1, False)], "failed")
+        equal((total(answers, "written"), [value for _, value, _ in stored(web, "compacted")]), (2, [b"0", b"3"]), "written")
+
+
+def spring(prefix):
+    return [(f"{prefix}original-topic", b"orders"), (f"{prefix}original-partition", struct.pack(">i", 2)),
+            (f"{prefix}original-offset", struct.pack(">q", 9)), (f"{prefix}original-timestamp", struct.pack(">q", NOW - 5)),
+            (f"{prefix}exception-message", b"why")]
+
+
+def plain(prefix, reason, topic=b"orders", partition=b"2"):
+    return [(f"{prefix}topic", topic), (f"{prefix}partition", partition), (f"{prefix}{reason}", b"why")]
+
+
+@story
+def dead_letters_go_back_to_their_origin():
+    kinds = [plain("ottla.dlq.", "reason"), plain("__streams.errors.", "message"),
+             plain("__connect.errors.", "exception.message", b"earlier", b"0") + plain("__connect.errors.", "exception.message"),
+             spring("kafka_dlt-"), spring("kafka_") + [("retry_topic-attempts", b"\3")], spring("x-")]
+    strays = [plain("ottla.dlq.", "reason", topic, b"7") for topic in (b"small", b"gone", b"dlq", b"__consumer_offsets", b"")] + [[]]
+    own = [("x-original-url", b"/"), ("empty", None)]
+    with console() as web:
+        for topic, partitions in (("dlq", 1), ("orders", 5), ("small", 1)):
+            create(web, topic, partitions)
+        write(web, "dlq", [(b"%d" % n, b"\xff", own + headers) for n, headers in enumerate(kinds + strays)])
+        shown = [r["dead_letter"] for r in web.messages("dlq", limit=len(kinds), **{"from": "start"})[:-1]]
+        equal(shown, [{"topic": "orders", "reason": "why", "returned": False}] * len(kinds), "what a search shows")
+
+        answers = portions(web, "dlq/replay", execute=True, label="first", keep_timestamps=True)
+        equal(stored(web, "orders", 2), [(b"%d" % n, b"\xff", [*own, ("ottla.replay", b"first")]) for n in range(len(kinds))], "the records")
+        equal([r["timestamp"] for r in web.messages("orders")[:-1]], [NOW - 5] * 3 + [NOW] * 3, "their times")
+        equal(len(stored(web, "small")), 1, "a record whose partition is gone")
+        equal([f["topic"] for f in failures(answers)], ["gone", "dlq", "__consumer_offsets"], "refused")
+        equal(sum(answer["no_origin"] for answer in answers), 2, "records that name no topic")
+
+
+@story
+def a_record_that_fails_again_does_not_loop():
+    with console() as web:
+        create(web, "orders", 1, VALIDATED)
+        for n in range(4):
+            write(web, "orders", [(b"%d" % n, b"x" * 600_000, [])])
+
+        answers = portions(web, "orders.dlq/replay", execute=True)
+        check(len(answers) > 1, "it was only one portion")
+        equal([r["dead_letter"]["returned"] for r in web.messages("orders.dlq")[:-1]], [True] * 4 + [False] * 4, "the queue")
+        preview = portions(web, "orders.dlq/replay")
+        equal((total(preview, "records"), sum(answer["returned"] for answer in preview)), (4, 4), "the next preview")
+
+        answers = portions(web, "orders.dlq/replay?header=ottla.replay", execute=True, include_returned=True)
+        letters = stored(web, "orders.dlq")
+        equal((total(answers, "written"), len(letters), len(letters[-1][2])), (4, 12, len(letters[4][2])), "once more, and with no more headers")
+
+
+@case(seconds=400, needs=("browser",))
+def in_the_console():
+    with console() as web:
+        with_keyless_records(web)
+        create(web, "orders", 1, VALIDATED)
+        write(web, "orders", [(b"order-%d" % n, b'{"total":%d}' % n, []) for n in range(3)])
+        for topic in ("large", "stopped"):
+            create(web, topic)
+        for n in range(5):
+            write(web, "large", [(b"%d" % n, b"x" * 600_000, [])])
+
+        web.browse("messages", "replay", stop_validating=lambda: configure(web, "orders", "ottla.value.validation", "none"),
+                   stop_compacting=lambda: configure(web, "compacted", "cleanup.policy", "delete"))
+        equal([key for key, _, _ in stored(web, "orders")], [b"order-1"], "the record that was replayed alone")
+        equal([value for _, value, _ in stored(web, "compacted")], [b"0", b"3", b"1", b"2", b"4"], "a copy with a retry")
+        equal(stored(web, "stopped"), stored(web, "large"), "a copy that was stopped and continued")
+
+
+main()
