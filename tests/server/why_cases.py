@@ -244,6 +244,24 @@ def names_stay_text():
         equal(why(broker, "group"), [], "groups, after the advice was pasted into a shell")
 
 
+@case(needs=(), seconds=120)
+def a_lag_that_is_not_known():
+    with Nodes("broker,controller", "broker", later=2, offsets_topic_num_partitions=1, offsets_topic_replication_factor=1) as nodes:
+        one, two = nodes.all
+        with wire.Connection(one.bootstrap) as c:
+            coordinated(c, "g")
+            two.start()
+            nodes.complete()
+            create(c, "t", -1, replicationFactor=-1, assignments=[{"partitionIndex": p, "brokerIds": [p + 1]} for p in (0, 1)])
+            wait_for(lambda: not commit(c, "g", "t", {0: 0, 1: 0}), "the commit")
+        two.kill()
+        wait_for(lambda: one.brokers() == {1}, "broker 2 to be fenced", 60)
+
+        x = why(one, "group", "g")
+        equal((x["cause"], x["lag"], x["lag_seconds"], x["lost"]), ("unknown", None, None, None), "a group without one of its leaders")
+        check("lag not known" in ottla(one, "group", "describe", "g"), "group describe has a figure")
+
+
 # ---- replicas ----
 
 

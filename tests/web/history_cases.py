@@ -99,10 +99,19 @@ def any_node_shows_the_whole_cluster():
         await_history(web, "", lambda f: sum(bool(known(n, "disk_percent")) for n in f["nodes"]) == 4, "every node's disk")
         await_history(web, "nodes/1/", lambda f: any(known(f, "memory")), "the node that is only a controller")
 
+        killed_ms = int(time.time() * 1000)
         nodes[4].kill()
         await_history(web, "", lambda f: states(f) == {1: "ok", 2: "ok", 3: "ok", 4: "away"}, "the others to go on")
         found = await_history(web, "", lambda f: f["series"].get("lag_records", [0])[-5:] == [None] * 5, "a gap in the lag")
         equal(set(known(found, "lag_records")) - {0, 77}, set(), "lags without the partition of that node")
+
+        # Its past is gone with it, so the others' sums are whole only since it was fenced.
+        found = await_history(web, "topics/large/", lambda f: known(f, "bytes_in"), "sums after it was fenced")
+        before = (killed_ms - found["start"]) // found["step"]
+        equal(set(found["series"]["bytes_in"][:before]), {None}, "the past of a topic that was on that node")
+        check(0 in found["at_least"]["bytes_in"][:before], "what the others know is missing")
+        check("at_least" not in history(web, "nodes/3/"), "the past of another node is whole")
+
         for node in (nodes[2], nodes[3], nodes[1]):
             node.process.terminate()
             equal(node.ended(), 0, f"the exit status of node {node.id}")

@@ -39,10 +39,6 @@ static int group_list(struct cli *c, struct admin *a) {
 
 /* ---- describe ---- */
 
-static int64_t lag_of(const struct group_partition *p) {
-    return p->committed < 0 || p->end < 0 ? -1 : p->end > p->committed ? p->end - p->committed : 0;
-}
-
 static void tasks_json(const struct group_view *g, struct json *j) {
     json_open_member(j, "tasks", '[');
     for (int32_t i = 0; i < g->tasks_n; i++) {
@@ -86,7 +82,7 @@ static void view_json(const struct group_view *g, struct json *j) {
         json_int(j, "committed", p->committed);
         json_int(j, "start", p->start);
         json_int(j, "end", p->end);
-        json_int(j, "lag", lag_of(p));
+        json_int(j, "lag", group_partition_lag(p));
         json_str(j, "member", p->member < 0 ? KSTR_NULL : g->members[p->member].id);
         json_str(j, "metadata", p->metadata);
         json_close(j, '}');
@@ -121,7 +117,7 @@ static void partitions_text(const struct group_view *g) {
         table_add(&t, "%d", p->partition);
         table_add_known(&t, p->committed);
         table_add_known(&t, p->end);
-        table_add_known(&t, lag_of(p));
+        table_add_known(&t, group_partition_lag(p));
         table_adds(&t, p->member < 0 ? KSTR("-") : g->members[p->member].client);
         table_adds(&t, p->member < 0 ? KSTR("-") : g->members[p->member].host);
     }
@@ -142,14 +138,27 @@ static void tasks_text(const struct group_view *g) {
     table_print(&t);
 }
 
-static void view_text(const struct group_view *g) {
+static void print_total_lag(const struct group_view *g) {
     int64_t total = 0;
-    for (int32_t i = 0; i < g->partitions_n; i++)
-        total += lag_of(&g->partitions[i]) > 0 ? lag_of(&g->partitions[i]) : 0;
-    print_escaped("%.*s: %.*s, %.*s%s%.*s, %d member%s, lag %lld", g->name.len, g->name.s, g->state.len,
-                  g->state.s, g->type.len, g->type.s, g->assignor.len > 0 ? ", assignor " : "",
+    int32_t unknown = 0;
+    for (int32_t i = 0; i < g->partitions_n; i++) {
+        int64_t lag = group_partition_lag(&g->partitions[i]);
+        if (lag > 0) total += lag;
+        unknown += g->partitions[i].end < 0;
+    }
+
+    if (unknown && !total)
+        printf(", lag not known");
+    else
+        printf(", lag %s%lld", unknown ? "at least " : "", (long long)total);
+}
+
+static void view_text(const struct group_view *g) {
+    print_escaped("%.*s: %.*s, %.*s%s%.*s, %d member%s", g->name.len, g->name.s, g->state.len, g->state.s,
+                  g->type.len, g->type.s, g->assignor.len > 0 ? ", assignor " : "",
                   g->assignor.len > 0 ? g->assignor.len : 0, g->assignor.s ? g->assignor.s : "", g->members_n,
-                  g->members_n == 1 ? "" : "s", (long long)total);
+                  g->members_n == 1 ? "" : "s");
+    print_total_lag(g);
     if (g->epoch >= 0) printf(", epoch %d (assigned %d)", g->epoch, g->assignment_epoch);
     putchar('\n');
     if (g->members_n) members_text(g);

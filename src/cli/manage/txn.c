@@ -1,4 +1,4 @@
-/* ottla txn list|describe; producers, find-hanging and abort are in txn_open.c. */
+/* ottla txn list|describe|terminate; producers, find-hanging and abort are in txn_open.c. */
 #include "cli/manage/txn.h"
 
 #include <stdio.h>
@@ -6,6 +6,7 @@
 #include "base/io/clock.h"
 #include "cli/cli.h"
 #include "cli/command.h"
+#include "cli/confirm.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 
@@ -103,6 +104,35 @@ static int txn_describe(struct cli *c, struct admin *a) {
     return status;
 }
 
+/* ---- terminate ---- */
+
+/* Fencing would create an id that does not exist, and stop a producer that is between two transactions. */
+static int txn_terminate(struct cli *c, struct admin *a) {
+    struct describe_transactions_response_transaction_state *s = NULL;
+    const char *id = c->args[0];
+    int status = txn_ask(a, id, &s);
+    if (status) return status;
+    if (s->error_code) return admin_refused(id, s->error_code, KSTR_NULL);
+    if (!kstr_is(s->transaction_state, "Ongoing"))
+        return cli_fail("%s has no open transaction: its state is %s", id,
+                        admin_cstr(a, s->transaction_state));
+
+    status = confirm_action(
+        c, "this discards the records of the open transaction of %s, and fences its producer", id);
+    if (!status) status = txn_fence(a, id, s->transaction_timeout_ms);
+    if (status) return status;
+
+    struct json j;
+    json_init(&j);
+    json_open(&j, '{');
+    json_text(&j, "id", id);
+    json_bool(&j, "terminated", true);
+    json_close(&j, '}');
+    json_print_if(c->json, &j);
+    if (!c->json) print_escaped("%s: its transaction has ended, and its producer is fenced\n", id);
+    return 0;
+}
+
 /* ---- tables ---- */
 
 static const struct cli_option list_options[] = {
@@ -137,11 +167,19 @@ static const struct cli_example abort_examples[] = {
      "abort a transaction that find-hanging has found"},
     {0},
 };
+static const struct cli_option terminate_options[] = {{0, "force", NULL, "ask no question"}, {0}};
+static const struct cli_example terminate_examples[] = {
+    {"ottla txn terminate orders-1", "its producer is gone, and readers should not wait for the time-out"},
+    {0},
+};
 static const struct cli_command commands[] = {
     {"list", NULL, "list transactional ids and their state", admin_run, NULL, list_options, list_examples,
      .flags = CLI_CLIENT | CLI_JSON, .with_admin = txn_list},
     {"describe", "ID...", "show transactions", admin_run, NULL, NULL, describe_examples,
      .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = -1, .with_admin = txn_describe},
+    {"terminate", "ID", "abort an open transaction, and fence its producer", admin_run, NULL,
+     terminate_options, terminate_examples, .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = 1,
+     .with_admin = txn_terminate},
     {"producers", "TOPIC", "show the producers that partitions remember", txn_producers, NULL,
      txn_producers_options, producers_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC,
      .least = 1, .most = 1},

@@ -11,15 +11,24 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "cli/admin.h"
 #include "cli/cli.h"
 #include "cli/client_config.h"
 #include "cli/output.h"
 #include "cli/records/consume_print.h"
 #include "cli/records/kafka.h"
 #include "cli/text.h"
+#include "client/admin/held_back.h"
 #include "client/admin/times.h"
 
-enum { POLL_MS = 100, METADATA_MS = 1000, LEADERS_MS = 3000, WRITE_AT = 1 << 16, BUFFER_MAX = 1 << 30 };
+enum {
+    POLL_MS = 100,
+    METADATA_MS = 1000,
+    LEADERS_MS = 3000,
+    QUIET_MS = 3000,
+    WRITE_AT = 1 << 16,
+    BUFFER_MAX = 1 << 30
+};
 
 struct consumer {
     struct cli *c;
@@ -29,6 +38,7 @@ struct consumer {
     char *delimiter;
     size_t delimiter_len;
     bool until_end;
+    bool reads_committed;
     bool insists;      /* on decoding: without the registry it ends */
     int64_t from;      /* an offset, RD_KAFKA_OFFSET_BEGINNING, _END or a tail */
     int64_t from_time; /* -1: start by `from` */
@@ -223,6 +233,30 @@ static int subscribe(struct consumer *k) {
     return err ? cli_fail("cannot join group '%s': %s", k->group, rdk()->err2str(err)) : 0;
 }
 
+/* ---- open transactions ---- */
+
+static void tell_held_back_in(struct admin *a, const char *topic, int32_t partition) {
+    const struct held_back *held = held_back_ask(a, topic, partition);
+    if (held) cli_fail("not shown: %s; --isolation read_uncommitted shows them", held_back_sentence(a, held));
+}
+
+/* With read_committed, a partition seems to end where its oldest open transaction begins. */
+static void tell_held_back(struct consumer *k) {
+    struct admin a;
+    if (!k->reads_committed) return;
+    progress_end(&k->progress);
+
+    bool can_ask = !admin_begin(k->c, &a);
+    if (can_ask && cli_has(k->c, "partition")) {
+        for (int i = 0; i < k->started->cnt; i++)
+            tell_held_back_in(&a, k->started->elems[i].topic, k->started->elems[i].partition);
+    } else if (can_ask) {
+        for (int i = 0; i < k->c->args_n; i++)
+            if (k->c->args[i][0] != '^') tell_held_back_in(&a, k->c->args[i], -1);
+    }
+    admin_end(&a);
+}
+
 /* ---- reading ---- */
 
 /* One partition has reached its end. Have all assigned ones? */
@@ -295,6 +329,7 @@ static bool is_news(const rd_kafka_message_t *m) {
 static int read_all(struct consumer *k) {
     int state = 0, status = 0;
     int64_t heard_ms = k->started_ms = clock_mono_ms();
+    int64_t explained_ms = -1; /* `heard_ms` of the last silence that was looked into */
     while (!state && !status && !kafka_interrupted()) {
         bool is_waiting = !k->out.len;
         int wait_ms = is_waiting ? POLL_MS : 0;
@@ -309,10 +344,17 @@ static int read_all(struct consumer *k) {
             if (!status) status = out_of_patience(k);
             break;
         }
+        if (k->patience_ms < 0 && explained_ms != heard_ms && clock_mono_ms() - heard_ms >= QUIET_MS) {
+            explained_ms = heard_ms;
+            tell_held_back(k);
+        }
         show(k);
     }
     if (!status) status = write_out(k);
     progress_end(&k->progress);
+
+    bool wanted_more = !k->limit || k->records < k->limit;
+    if (!status && state != 2 && wanted_more && !kafka_interrupted()) tell_held_back(k);
     if (status == SEEN_ENOUGH) return CLI_DONE;
     return status ? status : state == 2 ? CLI_FAILED : CLI_DONE;
 }
@@ -367,6 +409,11 @@ static int start(struct consumer *k) {
         rdk()->conf_set_opaque(conf, k);
         rdk()->conf_set_rebalance_cb(conf, on_rebalance);
     }
+
+    char isolation[sizeof "read_uncommitted"] = "";
+    rdk()->conf_get(conf, "isolation.level", isolation, &(size_t){sizeof isolation});
+    k->reads_committed = !strcmp(isolation, "read_committed");
+
     k->rk = kafka_create(RD_KAFKA_CONSUMER, conf);
     if (!k->rk) return CLI_FAILED;
     if (k->group) rdk()->poll_set_consumer(k->rk);

@@ -15,6 +15,7 @@
 #include "cli/records/kafka.h"
 #include "cli/text.h"
 #include "client/admin/fetch.h"
+#include "client/admin/held_back.h"
 #include "client/scan/search.h"
 #include "kafka/wire/kerr.h"
 
@@ -142,8 +143,9 @@ static enum search_state run(const struct finder *f, struct search *s) {
     return state;
 }
 
-/* Says what the records do not. Returns the exit status. */
-static int conclude(const struct cli *c, struct search *s, enum search_state state) {
+/* Says what the records do not. held may be NULL. Returns the exit status. */
+static int conclude(const struct cli *c, struct admin *a, struct search *s, enum search_state state,
+                    const struct held_back *held) {
     struct search_report r = search_report(s);
     int status = CLI_DONE, at = 0;
     if (state == SEARCH_FAILED) return CLI_FAILED;
@@ -162,6 +164,13 @@ static int conclude(const struct cli *c, struct search *s, enum search_state sta
                           "; what cannot be read was left out (ottla cluster health, ottla log verify)",
                           c->args[0], r.damaged_partition, (long long)r.damaged_offset);
     if (r.not_offered) cli_fail("the broker has no key index, so the topic was scanned");
+    if (held) {
+        cli_fail("not searched: %s", held_back_sentence(a, held));
+        cli_fail("to see them: ottla consume %s --partition %d --from %lld -e -f key-value", c->args[0],
+                 held->partition, (long long)held->offset);
+        if (!r.shown) return cli_fail("none of the other records of %s fits", c->args[0]);
+    }
+
     struct search_losses l;
     bool only_key = state == SEARCH_ALL && search_losses(s, &l);
     const char *losses = only_key ? l.sentence : NULL;
@@ -180,7 +189,11 @@ static int search_topic(struct cli *c, const struct search_options *o) {
     if (!status && (m.topics_n != 1 || m.topics[0].error_code))
         status = admin_refused(
             c->args[0], m.topics_n == 1 ? m.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR, KSTR_NULL);
-    if (!status) status = (s = search_begin(&a, m.topics, o)) ? conclude(c, s, run(o->ctx, s)) : CLI_FAILED;
+
+    /* Before the search, because a transaction that ends meanwhile may still have been left out. */
+    const struct held_back *held = status ? NULL : held_back_ask(&a, c->args[0], o->partition);
+    if (!status)
+        status = (s = search_begin(&a, m.topics, o)) ? conclude(c, &a, s, run(o->ctx, s), held) : CLI_FAILED;
     search_end(s);
     admin_end(&a);
     return status;

@@ -7,6 +7,7 @@
 #include "base/io/clock.h"
 #include "client/admin/damage.h"
 #include "client/admin/explain.h"
+#include "client/admin/held_back.h"
 #include "client/admin/read_only.h"
 #include "client/admin/words.h"
 #include "kafka/wire/acl.h"
@@ -232,6 +233,11 @@ static void tell_read_only(struct admin *a, struct explanation *x) {
                  read_only_words(a, t));
 }
 
+static void tell_held_back(struct admin *a, struct explanation *x) {
+    const struct held_back *held = held_back_ask(a, x->name, -1);
+    if (held) explain_find(a, x, HEALTH_ADVICE, held_back_mend(a, held), "%s", held_back_sentence(a, held));
+}
+
 int explain_topic(struct admin *a, const char *name, struct explanation *x) {
     struct metadata_response m;
     *x = (struct explanation){.about = "topic", .name = name};
@@ -245,6 +251,7 @@ int explain_topic(struct admin *a, const char *name, struct explanation *x) {
         explain_events(a, x, 1 << EVENTS_REPLICA | 1 << EVENTS_REFUSAL, name, "the causes of ISR changes");
     explain_filter(x, is_of_topic, name);
     if (!status) tell_read_only(a, x);
+    if (!status) tell_held_back(a, x);
     return status ? status : tell_replicas(a, x, &m, ALL_BROKERS);
 }
 

@@ -2,12 +2,10 @@
  * which transactional id. */
 #include "client/admin/held_back.h"
 
-#include "api/describe_producers.h"
-#include "api/describe_transactions.h"
-#include "api/list_transactions.h"
 #include "base/io/clock.h"
 #include "client/admin/offsets.h"
 #include "client/admin/send.h"
+#include "client/admin/transactions.h"
 #include "client/admin/words.h"
 
 enum { PATIENCE_MS = 2000 };
@@ -63,14 +61,6 @@ static void ask_producer(struct admin *a, int32_t leader, struct held_back *h) {
     }
 }
 
-static bool writes_there(const struct describe_transactions_response_transaction_state *s,
-                         const struct held_back *h) {
-    for (int32_t t = 0; t < s->topics_n; t++)
-        for (int32_t i = 0; kstr_equal(s->topics[t].topic, h->topic) && i < s->topics[t].partitions_n; i++)
-            if (s->topics[t].partitions[i] == h->partition) return true;
-    return false;
-}
-
 static void ask_coordinator(struct admin *a, int32_t node, struct held_back *h) {
     struct list_transactions_request list;
     struct list_transactions_response listed;
@@ -84,7 +74,8 @@ static void ask_coordinator(struct admin *a, int32_t node, struct held_back *h) 
         .transactional_ids = &listed.transaction_states->transactional_id, .transactional_ids_n = 1};
     struct describe_transactions_response r;
     if (admin_send_node(a, node, PATIENCE_MS, API_DESCRIBE_TRANSACTIONS, &q, &r)) return;
-    if (r.transaction_states_n != 1 || !writes_there(r.transaction_states, h)) return;
+    const struct txn_found place = {h->topic, h->partition, .p.producer_id = h->producer_id};
+    if (r.transaction_states_n != 1 || !txn_writes_to(r.transaction_states, &place)) return;
 
     int64_t now = clock_wall_ms(), start_ms = r.transaction_states->transaction_start_time_ms;
     h->id = r.transaction_states->transactional_id;

@@ -205,6 +205,14 @@ static bool admit_body(struct exchange *x, enum web_proof proof) {
 
 /* ---- on a worker: calling the route ---- */
 
+/* The console's views probe. Programs that use the REST APIs are clients like any other. */
+static void take_client(struct web_request *q) {
+    bool is_of_console = q->by_script || (q->target.parts_n > 0 && kstr_is(q->target.parts[0], "api"));
+
+    q->admin.client = web_user_client(q->users, q->user);
+    client_set_probing(q->admin.client, is_of_console && q->method == WEB_GET);
+}
+
 /* The first call of the route, with the whole body or, for a stream, without one. */
 static void call_route(struct exchange *x) {
     struct web_request *q = &x->q;
@@ -217,14 +225,17 @@ static void call_route(struct exchange *x) {
 
     if (!(x->route->flags & ROUTE_OPEN)) {
         if (!web_identify(q, x->route->flags & ROUTE_ACCESS ? WEB_PROOF_FRESH : WEB_PROOF_RECENT)) return;
-        q->admin.client = web_user_client(q->users, q->user);
+        take_client(q);
     }
     x->route->answer(q);
 }
 
 /* A request that waits keeps no client of the cluster. */
 static void return_client(struct web_request *q) {
-    if (q->admin.client) web_user_return(q->users, q->user, q->admin.client);
+    if (!q->admin.client) return;
+
+    client_set_probing(q->admin.client, false);
+    web_user_return(q->users, q->user, q->admin.client);
     q->admin.client = NULL;
 }
 
@@ -234,7 +245,7 @@ static struct arena begin_turn(struct web_request *q) {
     struct arena of_request = q->admin.arena;
 
     arena_init(&q->admin.arena, MEMORY_MAX);
-    q->admin.client = web_user_client(q->users, q->user);
+    take_client(q);
     return of_request;
 }
 

@@ -9,7 +9,7 @@
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/state.h"
 
-enum { TEXT = 160 };
+enum { TEXT = 160, FIRST_EPOCH = 1 };
 
 static struct event event_of(struct kstr group, struct story_member m, const char *cause, const char *text) {
     struct event e = event_new(EVENTS_GROUP, cause);
@@ -112,6 +112,13 @@ void story_ended(struct group_shard *s, struct group *g, int32_t generation, int
 void story_replayed(struct group_shard *s, struct group *g, int32_t epoch) {
     const struct modern *m = g->modern;
     if (!s->is_loaded) return;
+
+    /* The first member came before there was a group in which story_came could note it. */
+    if (epoch <= FIRST_EPOCH && !g->story.awake_ms) {
+        g->story.awake_ms = s->now.wall;
+        g->story.has_newcomer = true;
+    }
+
     if (m->epoch > epoch) story_began(s, g);
     if (g->story.is_rebalancing && !modern_is_rebalancing(m))
         story_ended(s, g, m->epoch, (int32_t)m->members.count);

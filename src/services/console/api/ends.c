@@ -70,7 +70,6 @@ static void add_group(struct web_request *q, const struct list_groups_response_l
                       const struct ends *e) {
     struct group_view g = {.name = kstr_of(admin_cstr(&q->admin, l->group_id))};
     int64_t lag = 0;
-    bool is_known = true;
     int32_t read = 0, unknown = 0;
     if (kstr_is(l->group_type, "share") || group_ask_committed(&q->admin, &g)) return;
     for (int32_t i = 0; i < g.partitions_n; i++) {
@@ -83,7 +82,7 @@ static void add_group(struct web_request *q, const struct list_groups_response_l
         known.start = e->starts[end - e->v].offset;
         known.end = end->error ? -1 : end->offset;
         read++;
-        is_known &= known.end >= 0;
+        unknown += known.end < 0;
         lag += group_partition_lag(&known);
     }
     if (!read) return;
@@ -91,11 +90,11 @@ static void add_group(struct web_request *q, const struct list_groups_response_l
     json_str(&q->json, "name", l->group_id);
     json_str(&q->json, "state", l->group_state);
     json_int(&q->json, "partitions", read);
-    if (is_known)
+    if (!unknown)
         json_int(&q->json, "lag", lag);
     else
         json_nil(&q->json, "lag");
-    if (unknown) json_int(&q->json, "unknown", unknown); /* partitions that are missing from the lag */
+    if (unknown) json_int(&q->json, "unknown", unknown); /* partitions whose leaders do not answer */
     json_close(&q->json, '}');
 }
 

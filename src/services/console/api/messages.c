@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "client/admin/held_back.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/api/dead_letter.h"
 #include "services/console/api/message_query.h"
@@ -28,7 +29,8 @@ enum {
 struct messages {
     struct search *search;
     struct message_query query;
-    int64_t said_ms; /* when the reader was told something last */
+    const char *held_back; /* a sentence on the records behind open transactions; NULL: there are none */
+    int64_t said_ms;       /* when the reader was told something last */
 };
 
 /* ---- a line ---- */
@@ -197,6 +199,7 @@ static void add_end(struct json *j, const struct messages *m, enum search_state 
         for (; missing >= 0; missing = search_next_missing(m->search, &at)) json_int(j, NULL, missing);
         json_close(j, ']');
     }
+    if (m->held_back) json_text(j, "held_back", m->held_back);
     if (m->query.options.resumable && !m->query.is_crowded) add_page(j, m);
     if (state == SEARCH_ALL && !m->query.is_crowded && search_losses(m->search, &losses)) {
         json_bool(j, "compaction", losses.compaction);
@@ -234,6 +237,13 @@ void api_messages(struct web_request *q) {
     struct messages *m = q->state = xcalloc(1, sizeof *m);
     q->done = done;
     if (!message_query_read(&m->query, q)) return;
+
+    /* Before the search, because a transaction that ends meanwhile may still have been left out. */
+    const struct held_back *held =
+        m->query.options.live ? NULL : held_back_ask(&q->admin, q->args[0].s, m->query.options.partition);
+    if (held)
+        m->held_back =
+            arena_printf(&q->admin.arena, "Not searched: %s.", held_back_sentence(&q->admin, held));
 
     m->query.options.format = format_record;
     m->search = search_begin(&q->admin, m->query.topic, &m->query.options);

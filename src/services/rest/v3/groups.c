@@ -168,7 +168,17 @@ void v3_one_assignment(struct web_request *q) {
 /* ---- lags ---- */
 
 static bool find_lags(struct web_request *q, struct kstr *id, struct group_view *g) {
-    return find(q, id, g) && !group_ask_committed(&q->admin, g) && !group_ask_ends(&q->admin, g);
+    if (!find(q, id, g) || group_ask_committed(&q->admin, g) || group_ask_ends(&q->admin, g)) return false;
+
+    /* This API has no value for a lag that is not known. */
+    for (int32_t i = 0; i < g->partitions_n; i++) {
+        const struct group_partition *p = &g->partitions[i];
+        if (p->committed < 0 || p->end >= 0) continue;
+        web_refuse(q, 503, 0, "the lag is not known: %.*s:%d has no leader that answers", p->topic.len,
+                   p->topic.s, p->partition);
+        return false;
+    }
+    return true;
 }
 
 static int64_t lag_of(const struct group_partition *p) {

@@ -58,11 +58,50 @@ static void a_group_has_the_cause_of_its_worst_partition(void **state) {
     assert_int_equal(verdict.unknown, 1);
 }
 
+static void a_partition_may_wait_for_its_turn(void **state) {
+    EXPECT("slow", p.still_ms = LONG, p.has_other_backlog = true, p.other_still_ms = SHORT);
+    EXPECT("stuck", p.still_ms = 2 * LONG, p.has_other_backlog = true, p.other_still_ms = LONG);
+    EXPECT("stuck", p.still_ms = LONG, p.has_other_backlog = true, p.in_transaction = true);
+}
+
+static void restarts_at_one_offset_are_crashes(void **state) {
+#define RESTARTS g.members = 0, g.keeps_restarting = true, g.restarts_ms = LONG, p.still_ms = 2 * LONG
+    EXPECT("crashing", RESTARTS);
+    EXPECT("gone", RESTARTS, p.still_ms = LONG - 1); /* one of them has committed */
+    EXPECT("gone", RESTARTS, p.age_ms = LONG - 1);   /* the record came later */
+    EXPECT("gone", RESTARTS, p.has_other_backlog = true, p.other_still_ms = LONG - 1);
+    EXPECT("gone", RESTARTS, p.in_transaction = true);
+}
+
+static void deleted_records_are_lost_unless_they_were_read(void **state) {
+    EXPECT("lost", p.deleted = 777, p.records = 0, g.members = 0);
+    EXPECT("slow", p.deleted = 777); /* it may have fetched them */
+    EXPECT("lost", p.deleted = 777, p.was_missed = true);
+    EXPECT("none", p.deleted = 1, p.records = 0, g.members = 0); /* a marker */
+    EXPECT("unsubscribed", p.deleted = 777, p.still_ms = LONG, p.subscribed = false);
+    EXPECT("lost", p.passed = 777, p.records = 0);
+}
+
+static void a_past_loss_does_not_hide_a_stuck_partition(void **state) {
+    struct partition_facts stuck = late;
+    struct lag_verdict verdict = lag_verdict_begin(&working);
+    stuck.still_ms = LONG;
+    lag_verdict_add(&verdict, &working, &(struct partition_facts){.passed = 777});
+    lag_verdict_add(&verdict, &working, &stuck);
+    assert_int_equal(verdict.cause, CAUSE_STUCK);
+    assert_int_equal(verdict.worst, 1);
+    assert_int_equal(verdict.lost, 777);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_cause_has_its_facts),
         cmocka_unit_test(healthy_groups_are_not_accused),
         cmocka_unit_test(a_group_has_the_cause_of_its_worst_partition),
+        cmocka_unit_test(a_partition_may_wait_for_its_turn),
+        cmocka_unit_test(restarts_at_one_offset_are_crashes),
+        cmocka_unit_test(deleted_records_are_lost_unless_they_were_read),
+        cmocka_unit_test(a_past_loss_does_not_hide_a_stuck_partition),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
