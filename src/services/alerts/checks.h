@@ -12,6 +12,7 @@ rule_check check_offline, check_unclean, check_under_min_isr, check_silent, chec
 rule_check check_under_replicated, check_flapping, check_unbalanced;
 rule_check check_directory_failed, check_disk_low, check_disk_filling, check_damaged, check_lost;
 rule_check check_behind, check_lag_growing, check_stuck;
+rule_check check_gone, check_lost_records, check_crashing, check_churn, check_open_transaction;
 rule_check check_connector_failed, check_connector_waiting, check_connector_skipping;
 rule_check check_slot_growing, check_slot_unread;
 /* in checks_copies.c: */

@@ -1,10 +1,14 @@
-/* The rules about consumer groups. See checks.h. */
+/* The rules about consumer groups, and the transactions that hold them up. See checks.h. */
+#include "client/admin/words.h"
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
 #include "services/alerts/trend.h"
 
-/* A group without members raises no alert, but it does not resolve one by losing its last member. */
-static void each_reader(struct look *l,
+/* A group without members raises no alert about its lag, but it does not resolve one by losing its last
+ * member. Other rules are about just such groups. */
+enum readers { WITH_MEMBERS, EMPTY_TOO };
+
+static void each_reader(struct look *l, enum readers which,
                         void (*check)(struct look *l, const struct seen_reader *r, const struct subject *s)) {
     l->is_blind = !l->survey->has_all_groups;
     for (int i = 0; i < l->survey->readers_n; i++) {
@@ -12,10 +16,13 @@ static void each_reader(struct look *l,
         struct subject s = {.labels = {[LABEL_TOPIC] = r->topic, [LABEL_GROUP] = r->group}};
         if (!r->topic)
             look_blind(l, LABEL_GROUP, r->group);
-        else if (l->values->all || (!r->internal && (!r->empty || look_is_firing(l, &s))))
+        else if (l->values->all ||
+                 (!r->internal && (which == EMPTY_TOO || !r->empty || look_is_firing(l, &s))))
             check(l, r, &s);
     }
 }
+
+/* ---- lag ---- */
 
 /* guess: the cause, if the group's coordinator has not told it. */
 static void found_reader(struct look *l, const struct seen_reader *r, const struct subject *s,
@@ -46,32 +53,163 @@ static void judge_growth(struct look *l, const struct seen_reader *r, const stru
                  "it reads more slowly than records arrive");
 }
 
-/* The time counts from the first record that arrives after the commit. A lag that never changes is no proof:
+void check_behind(struct look *l) { each_reader(l, WITH_MEMBERS, judge_age); }
+void check_lag_growing(struct look *l) { each_reader(l, WITH_MEMBERS, judge_growth); }
+
+/* ---- offsets that stand still ---- */
+
+struct standstill {
+    struct seen_position at;
+    bool is_known, has_waited;
+    int64_t since_ms;
+};
+
+/* For a coordinator that does not tell when offsets moved. Returns the longest standstill, or NULL.
+ *
+ * The time counts from the first record that arrives after the commit. A lag that never changes is no proof:
  * the last offset of a transactional topic is a marker, which many clients never commit. */
-static void judge_commits(struct look *l, const struct seen_reader *r, const struct subject *s) {
-    struct standstill {
-        struct seen_position at;
-        bool is_known, has_waited;
-        int64_t since_ms;
-    } *past = look_past(l, s, sizeof *past * (size_t)r->positions_n, true), *longest = NULL;
+static const struct standstill *follow_commits(struct look *l, const struct seen_reader *r,
+                                               const struct subject *s) {
+    struct standstill *past = look_past(l, s, sizeof *past * (size_t)r->positions_n, true), *longest = NULL;
+    bool works_off_a_backlog = false;
+
     for (int32_t i = 0; i < r->positions_n; i++) {
         const struct seen_position *now = &r->positions[i];
         struct standstill *p = &past[i];
-        if (!p->is_known || p->at.partition != now->partition || p->at.committed != now->committed ||
-            now->end <= now->committed)
+        bool is_same = p->is_known && p->at.partition == now->partition;
+        works_off_a_backlog |= is_same && p->at.committed < now->committed && now->committed < p->at.end;
+
+        if (!is_same || p->at.committed != now->committed || now->end <= now->committed)
             *p = (struct standstill){*now, true};
         else if (!p->has_waited && now->end > p->at.end)
             *p = (struct standstill){*now, true, true, l->now.mono_ms};
         if (p->has_waited && (!longest || p->since_ms < longest->since_ms)) longest = p;
     }
-    if (!longest || l->now.mono_ms - longest->since_ms < l->values->window_ms) return;
+
+    /* The other partitions may only be waiting for their turn. */
+    for (int32_t i = 0; works_off_a_backlog && i < r->positions_n; i++) past[i].since_ms = l->now.mono_ms;
+    return longest;
+}
+
+static void judge_commits(struct look *l, const struct seen_reader *r, const struct subject *s) {
+    const struct standstill *followed = follow_commits(l, r, s);
+    const struct seen_position *at = &r->stalled;
+    int64_t ms = r->verdict == CAUSE_STUCK ? r->stalled_ms : -1;
+    if (r->is_suspect) {
+        look_blind(l, LABEL_GROUP, r->group);
+        return;
+    }
+
+    /* The verdict says nothing about times below the patience, nor about a group that has lost its
+     * members. */
+    bool verdict_decides = r->facts.awake_ms > 0 && r->facts.patience_ms <= l->values->window_ms &&
+                           r->verdict != CAUSE_GONE && r->verdict != CAUSE_REBALANCING;
+    if (!verdict_decides && followed && l->now.mono_ms - followed->since_ms > ms) {
+        at = &followed->at;
+        ms = l->now.mono_ms - followed->since_ms;
+    }
+    if (ms < l->values->window_ms) return;
+
     found_reader(l, r, s,
-                 look_text(l, "has been stuck at offset %lld of %s:%d for %s",
-                           (long long)longest->at.committed, r->topic, longest->at.partition,
-                           look_duration(l, l->now.mono_ms - longest->since_ms)),
+                 look_text(l, "has been stuck at offset %lld of %s:%d for %s", (long long)at->committed,
+                           r->topic, at->partition, look_duration(l, ms)),
                  "records arrive, but it commits nothing: a consumer hangs, or fails on that record");
 }
 
-void check_behind(struct look *l) { each_reader(l, judge_age); }
-void check_lag_growing(struct look *l) { each_reader(l, judge_growth); }
-void check_stuck(struct look *l) { each_reader(l, judge_commits); }
+static void judge_restarts(struct look *l, const struct seen_reader *r, const struct subject *s) {
+    if (r->is_suspect) look_blind(l, LABEL_GROUP, r->group);
+    if (r->verdict != CAUSE_CRASHING) return;
+
+    look_found(l, s,
+               look_text(l, "group %.200s keeps crashing at offset %lld of %s:%d", r->group,
+                         (long long)r->stalled.committed, r->topic, r->stalled.partition),
+               r->cause, NULL);
+}
+
+void check_stuck(struct look *l) { each_reader(l, WITH_MEMBERS, judge_commits); }
+void check_crashing(struct look *l) { each_reader(l, EMPTY_TOO, judge_restarts); }
+
+/* ---- members ---- */
+
+/* Somebody who reads a few records and leaves in order is not missed. */
+static void judge_absence(struct look *l, const struct seen_reader *r, const struct subject *s) {
+    struct presence {
+        bool has_members;
+        int64_t first_ms, last_ms; /* the looks that have found members, without a gap */
+    } *seen = look_past(l, s, sizeof *seen, true);
+    if (!r->empty && !seen->has_members) seen->first_ms = l->now.mono_ms;
+    if (!r->empty) seen->last_ms = l->now.mono_ms;
+    seen->has_members = !r->empty;
+
+    if (r->is_suspect) look_blind(l, LABEL_GROUP, r->group);
+    if (r->verdict != CAUSE_GONE) return;
+
+    /* Apache Kafka does not tell when members left, nor does a coordinator that has taken over since. */
+    bool is_told = r->facts.left_ms >= 0;
+    int64_t gone_ms = is_told ? r->facts.left_ms : l->now.mono_ms - seen->last_ms;
+    int64_t ran_ms = is_told ? r->facts.awake_ms - r->facts.left_ms : seen->last_ms - seen->first_ms;
+    bool was_at_work = r->facts.timed_out || ran_ms > l->values->threshold * 1000;
+    if (!look_is_firing(l, s) && (!was_at_work || gone_ms < r->facts.patience_ms)) return;
+
+    look_found(l, s,
+               look_text(l, "group %.200s has stopped reading %s (lag: %s)", r->group, r->topic,
+                         look_count(l, r->lag, "record")),
+               r->cause, NULL);
+}
+
+void check_gone(struct look *l) { each_reader(l, EMPTY_TOO, judge_absence); }
+
+void check_churn(struct look *l) {
+    l->is_blind = !l->survey->has_all_groups;
+    for (int i = 0; i < l->survey->churns_n; i++) {
+        const struct seen_churn *c = &l->survey->churns[i];
+        if (!c->cause) {
+            look_blind(l, LABEL_GROUP, c->group);
+            continue;
+        }
+        look_found(l, &(struct subject){.labels[LABEL_GROUP] = c->group},
+                   look_text(l, "group %.200s rebalances again and again", c->group), c->cause, NULL);
+    }
+}
+
+/* ---- records that a group does not get ---- */
+
+static void judge_loss(struct look *l, const struct seen_reader *r, const struct subject *s) {
+    if (r->is_suspect) look_blind(l, LABEL_GROUP, r->group);
+    if (!r->lost) return;
+
+    /* Offsets cannot be reset while there are members. */
+    const char *mend = NULL;
+    if (r->lost_ahead && !r->facts.members)
+        mend = look_text(
+            l,
+            "ottla group reset %s --shift 0 --execute  # accepts the loss, and skips no record that is left",
+            format_shell_word(&l->texts, kstr_of(r->group)));
+
+    look_found(
+        l, s,
+        look_text(l, "group %.200s has lost %s of %s", r->group, look_count(l, r->lost, "record"), r->topic),
+        look_text(l, "retention or a purge deleted them before it read them%s",
+                  r->lost_ahead ? "" : ", and it has gone on without them"),
+        mend);
+}
+
+void check_lost_records(struct look *l) { each_reader(l, EMPTY_TOO, judge_loss); }
+
+/* The transactional id is left to `ottla why`, because it has ACLs of its own. */
+void check_open_transaction(struct look *l) {
+    l->is_blind = !l->survey->has_all_transactions;
+    for (int i = 0; i < l->survey->transactions_n; i++) {
+        const struct seen_transaction *t = &l->survey->transactions[i];
+        if (t->open_ms <= l->values->threshold * 1000) continue;
+
+        look_found(
+            l, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
+            look_text(l, "a transaction has been open in %s for %s", t->topic, look_duration(l, t->open_ms)),
+            look_text(l,
+                      "readers with read_committed get no later record until producer %lld ends it, or it "
+                      "times out after %s",
+                      (long long)t->producer_id, look_duration(l, t->timeout_ms)),
+            NULL);
+    }
+}

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "kafka/wire/cause.h"
+
 /* ---- the probe ---- */
 
 enum node_reply { REPLY_UNKNOWN, REPLY_CAME, REPLY_MISSING };
@@ -83,6 +85,25 @@ struct seen_reader {
     const char *cause; /* a sentence; NULL: unknown */
     struct seen_position *positions;
     int32_t positions_n;
+    bool is_suspect; /* it should be examined, and its turn has not come */
+
+    /* If it was examined: */
+    enum lag_cause verdict;
+    struct group_facts facts;
+    int64_t lost, lost_ahead;     /* records, as kafka/wire/cause.h counts them */
+    struct seen_position stalled; /* where it is stuck or crashing, */
+    int64_t stalled_ms;           /* and for how long */
+};
+
+/* A group that rebalances again and again. */
+struct seen_churn {
+    const char *group, *cause; /* cause NULL: it may, but could not be examined */
+};
+
+/* The oldest open transaction of a topic. */
+struct seen_transaction {
+    const char *topic;
+    int64_t producer_id, open_ms, timeout_ms;
 };
 
 /* The last time that a broker has kept a client's invalid records out of a partition. */
@@ -151,6 +172,10 @@ struct survey {
     struct seen_damage *damage;
     int damage_n;
     struct seen_copies copies;
+    struct seen_churn *churns;
+    struct seen_transaction *transactions;
+    int churns_n, transactions_n;
+    bool has_all_transactions;
 };
 
 /* ---- the connectors ---- */

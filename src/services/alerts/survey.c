@@ -450,6 +450,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nod
     for (int i = 0; i < out->brokers_n; i++) see_damage(&w, &out->brokers[i]);
     for (int i = 0; i < out->brokers_n; i++) see_invalid(&w, &out->brokers[i]);
     survey_copies(s, a, out);
+    survey_transactions(s, a, out);
     if (groups->any) survey_groups(s, a, groups, out);
     return 0;
 }

@@ -30,7 +30,7 @@ struct topic_past {
 struct surveyor {
     struct hashmap topics; /* name → struct topic_past */
     uint32_t surveys;
-    unsigned turn;          /* of the groups that are examined one by one */
+    unsigned turns[3];      /* of the groups that are examined one by one, by their urgency */
     const atomic_bool *end; /* once it is set, the survey gives up; may be NULL */
     /* As it was last told: */
     bool is_denied; /* the ACLs do not let it describe the cluster */
@@ -39,8 +39,8 @@ struct surveyor {
 
 /* Which groups to look at. */
 struct group_choice {
-    bool any, all;     /* all: also those without members */
-    const char **also; /* these, although they have no members */
+    bool any, all;     /* all: those without members matter as much as the others */
+    const char **also; /* these have alerts, and come first */
     int also_n;
 };
 
@@ -53,7 +53,8 @@ const char *surveyor_notice(const struct surveyor *s);
  * or ADMIN_FAILED if the topics cannot be listed; what else fails is marked as unknown in the result. */
 int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nodes, int nodes_n,
                 const struct group_choice *groups, struct survey *out);
-/* Its last two steps, in survey_copies.c and survey_groups.c. */
+/* Its last steps, each in the file of its name. */
+void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *groups,
                    struct survey *out);

@@ -1,12 +1,18 @@
-/* Two requests to each broker give the offsets of all its groups. Only a group that has not reached the ends
- * of the last survey is examined on its own, for its lag in time and its cause. If there are many such
- * groups, they take turns. */
+/* Three requests to each broker give the offsets of all its groups, and its recent events. A group is
+ * examined on its own, for its lag in time and its cause, only if there is a reason: it has not reached the
+ * ends of the last survey, it has rebalanced often, or somebody has fetched outside the range of one of its
+ * topics. If there are many such groups, they take turns. Each urgency has turns of its own, so that
+ * abandoned groups do not keep the others waiting. */
 #include <stdlib.h>
 
+#include "api/describe_causes.h"
+#include "api/describe_transactions.h"
 #include "api/list_groups.h"
+#include "api/list_transactions.h"
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
 #include "client/admin/lag.h"
+#include "kafka/wire/event.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/alert.h"
 #include "services/alerts/survey.h"
@@ -17,12 +23,53 @@ enum { BY_NAME = 9, GROUPS_A_REQUEST = 500, EXAMINED_MAX = 50, EXAMINING_MS = 50
 typedef struct list_groups_response_listed_group listed;
 typedef struct offset_fetch_response_offset_fetch_response_topics committed;
 
+enum urgency { IN_TROUBLE, WITH_MEMBERS, ABANDONED, URGENCIES };
+
 struct gathering {
     struct surveyor *s;
     struct admin *a;
     struct survey *out;
+    const struct group_choice *choice;
     int cap; /* of out->readers */
+    /* name → int, in the arena: how many events there are */
+    struct hashmap rebalanced;   /* groups, lately */
+    struct hashmap out_of_range; /* topics */
 };
+
+/* ---- events ---- */
+
+static void count_event(struct gathering *g, struct hashmap *counts, struct kstr name) {
+    int *count = hashmap_get(counts, name.s, (size_t)name.len);
+    if (!count) count = arena_calloc(&g->a->arena, 1, sizeof *count);
+    if (count && ++*count == 1) hashmap_put(counts, name.s, (size_t)name.len, count);
+}
+
+static bool has_events(const struct hashmap *counts, const char *name) {
+    return hashmap_get(counts, name, strlen(name));
+}
+
+static bool fits_a_label(struct kstr name) {
+    return name.len > 0 && name.len <= LABEL_MAX && !memchr(name.s, 0, (size_t)name.len);
+}
+
+static void ask_events(struct gathering *g, int32_t node) {
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.chapters = 1 << EVENTS_GROUP | 1 << EVENTS_REFUSAL;
+    if (!survey_ask(g->s, g->a, node, API_DESCRIBE_CAUSES, 0, &q, &r)) return;
+
+    for (int32_t i = 0; i < r.events_n; i++) {
+        const struct describe_causes_response_event *e = &r.events[i];
+        if (!fits_a_label(e->resource)) continue;
+        if (kstr_is(e->cause, kerr_name(KERR_OFFSET_OUT_OF_RANGE)))
+            count_event(g, &g->out_of_range, e->resource);
+        if (e->chapter == EVENTS_GROUP && e->last_ms > r.now_ms - EVENT_RECENT_MS)
+            count_event(g, &g->rebalanced, e->resource);
+    }
+}
+
+/* ---- offsets ---- */
 
 /* NULL: there is no memory for it. */
 static struct seen_reader *add_reader(struct gathering *g, struct seen_reader r) {
@@ -57,6 +104,7 @@ static void add_topic(struct gathering *g, struct seen_reader r, const committed
         r.lag = p->end - offset < INT64_MAX - r.lag ? r.lag + (p->end - offset) : INT64_MAX;
         if (p->end_before < 0 || offset < p->end_before) r.lag_ms = -1;
     }
+    r.is_suspect = r.lag_ms < 0 || has_events(&g->out_of_range, r.topic);
     if (is_known) sort_by(r.positions, r.positions_n, partition);
     add_reader(g, is_known ? r : (struct seen_reader){r.group});
 }
@@ -92,17 +140,7 @@ static void ask_offsets(struct gathering *g, int32_t node, const listed *v, int3
     }
 }
 
-static bool is_chosen(const struct group_choice *choice, const listed *l) {
-    struct kstr name = l->group_id;
-    if (name.len <= 0 || name.len > LABEL_MAX || memchr(name.s, 0, (size_t)name.len) ||
-        kstr_is(l->group_type, "share"))
-        return false;
-    bool chosen = choice->all || !kstr_is(l->group_state, "Empty");
-    for (int i = 0; !chosen && i < choice->also_n; i++) chosen = kstr_is(name, choice->also[i]);
-    return chosen;
-}
-
-static void ask_broker(struct gathering *g, int32_t node, const struct group_choice *choice) {
+static void ask_broker(struct gathering *g, int32_t node) {
     struct list_groups_request q;
     struct list_groups_response r;
     int32_t n = 0;
@@ -112,7 +150,8 @@ static void ask_broker(struct gathering *g, int32_t node, const struct group_cho
         return;
     }
     for (int32_t i = 0; i < r.groups_n; i++)
-        if (is_chosen(choice, &r.groups[i])) r.groups[n++] = r.groups[i];
+        if (fits_a_label(r.groups[i].group_id) && !kstr_is(r.groups[i].group_type, "share"))
+            r.groups[n++] = r.groups[i];
     if (n) qsort(r.groups, (size_t)n, sizeof *r.groups, by_name);
     for (int32_t i = 0; i < n; i += GROUPS_A_REQUEST)
         ask_offsets(g, node, r.groups + i, n - i < GROUPS_A_REQUEST ? n - i : GROUPS_A_REQUEST);
@@ -129,28 +168,70 @@ static void explain(struct admin *a, struct group_lag lag, struct seen_reader *r
     lag.view.partitions += first;
     lag.view.partitions_n = n;
     lag.partitions += first;
+
+    /* Churn has a rule of its own, and must not hide what the partitions show. */
+    lag.facts.rebalanced_ms = INT64_MAX;
     lag.verdict = lag_verdict_begin(&lag.facts);
-    for (int32_t i = 0; i < n; i++) lag_verdict_add(&lag.verdict, &lag.facts, &lag.partitions[i]);
+    for (int32_t i = 0; i < n; i++) {
+        lag_verdict_add(&lag.verdict, &lag.facts, &lag.partitions[i]);
+        r->lost_ahead += lag_lost_ahead(&lag.facts, &lag.partitions[i]);
+    }
+    if (lag.verdict.unreachable) return;
+
+    r->is_suspect = false;
     r->empty |= !lag.partitions[0].subscribed; /* the offsets are left over from another time */
+    r->lag = lag.verdict.records;
     r->lag_ms = lag.verdict.age_ms;
-    if (lag.verdict.cause != CAUSE_NONE && lag.verdict.cause != CAUSE_BEHIND)
-        r->cause = lag_sentence(a, &lag);
+    r->verdict = lag.verdict.cause;
+    r->facts = lag.facts;
+    r->lost = lag.verdict.lost;
+    if (r->verdict != CAUSE_NONE && r->verdict != CAUSE_BEHIND) r->cause = lag_sentence(a, &lag);
+    if (r->verdict != CAUSE_STUCK && r->verdict != CAUSE_CRASHING) return;
+
+    /* It has not been stuck for longer than the record and the members have been there. */
+    const struct group_partition *at = &lag.view.partitions[lag.verdict.worst];
+    const struct partition_facts *facts = &lag.partitions[lag.verdict.worst];
+    r->stalled = (struct seen_position){at->partition, at->committed, at->end};
+    r->stalled_ms = facts->still_ms < facts->age_ms ? facts->still_ms : facts->age_ms;
+    if (lag.facts.awake_ms < r->stalled_ms) r->stalled_ms = lag.facts.awake_ms;
 }
 
-static void examine_some(struct gathering *g) {
-    struct seen_reader *v = g->out->readers;
-    int n = g->out->readers_n, examined = 0;
-    int64_t end = clock_mono_ms() + EXAMINING_MS;
-    const char *known =
-        NULL; /* the group of `lag`; a group's readers are neighbours, and share the pointer */
+/* ---- taking turns ---- */
+
+struct budget {
+    int groups;
+    int64_t end_ms; /* monotonic */
+};
+
+static struct budget new_budget(void) {
+    return (struct budget){EXAMINED_MAX, clock_mono_ms() + EXAMINING_MS};
+}
+
+static bool spend(const struct gathering *g, struct budget *b) {
+    return b->groups-- > 0 && clock_mono_ms() <= b->end_ms && !(g->s->end && atomic_load(g->s->end));
+}
+
+static enum urgency urgency_of(const struct gathering *g, const struct seen_reader *r) {
+    if (has_events(&g->rebalanced, r->group)) return IN_TROUBLE;
+    for (int i = 0; i < g->choice->also_n; i++)
+        if (!strcmp(r->group, g->choice->also[i])) return IN_TROUBLE;
+    return r->empty && !g->choice->all ? ABANDONED : WITH_MEMBERS;
+}
+
+static void examine_readers(struct gathering *g, enum urgency urgency) {
+    struct budget budget = new_budget();
+    unsigned *turn = &g->s->turns[urgency];
     struct group_lag lag;
     bool missing = true;
-    for (int i = 0; i < n; i++, g->s->turn++) {
-        struct seen_reader *r = &v[g->s->turn % (unsigned)n];
-        if (!r->topic || r->lag_ms >= 0) continue;
+
+    /* The group of `lag`. A group's readers are neighbours, and share the pointer. */
+    const char *known = NULL;
+    for (int i = 0; i < g->out->readers_n; i++, ++*turn) {
+        struct seen_reader *r = &g->out->readers[*turn % (unsigned)g->out->readers_n];
+        if (!r->is_suspect || urgency_of(g, r) != urgency) continue;
+
         if (r->group != known) {
-            if (examined++ == EXAMINED_MAX || clock_mono_ms() > end || (g->s->end && atomic_load(g->s->end)))
-                break;
+            if (!spend(g, &budget)) break;
             known = r->group;
             if (lag_ask(g->a, known, &lag, &missing)) missing = true;
         }
@@ -158,14 +239,116 @@ static void examine_some(struct gathering *g) {
     }
 }
 
+/* Apart from the readers, because such a group may never get as far as a commit. */
+static void examine_churn(struct gathering *g) {
+    struct survey *out = g->out;
+    struct budget budget = new_budget();
+    struct hashmap_entry *entry;
+    out->churns = arena_calloc(&g->a->arena, g->rebalanced.count + 1, sizeof *out->churns);
+
+    for (size_t i = 0; out->churns && (entry = hashmap_next(&g->rebalanced, &i));) {
+        if (*(int *)entry->value < CHURN_REBALANCES) continue;
+
+        const char *group = admin_cstr(g->a, (struct kstr){entry->key, (int32_t)entry->key_len});
+        struct group_lag lag;
+        bool missing;
+        if (!spend(g, &budget) || lag_ask(g->a, group, &lag, &missing))
+            out->churns[out->churns_n++] = (struct seen_churn){group, NULL};
+        else if (!missing && group_churns(&lag.facts))
+            out->churns[out->churns_n++] = (struct seen_churn){group, lag_churn_sentence(g->a, &lag)};
+    }
+}
+
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *choice,
                    struct survey *out) {
-    struct gathering g = {s, a, out};
+    struct gathering g = {s, a, out, choice};
+    hashmap_init(&g.rebalanced, s->topics.seed);
+    hashmap_init(&g.out_of_range, s->topics.seed);
+
     out->has_all_groups = true;
     for (int i = 0; i < out->topics_n; i++) /* a coordinator that is away lists no groups */
         if (!strcmp(out->topics[i].name, "__consumer_offsets") && out->topics[i].written < 0)
             out->has_all_groups = false;
+
     for (int i = 0; i < out->brokers_n; i++)
-        if (out->brokers[i].up) ask_broker(&g, out->brokers[i].id, choice);
-    examine_some(&g);
+        if (out->brokers[i].up) ask_events(&g, out->brokers[i].id);
+    for (int i = 0; i < out->brokers_n; i++)
+        if (out->brokers[i].up) ask_broker(&g, out->brokers[i].id);
+
+    _Static_assert(URGENCIES == sizeof s->turns / sizeof *s->turns, "each urgency has its turn");
+    for (enum urgency urgency = IN_TROUBLE; urgency < URGENCIES; urgency++) examine_readers(&g, urgency);
+    examine_churn(&g);
+
+    hashmap_free(&g.rebalanced);
+    hashmap_free(&g.out_of_range);
+}
+
+/* ---- transactions ---- */
+
+enum { SHORTEST_MS = 1000 }; /* most transactions are over by then */
+
+typedef VEC(struct seen_transaction) transaction_list;
+
+static void keep_oldest(transaction_list *all, struct seen_transaction found) {
+    vec_each (known, all) {
+        if (strcmp(known->topic, found.topic)) continue;
+        if (found.open_ms > known->open_ms) *known = found;
+        return;
+    }
+    vec_push(all, found);
+}
+
+/* False: the broker has not told them. */
+static bool ask_transactions(const struct surveyor *s, struct admin *a, int32_t node, transaction_list *all) {
+    struct kstr ongoing = KSTR("Ongoing");
+    struct list_transactions_request list;
+    struct list_transactions_response open;
+    list_transactions_request_init(&list);
+    list.state_filters = &ongoing;
+    list.state_filters_n = 1;
+    list.duration_filter = SHORTEST_MS;
+    if (!survey_ask(s, a, node, API_LIST_TRANSACTIONS, 0, &list, &open) || open.error_code) return false;
+    if (open.transaction_states_n <= 0) return true;
+
+    struct describe_transactions_request q = {0};
+    struct describe_transactions_response r;
+    q.transactional_ids =
+        arena_calloc(&a->arena, (size_t)open.transaction_states_n, sizeof *q.transactional_ids);
+    if (!q.transactional_ids) return false;
+    for (int32_t i = 0; i < open.transaction_states_n; i++)
+        q.transactional_ids[q.transactional_ids_n++] = open.transaction_states[i].transactional_id;
+    if (!survey_ask(s, a, node, API_DESCRIBE_TRANSACTIONS, 0, &q, &r)) return false;
+
+    int64_t now = clock_wall_ms();
+    for (int32_t i = 0; i < r.transaction_states_n; i++) {
+        const struct describe_transactions_response_transaction_state *t = &r.transaction_states[i];
+        if (t->error_code || t->transaction_start_time_ms < 0) continue;
+
+        for (int32_t k = 0; k < t->topics_n; k++) {
+            const struct topic_past *topic =
+                hashmap_get(&s->topics, t->topics[k].topic.s, (size_t)t->topics[k].topic.len);
+            if (!topic || topic->internal) continue;
+            keep_oldest(all, (struct seen_transaction){.topic = topic->name,
+                                                       .producer_id = t->producer_id,
+                                                       .open_ms = now - t->transaction_start_time_ms,
+                                                       .timeout_ms = t->transaction_timeout_ms});
+        }
+    }
+    return true;
+}
+
+void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out) {
+    transaction_list all = {0};
+    out->has_all_transactions = true;
+    for (int i = 0; i < out->topics_n; i++) /* a coordinator that is away lists none */
+        if (!strcmp(out->topics[i].name, "__transaction_state") && out->topics[i].written < 0)
+            out->has_all_transactions = false;
+
+    for (int i = 0; i < out->brokers_n; i++)
+        if (out->brokers[i].up && !ask_transactions(s, a, out->brokers[i].id, &all))
+            out->has_all_transactions = false;
+
+    if (all.n) out->transactions = arena_memdup(&a->arena, all.at, (size_t)all.n * sizeof *all.at);
+    if (out->transactions) out->transactions_n = all.n;
+    vec_free(&all);
 }
