@@ -76,6 +76,12 @@ func StartCluster(t testing.TB, nodes int, settings ...string) *Kafka {
 	return k
 }
 
+// Registry returns the URL of the schema registry. The first call starts it.
+func (k *Kafka) Registry() string {
+	k.t.Helper()
+	return k.command("registry").Registry
+}
+
 // Advance moves the server's time forward. What is over by then has ended when it returns: retention, members of groups, transactions,
 // offsets, tokens. Connections stay.
 func (k *Kafka) Advance(by time.Duration) {
@@ -83,7 +89,7 @@ func (k *Kafka) Advance(by time.Duration) {
 	k.command("advance %d", by.Milliseconds())
 }
 
-// Clear deletes all topics and returns to the real time.
+// Clear deletes all topics and schemas, and returns to the real time.
 func (k *Kafka) Clear() {
 	k.t.Helper()
 	k.command("clear")
@@ -145,17 +151,21 @@ func (k *Kafka) end() {
 
 func (k *Kafka) kill() { _ = k.process.Process.Kill() }
 
-func (k *Kafka) command(format string, values ...any) {
+// reply is what this package uses of the answers to commands.
+type reply struct{ Registry string }
+
+func (k *Kafka) command(format string, values ...any) (got reply) {
 	k.t.Helper()
 	k.one.Lock()
 	defer k.one.Unlock()
 	_, err := fmt.Fprintf(k.input, format+"\n", values...)
 	if err == nil {
-		err = k.answer(&struct{}{})
+		err = k.answer(&got)
 	}
 	if err != nil {
 		k.t.Fatalf("ottla: %s: %v", fmt.Sprintf(format, values...), err)
 	}
+	return got
 }
 
 // answer reads the line of JSON with which the server answers.

@@ -5,10 +5,12 @@ export interface Kafka {
   /** The address of the first node's `/metrics` and `/health/ready`. */
   readonly http: string | null;
   readonly nodes: readonly Node[];
+  /** The URL of the schema registry. The first call starts it. */
+  registry(): Promise<string>;
   /** Moves the server's time forward, in milliseconds. What is over by then has ended when the promise is kept: retention, members of
    * groups, transactions, offsets, tokens. Connections stay. */
   advance(ms: number): Promise<void>;
-  /** Deletes all topics and returns to the real time. */
+  /** Deletes all topics and schemas, and returns to the real time. */
   clear(): Promise<void>;
   /** A controlled shutdown of a node of a cluster: the others take over what it leads. */
   stopNode(id: number): Promise<void>;

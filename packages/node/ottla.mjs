@@ -81,6 +81,10 @@ export class Kafka {
     return this;
   }
 
+  async registry() {
+    return (await this.#ask('registry')).registry;
+  }
+
   advance(ms) {
     return this.#command(`advance ${Math.round(ms)}`);
   }
@@ -114,8 +118,12 @@ export class Kafka {
   }
 
   async #command(line) {
+    await this.#ask(line);
+  }
+
+  #ask(line) {
     this.#process.stdin.write(`${line}\n`);
-    await this.#answer();
+    return this.#answer();
   }
 
   // Answers come in the order of the commands.

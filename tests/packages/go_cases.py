@@ -11,6 +11,7 @@ TEST = """
 
     import (
         "context"
+        "net/http"
         "strings"
         "testing"
         "time"
@@ -77,6 +78,15 @@ TEST = """
         send(t, kafka, "orders", "new")
         if got := first(t, kafka, "orders", "other"); got != "new" {
             t.Error(got)
+        }
+    }
+
+    func TestRegistry(t *testing.T) {
+        answer, err := http.Get(ottlatest.Start(t).Registry() + "/subjects")
+        must(t, err)
+        defer answer.Body.Close()
+        if answer.StatusCode != http.StatusOK {
+            t.Error(answer.Status)
         }
     }
 

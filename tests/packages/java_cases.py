@@ -94,6 +94,9 @@ TEST = """
             kafka.advance(Duration.ofMinutes(61));
             Client.send(kafka.bootstrap(), "orders", "new");
             assertEquals("new", Client.first(kafka.bootstrap(), "orders", "other"));
+            try (var subjects = java.net.URI.create(kafka.registry() + "/subjects").toURL().openStream()) {
+                assertEquals("[]", new String(subjects.readAllBytes()));
+            }
         }
     }
 """

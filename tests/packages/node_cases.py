@@ -54,6 +54,7 @@ TEST = """
       await kafka.advance(HOUR + 1000);
       await send(kafka, 'orders', 'new');
       assert.equal(await first(kafka, 'orders', 'other'), 'new');
+      assert.deepEqual(await (await fetch(`${await kafka.registry()}/subjects`)).json(), []);
     });
 """
 CLUSTER = """
@@ -83,11 +84,12 @@ TYPES = """
 
     const kafka: ottla.Kafka = await ottla.start({ nodes: 3, settings: { 'message.max.bytes': 1000 } });
     const addresses: string[] = kafka.nodes.map((node) => node.bootstrap);
+    const registry: string = await kafka.registry();
     await kafka.advance(1000);
     // @ts-expect-error: it is a number
     await kafka.advance('1000');
     await kafka.stop();
-    export default addresses.concat(kafka.log());
+    export default addresses.concat(registry, kafka.log());
 """
 
 

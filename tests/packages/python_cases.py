@@ -13,6 +13,7 @@ from lib.case import ROOT, case, check, equal, main, run, running, wait_for
 
 TESTS = """
     import subprocess
+    import urllib.request
 
     import pytest
     from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer
@@ -80,6 +81,18 @@ TESTS = """
         assert got == [b"x"]
         other.close()
         consumer.close()
+
+
+    def test_registry(kafka):
+        with urllib.request.urlopen(kafka.registry() + "/subjects") as answer:
+            assert answer.read() == b"[]"
+
+
+    @pytest.mark.parametrize("node", [1, 2, 3])
+    def test_auto_created_topic(kafka_cluster, node):
+        send(kafka_cluster, "auto", b"x")
+        kafka_cluster.kill_node(node)
+        send(kafka_cluster, "auto", b"y")
 
 
     def test_cluster(kafka_cluster):
@@ -179,6 +192,19 @@ def installs_and_tests() -> None:
         names = [name for name in os.listdir(folder) if name.startswith("gw")]
         equal(sorted(name.split("-")[0] for name in names), ["gw0", "gw1"], f"a server for each worker: {names}")
         leaves_nothing(e)
+
+
+@case(needs=(), seconds=300)
+def names_missing_packages() -> None:
+    """On a machine where pkg-config finds no library, and dpkg lacks two packages of the build and one of the unit tests."""
+    with tempfile.TemporaryDirectory(prefix="ottla-python-") as folder:
+        e = Environment(folder)
+        e.write("venv/bin/dpkg-query", '#!/bin/sh\n/usr/bin/dpkg-query "$@" | grep -Ev "^lib(lz4|re2|cmocka)-dev "\n')
+        os.chmod(os.path.join(folder, "venv", "bin", "dpkg-query"), 0o755)
+        e.env["PKG_CONFIG_LIBDIR"] = folder
+
+        said = e.do("-m", "pip", "install", "--disable-pip-version-check", ROOT, seconds=240, status=1)
+        check("apt-get install -y liblz4-dev libre2-dev\n" in said, said[-3000:])
 
 
 if __name__ == "__main__":

@@ -74,6 +74,10 @@ class Server:
         self.data: str = about["data"]
         self.nodes = [Node(**node) for node in about["nodes"]]
 
+    def registry(self) -> str:
+        """The URL of the schema registry. The first call starts it."""
+        return str(self._command("registry")["registry"])
+
     def advance(self, time: timedelta | float) -> None:
         """Moves the server's time forward, in seconds. What is over by then has ended when this returns: retention, members of groups,
         transactions, offsets, tokens. Connections stay."""
@@ -81,7 +85,7 @@ class Server:
         self._command(f"advance {round(seconds * 1000)}")
 
     def clear(self) -> None:
-        """Deletes all topics and returns to the real time."""
+        """Deletes all topics and schemas, and returns to the real time."""
         self._command("clear")
 
     def log(self, since: int = 0) -> str:

@@ -32,6 +32,7 @@
 #include "cli/input.h"
 #include "cli/output.h"
 #include "cli/run/server.h"
+#include "cli/run/test_registry.h"
 #include "client/admin/admin.h"
 #include "kafka/config/properties.h"
 #include "node/cluster/image/image.h"
@@ -46,8 +47,9 @@ enum port { PORT_BROKER, PORT_HTTP, PORT_CONTROLLER, PORTS };
 struct member {
     int id, ports[PORTS];
     char address[ADDRESS];
-    pid_t pid;    /* 0: it does not run */
-    int to, from; /* of a cluster: pipes */
+    bool is_secured; /* that address needs TLS or a login */
+    pid_t pid;       /* 0: it does not run */
+    int to, from;    /* of a cluster: pipes */
 };
 
 struct test {
@@ -56,6 +58,7 @@ struct test {
     int settings_n;
     struct member members[TEST_NODES];
     int n;
+    struct test_registry registry;
 };
 
 struct input {
@@ -133,6 +136,7 @@ static int cluster_settings(const struct test *t, const struct member *m, char *
     v[n++] = xasprintf("controller.quorum.voters=%s", voters);
     v[n++] = xasprintf("listeners=PLAINTEXT://%s,CONTROLLER://127.0.0.1:%d", m->address,
                        m->ports[PORT_CONTROLLER]);
+    v[n++] = xasprintf("default.replication.factor=%d", copies);
     v[n++] = xasprintf("offsets.topic.replication.factor=%d", copies);
     v[n++] = xasprintf("transaction.state.log.replication.factor=%d", copies);
     v[n++] = xasprintf("transaction.state.log.min.isr=%d", copies < 2 ? 1 : 2);
@@ -181,7 +185,7 @@ static int make_places(struct test *t) {
         for (int p = 0; !status && p < PORTS; p++) status = hold_port(&m->ports[p]);
         snprintf(m->address, sizeof m->address, "127.0.0.1:%d", m->ports[PORT_BROKER]);
     }
-    return status;
+    return status ? status : hold_port(&t->registry.port);
 }
 
 /* As `ottla storage format` does. A single node formats its own. */
@@ -227,14 +231,16 @@ static void say_number(const char *what, int64_t number) {
     print_line(&j);
 }
 
-static void say_error(const char *why) {
+static void say_text(const char *what, const char *text) {
     struct json j;
     json_init(&j);
     json_open(&j, '{');
-    json_text(&j, "error", why);
+    json_text(&j, what, text);
     json_close(&j, '}');
     print_line(&j);
 }
+
+static void say_error(const char *why) { say_text("error", why); }
 
 static char *bootstrap_of(const struct test *t) {
     struct strbuf b;
@@ -349,7 +355,39 @@ static void tell_fault(struct admin *a, const char *line) {
     say_error(line);
 }
 
-static void clear(const struct test *t) {
+/* An exit status; after a failure the test has been told. */
+static int start_registry(struct test *t) {
+    char *bootstrap = bootstrap_of(t);
+    int err = test_registry_start(&t->registry, bootstrap);
+    free(bootstrap);
+
+    if (err) say_error("the schema registry does not start; standard error says why");
+    return err ? CLI_FAILED : 0;
+}
+
+static void say_registry(struct test *t) {
+    if (t->members->is_secured) {
+        say_error("the registry needs PLAINTEXT on the first listener; or set ottla.web.listeners, and use "
+                  "that address");
+        return;
+    }
+
+    char url[ADDRESS];
+    snprintf(url, sizeof url, "http://127.0.0.1:%d", t->registry.port);
+    if (!start_registry(t)) say_text("registry", url);
+}
+
+/* A registry answers for ids from its memory, so it must start again when its topic has been deleted. */
+static int clear_registry(struct test *t, const struct metadata_response *deleted) {
+    for (int32_t i = 0; t->registry.pid && i < deleted->topics_n; i++) {
+        if (!kstr_is(deleted->topics[i].name, "_schemas")) continue;
+        test_registry_stop(&t->registry);
+        return start_registry(t);
+    }
+    return 0;
+}
+
+static void clear(struct test *t) {
     struct admin a = {.timeout_ms = CALL_MS, .fail = tell_fault};
     struct metadata_response all;
     struct json j;
@@ -367,6 +405,7 @@ static void clear(const struct test *t) {
                      : 0;
     if (!status) status = admin_metadata(&a, NULL, 0, &all);
     if (!status) status = delete_topics(&a, &all, &j);
+    if (!status) status = clear_registry(t, &all);
     json_close(&j, ']');
     json_close(&j, '}');
     if (status)
@@ -380,7 +419,7 @@ static void clear(const struct test *t) {
 
 /* ---- one node, in this process ---- */
 
-static void obey(const struct test *t, const struct served *s, const char *line) {
+static void obey(struct test *t, const struct served *s, const char *line) {
     int64_t ms = number_of(line, "advance");
     if (ms >= 0) {
         node_advance(s->node, ms);
@@ -391,10 +430,11 @@ static void obey(const struct test *t, const struct served *s, const char *line)
     } else if (!strcmp(line, "clear")) {
         clock_return();
         clear(t);
+    } else if (!strcmp(line, "registry")) {
+        say_registry(t);
     } else
-        say_error(
-            "the commands are `advance MS` and `clear`, and for the nodes of a cluster `stop`, `kill` and "
-            "`start` with an ID");
+        say_error("the commands are `advance MS`, `clear` and `registry`, and for the nodes of a cluster "
+                  "`stop`, `kill` and `start` with an ID");
 }
 
 /* It is unfenced, and knows that the others are. */
@@ -414,6 +454,7 @@ static void find_address(const struct node *n, struct member *m) {
         const struct node_endpoint *e = &n->endpoints[i];
         if (e->controller) continue;
         snprintf(m->address, sizeof m->address, strchr(e->host, ':') ? "[%s]:%d" : "%s:%d", e->host, e->port);
+        m->is_secured = e->protocol != PROTOCOL_PLAINTEXT;
         return;
     }
 }
@@ -440,12 +481,14 @@ static int run_node(struct test *t, struct member *m, int running) {
     while (!in.ended) {
         if (poll(wait, 2, -1) < 0) continue;
         if (wait[1].revents) {
+            test_registry_stop(&t->registry);
             server_stop(&s);
             return CLI_DONE;
         }
         read_input(&in);
         while (take_line(&in, line)) obey(t, &s, line);
     }
+    test_registry_stop(&t->registry);
     LOG_INFO("server", "the test has ended");
     log_drain();
     _exit(CLI_DONE);
@@ -490,6 +533,9 @@ static _Noreturn void be_node(struct test *t, struct member *m, int in, int out,
         close(t->members[i].to);
         close(t->members[i].from);
     }
+    if (t->registry.pid) close(t->registry.input);
+    t->registry.pid = 0;
+
     setpgid(0, 0); /* Ctrl-C ends this process, and so the node */
     dup2(in, STDIN_FILENO);
     dup2(out, STDOUT_FILENO);
@@ -555,6 +601,8 @@ static void command(struct test *t, const char *line) {
         end_node(&t->members[id - 1], SIGKILL, "killed");
     else if ((id = number_of(line, "start")) > 0 && id <= t->n)
         start_again(t, &t->members[id - 1]);
+    else if (!strcmp(line, "registry"))
+        say_registry(t);
     else if (!strcmp(line, "clear")) {
         tell_all(t, "return", answer);
         clear(t);
@@ -578,6 +626,8 @@ static int run_cluster(struct test *t) {
         read_input(&in);
         while (take_line(&in, line)) command(t, line);
     }
+
+    test_registry_stop(&t->registry);
     for (int i = 0; i < t->n; i++)
         if (t->members[i].pid) forget(&t->members[i]);
     return status;

@@ -9,6 +9,7 @@
  *   advance MS    {"advanced_ms":3600000}: time was moved forward (node/server/lifecycle/advance.h)
  *   clear         {"deleted":["orders"]}: all topics but the internal ones are gone, and the time is the
  *                  real one again
+ *   registry      {"registry":"http://127.0.0.1:40003"}: the schema registry runs (test_registry.h)
  *   stop ID       {"stopped":2}: a controlled shutdown of one node of a cluster
  *   kill ID       {"killed":2}: as by kill -9
  *   start ID      {"started":2}: it serves again, with its data and at its address

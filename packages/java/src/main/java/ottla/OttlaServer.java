@@ -112,6 +112,15 @@ public class OttlaServer implements AutoCloseable {
     }
 
     /**
+     * The address of the schema registry, for {@code schema.registry.url}. The first call starts the registry.
+     *
+     * @return a URL
+     */
+    public String registry() {
+        return text(command("registry"), "registry");
+    }
+
+    /**
      * Moves the server's time forward. What is over by then has ended when this returns: retention, members of groups, transactions,
      * offsets, tokens. Connections stay.
      *
@@ -121,7 +130,7 @@ public class OttlaServer implements AutoCloseable {
         command("advance " + time.toMillis());
     }
 
-    /** Deletes all topics and returns to the real time. */
+    /** Deletes all topics and schemas, and returns to the real time. */
     public void clear() {
         command("clear");
     }
@@ -187,7 +196,7 @@ public class OttlaServer implements AutoCloseable {
         return text(about, key);
     }
 
-    private synchronized void command(String line) {
+    private synchronized String command(String line) {
         if (process == null) throw new IllegalStateException("ottla: it does not run");
         try {
             process.getOutputStream().write((line + "\n").getBytes(UTF_8));
@@ -195,7 +204,7 @@ public class OttlaServer implements AutoCloseable {
         } catch (IOException e) {
             throw error("it has ended");
         }
-        answer();
+        return answer();
     }
 
     private String answer() {
