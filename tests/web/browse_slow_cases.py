@@ -113,6 +113,7 @@ def a_page_does_not_pass_an_open_transaction():
         for start in ({}, OLDEST):
             found, page = read_page(web, "t", **start)
             equal((found, page["end"]), ([0], "1"), "while it is open")
+        check("transaction" in web.ask("/api/topics/t/replay", "POST", {})[1]["held_back"], "a preview does not say what it leaves out")
         equal(c.call("EndTxn", 3, transactionalId="x", **ids, committed=True)["errorCode"], 0, "commit")
         wait_for(lambda: read_page(web, "t", after=page["end"])[0] == [1, 2], "the next page")
 

@@ -6,7 +6,7 @@ import struct
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
 from lib.messages import NOW, create, stored, write
-from lib.web import Web
+from lib.web import AUTHORIZER, Web, allow
 
 story = case(seconds=180, needs=())
 VALIDATED = {"ottla.value.validation": "schema", "ottla.invalid.records": "dead-letter"}
@@ -71,10 +71,11 @@ def a_wrong_request_writes_nothing():
         create(web, "from", 2)
         create(web, "to")
         write(web, "from", [(b"k", b"v", [])])
-        for path, body, words in (("copy", {"to": None}, "name the topic"), ("copy", {"to": "from"}, "already"), ("copy", {"to": "typo"}, "not exist"),
-                                  ("copy", {"to": "_schemas"}, "internal"), ("copy", {"keep_partitions": True}, "too few"), ("copy?kye=a", {}, "kye"),
-                                  ("copy?limit=1", {}, "limit"), ("copy", {"key": "a"}, "query"), ("copy", {"after": "0"}, "before"),
-                                  ("replay", {}, "came from")):
+        wrong = [("copy", {"to": None}, "name the topic"), ("copy", {"to": "from"}, "already"), ("copy", {"to": "typo"}, "not exist"),
+                 ("copy", {"to": "a b"}, "valid name"), ("copy", {"to": "_schemas"}, "internal"), ("copy", {"keep_partitions": True}, "too few"),
+                 ("copy?kye=a", {}, "kye"), ("copy?limit=1", {}, "limit"), ("copy", {"key": "a"}, "query"), ("copy", {"after": "0"}, "before"),
+                 ("replay", {}, "came from")]
+        for path, body, words in wrong:
             status, answer = web.ask(f"/api/topics/from/{path}", "POST", {"to": "to", "execute": True, **body})
             check(status == 400 and words in answer["message"], f"{path} {body}: {answer}")
 
@@ -82,6 +83,16 @@ def a_wrong_request_writes_nothing():
             equal(total(portions(reader, "from/copy", to="to"), "records"), 1, "a preview in a read-only console")
             equal(reader.ask("/api/topics/from/copy", "POST", {"to": "to", "execute": True})[0], 403, "a copy there")
         equal((stored(web, "to"), web.v3("topics/typo")[0]), ([], 404), "afterwards")
+
+
+@story
+def the_preview_knows_the_users_rights():
+    settings = {**AUTHORIZER, "super.users": "User:admin", "allow.everyone.if.no.acl.found": "true"}
+    with Broker("ottla", extra=settings) as broker, Web(broker.start().bootstrap) as web:
+        for topic in ("from", "to"):
+            create(web, topic)
+        equal(web.v3("acls", "POST", allow("User:ANONYMOUS", "READ", "to"))[0], 201, "only Read")
+        wait_for(lambda: "Write permission" in web.ask("/api/topics/from/copy", "POST", {"to": "to"})[1].get("message", ""), "the refusal")
 
 
 def with_keyless_records(web):
@@ -95,7 +106,8 @@ def refused_records_are_named():
     with console() as web:
         with_keyless_records(web)
         answers = portions(web, "mixed/copy", to="compacted", execute=True)
-        equal([(f["first"], f["last"], f["records"], f["in_doubt"]) for f in failures(answers)], [("1", "2", 2, False), ("4", "4", 1, False)], "failed")
+        failed = [(f["first"], f["last"], f["records"], f["in_doubt"]) for f in failures(answers)]
+        equal(failed, [("1", "2", 2, False), ("4", "4", 1, False)], "failed")
         equal((total(answers, "written"), [value for _, value, _ in stored(web, "compacted")]), (2, [b"0", b"3"]), "written")
 
 
@@ -121,7 +133,8 @@ def dead_letters_go_back_to_their_origin():
             create(web, topic, partitions)
         write(web, "dlq", [(b"%d" % n, b"\xff", own + headers) for n, headers in enumerate(kinds + strays)])
         shown = [r["dead_letter"] for r in web.messages("dlq", limit=len(kinds), **{"from": "start"})[:-1]]
-        equal(shown, [{"topic": "orders", "reason": "why", "returned": False}] * len(kinds), "what a search shows")
+        added = [list(range(len(own), len(own + headers))) for headers in kinds]
+        equal(shown, [{"topic": "orders", "reason": "why", "returned": False, "added_headers": indexes} for indexes in added], "what a search shows")
 
         answers = portions(web, "dlq/replay", execute=True, label="first", keep_timestamps=True)
         equal(stored(web, "orders", 2), [(b"%d" % n, b"\xff", [*own, ("ottla.replay", b"first")]) for n in range(len(kinds))], "the records")
@@ -162,7 +175,8 @@ def in_the_console():
 
         web.browse("messages", "replay", stop_validating=lambda: configure(web, "orders", "ottla.value.validation", "none"),
                    stop_compacting=lambda: configure(web, "compacted", "cleanup.policy", "delete"))
-        equal([key for key, _, _ in stored(web, "orders")], [b"order-1"], "the record that was replayed alone")
+        orders = [(value, [name for name, _ in headers]) for _, value, headers in stored(web, "orders")]
+        equal(orders, [(b"edited", []), (b'{"total":1}', ["ottla.replay"])], "a letter that was edited, and then replayed alone")
         equal([value for _, value, _ in stored(web, "compacted")], [b"0", b"3", b"1", b"2", b"4"], "a copy with a retry")
         equal(stored(web, "stopped"), stored(web, "large"), "a copy that was stopped and continued")
 

@@ -63,6 +63,8 @@ async function typeFilters(page) {
   await sees(page, "partition: needs a whole number");
   await search(page, "Åse O'Neil until:2023-11-14 22:13:39Z value.total > 10 OR key = 'a key:b'");
   await shows(page, [19, 16, 13]);
+  await press(page, "Check every record");
+  await sees(page, "3 records; 45 read");
 }
 
 async function readRecord(page) {
@@ -130,7 +132,7 @@ async function copyWithTrouble(page) {
   await sees(page, "Wrote 5 of 5 records");
 
   await previewCopy(page, "mixed", "stopped");
-  await page.route("**/copy?*", (route) => route.abort());
+  await page.route("**/copy?*", (route) => route.fulfill({ status: 503, body: "upstream reset" }));
   await press(page, "Copy 5 records");
   await sees(page, "some of these may be written");
   check(!(await button(page, "Continue").count()), "it offers to write what may be written already");
@@ -156,10 +158,16 @@ tell({
     await sees(page, "3 records have already failed again");
     await page.getByRole("link", { name: "Show them" }).press("Enter");
 
-    await meanwhile("stop_validating");
     await page.locator("summary", { hasText: /order-1.*failed again/ }).press("Enter");
     await sees(page, "A dead letter from orders");
     await judge(page, "a dead letter");
+    await press(page, "Edit and produce");
+    await page.getByRole("textbox", { name: "Value" }).fill("edited");
+    await press(page, "Produce");
+    await sees(page, "It went to orders.dlq");
+    await meanwhile("stop_validating");
+    await press(page, "Produce");
+    await sees(page, "Written: partition 0");
     await press(page, "Replay to orders");
     await press(page, "Replay 1 record");
     await sees(page, "Wrote 1 of 1 record");

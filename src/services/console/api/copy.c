@@ -12,7 +12,9 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "client/admin/held_back.h"
 #include "kafka/record/own_topics.h"
+#include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/api/dead_letter.h"
 #include "services/console/api/message_query.h"
@@ -63,6 +65,7 @@ struct copy {
     int items_n;
     struct destination *destinations;
     int skipped[SKIPS];
+    const struct held_back *held_back; /* by open transactions, when `before` was fixed; or NULL */
 };
 
 /* Functions that return false or NULL have set an error answer. */
@@ -179,6 +182,8 @@ static bool begin_search(struct copy *copy) {
     o->resumable = true;
     o->format = pack_record;
 
+    if (copy->before.len < 0)
+        copy->held_back = held_back_ask(&copy->q->admin, copy->q->args[0].s, o->partition);
     copy->search = search_begin(&copy->q->admin, copy->query.topic, o);
     if (!copy->search) return false;
 
@@ -220,6 +225,13 @@ static const char *find_problem(const struct copy *copy, const struct destinatio
     const struct metadata_response_metadata_response_topic *topic = to->metadata.topics;
     if (to->metadata.topics_n != 1 || topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
         return "the topic does not exist; create it first";
+    if (topic->error_code == KERR_INVALID_TOPIC_EXCEPTION) return "that is not a valid name for a topic";
+
+    /* Before Kafka 2.3 the operations are not told, and are negative. */
+    int32_t operations = topic->topic_authorized_operations;
+    bool lacks_write = !topic->error_code && operations >= 0 && !(operations & 1 << ACL_WRITE);
+    if (lacks_write || topic->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+        return "you need the Write permission on the topic";
     if (topic->error_code) return kerr_message(topic->error_code);
 
     int32_t highest = copy->query.options.partition;
@@ -236,7 +248,10 @@ static struct destination *find_destination(struct copy *copy, struct kstr topic
         if (kstr_equal((*link)->topic, topic)) return *link;
 
     struct metadata_request_metadata_request_topic one = {.name = topic};
-    struct metadata_request request = {.topics = &one, .topics_n = 1, .allow_auto_topic_creation = false};
+    struct metadata_request request = {.topics = &one,
+                                       .topics_n = 1,
+                                       .allow_auto_topic_creation = false,
+                                       .include_topic_authorized_operations = true};
     struct destination *to = allocate(copy, 1, sizeof *to);
     if (!to || !web_call_any(copy->q, API_METADATA, &request, &to->metadata)) return NULL;
 
@@ -386,6 +401,7 @@ static void add_answer(struct json *j, const struct copy *copy) {
     json_int(j, "no_origin", copy->skipped[SKIP_NO_ORIGIN]);
     json_int(j, "returned", copy->skipped[SKIP_RETURNED]);
     json_bool(j, "damaged", search_report(copy->search).unreadable);
+    if (copy->held_back) json_text(j, "held_back", held_back_sentence(&copy->q->admin, copy->held_back));
 
     json_bool(j, "done", copy->is_done);
     json_int(j, "now", copy->query.now_ms);

@@ -103,6 +103,14 @@ static void add_dead_letter(struct json *j, const struct record *r) {
     json_str(j, "topic", letter.topic);
     json_str(j, "reason", letter.reason);
     json_bool(j, "returned", letter.has_returned);
+
+    const uint8_t *at = r->headers;
+    struct record_header h;
+    json_open_member(j, "added_headers", '[');
+    for (int32_t i = 0, left = r->header_count;
+         record_next_header(&at, r->headers + r->headers_len, &left, &h); i++)
+        if (dead_letter_owns_header(&letter, &h)) json_int(j, NULL, i);
+    json_close(j, ']');
     json_close(j, '}');
 }
 

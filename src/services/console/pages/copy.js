@@ -1,11 +1,15 @@
 // The dialog that copies records to another topic, or replays dead letters. The web process moves the bytes, a portion for each request
 // (api/copy.c). The preview is the same run without writing, and fixes where it ends: what arrives later is never part of it.
+import { divertsInvalid } from "./produce.js";
 import { Refused, ask, choice, count, dialog, field, h, meter, note, number, tick, url, v3 } from "./ui.js";
 
 /**
- * @typedef {{query: Object<string, string>, after?: string, before?: string}} Range the records that fit the query, between two positions
+ * @typedef {{query: Object<string, string>, after?: string, before?: string, isInDoubt?: boolean}} Range the records that fit the
+ *   query, between two positions. isInDoubt: an earlier attempt may have written them.
  * @typedef {{partition: number, first: string, last: string, records: number, topic: string, in_doubt: boolean, message: string}} Failure
  */
+
+const LAST_OFFSET = "9223372036854775807";
 
 /**
  * @param {number} partition
@@ -25,6 +29,21 @@ const sum = (list, member) => list.reduce((total, item) => total + item[member],
 const place = (partition, first, last) => `Partition ${partition}, ${first === last ? `offset ${number(first)}` : `offsets ${number(first)} to ${number(last)}`}`;
 /** @type {(title: string, lines: string[]) => HTMLElement[] | false} */
 const listing = (title, lines) => lines.length > 0 && [h("h2", {}, title), h("pre", { tabindex: "0" }, lines.join("\n"))];
+
+/**
+ * Unlike ask(), this throws Refused only for the web process's own refusal, which has written nothing. A gateway's error leaves that open.
+ * @param {string} path
+ * @param {Object} body
+ */
+async function post(path, body) {
+  const headers = { "X-Requested-With": "console", "Content-Type": "application/json" };
+  const response = await fetch(path, { method: "POST", headers, body: JSON.stringify(body) }).catch(() => null);
+  const answer = await response?.json().catch(() => null);
+
+  if (answer?.topics) return answer;
+  if (answer?.error_code && response.status !== 500) throw new Refused(response.status, answer.message);
+  throw new Error(response ? `The answer was lost (HTTP status ${response.status}).` : "The connection to the server was lost.");
+}
 
 /** One pass over some records, with the sum of its answers. */
 class Run {
@@ -49,10 +68,10 @@ class Run {
 
   /** Does the next portion. If it throws, that portion is still pending. */
   async step() {
-    const { query, after, before } = this.pending[0];
-    const answer = await ask(`${this.path}?${new URLSearchParams(query)}`, "POST", { ...this.options, after, before });
+    const { query, after, before, isInDoubt } = this.pending[0];
+    const answer = await post(`${this.path}?${new URLSearchParams(query)}`, { ...this.options, after, before });
 
-    const rest = { query: { ...query, now: answer.now }, after: answer.after, before: answer.before };
+    const rest = { query: { ...query, now: answer.now }, after: answer.after, before: answer.before, isInDoubt };
     this.whole ??= { ...rest, after: answer.start };
     if (answer.done) this.pending.shift();
     else this.pending[0] = rest;
@@ -62,37 +81,29 @@ class Run {
       if (known) Object.assign(known, { records: known.records + to.records, written: known.written + to.written });
       else this.topics.push(to);
     }
-    this.failed = this.failed.concat(answer.failed);
+    this.failed = this.failed.concat(answer.failed.map((f) => (isInDoubt ? { ...f, in_doubt: true } : f)));
     this.noOrigin += answer.no_origin;
     this.returned += answer.returned;
     this.isDamaged ||= answer.damaged;
+    this.heldBack ??= answer.held_back;
   }
 
   /** The failed records come first, which keeps their order with those that were not tried. */
   retryFailed() {
-    this.pending = [...this.failed.map((f) => offsetRange(f.partition, f.first, f.last, this.whole.query)), ...this.pending];
+    this.pending = [...this.failed.map((f) => ({ ...offsetRange(f.partition, f.first, f.last, this.whole.query), isInDoubt: f.in_doubt })), ...this.pending];
     this.failed = [];
   }
 
   /** @returns {string[]} the offsets that are left, a line for each partition */
   pendingPlaces() {
-    return this.pending.flatMap(({ after, before }) => {
+    return this.pending.flatMap(({ after, before, isInDoubt }) => {
       const ends = before.split(".");
       return after.split(".").flatMap((first, partition) => {
         const last = BigInt(ends[partition] ?? 0) - 1n;
-        return BigInt(first) <= last ? [place(partition, first, String(last))] : [];
+        return BigInt(first) <= last ? [place(partition, first, String(last)) + (isInDoubt ? " (an earlier attempt may have written them)" : "")] : [];
       });
     });
   }
-}
-
-/**
- * A topic that makes dead letters of invalid records tells its producers that it has taken them.
- * @param {string} topic
- */
-async function divertsInvalid(topic) {
-  const setting = await ask(await v3(`topics/${url(topic)}/configs/ottla.invalid.records`)).catch(() => null);
-  return setting?.value === "dead-letter";
 }
 
 class CopyDialog {
@@ -118,6 +129,7 @@ class CopyDialog {
     this.box.addEventListener("close", () => (this.#isStopped = true));
     [this.cancel, this.main] = this.box.querySelectorAll("form > .bar > button");
     this.main.before(this.#second);
+    this.main.onclick = (event) => event.detail < 2; // a double click on Preview must not write
     this.#reset();
   }
 
@@ -178,6 +190,7 @@ class CopyDialog {
     const warnings = [
       run.returned && `Left out: ${count(run.returned, "record")} that failed again after an earlier replay.`,
       run.noOrigin && `Left out: ${count(run.noOrigin, "record")} without a header that names the original topic.`,
+      run.heldBack && `Left out: ${run.heldBack}.`,
       run.isDamaged && "Some records are damaged, and are left out.",
       ...this.#caveats,
     ];
@@ -205,14 +218,13 @@ class CopyDialog {
     }
     removeEventListener("beforeunload", warnOnLeaving);
 
-    // The web process refuses a request only before it writes. Silence, or a gateway's error, leaves that open.
-    const isUnknown = Boolean(error) && (!(error instanceof Refused) || !error.status || (error.status > 500 && error.status !== 503));
+    const isUnknown = Boolean(error) && !(error instanceof Refused);
     const returns = this.verb === "Replay" && !error && (await this.#findReturns(run));
     this.#show(this.#describe(run, error, isUnknown), returns);
     this.#offerNextStep(run, isUnknown);
 
     if (this.box.open) return;
-    if (!run.pending.length && !run.failed.length) return note(this.#output.firstChild.textContent);
+    if (!run.pending.length && !run.failed.length && !this.#caveats.length) return note(this.#output.firstChild.textContent);
     document.body.append(this.box); // it was closed half-way, and the user must learn how far it came
     this.box.showModal();
   }
@@ -240,11 +252,12 @@ class CopyDialog {
    * @param {boolean} isUnknown whether that request may have written something
    */
   #describe(run, error, isUnknown) {
-    const written = sum(run.topics, "written"), isComplete = written === this.#expected && !run.pending.length;
+    const written = sum(run.topics, "written"), isComplete = written === this.#expected && !run.pending.length && !this.#caveats.length;
     const vanished = run.pending.length ? 0 : this.#expected - written - sum(run.failed, "records");
     const failures = (isInDoubt) => run.failed.filter((f) => f.in_doubt === isInDoubt)
       .map((f) => `${place(f.partition, f.first, f.last)} (${count(f.records, "record")} for ${f.topic}): ${f.message}`);
-    const destinations = run.topics.filter((to) => to.written).map((to, i) => [i ? ", " : ": ", `${number(to.written)} to `, h("a", { href: `#/topics/${url(to.topic)}/messages` }, to.topic)]);
+    const destinations = run.topics.filter((to) => to.written)
+      .map((to, i, all) => [all.length > 1 && `${i ? "," : ":"} ${number(to.written)}`, " to ", h("a", { href: `#/topics/${url(to.topic)}/messages` }, to.topic)]);
 
     return [
       h("p", { class: isComplete ? "note good" : "note warning" }, `Wrote ${isUnknown ? "at least " : ""}${number(written)} of ${count(this.#expected, "record")}`, destinations, "."),
@@ -265,7 +278,7 @@ class CopyDialog {
     if (!sum(run.topics, "written")) return null;
 
     const query = { header: `ottla.replay=${run.options.label}` }, href = `#/topics/${url(this.topic)}/messages?${new URLSearchParams(query)}`;
-    const search = new Run(this.path, {}, { query });
+    const search = new Run(this.path, {}, { query, after: run.whole.before, before: run.whole.before.replace(/\d+/g, LAST_OFFSET) });
     try {
       while (search.pending.length && !this.#isStopped) await search.step();
     } catch {

@@ -48,7 +48,7 @@ function orderOf(query) {
 function omissions(topic, { damaged_at: at, missing, held_back: heldBack }) {
   return [at && h("p", { class: "note error" }, `The batch at offset ${at.offset} of ${topic}, partition ${at.partition}, is damaged. What cannot be read is left out.`),
     missing && h("p", { class: "note error" }, `These partitions have no leader, or could not be searched, and were left out: ${missing.join(", ")}`),
-    heldBack && h("p", { class: "note warning" }, `${heldBack[0].toUpperCase()}${heldBack.slice(1).replace(/\.?$/, ".")} `, h("a", { href: `#/transactions?q=${url(topic)}` }, "Show transactions"))].filter(Boolean);
+    heldBack && h("p", { class: "note warning" }, `${heldBack} `, h("a", { href: `#/transactions?q=${url(topic)}` }, "Show transactions"))].filter(Boolean);
 }
 
 /**
@@ -255,6 +255,7 @@ class MessagesScreen {
     const { records, query, turn } = Object.assign(this.#result, { page: end.page, hasEnded: true });
     const leftOut = omissions(this.topic, end);
     this.#notes.replaceChildren(...leftOut, ...keyVerdict(query, records, end));
+    if (query.until) this.#notes.append(this.#untilHint(query.until));
     if (end.end !== "all" && end.end !== "limit") throw new Error(`The search broke off: ${end.end}`);
 
     const undrawn = records.length > SHOWN ? `; ${number(SHOWN)} are shown, an export has all` : "";
@@ -263,6 +264,20 @@ class MessagesScreen {
     if (leftOut.length) this.#showEmpty("No record was found in what could be read.");
     else if (turn.before || turn.after) this.#showEmpty(`There are no ${turn.before ? "older" : "newer"} records.`);
     else this.#showEmpty(this.box.chips.length ? "No record matches." : "This topic has no records.");
+  }
+
+  /**
+   * Brokers can only tell a partition's first record after a time, and older ones may follow it.
+   * @param {string} until
+   */
+  #untilHint(until) {
+    const checkAll = () => {
+      this.box.set(this.box.chips.filter((chip) => chip.name !== "until"));
+      this.box.input.focus();
+      this.view.addCondition(`timestamp <= '${until}'`);
+    };
+    return h("p", { class: "hint quiet" }, "Each partition ends at its first record after that time. If timestamps are out of order:",
+      h("button", { class: "plain", onclick: checkAll }, "Check every record"));
   }
 
   /** @param {Error} error */
@@ -368,9 +383,11 @@ class MessagesScreen {
     const { topic } = this, { key, partition, offset, dead_letter: letter } = record;
     const scopes = [[`Partition ${partition}, offset ${number(offset)}`, offsetRange(partition, offset, offset)]];
     const place = withoutEmpty({ partition: String(partition), from: offset, key_decoder: this.view.decoders.key, value_decoder: this.view.decoders.value });
+    const editLetter = () => sendAgain(letter.topic, { ...record, headers: record.headers.filter((_, i) => !letter.added_headers.includes(i)) });
 
     return [
       letter && h("button", { class: "main", onclick: () => replayRecords(topic, scopes, letter.returned), ...needs("Write", "topic", letter.topic) }, `Replay to ${letter.topic}`),
+      letter && h("button", { onclick: editLetter, ...needs("Write", "topic", letter.topic) }, "Edit and produce"),
       !letter && this.isWritable && h("button", { onclick: () => sendAgain(topic, record), ...needs("Write", "topic", topic) }, "Produce again"),
       h("button", { onclick: () => copyRecords(topic, scopes), ...needs() }, "Copy to topic"),
       key && key.text !== "" && !key.size && h("button", { onclick: () => this.#showHistory(key) }, "History of this key"),

@@ -54,10 +54,35 @@ function typed(form) {
   };
 }
 
+/**
+ * A topic that makes dead letters of invalid records tells its producers that it has taken them.
+ * @param {string} topic
+ */
+export async function divertsInvalid(topic) {
+  const setting = await ask(await v3(`topics/${url(topic)}/configs/ottla.invalid.records`)).catch(() => null);
+  return setting?.value === "dead-letter";
+}
+
+/**
+ * Has the record become a dead letter? Its offset then stays unused. false if that cannot be found out.
+ * @param {string} topic
+ * @param {{partition_id: number, offset: number | string}} answer to its write
+ */
+async function wasDiverted(topic, { partition_id: partition, offset }) {
+  if (!(await divertsInvalid(topic))) return false;
+
+  const found = [];
+  await lines(`/api/topics/${url(topic)}/messages?partition=${partition}&from=${offset}&limit=1&paged=true`, undefined, (line) => found.push(line)).catch(() => {});
+  const readUpTo = BigInt(found.at(-1)?.page?.end.split(".")[partition] ?? 0);
+  return readUpTo > BigInt(offset) && !found.some((line) => line.offset === String(offset));
+}
+
 /** Gives what says where the record is. */
 async function write(topic, record) {
   const [answer] = await send(topic, [encode(record)]);
   if (answer.error_code !== 200) throw new Error(answer.message);
+  if (await wasDiverted(topic, answer)) throw new Error(`The record is not valid for ${topic}. It went to ${topic}.dlq, which shows the reason.`);
+
   const place = `#/topics/${url(topic)}/messages?partition=${answer.partition_id}&from=${answer.offset}`;
   return h("span", {}, "Written: ", h("a", { href: place }, `partition ${answer.partition_id}, offset ${number(answer.offset)}`));
 }
@@ -213,7 +238,8 @@ function importer(topic, left) {
     const written = await writeAll(topic, records, () => stopped || left.aborted, progress).finally(() => (stop.hidden = true));
     const result = written < records.length ? `Stopped after ${number(written)} of ${count(records.length, "record")}` : `Imported ${count(written, "record")}`;
     if (left.aborted) note(result);
-    say(written < records.length ? "warning" : "good", result);
+    const caveat = (await divertsInvalid(topic)) && `. That counts invalid records, which went to ${topic}.dlq.`;
+    say(written < records.length || caveat ? "warning" : "good", result, caveat);
     form.reset(); // so that a second press does not write the file twice
   });
   return form;
