@@ -32,6 +32,7 @@ names += ['alter_link', 'describe_links', 'mirror_commits']
 names += 'alter_mirrors'
 names += 'feed_mirror'
 names += 'wake_fetch'
+names += 'describe_audit'
 shapes = ['group_describe', 'share_group_state'] # like= in spec/api: structs that several APIs share
 inputs = []
 headers = ['keys.h']

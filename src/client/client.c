@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "client/known_brokers.h"
 #include "client/node_access.h"
+#include "kafka/wire/audit.h"
 #include "kafka/wire/kerr.h"
 
 enum {
@@ -44,6 +45,7 @@ struct node {
 struct client {
     struct client_options options;
     char *client_id;
+    char *origin_id; /* the same with the address of client_set_origin, or NULL */
     struct client_address *bootstrap;
     int bootstrap_n, bootstrap_at;
     struct client_connection first; /* to one of the bootstrap list, or else to one of the nodes */
@@ -138,6 +140,7 @@ void client_destroy(struct client *c) {
     free(c->coordinator_for);
     free(c->bootstrap);
     free(c->client_id);
+    free(c->origin_id);
     free(c);
 }
 
@@ -263,6 +266,11 @@ void client_move_on(struct client *c) {
     c->prefers_nodes = c->is_stale = true;
 }
 
+void client_set_origin(struct client *c, const char *address) {
+    free(c->origin_id);
+    c->origin_id = address ? xasprintf("%s" CLIENT_ORIGIN_MARK "%s", c->client_id, address) : NULL;
+}
+
 static int exchange(struct client *c, struct client_connection *k, const struct client_call *call,
                     int64_t deadline) {
     int version = client_version(k, call->key, call->at_most ? call->at_most : -1);
@@ -270,8 +278,10 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
     if (version >= 0) {
         c->last_version = (int16_t)version;
         k->is_probing = c->is_probing;
+        if (c->origin_id && api_is_audited(call->key)) k->client_id = c->origin_id;
         err = client_exchange(k, call->key, (int16_t)version, call->request, call->response, call->arena,
                               deadline);
+        k->client_id = c->client_id;
         if (err == OE_CLOSED || err == OE_TIMEOUT) c->unanswered++;
     }
     if (err == OE_UNSUPPORTED && c->options.controllers) /* KafkaAdminClient's words */

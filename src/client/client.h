@@ -44,6 +44,10 @@ void client_destroy(struct client *c); /* NULL is allowed */
 /* Whether its requests that only describe are probes (kafka/wire/probe.h) from now on. At first they are
  * not. */
 void client_set_probing(struct client *c, bool is_probing);
+/* For a server that acts for somebody at this address; NULL: for nobody. Requests that the audit log notes
+ * then have a client id such as "ottla-web@10.0.0.7". Others keep theirs, so that its quotas apply. */
+#define CLIENT_ORIGIN_MARK "@"
+void client_set_origin(struct client *c, const char *address);
 /* What failed last, for a human. */
 const char *client_why(const struct client *c);
 /* Kafka's error code if the last call failed because a broker refused to name its coordinator; otherwise

@@ -49,10 +49,10 @@ static const char listener_prefix[] = "listener.name.", http_listeners[] = "ottl
 static const char key_index_retention[] = "ottla.key.index.retention.ms";
 enum { KEY_INDEX_RETENTION_MS = 7 * 24 * 60 * 60 * 1000 };
 /* Further keys of ottla's own. The parts that they are for check their values. */
-static const char *const own_keys[] = {"ottla.history.enable",      "ottla.history.step.ms",
-                                       "ottla.initial.controllers", "ottla.links.allowed.locations",
-                                       "ottla.metrics.aliases",     CONFIG_REMOTE_URL,
-                                       CONFIG_REMOTE_ENDPOINT};
+static const char *const own_keys[] = {
+    "ottla.audit.max.bytes",     "ottla.history.enable",          "ottla.history.step.ms",
+    "ottla.initial.controllers", "ottla.links.allowed.locations", "ottla.metrics.aliases",
+    CONFIG_REMOTE_URL,           CONFIG_REMOTE_ENDPOINT};
 
 static struct config *config_new(bool no_file) {
     struct config *c = xcalloc(1, sizeof *c);

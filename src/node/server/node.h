@@ -12,6 +12,7 @@
 
 struct absentee;
 struct access;
+struct audit_log;
 struct client_metrics;
 struct connection;
 struct control;
@@ -91,6 +92,7 @@ struct node {
 
     /* The parts, each with the header of its folder. */
     struct access *access; /* NULL: there is no authorizer */
+    struct audit_log *audit_log;
     struct client_metrics *client_metrics;
     struct event_log *event_log;
     struct network *network;

@@ -211,6 +211,10 @@ static void take_client(struct web_request *q) {
 
     q->admin.client = web_user_client(q->users, q->user);
     client_set_probing(q->admin.client, is_of_console && q->method == WEB_GET);
+
+    /* For the audit log, since the cluster sees only this process. Consumers' commits are no changes. */
+    bool is_of_consumer = q->target.parts_n > 0 && kstr_is(q->target.parts[0], "consumers");
+    if (!is_of_consumer) client_set_origin(q->admin.client, q->client);
 }
 
 /* The first call of the route, with the whole body or, for a stream, without one. */
@@ -235,6 +239,7 @@ static void return_client(struct web_request *q) {
     if (!q->admin.client) return;
 
     client_set_probing(q->admin.client, false);
+    client_set_origin(q->admin.client, NULL);
     web_user_return(q->users, q->user, q->admin.client);
     q->admin.client = NULL;
 }

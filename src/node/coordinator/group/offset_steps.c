@@ -110,6 +110,18 @@ static int16_t begin_transactional(struct group_shard *s, const struct group_txn
     return KERR_NONE;
 }
 
+static void list_replaced_offsets(struct group_shard *s, const struct offset_commit_request *q, int64_t *to) {
+    const struct group *g = group_existing(s, q->group_id);
+
+    for (int32_t t = 0; t < q->topics_n; t++) {
+        for (int32_t i = 0; i < q->topics[t].partitions_n; i++) {
+            int32_t partition = q->topics[t].partitions[i].partition_index;
+            const struct committed *old = g ? offsets_get(&g->offsets, q->topics[t].name, partition) : NULL;
+            *to++ = old ? old->offset : -1;
+        }
+    }
+}
+
 void offset_commit_step(struct group_shard *s, const struct group_event *e) {
     const struct offset_commit_request *q = commit_of(e);
     struct offset_commit_response *r = arena_calloc(e->arena, 1, sizeof *r);
@@ -119,6 +131,7 @@ void offset_commit_step(struct group_shard *s, const struct group_event *e) {
         step_fail(s, error);
         return;
     }
+    if (e->replaced) list_replaced_offsets(s, q, e->replaced);
     if (r) r->topics = arena_calloc(e->arena, (size_t)q->topics_n, sizeof *r->topics);
     for (int32_t i = 0; r && r->topics && i < q->topics_n; i++) {
         struct offset_commit_response_offset_commit_response_topic *t = &r->topics[i];

@@ -136,6 +136,8 @@ struct group_event {
     const void *request;
     void *handle;        /* returned with the answer; not NULL */
     struct arena *arena; /* for result.response */
+    /* A commit fills it with the offset that each of its partitions had, or -1. NULL: nobody asks. */
+    int64_t *replaced;
 };
 
 struct group_after; /* the `after` of a shard_result */

@@ -126,6 +126,7 @@ static void step(void *shard, struct coord_op *op, struct shard_now now, struct 
         .client_id = op->client_id,
         .client_host = op->client_host,
         .client = op->client,
+        .replaced = op->replaced,
         .request = op->request,
         .handle = op,
         .arena = op->arena,

@@ -17,6 +17,7 @@
 #include "node/cluster/image/image.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
+#include "node/server/network/audited.h"
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"
 #include "node/server/network/request.h"
@@ -306,6 +307,20 @@ static bool may_set_levels(struct check *k) {
     return false;
 }
 
+static void audit_levels(struct check *k) {
+    struct changes *changes = request_changes(k->request, AUDIT_METADATA);
+
+    for (int32_t i = 0; i < k->resource->items_n; i++) {
+        const struct alter_item *item = &k->resource->items[i];
+        changes_add(changes, "logger.config", k->resource->name);
+        if (item->op == ALTER_DELETE)
+            changes_detail(changes, "%s removed", text_of(k, item->name));
+        else
+            changes_detail(changes, "%s=%s", text_of(k, item->name), text_of(k, item->value));
+    }
+    changes_end(changes, CHANGES_MADE);
+}
+
 static void set_levels(struct check *k) {
     const char *name = text_of(k, k->resource->name);
     int64_t id;
@@ -322,6 +337,8 @@ static void set_levels(struct check *k) {
     for (int32_t i = 0; i < k->resource->items_n; i++)
         if (!level_allowed(k, &k->resource->items[i])) return;
     k->resource->answered = true;
+
+    if (!k->validate_only) audit_levels(k); /* first, since the new level may keep it out of the node's log */
     for (int32_t i = 0; !k->validate_only && i < k->resource->items_n; i++) {
         const struct alter_item *item = &k->resource->items[i];
         const char *logger = text_of(k, item->name), *level = text_of(k, item->value);

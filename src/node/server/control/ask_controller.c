@@ -21,6 +21,7 @@
 #include "node/server/control/to_controller.h"
 #include "node/server/network/acceptor.h"
 #include "node/server/network/access.h"
+#include "node/server/network/audited.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/controller_rights.h"
 #include "node/server/network/principal.h"
@@ -36,6 +37,7 @@ struct question {
     struct controller_call call;
     struct forwarding forwarding;
     struct change_quota quota;
+    struct actor actor;
     struct request *request;
     const void *in;
     void *out;
@@ -159,6 +161,7 @@ static void decide(struct question *q) {
                                                 .may = access_on(r->node) ? may : NULL,
                                                 .mutate = change_quota_take,
                                                 .ctx = &q->quota},
+                                    .actor = q->actor,
                                     .done = decided};
     control_decide(r->node->control, &q->decision);
 }
@@ -216,7 +219,8 @@ void ask_controller_for(struct request *r, const void *in, void *out, void (*fin
     if (strict != NO_QUOTA) change_quota_begin(&q->quota, r, strict);
     if (r->handler->listener == API_BROKER)
         forwarding_begin(&q->forwarding, r, r->handler->key, r->version, &r->arena);
-    if (access_on(r->node)) request_keep_host(r);
+    request_keep_host(r);
+    q->actor = request_actor(r);
     r->asked = q;
     loop_post(r->node->control->loop, &q->mail);
 }

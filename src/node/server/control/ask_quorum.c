@@ -13,6 +13,7 @@
 #include "kafka/config/config.h"
 #include "node/cluster/raft/convert.h"
 #include "node/server/control/control.h"
+#include "node/server/network/audited.h"
 #include "node/server/network/network.h"
 #include "node/server/network/refusal.h"
 #include "node/server/network/request.h"
@@ -177,6 +178,7 @@ void ask_quorum(struct request *r, const void *in) {
                         .names = {r->node->cluster_id, copied(r, request_listener(r))}};
     r->state = s;
     r->timing.of_follower = key == API_FETCH;
+    if (key == API_ADD_RAFT_VOTER || key == API_REMOVE_RAFT_VOTER) request_audit(r, in);
     if (key != API_DESCRIBE_QUORUM)
         error = raft_request_in(key, r->version, in, &s->names, &r->arena, &s->at, &s->question);
     if (error) {

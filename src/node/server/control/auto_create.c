@@ -22,7 +22,7 @@
 #include "node/server/control/forwarding.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/control/topic_errors.h"
-#include "node/server/network/access.h"
+#include "node/server/network/audited.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
 
@@ -35,6 +35,7 @@ struct auto_create {
     struct mail mail;
     struct controller_call call;
     struct forwarding forwarding; /* of auto_create_submit_for; without an arena: the node itself asks */
+    struct actor actor;           /* likewise */
     struct node *node;
     struct arena arena;
     struct create_topics_request in;
@@ -297,6 +298,7 @@ static void send_create_topics(struct controller_call *call) {
     struct auto_create *c = container_of(call, struct auto_create, call);
     c->call = (struct controller_call){
         .key = API_CREATE_TOPICS, .request = &c->in, .deadline_ms = call->deadline_ms, .done = on_created};
+    if (c->forwarding.arena) c->call.actor = &c->actor;
     to_controller_send(c->node, &c->call);
 }
 
@@ -331,8 +333,12 @@ void auto_create_submit(struct auto_create *c) {
 }
 
 void auto_create_submit_for(struct auto_create *c, struct request *r) {
-    if (c->in.topics_n && access_on(r->node))
+    if (c->in.topics_n) {
+        struct actor client = request_actor(r);
+        c->actor = (struct actor){copied(c, client.type), copied(c, client.name), copied(c, client.address),
+                                  copied(c, client.client_id)};
         forwarding_begin(&c->forwarding, r, API_CREATE_TOPICS, api_find(API_CREATE_TOPICS)->stable,
                          &c->arena);
+    }
     auto_create_submit(c);
 }

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "kafka/features/version.h"
+#include "kafka/wire/audit.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/log/format.h"
 #include "node/server/control/ask_quorum.h"
@@ -32,6 +33,7 @@
 #include "node/server/network/access.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
+#include "node/server/observe/audit/metadata.h"
 
 enum { CONTROL_STACK = 2 << 20, LEAVE_MS = 5000, LOOK_MS = 10, ASK_MS = 100 };
 enum { UNCOMMITTED_MAX = 20000 }; /* records; R-67 */
@@ -113,6 +115,9 @@ static void set_context(const struct control *c, struct controller_context *x) {
 static void decided(struct kraft_write *w, int err) {
     struct decision *d = container_of(w, struct decision, write);
     struct control *c = d->control;
+
+    /* After an error the records are in this node's log, and the next leader may or may not have them. */
+    changes_end(d->changes, err ? CHANGES_UNCONFIRMED : CHANGES_MADE);
     refresh(c); /* the callback may ask for more */
     d->done(d, err == OE_OFFLINE ? OE_CLOSED : err);
 }
@@ -130,9 +135,19 @@ void control_decide_now(struct control *c, struct decision *d) {
     record_list_init(&records);
     set_context(c, &d->context);
     run(c, &d->context, d->version, d->in, d->out, &records);
+
+    d->changes = NULL;
+    if (records.n && api_is_audited(d->key)) {
+        d->changes = changes_begin(c->node->audit_log, AUDIT_METADATA, d->actor);
+        changes_add_records(d->changes, d->key, &records, kraft_latest(c->kraft));
+    }
+
     int err = append(c, &records, &d->write);
     record_list_free(&records);
-    if (err) d->done(d, err == OE_AGAIN || err == OE_OFFLINE ? OE_CLOSED : err);
+    if (!err) return;
+
+    changes_end(d->changes, CHANGES_NOT_MADE);
+    d->done(d, err == OE_AGAIN || err == OE_OFFLINE ? OE_CLOSED : err);
 }
 
 void control_decide(struct control *c, struct decision *d) {

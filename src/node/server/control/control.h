@@ -19,6 +19,7 @@
 #include "node/cluster/log/node.h"
 #include "node/server/control/backlog.h"
 #include "node/server/network/request.h"
+#include "node/server/observe/audit/changes.h"
 
 struct broker_life;
 struct node;
@@ -95,6 +96,7 @@ struct decision {
     const void *in;                    /* the request's struct */
     void *out;                         /* the response's struct, to be filled */
     struct controller_context context; /* its arena holds what the response needs */
+    struct actor actor;                /* for the audit log, if the API is audited */
     /* Called exactly once, maybe from within control_decide. 0: the decision is in force, committed and
      * published here. OE_CLOSED: this node is not the active controller, or ceased to be before the outcome
      * was known; then the change may have happened. OE_LIMIT: the change is too large for one metadata batch.
@@ -102,6 +104,7 @@ struct decision {
     void (*done)(struct decision *d, int err);
     struct control *control; /* private, like the following */
     struct kraft_write write;
+    struct changes *changes;
 };
 
 void control_decide(struct control *c, struct decision *d);

@@ -129,11 +129,13 @@ static void decide(struct to_controller *t, struct controller_call *call) {
     arena_init(&o->arena, MEMORY);
     o->to = t;
     o->call = call;
+    struct actor node = {KSTR("Node"), kstr_of(t->client_id), KSTR(""), KSTR("")};
     o->decision = (struct decision){.key = call->key,
                                     .version = api->last,
                                     .in = call->request,
                                     .out = arena_calloc(&o->arena, 1, api->response->shape->size),
                                     .context = {.arena = &o->arena, .own = true},
+                                    .actor = call->actor ? *call->actor : node,
                                     .done = decided};
     control_decide(t->node->control, &o->decision);
 }

@@ -17,6 +17,7 @@
 #include "base/io/loop.h"
 #include "client/channel.h"
 
+struct actor;
 struct node;
 struct to_controller;
 
@@ -34,6 +35,7 @@ struct controller_call {
     /* Control thread. What to do when this node is the active controller; gives the call back. NULL:
      * node/server/control/services.c carries it out. */
     void (*here)(struct controller_call *call);
+    const struct actor *actor; /* whom the audit log names if this node carries it out; NULL: the node */
     /* private */
     struct mail mail;
     struct node *node;

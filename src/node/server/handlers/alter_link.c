@@ -3,8 +3,11 @@
 
 #include "node/server/links/links.h"
 #include "node/server/network/access.h"
+#include "node/server/network/audited.h"
 
 void handle_alter_link(struct request *r, const struct alter_link_request *in) {
+    request_audit(r, in);
+
     if (access_cluster(r, ACL_ALTER))
         links_alter(r, in);
     else

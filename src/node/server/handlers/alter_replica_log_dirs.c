@@ -8,6 +8,7 @@
 #include "api/alter_replica_log_dirs.h"
 #include "node/server/control/control.h"
 #include "node/server/network/access.h"
+#include "node/server/network/audited.h"
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
 
@@ -68,6 +69,8 @@ static void command(struct control *c, struct request *r) {
 static void finish(struct request *r) { request_finish(r, &((struct state *)r->state)->out); }
 
 void handle_alter_replica_log_dirs(struct request *r, const struct alter_replica_log_dirs_request *in) {
+    request_audit(r, in);
+
     struct state *s = request_alloc(r, sizeof *s);
     size_t n = 0;
     alter_replica_log_dirs_response_init(&s->out);

@@ -9,6 +9,7 @@
 #include "api/delete_groups.h"
 #include "base/hashmap.h"
 #include "node/coordinator/group/share_answer.h"
+#include "node/server/network/audited.h"
 #include "node/server/node.h"
 #include "node/server/share_fetch/share_state_call.h"
 
@@ -145,6 +146,8 @@ static struct deletions *collect_groups(struct request *r, const struct delete_g
 }
 
 void handle_delete_groups(struct request *r, const struct delete_groups_request *in) {
+    request_audit(r, in);
+
     struct deletions *d = collect_groups(r, in);
     if (d && d->n == 0) {
         request_finish(r, d->out);

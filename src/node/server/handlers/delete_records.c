@@ -13,6 +13,7 @@
 #include "node/replica/replicas.h"
 #include "node/replica/role.h"
 #include "node/server/network/access.h"
+#include "node/server/network/audited.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
 #include "node/server/partitions/commit_wait.h"
@@ -33,6 +34,8 @@ struct deletion {
     struct request *request;
     struct delete_records_response out;
     struct commit_wait wait;
+    struct changes *changes;
+    struct kstr topic; /* whose turn it is */
 };
 
 static void tell_low_watermark(const struct awaited *a) {
@@ -76,8 +79,17 @@ static int16_t delete_below(struct deletion *d, struct replica *p, int64_t offse
         return KERR_POLICY_VIOLATION;
     if (offset == HIGH_WATERMARK) offset = log_high_watermark(p->log);
     if (offset < 0 || offset > log_high_watermark(p->log)) return KERR_OFFSET_OUT_OF_RANGE;
-    if (offset > log_start_offset(p->log)) err = log_delete_records(p->log, offset);
-    if (err) return kerr_of_storage(err);
+
+    /* It is noted here, because the records are gone even if the followers do not answer in time. */
+    int64_t start = log_start_offset(p->log);
+    if (offset > start) {
+        err = log_delete_records(p->log, offset);
+        if (err) return kerr_of_storage(err);
+        changes_add(d->changes, "records.delete", d->topic);
+        changes_detail(d->changes, "partition %d: offsets %lld to %lld", o->partition_index, (long long)start,
+                       (long long)offset - 1);
+    }
+
     replica_wake(p);
     o->low_watermark = leading_low_watermark(p);
     if (o->low_watermark < offset) await_followers(d, p, offset, o);
@@ -101,6 +113,7 @@ static void answer(struct deletion *d, struct kstr topic, bool may_delete,
         return;
     }
     log_lock(p->log);
+    d->topic = topic;
     int16_t error = delete_below(d, p, asked->offset, o);
     if (error) o->error_code = error; /* else it may be that of the waiting */
     log_unlock(p->log);
@@ -112,6 +125,7 @@ void handle_delete_records(struct request *r, const struct delete_records_reques
     struct loop *loop = r->net->loop;
     delete_records_response_init(out);
     d->request = r;
+    d->changes = request_changes(r, AUDIT_OFFSETS);
     r->state = d;
     commit_wait_init(&d->wait, r, WAIT_DELETE_RECORDS, finish);
     out->topics = request_array(r, (size_t)in->topics_n, sizeof *out->topics);
@@ -127,6 +141,7 @@ void handle_delete_records(struct request *r, const struct delete_records_reques
             answer(d, asked->name, may, &asked->partitions[i], &o->partitions[o->partitions_n++]);
     }
     loop_return(loop, left);
+    changes_end(d->changes, CHANGES_MADE);
     housekeeping_wake(r->node->partitions->housekeeping);
     commit_wait_limit(&d->wait, in->timeout_ms);
     commit_wait_settle(&d->wait);

@@ -10,6 +10,7 @@
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/share_answer.h"
 #include "node/server/network/access.h"
+#include "node/server/network/audited.h"
 #include "node/server/share_fetch/share_settings.h"
 #include "node/server/share_fetch/share_state_call.h"
 
@@ -168,6 +169,8 @@ static bool collect_topics(struct request *r, struct deleting *d) {
 
 void handle_delete_share_group_offsets(struct request *r,
                                        const struct delete_share_group_offsets_request *in) {
+    request_audit(r, in);
+
     if (!share_groups_enabled(request_image(r))) {
         reject_request(r, KERR_UNSUPPORTED_VERSION);
         return;

@@ -9,6 +9,7 @@
 #include "base/hashmap.h"
 #include "node/cluster/image/image.h"
 #include "node/server/coordination/coord_call.h"
+#include "node/server/coordination/resets.h"
 #include "node/server/network/access.h"
 
 enum { FIRST_VERSION_WITH_IDS = 10 };
@@ -115,9 +116,12 @@ static bool merge(struct request *r, struct commit *c, const struct offset_commi
 }
 
 static void finish(struct request *r) {
-    struct commit *c = ((struct coord_call *)r->state)->context;
+    struct coord_call *call = r->state;
+    struct commit *c = call->context;
     const struct offset_commit_response *from = coord_call_response(r);
     if (!from) return;
+
+    if (call->ops[0].replaced) resets_audit(r, call->ops);
     if (merge(r, c, from))
         request_finish(r, &c->errors);
     else
@@ -143,7 +147,7 @@ void handle_offset_commit(struct request *r, const struct offset_commit_request 
         return;
     }
     call->ops[0].request = &c->valid;
-    if (!sort(r, c, in))
+    if (!sort(r, c, in) || (commit_may_be_reset(in) && !resets_prepare(r, call->ops)))
         request_fail(r, "out of memory");
     else if (!c->valid.topics_n)
         request_finish(r, &c->errors);

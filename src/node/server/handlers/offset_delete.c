@@ -10,6 +10,7 @@
 #include "node/cluster/image/image.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/network/access.h"
+#include "node/server/network/audited.h"
 
 struct delete_offsets {
     struct offset_delete_request valid;
@@ -85,6 +86,8 @@ static void finish(struct request *r) {
 }
 
 void handle_offset_delete(struct request *r, const struct offset_delete_request *in) {
+    request_audit(r, in);
+
     struct delete_offsets *d = request_alloc(r, sizeof *d);
     offset_delete_response_init(&d->errors);
     d->valid.group_id = in->group_id;

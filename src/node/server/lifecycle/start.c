@@ -63,8 +63,10 @@
 #include "node/server/partitions/scrubber.h"
 #include "node/server/share_fetch/shares.h"
 #include "node/server/links/copy/copier.h"
+#include "node/server/observe/audit/audit_log.h"
 #include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
+#include "node/storage/logdir.h"
 
 enum { WORKERS = 8, READERS = 8, SESSION_ITEMS = 1 << 20, SESSION_EVICTION_MS = 120000 };
 
@@ -159,6 +161,7 @@ static int open_parts(struct node *n, struct strbuf *error) {
     if (!err) err = tiering_create(n, error);
     if (!err && !access_create(n, error)) err = OE_INVALID;
     if (!err && !(n->recorder = recorder_create(n, error))) err = OE_INVALID;
+    if (!err && !(n->audit_log = audit_log_create(n, error))) err = OE_INVALID;
     if (!err) err = node_load_client_security(n, error);
     if (!err) err = node_bind_listeners(n, error);
     if (err) return err;
@@ -167,6 +170,7 @@ static int open_parts(struct node *n, struct strbuf *error) {
     err = node_dirs_open(n, &dirs, error);
     if (!err) err = node_open_metadata_log(n, &dirs, error);
     directories_free(&dirs);
+    if (!err) audit_log_set_directory(n->audit_log, logdir_path(kraft_logdir(n->control->kraft)));
 
     if (!err && n->is_broker) err = begin_broker(n, error);
     return err;

@@ -42,6 +42,7 @@
 #include "node/server/partitions/scrubber.h"
 #include "node/server/share_fetch/shares.h"
 #include "node/server/links/copy/copier.h"
+#include "node/server/observe/audit/audit_log.h"
 #include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
 #include "node/storage/logdir.h"
@@ -109,6 +110,7 @@ static void free_node(struct node *n) {
     client_metrics_destroy(n->client_metrics);
     arrivals_free(n->network->arrivals);
     event_log_free(n->event_log);
+    audit_log_free(n->audit_log);
     topic_errors_free(n->topic_errors);
 
     for (int i = 0; i < n->endpoints_n; i++) free((char *)(uintptr_t)n->endpoints[i].host);

@@ -33,6 +33,7 @@
 #include "base/bytes.h"
 #include "base/cache_line.h"
 #include "base/container_of.h"
+#include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -650,6 +651,8 @@ void connection_close(struct connection *c, const char *why) {
     identity_unref(c->who);
     arrivals_end(c);
     free(c->client_id);
+    if (c->last_commits) hashmap_free_with_values(c->last_commits);
+    free(c->last_commits);
     if (c->counted_as) measure_software_end(n->measures, c->counted_as);
     free(c->software_name);
     free(c->software_version);

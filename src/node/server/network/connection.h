@@ -72,16 +72,17 @@ struct connection {
     int64_t read_ns;
     /* the client's name and version from ApiVersions; owned, may be NULL */
     char *software_name, *software_version;
-    struct software *counted_as; /* network/measure; may be NULL */
-    uint32_t quirks;             /* of that: network/quirks */
-    struct silence *silence;     /* likewise; owned, may be NULL */
-    int64_t committed_producer;  /* whose commit was the last end of a transaction on it; -1: nobody's */
-    int32_t broker;              /* the broker that sends its heartbeats on it, */
-    int64_t broker_epoch;        /* and its epoch; -1: none has */
-    struct uuid client_instance; /* the instance of client metrics that ends with it; zero: none */
-    char *client_id;             /* of its first requests, for network/complaints; owned, may be NULL */
-    bool wakes_fetches;          /* a follower has sent WakeFetch on it, */
-    int32_t idle_wait_ms;        /* and its idle fetches may wait this long */
+    struct software *counted_as;  /* network/measure; may be NULL */
+    uint32_t quirks;              /* of that: network/quirks */
+    struct silence *silence;      /* likewise; owned, may be NULL */
+    int64_t committed_producer;   /* whose commit was the last end of a transaction on it; -1: nobody's */
+    int32_t broker;               /* the broker that sends its heartbeats on it, */
+    int64_t broker_epoch;         /* and its epoch; -1: none has */
+    struct uuid client_instance;  /* the instance of client metrics that ends with it; zero: none */
+    char *client_id;              /* of its first requests, for network/complaints; owned, may be NULL */
+    struct hashmap *last_commits; /* coordination/resets; owned with its values, may be NULL */
+    bool wakes_fetches;           /* a follower has sent WakeFetch on it, */
+    int32_t idle_wait_ms;         /* and its idle fetches may wait this long */
     /* network/arrivals */
     bool has_arrived;
     uint8_t answers_watched;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "node/server/network/acceptor.h"
 #include "node/server/network/access.h"
+#include "node/server/network/audited.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/controller_rights.h"
@@ -48,6 +49,7 @@ static void done(struct request *r) {
     if (r->off_loop) return; /* request_run sees to it */
     r->done = true;
     if (r->out && complaint_is_possible(r)) complain_of_response(r, r->out);
+    if (r->out && r->audited) request_audit_response(r);
     if (r->watched) {
         if (r->metered) throttle_finish(r);
         if (r->net->measures) measure_done(r);

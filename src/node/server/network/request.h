@@ -128,6 +128,7 @@ struct request {
     struct timing timing; /* while net->measures is not NULL */
     int64_t local_ns;     /* of the loop, in its handler; while quotas on time are set */
     const void *out;      /* the response, once done */
+    const void *audited;  /* network/audited: the decoded request; NULL: its response leaves no entry */
     const void *denied;   /* server/network/rights: the errors that the response gets; NULL: none */
     /* Set by a handler whose answer would not fit into the request's memory: writes it piece by piece from
      * `out`, once, in the place of the API's encoder. 0 or an error. */

@@ -1,3 +1,4 @@
+subdir('audit')
 subdir('endpoints')
 subdir('events')
 subdir('history')

@@ -1,0 +1,235 @@
+/* Lines wait in memory until a worker has appended them to their file. A full file gets the suffix ".1", and
+ * so replaces the one before it.
+ *
+ * 1. A line stops waiting only when it is written. So the deletion that frees a full disk is not lost.
+ * 2. Nothing is synced, so that no change costs a second wait for the disk. A power cut may tear the last
+ *    line: the next one then begins with a line break, and readers skip what is not JSON. */
+#include "node/server/observe/audit/audit_log.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/container_of.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/file.h"
+#include "base/io/worker.h"
+#include "base/json/json.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/config/text.h"
+#include "node/server/node.h"
+
+enum { TOTAL_BYTES = 32 << 20, TOTAL_LEAST = 64 << 10, TOTAL_MOST = 256 << 20 };
+enum { WAITING_MAX = 16 << 20, GAP_BYTES = 256 };
+
+static const char *const file_names[AUDIT_FILES] = {".ottla-audit", ".ottla-audit-offsets"};
+
+struct rolling_file {
+    char *path, *older_path;
+    struct strbuf waiting; /* with `lock`, like the next */
+    int64_t dropped;
+};
+
+struct audit_log {
+    struct node *node;
+    int64_t file_max;       /* bytes */
+    struct mutex disk_lock; /* held while the files are used; taken before `lock` */
+    struct mutex lock;
+    struct rolling_file files[AUDIT_FILES];
+    struct job job;
+    bool is_writing, has_news; /* the job runs or will; lines have come since its round began */
+};
+
+/* ---- writing, with disk_lock ---- */
+
+static int end_torn_line(struct file *f, int64_t *size) {
+    char last = '\n';
+    int64_t got = *size ? file_pread(f, &last, 1, *size - 1) : 0;
+    if (got < 0) return (int)got;
+    return last == '\n' ? 0 : file_pwrite(f, "\n", 1, (*size)++);
+}
+
+/* Appends as many whole lines as the file has room for. Returns their bytes, or an error. */
+static int64_t append_lines(const char *path, int64_t file_max, const char *lines, size_t len) {
+    struct file *f;
+    int err = fs_open(fs_real(), path, FS_WRITE | FS_CREATE, &f);
+    if (err) return err;
+
+    int64_t size = file_size(f);
+    err = size < 0 ? (int)size : end_torn_line(f, &size);
+    if (err) goto out;
+
+    size_t room = size < file_max ? (size_t)(file_max - size) : 0;
+    const char *last = memrchr(lines, '\n', len < room ? len : room);
+    len = last ? (size_t)(last - lines) + 1 : 0;
+
+    /* They will be tried again, and must not be there twice then. */
+    if (len) err = file_pwrite(f, lines, len, size);
+    if (err) file_truncate(f, size);
+out:
+    file_unref(f);
+    return err ? err : (int64_t)len;
+}
+
+/* With `lock`. */
+static void note_gap(struct rolling_file *file) {
+    char *detail = xasprintf("%lld entries are only in the node's log, because the disk was slow or full",
+                             (long long)file->dropped);
+    struct json j = {file->waiting};
+    json_open(&j, '{');
+    json_int(&j, "time", clock_wall_ms());
+    json_text(&j, "action", AUDIT_GAP);
+    json_text(&j, "detail", detail);
+    json_close(&j, '}');
+    strbuf_adds(&j.out, "\n");
+
+    file->waiting = j.out;
+    file->dropped = 0;
+    free(detail);
+}
+
+static void forget_written(struct audit_log *log, struct rolling_file *file, size_t written) {
+    struct strbuf rest;
+    strbuf_init(&rest, WAITING_MAX + GAP_BYTES);
+
+    mutex_lock(&log->lock);
+    if (written < file->waiting.len)
+        strbuf_add(&rest, file->waiting.s + written, file->waiting.len - written);
+    strbuf_free(&file->waiting);
+    file->waiting = rest;
+    if (file->dropped && rest.len < WAITING_MAX) {
+        note_gap(file);
+        log->has_news = true;
+    }
+    mutex_unlock(&log->lock);
+}
+
+static void write_waiting(struct audit_log *log, struct rolling_file *file) {
+    mutex_lock(&log->lock);
+    size_t len = file->waiting.len, written = 0;
+    char *lines = xstrndup(strbuf_str(&file->waiting), len);
+    mutex_unlock(&log->lock);
+
+    /* An empty file has room for the longest line, so this ends. */
+    int err = 0;
+    while (!err && written < len) {
+        int64_t more = append_lines(file->path, log->file_max, lines + written, len - written);
+        if (more > 0)
+            written += (size_t)more;
+        else
+            err = more < 0 ? (int)more : fs_rename(fs_real(), file->path, file->older_path);
+    }
+    free(lines);
+
+    if (written) forget_written(log, file, written);
+    if (err) LOG_LIMITED(LOG_WARN, "audit", "entries wait in memory: %s: %s", file->path, oerr_text(err));
+}
+
+static bool take_news(struct audit_log *log) {
+    mutex_lock(&log->lock);
+    bool has_news = log->is_writing = log->has_news;
+    log->has_news = false;
+    mutex_unlock(&log->lock);
+    return has_news;
+}
+
+static void write_files(struct job *job) { /* a worker */
+    struct audit_log *log = container_of(job, struct audit_log, job);
+
+    while (take_news(log)) {
+        mutex_lock(&log->disk_lock);
+        for (int i = 0; i < AUDIT_FILES; i++) write_waiting(log, &log->files[i]);
+        mutex_unlock(&log->disk_lock);
+    }
+}
+
+void audit_log_append(struct audit_log *log, enum audit_file file, const char *line) {
+    struct rolling_file *to = &log->files[file];
+
+    mutex_lock(&log->lock);
+    if (to->waiting.len + strlen(line) < WAITING_MAX)
+        strbuf_addf(&to->waiting, "%s\n", line);
+    else
+        to->dropped++;
+    bool needs_job = !log->is_writing;
+    log->is_writing = log->has_news = true;
+    mutex_unlock(&log->lock);
+
+    /* The last requests of a node that stops find no workers: audit_log_free writes their lines. */
+    if (needs_job && log->node->workers) workers_submit(log->node->workers, &log->job);
+}
+
+/* ---- reading ---- */
+
+static int read_file(const char *path, struct strbuf *lines) {
+    uint8_t *bytes;
+    size_t len;
+    int err = fs_read_all(fs_real(), path, TOTAL_MOST, &bytes, &len);
+    if (err) return err == OE_NOTFOUND ? 0 : err;
+
+    strbuf_add(lines, bytes, len);
+    strbuf_adds(lines, "\n");
+    free(bytes);
+    return 0;
+}
+
+int audit_log_read(struct audit_log *log, enum audit_file file, struct strbuf *lines, bool *has_rolled) {
+    struct rolling_file *from = &log->files[file];
+    size_t before = lines->len;
+
+    mutex_lock(&log->disk_lock);
+    write_waiting(log, from);
+    int err = read_file(from->older_path, lines);
+    *has_rolled = lines->len > before;
+    if (!err) err = read_file(from->path, lines);
+
+    mutex_lock(&log->lock);
+    strbuf_adds(lines, strbuf_str(&from->waiting));
+    mutex_unlock(&log->lock);
+    mutex_unlock(&log->disk_lock);
+
+    return err || strbuf_ok(lines) ? err : OE_LIMIT;
+}
+
+/* ---- life ---- */
+
+struct audit_log *audit_log_create(struct node *n, struct strbuf *error) {
+    static const char key[] = "ottla.audit.max.bytes";
+    const char *text = config_raw(n->config, key);
+    int64_t total = TOTAL_BYTES;
+    if (text && !text_integer(text, TOTAL_LEAST, TOTAL_MOST, &total)) {
+        strbuf_addf(error, "%s=%s: write a number from %d to %d", key, text, TOTAL_LEAST, TOTAL_MOST);
+        return NULL;
+    }
+
+    struct audit_log *log = xcalloc(1, sizeof *log);
+    log->node = n;
+    log->file_max = total / AUDIT_FILES / 2;
+    log->job = (struct job){.work = write_files, .lane = &log->job};
+    mutex_init(&log->disk_lock);
+    mutex_init(&log->lock);
+    for (int i = 0; i < AUDIT_FILES; i++) strbuf_init(&log->files[i].waiting, WAITING_MAX + GAP_BYTES);
+    return log;
+}
+
+void audit_log_set_directory(struct audit_log *log, const char *directory) {
+    for (int i = 0; i < AUDIT_FILES; i++) {
+        log->files[i].path = xasprintf("%s/%s", directory, file_names[i]);
+        log->files[i].older_path = xasprintf("%s.1", log->files[i].path);
+    }
+}
+
+void audit_log_free(struct audit_log *log) {
+    if (!log) return;
+
+    for (struct rolling_file *file = log->files; file < log->files + AUDIT_FILES; file++) {
+        if (file->path) write_waiting(log, file);
+        strbuf_free(&file->waiting);
+        free(file->path);
+        free(file->older_path);
+    }
+    mutex_destroy(&log->lock);
+    mutex_destroy(&log->disk_lock);
+    free(log);
+}

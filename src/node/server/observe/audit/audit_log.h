@@ -1,0 +1,35 @@
+/* Who has changed what on this node: lines of JSON in the directory of the metadata log. A change is noted
+ * only by the node that makes it, so tools ask every node (DescribeAudit) and merge the answers.
+ *
+ * It is no topic, because that would show up in users' listings, and could be deleted by those whom it
+ * records. Apache Kafka ignores plain files in its directories. */
+#ifndef OTTLA_NODE_SERVER_OBSERVE_AUDIT_AUDIT_LOG_H
+#define OTTLA_NODE_SERVER_OBSERVE_AUDIT_AUDIT_LOG_H
+
+#include <stdbool.h>
+
+#include "base/strbuf.h"
+
+struct audit_log;
+struct node;
+
+/* Applications may move offsets and delete records all day long. That must not push out the rest. */
+enum audit_file { AUDIT_METADATA, AUDIT_OFFSETS, AUDIT_FILES };
+
+/* The action of an entry that stands for entries which could not be kept. */
+#define AUDIT_GAP "audit.gap"
+
+/* Touches no file. NULL: a setting is wrong, with one line in *error. */
+struct audit_log *audit_log_create(struct node *n, struct strbuf *error);
+/* Once, before the first entry. */
+void audit_log_set_directory(struct audit_log *log, const char *directory);
+/* After the workers have ended. Writes the lines that are left. NULL is allowed. */
+void audit_log_free(struct audit_log *log);
+
+/* Any thread; never waits for the disk. The line has no line break. */
+void audit_log_append(struct audit_log *log, enum audit_file file, const char *line);
+/* A worker. Appends all lines to *lines, the oldest first, also those that are not written yet. *has_rolled:
+ * older ones may have been deleted. 0, or an error of base/io/file.h. */
+int audit_log_read(struct audit_log *log, enum audit_file file, struct strbuf *lines, bool *has_rolled);
+
+#endif

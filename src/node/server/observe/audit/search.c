@@ -1,0 +1,113 @@
+#include "node/server/observe/audit/search.h"
+
+#include "base/err.h"
+#include "base/json/value.h"
+
+/* In bytes. What is found in both files fits an answer that a broker passes on (control/pure_controllers). */
+enum { FOUND_MAX = 3 << 20, LINE_MAX_BYTES = 16 << 10, TREE_MAX = 1 << 20 };
+enum { TEXTS = 6 };
+
+struct search {
+    const struct describe_audit_request *in;
+    struct describe_audit_response *out;
+    struct arena *arena, tree;
+    const char **words;
+};
+
+/* Its texts end with a NUL. */
+struct line {
+    struct describe_audit_response_entry entry;
+    struct kstr *texts[TEXTS];
+};
+
+/* The line is valid until the next call. false: it is torn, or no entry. */
+static bool parse_line(struct search *s, const char *text, size_t len, struct line *to) {
+    static const char *const keys[TEXTS] = {"principal", "address",  "client_id",
+                                            "action",    "resource", "detail"};
+    struct describe_audit_response_entry *e = &to->entry;
+    *to = (struct line){
+        .texts = {&e->principal, &e->address, &e->client_id, &e->action, &e->resource, &e->detail}};
+    if (len > LINE_MAX_BYTES) return false;
+
+    arena_reset(&s->tree);
+    const struct jvalue *object = jvalue_load(text, len, (struct jvalue_rules){0}, &s->tree, NULL);
+    for (int i = 0; i < TEXTS; i++) *to->texts[i] = kstr_of(jvalue_text(jvalue_get(object, keys[i])) ?: "");
+    e->unconfirmed = jvalue_is(jvalue_get(object, "unconfirmed"), J_TRUE);
+    return jvalue_integer(jvalue_get(object, "time"), 0, INT64_MAX, &e->time_ms);
+}
+
+static bool is_wanted(const struct search *s, const struct line *line) {
+    if (line->entry.time_ms < s->in->from_ms || line->entry.time_ms > s->in->to_ms) return false;
+    if (kstr_is(line->entry.action, AUDIT_GAP)) return true; /* it may hide what is looked for */
+
+    for (int32_t w = 0; w < s->in->words_n; w++) {
+        bool is_found = false;
+        for (int i = 0; i < TEXTS && !is_found; i++) is_found = strcasestr(line->texts[i]->s, s->words[w]);
+        if (!is_found) return false;
+    }
+    return true;
+}
+
+static int keep_entry(struct search *s, struct line *line) {
+    for (int i = 0; i < TEXTS; i++) {
+        struct kstr *text = line->texts[i];
+        text->s = arena_strndup(s->arena, text->s, (size_t)text->len);
+        if (!text->s) return OE_LIMIT;
+    }
+    s->out->entries[s->out->entries_n++] = line->entry;
+    return 0;
+}
+
+/* Reads from the newest line to the oldest, until it has enough. */
+static int search_lines(struct search *s, const struct strbuf *lines, bool has_rolled) {
+    int32_t found = 0;
+    size_t found_bytes = 0;
+    int64_t oldest_ms = -1;
+
+    for (size_t end = lines->len, start; end > 0; end = start) {
+        const char *before = memrchr(lines->s, '\n', end - 1);
+        start = before ? (size_t)(before - lines->s) + 1 : 0;
+
+        struct line line;
+        if (!parse_line(s, lines->s + start, end - start, &line)) continue;
+        oldest_ms = line.entry.time_ms;
+        if (!is_wanted(s, &line)) continue;
+
+        found_bytes += end - start;
+        if (++found > s->in->limit || found_bytes > FOUND_MAX) {
+            if (oldest_ms > s->out->more_ms) s->out->more_ms = oldest_ms;
+            return 0;
+        }
+        int err = keep_entry(s, &line);
+        if (err) return err;
+    }
+
+    if (has_rolled && oldest_ms > s->in->from_ms && oldest_ms > s->out->kept_since_ms)
+        s->out->kept_since_ms = oldest_ms;
+    return 0;
+}
+
+int audit_search(struct audit_log *log, const struct describe_audit_request *in, struct arena *arena,
+                 struct describe_audit_response *out) {
+    struct search s = {.in = in, .out = out, .arena = arena};
+    s.words = arena_calloc(arena, (size_t)in->words_n + 1, sizeof *s.words);
+    out->entries = arena_calloc(arena, (size_t)in->limit * AUDIT_FILES, sizeof *out->entries);
+    if (!s.words || !out->entries) return OE_LIMIT;
+    for (int32_t i = 0; i < in->words_n; i++) {
+        s.words[i] = arena_strndup(arena, in->words[i].s ?: "", (size_t)in->words[i].len);
+        if (!s.words[i]) return OE_LIMIT;
+    }
+
+    int err = 0;
+    arena_init(&s.tree, TREE_MAX);
+    for (enum audit_file file = 0; !err && file < AUDIT_FILES; file++) {
+        struct strbuf lines;
+        bool has_rolled;
+        strbuf_init(&lines, SIZE_MAX / 2);
+        err = audit_log_read(log, file, &lines, &has_rolled);
+        if (!err) err = search_lines(&s, &lines, has_rolled);
+        strbuf_free(&lines);
+    }
+    arena_free(&s.tree);
+    return err;
+}
