@@ -37,6 +37,7 @@ foreach name : [
     'alerts.js',
     'app.css',
     'app.js',
+    'audit.js',
     'charts.js',
     'configuration.js',
     'connector_form.js',

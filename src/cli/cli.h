@@ -14,8 +14,8 @@ extern const struct cli_command cli_server_command, cli_topic_command, cli_produ
     cli_link_command, cli_group_command, cli_txn_command, cli_share_command, cli_config_command,
     cli_quota_command, cli_user_command, cli_acl_command, cli_secure_command, cli_client_metrics_command,
     cli_feature_command, cli_reassign_command, cli_cluster_command, cli_why_command, cli_doctor_command,
-    cli_alert_command, cli_web_command, cli_storage_command, cli_log_command, cli_sim_command,
-    cli_bench_command, cli_completion_command, cli_backup_command;
+    cli_alert_command, cli_audit_command, cli_web_command, cli_storage_command, cli_log_command,
+    cli_sim_command, cli_bench_command, cli_completion_command, cli_backup_command;
 extern const struct cli_command *const cli_tables[]; /* in the order of `ottla --help`; ends with a NULL */
 
 /* Other users see the words of a command line (ps). Those that hold a password or a key are copied, and the

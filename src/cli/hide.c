@@ -8,9 +8,9 @@
 /* Where the secret in an argument begins; NULL: it has none. */
 static char *find_secret(char *argument, const char *previous) {
     static const char *const before[] = {
-        "password=",         "passphrase=",        "secret=",      "secret.key=",
-        "sasl.jaas.config=", "ssl.keystore.key=",  "ssl.key.pem=", "--hmac=",
-        ".token=",           "secret.access.key=", ".webhooks=",   ".alertmanagers="};
+        "password=",         "passphrase=",     "secret=",          "secret.key=",    "sasl.jaas.config=",
+        "ssl.keystore.key=", "ssl.key.pem=",    "--hmac=",          ".token=",        "secret.access.key=",
+        ".webhooks=",        ".alertmanagers=", ".pagerduty.keys=", ".pagerduty.url="};
     char *first = strcmp(previous, "--hmac") ? NULL : argument;
     for (size_t k = 0; k < sizeof before / sizeof *before; k++) {
         char *found = strcasestr(argument, before[k]);

@@ -178,6 +178,7 @@ static const struct details {
      "{'name':'east','from':'east1:9092','topics':'orders.*','groups':null,'acls':false,'client':{}}"},
     {api_change_link, "200", "{'topics':['orders'],'execute':false}"},
     {api_set_alert_rule, "204", "{'for':'2m','severity':null}"},
+    {api_test_alerts, "200", "{'severity':'info'}"},
     {api_silence, "201", "{'rule':'NodeDown','labels':{'node':'2'},'duration':'2h','reason':'new disk'}"},
     {api_unsilence, "204"},
     {api_why_clients, "200", NULL, "name"},

@@ -1,35 +1,9 @@
-/* ottla connector: its table, and the choice of a web process. */
+/* ottla connector: its table. */
 #include "cli/connector/connector.h"
 
-#include <stdlib.h>
-
-#include "base/io/http_client.h"
 #include "cli/connector/commands.h"
 
 /* ---- running a command ---- */
-
-static const char *named_web(const struct cli *c) {
-    if (cli_has(c, "web") || cli_has(c, "bootstrap-server")) return cli_get(c, "web");
-
-    const char *url = getenv("OTTLA_WEB");
-    return url && *url ? url : NULL;
-}
-
-static int choose_web(struct connector_link *link) {
-    const char *url = named_web(link->c);
-    if (!url) return connector_link_locate(link) ? connector_link_fail(link) : 0;
-    if (strchr(url, '@'))
-        return cli_wrong_usage("--web: give USER:PASSWORD in $OTTLA_WEB_LOGIN, not in the address");
-
-    int port;
-    char *host = strpbrk(url, "?#") ? NULL : url_host(url, &port);
-    if (!host) return cli_wrong_usage("--web: write http://HOST:PORT or https://HOST:PORT");
-    free(host);
-
-    size_t len = strlen(url);
-    link->url = arena_strndup(&link->arena, url, len - (url[len - 1] == '/'));
-    return link->url ? 0 : cli_fail("out of memory");
-}
 
 static int run_command(struct cli *c, connector_command *command) {
     if (c->args_n && !*c->args[0]) return cli_wrong_usage("the name is empty");
@@ -39,7 +13,8 @@ static int run_command(struct cli *c, connector_command *command) {
     if (!status) {
         struct connector_link link;
         connector_link_init(&link, c, &admin);
-        status = choose_web(&link);
+        status = connector_link_use_named(&link);
+        if (!status && !link.url && connector_link_locate(&link)) status = connector_link_fail(&link);
         if (!status) status = command(&link);
         connector_link_free(&link);
     }
@@ -62,7 +37,6 @@ static int run_plugins(struct cli *c) { return run_command(c, connector_plugins)
 /* ---- the table ---- */
 
 /* clang-format off */
-#define WEB_OPTION {0, "web", "URL", "ask this web process, not one that a broker has started ($OTTLA_WEB)"}
 #define NO_WAIT_OPTION {0, "no-wait", NULL, "end when the change is stored, without watching the tasks"}
 #define FORCE_OPTION {0, "force", NULL, "ask no question"}
 /* clang-format on */

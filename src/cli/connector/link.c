@@ -78,6 +78,29 @@ void connector_link_free(struct connector_link *link) {
     strbuf_free(&link->why);
 }
 
+static const char *named_web(const struct cli *c) {
+    if (cli_has(c, "web") || cli_has(c, "bootstrap-server")) return cli_get(c, "web");
+
+    const char *url = getenv("OTTLA_WEB");
+    return url && *url ? url : NULL;
+}
+
+int connector_link_use_named(struct connector_link *link) {
+    const char *url = named_web(link->c);
+    if (!url) return 0;
+    if (strchr(url, '@'))
+        return cli_wrong_usage("--web: give USER:PASSWORD in $OTTLA_WEB_LOGIN, not in the address");
+
+    int port;
+    char *host = strpbrk(url, "?#") ? NULL : url_host(url, &port);
+    if (!host) return cli_wrong_usage("--web: write http://HOST:PORT or https://HOST:PORT");
+    free(host);
+
+    size_t len = strlen(url);
+    link->url = arena_strndup(&link->arena, url, len - (url[len - 1] == '/'));
+    return link->url ? 0 : cli_fail("out of memory");
+}
+
 /* ---- requests ---- */
 
 /* Results as those of http_send. */

@@ -28,6 +28,11 @@ struct connector_link {
 void connector_link_init(struct connector_link *link, struct cli *c, struct admin *admin);
 void connector_link_free(struct connector_link *link);
 
+/* clang-format off */
+#define WEB_OPTION {0, "web", "URL", "ask this web process, not one that a broker has started ($OTTLA_WEB)"}
+/* clang-format on */
+/* Sets link->url if the user has named a web process by that option. 0, or an exit status after one line. */
+int connector_link_use_named(struct connector_link *link);
 /* Sets link->url to a web process of the cluster that answers. 0, or an error with link->why: OE_NOTFOUND if
  * no broker tells of one, or else OE_CLOSED. */
 int connector_link_locate(struct connector_link *link);

@@ -8,6 +8,9 @@
 #include "base/io/date.h"
 #include "cli/admin.h"
 #include "cli/connector/connector.h"
+#include "cli/connector/link.h"
+#include "cli/manage/alert_web.h"
+#include "cli/manage/period.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/security.h"
@@ -351,12 +354,23 @@ static const struct cli_example silences_examples[] = {{"ottla alert silences", 
                                                        {0}};
 static const struct cli_example unsilence_examples[] = {
     {"ottla alert unsilence all --node 2", "name it as it was made"}, {0}};
+static const struct cli_option history_options[] = {PERIOD_OPTIONS, WEB_OPTION, {0}};
+static const struct cli_example history_examples[] = {
+    {"ottla alert history --since 12h", "what fired last night"}, {0}};
+static const struct cli_option test_options[] = {
+    {0, "severity", "LEVEL", "of the test alert (default: info)", "critical warning info"}, WEB_OPTION, {0}};
+static const struct cli_example test_examples[] = {
+    {"ottla alert test", "check that every receiver takes an alert"}, {0}};
 static const char change_details[] = "Needs the right to write to the topic " ALERTS_TOPIC ".";
 
 static const struct cli_command commands[] = {
     {"list", "", "show what the rules find now", alert_list, NULL, NULL, list_examples,
      "Rules that have a window are judged only while `ottla web` runs, which also sends the alerts.",
      CLI_CLIENT | CLI_JSON},
+    {"history", "", "show the alerts that have fired", admin_run, NULL, history_options, history_examples,
+     NULL, CLI_CLIENT | CLI_JSON, .with_admin = alert_show_history},
+    {"test", "", "send a test alert to each receiver, and resolve it", admin_run, NULL, test_options,
+     test_examples, change_details, CLI_CLIENT | CLI_JSON, .with_admin = alert_test},
     {"rules", "", "show the rules", alert_show_rules, NULL, NULL, rules_examples, NULL,
      CLI_CLIENT | CLI_JSON},
     {"set", "RULE SETTING=VALUE...", "change a rule", alert_set, NULL, NULL, set_examples, change_details,

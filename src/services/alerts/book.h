@@ -4,6 +4,8 @@
  *   silence/ID          {"rule", "labels", "until", "by", "reason"}
  *   sender/RECEIVER     {"term", "door"}: a lease; an empty "door" frees it (ledger.h)
  *   sent/RECEIVER/ID    an alert (alert_write) with "cluster", "ends" and "told" (ledger.h)
+ *   history/ID/SINCE    an alert with "ends" and "silenced" (history.h)
+ *   test                who last sent a test alert; writing it proves the right to do so
  *
  * A record that cannot be read is skipped, because a newer release may have written it. Pure. One owner. */
 #ifndef OTTLA_SERVICES_ALERTS_BOOK_H

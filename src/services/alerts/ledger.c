@@ -15,6 +15,7 @@ void ledger_init(struct ledger *o, const char *receiver, const char *process, ui
     *o = (struct ledger){.heard_ms = INT64_MIN / 2, .asked_ms = INT64_MIN / 2, .held_until_ms = INT64_MIN};
     snprintf(o->receiver, ALERT_ID, "%s", receiver);
     snprintf(o->process, ALERT_ID, "%s", process);
+    o->message_max = MESSAGE_ALERTS;
     hashmap_init(&o->notes, seed);
 }
 
@@ -261,7 +262,7 @@ static bool gather(const struct ledger *o, const struct ledger_facts *f, enum wa
     size_t bytes = 0;
     m->n = 0;
     m->resolved = wanted == RESOLVED;
-    while (ledger_may_deliver(o, f) && m->n < MESSAGE_ALERTS && bytes < MESSAGE_BYTES &&
+    while (ledger_may_deliver(o, f) && m->n < o->message_max && bytes < MESSAGE_BYTES &&
            (e = hashmap_next(&o->notes, at))) {
         const struct note *n = e->value;
         if (!(f->alone || is_saved(n)) || !is_wanted(n, wanted, f)) continue;

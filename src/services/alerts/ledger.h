@@ -29,14 +29,25 @@ struct note {
     bool told;
     /* not saved: */
     bool gone;
+    bool is_test;                    /* it has no rule, and is in no ledger */
     bool confirmed;                  /* it has fired in this process, too */
     int64_t noticed_ms;              /* monotonic */
     uint32_t changes, saving, saved; /* counters: made, being written, written */
 };
 
+static inline const char *note_rule_name(const struct note *n) {
+    return n->is_test ? "TestAlert" : alert_rules[n->alert.rule].name;
+}
+
+/* The same for an alert of one cluster, whichever web process sends it. */
+static inline void note_fingerprint(const struct note *n, char id[ALERT_ID]) {
+    subject_id(n->alert.id, &(struct subject){{n->cluster}}, id);
+}
+
 struct ledger {
     char receiver[ALERT_ID], process[ALERT_ID]; /* ids: the receiver's, and this process's */
     struct hashmap notes;                       /* an alert's id → struct note */
+    int message_max;                            /* alerts in one message; the owner may lower it */
     int64_t term;
     char holder[ALERT_ID];
     /* monotonic: */

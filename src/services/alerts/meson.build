@@ -4,3 +4,4 @@ sources += files(
   'watch_topic.c',
 )
 sources += files('checks_connectors.c', 'checks_groups.c', 'trend.c')
+sources += files('history.c', 'pagerduty.c', 'slack.c', 'watch_test.c')

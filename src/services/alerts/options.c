@@ -10,12 +10,16 @@
 #include "base/number.h"
 #include "client/security.h"
 #include "kafka/security/https.h"
+#include "services/alerts/pagerduty.h"
 
 enum { NAME_MAX_BYTES = 200, SENTENCE_MAX = 8 << 10, HOUR_MS = 60 * 60 * 1000, VALID_INTERVALS = 120 };
 
-static const char *const lists[] = {"alertmanagers", "webhooks", "programs"}; /* by enum receiver_kind */
-static const char *const others[] = {"enable",           "interval.ms",  "timeout.ms", "start.delay.ms",
-                                     "topic.timeout.ms", "cluster.name", "console.url"};
+/* By enum receiver_kind. */
+static const char *const lists[] = {"alertmanagers", "webhooks", "programs", "slack.webhooks",
+                                    "pagerduty.keys"};
+static const char *const others[] = {"enable",         "interval.ms",      "timeout.ms",
+                                     "start.delay.ms", "topic.timeout.ms", "cluster.name",
+                                     "console.url",    "pagerduty.url",    "pagerduty.severity"};
 
 static const char *prefixed(const struct web_cluster *c, const char *prefix, const char *name) {
     char key[NAME_MAX_BYTES];
@@ -47,8 +51,9 @@ static int check_names(const struct config_layer *all, bool *has_client, struct 
         if (!key_after(name, "client.") && !key_after(name, "ssl.") &&
             alert_name_index(lists, sizeof lists / sizeof *lists, name) < 0 &&
             alert_name_index(others, sizeof others / sizeof *others, name) < 0)
-            return reject_setting(
-                error, name, "there is no such setting; receivers are alertmanagers, webhooks and programs");
+            return reject_setting(error, name,
+                                  "there is no such setting; receivers are alertmanagers, webhooks, "
+                                  "programs, slack.webhooks and pagerduty.keys");
     }
     return 0;
 }
@@ -61,6 +66,14 @@ static int read_ms(const struct web_cluster *c, const char *name, int64_t least,
     return OE_INVALID;
 }
 
+static int read_pagerduty_severity(struct alerts_options *o, struct strbuf *error) {
+    int least = alert_name_index(severity_names, SEVERITIES, own(o->cluster, "pagerduty.severity") ?: "info");
+    if (least < 0) return reject_setting(error, "pagerduty.severity", "write critical, warning or info");
+
+    o->sending.least_paged = (enum severity)least;
+    return 0;
+}
+
 static int read_receivers(struct alerts_options *o, enum receiver_kind kind, struct strbuf *error) {
     const char *list = own(o->cluster, lists[kind]);
     for (const char *p = list ? list : ""; *(p += strspn(p, ", \t")); p += strcspn(p, ",")) {
@@ -69,7 +82,17 @@ static int read_receivers(struct alerts_options *o, enum receiver_kind kind, str
         if (o->receivers_n == RECEIVERS_MAX)
             return reject_setting(error, lists[kind], "there are too many receivers");
         struct receiver *r = &o->receivers[o->receivers_n++];
-        const char *wrong = receiver_init(r, kind, p, n);
+
+        const char *wrong;
+        if (kind == RECEIVER_PAGERDUTY) {
+            const char *url = own(o->cluster, "pagerduty.url") ?: PAGERDUTY_URL;
+            wrong = receiver_init(r, kind, url, strlen(url));
+            if (wrong) return reject_setting(error, "pagerduty.url", wrong);
+            wrong = receiver_set_key(r, p, n);
+        } else {
+            wrong = receiver_init(r, kind, p, n);
+        }
+
         for (const struct receiver *other = o->receivers; !wrong && other < r; other++)
             if (!strcmp(other->id, r->id)) wrong = "a receiver is listed twice";
         if (wrong) return reject_setting(error, lists[kind], wrong);
@@ -125,6 +148,7 @@ int alerts_options_read(struct alerts_options *o, const struct web_cluster *c, c
     if (!err) err = read_ms(c, "timeout.ms", 100, &o->timeout_ms, error);
     if (!err) err = read_ms(c, "topic.timeout.ms", 0, &o->topic_timeout_ms, error);
     if (!err) err = read_ms(c, "start.delay.ms", 0, &o->start_delay_ms, error);
+    if (!err) err = read_pagerduty_severity(o, error);
     for (enum receiver_kind kind = 0; !err && kind < RECEIVER_NOBODY; kind++)
         err = read_receivers(o, kind, error);
     if (err || !o->enabled) return err;

@@ -1,5 +1,6 @@
 #include "services/alerts/receiver.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -11,11 +12,13 @@
 #include "base/io/program.h"
 #include "base/mem.h"
 #include "base/secret.h"
+#include "services/alerts/pagerduty.h"
+#include "services/alerts/slack.h"
 #include "services/http/target.h"
 
 enum { PATIENCE_MS = 10000, CONNECT_MS = 3000, LINE_MAX_BYTES = 8 << 10, ANSWER_SHOWN = 200 };
 
-const char *const receiver_kinds[] = {"alertmanager", "webhook", "program", "nobody"};
+const char *const receiver_kinds[] = {"alertmanager", "webhook", "program", "slack", "pagerduty", "nobody"};
 
 /* ---- targets ---- */
 
@@ -58,7 +61,7 @@ const char *receiver_init(struct receiver *r, enum receiver_kind kind, const cha
     char *text = xstrndup(target, n);
     const char *wrong = NULL;
     *r = (struct receiver){.kind = kind};
-    if (kind == RECEIVER_ALERTMANAGER || kind == RECEIVER_WEBHOOK) {
+    if (kind != RECEIVER_PROGRAM && kind != RECEIVER_NOBODY) {
         wrong = read_url(r, text);
     } else {
         r->target = xstrdup(text);
@@ -71,10 +74,28 @@ const char *receiver_init(struct receiver *r, enum receiver_kind kind, const cha
     return wrong;
 }
 
+const char *receiver_set_key(struct receiver *r, const char *key, size_t n) {
+    bool is_valid = n == PAGERDUTY_KEY_LEN;
+    for (size_t i = 0; i < n; i++) is_valid &= isalnum((unsigned char)key[i]) != 0;
+    if (!is_valid) return "write the integration key of an Events API v2 integration: 32 letters and digits";
+
+    char text[PAGERDUTY_KEY_LEN + 1] = {0};
+    r->key = secret_copy(memcpy(text, key, n));
+    explicit_bzero(text, sizeof text);
+    subject_id(receiver_kinds[r->kind], &(struct subject){{r->target, r->key}}, r->id);
+    return NULL;
+}
+
+int receiver_message_max(const struct receiver *r) {
+    if (r->kind == RECEIVER_PAGERDUTY) return 1;
+    return r->kind == RECEIVER_SLACK ? SLACK_ALERTS : MESSAGE_ALERTS;
+}
+
 void receiver_free(struct receiver *r) {
     free(r->target);
     free(r->name);
     secret_free(r->authorization);
+    secret_free(r->key);
 }
 
 /* ---- bodies ---- */
@@ -88,7 +109,7 @@ struct pairs {
 
 static struct pairs labels_of(const struct note *n) {
     struct pairs p = {{"alertname", "severity", "cluster"},
-                      {alert_rules[n->alert.rule].name, severity_names[n->alert.severity], n->cluster}};
+                      {note_rule_name(n), severity_names[n->alert.severity], n->cluster}};
     for (int i = 0; i < LABELS; i++) {
         p.names[PAIRS - LABELS + i] = label_names[i];
         p.values[PAIRS - LABELS + i] = n->alert.subject.labels[i];
@@ -135,7 +156,7 @@ static void add_alerts(struct json *j, const struct receiver *r, const struct se
                   : is_hook   ? "0001-01-01T00:00:00Z" /* Go's zero time */
                               : date_utc(now + s->valid_ms, date));
         json_text(j, "generatorURL", link);
-        subject_id(n->alert.id, &(struct subject){{n->cluster}}, fingerprint);
+        note_fingerprint(n, fingerprint);
         if (is_hook) json_text(j, "fingerprint", fingerprint);
         json_close(j, '}');
     }
@@ -145,12 +166,8 @@ static void add_alerts(struct json *j, const struct receiver *r, const struct se
 
 static struct pairs group_of(const struct note *n) { return (struct pairs){{"cluster"}, {n->cluster}}; }
 
-void receiver_body(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
-                   int64_t wall_ms, struct json *j) {
-    if (r->kind == RECEIVER_ALERTMANAGER) {
-        add_alerts(j, r, s, m, wall_ms);
-        return;
-    }
+static void webhook_body(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
+                         int64_t wall_ms, struct json *j) {
     char *key = xasprintf("{}:{cluster=\"%s\"}", m->notes->cluster);
     json_open(j, '{');
     json_text(j, "version", "4");
@@ -168,7 +185,29 @@ void receiver_body(const struct receiver *r, const struct sending *s, const stru
     free(key);
 }
 
+void receiver_body(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
+                   int64_t wall_ms, struct json *j) {
+    switch (r->kind) {
+    case RECEIVER_ALERTMANAGER: add_alerts(j, r, s, m, wall_ms); break;
+    case RECEIVER_SLACK: slack_body(s, m, j); break;
+    case RECEIVER_PAGERDUTY: pagerduty_body(r->key, s, m, j); break;
+    default: webhook_body(r, s, m, wall_ms, j);
+    }
+}
+
 /* ---- sending ---- */
+
+/* An error page may repeat the request. It may escape slashes, so the URL's last part is looked for. */
+static bool repeats_secret(const struct receiver *r, const char *answer) {
+    if (r->key) return strstr(answer, r->key);
+    if (r->kind == RECEIVER_ALERTMANAGER) return false;
+
+    const char *path = r->target + strlen(r->name), *end = path + strlen(path);
+    while (end > path && strchr("/=", end[-1])) end--;
+    const char *last = end;
+    while (last > path && !strchr("/?=", last[-1])) last--;
+    return last < end && memmem(answer, strlen(answer), last, (size_t)(end - last));
+}
 
 static int post(const struct receiver *r, const struct sending *s, const struct strbuf *body,
                 int *retry_after_ms, struct strbuf *why) {
@@ -191,7 +230,8 @@ static int post(const struct receiver *r, const struct sending *s, const struct 
     if (!is_accepted && response.status) {
         strbuf_addf(why, "it answers with status %d", response.status);
         if (*retry_after_ms) strbuf_addf(why, ", and gets a pause of %d s", *retry_after_ms / 1000);
-        if (response.body.len) strbuf_addf(why, ": %.*s", ANSWER_SHOWN, response.body.s);
+        if (response.body.len && !repeats_secret(r, response.body.s))
+            strbuf_addf(why, ": %.*s", ANSWER_SHOWN, response.body.s);
     } else if (!is_accepted) {
         const char *rest = key_after(strbuf_str(&error), r->target); /* its path may be a secret */
         strbuf_adds(why, rest ? rest + strspn(rest, ": ") : oerr_text(err));
@@ -207,6 +247,11 @@ int receiver_send(const struct receiver *r, const struct sending *s, const struc
     struct json j;
     *retry_after_ms = 0;
     if (r->kind == RECEIVER_NOBODY) return 0;
+
+    /* An end is always sent, because the alert may have been triggered under another setting. */
+    bool is_minor = !m->resolved && !m->notes->is_test && m->notes->alert.severity > s->least_paged;
+    if (r->kind == RECEIVER_PAGERDUTY && is_minor) return 0;
+
     json_init(&j);
     receiver_body(r, s, m, clock_wall_ms(), &j);
     strbuf_adds(&j.out, "\n");

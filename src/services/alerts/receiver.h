@@ -1,4 +1,5 @@
-/* Where alerts go: an Alertmanager, a webhook, or a program. Only the web process's settings name them. */
+/* Where alerts go: an Alertmanager, a webhook, a program, Slack or PagerDuty. Only the web process's
+ * settings name them. */
 #ifndef OTTLA_SERVICES_ALERTS_RECEIVER_H
 #define OTTLA_SERVICES_ALERTS_RECEIVER_H
 
@@ -10,9 +11,11 @@ enum receiver_kind {
     RECEIVER_ALERTMANAGER,
     RECEIVER_WEBHOOK,
     RECEIVER_PROGRAM,
+    RECEIVER_SLACK,
+    RECEIVER_PAGERDUTY,
     RECEIVER_NOBODY, /* accepts everything; its notes are what `ottla alert list` reads */
 };
-extern const char *const receiver_kinds[]; /* "alertmanager", "webhook", "program", "nobody" */
+extern const char *const receiver_kinds[]; /* "alertmanager", "webhook", … */
 
 struct receiver {
     enum receiver_kind kind;
@@ -20,22 +23,28 @@ struct receiver {
     char *target;        /* the URL without a password, or the program's path */
     char *name;          /* for people: a URL's path may be a secret */
     char *authorization; /* or NULL */
+    char *key;           /* PagerDuty's, or NULL */
 };
 
 /* What all messages of a web process have in common. */
 struct sending {
     const char *console; /* its URL, with a slash at the end */
     struct http_client *http;
-    int64_t valid_ms; /* how long Alertmanager believes an alert that is not repeated */
+    int64_t valid_ms;          /* how long Alertmanager believes an alert that is not repeated */
+    enum severity least_paged; /* PagerDuty gets no alert that is less severe */
 };
 
 /* target: n characters of a setting. Returns NULL, or a static text that says what is wrong with them. Call
  * receiver_free in either case. */
 const char *receiver_init(struct receiver *r, enum receiver_kind kind, const char *target, size_t n);
+/* The same for the key that PagerDuty needs beside its URL. */
+const char *receiver_set_key(struct receiver *r, const char *key, size_t n);
 void receiver_free(struct receiver *r);
+/* How many alerts one message may have. */
+int receiver_message_max(const struct receiver *r);
 
-/* The body: an array for Alertmanager's POST /api/v2/alerts; for the others, what Alertmanager sends to its
- * own webhooks (version 4). Pure. */
+/* The body: an array for Alertmanager's POST /api/v2/alerts; for webhooks and programs, what
+ * Alertmanager sends to its own webhooks (version 4); or see slack.h and pagerduty.h. Pure. */
 void receiver_body(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
                    int64_t wall_ms, struct json *j);
 /* Blocks for up to ten seconds. Follows no redirect. 0, or an error with one line in *why, and in

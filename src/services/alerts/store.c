@@ -166,10 +166,9 @@ int store_change(struct admin *a, const struct store_record *v, int n) {
         bool may_wait = clock_mono_ms() < end;
         if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION && may_wait) code = store_create(&s);
         if (code == KERR_TOPIC_AUTHORIZATION_FAILED)
-            status =
-                admin_reject(a, ALERTS_TOPIC, code,
-                             KSTR("to change rules and silences you need the right to write to this topic, "
-                                  "and to create it if it is missing"));
+            status = admin_reject(a, ALERTS_TOPIC, code,
+                                  KSTR("to change rules and silences, or to send a test alert, you need the "
+                                       "right to write to this topic, and to create it if it is missing"));
         else if (code && (!may_wait || !client_retriable(code)))
             status = admin_reject(a, ALERTS_TOPIC, code,
                                   code == KERR_NETWORK_EXCEPTION ? kstr_of(store_why(&s, code)) : KSTR_NULL);

@@ -29,6 +29,11 @@ static void on_alert_changed(void *ctx, const struct alert *a, bool fires) {
                   rule, is_silenced ? " (silenced)" : "", a->summary, a->cause, a->mend);
     else
         LOG_INFO("alerts", "%s is resolved: %s", rule, a->summary);
+
+    if (fires)
+        alert_history_begin(&w->history, a, is_silenced);
+    else
+        alert_history_end(&w->history, a, clock_wall_ms());
     watch_wake_topic(w);
 }
 
@@ -51,6 +56,7 @@ static int start_threads(struct watch *w) {
         struct sender *s = &w->senders[w->senders_n];
         *s = (struct sender){w, &w->options.receivers[w->senders_n]};
         ledger_init(&s->ledger, s->receiver->id, process, clock_entropy());
+        s->ledger.message_max = receiver_message_max(s->receiver);
     }
 
     mutex_lock(&w->lock);
@@ -112,6 +118,7 @@ void watch_close(struct watch *w) {
     for (int i = 0; i < CONDS; i++) cond_destroy(conds[i]);
     judge_free(&w->judge);
     book_free(&w->book);
+    alert_history_free(&w->history);
     alerts_options_free(&w->options);
     mutex_destroy(&w->lock);
     free(w->addresses);
@@ -182,6 +189,36 @@ bool watch_board(struct watch *w, struct board *b) {
 }
 
 const char *watch_cluster_name(const struct watch *w) { return w->options.cluster_name; }
+
+static const char *history_notice(const struct watch *w) {
+    if (!w->senders_n) return notice_of(w);
+    if (w->trouble || w->failing_ms != INT64_MAX || !w->has_probe)
+        return "Alerts may be missing, because the topic " ALERTS_TOPIC " cannot be used at the moment.";
+    if (w->has_topic) return NULL;
+    return "This history began when ottla web started. It will survive restarts once the topic " ALERTS_TOPIC
+           " exists: add a receiver, or change a rule.";
+}
+
+bool watch_history(struct watch *w, int64_t from_ms, int64_t to_ms, struct board *b) {
+    mutex_lock(&w->lock);
+    bool fits = alert_history_board(&w->history, from_ms, to_ms, b);
+    b->is_own = w->options.shares_login;
+    b->notice = history_notice(w);
+    mutex_unlock(&w->lock);
+    return fits;
+}
+
+const char *watch_why_mute(struct watch *w) {
+    mutex_lock(&w->lock);
+    const char *why = NULL;
+    if (!w->senders_n)
+        why = notice_of(w);
+    else if (!watch_has_receivers(w))
+        why = "This web process has no receivers. Set " CONFIG_ALERTS "slack.webhooks, .pagerduty.keys, "
+              ".alertmanagers, .webhooks or .programs, and restart it.";
+    mutex_unlock(&w->lock);
+    return why;
+}
 
 void watch_rules(struct watch *w, struct rule_values values[RULES]) {
     mutex_lock(&w->lock);

@@ -28,6 +28,12 @@ void watch_follow_connectors(struct watch *w, connector_lister *list, void *ctx)
 
 /* Fills the board with everything; board_finish comes next. false: the arena is full. */
 bool watch_board(struct watch *w, struct board *b);
+/* The same with the alerts that fired in the period (history.h). */
+bool watch_history(struct watch *w, int64_t from_ms, int64_t to_ms, struct board *b);
+/* Why this process sends no alerts, as a static sentence; NULL: it does. */
+const char *watch_why_mute(struct watch *w);
+/* Only if it does. Sends a test alert, which takes up to 20 s, and writes an array with the results. */
+void watch_test(struct watch *w, enum severity severity, struct json *j);
 void watch_rules(struct watch *w, struct rule_values values[RULES]);
 bool watch_has_room(struct watch *w, const struct silence *s);
 /* Waits, for a few seconds at most, until the web process knows what has been written to the topic so far. */

@@ -16,6 +16,7 @@
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 #include "base/vec.h"
+#include "services/alerts/history.h"
 #include "services/alerts/options.h"
 #include "services/alerts/watch.h"
 
@@ -40,6 +41,7 @@ struct watch {
 
     struct judge judge;
     struct book book;
+    struct alert_history history;
     struct sender senders[RECEIVERS_MAX];
     int senders_n;
 

@@ -50,6 +50,7 @@ static bool is_node_silent(struct store *store, int32_t id) {
 static void forget_topic(struct watch *w) {
     book_free(&w->book);
     book_init(&w->book, clock_entropy());
+    alert_history_start_over(&w->history);
     for (int i = 0; i < w->senders_n; i++) ledger_start_over(&w->senders[i].ledger);
 }
 
@@ -58,6 +59,7 @@ static void apply_records(struct watch *w, const struct store_record *records, i
 
     for (int i = 0; i < n; i++) {
         book_apply(&w->book, &records[i], now.wall_ms);
+        alert_history_apply(&w->history, &records[i], now.mono_ms);
         for (int s = 0; s < w->senders_n; s++)
             ledger_apply(&w->senders[s].ledger, &w->judge, &records[i], now.mono_ms);
     }
@@ -126,7 +128,9 @@ static int gather_records(struct topic_thread *t, struct store_record *records) 
     size_t room = WRITE_BYTES;
     for (int i = 0; i < w->senders_n; i++)
         n += ledger_unsaved(&w->senders[i].ledger, arena, records + n, WRITE_RECORDS - n, &room);
-    return n;
+
+    alert_history_update(&w->history, &w->judge, facts.now.wall_ms);
+    return n + alert_history_unsaved(&w->history, arena, records + n, WRITE_RECORDS - n, room);
 }
 
 static int16_t write_topic(struct topic_thread *t) {
@@ -141,6 +145,7 @@ static int16_t write_topic(struct topic_thread *t) {
     mutex_lock(&w->lock);
 
     for (int i = 0; i < w->senders_n; i++) ledger_saved(&w->senders[i].ledger, !code);
+    alert_history_saved(&w->history, !code);
     if (!code) w->has_work = true; /* to read them back */
     return code;
 }

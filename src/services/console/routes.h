@@ -83,8 +83,12 @@
     ROUTE(GET, "/api/links/{link}", api_link, 0, "a link and its mirrors") \
     ROUTE(POST, "/api/links/{link}/{verb}", api_change_link, 0, \
           "preview or execute pause, resume, promote, failover, reverse or delete") \
+    /* ---- the audit log ---- */ \
+    ROUTE(GET, "/api/audit", api_audit, 0, "who has changed what; query: q, from, to, limit") \
     /* ---- alerts ---- */ \
     ROUTE(GET, "/api/alerts", api_alerts, 0, "the alerts, the silences, and the receivers") \
+    ROUTE(GET, "/api/alerts/history", api_alert_history, 0, "the alerts that have fired; query: from, to") \
+    ROUTE(POST, "/api/alerts/test", api_test_alerts, 0, "send a test alert to each receiver") \
     ROUTE(GET, "/api/alerts/rules", api_alert_rules, 0, "the rules and their settings") \
     ROUTE(PATCH, "/api/alerts/rules/{rule}", api_set_alert_rule, 0, "change settings of a rule") \
     ROUTE(POST, "/api/alerts/silences", api_silence, 0, "add a silence, or replace it") \

@@ -1,7 +1,9 @@
 /* Alerts, their rules and silences. A change is a record that the user writes to the alerts' topic, so the
  * cluster's ACLs decide who may make it. */
 #include "base/io/clock.h"
+#include "services/alerts/history.h"
 #include "services/alerts/watch.h"
+#include "services/console/api/period.h"
 #include "services/console/routes.h"
 #include "services/host/services.h"
 
@@ -13,6 +15,41 @@ void api_alerts(struct web_request *q) {
     }
     board_finish(&b);
     board_write(&q->json, &b);
+}
+
+void api_alert_history(struct web_request *q) {
+    struct board b = {&q->admin};
+    int64_t from_ms, to_ms;
+    if (!web_read_period(q, &from_ms, &to_ms)) return;
+    if (!watch_history(q->services->alerts, from_ms, to_ms, &b)) {
+        web_refuse(q, 507, 0, "there are too many alerts");
+        return;
+    }
+
+    /* That alerts are hidden matters more than how far the history goes back. */
+    const char *notice = b.notice;
+    b.notice = NULL;
+    board_finish(&b);
+    if (!b.notice) b.notice = notice;
+    board_write_history(&q->json, &b);
+}
+
+/* POST {"severity":"info"}. It may wake somebody up, so it needs the same right as a change. */
+void api_test_alerts(struct web_request *q) {
+    struct kstr name = KSTR("info");
+    const struct jvalue *body = web_body(q);
+    if (!body || !web_member_text(q, body, "severity", &name)) return;
+
+    int severity = alert_name_index(severity_names, SEVERITIES, name.s);
+    const char *why_mute = watch_why_mute(q->services->alerts);
+    struct store_record proof = {"test", web_user_name(q->user) ?: ""};
+
+    if (severity < 0)
+        web_refuse(q, 400, 0, "severity must be critical, warning or info");
+    else if (why_mute)
+        web_refuse(q, 409, 0, "%s", why_mute);
+    else if (!store_change(&q->admin, &proof, 1))
+        watch_test(q->services->alerts, (enum severity)severity, &q->json);
 }
 
 void api_alert_rules(struct web_request *q) {

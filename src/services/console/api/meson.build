@@ -4,3 +4,4 @@ sources += files(
 )
 sources += files('cluster.c', 'contents.c', 'purge.c', 'rights.c', 'transactions.c')
 sources += files('copy.c', 'dead_letter.c', 'message_decoders.c', 'message_query.c')
+sources += files('audit.c', 'period.c')

@@ -1,12 +1,15 @@
-// Alerts with their causes, the silences, the table of rules, and the sign that every screen shows while an alert fires.
+// Alerts with their causes, the silences, the history, the table of rules, and the sign that every screen shows while an alert fires.
 import { changed, live } from "./live.js";
-import { ask, attempt, choice, count, dialog, field, h, number, redraw, table, tabs, tick, time, url } from "./ui.js";
+import { needs } from "./rights.js";
+import { ask, attempt, choice, count, dialog, field, h, number, redraw, search, table, tabs, tick, time, url } from "./ui.js";
 
 const SIGN_PAUSE = 10000; // ms
 const TONES = { critical: "bad", warning: "warn", info: "" };
 const PAGES = { node: "nodes", topic: "topics", group: "groups", connector: "connectors", link: "links" };
 const DURATIONS = [["1h", "1 hour"], ["4h", "4 hours"], ["1d", "1 day"], ["7d", "7 days"], ["forever", "until it is removed"]];
 const SETTINGS = { for: "For: how long it must hold (30s, 5m, 2h)", window: "Window: how far it looks back", threshold: "Threshold" };
+
+const needsWrite = () => needs("Write", "topic", "__ottla_alerts");
 
 // ---- the sign ----
 
@@ -55,10 +58,28 @@ function card(a) {
       a.state === "pending" ? h("span", { class: "tag", title: "It fires if it lasts" }, "pending") : null,
       a.silenced ? h("span", { class: "tag" }, "silenced") : null,
       h("span", { class: `tag ${tone}` }, a.severity),
-      a.silenced ? null : h("button", { class: "plain", "aria-label": `Silence: ${a.summary}`, onclick: () => attempt(() => silence(a)) }, "Silence")),
+      a.silenced ? null : h("button", { class: "plain", "aria-label": `Silence: ${a.summary}`, onclick: () => attempt(() => silence(a)), ...needsWrite() }, "Silence")),
     h("p", {}, `${a.cause.charAt(0).toUpperCase()}${a.cause.slice(1)}.`),
     h("p", { class: "quiet" }, a.rule, " since ", time(a.since), links),
     h("pre", {}, a.mend));
+}
+
+function sendTest() {
+  const results = h("div", { role: "status" });
+  dialog("Send a test alert", "Send", [
+    h("p", {}, "Each receiver gets the alert TestAlert, and then its end. This may notify whoever is on call."),
+    choice("Severity", "severity", Object.keys(TONES).map((name) => [name, name]), "info"),
+    results,
+  ], async (/** @type {FormData} */ form) => {
+    redraw(results);
+    /** @type {{kind: string, name: string, accepted: boolean, failure: string | null}[]} */
+    const answers = await ask("/api/alerts/test", "POST", { severity: form.get("severity") });
+    redraw(results, answers.map((r) => h("p", { class: r.accepted ? "note good" : "note error" }, `${r.kind} ${r.name}: ${r.failure ?? "accepted"}`)));
+
+    const allAccepted = answers.every((r) => r.accepted);
+    if (allAccepted) changed(`${count(answers.length, "receiver")} accepted the test alert`);
+    return allAccepted;
+  });
 }
 
 async function now(left) {
@@ -73,7 +94,7 @@ async function now(left) {
     { name: "Until", cell: (s) => (s.until ? time(s.until) : "it is removed") },
     { name: "By", cell: (s) => s.by || "–" },
     { name: "Reason", class: "name", cell: (s) => s.reason || "–" },
-    { name: "", class: "fit", cell: (s) => h("button", { class: "plain", "aria-label": `Remove the silence of ${s.rule} ${named(s.labels)}`, onclick: () => remove(s) }, "Remove") },
+    { name: "", class: "fit", cell: (s) => h("button", { class: "plain", "aria-label": `Remove the silence of ${s.rule} ${named(s.labels)}`, onclick: () => remove(s), ...needsWrite() }, "Remove") },
   ], [], "Nothing is silenced.");
   const receivers = table("Receivers", [
     { name: "Kind", cell: (r) => r.kind },
@@ -81,7 +102,7 @@ async function now(left) {
     { name: "Alerts waiting", number: true, cell: (r) => number(r.waiting) },
     { name: "Last failure", class: "name", cell: (r) => (r.failure ? h("span", { class: "bad" }, r.failure) : "–") },
   ], [], "");
-  told.append(h("h2", {}, "Receivers"), receivers.box);
+  told.append(h("div", { class: "bar" }, h("h2", {}, "Receivers"), h("button", { onclick: sendTest, ...needsWrite() }, "Send a test alert")), receivers.box);
   await live(left, async () => {
     const board = await ask("/api/alerts", "GET", undefined, left);
     showSign(board.alerts);
@@ -92,7 +113,45 @@ async function now(left) {
     receivers.update(board.receivers);
     told.hidden = !board.receivers.length;
   });
-  return [said, list, h("div", { class: "bar" }, h("h2", {}, "Silences"), h("button", { onclick: () => attempt(() => silence()) }, "Add a silence")), silences.box, told];
+  return [said, list, h("div", { class: "bar" }, h("h2", {}, "Silences"), h("button", { onclick: () => attempt(() => silence()), ...needsWrite() }, "Add a silence")), silences.box, told];
+}
+
+// ---- history ----
+
+/** @typedef {{rule: string, severity: "critical" | "warning" | "info", summary: string, cause: string, since: number, until: number | null, silenced: boolean}} PastAlert */
+
+/** @param {number} ms */
+function duration(ms) {
+  const minutes = Math.round(ms / 60000);
+  if (minutes < 2) return `${Math.round(ms / 1000)} s`;
+  return minutes < 120 ? `${minutes} min` : `${number(Math.round(minutes / 60))} h`;
+}
+
+/** @type {{name: string, class?: string, sort?: (a: PastAlert) => unknown, cell: (a: PastAlert) => unknown}[]} */
+const HISTORY_COLUMNS = [
+  { name: "Since", sort: (a) => a.since, cell: (a) => time(a.since) },
+  { name: "Lasted", sort: (a) => (a.until ?? Infinity) - a.since, cell: (a) => (a.until ? duration(a.until - a.since) : h("b", {}, "not resolved")) },
+  { name: "Severity", cell: (a) => h("span", { class: `tag ${TONES[a.severity]}` }, a.severity) },
+  { name: "Rule", sort: (a) => a.rule, cell: (a) => a.rule },
+  { name: "Summary", class: "name", cell: (a) => [h("span", { title: a.cause }, a.summary), a.silenced && h("span", { class: "tag" }, "silenced")] },
+];
+
+/** @param {AbortSignal} left */
+async function past(left) {
+  /** @type {PastAlert[]} */
+  let all = [];
+  const said = h("div", {});
+  const list = table("Past alerts", HISTORY_COLUMNS, [], () => (all.length ? "No alert matches." : "No alert has fired."));
+  const words = search("Search the history", () => list.show(matching()));
+  const matching = () => all.filter((a) => words.fits(`${a.rule} ${a.severity} ${a.summary}`));
+
+  await live(left, async () => {
+    const answer = await ask("/api/alerts/history", "GET", undefined, left);
+    all = answer.alerts;
+    redraw(said, answer.notice && h("p", { class: "note" }, answer.notice));
+    list.update(matching());
+  });
+  return [said, h("div", { class: "bar" }, words.input), list.box];
 }
 
 // ---- rules ----
@@ -122,14 +181,21 @@ async function rules(left) {
     { name: "For", number: true, cell: value("for") },
     { name: "Window", number: true, cell: value("window") },
     { name: "Threshold", number: true, cell: value("threshold") },
-    { name: "", class: "fit", cell: (r) => h("button", { class: "plain", "aria-label": `Change ${r.rule}`, onclick: () => edit(r) }, "Change") },
+    { name: "", class: "fit", cell: (r) => h("button", { class: "plain", "aria-label": `Change ${r.rule}`, onclick: () => edit(r), ...needsWrite() }, "Change") },
   ], [], "");
   await live(left, async () => list.update(await ask("/api/alerts/rules", "GET", undefined, left)));
   return list.box;
 }
 
+const TABS = [
+  { name: "Now", href: "#/alerts", draw: now },
+  { name: "History", href: "#/alerts/history", draw: past },
+  { name: "Rules", href: "#/alerts/rules", draw: rules },
+];
+
 export async function alerts(part, left) {
-  const content = await (part === "rules" ? rules(left) : now(left));
+  const chosen = TABS.find((tab) => tab.href === `#/alerts/${part}`) ?? TABS[0];
+  const content = await chosen.draw(left);
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Alerts")),
-    tabs([["Now", "#/alerts"], ["Rules", "#/alerts/rules"]], part === "rules" ? "Rules" : "Now"), content);
+    tabs(TABS.map((tab) => [tab.name, tab.href]), chosen.name), content);
 }

@@ -2,6 +2,7 @@
 // and a signal that says when the reader has left, and gives its element.
 import { h } from "./ui.js";
 import { alerts, sign } from "./alerts.js";
+import { audit } from "./audit.js";
 import { connector, connectors } from "./connectors.js";
 import { link, links } from "./links.js";
 import { refresh } from "./live.js";
@@ -25,6 +26,7 @@ const screens = [
   ["Nodes", "nodes", (path, _, left) => (path.length ? node(path, left) : nodes(left))],
   ["Moves", "moves", (_, query, left) => moves(query, left)],
   ["Security", "security", (path, query, left) => security(path[0], query, left)],
+  ["Audit log", "audit", (_, __, left) => audit(left)],
   ["Alerts", "alerts", (path, _, left) => alerts(path[0], left)],
   ["Schemas", "schemas", (path, query, left) => (path.length ? subject(path, query, left) : subjects(query, left))],
   ["SQL", "sql", (path, query, left) => sql(path[0], query, left)],

@@ -1,0 +1,169 @@
+#include "cli/manage/alert_web.h"
+
+#include <stdio.h>
+
+#include "base/err.h"
+#include "base/io/date.h"
+#include "cli/connector/link.h"
+#include "cli/manage/period.h"
+#include "cli/output.h"
+#include "cli/terminal.h"
+#include "kafka/wire/kerr.h"
+#include "services/alerts/history.h"
+
+enum { TEST_MS = 20000 }; /* a receiver may take ten seconds for each of two messages */
+
+static void print_json(const struct jvalue *answer) {
+    struct json j;
+    json_init(&j);
+    json_value(&j, NULL, answer);
+    json_print(&j);
+}
+
+/* ---- test ---- */
+
+static int print_results(const struct cli *c, const struct jvalue *results) {
+    static const char *const headings[] = {"KIND", "RECEIVER", "RESULT"};
+    uint32_t n = jvalue_count(results), failed = 0;
+    if (!n) return cli_fail("the answer names no receiver: is that the address of `ottla web`?");
+
+    struct table t;
+    table_init(&t, headings, sizeof headings / sizeof *headings);
+    for (const struct jvalue *result = results->items; result < results->items + n; result++) {
+        bool is_accepted = jvalue_is(jvalue_get(result, "accepted"), J_TRUE);
+        failed += !is_accepted;
+        table_add(&t, "%s", connector_text(result, "kind"));
+        table_add(&t, "%s", connector_text(result, "name"));
+        table_add(&t, "%s%s", is_accepted ? "accepted" : "failed: ", connector_text(result, "failure"));
+    }
+
+    struct json j;
+    json_init(&j);
+    json_value(&j, NULL, results);
+    output_print(c->json, &j, &t);
+    fflush(stdout);
+    return failed ? cli_fail("the test failed for %u of %u receivers", failed, n) : 0;
+}
+
+/* The web process sends it, because its settings, its network and its proxy are what is to be tested. */
+static int ask_for_test(struct connector_link *link) {
+    int status = connector_link_use_named(link);
+    if (status) return status;
+
+    int err = link->url ? 0 : connector_link_locate(link);
+    if (err == OE_NOTFOUND)
+        return cli_fail(
+            "alerts are sent by a web process, and no broker tells of one: name it with --web URL");
+    if (err) return connector_link_fail(link);
+
+    const char *severity = cli_get(link->c, "severity") ?: "info";
+    const struct jvalue *body = jvalue_with(NULL, "severity", jvalue_string(severity), &link->arena);
+    if (link->timeout_ms < INT32_MAX - TEST_MS) link->timeout_ms += TEST_MS;
+
+    const struct jvalue *results = connector_link_ask(link, "POST", "/api/alerts/test", body);
+    return results ? print_results(link->c, results) : connector_link_fail(link);
+}
+
+int alert_test(struct cli *c, struct admin *a) {
+    struct connector_link link;
+    connector_link_init(&link, c, a);
+    int status = ask_for_test(&link);
+    connector_link_free(&link);
+    return status;
+}
+
+/* ---- history ---- */
+
+/* The newest comes last, next to the prompt. */
+static void print_history(const struct jvalue *answer) {
+    static const char *const headings[] = {"SINCE", "LASTED", "SEVERITY", "RULE", "SUMMARY"};
+    const struct jvalue *alerts = jvalue_get(answer, "alerts");
+    char date[DATE_TEXT], duration[DURATION_TEXT];
+    struct table t;
+    table_init(&t, headings, sizeof headings / sizeof *headings);
+
+    for (size_t i = jvalue_count(alerts); i-- > 0;) {
+        const struct jvalue *alert = jvalue_item(alerts, i);
+        int64_t since = 0, until = 0;
+        jvalue_integer(jvalue_get(alert, "since"), 0, TIME_MOST_MS, &since);
+        bool has_ended = jvalue_integer(jvalue_get(alert, "until"), since, TIME_MOST_MS, &until);
+        bool is_silenced = jvalue_is(jvalue_get(alert, "silenced"), J_TRUE);
+
+        table_add(&t, "%s", date_utc(since, date));
+        table_add(&t, "%s", has_ended ? format_duration(duration, until - since) : "not resolved");
+        table_add(&t, "%s", connector_text(alert, "severity"));
+        table_add(&t, "%s", connector_text(alert, "rule"));
+        table_add(&t, "%s%s", connector_text(alert, "summary"), is_silenced ? " (silenced)" : "");
+    }
+    table_print(&t);
+    fflush(stdout);
+
+    const char *notice = connector_text(answer, "notice");
+    if (*notice) fprint_escaped(stderr, "%s\n", notice);
+}
+
+/* What a web process would answer. NULL: see link->why. */
+static const struct jvalue *read_topic(struct connector_link *link, int64_t from_ms, int64_t to_ms) {
+    struct store store = {link->admin};
+    struct store_record *records;
+    int n;
+    bool is_new;
+    strbuf_reset(&link->why);
+    int16_t code = store_read(&store, &records, &n, &is_new);
+    if (code) {
+        strbuf_addf(&link->why,
+                    "no web process was found, and the topic " ALERTS_TOPIC
+                    " cannot be read (%s); name one with --web URL",
+                    code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? "it does not exist" : store_why(&store, code));
+        return NULL;
+    }
+
+    struct alert_history history = {0};
+    struct board board = {
+        link->admin, .notice = "No web process was found. This is what they have saved in " ALERTS_TOPIC "."};
+    for (int i = 0; i < n; i++) alert_history_apply(&history, &records[i], 0);
+
+    struct json j;
+    json_init(&j);
+    if (alert_history_board(&history, from_ms, to_ms, &board)) board_write_history(&j, &board);
+    const struct jvalue *answer =
+        jvalue_load(strbuf_str(&j.out), j.out.len, (struct jvalue_rules){0}, &link->arena, NULL);
+    if (!answer) strbuf_adds(&link->why, "there are too many alerts");
+
+    strbuf_free(&j.out);
+    alert_history_free(&history);
+    return answer;
+}
+
+static int ask_for_history(struct connector_link *link) {
+    int64_t from_ms, to_ms;
+    int status = period_read(link->c, &from_ms, &to_ms);
+    if (!status) status = connector_link_use_named(link);
+    if (status) return status;
+
+    bool has_web = link->url || !connector_link_locate(link);
+    if (!has_web && !client_is_reached(link->admin->client)) return connector_link_fail(link);
+
+    char path[100];
+    snprintf(path, sizeof path, "/api/alerts/history?from=%lld&to=%lld", (long long)from_ms,
+             (long long)to_ms);
+    const struct jvalue *answer =
+        has_web ? connector_link_ask(link, "GET", path, NULL) : read_topic(link, from_ms, to_ms);
+    if (!answer) return connector_link_fail(link);
+    if (!jvalue_is(jvalue_get(answer, "alerts"), J_ARRAY))
+        return cli_fail("the answer has no history: is that the address of `ottla web`?");
+
+    if (link->c->json)
+        print_json(answer);
+    else
+        print_history(answer);
+    return 0;
+}
+
+int alert_show_history(struct cli *c, struct admin *a) {
+    struct connector_link link;
+    connector_link_init(&link, c, a);
+    int status = ask_for_history(&link);
+    connector_link_free(&link);
+    return status;
+}

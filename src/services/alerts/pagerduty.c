@@ -1,0 +1,59 @@
+#include "services/alerts/pagerduty.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/io/date.h"
+#include "base/mem.h"
+
+enum { SUMMARY_MAX = 1024, SOURCE_MAX = 255 }; /* bytes */
+
+/* Never within a character. */
+static struct kstr cut(const char *text, int32_t most) {
+    struct kstr s = kstr_of(text);
+    if (s.len <= most) return s;
+
+    for (s.len = most; s.len > 1 && (s.s[s.len] & 0xc0) == 0x80;) s.len--;
+    return s;
+}
+
+static void add_payload(struct json *j, const struct note *n) {
+    char date[DATE_TEXT],
+        *summary = xasprintf("%s: %s (%s)", note_rule_name(n), n->alert.summary, n->cluster);
+
+    json_open_member(j, "payload", '{');
+    json_str(j, "summary", cut(summary, SUMMARY_MAX));
+    json_str(j, "source", cut(*n->cluster ? n->cluster : "ottla", SOURCE_MAX));
+    json_text(j, "severity", severity_names[n->alert.severity]); /* PagerDuty has the same names */
+    json_text(j, "timestamp", date_utc(n->alert.starts_ms, date));
+    json_text(j, "class", note_rule_name(n));
+
+    json_open_member(j, "custom_details", '{');
+    json_text(j, "description", n->alert.cause);
+    json_text(j, "mend", n->alert.mend);
+    subject_write(j, &n->alert.subject);
+    json_close(j, '}');
+    json_close(j, '}');
+    free(summary);
+}
+
+void pagerduty_body(const char *key, const struct sending *s, const struct message_alerts *m,
+                    struct json *j) {
+    ASSERT(m->n == 1);
+    char fingerprint[ALERT_ID];
+    note_fingerprint(m->notes, fingerprint);
+
+    json_open(j, '{');
+    json_text(j, "routing_key", key);
+    json_text(j, "event_action", m->resolved ? "resolve" : "trigger");
+    json_text(j, "dedup_key", fingerprint);
+
+    if (!m->resolved) {
+        char *link = xasprintf("%s#/alerts", s->console);
+        add_payload(j, m->notes);
+        json_text(j, "client", "ottla");
+        json_text(j, "client_url", link);
+        free(link);
+    }
+    json_close(j, '}');
+}
