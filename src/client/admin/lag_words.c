@@ -159,10 +159,10 @@ static const char *accept_loss(struct admin *a, const struct group_lag *l, const
     static const char prevent[] =
         "have them produced again if they are needed, and raise the topic's retention.ms or retention.bytes";
     if (!lag_lost_ahead(&l->facts, &l->partitions[l->verdict.worst])) return prevent;
-    return arena_printf(
-        &a->arena,
-        "%s; to go on with the oldest record that is left, %srun `ottla group reset %s --shift 0 --execute`",
-        prevent, l->facts.members ? "stop the members and " : "", group);
+    return arena_printf(&a->arena,
+                        "%s; to go on with the oldest record that is left, %srun `ottla group reset %s "
+                        "--all-topics --shift 0 --execute`",
+                        prevent, l->facts.members ? "stop the members and " : "", group);
 }
 
 static const char *restart(struct admin *a, const struct group_lag *l, const char *group) {

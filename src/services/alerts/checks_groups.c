@@ -181,10 +181,10 @@ static void judge_loss(struct look *l, const struct seen_reader *r, const struct
     /* Offsets cannot be reset while there are members. */
     const char *mend = NULL;
     if (r->lost_ahead && !r->facts.members)
-        mend = look_text(
-            l,
-            "ottla group reset %s --shift 0 --execute  # accepts the loss, and skips no record that is left",
-            format_shell_word(&l->texts, kstr_of(r->group)));
+        mend = look_text(l,
+                         "ottla group reset %s --all-topics --shift 0 --execute  # accepts the loss, and "
+                         "skips no record that is left",
+                         format_shell_word(&l->texts, kstr_of(r->group)));
 
     look_found(
         l, s,

@@ -42,6 +42,9 @@ static bool is_probe(const struct request *r) {
 }
 
 static bool is_denied_probe(const struct request *r, enum acl_operation op, struct kstr name) {
+    /* The sender has asked what it may do, and is answered without an error. */
+    if (r->handler->key == API_DESCRIBE_CLUSTER && op == ACL_DESCRIBE) return true;
+
     bool only_looks = op == ACL_DESCRIBE || op == ACL_DESCRIBE_CONFIGS ||
                       r->handler->key == API_DESCRIBE_PRODUCERS; /* which needs Read */
     if (!is_probe(r) || !only_looks) return false;
