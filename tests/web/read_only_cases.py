@@ -10,7 +10,7 @@ from lib.web import Web
 # The routes besides GET that a read-only server answers. Add one only if it changes nothing, or asks web_may_change before it does.
 READS = {
     "web_log_in", "web_log_out", "web_begin_oidc", "web_finish_oidc",
-    "api_plan_moves", "api_preview_configs", "api_reset_group", "api_sql", "api_cancel_sql",
+    "api_plan_moves", "api_preview_configs", "api_reset_group", "api_sql", "api_cancel_sql", "api_copy_messages", "api_replay_messages",
     "sr_look_up", "sr_check", "sr_check_all", "sr_get_associations",
 }  # fmt: skip
 CONSUMES = {"v2_records"}  # a GET that moves a group's offsets
@@ -47,6 +47,8 @@ def every_route_is_closed_unless_it_only_reads() -> None:
 
         equal(web.ask("/subjects/s", "POST", SCHEMA, JSON)[1]["version"], 1, "the schema that is looked up")
         check(is_refused(web, "/api/groups/readers/reset", "POST", {"to": "earliest", "execute": True}), "a reset")
+        check(is_refused(web, "/api/topics/orders/copy", "POST", {"to": "orders", "execute": True}), "a copy")
+        check(is_refused(web, "/api/topics/orders/replay", "POST", {"execute": True}), "a replay")
         (preview,) = web.ask("/api/groups/readers/reset", "POST", {"to": "earliest"})[1]["partitions"]
         equal((preview["now"], preview["new"]), (1, 0), "its preview")
 

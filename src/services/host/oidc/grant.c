@@ -23,7 +23,8 @@ struct oidc_grant {
     struct oidc_provider *provider;
     const struct oidc_endpoints *endpoints;
     char *subject, *name;
-    char *first_token, *first_id_token;
+    char *first_token;
+    char *logout_hint; /* the first ID token, or NULL */
 
     /* Held during a refresh, because providers end a login whose refresh token is used twice. */
     struct mutex lock;
@@ -98,9 +99,13 @@ int oidc_grant_create(struct oidc_provider *provider, const struct jvalue *token
     grant->subject = xstrdup(text_of(claims, "sub"));
     grant->name = xstrdup(choose_name(claims));
     grant->first_token = secret_copy(token);
-    grant->first_id_token = secret_copy(id_token);
     grant->refresh_token = secret_copy(text_of(tokens, "refresh_token"));
     schedule_refresh(grant, token, tokens, &arena);
+
+    /* A cluster that accepts this client's audience accepts the ID token, too. That must then stay out of the
+     * browser's history. */
+    if (!oidc_provider_is_audience(provider, jwt_read_claims(token, &arena)))
+        grant->logout_hint = secret_copy(id_token);
 
 out:
     arena_free(&arena);
@@ -110,7 +115,7 @@ out:
 void oidc_grant_free(struct oidc_grant *grant) {
     if (!grant) return;
     secret_free(grant->first_token);
-    secret_free(grant->first_id_token);
+    secret_free(grant->logout_hint);
     secret_free(grant->refresh_token);
     free(grant->subject);
     free(grant->name);
@@ -223,7 +228,5 @@ void oidc_grant_add_logout_url(const struct oidc_grant *grant, struct strbuf *ur
 
     oidc_provider_begin_url(grant->provider, grant->endpoints->end_session, url);
     oidc_add_parameter(url, "post_logout_redirect_uri", settings->redirect_url);
-
-    /* A token that opens the cluster must not get into the browser's history. */
-    if (!settings->uses_id_token) oidc_add_parameter(url, "id_token_hint", grant->first_id_token);
+    if (grant->logout_hint) oidc_add_parameter(url, "id_token_hint", grant->logout_hint);
 }

@@ -230,6 +230,10 @@ static struct jwks *fetch_keys(struct oidc_provider *provider, struct strbuf *wh
     return keys;
 }
 
+bool oidc_provider_is_audience(const struct oidc_provider *provider, const struct jvalue *claims) {
+    return includes(jvalue_get(claims, "aud"), provider->settings->client_id);
+}
+
 int oidc_provider_verify(struct oidc_provider *provider, const char *id_token, struct arena *arena,
                          const struct jvalue **claims, struct strbuf *why) {
     const char *client_id = provider->settings->client_id, *issuer = provider->settings->issuer;
@@ -237,8 +241,7 @@ int oidc_provider_verify(struct oidc_provider *provider, const char *id_token, s
     /* jwt_check knows nothing of azp, and for the other two it would blame a node's settings. */
     *claims = jwt_read_claims(id_token, arena);
     const struct jvalue *party = jvalue_get(*claims, "azp");
-    bool is_for_us =
-        includes(jvalue_get(*claims, "aud"), client_id) && (!party || includes(party, client_id));
+    bool is_for_us = oidc_provider_is_audience(provider, *claims) && (!party || includes(party, client_id));
     if (!is_for_us || !includes(jvalue_get(*claims, "iss"), issuer)) {
         strbuf_addf(why, "the ID token is not one of the issuer %s for the client %s", issuer, client_id);
         return OE_INVALID;

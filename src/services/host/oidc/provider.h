@@ -37,6 +37,8 @@ int oidc_provider_request_tokens(struct oidc_provider *provider, struct strbuf *
  * *claims is in the arena, and has a subject. */
 int oidc_provider_verify(struct oidc_provider *provider, const char *id_token, struct arena *arena,
                          const struct jvalue **claims, struct strbuf *why);
+/* Do a token's claims, which may be NULL, name this client as an audience? Does not block. */
+bool oidc_provider_is_audience(const struct oidc_provider *provider, const struct jvalue *claims);
 
 /* Appends the endpoint and the first parameter of its query, which names this client. */
 void oidc_provider_begin_url(const struct oidc_provider *provider, const char *endpoint, struct strbuf *url);
