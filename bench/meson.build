@@ -6,6 +6,8 @@ floor = executable('floor', ['floor.c', 'seal.c'], generated, include_directorie
 coordinate = executable('coordinate', ['coordinate.c', 'exchange.c', 'transactions.c', 'rebalance.c', 'rebalance_classic.c',
   'rebalance_consumer.c', 'commits.c', 'target.c', 'figures.c'], generated, include_directories: [inc, include_directories('..')],
   link_with: libottla, dependencies: deps)
+# The planner of `ottla cluster balance`, for a large cluster.
+executable('balance', 'balance.c', generated, include_directories: inc, link_with: libottla, dependencies: deps)
 # A thousand simulated brokers and their controllers. ThreadSanitizer does not follow a switch of stacks.
 if get_option('b_sanitize') != 'thread'
   controller = executable('controller', ['controller.c', 'crowd.c', 'figures.c'], generated,

@@ -4,6 +4,7 @@ sources += files(
 )
 subdir('admin')
 subdir('backup')
+subdir('balance')
 subdir('consumer')
 subdir('producer')
 subdir('scan')

@@ -29,6 +29,7 @@ subdir('node/coordinator/txn')
 subdir('client')
 subdir('client/admin')
 subdir('client/backup')
+subdir('client/balance')
 subdir('cli')
 subdir('services')
 foreach t : unit_tests

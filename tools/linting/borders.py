@@ -28,7 +28,7 @@ LAYERS = {
     "base": [["base"], ["base/java", "base/json", "base/metrics"], ["base/io"], ["base/http"]],
     "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/link", "kafka/remote", "kafka/security"]],
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
-    "client": [["client"], ["client/admin"], ["client/consumer", "client/scan", "client/schemas"], ["client/backup"]],
+    "client": [["client"], ["client/admin"], ["client/consumer", "client/scan", "client/schemas"], ["client/backup", "client/balance"]],
     "services": [["services/host"], ["services/http"], ["services/alerts", "services/registry"], ["services/rest"],
                  ["services/sql/values"], ["services/sql/libraries", "services/sql/functions"],
                  ["services/sql/compiler", "services/sql/tables"], ["services/sql/engine", "services/sql/catalog"],

@@ -1,5 +1,5 @@
-/* ottla cluster. This file has describe and unregister; quorum.c, leaders.c, health.c and decommission.c have
- * the other commands. */
+/* ottla cluster. This file has describe and unregister; quorum.c, leaders.c, health.c, balance.c and
+ * decommission.c have the other commands. */
 #include "cli/manage/cluster.h"
 
 #include <stdio.h>
@@ -7,6 +7,7 @@
 #include "api/describe_cluster.h"
 #include "cli/admin.h"
 #include "cli/cli.h"
+#include "cli/manage/balance.h"
 #include "cli/manage/quorum.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
@@ -101,6 +102,8 @@ static const struct cli_example examples[] = {
     {"ottla cluster leaders", "how leaders and replicas are distributed"},
     {"ottla cluster elect", "back to the preferred leaders"},
     {"ottla cluster elect --unclean orders:3", "a leader at any price: records may be lost"},
+    {"ottla cluster balance --dry-run", "each broker's load now, and after balancing"},
+    {"ottla cluster balance --throttle 100m", "give a new node its share"},
     {"ottla cluster decommission 4 --throttle 100m", "move everything off broker 4"},
     {"ottla cluster unregister 4", "node 4 has gone for good"},
     {0},
@@ -123,6 +126,8 @@ static const struct cli_command commands[] = {
             .with_admin = cluster_leaders),
     COMMAND("elect", "[TOPIC:PARTITION]...", "elect the preferred leaders", cluster_elect, elect_options, 0,
             -1),
+    COMMAND("balance", "", "even out replicas, leaders and disks by load", cluster_balance,
+            cluster_balance_options, 0, 0),
     COMMAND("decommission", "BROKER", "move a broker's replicas to the others", cluster_decommission,
             decommission_options, 1, 1),
     COMMAND("unregister", "BROKER", "forget a broker that will not come back", cluster_unregister, NULL, 1,

@@ -62,7 +62,14 @@ int cluster_decommission(struct cli *c) {
     if (!status) status = dry ? moves_none(&a) : wait_for_others(&a, rate, &waited);
     if (!status) status = moves_plan(&a, &wish, &moves, &moves_n);
     if (!status && dry) moves_show(c, moves, moves_n);
-    if (!status && !dry) broker_cordon(&a, wish.gone);
+
+    /* A balancer leaves the broker's partitions alone from now on, but may have begun a step meanwhile. */
+    if (!status && !dry && broker_cordon(&a, wish.gone)) {
+        status = wait_for_others(&a, rate, &moved);
+        waited += moved;
+        if (!status) status = moves_plan(&a, &wish, &moves, &moves_n);
+    }
+
     while (!status && !dry && moves_n > 0) {
         status = moves_begin(&a, moves, moves_n, false, rate);
         if (!status) status = moves_watch(&a, moves, moves_n, &moved);

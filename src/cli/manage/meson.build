@@ -5,3 +5,4 @@ sources += files(
   'secure_layout.c', 'secure_texts.c', 'share.c', 'topic.c', 'topic_describe.c', 'txn.c', 'txn_open.c', 'user.c',
   'why.c',
 )
+sources += files('balance.c', 'balance_print.c')

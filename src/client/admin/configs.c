@@ -57,3 +57,14 @@ int config_try_list(struct admin *a, int8_t type, struct list_config_resources_r
     struct list_config_resources_request q = {.resource_types = &type, .resource_types_n = type ? 1 : 0};
     return admin_send(a, API_LIST_CONFIG_RESOURCES, &q, r);
 }
+
+int config_send_changes(struct admin *a, const char *what, const config_resource *v, int32_t n) {
+    struct incremental_alter_configs_request q = {.resources = (config_resource *)(uintptr_t)v,
+                                                  .resources_n = n};
+    struct incremental_alter_configs_response r = {0};
+    int status = n ? admin_done(a, admin_send_controller(a, API_INCREMENTAL_ALTER_CONFIGS, &q, &r)) : 0;
+    for (int32_t i = 0; i < r.responses_n && !status; i++)
+        if (r.responses[i].error_code)
+            status = admin_reject(a, what, r.responses[i].error_code, r.responses[i].error_message);
+    return status;
+}

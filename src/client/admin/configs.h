@@ -36,4 +36,7 @@ enum { CONFIG_SET, CONFIG_DELETE, CONFIG_APPEND, CONFIG_SUBTRACT }; /* config_op
 typedef struct incremental_alter_configs_request_alterable_config config_change;
 typedef struct incremental_alter_configs_request_alter_configs_resource config_resource;
 
+/* Changes n resources through the controller. 0, or ADMIN_FAILED after a line about `what`. */
+int config_send_changes(struct admin *a, const char *what, const config_resource *v, int32_t n);
+
 #endif

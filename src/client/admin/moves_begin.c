@@ -95,17 +95,6 @@ static void set_both(struct admin *a, config_resource *to, int8_t type, struct k
     }
 }
 
-static int change_limits(struct admin *a, const config_resource *v, int32_t n) {
-    struct incremental_alter_configs_request q = {.resources = (config_resource *)(uintptr_t)v,
-                                                  .resources_n = n};
-    struct incremental_alter_configs_response r = {0};
-    int status = n ? admin_done(a, admin_send_controller(a, API_INCREMENTAL_ALTER_CONFIGS, &q, &r)) : 0;
-    for (int32_t i = 0; i < r.responses_n && !status; i++)
-        if (r.responses[i].error_code)
-            status = admin_reject(a, "throttle", r.responses[i].error_code, r.responses[i].error_message);
-    return status;
-}
-
 /* Finds the topics whose replicas are limited, or were. */
 static int limited_topics(struct admin *a, const struct list_partition_reassignments_response *going,
                           const struct metadata_response *all, int64_t bytes, config_resource *v,
@@ -145,7 +134,7 @@ int moves_limit(struct admin *a, int64_t bytes) {
     int32_t n = 0;
     status = limited_topics(a, &going, &all, bytes, v, &n);
     set_both(a, &v[n++], CONFIG_BROKER, KSTR(""), rates, rate, rate); /* for all brokers */
-    return status ? status : change_limits(a, v, n);
+    return status ? status : config_send_changes(a, "throttle", v, n);
 }
 
 int64_t moves_rate(struct admin *a) {

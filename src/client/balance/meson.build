@@ -1,0 +1,1 @@
+sources += files('balancer.c', 'lock.c', 'plan.c', 'planner.c', 'snapshot.c', 'step.c', 'throttle.c')
