@@ -1,4 +1,4 @@
-/* Readiness: does the node serve everything that it should? */
+/* What a supervisor asks a node, which answers from its own state and waits for no other. */
 #ifndef OTTLA_NODE_SERVER_OBSERVE_ENDPOINTS_HEALTH_H
 #define OTTLA_NODE_SERVER_OBSERVE_ENDPOINTS_HEALTH_H
 
@@ -7,7 +7,14 @@
 struct node;
 struct strbuf;
 
-/* {"status":"ready"|"not ready","causes":[…],"checks":{…}}. Any thread. */
-bool health_ready(struct node *n, bool leaving, struct strbuf *json);
+enum health_question {
+    HEALTH_READY,    /* does it serve everything that it should? */
+    HEALTH_IN_SYNC,  /* is it ready, and has it caught up, so that another node may stop? */
+    HEALTH_CAN_STOP, /* have the others caught up, so that this one may stop? */
+};
+
+/* Returns the answer, and appends it to json:
+ * {"status":"ready"|"not ready","causes":[…],"checks":{…}}. Any thread. */
+bool health_answer(struct node *n, enum health_question question, bool leaving, struct strbuf *json);
 
 #endif

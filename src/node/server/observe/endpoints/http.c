@@ -93,10 +93,11 @@ static enum MHD_Result answer_metrics(struct http *h, struct MHD_Connection *c) 
     return result;
 }
 
-static enum MHD_Result answer_ready(struct http *h, struct MHD_Connection *c) {
+static enum MHD_Result answer_health(struct http *h, struct MHD_Connection *c,
+                                     enum health_question question) {
     struct strbuf json;
     strbuf_init(&json, HEALTH_MAX);
-    bool ready = health_ready(h->node, atomic_load(&h->leaving), &json);
+    bool ready = health_answer(h->node, question, atomic_load(&h->leaving), &json);
     enum MHD_Result result = answer(h, c, ready ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
                                     "application/json", strbuf_str(&json), json.len);
     strbuf_free(&json);
@@ -105,9 +106,11 @@ static enum MHD_Result answer_ready(struct http *h, struct MHD_Connection *c) {
 
 static enum MHD_Result on_request(void *arg, struct MHD_Connection *c, const char *url, const char *method,
                                   const char *version, const char *body, size_t *body_n, void **state) {
-    static const char live[] = "{\"status\":\"live\"}\n",
-                      unknown[] = "not found: /metrics, /health/live, /health/ready\n",
-                      not_allowed[] = "only GET and HEAD\n", no_body[] = "a request may have no body\n";
+    static const char live
+        [] = "{\"status\":\"live\"}\n",
+    unknown[] =
+        "not found: /metrics, /health/live, /health/ready, /health/in-sync, /health/can-stop, /cluster-id\n",
+    not_allowed[] = "only GET and HEAD\n", no_body[] = "a request may have no body\n";
     struct way *way = arg;
     struct http *h = way->http;
 
@@ -124,7 +127,11 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *c, const cha
 
     lobby_leave(&way->lobby, c);
     if (!strcmp(url, "/metrics")) return answer_metrics(h, c);
-    if (!strcmp(url, "/health/ready")) return answer_ready(h, c);
+    if (!strcmp(url, "/health/ready")) return answer_health(h, c, HEALTH_READY);
+    if (!strcmp(url, "/health/in-sync")) return answer_health(h, c, HEALTH_IN_SYNC);
+    if (!strcmp(url, "/health/can-stop")) return answer_health(h, c, HEALTH_CAN_STOP);
+    if (!strcmp(url, "/cluster-id"))
+        return answer(h, c, MHD_HTTP_OK, "text/plain", h->node->cluster_id, strlen(h->node->cluster_id));
     if (!strcmp(url, "/health/live"))
         return answer(h, c, MHD_HTTP_OK, "application/json", live, sizeof live - 1);
     return answer(h, c, MHD_HTTP_NOT_FOUND, "text/plain", unknown, sizeof unknown - 1);

@@ -1,4 +1,4 @@
-/* The node by HTTP: /metrics (Prometheus text), /health/live, /health/ready (JSON), for GET and HEAD. On the
+/* The node by HTTP: /metrics (Prometheus text), /health/… (JSON), /cluster-id, for GET and HEAD. On the
  * listeners of ottla.http.listeners, with threads of their own; no network loop is involved.
  *
  * Bounded: HTTP_CONNECTIONS per listener (lobby.h); a connection is closed after HTTP_SECONDS of silence; a
