@@ -205,6 +205,32 @@ static int take_store(struct opening *o, const uint8_t *bytes, size_t n) {
     return 0;
 }
 
+/* The keys or the certificates of a PEM file in the directory that the location names. */
+static int take_pem_in_directory(struct opening *o, const char *file, bool keys) {
+    uint8_t *bytes;
+    size_t n;
+    char name[512];
+    snprintf(name, sizeof name, "%s in ssl.keystore.location=%s", file, o->s->location);
+
+    char *path = xasprintf("%s/%s", o->s->location, file);
+    int err = fs_read_all(fs_real(), path, FILE_MAX, &bytes, &n);
+    free(path);
+    if (err) return refuse(o, "%s cannot be read: %s", name, oerr_text(err));
+
+    charset_normalize((char **)&bytes, &n);
+    err = take_pem(o, name, (const char *)bytes, keys);
+    OPENSSL_cleanse(bytes, n);
+    free(bytes);
+    return err;
+}
+
+/* Kubernetes mounts a TLS secret as a directory. It renews the files by a rename, which changes the
+ * directory's time, so tls_settings_digest notices. */
+static bool is_mounted_secret(const struct opening *o) {
+    struct fs_stat st;
+    return has_pem_type(o) && !fs_stat(fs_real(), o->s->location, &st) && st.is_dir;
+}
+
 static int take_file(struct opening *o) {
     uint8_t *bytes;
     size_t n;
@@ -360,6 +386,9 @@ int keystore_open_keys(const struct keystore_settings *s, struct keystore **out,
     if (!err && s->key) {
         err = take_pem(&o, chain, s->certificates, false);
         if (!err) err = take_pem(&o, key, s->key, true);
+    } else if (!err && s->location && is_mounted_secret(&o)) {
+        err = take_pem_in_directory(&o, "tls.crt", false);
+        if (!err) err = take_pem_in_directory(&o, "tls.key", true);
     } else if (!err && s->location) {
         err = take_file(&o);
     }
