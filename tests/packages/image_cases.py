@@ -285,8 +285,9 @@ def the_files_that_people_edit() -> None:
         return re.findall(r"^log\.dirs=(.*)", one.inside("/etc/kafka/docker/settings"), re.M)[-1]
 
     with container() as one:
-        equal(log_dirs(one), "/tmp/kraft-combined-logs", "the data")
+        equal(log_dirs(one), "/var/lib/kafka/data/kafka-logs", "the data")
         one.inside("kafka-storage.sh", "format", "--standalone", "-t", CLUSTER, "-c", "/opt/kafka/config/server.properties")
+        equal(log_dirs(one), "/tmp/kraft-combined-logs", "the data that a script has formatted")
         one.inside("mkdir", "/tmp/kafka-logs")
         equal(log_dirs(one), "/tmp/kafka-logs", "the data beside a volume")
         one.start(["sh", "-c", f"sed -i 's/:9092/:19092/' {default} && exec /etc/kafka/docker/run"])

@@ -60,6 +60,19 @@ function has_variables(  name) {
     return 0
 }
 
+function is_directory(path) { return system("test -d " path) == 0 }
+
+# Where the data goes if nobody has said so: into the image's volume. But in_tmp, where apache/kafka has it, stays in use
+# if someone has data or a volume there.
+function default_log_dir(in_tmp,  volume) {
+    volume = "/var/lib/kafka/data"
+    if (is_directory("/tmp/kafka-logs")) return "/tmp/kafka-logs"
+    if (is_directory(in_tmp)) return in_tmp
+    if (is_directory(volume "/kafka-logs")) return volume "/kafka-logs"
+    if (system("touch " volume " 2> /dev/null") != 0 || system("grep -q '^[^ ]* /tmp ' /proc/mounts") == 0) return in_tmp
+    return volume "/kafka-logs"
+}
+
 function use_default_file(  path, line) {
     path = "/etc/kafka/docker/server.properties"
     while ((getline line < path) > 0) print line
@@ -67,7 +80,7 @@ function use_default_file(  path, line) {
     close(path)
 
     read_file(path)
-    if (kept_data != "" && effective("log.dirs") == "/tmp/kraft-combined-logs") all["log.dirs"] = kept_data
+    if (effective("log.dirs") == "/tmp/kraft-combined-logs") all["log.dirs"] = default_log_dir("/tmp/kraft-combined-logs")
 }
 
 # ---- TLS: the variables name files in /etc/kafka/secrets ----
@@ -148,6 +161,22 @@ function add_controller_listener(  name, voters, port, i) {
     if (port != "") append("listeners", name "://0.0.0.0:" port)
 }
 
+# The health port also serves metrics, with the names of topics and groups. So other machines reach it only if they may read
+# everything anyway: through a listener on all interfaces that has neither TLS, logins nor ACLs.
+function health_host(  items, name, protocols, i) {
+    if (effective("authorizer.class.name") != "") return "127.0.0.1"
+
+    protocols = "," effective("listener.security.protocol.map") ","
+    gsub(/[ \t\r\n\\]/, "", protocols)
+    if (protocols == ",,") protocols = ",PLAINTEXT:PLAINTEXT,"
+    for (i = split(effective("listeners"), items, / *, */); i > 0; i--) {
+        name = items[i]
+        if (index(name, effective("controller.listener.names") "://") == 1) continue
+        if (sub(/:\/\/(0\.0\.0\.0)?:[0-9]+$/, "", name) && index(protocols, "," name ":PLAINTEXT,")) return "0.0.0.0"
+    }
+    return "127.0.0.1"
+}
+
 # ---- a single node ----
 
 # A name is taken for a protocol only if it says so: a listener called SECURE must not become a plain one.
@@ -218,7 +247,8 @@ BEGIN {
         if (is_alone) serve_default_port()
     }
     if (is_alone) stand_alone()
-    if (!("ottla.http.listeners" in in_file)) standard("ottla.http.listeners", "HTTP://127.0.0.1:" health_port)
+    if (!has_file && value("log.dir") == "") standard("log.dirs", default_log_dir("/tmp/kafka-logs"))
+    if (!("ottla.http.listeners" in in_file)) standard("ottla.http.listeners", "HTTP://" health_host() ":" health_port)
 
     for (name in all) print_property(name, all[name])
     exit failed
