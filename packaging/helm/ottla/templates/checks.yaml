@@ -1,0 +1,40 @@
+{{- /* Mistakes that values.schema.json cannot explain. This file makes no object. */}}
+{{- $replicas := int .Values.replicas }}
+{{- $controllers := int .Values.controllers }}
+
+{{- if not .Values.image.repository }}
+{{- fail "image.repository is missing: push the image of `make image` to your registry, and name it here" }}
+{{- end }}
+
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,46}$" .Release.Name) }}
+{{- fail "the release's name becomes part of host names: begin it with a letter, and use no dot and at most 47 characters" }}
+{{- end }}
+
+{{- if lt $replicas $controllers }}
+{{- fail (printf "replicas is %d, but the first %d pods are the controllers. For a single node, also set controllers=1" $replicas $controllers) }}
+{{- end }}
+
+{{- if and (eq $controllers 1) (gt $replicas 1) }}
+{{- fail "controllers=1 is for a single node, whose topics have one replica: set replicas=1, or install with controllers=3" }}
+{{- end }}
+
+{{- if and .Values.auth.enabled (not .Values.tls.secretName) }}
+{{- fail "auth.enabled needs tls.secretName, because the nodes know each other by their certificate" }}
+{{- end }}
+
+{{- if and .Values.external.domain (not .Values.auth.enabled) (not .Values.external.sourceRanges) }}
+{{- fail "external.domain would give everyone outside full access: set auth.enabled, or external.sourceRanges" }}
+{{- end }}
+
+{{- $reserved := list "node.id" "broker.id" "broker.rack" "process.roles" "log.dir" "log.dirs" "metadata.log.dir" "super.users"
+    "listeners" "advertised.listeners" "listener.security.protocol.map" "inter.broker.listener.name" "ottla.http.listeners"
+    "controller.listener.names" "controller.quorum.voters" "controller.quorum.bootstrap.servers" "controller.quorum.auto.join.enable" }}
+{{- range include "ottla.properties" (list "" .Values.config) | splitList "\n" }}
+{{- $setting := splitn "=" 2 . }}
+{{- if has $setting._0 $reserved }}
+{{- fail (printf "config: the chart sets %s from its other values; remove it" $setting._0) }}
+{{- end }}
+{{- if and (regexMatch "(replication.factor|min.insync.replicas|min.isr)$" $setting._0) (gt (int $setting._1) $replicas) }}
+{{- fail (printf "config: %s needs more brokers than replicas=%d" . $replicas) }}
+{{- end }}
+{{- end }}

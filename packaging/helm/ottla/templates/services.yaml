@@ -1,0 +1,40 @@
+{{- $labels := include "ottla.labels" (list . "broker") -}}
+# Readiness only paces restarts. A pod that is not ready must be reachable: it votes, and may lead partitions.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ quote .Release.Name }}
+  labels: {{- $labels | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- $labels | nindent 4 }}
+  ports:
+    - {name: clients, port: 9092}
+    - {name: controller, port: 9093}
+    - {name: brokers, port: 9094}
+    - {name: metrics, port: 9644}
+{{- if .Values.external.domain }}
+{{- range until (int .Values.replicas) }}
+{{- $pod := printf "%s-%d" $.Release.Name . }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $pod }}-external
+  labels: {{- $labels | nindent 4 }}
+  annotations:
+    external-dns.alpha.kubernetes.io/hostname: {{ $pod }}.{{ $.Values.external.domain }}
+    {{- with $.Values.external.annotations }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  type: LoadBalancer
+  publishNotReadyAddresses: true
+  {{- with $.Values.external.sourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $pod }}
+  ports:
+    - {name: external, port: 9095}
+{{- end }}
+{{- end }}

@@ -1,0 +1,75 @@
+"""The Helm chart as text: what Helm and Kubernetes' schemas say of it, and what it says of wrong values."""
+import base64
+import json
+import os
+
+from lib.case import case, check, equal, main, run
+from programs import CHART, Json, helm, python, render, template
+
+EVERYTHING: Json = {
+    "image": {"repository": "example.org/ottla", "tag": "1", "pullSecrets": ["pull"]},
+    "replicas": 5, "controllers": 5, "racks": "node", "antiAffinity": "preferred", "storage": {"className": "fast"},
+    "tls": {"secretName": "tls"}, "auth": {"enabled": True}, "balance": {"enabled": True},
+    "external": {"domain": "example.org", "sourceRanges": ["10.0.0.0/8"], "annotations": {"a": "true"}},
+    "console": {"service": True, "hostNames": ["console.example.org"]},
+    "env": [{"name": "A", "value": "1"}], "podAnnotations": {"a": "1"}, "podLabels": {"team": "7"}, "nodeSelector": {"disk": "ssd"},
+    "tolerations": [{"operator": "Exists"}], "priorityClassName": "high", "serviceAccountName": "kafka",
+}  # fmt: skip
+
+
+def validate(objects: list[Json], version: str, status: int = 0) -> None:
+    script = "import json, sys, kubernetes_validate as k\nfor each in json.load(sys.stdin): k.validate(each, sys.argv[1], strict=True)"
+    run([python(), "-c", script, version], stdin=json.dumps(objects).encode(), status=status, seconds=200)
+
+
+@case(seconds=400, needs=())
+def objects_fit_the_schemas() -> None:
+    run([helm(), "lint", "--strict", CHART, "--set", "image.repository=ottla"], env={"KUBECONFIG": os.devnull})
+    plain, full = render({}), render(EVERYTHING)
+    validate(list(plain.values()), "1.25")
+    validate(list(full.values()), "1.37")
+
+    container = plain["StatefulSet/kafka"]["spec"]["template"]["spec"]["containers"][0]
+    equal(container["image"], "ottla:" + run([os.environ["OTTLA"], "--version"]).split()[-1], "the image")
+    container["readynessProbe"] = container.pop("readinessProbe")
+    validate([plain["StatefulSet/kafka"]], "1.37", status=1)
+
+
+@case(seconds=120, needs=())
+def the_budget_and_the_service_select_only_brokers() -> None:
+    objects = render(EVERYTHING)
+    pods = {name: each["spec"]["template"]["metadata"]["labels"] for name, each in objects.items() if "template" in each.get("spec", {})}
+    for selector in (objects["Service/kafka"]["spec"]["selector"], objects["PodDisruptionBudget/kafka"]["spec"]["selector"]["matchLabels"]):
+        equal([name for name, labels in pods.items() if selector.items() <= labels.items()], ["StatefulSet/kafka"], "selected")
+
+
+@case(seconds=120, needs=())
+def settings_arrive_as_written() -> None:
+    config = {"a.ms": 604800000, "b": {"c": False}, "d": ["x", "y"], "e": "\\w\nnode.id=7", "f": 0.5, "g": "{{ . }}"}
+    text = base64.b64decode(render({"config": config})["Secret/kafka-config"]["data"]["server.properties"]).decode()
+    equal(text.splitlines()[-6:], ["a.ms=604800000", "b.c=false", "d=x,y", r"e=\\w\nnode.id=7", "f=0.5", "g={{ . }}"], "the last lines")
+
+
+@case(seconds=120, needs=())
+def wrong_values_are_explained() -> None:
+    mistakes: list[tuple[Json, str]] = [
+        ({"image": {}}, "image.repository is missing"),
+        ({"replicaCount": 5}, "replicaCount"),
+        ({"replicas": 2}, "the first 3 pods are the controllers"),
+        ({"controllers": 2}, "1, 3, 5"),
+        ({"controllers": 1}, "for a single node"),
+        ({"storage": {"size": "20GB"}}, "size"),
+        ({"auth": {"enabled": True}}, "needs tls.secretName"),
+        ({"external": {"domain": "example.org"}}, "full access"),
+        ({"config": {"log": {"dirs": "/tmp"}}}, "the chart sets log.dirs"),
+        ({"config": {"min.insync.replicas": 4}}, "needs more brokers"),
+        ({"config": {"log.retention.ms": 2**63 - 1}}, "in quotes"),
+    ]
+    for values, explanation in mistakes:
+        got = template(values)
+        check(got.returncode and explanation in got.stderr, f"{values}: {got.stderr}")
+    check("host names" in template({}, release="a.b").stderr, "a release with a dot is accepted")
+
+
+if __name__ == "__main__":
+    main()
