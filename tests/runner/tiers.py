@@ -25,6 +25,7 @@ NODE = ("src/node/", "src/kafka/", "src/base/")
 # The paths that a group or program of tests is about, beside its own folder. The first entry that matches counts.
 PATHS = {
     "packages": ("packages", "packaging/", "pyproject.toml", "package.json", "tools/releas", "meson.build", "src/cli/run/"),
+    "deploy": ("packaging/", "src/cli/manage/", "src/cli/disk/", "src/cli/run/", "src/node/cluster/", "src/node/server/observe/endpoints/"),
     "formats": ("src/data/", "src/base/json/"),
     "web": ("src/services/", "src/client/", "src/data/"),
     "sql": ("src/services/sql/", "src/client/", "src/data/"),
