@@ -21,8 +21,15 @@ static int by_topic(const void *x, const void *y) {
 /* Of the topics whose settings the user may see, sorted by name. false: an error answer is set. */
 static bool ask_configs(struct web_request *q, const struct metadata_response *metadata,
                         struct describe_configs_response *answer) {
-    struct kstr keys[] = {KSTR("cleanup.policy"), KSTR("retention.ms"), KSTR("retention.bytes"),
-                          KSTR("ottla.key.validation"), KSTR("ottla.value.validation")};
+    struct kstr keys[] = {KSTR("cleanup.policy"),
+                          KSTR("retention.ms"),
+                          KSTR("retention.bytes"),
+                          KSTR("ottla.key.validation"),
+                          KSTR("ottla.value.validation"),
+                          KSTR("confluent.key.schema.validation"),
+                          KSTR("confluent.value.schema.validation"),
+                          KSTR("redpanda.key.schema.id.validation"),
+                          KSTR("redpanda.value.schema.id.validation")};
     struct describe_configs_request request = {0};
     request.resources =
         arena_calloc(&q->admin.arena, (size_t)metadata->topics_n + 1, sizeof *request.resources);

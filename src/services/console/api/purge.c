@@ -49,10 +49,11 @@ static bool read_partition(struct web_request *q, const struct jvalue *item, str
 
 static bool read_purge(struct web_request *q, const struct metadata_response *metadata, struct purge *purge) {
     const struct jvalue *body = web_body(q), *list = NULL;
-    if (!body || !v3_check_members(q, body, "partitions") || !web_member_list(q, body, "partitions", &list))
-        return false;
-    if (!list || !list->len) {
-        web_refuse(q, 400, 0, "give partitions, like [{\"partition\": 0, \"before\": \"100\"}]");
+    if (!body || !web_member_list(q, body, "partitions", &list)) return false;
+
+    /* Whoever adds a member such as "execute": false must not lose records because it is ignored. */
+    if (!list || !list->len || body->len != 1) {
+        web_refuse(q, 400, 0, "give only partitions, like [{\"partition\": 0, \"before\": \"100\"}]");
         return false;
     }
 

@@ -110,11 +110,16 @@ void api_abort_transaction(struct web_request *q) {
         !web_member_text(q, body, "start_offset", &offset))
         return;
 
-    if (id.len > 0 && start_ms >= 0 && topic.len < 0)
+    /* A member such as "execute": false must not be ignored. */
+    int given = 0;
+    for (uint32_t i = 0; i < body->len; i++) given += body->members[i].value.kind != J_NULL;
+
+    if (given == 2 && id.len > 0 && start_ms >= 0)
         abort_open(q, admin_cstr(&q->admin, id), start_ms);
-    else if (id.len < 0 && topic.len > 0 && partition >= 0 &&
+    else if (given == 3 && topic.len > 0 && partition >= 0 &&
              !number_parse(offset, 0, INT64_MAX, &start_offset))
         abort_hanging(q, topic, partition, start_offset);
     else
-        web_refuse(q, 400, 0, "give either id and start_ms, or topic, partition and start_offset");
+        web_refuse(q, 400, 0,
+                   "give either id and start_ms, or topic, partition and start_offset, and no more");
 }
