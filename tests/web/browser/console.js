@@ -8,11 +8,11 @@ const stories = {
   async offsets(page) {
     await go(page, "#/groups/readers", "readers");
     await page.getByText("0 records behind").waitFor();
-    await page.getByRole("button", { name: "New offsets" }).click();
+    await page.getByRole("button", { name: "Reset offsets" }).click();
     await page.locator("select[name=how]").selectOption("start");
     await page.getByRole("region", { name: "New offsets" }).getByRole("cell", { name: "100", exact: true }).first().waitFor();
     await judge(page, "the dialog of new offsets");
-    await page.getByRole("button", { name: "Set them" }).click();
+    await page.getByRole("button", { name: "Reset", exact: true }).click();
     await page.getByText("100 records behind").waitFor();
   },
 
@@ -20,12 +20,12 @@ const stories = {
   async pasted(page) {
     await go(page, "#/topics/hourly/messages?from=start", "hourly");
     const shown = await page.locator("summary time").nth(12).textContent();
-    await page.getByLabel("Where").fill(`timestamp < '${shown}'`);
+    await page.getByLabel("Search records").fill(`timestamp < '${shown}'`);
     await page.keyboard.press("Enter");
     await page.getByText(/^12 records; \d+ read$/).waitFor();
 
     await go(page, "#/groups/readers", "readers");
-    await page.getByRole("button", { name: "New offsets" }).click();
+    await page.getByRole("button", { name: "Reset offsets" }).click();
     await page.locator("select[name=how]").selectOption("at");
     await page.getByLabel("Time, offset, or by how many").fill(shown);
     await page.getByText(`The first records since ${shown} in your time zone, Asia/Tokyo`).waitFor();
@@ -94,8 +94,8 @@ const stories = {
     await go(page, "#/topics/bytes/messages?from=start", "bytes");
     for (const i of [0, 1]) {
       await page.locator("summary").nth(i).click();
-      await page.getByRole("button", { name: "Send again" }).click();
-      await page.getByRole("dialog").getByRole("button", { name: "Write" }).click();
+      await page.getByRole("button", { name: "Produce again" }).click();
+      await page.getByRole("dialog").getByRole("button", { name: "Produce" }).click();
       await page.getByText(/Written: partition/).first().waitFor();
       await page.locator("summary").nth(i).click();
     }
@@ -106,7 +106,7 @@ const stories = {
     await go(page, "#/topics/orders/messages?from=start&limit=6000", "orders");
     await page.getByText("6,000 records").waitFor();
     check((await page.locator("summary").count()) === 5000, "more records are drawn than a page can bear");
-    const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "CSV" }).click()]);
+    const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Raw CSV" }).click()]);
     const lines = fs.readFileSync(await file.path(), "utf8").split("\r\n");
     check(lines.length === 6001, `${lines.length} lines`);
     check(lines[1].endsWith(`"0","k0","'=1+1",,`), `the first record: ${lines[1]}`);

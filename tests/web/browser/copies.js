@@ -64,7 +64,7 @@ tell({
 
   /** The source is gone. No screen says that all is well, and a mirror takes writes only after the failover. */
   async disaster(page) {
-    const box = page.getByRole("dialog"), write = page.getByRole("link", { name: "Write", exact: true });
+    const box = page.getByRole("dialog"), write = page.getByRole("link", { name: "Produce", exact: true });
     await page.getByText("Healthy", { exact: true }).waitFor();
     await meanwhile("lose_the_source");
     await page.getByText("link east is failing").waitFor();
@@ -77,7 +77,7 @@ tell({
     await page.getByText("This topic is a read-only mirror of the link east").waitFor();
     await page.locator(".record summary").first().click();
     await page.locator(".record .inside").waitFor();
-    check(!(await write.count()) && !(await button(page, "Send again").count()), "a mirror offers to write");
+    check(!(await write.count()) && !(await button(page, "Produce again").count()), "a mirror offers to write");
     await judge(page, "disaster, a mirror");
     await page.getByRole("link", { name: "Partitions" }).click();
     await button(page, "move partition 0").waitFor();

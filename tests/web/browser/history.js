@@ -54,7 +54,7 @@ tell({
       await page.keyboard.press(key);
       check((await told(chart(page, "Traffic"))).includes(text), `${key}: ${await told(chart(page, "Traffic"))}`);
     }
-    check((await told(chart(page, "Processor, of one core"))).includes("Node 1 50 %"), "the other charts do not follow the cursor");
+    check((await told(chart(page, "CPU, of one core"))).includes("Node 1 50 %"), "the other charts do not follow the cursor");
     await page.keyboard.press("Enter");
     await page.waitForURL(/range=2m&end=\d+/);
 

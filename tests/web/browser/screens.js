@@ -38,10 +38,10 @@ function hands(page) {
 const loaded = (page) => page.waitForFunction(() => !document.querySelector(".busy"));
 
 const VIEWS = [
-  ["#/", "Cluster"], ["#/topics", "Topics"],
+  ["#/", "Cluster"], ["#/topics", "Topics"], ["#/transactions", "Transactions"],
   ...["messages", "write", "partitions", "groups", "configuration", "acls"].map((tab) => [`#/topics/orders/${tab}`, "orders"]),
-  ["#/groups", "Groups"], ["#/groups/readers", "readers"], ["#/nodes", "Nodes"], ["#/nodes/1", "Broker 1"], ["#/nodes/1/configuration?q=log.retention", "Broker 1"],
-  ["#/moves", "Moves"], ...["acls", "check", "users", "quotas"].map((tab) => [`#/security/${tab}`, "Security"]),
+  ["#/groups", "Consumer groups"], ["#/groups/readers", "readers"], ["#/nodes", "Nodes"], ["#/nodes/1", "Broker 1"], ["#/nodes/1/configuration?q=log.retention", "Broker 1"],
+  ["#/moves", "Reassignments"], ...["acls", "check", "users", "quotas"].map((tab) => [`#/security/${tab}`, "Security"]),
 ];
 
 // Other stories judge the looks of these.
@@ -79,10 +79,10 @@ tell({
     await type("Partitions", "1");
     await confirm("Create");
 
-    await link("Write");
+    await link("Produce");
     for (const label of ["Key", "Value"]) await type(label, HOSTILE);
     await type("Headers, a line each", `<b>=${HOSTILE}`);
-    await button("Write");
+    await button("Produce");
     await link("partition 0, offset 0");
     await reach(page, page.locator("summary").filter({ hasText: HOSTILE }));
     await page.keyboard.press("Enter");
@@ -137,7 +137,7 @@ tell({
     for (const kind of ["csv", "json"]) {
       await go(page, "#/topics/from/messages?from=start&limit=5000", "from");
       await sees(/^1,012 records; [\d,]+ read$/);
-      const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: kind.toUpperCase() }).press("Enter")]);
+      const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: kind === "csv" ? "Raw CSV" : "JSON" }).press("Enter")]);
       const bytes = fs.readFileSync(await file.path());
       check(kind !== "csv" || !/(^|,)"[=+\-@]/m.test(bytes.toString()), "a cell is a formula");
       await go(page, `#/topics/${kind}/write`, kind);
@@ -160,7 +160,7 @@ tell({
   /** Balances three brokers, empties one, and sees it die. */
   async moves(page) {
     const { button, confirm, link, row, sees, type } = hands(page);
-    await link("Moves");
+    await link("Reassignments");
     await type("Replicas", "4");
     await button("Preview");
     await sees("there are not enough brokers");
@@ -301,6 +301,14 @@ tell({
     }
     await go(page, "#/topics/orders/messages", "orders");
     await sees("k99");
+    await page.getByRole("button", { name: "Delete", disabled: true }).waitFor();
+    await button("Delete");
+    await sees("You need the Delete permission on the topic orders.");
+    check(!(await page.locator("dialog").count()), "a disabled button has opened its dialog");
+
+    // If the cluster does not tell the rights, the button works, and the cluster refuses.
+    await page.route("**/api/rights/**", (route) => route.abort());
+    await page.reload();
     await button("Delete");
     await type("Type orders to go on", "orders");
     await button("Delete for good");
@@ -318,7 +326,7 @@ tell({
     await go(page, "#/", "Cluster");
     await page.getByRole("region", { name: "Groups behind" }).getByRole("row", { name: "readers Empty 3" }).waitFor();
     await page.getByText(/Apache Kafka keeps none/).waitFor();
-    await go(page, "#/moves?balance=1", "Moves");
+    await go(page, "#/moves?balance=1", "Reassignments");
     await page.getByText("Nothing needs to move").waitFor();
   },
 

@@ -20,29 +20,29 @@ async function offsets(page) {
   const field = (topic, partition) => `new offset of ${topic} partition ${partition}`;
   await go(page, "#/groups/left", "left");
   await sees(page, "records are waiting, and it has no members");
-  await press(page, page.getByRole("button", { name: "New offsets" }));
+  await press(page, page.getByRole("button", { name: "Reset offsets" }));
   check((await page.getByLabel(field("orders", 1)).inputValue()) === "4", "the present offset is not filled in");
   await type(page, field("orders", 1), "11");
-  await press(page, page.getByRole("button", { name: "Set them" }));
+  await press(page, page.getByRole("button", { name: "Reset", exact: true }));
   await sees(page, "orders partition 1 has the offsets 0 to 10.");
   await type(page, field("orders", 1), "9");
   await sees(page, "1 partition changes: 5 records are skipped, 0 are read again.");
   await judge(page, "why new offsets");
-  await press(page, page.getByRole("button", { name: "Set them" }));
+  await press(page, page.getByRole("button", { name: "Reset", exact: true }));
   await sees(page, "left has new offsets in 1 partition");
   await meanwhile("one_is_set");
   await sees(page, "8 records behind");
-  await press(page, page.getByRole("button", { name: "New offsets" }));
+  await press(page, page.getByRole("button", { name: "Reset offsets" }));
   await type(page, "Other topics, which it has not read yet", "returns");
   await page.getByRole("combobox", { name: "Fill in" }).selectOption("end");
   await sees(page, "3 partitions change");
-  await press(page, page.getByRole("button", { name: "Set them" }));
+  await press(page, page.getByRole("button", { name: "Reset", exact: true }));
   await sees(page, "it has no members, and nothing to read");
 }
 
 tell({
   async groups(page) {
-    await go(page, "#/groups", "Groups");
+    await go(page, "#/groups", "Consumer groups");
     for (const [group, text] of [[HOSTILE, "stuck"], ["left", "gone"], ["modern", "KIP-848"], ["queue", "share"]]) {
       await page.getByRole("row").filter({ hasText: group }).filter({ hasText: text }).waitFor();
     }
@@ -58,10 +58,10 @@ tell({
     await sees(page, /epoch \d+ has 1 member/);
     await go(page, "#/groups/queue", "queue");
     await sees(page, "0 members, 16 records behind");
-    await press(page, page.getByRole("button", { name: "New offsets" }));
+    await press(page, page.getByRole("button", { name: "Reset offsets" }));
     await page.getByRole("combobox", { name: "Fill in" }).selectOption("end");
     await sees(page, /[1-9]\d* partitions? changes?/);
-    await press(page, page.getByRole("button", { name: "Set them" }));
+    await press(page, page.getByRole("button", { name: "Reset", exact: true }));
     await sees(page, ", 0 records behind");
     await offsets(page);
 

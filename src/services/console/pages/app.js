@@ -4,6 +4,8 @@ import { h } from "./ui.js";
 import { alerts, sign } from "./alerts.js";
 import { audit } from "./audit.js";
 import { connector, connectors } from "./connectors.js";
+import { clearHeader, refreshHeader, setTitle } from "./header.js";
+import { icon } from "./icons.js";
 import { link, links } from "./links.js";
 import { refresh } from "./live.js";
 import { loadSession, showLogin } from "./login.js";
@@ -18,22 +20,29 @@ import { subjects } from "./schemas.js";
 import { subject } from "./subject.js";
 import { security } from "./security.js";
 import { sql } from "./sql.js";
+import { transactions } from "./transactions.js";
 
-const screens = [
-  ["Overview", "", overview],
-  ["Topics", "topics", (path, query, left) => (path.length ? topic(path, query, left) : topics(query, left))],
-  ["Groups", "groups", (path, _, left) => (path.length ? group(path[0], left) : groups(left))],
-  ["Nodes", "nodes", (path, _, left) => (path.length ? node(path, left) : nodes(left))],
-  ["Moves", "moves", (_, query, left) => moves(query, left)],
-  ["Security", "security", (path, query, left) => security(path[0], query, left)],
-  ["Audit log", "audit", (_, __, left) => audit(left)],
-  ["Alerts", "alerts", (path, _, left) => alerts(path[0], left)],
-  ["Schemas", "schemas", (path, query, left) => (path.length ? subject(path, query, left) : subjects(query, left))],
-  ["SQL", "sql", (path, query, left) => sql(path[0], query, left)],
-  ["Connectors", "connectors", (path, query, left) => (path.length ? connector(path, left) : connectors(query, left))],
-  ["Links", "links", (path, _, left) => (path.length ? link(path[0], left) : links(left))],
-];
-const KEYS = [..."1234567890l"]; // the key of each screen
+/** The navigation, by its headings. at: the screen's address; formerly: an older one, which still works; key: its shortcut. */
+const menu = {
+  "": [{ name: "Overview", at: "", key: "1", draw: overview }],
+  Data: [
+    { name: "Topics", at: "topics", key: "2", draw: (path, query, left) => (path.length ? topic(path, query, left) : topics(query, left)) },
+    { name: "Consumer groups", at: "groups", key: "3", draw: (path, query, left) => (path.length ? group(path[0], query, left) : groups(left)) },
+    { name: "Transactions", at: "transactions", key: "t", draw: (_path, _query, left) => transactions(left) },
+    { name: "Schemas", at: "schemas", key: "8", draw: (path, query, left) => (path.length ? subject(path, query, left) : subjects(query, left)) },
+    { name: "SQL", at: "sql", key: "9", draw: (path, query, left) => sql(path[0], query, left) },
+    { name: "Connectors", at: "connectors", key: "0", draw: (path, query, left) => (path.length ? connector(path, left) : connectors(query, left)) },
+  ],
+  Operations: [
+    { name: "Nodes", at: "nodes", key: "4", draw: (path, _, left) => (path.length ? node(path, left) : nodes(left)) },
+    { name: "Reassignments", at: "reassignments", formerly: "moves", key: "5", draw: (_, query, left) => moves(query, left) },
+    { name: "Links", at: "links", key: "l", draw: (path, _, left) => (path.length ? link(path[0], left) : links(left)) },
+    { name: "Alerts", at: "alerts", key: "7", draw: (path, _, left) => alerts(path[0], left) },
+    { name: "Security", at: "security", key: "6", draw: (path, query, left) => security(path[0], query, left) },
+    { name: "Audit log", at: "audit", key: "a", draw: (_path, _query, left) => audit(left) },
+  ],
+};
+const screens = Object.values(menu).flat();
 const main = document.getElementById("main");
 const nav = document.getElementById("nav");
 let leave = null;
@@ -52,6 +61,8 @@ function login() {
   closeDialogs();
   nav.hidden = true;
   sign(false);
+  clearHeader();
+  resetRights();
   main.ariaBusy = null;
   return showLogin(main, start);
 }
@@ -70,15 +81,16 @@ export const again = () => show();
 async function show(focus) {
   const [path, query] = location.hash.replace(/^#\/?/, "").split("?");
   const [first, ...rest] = path.split("/").filter(Boolean).map(decode);
-  const [name, at, screen] = screens.find((s) => s[1] === (first ?? "")) ?? screens[0];
+  const { name, at, draw } = screens.find((s) => [s.at, s.formerly].includes(first ?? "")) ?? screens[0];
   for (const a of document.querySelectorAll("#nav a")) a.ariaCurrent = a.hash === `#/${at}` ? "page" : null;
-  document.title = `${rest[0] ?? name} – ottla`;
+  setTitle(rest[0] ?? name);
+  refreshHeader();
   leave?.();
   const stop = new AbortController();
   leave = () => stop.abort();
   main.ariaBusy = "true";
   try {
-    const element = await screen(rest, Object.fromEntries(new URLSearchParams(query ?? "")), stop.signal);
+    const element = await draw(rest, Object.fromEntries(new URLSearchParams(query ?? "")), stop.signal);
     if (stop.signal.aborted) return;
     main.replaceChildren(element);
   } catch (e) {
@@ -99,7 +111,7 @@ async function start() {
 }
 
 function keys() {
-  const all = [["/", "go to the search field"], ["r", "refresh the figures now"], ...screens.map(([name], i) => [KEYS[i], name]), ["Esc", "close a dialog"], ["?", "show this list"]];
+  const all = [["/", "go to the search field"], ["r", "refresh the figures now"], ...screens.map((s) => [s.key, s.name]), ["Esc", "close a dialog"], ["?", "show this list"]];
   const box = h("dialog", { class: "keys", "aria-label": "Keys", onclose: () => box.remove() }, h("form", { method: "dialog" }, h("h1", {}, "Keys"),
     h("dl", {}, all.map(([key, what]) => [h("dt", {}, h("kbd", {}, key)), h("dd", {}, what)])), h("div", { class: "bar" }, h("button", {}, "Close"))));
   document.body.append(box);
@@ -109,6 +121,7 @@ function keys() {
 document.addEventListener("keydown", (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input:not([type=checkbox]), select, textarea, dialog")) return;
   const search = document.querySelector("main input[type=search]");
+  const screen = screens.find((s) => s.key === event.key);
   if (event.key === "/" && search) {
     event.preventDefault();
     search.focus();
@@ -116,8 +129,8 @@ document.addEventListener("keydown", (event) => {
     refresh();
   } else if (event.key === "?") {
     keys();
-  } else if (KEYS.includes(event.key)) {
-    location.hash = `#/${screens[KEYS.indexOf(event.key)][1]}`;
+  } else if (screen) {
+    location.hash = `#/${screen.at}`;
   }
 });
 document.addEventListener("logged-out", login);
@@ -126,5 +139,7 @@ window.addEventListener("hashchange", () => {
   closeDialogs();
   show(true);
 });
-nav.append(...screens.map(([name, path]) => h("a", { href: `#/${path}` }, name)));
+for (const [heading, entries] of Object.entries(menu)) {
+  nav.append(heading && h("span", {}, heading), ...entries.map((s) => h("a", { href: `#/${s.at}` }, icon(s.name), s.name)));
+}
 start();

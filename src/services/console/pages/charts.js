@@ -2,7 +2,7 @@
 // The charts of one `deck` share the cursor.
 import { bytes, h, number, redraw } from "./ui.js";
 
-const HEIGHT = 132, TOP = 8, BOTTOM = 20, LEFT = 68, RIGHT = 6; // pixels
+const HEIGHT = 132, TOP = 14, BOTTOM = 20, LEFT = 68, RIGHT = 6, NEAR = 8; // pixels
 const MINUTE = 60000, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
 const TICKS = [1000, 5000, 15000, 30000, MINUTE, 2 * MINUTE, 5 * MINUTE, 15 * MINUTE, 30 * MINUTE, HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR, DAY, 2 * DAY, 7 * DAY, 14 * DAY];
 
@@ -55,7 +55,11 @@ function ticks(from, to, most) {
 
 // ---- drawing ----
 
-function s(tag, props, ...children) {
+/** By the kind of an event. Where marks overlap, a later kind covers an earlier one. */
+export const SYMBOLS = { rebalance: "◆", up: "▲", alert: "●", down: "▼" };
+
+/** Like h(), for SVG. */
+export function s(tag, props, ...children) {
   const e = document.createElementNS("http://www.w3.org/2000/svg", tag);
   for (const [name, value] of Object.entries(props)) e.setAttribute(name, value);
   e.append(...children.flat());
@@ -84,11 +88,12 @@ function summary({ name, values }, unit) {
 /**
  * Charts over the same time. zoom(from, to) is called when the reader has chosen a part of it. add(title, unit, nothing) gives {box, show(lines)};
  * a line is {name, values}, with null for a gap, and `nothing` is what a chart without values says. Call during(start, step, points) before show.
+ * A line may have `atLeast`, with lower bounds for its gaps. showEvents([{ms, kind, text}]) marks moments in all charts.
  * Points at uneven distances also need their ascending times, as a fourth argument. Without `zoom`, no part can be chosen.
  */
 export function deck(zoom) {
   const charts = [];
-  let start = 0, step = 1, points = 1, uneven;
+  let start = 0, step = 1, points = 1, uneven, events = [];
   let cursor = null, anchor = null; // times: where the reader points, and where a drag has begun
   const timeOf = (i) => uneven?.[i] ?? start + i * step;
   const indexOf = (ms) => Math.max(0, Math.min(points - 1, uneven?.findLastIndex((t) => t <= ms) ?? Math.floor((ms - start) / step)));
@@ -109,15 +114,40 @@ export function deck(zoom) {
     const y = (v) => Math.round((HEIGHT - BOTTOM - ((HEIGHT - BOTTOM - TOP) * (v - bottom)) / (top - bottom)) * 10) / 10;
     const under = (event) => nearest(start + ((event.clientX - svg.getBoundingClientRect().left - LEFT) / (width - LEFT - RIGHT)) * span());
 
+    const tip = h("div", { class: "tip", hidden: true });
+    const placed = () => events.filter((e) => e.ms >= start && e.ms <= timeOf(points - 1) + 2 * step).map((e) => ({ ...e, x: Math.min(xAt(e.ms), width - RIGHT) }));
+
+    /** Events of one kind that would overlap share a mark. Rebalances can be many, so they get no line. */
+    const eventMarks = () => Object.entries(SYMBOLS).flatMap(([kind, symbol]) => {
+      const places = new Map(placed().filter((e) => e.kind === kind).map((e) => [Math.round(e.x / NEAR), e.x]));
+      return [...places.values()].map((at) => s("g", { class: `event ${kind}` },
+        kind === "rebalance" ? [] : s("path", { d: `M${at} ${TOP}V${HEIGHT - BOTTOM}` }), s("text", { x: at, y: TOP - 4, "text-anchor": "middle" }, symbol)));
+    });
+
+    /** What happened near the cursor, in a few lines. */
+    function eventsAt(index) {
+      const reach = Math.max(NEAR, (x(1) - x(0)) / 2);
+      const texts = [...new Set(placed().filter((e) => Math.abs(e.x - x(index)) <= reach).map((e) => e.text))];
+      return texts.length > 4 ? [...texts.slice(0, 3), `and ${texts.length - 3} more`] : texts;
+    }
+
     function mark() {
       const at = cursor === null ? points - 1 : indexOf(cursor);
-      const valueOf = ({ values }) => values[at] ?? (cursor === null ? values[at - 1] : null) ?? null; // the last step may not be there yet
-      const text = (line, none) => (valueOf(line) === null ? none : unit.text(valueOf(line)));
+      const latest = (values) => values?.[at] ?? (cursor === null ? values?.[at - 1] : null) ?? null; // the last step may not be there yet
+      const valueOf = (line) => latest(line.values);
+      const text = (line, none) => {
+        if (valueOf(line) !== null) return unit.text(valueOf(line));
+        return latest(line.atLeast) ? `≥ ${unit.text(latest(line.atLeast))}` : none;
+      };
+      const happened = cursor === null ? [] : eventsAt(at);
+      tip.hidden = !happened.length;
+      redraw(tip, happened.map((sentence) => h("div", {}, sentence)));
+
       redraw(legend, shown.map((line, n) => h("li", { class: `c${n}` }, h("i"), h("span", { class: "quiet" }, line.name), " ", h("b", {}, text(line, "–")))));
       when.textContent = cursor === null ? "" : moment(timeOf(at), step);
       when.title = when.dateTime = new Date(timeOf(at)).toISOString();
       plot.ariaValueNow = at;
-      plot.ariaValueText = `${moment(timeOf(at), step)}: ${shown.map((line) => `${line.name} ${text(line, "no figure")}`).join(", ")}`;
+      plot.ariaValueText = `${moment(timeOf(at), step)}: ${shown.map((line) => `${line.name} ${text(line, "no figure")}`).join(", ")}${happened.map((e) => `. ${e}`).join("")}`;
       marks.replaceChildren();
       if (cursor === null || !width) return;
       const from = anchor === null ? at : indexOf(anchor);
@@ -127,7 +157,7 @@ export function deck(zoom) {
     }
 
     function draw() {
-      const known = shown.flatMap((line) => line.values.filter((v) => v !== null));
+      const known = shown.flatMap((line) => [...line.values, ...(line.atLeast ?? [])].filter((v) => v !== null));
       const highest = Math.max(unit.least, ...known), lowest = Math.min(0, ...known);
       const edge = unit.top(Math.max(highest, -lowest)); // with both signs, zero is in the middle
       top = highest && edge;
@@ -141,7 +171,9 @@ export function deck(zoom) {
         lines.replaceChildren(
           ...levels.flatMap(([v, label]) => [s("path", { class: "level", d: `M${LEFT} ${Math.round(y(v)) + 0.5}H${width - RIGHT}` }), s("text", { x: LEFT - 8, y: y(v) + 4, "text-anchor": "end" }, label)]),
           ...times.filter(([at]) => at < width - 24).map(([at, label]) => s("text", { x: at, y: HEIGHT - 3, "text-anchor": "middle" }, label)),
-          ...shown.map(({ values }, n) => s("g", { class: `c${n}` },
+          ...eventMarks(),
+          ...shown.map(({ values, atLeast }, n) => s("g", { class: `c${n}` },
+            atLeast ? s("path", { class: "at-least", d: stretches(atLeast.map((v) => v || null)).map(path).join("") }) : [],
             n || shown.length > 2 ? [] : s("path", { class: "area", d: stretches(values).map((run) => `${path(run)}V${y(0)}H${x(run[0][0])}Z`).join("") }),
             s("path", { class: "line", d: stretches(values).map(path).join("") }),
             stretches(values).filter((run) => run.length === 1).map(([[i, v]]) => s("circle", { cx: x(i), cy: y(v), r: 2.5 })))).reverse(),
@@ -178,13 +210,18 @@ export function deck(zoom) {
       width = plot.clientWidth;
       draw();
     }).observe(plot);
-    charts.push({ mark });
+    charts.push({ mark, draw });
     const show = (next) => {
       shown = next;
       draw();
     };
-    return { box: h("figure", { class: "card chart" }, h("figcaption", {}, h("b", {}, title), when), legend, plot), show };
+    return { box: h("figure", { class: "card chart" }, h("figcaption", {}, h("b", {}, title), when), legend, plot, tip), show };
   }
 
-  return { add, during: (...time) => ([start, step, points, uneven] = time) };
+  function showEvents(next) {
+    events = next;
+    charts.forEach((c) => c.draw());
+  }
+
+  return { add, showEvents, during: (...time) => ([start, step, points, uneven] = time) };
 }

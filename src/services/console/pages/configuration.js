@@ -1,5 +1,6 @@
 // The configuration of a topic or a broker: each value with its source, its default and its explanation.
 import { changed, live } from "./live.js";
+import { needs } from "./rights.js";
 import { ask, bytes, dialog, field, h, search, table, tick, url, v3 } from "./ui.js";
 import { duration } from "./why.js";
 
@@ -44,6 +45,7 @@ export function retentionGuard() {
 export async function configuration(resource, own, left) {
   const [kind, name] = resource.split("/"), owner = { [kind === "topics" ? "topic" : "broker"]: decodeURIComponent(name) };
   const path = await v3(`${resource}/configs`);
+  const rights = () => (owner.topic ? needs("AlterConfigs", "topic", owner.topic) : needs("AlterConfigs", "cluster"));
   const fallback = (c) => (c.source === own ? c.synonyms.find((s) => s.source !== own)?.value : null);
   const change = (c) => {
     const guard = retentionGuard();
@@ -70,7 +72,7 @@ export async function configuration(resource, own, left) {
     { name: "Name", class: "name", sort: (c) => c.name, cell: (c) => [h("code", {}, c.name), h("div", { class: "about wide" }, explanation(c))] },
     { name: "Value", class: "name mono", cell: (c) => [c.is_sensitive ? "hidden" : c.value ?? "–", readable(c), fallback(c) ? h("div", { class: "quiet" }, `default: ${fallback(c)}`) : null] },
     { name: "From", class: "fit wide", sort: (c) => c.source, cell: (c) => h("span", { class: c.source === own ? "tag warn" : c.is_default ? "quiet" : "tag" }, SOURCES[c.source] ?? "unknown") },
-    { class: "fit", cell: (c) => (c.is_read_only ? null : h("button", { class: "plain", onclick: () => change(c), "aria-label": `change ${c.name}` }, "Change")) },
+    { class: "fit", cell: (c) => (c.is_read_only ? null : h("button", { class: "plain", ...rights(), onclick: () => change(c), "aria-label": `change ${c.name}` }, "Change")) },
   ], [], "No setting matches.");
   let all;
   const draw = () => list.update(all.filter((c) => words.fits(`${c.name} ${c.value ?? ""}`)));

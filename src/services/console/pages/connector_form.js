@@ -3,6 +3,7 @@
 // The last step of validation logs in at the target. While the reader types, a host or a password may be half of one, so that step is left
 // out (target=false) for every class that has a secret. Only the two buttons take it.
 import { changed } from "./live.js";
+import { needs } from "./rights.js";
 import { ask, count, field, h, redraw, url } from "./ui.js";
 
 const PAUSE = 400; // ms without typing before a validation
@@ -136,7 +137,7 @@ export async function connectorForm(config, left, stored) {
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, stored ? `Edit ${stored}` : "New connector", " ", h("small", {}, className))),
     h("form", { class: "card connector", onsubmit: pressed(save) }, first, more,
       h("div", { class: "item" }, other, h("button", { type: "button", class: "plain", onclick: pressed(addKey) }, "Add the key")), verdict,
-      h("div", { class: "bar" }, h("button", { class: "main" }, stored ? "Save and restart" : "Create"),
+      h("div", { class: "bar" }, h("button", { class: "main", ...needs("Alter", "cluster") }, stored ? "Save and restart" : "Create"),
         h("button", { type: "button", onclick: pressed(check) }, hasSecrets ? "Check, with the target" : "Check"),
         h("a", { class: "button", href: stored ? `#/connectors/${url(stored)}` : "#/connectors" }, "Cancel"))));
 }

@@ -1,6 +1,7 @@
 // The connectors, by Kafka Connect's REST API: their list, and one of them with its tasks, offsets and topics.
 import { connectorForm } from "./connector_form.js";
 import { changed, live, panel } from "./live.js";
+import { needs, unavailable } from "./rights.js";
 import { ask, attempt, bytes, choice, dialog, h, number, redraw, request, search, table, url } from "./ui.js";
 
 // A later state hides an earlier one. WAITING is ours: Connect calls a task RUNNING that has a cause for moving nothing.
@@ -52,7 +53,7 @@ export async function connectors(query, left) {
     all = Object.entries(answer).map(([name, { status, info }]) => ({ ...summary(status), name, tasks: status.tasks, class: short(info.config["connector.class"]) }));
     list.update(shown());
   });
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Connectors"), words.input, h("button", { class: "main", onclick: () => attempt(chooseClass) }, "New connector")), list.box);
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Connectors"), words.input, h("button", { class: "main", ...needs("Alter", "cluster"), onclick: () => attempt(chooseClass) }, "New connector")), list.box);
 }
 
 // ---- one connector ----
@@ -80,13 +81,13 @@ async function details(name, left) {
     changed(done);
   });
   const head = h("div", { class: "bar" }), causes = h("div"), used = h("p");
-  const reset = h("button", { class: "plain danger", onclick: () => resetOffsets(name) }, "Reset");
+  const reset = h("button", { class: "plain danger", ...needs("Alter", "cluster"), onclick: () => resetOffsets(name) }, "Reset");
   const tasks = table("Tasks", [
     { name: "Task", cell: (t) => t.id },
     { name: "State", cell: tag },
     { name: "Worker", class: "wide", cell: (t) => t.worker_id || "–" },
     figure("Records", "records"), figure("Skipped", "skipped"), rate, lag, figure("Slot", "slot_bytes", bytes),
-    { name: "", class: "fit", cell: (t) => h("button", { class: "plain", "aria-label": `Restart task ${t.id}`, onclick: action(`/tasks/${t.id}/restart`, "POST", `Restarting task ${t.id}`) }, "Restart") },
+    { name: "", class: "fit", cell: (t) => h("button", { class: "plain", "aria-label": `Restart task ${t.id}`, ...needs("Alter", "cluster"), onclick: action(`/tasks/${t.id}/restart`, "POST", `Restarting task ${t.id}`) }, "Restart") },
   ], [], "It has no tasks.");
   const pairs = (caption, names, empty) => table(caption, names.map((title, i) => ({ name: title, class: "name mono", cell: (pair) => pair[i] })), [], empty);
   const offsets = pairs("Offsets", ["Partition", "Offset"], "It has stored none."), keys = pairs("Configuration", ["Key", "Value"], "");
@@ -94,12 +95,13 @@ async function details(name, left) {
   await live(left, async () => {
     const [status, config, topics] = await Promise.all(["/status?expand=progress", "/config", "/topics"].map((rest) => ask(route(name, rest), "GET", undefined, left)));
     const { state, pinned_host: host } = status.connector, isIdle = state === "PAUSED" || state === "STOPPED";
+    const unlessStopped = state === "STOPPED" ? unavailable("It is stopped. Resume it first.") : needs("Alter", "cluster");
     redraw(head, h("h1", {}, name, " ", h("small", {}, `${status.type}, ${short(config["connector.class"])}${host ? `, with the files of ${host}` : ""}`), tag(summary(status))),
-      h("button", { onclick: isIdle ? action("/resume", "PUT", `Resuming ${name}`) : action("/pause", "PUT", `Pausing ${name}`) }, isIdle ? "Resume" : "Pause"),
-      h("button", { onclick: action("/stop", "PUT", `Stopping ${name}`), disabled: state === "STOPPED" }, "Stop"),
-      h("button", { onclick: action("/restart?includeTasks=true", "POST", `Restarting ${name}`), disabled: state === "STOPPED" }, "Restart"),
-      h("a", { class: "button", href: `#${route(name, "/edit")}` }, "Edit"),
-      h("button", { class: "danger", onclick: () => remove(name) }, "Delete"));
+      h("button", { ...needs("Alter", "cluster"), onclick: isIdle ? action("/resume", "PUT", `Resuming ${name}`) : action("/pause", "PUT", `Pausing ${name}`) }, isIdle ? "Resume" : "Pause"),
+      h("button", { ...unlessStopped, onclick: action("/stop", "PUT", `Stopping ${name}`) }, "Stop"),
+      h("button", { ...unlessStopped, onclick: action("/restart?includeTasks=true", "POST", `Restarting ${name}`) }, "Restart"),
+      h("a", { class: "button", ...needs("Alter", "cluster"), href: `#${route(name, "/edit")}` }, "Edit"),
+      h("button", { class: "danger", ...needs("Alter", "cluster"), onclick: () => remove(name) }, "Delete"));
     redraw(causes, [status.connector, ...status.tasks].filter((part) => part.trace).map((part) => h("p", { class: part.state === "FAILED" ? "note error" : "note warning" },
       h("b", {}, `${"id" in part ? `Task ${part.id}` : "The connector"} ${part.state === "FAILED" ? "has failed" : "is waiting"}: `), part.trace)));
     const names = topics[name].topics;

@@ -1,11 +1,12 @@
 // Groups of all kinds: how far each is behind and why, its members and rebalances, and new offsets.
 import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
-import { absolute, ask, choice, count, dialog, field, h, note, number, redraw, search, table, tick, time, url, utc, zone } from "./ui.js";
+import { needs, unavailable } from "./rights.js";
+import { absolute, ask, choice, count, dialog, field, groupBy, h, note, number, redraw, remember, search, table, tick, time, url, utc, zone } from "./ui.js";
 import { duration, eventTable, mend, notes } from "./why.js";
 
 const KINDS = { classic: "classic", consumer: "consumer (KIP-848)", share: "share", streams: "streams" };
-const SEVERITIES = { stuck: "bad", gone: "warn", rebalancing: "warn", slow: "warn", behind: "warn", "never-committed": "warn" };
+const SEVERITIES = { lost: "bad", crashing: "bad", stuck: "bad", gone: "warn", rebalancing: "warn", slow: "warn", behind: "warn", "never-committed": "warn" };
 const AT_ONCE = 3; // groups whose lags are being asked for
 const REBALANCES = 20;
 
@@ -13,15 +14,27 @@ const kind = (g) => KINDS[g.type || "classic"] ?? g.type;
 const state = (text) => h("span", { class: `tag ${/Stable|Empty/.test(text) ? "" : "warn"}` }, text || "unknown");
 export const cause = (name, why) => (name && name !== "none" ? h("span", { class: `tag ${SEVERITIES[name] ?? ""}`, title: why }, name.replace("-", " ")) : "–");
 const offset = (text) => (text === "-1" ? "–" : number(text));
+const topicsOf = (names) => (names.length > 2 ? count(names.length, "topic") : names.join(", ") || "–");
 const known = (n) => (n === null || n === undefined || n < 0 ? "–" : number(n));
+
+/**
+ * The lag in /api/lag, which lacks the partitions whose ends are not known.
+ * @param {{lag: number, unknown?: number}} g
+ */
+export function lag(g) {
+  if (!g.unknown) return number(g.lag);
+  return h("span", { title: `The end of ${count(g.unknown, "partition")} is not known.` }, g.lag ? `≥ ${number(g.lag)}` : "–");
+}
 
 export async function groups(left) {
   let all = [];
   const lags = new Map(), about = h("small");
-  const list = table("Groups", [
+  const list = table("Consumer groups", [
     { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => h("a", { href: `#/groups/${url(g.name)}`, "data-group": g.name }, g.name) },
     { name: "Kind", class: "wide", sort: kind, cell: kind },
     { name: "State", sort: (g) => g.state, cell: (g) => state(g.state) },
+    { name: "Topics", class: "wide", cell: (g) => topicsOf(lags.get(g.name)?.topics ?? []) },
+    { name: "Members", number: true, class: "wide", sort: (g) => lags.get(g.name)?.members ?? -1, cell: (g) => number(lags.get(g.name)?.members) },
     { name: "Lag", number: true, sort: (g) => lags.get(g.name)?.lag ?? -1, cell: (g) => (lags.has(g.name) ? known(lags.get(g.name).lag) : h("span", { class: "quiet" }, "…")) },
     { name: "Waiting", number: true, sort: (g) => lags.get(g.name)?.lag_seconds ?? -1, cell: (g) => duration(lags.get(g.name)?.lag_seconds) },
     { name: "Cause", sort: (g) => lags.get(g.name)?.cause ?? "", cell: (g) => cause(lags.get(g.name)?.cause, lags.get(g.name)?.why) },
@@ -41,8 +54,8 @@ export async function groups(left) {
     const due = [...list.box.querySelectorAll("[data-group]")].filter(isNear).map((e) => e.dataset.group).filter((name) => !(asked.get(name) > performance.now() - 5000));
     const askSome = async () => {
       for (let name; !left.aborted && (name = due.shift()) !== undefined;) {
-        const { lag, lag_seconds, cause, why } = await ask(`/api/groups/${url(name)}`).catch(() => ({}));
-        lags.set(name, { lag, lag_seconds, cause, why });
+        const { lag, lag_seconds, cause, why, members, partitions } = await ask(`/api/groups/${url(name)}`).catch(() => ({}));
+        lags.set(name, { lag, lag_seconds, cause, why, members: members?.length, topics: partitions && [...new Set(partitions.map((p) => p.topic))] });
         asked.set(name, performance.now());
       }
     };
@@ -50,7 +63,7 @@ export async function groups(left) {
     await Promise.all(Array.from({ length: AT_ONCE }, askSome));
     draw();
   }, 500);
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Groups ", about)), h("div", { class: "bar" }, words.input), list.box);
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Consumer groups ", about)), h("div", { class: "bar" }, words.input), list.box);
 }
 
 // ---- new offsets ----
@@ -83,14 +96,14 @@ function reset(g) {
     { name: "Now", number: true, cell: (r) => offset(r.now) }, { name: "New", number: true, cell: input },
     { name: "Lag then", number: true, cell: lagThen }], [], "Choose a topic.");
   const topics = [...new Set(g.partitions.map((p) => p.topic))];
-  const box = dialog(`New offsets for ${g.name}`, "Set them", [
+  const box = dialog(`Reset offsets of ${g.name}`, "Reset", [
     h("fieldset", {}, h("legend", {}, "Topics"), topics.map((t) => tick(t, { name: "topic", value: t, checked: true }))),
     field("Other topics, which it has not read yet", { name: "others", placeholder: "returns, refunds" }),
     choice("Fill in", "how", [["now", "the present offsets"], ["start", "the start: read everything again"], ["end", "the end: skip all records"], ["at", "a time or an offset"], ["shift", "forward, or back with -"]], "now"),
     field("Time, offset, or by how many", { name: "value", placeholder: "2026-01-31 12:00:00, 15m, 4711 or -100" }),
     understood, list.box, summary,
   ], async () => {
-    if (shown !== turn) throw new Error("Check the new offsets, then set them.");
+    if (shown !== turn) throw new Error("Check the new offsets, then reset.");
     const wrong = changes().find((r) => !isValid(r));
     if (wrong) throw new Error(`${wrong.topic} partition ${wrong.partition} has the offsets ${wrong.start} to ${wrong.end}.`);
     if (!changes().length) throw new Error("No offset differs from the present one.");
@@ -125,9 +138,19 @@ function reset(g) {
 
 // ---- one group ----
 
+/**
+ * The newest first, each with the number of rebalances that had the same reasons.
+ * @param {{events: {cause: string, client: ?string}[]}[]} all the oldest first
+ */
+function foldRebalances(all) {
+  const alike = groupBy(all.toReversed(), (r) => JSON.stringify(r.events.map((e) => [e.cause, e.client, e.host])));
+  return [...alike.values()].map((repeats) => ({ ...repeats[0], times: repeats.length }));
+}
+
 function rebalances(name, left) {
   const list = table("Rebalances", [
-    { name: "Began", class: "fit", cell: (r) => time(r.began_ms) },
+    { name: "Last", class: "fit", cell: (r) => time(r.began_ms) },
+    { name: "Times", number: true, cell: (r) => number(r.times) },
     { name: "Took", number: true, class: "wide", cell: (r) => (r.ended_ms === null ? "–" : duration((r.ended_ms - r.began_ms) / 1000)) },
     { name: "Why", class: "name", cell: (r) => r.events.map((e, i) => h("div", { class: e.mend ? "warn" : null }, e.text, r.events.findLastIndex((o) => o.cause === e.cause) === i ? mend(e.mend) : null)) },
     { name: "Result", class: "wide", cell: (r) => r.result ?? "–" },
@@ -136,7 +159,7 @@ function rebalances(name, left) {
   return panel(left, [list.box, refused, missing], async () => {
     const x = await ask(`/api/why/groups/${url(name)}`);
     list.box.hidden = x.since_ms === null;
-    list.update(x.rebalances.slice(-REBALANCES).toReversed());
+    list.update(foldRebalances(x.rebalances).slice(0, REBALANCES));
     refused.hidden = !x.events.length;
     refusals.update(x.events);
     redraw(missing, notes(x));
@@ -150,18 +173,19 @@ const remove = (name) => dialog(`Delete ${name}?`, "Delete", [h("p", {}, "Its of
 }, true);
 
 function head(g, now) {
-  const busy = { disabled: g.members.length > 0, title: g.members.length ? "Stop its members first" : null };
+  const rights = (operation) => (g.members.length ? unavailable("Stop its members first.") : needs(operation, "group", g.name));
   const epoch = g.epoch >= 0 ? `, epoch ${number(g.epoch)}` : "";
   return [
-    h("div", { class: "bar" }, h("h1", {}, g.name), h("button", { ...busy, onclick: () => reset(now()) }, "New offsets"), h("button", { class: "danger", ...busy, onclick: () => remove(g.name) }, "Delete")),
+    h("div", { class: "bar" }, h("h1", {}, g.name), h("button", { ...rights("Read"), onclick: () => reset(now()) }, "Reset offsets"),
+      h("button", { class: "danger", ...rights("Delete"), onclick: () => remove(g.name) }, "Delete")),
     h("p", {}, state(g.state), ` ${kind(g)}${g.assignor ? `, ${g.assignor}` : ""}${epoch}, ${count(g.members.length, "member")}`,
       g.lag === null ? null : `, ${count(g.lag, "record")} behind`, g.lag_seconds ? `; the oldest has waited for ${duration(g.lag_seconds)}` : null),
-    h("div", { class: `note ${{ bad: "error", warn: "warning" }[SEVERITIES[g.cause]] ?? "good"}` },
+    h("div", { class: `note ${{ bad: "error", warn: "warning" }[SEVERITIES[g.cause]] ?? (g.cause === "none" ? "good" : "")}` },
       g.cause === "none" ? null : h("b", {}, `${g.cause.replace("-", " ")}: `), g.why, mend(g.mend)),
   ];
 }
 
-export async function group(name, left) {
+export async function group(name, query, left) {
   let g = await ask(`/api/groups/${url(name)}`), isFirst = true;
   const top = h("div"), isShare = g.type === "share";
   const client = (i) => g.members[i]?.client ?? "–";
@@ -194,6 +218,12 @@ export async function group(name, left) {
     members.update(g.members);
     tasks.update(g.tasks);
   });
+
+  // Advice leads here. The click goes the usual way, so a button that is disabled says why.
+  if (query.reset && !left.aborted) {
+    remember({ reset: "" });
+    setTimeout(() => left.aborted || top.querySelector("button").click());
+  }
   return h("section", {}, top, isShare ? null : history("group", name, left), h("h2", {}, "Partitions"), partitions.box, h("h2", {}, "Members"), members.box,
     g.type === "streams" ? [h("h2", {}, "Tasks"), tasks.box] : null, h("h2", {}, "Rebalances"), rebalances(name, left));
 }

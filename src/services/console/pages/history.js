@@ -1,5 +1,6 @@
 // The past of the cluster, a node, a topic or a group, as a part of its screen. The address has the range: ?range=6h, and &end=MS unless it ends now.
 import { deck, moment, units } from "./charts.js";
+import { askEvents, drawEvents } from "./events.js";
 import { panel, refresh } from "./live.js";
 import { ask, h, recalled, redraw, remember, url } from "./ui.js";
 
@@ -9,7 +10,7 @@ const WORDS = { m: "minutes", h: "hours", d: "days" };
 const LINES_MOST = 6; // app.css has a colour for each
 
 /** lines(answer) of a chart, from pairs of a label and the name of a series. */
-const of = (...pairs) => (found) => pairs.map(([name, series]) => ({ name, values: found.series[series] ?? [] }));
+const of = (...pairs) => (found) => pairs.map(([name, series]) => ({ name, values: found.series[series] ?? [], atLeast: found.at_least?.[series] }));
 
 /** One line for each node; of many, the highest and the lowest. */
 const byNode = (series) => (found) => {
@@ -20,18 +21,18 @@ const byNode = (series) => (found) => {
 
 const traffic = ["Traffic", units.traffic, of(["In", "bytes_in"], ["Out", "bytes_out"])];
 const records = ["Records", units.rate, of(["Written", "records_in"])];
-const latency = ["Produce latency", units.ms, of(["p99", "produce_p99_ms"], ["Median", "produce_p50_ms"]), "Nothing was written"];
+const latency = ["Produce latency", units.ms, of(["p99", "produce_p99_ms"], ["Median", "produce_p50_ms"]), "No writes were measured"];
 const charts = {
   cluster: [traffic, records, latency,
     ["Consumer lag", units.count, of(["Records, all groups", "lag_records"])],
-    ["Processor, of one core", units.cores, byNode("cpu")],
+    ["CPU, of one core", units.cores, byNode("cpu")],
     ["Fullest disk", units.percent, byNode("disk_percent")]],
   node: [
     ["Traffic", units.traffic, of(["In", "bytes_in"], ["Out", "bytes_out"], ["From leaders", "replication_in"])],
     ["Requests", units.rate, of(["All", "requests"], ["Failed partitions", "errors"])],
     latency,
-    ["Fetch latency, without waiting", units.ms, of(["p99", "fetch_p99_ms"]), "Nothing was fetched"],
-    ["Processor, of one core", units.cores, of(["Used", "cpu"])],
+    ["Fetch latency, without waiting", units.ms, of(["p99", "fetch_p99_ms"]), "No fetches were measured"],
+    ["CPU, of one core", units.cores, of(["Used", "cpu"])],
     ["Memory", units.size, of(["Resident", "memory"])],
     ["Fullest disk", units.size, of(["Free", "disk_free"])],
     ["Connections", units.count, of(["Open", "connections"])],
@@ -45,7 +46,7 @@ const charts = {
 
 /** Why a node has no figures; `who` is one node or several. */
 const troubles = {
-  away: (who) => `No answer from ${who}. Each node keeps its own history, so that part is missing until it is back.`,
+  away: (who) => `No answer from ${who}. Where its figures are missing, a sum has a gap, or a faint line for what the other nodes know.`,
   unsupported: (who) => `There is no history on ${who}: Apache Kafka keeps none, and neither do older releases of ottla.`,
   disabled: (who) => `There is no history on ${who}, because ottla.history.enable is false there.`,
   no_file: (who) => `There is no history on ${who}, because its file cannot be written. The server's log says why.`,
@@ -98,6 +99,17 @@ export function history(kind, name, left, talkers) {
     period.textContent = end ? `${moment(end - span, span)} to ${moment(end, span)}` : RANGES.includes(text) ? "" : `the last ${text}`;
   }
 
+  // The charts do not wait for their events, which take longer while a broker is silent.
+  const happened = h("div");
+  let turn = 0;
+  async function markEvents(from, to) {
+    const mine = ++turn, found = await askEvents(kind, name, from, to);
+    if (mine !== turn) return;
+
+    all.showEvents(found.events);
+    drawEvents(happened, found);
+  }
+
   async function look() {
     const { text, span, end } = range();
     const found = await ask(`${path}?span=${span}&end=${end}&points=${span === MS.d ? 288 : 360}`, "GET", undefined, left); // a day has rows of 5 minutes
@@ -108,10 +120,11 @@ export function history(kind, name, left, talkers) {
     choices.hidden = !points && found.allowed;
     all.during(found.start, found.step || 1, points || 1);
     if (points) drawn.forEach((c) => c.show(c.lines(found)));
+    if (points) markEvents(found.start, found.start + (points + 1) * found.step);
     talkers?.(found.topics, end ? period.textContent : `over the last ${text}`, end > 0);
   }
 
   drawChoices();
   return h("div", { class: "history" }, h("div", { class: "bar" }, h("h2", {}, "History"), period, choices),
-    panel(left, [said, grid], look, () => (range().span > MS.h || range().end ? 60000 : 10000)));
+    panel(left, [said, grid, happened], look, () => (range().span > MS.h || range().end ? 60000 : 10000)));
 }

@@ -1,5 +1,6 @@
 // Links to other clusters: how far each mirror is behind, and the verbs of `ottla link`, each with a preview of what it would cost.
 import { changed, live } from "./live.js";
+import { needs } from "./rights.js";
 import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, search, table, tick, url } from "./ui.js";
 import { duration } from "./why.js";
 
@@ -72,7 +73,7 @@ function confirm(link, verb, topic, outcome) {
 
 let isAsking = false; // for a preview, which waits for the source
 
-async function begin(link, verb, topic) {
+export async function begin(link, verb, topic) {
   if (isAsking) return;
   const main = document.getElementById("main"), at = location.hash;
   isAsking = true;
@@ -87,6 +88,7 @@ async function begin(link, verb, topic) {
 const verbButton = (link, verb, topic) => h("button", {
   class: [topic && "plain", (verb === "failover" || verb === "delete") && "danger"].filter(Boolean).join(" ") || null,
   "aria-label": topic && `${VERBS[verb][0]} ${topic}`,
+  ...needs("Alter", "cluster"),
   onclick: () => begin(link, verb, topic),
 }, VERBS[verb][0]);
 
@@ -120,7 +122,7 @@ export async function links(left) {
     ...lags,
   ], [], "There are no links yet. A link keeps mirrors of another cluster's topics here, with the same offsets.");
   await live(left, async () => list.update(await ask("/api/links", "GET", undefined, left)));
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Links"), h("button", { class: "main", onclick: create }, "New link")), list.box);
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Links"), h("button", { class: "main", ...needs("Alter", "cluster"), onclick: create }, "New link")), list.box);
 }
 
 // ---- one link ----

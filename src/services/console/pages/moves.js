@@ -1,6 +1,7 @@
 // Moves of replicas: a plan and its preview, then progress and cancelling. All state is the cluster's, so the page may be closed at any time.
 import { changed, live } from "./live.js";
 import { isCordoned, leaving } from "./nodes.js";
+import { needs } from "./rights.js";
 import { ask, attempt, bytes, choice, count, dialog, field, h, meter, note, number, redraw, remember, table, tick, url } from "./ui.js";
 
 const MIB = 1 << 20;
@@ -32,7 +33,7 @@ export function moveOne(topic, p) {
     throttleField(""),
   ], async (form) => {
     await begin([{ topic, partition: p.partition, from: p.replicas, to: form.get("to").split(",").map(Number) }], form);
-    location.hash = "#/moves";
+    location.hash = "#/reassignments";
   });
 }
 
@@ -59,7 +60,7 @@ function preview(plan, brokers, gone, started) {
     await begin(plan, form, { decommission: gone });
     started();
   }, gone !== undefined);
-  return [h("div", { class: "bar" }, h("h2", {}, "Preview"), h("span", {}, summary), h("button", { class: "main", onclick: start }, "Start")),
+  return [h("div", { class: "bar" }, h("h2", {}, "Preview"), h("span", {}, summary), h("button", { class: "main", ...needs("Alter", "cluster"), onclick: start }, "Start")),
     effects.filter((b) => b.grows > b.free).map((b) => h("div", { class: "note error" }, `Broker ${b.id} would get ${bytes(b.grows)}, but has only ${bytes(b.free)} free.`)),
     h("div", { class: "halves" }, table("Brokers after the moves", [
       { name: "Broker", cell: (b) => h("b", {}, b.id) },
@@ -121,7 +122,7 @@ const limit = (now) => dialog("Throttle the moves", "Set", [throttleField(now ? 
   changed(throttle ? `Each broker now copies at most ${bytes(throttle)} a second` : "The throttle is removed");
 });
 
-const unthrottle = () => attempt(async () => {
+export const unthrottle = () => attempt(async () => {
   await ask("/api/moves/throttle", "PUT", { throttle: 0 });
   changed("The throttle is removed");
 });
@@ -139,18 +140,18 @@ function progress(now) {
   return [stuck ? h("div", { class: "note warning" }, `${count(stuck, "partition")} cannot continue until a broker is back.`) : null,
     h("div", { class: "card" }, h("div", { class: "bar" },
       h("span", { class: "grow" }, h("b", {}, `${count(now.moves.length, "partition is", "partitions are")} moving.`), ` ${bytes(done)} of ${bytes(all)} copied, ${now.throttle ? `at most ${bytes(now.throttle)} a second` : "without a throttle"}.`),
-      h("button", { onclick: () => limit(now.throttle) }, "Throttle"), h("button", { class: "danger", onclick: () => cancel() }, "Cancel all")),
+      h("button", { ...needs("AlterConfigs", "cluster"), onclick: () => limit(now.throttle) }, "Throttle"), h("button", { class: "danger", ...needs("Alter", "cluster"), onclick: () => cancel() }, "Cancel all")),
     meter(all ? done / all : 0, "copied"))];
 }
 
 export async function moves(query, left) {
   const notes = h("div"), summary = h("div");
-  const list = table("Moves in progress", [...topicColumns,
+  const list = table("Reassignments in progress", [...topicColumns,
     { name: "From", class: "fit", cell: (m) => without(m.replicas, m.adding).join(", ") },
     { name: "To", class: "fit", cell: (m) => without(m.replicas, m.removing).join(", ") },
     { name: "Copied", class: "fit", sort: (m) => copied(m) - wanted(m), cell: (m) => (m.stuck ? h("span", { class: "tag warn" }, "waits for a broker")
       : [meter(wanted(m) ? copied(m) / wanted(m) : 0, "copied"), h("span", {}, `${bytes(copied(m))} of ${bytes(wanted(m))}`)]) },
-    { class: "fit", cell: (m) => h("button", { class: "plain danger", onclick: () => cancel(m), "aria-label": `cancel the move of ${m.topic}:${m.partition}` }, "Cancel") },
+    { class: "fit", cell: (m) => h("button", { class: "plain danger", ...needs("Alter", "cluster"), onclick: () => cancel(m), "aria-label": `cancel the move of ${m.topic}:${m.partition}` }, "Cancel") },
   ], [], "");
   const going = h("div", {}, summary, h("div", { class: "below" }, list.box));
   let now = null, brokers, plans = null;
@@ -166,7 +167,7 @@ export async function moves(query, left) {
       now.throttle = 0;
     }
     redraw(notes, idle ? brokers.filter(isCordoned).map((b) => h("div", { class: "note warning" }, leaving(b))) : null,
-      idle && now.throttle ? h("div", { class: "note warning" }, `A throttle of ${bytes(now.throttle)} a second is still set, and slows replicas that catch up. `, h("button", { onclick: unthrottle }, "Remove it")) : null);
+      idle && now.throttle ? h("div", { class: "note warning" }, `A throttle of ${bytes(now.throttle)} a second is still set, and slows replicas that catch up. `, h("button", { ...needs("AlterConfigs", "cluster"), onclick: unthrottle }, "Remove it")) : null);
     redraw(summary, idle ? null : progress(now));
     list.update(now.moves);
     plans ??= planner(query, () => brokers);
@@ -174,5 +175,5 @@ export async function moves(query, left) {
     plans.box.hidden = !idle;
   }, () => (now.moves.length ? 1000 : 5000));
   if (!now.moves.length && (query.decommission || query.balance)) plans.plan();
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Moves")), notes, going, plans.box);
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Reassignments")), notes, going, plans.box);
 }

@@ -2,6 +2,7 @@
 //
 // An element declares what it needs in `data-needs`. The cluster is asked when such an element appears, and until it has denied the
 // operation, the element stays enabled. It is never `disabled`, because a keyboard or a finger could then not reach the reason.
+import { session } from "./login.js";
 import { ask, note, url } from "./ui.js";
 
 const FRESH_MS = 10000;
@@ -9,16 +10,9 @@ const NAMES_MAX = 20; // of a longer selection, the rest is left to the cluster
 
 /** @type {Map<string, {askedAt: number, denied: string[], resource?: string}>} by the path of the question */
 const answers = new Map();
-let isReadOnly = false;
 
-/**
- * Forgets the rights of the previous user.
- * @param {{read_only?: boolean}} session
- */
-export function resetRights(session) {
-  answers.clear();
-  isReadOnly = Boolean(session.read_only);
-}
+/** Forgets the rights of the previous user. */
+export const resetRights = () => answers.clear();
 
 /**
  * What is known now. If that is nothing, or old, the cluster is asked in the background.
@@ -45,9 +39,9 @@ function rightsOn(kind, name) {
  * @returns {?string} why the action is not available
  */
 function obstacle([operation, kind, ...names]) {
-  if (isReadOnly) return "This console is read-only.";
+  if (session.read_only) return "This console is read-only.";
 
-  const rights = (kind === "cluster" ? [""] : names).map((name) => rightsOn(kind, name));
+  const rights = names.map((name) => rightsOn(kind, name));
   const lacking = rights.find((r) => r.denied.includes(operation));
   return lacking ? `You need the ${operation} permission on ${lacking.resource}.` : null;
 }
@@ -62,11 +56,23 @@ export const unavailable = (reason) => ({ "aria-disabled": reason && "true", tit
  * Properties for h() of an action that changes something. Without arguments, only the read-only mode forbids it.
  * @param {string} [operation] as in an ACL: "Write", "AlterConfigs"
  * @param {"cluster" | "topic" | "group" | "subject"} [kind]
- * @param {...string} names the operation is needed on each
+ * @param {string} [name]
  */
-export function needs(operation, kind, ...names) {
-  const need = [operation, kind, ...names.slice(0, NAMES_MAX)];
+export function needs(operation, kind, name = "") {
+  const need = operation ? [operation, kind, name] : [];
   return { "data-needs": JSON.stringify(need), ...unavailable(obstacle(need)) };
+}
+
+/**
+ * The same for a button that stays on the page, and acts on a selection.
+ * @param {HTMLElement} element
+ * @param {string} operation
+ * @param {"topic" | "subject"} kind
+ * @param {string[]} names the operation is needed on each
+ */
+export function setNeeds(element, operation, kind, names) {
+  element.dataset.needs = JSON.stringify([operation, kind, ...names.slice(0, NAMES_MAX)]);
+  markAll();
 }
 
 function markAll() {

@@ -1,5 +1,6 @@
 // Who may do what: ACLs, the question whether they allow something, users, and quotas.
 import { changed, live } from "./live.js";
+import { needs } from "./rights.js";
 import { ask, choice, dialog, field, h, number, redraw, refusal, remember, search, table, tabs, url, v3 } from "./ui.js";
 import { clients } from "./why.js";
 
@@ -47,7 +48,7 @@ export async function acls(left, topic) {
     { name: "Operation", sort: (r) => r.operation, cell: (r) => word(r.operation) },
     { name: "Resource", class: "name", sort: resource, cell: (r) => [h("span", { class: "quiet" }, word(r.resource_type)), " ", r.resource_name, r.pattern_type === "PREFIXED" ? h("span", { class: "tag" }, "prefix") : null] },
     { name: "From", sort: (r) => r.host, cell: (r) => (r.host === "*" ? "any" : r.host) },
-    { class: "fit", cell: (r) => h("button", { class: "plain danger", onclick: () => removeRule(r), "aria-label": `remove: ${sentence(r)}` }, "Remove") },
+    { class: "fit", cell: (r) => h("button", { class: "plain danger", ...needs("Alter", "cluster"), onclick: () => removeRule(r), "aria-label": `remove: ${sentence(r)}` }, "Remove") },
   ], [], () => (rules.length ? "No ACL matches." : "No ACLs. Only super.users have access, unless allow.everyone.if.no.acl.found is true."));
   const draw = () => list.update(rules.filter((r) => words.fits(sentence(r))));
   const words = search("Search the ACLs", draw);
@@ -61,7 +62,7 @@ export async function acls(left, topic) {
     return [h("div", { class: "note warning" }, "This cluster has no authorizer: anyone who can reach it has full access."),
       h("p", {}, h("code", {}, "ottla secure"), " generates certificates, an admin user and the settings for them.")];
   }
-  return [h("div", { class: "bar" }, words.input, h("span", { class: "grow" }), h("button", { class: "main", onclick: () => add(topic) }, "Add an ACL")), list.box];
+  return [h("div", { class: "bar" }, words.input, h("span", { class: "grow" }), h("button", { class: "main", ...needs("Alter", "cluster"), onclick: () => add(topic) }, "Add an ACL")), list.box];
 }
 
 /** "May alice read the topic orders?", answered as by `ottla acl why`. */
@@ -117,11 +118,11 @@ async function users(left) {
   const list = table("Users", [
     { name: "User", class: "name", sort: (u) => u.user, cell: (u) => h("a", { href: `#/security/acls?${new URLSearchParams({ q: `User:${u.user}` })}` }, u.user) },
     { name: "Logs in by", sort: (u) => u.mechanisms, cell: (u) => u.mechanisms },
-    { class: "fit", cell: (u) => h("button", { class: "plain", onclick: () => password(u), "aria-label": `new password for ${u.user}` }, "New password") },
-    { class: "fit", cell: (u) => h("button", { class: "plain danger", onclick: () => remove(u), "aria-label": `delete ${u.user}` }, "Delete") },
+    { class: "fit", cell: (u) => h("button", { class: "plain", ...needs("Alter", "cluster"), onclick: () => password(u), "aria-label": `new password for ${u.user}` }, "New password") },
+    { class: "fit", cell: (u) => h("button", { class: "plain danger", ...needs("Alter", "cluster"), onclick: () => remove(u), "aria-label": `delete ${u.user}` }, "Delete") },
   ], [], "The cluster keeps no passwords. Users may still log in with certificates or in other ways.");
   await live(left, async () => list.update(byUser(await ask("/api/users")).sort((a, b) => a.user.localeCompare(b.user))), 30000);
-  return [h("div", { class: "bar" }, h("span", { class: "grow" }), h("button", { class: "main", onclick: () => password() }, "Add a user")), list.box];
+  return [h("div", { class: "bar" }, h("span", { class: "grow" }), h("button", { class: "main", ...needs("Alter", "cluster"), onclick: () => password() }, "Add a user")), list.box];
 }
 
 // ---- quotas ----
@@ -149,10 +150,10 @@ async function quotas(left) {
   const list = table("Quotas", [
     { name: "Of", class: "name", sort: (q) => whose(q.entity), cell: (q) => whose(q.entity) },
     ...QUOTAS.map(([key, , name]) => ({ name, number: true, sort: (q) => q.quotas[key] ?? -1, cell: (q) => (key in q.quotas ? number(q.quotas[key]) : "–") })),
-    { class: "fit", cell: (q) => h("button", { class: "plain", onclick: () => limit(q), "aria-label": `change the quotas of ${whose(q.entity)}` }, "Change") },
+    { class: "fit", cell: (q) => h("button", { class: "plain", ...needs("AlterConfigs", "cluster"), onclick: () => limit(q), "aria-label": `change the quotas of ${whose(q.entity)}` }, "Change") },
   ], [], "No quotas: clients are not limited.");
   await live(left, async () => list.update(await ask("/api/quotas")), 30000);
-  return [h("div", { class: "bar" }, h("span", { class: "grow" }), h("button", { class: "main", onclick: () => limit() }, "Set quotas")), list.box];
+  return [h("div", { class: "bar" }, h("span", { class: "grow" }), h("button", { class: "main", ...needs("AlterConfigs", "cluster"), onclick: () => limit() }, "Set quotas")), list.box];
 }
 
 const parts = [["ACLs", "acls", (left) => acls(left)], ["Check access", "check", check], ["Users", "users", users], ["Quotas", "quotas", quotas], ["Refusals", "refusals", clients]];

@@ -2,6 +2,7 @@
 import { again } from "./app.js";
 import { difference } from "./diff.js";
 import { live } from "./live.js";
+import { needs } from "./rights.js";
 import { TYPES, absent, chooseLevel, levelOf, link, named, readable, register, remove, shown } from "./schemas.js";
 import { ask, attempt, choice, count, h, note, redraw, refusal, remember, table, tabs, time, url } from "./ui.js";
 
@@ -64,17 +65,17 @@ export async function subject([name, part], query, left) {
   const kept = new Set(present), versions = all.map((number) => ({ number, deleted: !kept.has(number) }));
   const s = await versionOf(name, url(query.version ?? present.at(-1) ?? all.at(-1)));
   const deleted = !kept.has(s.version);
-  const level = h("button", { onclick: () => attempt(() => chooseLevel(name)) });
+  const level = h("button", { ...needs("AlterConfigs", "subject", name), onclick: () => attempt(() => chooseLevel(name)) });
   await live(left, async () => redraw(level, `Compatibility: ${await levelOf(name)}`), 30000);
   const leave = (to) => (location.hash === to ? again() : (location.hash = to));
   const removeVersion = () => remove([{ subject: name, version: s.version, deleted }], () => leave(all.length > 1 ? link(name) : "#/schemas"));
   return h("section", {},
     h("div", { class: "bar" }, h("h1", {}, shown(name), " ", h("small", {}, present.length ? count(present.length, "version") : "deleted")), level,
-      h("button", { class: "danger", onclick: () => remove([{ subject: name, deleted: !present.length }], () => leave("#/schemas")) }, "Delete"),
-      h("button", { class: "main", onclick: () => register({ ...s, subject: name }) }, "New version")),
+      h("button", { class: "danger", ...needs("Delete", "subject", name), onclick: () => remove([{ subject: name, deleted: !present.length }], () => leave("#/schemas")) }, "Delete"),
+      h("button", { class: "main", ...needs("Write", "subject", name), onclick: () => register({ ...s, subject: name }) }, "New version")),
     h("div", { class: "bar filters" }, versionChoice("Version", "version", versions, s.version),
       h("span", { class: "quiet grow" }, `${TYPES[s.schemaType ?? "AVRO"] ?? s.schemaType}, id ${s.id}`, s.ts > 0 && [", ", time(s.ts)], deleted && h("span", { class: "tag warn" }, "deleted")),
-      h("button", { class: "plain danger", onclick: removeVersion }, "Delete this version")),
+      h("button", { class: "plain danger", ...needs("Delete", "subject", name), onclick: removeVersion }, "Delete this version")),
     tabs(parts.map(([label, at]) => [label, `#/schemas/${url(name)}/${at}?version=${s.version}`]), title),
     await content(s, versions, query).catch(refusal));
 }

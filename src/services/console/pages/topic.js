@@ -1,13 +1,17 @@
 // One topic: its tabs, and those of them that no other file has.
 import { again } from "./app.js";
 import { configuration } from "./configuration.js";
+import { askContents, isOnlyCompacted, records, retention, schema, size, UNKNOWN } from "./contents.js";
+import { lag } from "./groups.js";
 import { history } from "./history.js";
 import { changed, live } from "./live.js";
 import { messages } from "./messages.js";
 import { moveOne } from "./moves.js";
-import { produce, sendAgain } from "./produce.js";
+import { produce } from "./produce.js";
+import { needs, unavailable } from "./rights.js";
 import { acls } from "./security.js";
 import { linkToTopic } from "./sql.js";
+import { purge, validation } from "./topic_dialogs.js";
 import { INTERNAL, create, remove } from "./topics.js";
 import { ask, attempt, bytes, count, dialog, field, h, number, redraw, refusal, table, tabs, url, v3 } from "./ui.js";
 import { duration, why } from "./why.js";
@@ -35,11 +39,11 @@ async function partitions(name, left, isWritable) {
     { name: "Leader", sort: (r) => r.leader, cell: (r) => (r.leader < 0 ? h("span", { class: "tag bad" }, "none") : h("a", { href: `#/nodes/${r.leader}` }, r.leader)) },
     { name: "Replicas", class: "ids", cell: (r) => r.replicas.join(", ") },
     { name: "In sync", class: "ids", sort: (r) => late(r).length, cell: (r) => [r.in_sync.join(", "), late(r).length ? [" ", h("span", { class: "tag warn" }, `not ${late(r).join(", ")}`)] : null] },
-    { name: "First offset", number: true, cell: (r) => (r.start === null ? "–" : number(r.start)) },
-    { name: "Next offset", number: true, sort: (r) => BigInt(r.end ?? -1), cell: (r) => (r.end === null ? "–" : number(r.end)) },
+    { name: "First offset", number: true, cell: (r) => number(r.start) },
+    { name: "Next offset", number: true, sort: (r) => BigInt(r.end ?? -1), cell: (r) => number(r.end) },
     { name: isTiered ? "On disk" : "Size", number: true, sort: (r) => r.size, cell: (r) => bytes(r.size) },
     ...(isTiered ? TIER_COLUMNS : []),
-    { class: "fit", cell: (r) => h("button", { class: "plain", onclick: () => moveOne(name, r), "aria-label": `move partition ${r.partition}` }, "Move") },
+    { class: "fit", cell: (r) => h("button", { class: "plain", ...needs("Alter", "cluster"), onclick: () => moveOne(name, r), "aria-label": `move partition ${r.partition}` }, "Move") },
   ], [], "This topic has no partitions.");
   await live(left, async () => {
     if (!isFresh) rows = await read();
@@ -48,16 +52,16 @@ async function partitions(name, left, isWritable) {
     const failing = rows.filter((r) => r.tier?.problems.length);
     redraw(problems, failing.length ? h("p", { class: "note error" }, `Tiered storage fails in ${count(failing.length, "partition")}: ${failing[0].tier.problems[0]}`) : null);
   });
-  return [problems, isWritable && h("div", { class: "bar" }, h("button", { onclick: add }, "Add partitions")), list.box];
+  return [problems, isWritable && h("div", { class: "bar" }, h("button", { ...needs("Alter", "topic", name), onclick: add }, "Add partitions")), list.box];
 }
 
 async function readers(name, left) {
   const more = h("p", { class: "quiet" });
-  const list = table("Groups", [
+  const list = table("Consumer groups", [
     { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => h("a", { href: `#/groups/${url(g.name)}` }, g.name) },
     { name: "State", sort: (g) => g.state, cell: (g) => g.state },
     { name: "Partitions", number: true, sort: (g) => g.partitions, cell: (g) => number(g.partitions) },
-    { name: "Lag", number: true, sort: (g) => g.lag, cell: (g) => number(g.lag) },
+    { name: "Lag", number: true, sort: (g) => g.lag, cell: lag },
   ], [], "No group has committed an offset of this topic.");
   await live(left, async () => {
     const found = await ask(`/api/topics/${url(name)}/groups`);
@@ -69,10 +73,10 @@ async function readers(name, left) {
 
 /** Each tab: its name, its place in the address, and (topic, query, left, isWritable) => content. */
 const parts = [
-  ["Messages", "messages", (name, query, left, isWritable) => messages(name, query, left, isWritable && ((r) => sendAgain(name, r)))],
-  ["Write", "write", (name, _, left) => produce(name, left)],
+  ["Messages", "messages", messages],
+  ["Produce", "write", (name, _, left) => produce(name, left)],
   ["Partitions", "partitions", (name, _, left, isWritable) => partitions(name, left, isWritable)],
-  ["Groups", "groups", (name, _, left) => readers(name, left)],
+  ["Consumer groups", "groups", (name, _, left) => readers(name, left)],
   ["History", "history", async (name, _, left) => history("topic", name, left)],
   ["Why", "why", async (name, _, left) => why("topics", name, left)],
   ["Configuration", "configuration", (name, _, left) => configuration(`topics/${url(name)}`, "DYNAMIC_TOPIC_CONFIG", left)],
@@ -83,6 +87,18 @@ const parts = [
 function readOnly({ read_only: { state, link }, why: words }) {
   const more = state === "stopped" ? " It may be the only copy of some records." : link ? " Its records, partitions and main settings come from the source." : "";
   return h("p", { class: state === "stopped" ? "note error" : "note" }, `This topic is ${words}.${more} `, link && h("a", { href: `#/links/${url(link)}` }, "Show the link"));
+}
+
+/**
+ * @param {import("./contents.js").Contents} contents
+ * @param {{size: number}[]} partitions
+ */
+function facts(contents, partitions) {
+  const told = partitions.filter((p) => p.size >= 0), sum = told.length ? told.reduce((n, p) => n + p.size, 0) : -1;
+  return [
+    ["Records", records(contents)], ["Size of one replica", size(sum, told.length < partitions.length)],
+    ["Retention", retention(contents)], ["Schema", schema(contents)],
+  ].map(([term, value]) => h("div", {}, h("dt", {}, term), h("dd", {}, value)));
 }
 
 export async function topic([name, part], query, left) {
@@ -98,13 +114,31 @@ export async function topic([name, part], query, left) {
     like = { name, partitions: one.partitions_count, replicas: one.replication_factor };
     redraw(about, `${count(like.partitions, "partition")}, ${count(like.replicas, "replica")}`);
   }, 30000);
+
+  const summary = h("dl", { class: "card facts" }), actions = h("div", { class: "actions" });
+  const draw = (contents, partitions) => {
+    const fixed = (internal && "This is an internal topic.") || (!isWritable && "This topic is read-only.");
+    const kept = fixed || (isOnlyCompacted(contents) && "A topic can be purged only if its cleanup.policy includes delete.");
+    const rights = (reason, operation) => (reason ? unavailable(reason) : needs(operation, "topic", name));
+
+    redraw(summary, facts(contents, partitions));
+    redraw(actions,
+      h("a", { class: "button", href: linkToTopic(name) }, "Query"),
+      h("button", { ...rights(fixed, "AlterConfigs"), onclick: () => attempt(() => validation(name)) }, "Validation"),
+      h("button", { ...needs(), onclick: () => attempt(() => create(like)) }, "Clone"),
+      h("button", { class: "danger", ...rights(kept, "Delete"), onclick: () => attempt(() => purge(name)) }, "Purge"),
+      h("button", { class: "danger", ...needs("Delete", "topic", name), onclick: () => remove([name], () => (location.hash = "#/topics"), internal) }, "Delete"));
+  };
+  draw(UNKNOWN, []);
+  live(left, async () => {
+    const [contents, partitions] = await Promise.all([askContents(name), ask(`/api/topics/${url(name)}/partitions`).catch(() => [])]);
+    draw(contents.get(name) ?? UNKNOWN, partitions);
+  }, 15000);
+
   const offered = parts.filter((p) => isWritable || p[1] !== "write");
-  const [title, , content] = offered.find((p) => p[1] === part) ?? offered[0];
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, name, " ", about),
-    h("a", { class: "button", href: linkToTopic(name) }, "Query"),
-    h("button", { onclick: () => attempt(() => create(like)) }, "Clone"),
-    h("button", { class: "danger", onclick: () => remove([name], () => (location.hash = "#/topics"), internal) }, "Delete")),
-    internal && h("p", { class: "note" }, INTERNAL), role,
+  const [title, , content] = offered.find((p) => p[1] === part || p[0].toLowerCase() === part) ?? offered[0];
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, name, " ", about), actions),
+    internal && h("p", { class: "note" }, INTERNAL), role, summary,
     tabs(offered.map(([text, at]) => [text, `#/topics/${url(name)}/${at}`]), title),
     await content(name, query, left, isWritable).catch(refusal));
 }

@@ -1,6 +1,8 @@
 // The list of topics, and the dialogs that create and delete them.
 import { retentionGuard } from "./configuration.js";
+import { askContents, records, retention, retentionMs, schema, size, UNKNOWN } from "./contents.js";
 import { changed, live } from "./live.js";
+import { needs, setNeeds } from "./rights.js";
 import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, remember, search, table, tick, url, v3 } from "./ui.js";
 
 export const INTERNAL = "This is an internal topic: the cluster keeps its own state in it, such as schemas, alerts or committed offsets.";
@@ -16,8 +18,8 @@ export function meterOfRates() {
     async measure() {
       tries++;
       const now = { written: new Map((await ask("/api/written")).map((t) => [t.topic, BigInt(t.written)])), at: performance.now() };
-      const grown = (name, n) => Math.max(Number(n - (before.written.get(name) ?? n)), 0);
-      rates = before && new Map([...now.written].map(([name, n]) => [name, (1000 * grown(name, n)) / (now.at - before.at)]));
+      const grown = (name, n) => Math.max(Number(n - before.written.get(name)), 0);
+      rates = before && new Map([...now.written].filter(([name]) => before.written.has(name)).map(([name, n]) => [name, (1000 * grown(name, n)) / (now.at - before.at)]));
       before = now;
       return rates;
     },
@@ -93,8 +95,10 @@ export function remove(names, gone, internal = false) {
 }
 
 export async function topics(query, left) {
+  if (query.sort) remember({ sort: query.sort.replace("On disks", "Size") }); // in older links
   const chosen = new Set();
-  let all = await ask("/api/topics"), isFresh = true, fit = [], rates = null;
+  let all = await ask("/api/topics"), isFresh = true, fit = [], rates = null, contents = new Map();
+  const of = (t) => contents.get(t.name) ?? UNKNOWN;
   // An internal topic is deleted only on its own page, never along with others.
   const ordinary = (some) => some.filter((t) => !t.internal);
   const choose = (some, yes) => {
@@ -114,10 +118,13 @@ export async function topics(query, left) {
     { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => [h("a", { href: `#/topics/${url(t.name)}` }, t.name), t.internal && h("span", { class: "tag" }, "internal"), t.read_only && readOnly(t.read_only), state(t)] },
     { name: "Partitions", number: true, class: "wide", sort: (t) => t.partitions, cell: (t) => number(t.partitions) },
     { name: "Replicas", number: true, class: "wide", sort: (t) => t.replicas, cell: (t) => number(t.replicas) },
-    { name: "Records/s", number: true, sort: (t) => rates?.get(t.name) ?? -1, cell: (t) => rate(rates?.get(t.name)) },
-    { name: "On disks", number: true, sort: (t) => t.size, cell: (t) => bytes(t.size) },
+    { name: "Records", number: true, sort: (t) => Number(of(t).records ?? -1), cell: (t) => records(of(t)) },
+    { name: "Records/s", number: true, class: "wide", sort: (t) => rates?.get(t.name) ?? -1, cell: (t) => rate(rates?.get(t.name)) },
+    { name: "Size", number: true, sort: (t) => t.size, cell: (t) => size(t.size, t.size_is_partial) },
     all.some((t) => "remote_size" in t) && { name: "In the store", number: true, sort: (t) => t.remote_size ?? -1, cell: (t) => bytes(t.remote_size ?? -1) },
-    { class: "fit wide", cell: (t) => h("button", { class: "plain", onclick: () => attempt(() => create(t)), "aria-label": `clone ${t.name}` }, "Clone") },
+    { name: "Retention", class: "wide", sort: (t) => retentionMs(of(t)), cell: (t) => retention(of(t)) },
+    { name: "Schema", class: "ids wide", sort: (t) => of(t).schemas?.[0]?.type ?? "", cell: (t) => schema(of(t)) },
+    { class: "fit wide", cell: (t) => h("button", { class: "plain", ...needs(), onclick: () => attempt(() => create(t)), "aria-label": `clone ${t.name}` }, "Clone") },
   ].filter(Boolean), [], () => (all.some((t) => !t.internal) ? "No topic matches." : "No topics yet, or none that you may see."));
   const total = h("small");
 
@@ -125,6 +132,7 @@ export async function topics(query, left) {
     fit = all.filter((t) => (query.internal || !t.internal) && (!query.trouble || t.leaderless || t.behind || t.read_only?.state === "stopped") && words.fits(t.name));
     redraw(total, count(fit.length, "topic"));
     redraw(gone, `Delete ${count(chosen.size, "topic")}`);
+    setNeeds(gone, "Delete", "topic", [...chosen]);
     gone.hidden = !chosen.size;
     every.checked = ordinary(fit).length > 0 && ordinary(fit).every((t) => chosen.has(t.name));
     list.update(fit);
@@ -135,11 +143,15 @@ export async function topics(query, left) {
     isFresh = false;
     draw();
   });
+  live(left, async () => {
+    contents = await askContents();
+    draw();
+  }, 15000);
   const meter = meterOfRates();
   live(left, async () => {
     rates = await meter.measure().catch(() => null); // the list is of use without them
     draw();
   }, meter.pause);
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Topics ", total), gone, h("button", { class: "main", onclick: () => attempt(() => create()) }, "Create")),
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Topics ", total), gone, h("button", { class: "main", ...needs(), onclick: () => attempt(() => create()) }, "Create")),
     h("div", { class: "bar filters" }, words.input, option("internal", "Show internal"), option("trouble", "Only with problems")), list.box);
 }

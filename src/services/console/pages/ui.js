@@ -26,6 +26,7 @@ function morph(old, fresh) {
   wanted.forEach((node, i) => {
     const there = old.childNodes[i];
     if (!there) return old.append(node);
+    if (there.nodeName === "DETAILS" && node.nodeName === "DETAILS") node.open = there.open; // the reader's choice
     if (!isAlike(there, node)) return there.replaceWith(node);
     for (const name of ["onclick", "onchange", "checked"]) if (name in node) there[name] = node[name];
     morph(there, node);
@@ -113,14 +114,36 @@ export function remember(values) {
 
 export const url = (...parts) => parts.map(encodeURIComponent).join("/");
 
+/**
+ * The items by their keys, in the order in which the keys first occur.
+ * @template T, K
+ * @param {T[]} items
+ * @param {(item: T) => K} keyOf
+ * @returns {Map<K, T[]>}
+ */
+export function groupBy(items, keyOf) {
+  const groups = new Map(items.map((item) => [keyOf(item), []]));
+  for (const item of items) groups.get(keyOf(item)).push(item);
+  return groups;
+}
+
+/**
+ * Begins a sentence of the server's with a capital, unless its first word may be a name.
+ * @param {string} text
+ */
+export const capital = (text) => text.replace(/^(an?|the|no|its?|all|only|(node|broker|topic|group|partition|link|connector|client)s?) /, (word) => word[0].toUpperCase() + word.slice(1));
+
 // ---- numbers and times ----
 
 const numbers = new Intl.NumberFormat();
-/** Numbers and the texts of offsets, with separators and without losing a digit. */
-export const number = (n) => numbers.format(typeof n === "string" ? BigInt(n) : n);
+/** Numbers and the texts of offsets, with separators and without losing a digit. One that is not known is a dash, never 0. */
+export function number(n) {
+  if (n === null || n === undefined) return "–";
+  return numbers.format(typeof n === "string" ? BigInt(n) : n);
+}
 
 export function bytes(n) {
-  if (n < 0) return "–";
+  if ((n ?? -1) < 0) return "–";
   const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
   let u = 0;
   for (; n >= 1024 && u < units.length - 1; u++) n /= 1024;

@@ -1,0 +1,81 @@
+// The advice of a finding, as buttons. One opens the screen that helps, or makes the change after a question. A command can be copied.
+import { begin } from "./links.js";
+import { changed } from "./live.js";
+import { unthrottle } from "./moves.js";
+import { elect, unregister } from "./nodes.js";
+import { needs } from "./rights.js";
+import { ask, attempt, count, dialog, h, note, tick, url } from "./ui.js";
+import { mend } from "./why.js";
+
+/** @param {string[]} partitions like "orders:3" */
+function electUnclean(partitions) {
+  dialog("Elect an out-of-sync leader?", "Elect, and lose records", [
+    h("p", {}, "A replica that is not in sync becomes the leader of:"),
+    h("pre", { tabindex: "0" }, partitions.join("\n")),
+    h("p", { class: "note error" }, "The records that it lacks are lost for good, even acknowledged ones. If the broker that has them can come back, start it instead."),
+    tick("I accept the loss", { required: true }),
+  ], async () => {
+    let elected = 0;
+    for (const partition of partitions) elected += (await ask(`/api/elections/unclean/${url(...partition.split(":"))}`, "POST")).elected;
+    changed(`${count(elected, "leader")} elected`);
+  }, true);
+}
+
+const removeThrottle = () => dialog("Remove the throttle?", "Remove", h("p", {}, "Replicas then copy as fast as they can, which may slow clients down."), unthrottle);
+
+/** @param {string} name */
+const resumeConnector = (name) => dialog(`Resume ${name}?`, "Resume", h("p", {}, "It goes on from its stored offsets."), async () => {
+  await ask(`/connectors/${url(name)}/resume`, "PUT");
+  changed(`Resuming ${name}`);
+});
+
+/** By the kind of an action: (its arguments, the finding's labels) => the address of a screen. */
+const SCREENS = {
+  "open-node": ([id]) => `#/nodes/${url(id)}/why`,
+  "open-topic": ([name]) => `#/topics/${url(name)}/why`,
+  "open-group": ([name]) => `#/groups/${url(name)}`,
+  "open-link": ([name]) => `#/links/${url(name)}`,
+  "open-connector": ([name]) => `#/connectors/${url(name)}`,
+  "open-transactions": () => "#/transactions",
+  "open-reassignments": () => "#/reassignments",
+  "reset-offsets": (_, { group }) => `#/groups/${url(group)}?reset=1`,
+};
+
+/** By the kind of an action: the operation that it needs on the cluster, and (its arguments) => asks the reader. */
+const CHANGES = {
+  "elect-preferred": ["Alter", () => elect()],
+  "elect-unclean": ["Alter", electUnclean],
+  unregister: ["Alter", ([id]) => unregister(id)],
+  "throttle-off": ["AlterConfigs", removeThrottle],
+  "resume-link": ["Alter", ([name]) => begin(name, "resume")],
+  "resume-connector": ["Alter", ([name]) => resumeConnector(name)],
+};
+
+/** @param {import("./incident.js").Finding} finding */
+function actionButton({ action, labels }) {
+  if (SCREENS[action?.kind]) return h("a", { class: "button", href: SCREENS[action.kind](action.arguments, labels) }, action.label);
+  if (!CHANGES[action?.kind]) return null;
+
+  const [operation, confirm] = CHANGES[action.kind];
+  return h("button", { ...needs(operation, "cluster"), onclick: () => confirm(action.arguments) }, action.label);
+}
+
+/** @param {MouseEvent} event of the button after a command */
+function copyCommand({ target }) {
+  const code = target.previousSibling;
+  if (navigator.clipboard) return attempt(() => navigator.clipboard.writeText(code.textContent), "The command is copied");
+
+  // A browser offers its clipboard only over HTTPS, and on localhost.
+  getSelection().selectAllChildren(code);
+  return note("The command is selected: copy it with Ctrl+C");
+}
+
+/** @param {import("./incident.js").Finding} finding */
+export function advice(finding) {
+  const parts = [
+    actionButton(finding),
+    finding.command && h("span", { class: "command" }, h("code", {}, finding.command), h("button", { class: "plain", onclick: copyCommand }, "Copy")),
+    mend(finding.command ? finding.advice : finding.advice ?? finding.mend),
+  ].filter(Boolean);
+  return parts.length > 0 && h("div", { class: "remedy" }, parts);
+}

@@ -1,0 +1,69 @@
+// What a topic holds, for the list of topics and for its own page: size, records, retention and schema.
+import { link, TYPES } from "./schemas.js";
+import { ask, bytes, h, number, url } from "./ui.js";
+import { duration } from "./why.js";
+
+/** @typedef {{records?: ?string, configs: Record<string, string>, schemas?: {subject: string, type: string, version: number}[]}} Contents */
+
+/** @type {Contents} */
+export const UNKNOWN = { configs: {} };
+
+/**
+ * Asks the cluster and the registry. What either does not tell is left out.
+ * @param {string} [topic] none: all topics
+ * @returns {Promise<Map<string, Contents>>}
+ */
+export async function askContents(topic) {
+  const [all, subjects] = await Promise.all([`/api/contents${topic ? `?topic=${url(topic)}` : ""}`, "/api/subjects"].map((path) => ask(path).catch(() => null)));
+  const present = subjects && new Map(subjects.filter((s) => !s.deleted).map((s) => [s.subject, s]));
+  const schemasOf = (name) => present && [`${name}-value`, `${name}-key`].flatMap((subject) => present.get(subject) ?? []);
+  return new Map((all ?? []).map((t) => [t.topic, { ...t, schemas: schemasOf(t.topic) }]));
+}
+
+/** @param {Contents} contents */
+export const isOnlyCompacted = ({ configs }) => configs["cleanup.policy"] === "compact";
+
+/** @param {Contents} contents */
+const isCompacted = ({ configs }) => Boolean(configs["cleanup.policy"]?.includes("compact"));
+
+/**
+ * @param {number} n bytes; -1: not known
+ * @param {boolean} isPartial
+ */
+export const size = (n, isPartial) => (isPartial && n >= 0 ? h("span", { title: "Some brokers have not told their part." }, `≥ ${bytes(n)}`) : bytes(n));
+
+/** @param {Contents} contents */
+export function records(contents) {
+  const title = "Counted by offsets, which include transaction markers and records that compaction has removed.";
+  return h("span", { title }, isCompacted(contents) && contents.records > 0 && "≤ ", number(contents.records));
+}
+
+/**
+ * For sorting: how long records are kept, in ms; -1: not known.
+ * @param {Contents} contents
+ */
+export function retentionMs({ configs }) {
+  if (!("retention.ms" in configs)) return -1;
+  return configs["cleanup.policy"].includes("delete") && configs["retention.ms"] >= 0 ? Number(configs["retention.ms"]) : Infinity;
+}
+
+/** @param {Contents} contents */
+export function retention(contents) {
+  const ms = retentionMs(contents), { "cleanup.policy": policy, "retention.bytes": most } = contents.configs;
+  if (ms < 0) return "–";
+
+  const limits = [];
+  if (ms < Infinity) limits.push(ms < 1000 ? `${ms} ms` : duration(ms / 1000));
+  if (policy.includes("delete") && most >= 0) limits.push(`${bytes(Number(most))} per partition`);
+  return [isCompacted(contents) && "compacted", limits.join(" or ")].filter(Boolean).join(", ") || "forever";
+}
+
+/** @param {Contents} contents */
+export function schema({ schemas, configs }) {
+  const [first] = schemas ?? [];
+  const isValidated = Object.entries(configs).some(([name, value]) => name.endsWith(".validation") && value && !/^(none|false)$/i.test(value));
+  const name = first && `${first.subject.endsWith("-key") ? "key: " : ""}${TYPES[first.type] ?? first.type} v${first.version}`;
+
+  return [first ? h("a", { href: link(first.subject) }, name) : h("span", { class: "quiet" }, schemas ? "none" : "–"),
+    isValidated && h("span", { class: "tag good" }, "validated")];
+}

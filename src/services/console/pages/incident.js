@@ -1,0 +1,88 @@
+// The overview's one card on what is wrong. It draws the findings of /api/health, and judges nothing itself.
+import { advice } from "./advice.js";
+import { panel } from "./live.js";
+import { ask, capital, count, groupBy, h, number, redraw } from "./ui.js";
+import { duration } from "./why.js";
+
+/**
+ * @typedef {object} Finding The worst cause comes first.
+ * @property {?string} id
+ * @property {?string} cause the name of its rule
+ * @property {"error" | "warning" | "advice"} severity
+ * @property {?string} effect_of the id of the finding that it follows from
+ * @property {string} summary
+ * @property {?string} detail
+ * @property {Record<string, string>} labels
+ * @property {boolean} silenced
+ * @property {?number} since ms since 1970
+ * @property {?string} advice
+ * @property {?string} command
+ * @property {?string} mend both in one text
+ * @property {?{kind: string, label: string, arguments: string[]}} action
+ */
+
+const TONES = { error: "bad", warning: "warn", advice: "" };
+const ALIKE_MAX = 50; // findings of one rule that are drawn
+
+/** @param {Finding} finding */
+const remarks = ({ since, silenced }) => [
+  Boolean(since) && h("small", {}, ` for ${duration(Math.max(Math.round((Date.now() - since) / 1000), 0))}`),
+  silenced && h("span", { class: "tag" }, "silenced"),
+];
+
+/**
+ * @param {Finding} finding
+ * @param {Map<?string, Finding[]>} effects by the id of their cause
+ */
+function explanation(finding, effects) {
+  const own = (finding.id && effects.get(finding.id)) || [];
+  return [finding.detail ? h("p", {}, capital(finding.detail)) : null, advice(finding), section("Effects", own, effects)];
+}
+
+/**
+ * One line for all findings of a rule, which opens to each of them.
+ * @param {Finding[]} alike
+ * @param {Map<?string, Finding[]>} effects
+ */
+function folded([first, ...others], effects) {
+  return h("details", { "data-rule": first.cause },
+    h("summary", { class: TONES[first.severity] }, h("span", {}, capital(first.summary), remarks(first)),
+      others.length > 0 && h("span", { class: "tag" }, `and ${number(others.length)} more like it`)),
+    explanation(first, effects),
+    others.slice(0, ALIKE_MAX).map((f) => [h("p", {}, h("b", {}, capital(f.summary)), remarks(f)), explanation(f, effects)]),
+    others.length > ALIKE_MAX && h("p", { class: "quiet" }, `Not shown: ${count(others.length - ALIKE_MAX, "more finding")}.`));
+}
+
+/**
+ * @param {string} title
+ * @param {Finding[]} findings
+ * @param {Map<?string, Finding[]>} effects
+ */
+function section(title, findings, effects) {
+  return findings.length > 0 && [h("h3", {}, title), [...groupBy(findings, (f) => f.cause ?? f.summary).values()].map((alike) => folded(alike, effects))];
+}
+
+/** @param {Finding[]} findings */
+function card(findings) {
+  const problems = findings.filter((f) => f.severity !== "advice");
+  const ids = new Set(problems.map((f) => f.id));
+  const effects = groupBy(problems, (f) => (ids.has(f.effect_of) ? f.effect_of : null));
+  const [worst, ...others] = effects.get(null) ?? [];
+
+  const suggestions = section("Suggestions", findings.filter((f) => f.severity === "advice"), effects);
+  const frame = (tone, ...content) => h("section", { class: `card incident ${tone}`, "aria-label": "Health" }, content, suggestions);
+  if (!problems.length) return frame("good", h("h2", {}, "Healthy"));
+
+  return frame(problems.some((f) => f.severity === "error") ? "bad" : "warn",
+    h("h2", {}, capital(worst.summary), remarks(worst)), explanation(worst, effects), section("Other problems", others, effects));
+}
+
+/** @param {AbortSignal} left */
+export function incident(left) {
+  const box = h("div");
+  return panel(left, box, async () => {
+    // Clients that never arrive at an advertised address are a problem even while all nodes are well.
+    const [health, astray] = await Promise.all([ask("/api/health"), ask("/api/why/addresses").catch(() => ({ findings: [] }))]);
+    redraw(box, card([...health, ...astray.findings.map((f) => ({ ...f, cause: "address" }))]));
+  });
+}
