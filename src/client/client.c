@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "client/known_brokers.h"
 #include "client/node_access.h"
+#include "client/origin.h"
 #include "kafka/wire/audit.h"
 #include "kafka/wire/kerr.h"
 
@@ -44,7 +45,7 @@ struct node {
 
 struct client {
     struct client_options options;
-    char *client_id;
+    char *client_id, *bootstrap_list;
     char *origin_id; /* the same with the address of client_set_origin, or NULL */
     struct client_address *bootstrap;
     int bootstrap_n, bootstrap_at;
@@ -117,6 +118,7 @@ int client_create(const struct client_options *o, struct client **out) {
     c->options = *o;
     c->client_id = xstrdup(o->client_id);
     c->options.client_id = c->client_id;
+    c->options.bootstrap = c->bootstrap_list = xstrdup(o->bootstrap);
     c->bootstrap = xcalloc(BOOTSTRAP_MAX, sizeof *c->bootstrap);
     c->controller = c->coordinator = -1;
     client_connection_init(&c->first, c->client_id, o->max_response, o->security);
@@ -139,6 +141,7 @@ void client_destroy(struct client *c) {
     free(c->ids);
     free(c->coordinator_for);
     free(c->bootstrap);
+    free(c->bootstrap_list);
     free(c->client_id);
     free(c->origin_id);
     free(c);
@@ -172,6 +175,8 @@ struct x509_st *client_node_certificate(const struct client *c, int32_t id) {
     return n && n->connection.stream.tls ? tls_peer(n->connection.stream.tls) : NULL;
 }
 
+const struct client_options *client_options_of(const struct client *c) { return &c->options; }
+
 static int64_t sooner(int64_t a, int64_t b) { return a < b ? a : b; }
 
 /* ---- connections ---- */
@@ -189,12 +194,22 @@ static int open_node(struct client *c, struct node *n, int64_t deadline) {
     int err = open_connection(c, &n->connection, &n->address, deadline, CONNECT_MS);
     if (!err) n->is_met = true;
     if (n->is_met || (err != OE_NOTFOUND && err != OE_CLOSED && err != OE_TIMEOUT)) return err;
+
+    /* A broker that is alone has just answered, so it is not away. Of any other, only the cluster can
+     * tell. */
+    const char *verb = err == OE_NOTFOUND ? "resolve" : "connect to";
+    if (c->nodes_n > 1) {
+        snprintf(c->why, sizeof c->why,
+                 "broker %d does not answer: the cluster sent you to %s:%d, which this machine cannot %s; "
+                 "`ottla doctor` says why",
+                 n->id, n->address.host, n->address.port, verb);
+        return err;
+    }
     snprintf(c->why, sizeof c->why,
              "the cluster sent you to %s:%d, which this machine cannot %s; advertised.listeners of broker %d "
              "must name an address that its clients can reach",
-             n->address.host, n->address.port, err == OE_NOTFOUND ? "resolve" : "connect to", n->id);
-    /* a broker that is alone has just answered, so it is not away */
-    return c->nodes_n == 1 ? OE_NOTFOUND : err;
+             n->address.host, n->address.port, verb, n->id);
+    return OE_NOTFOUND;
 }
 
 /* One of the bootstrap list: the one that answered last, else each in turn. A host that is switched off

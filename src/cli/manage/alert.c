@@ -7,24 +7,16 @@
 #include "base/io/clock.h"
 #include "base/io/date.h"
 #include "cli/admin.h"
-#include "cli/connector/connector.h"
 #include "cli/connector/link.h"
 #include "cli/manage/alert_web.h"
+#include "cli/manage/findings.h"
 #include "cli/manage/period.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/security.h"
-#include "kafka/wire/kerr.h"
 #include "services/alerts/board.h"
-#include "services/alerts/ledger.h"
-#include "services/alerts/prober.h"
-#include "services/alerts/survey.h"
 
-enum {
-    FRESH_MS = 2 * 60 * 1000, /* notes whose lease is older were left by a web process that no longer runs */
-    PAUSE_MS = 100,
-    PATIENCE_MS = 3000,
-};
+enum { PATIENCE_MS = 3000 };
 
 /* A command's connection, and what the topic holds. */
 struct session {
@@ -38,20 +30,14 @@ struct session {
 static int begin(struct cli *c, struct session *s) {
     const int32_t *ids;
     int brokers;
-    bool is_new;
-    int16_t code;
     *s = (struct session){0};
     book_init(&s->book, clock_entropy());
     struct store store = {&s->admin};
     int status = admin_begin(c, &s->admin);
     if (!status) status = admin_done(&s->admin, client_nodes(s->admin.client, &ids, &brokers));
     if (status) return status;
-    for (int64_t end = clock_mono_ms() + PATIENCE_MS;; clock_sleep_ms(PAUSE_MS)) {
-        code = store_read(&store, &s->records, &s->records_n, &is_new);
-        if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) code = 0;
-        if (!code || !client_retriable(code) || clock_mono_ms() >= end) break;
-    }
-    s->unread = code ? store_why(&store, code) : NULL;
+
+    s->unread = store_read_all(&store, PATIENCE_MS, &s->records, &s->records_n);
     for (int i = 0; i < s->records_n; i++) book_apply(&s->book, &s->records[i], clock_wall_ms());
     return 0;
 }
@@ -81,61 +67,6 @@ static void print_done(const struct cli *c, const char *key, const char *words, 
 
 /* ---- list ---- */
 
-static void keep_quiet(struct admin *a, const char *line) {}
-
-static int judge_cluster(struct cli *c, struct session *s, struct judge *j, const char **notice) {
-    struct prober *prober = prober_create(admin_bootstrap(c), s->admin.security, PATIENCE_MS);
-    const struct probe_result *p = prober_run(prober, 0);
-    struct moment now = {clock_mono_ms(), clock_wall_ms()};
-    struct group_choice groups = {.any = true};
-    struct surveyor surveyor;
-    struct survey seen;
-    void (*tell)(struct admin * a, const char *line) = s->admin.fail;
-    for (int i = 0; i < RULES; i++) {
-        j->values[i] = s->book.values[i];
-        groups.all |= (alert_rules[i].flags & RULE_GROUPS) && j->values[i].all;
-    }
-    judge_probe(j, p, now);
-    surveyor_init(&surveyor);
-    s->admin.fail = keep_quiet; /* about single groups */
-    bool failed = p->reached && survey_take(&surveyor, &s->admin, p->nodes, p->nodes_n, &groups, &seen);
-    s->admin.fail = tell;
-    if (p->reached && !failed) judge_survey(j, &seen, now);
-    if (p->reached && !failed) connector_judge_all(c, &s->admin, j, now);
-    *notice = surveyor_notice(&surveyor);
-    surveyor_free(&surveyor);
-    prober_free(prober);
-    return failed ? cli_fail("the topics cannot be listed: %s", client_why(s->admin.client)) : 0;
-}
-
-/* Adds the open notes of each receiver that a web process has served lately. */
-static void add_notes(struct session *s, struct judge *j, struct board *b) {
-    struct hashmap served;
-    int64_t now = clock_wall_ms();
-    hashmap_init(&served, clock_entropy());
-    for (int i = 0; i < s->records_n && served.count < 100; i++) {
-        const char *receiver = key_after(s->records[i].key, "sender/");
-        const struct hashmap_entry *e;
-        struct ledger o;
-        if (!receiver || s->records[i].timestamp < now - FRESH_MS ||
-            hashmap_put(&served, receiver, strlen(receiver), s))
-            continue;
-        ledger_init(&o, receiver, "", clock_entropy());
-        for (int k = 0; k < s->records_n; k++) ledger_apply(&o, j, &s->records[k], 0);
-        for (size_t at = 0; (e = hashmap_next(&o.notes, &at));) {
-            const struct note *n = e->value;
-            struct board_alert *same = b->alerts;
-            while (same < b->alerts + b->alerts_n && strcmp(same->alert.id, n->alert.id) != 0) same++;
-            if (n->ends_ms) continue;
-            if (same == b->alerts + b->alerts_n) board_add(b, &n->alert, "firing", &s->book, now);
-            same->state = "firing";
-            if (n->alert.starts_ms < same->alert.starts_ms) same->alert.starts_ms = n->alert.starts_ms;
-        }
-        ledger_free(&o);
-    }
-    hashmap_free(&served);
-}
-
 static void print_alert(const struct board_alert *b) {
     const struct alert *a = &b->alert;
     char time[DURATION_TEXT];
@@ -145,38 +76,35 @@ static void print_alert(const struct board_alert *b) {
     print_escaped("%s\n%10s%s\n%10s$ %s\n", b->silenced ? " (silenced)" : "", "", a->cause, "", a->mend);
 }
 
-static int alert_list(struct cli *c) {
-    struct session s;
-    struct judge j;
-    struct judge_cursor at = {0};
-    struct board b = {&s.admin, .is_own = true};
-    judge_init(&j, clock_entropy());
-    int status = begin(c, &s);
-    if (!status) status = judge_cluster(c, &s, &j, &b.notice);
-    if (!status && !board_begin(&b, RULES * (ALERTS_OF_A_RULE + 1) + s.records_n, &s.book, clock_wall_ms()))
-        status = cli_fail("there are too many alerts");
-    for (const struct judged *a; !status && (a = judge_next(&j, &at));)
-        board_add(&b, &a->alert, "found", &s.book, clock_wall_ms());
-    if (!status) {
-        add_notes(&s, &j, &b);
-        board_finish(&b);
-        b.trouble = s.unread;
-    }
-    if (!status && c->json) {
+static void print_board(const struct cli *c, const struct board *b) {
+    if (c->json) {
         struct json out;
         json_init(&out);
-        board_write(&out, &b);
+        board_write(&out, b);
         json_print(&out);
-    } else if (!status) {
-        for (int i = 0; i < b.alerts_n; i++) print_alert(&b.alerts[i]);
-        if (!b.alerts_n) printf("no alerts\n");
-        if (b.notice) fprintf(stderr, "%s\n", b.notice);
-        if (s.unread)
-            fprintf(stderr, "silences and changed rules are left out: " ALERTS_TOPIC " cannot be read: %s\n",
-                    s.unread);
+        return;
     }
-    judge_free(&j);
-    return end(&s, status);
+
+    for (int i = 0; i < b->alerts_n; i++) print_alert(&b->alerts[i]);
+    if (!b->alerts_n) printf("no alerts\n");
+    if (b->notice) fprintf(stderr, "%s\n", b->notice);
+    if (b->trouble)
+        fprintf(stderr, "silences and changed rules are left out: " ALERTS_TOPIC " cannot be read: %s\n",
+                b->trouble);
+}
+
+static int alert_list(struct cli *c) {
+    struct admin a;
+    struct inspection in = inspection_of_command(c, &a);
+    in.only_alerts = true;
+
+    int status = admin_begin(c, &a);
+    if (!status) status = inspection_run(&in);
+    if (!status) print_board(c, &in.board);
+
+    inspection_free(&in);
+    admin_end(&a);
+    return status;
 }
 
 /* ---- rules ---- */

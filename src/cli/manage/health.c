@@ -1,68 +1,82 @@
-/* ottla cluster health. Advice is for the operator, so --wait does not wait until it is followed. */
+/* ottla cluster health. --wait is for rolling restarts, so it waits only for what a restart can disturb. */
 #include <stdio.h>
 
 #include "base/io/clock.h"
 #include "cli/admin.h"
 #include "cli/manage/cluster.h"
+#include "cli/manage/findings.h"
 #include "cli/output.h"
-#include "client/admin/health.h"
 
-enum { PAUSE_MS = 500, LINES_MAX = 16 << 20 };
+enum { PAUSE_MS = 500 };
 
-struct report {
-    int32_t said[HEALTH_SEVERITIES];
-    struct strbuf lines[HEALTH_SEVERITIES];
-    struct json j; /* the same, as JSON */
-};
-
-static void add_problem(void *ctx, enum health_severity severity, const char *problem) {
-    struct report *r = ctx;
-    r->said[severity]++;
-    strbuf_addf(&r->lines[severity], "%-7s  %s\n", health_severities[severity], problem);
-    json_open(&r->j, '{');
-    json_text(&r->j, "severity", health_severities[severity]);
-    json_text(&r->j, "problem", problem);
-    json_close(&r->j, '}');
-}
-
-static void say_again(const char *why) { fprintf(stderr, "%s; asking again until it answers\n", why); }
-
-static void free_report(struct report *r) {
-    for (int i = 0; i < HEALTH_SEVERITIES; i++) strbuf_free(&r->lines[i]);
-    strbuf_free(&r->j.out);
-}
-
-static int make_report(struct admin *a, struct health_watch *w, struct report *r) {
-    free_report(r);
-    *r = (struct report){0};
-    for (int i = 0; i < HEALTH_SEVERITIES; i++) strbuf_init(&r->lines[i], LINES_MAX);
-    json_init(&r->j);
-    json_open(&r->j, '[');
-    arena_reset(&a->arena);
-    int status = health_look(a, w, add_problem, r);
-    json_close(&r->j, ']');
+static int inspect(struct inspection *in, struct verdict *verdict) {
+    arena_reset(&in->admin->arena);
+    int status = inspection_run(in);
+    if (!status) status = verdict_of(in, verdict);
+    inspection_free(in);
     return status;
 }
 
-int cluster_health(struct cli *c) {
-    int64_t wait = cli_number(c, "wait", 0, INT32_MAX, 0);
-    struct health_watch w = {.waits = wait > 0, .end = clock_mono_ms() + wait * 1000, .again = say_again};
-    struct report r = {0};
-    struct admin a;
-    int status = admin_begin(c, &a);
-    while (!status) {
-        status = make_report(&a, &w, &r);
-        if (r.said[HEALTH_ERROR] + r.said[HEALTH_WARNING] == 0 || clock_mono_ms() >= w.end) break;
-        clock_sleep_ms(PAUSE_MS);
+/* Groups and connectors take long and decide nothing here, so only the look that is printed has them. A
+ * failure does not end the wait: the user may be waiting for this very node. */
+static int await_nodes(struct cli *c, struct admin *a, int64_t end_ms, struct verdict *verdict) {
+    struct restart_wait wait = {0};
+    bool was_ready = false, has_told = false;
+
+    for (;;) {
+        bool is_late = clock_mono_ms() >= end_ms;
+        struct inspection in = {.admin = a, .skips_groups = true};
+        if (was_ready || is_late) in = inspection_of_command(c, a);
+        in.wait = &wait;
+
+        int status = inspect(&in, verdict);
+        bool is_ready = !status && verdict->allows_restart;
+        if (is_late || (is_ready && was_ready)) return status;
+
+        if (!status && !in.probe.reached && !has_told) {
+            fprintf(stderr, "%s; asking again until it answers\n", verdict->findings->detail);
+            has_told = true;
+        }
+        was_ready = is_ready;
+        if (!is_ready) clock_sleep_ms(PAUSE_MS);
     }
-    if (!status && c->json)
-        json_print(&r.j);
-    else if (!status)
-        printf("%s%s%s%s", r.said[HEALTH_ERROR] + r.said[HEALTH_WARNING] ? "" : "healthy\n",
-               strbuf_str(&r.lines[HEALTH_ERROR]), strbuf_str(&r.lines[HEALTH_WARNING]),
-               strbuf_str(&r.lines[HEALTH_ADVICE]));
-    if (!status && (r.said[HEALTH_ERROR] || (wait && r.said[HEALTH_WARNING]))) status = CLI_FAILED;
-    free_report(&r);
+}
+
+static void print_verdict(const struct cli *c, const struct verdict *verdict, bool has_waited) {
+    if (c->json) {
+        struct json j;
+        json_init(&j);
+        json_open(&j, '[');
+        findings_json(&j, verdict->findings, verdict->n);
+        json_close(&j, ']');
+        json_print(&j);
+        return;
+    }
+
+    if (findings_worst(verdict->findings, verdict->n) >= HEALTH_ADVICE)
+        puts("healthy");
+    else if (has_waited && verdict->allows_restart)
+        puts("nodes and replicas are ready, but:");
+    findings_print(verdict->findings, verdict->n);
+}
+
+int cluster_health(struct cli *c) {
+    int64_t seconds = cli_number(c, "wait", 0, INT32_MAX, 0);
+    struct admin a;
+    struct inspection once = inspection_of_command(c, &a);
+    struct verdict verdict = {0};
+
+    int status = admin_begin(c, &a);
+    if (!status)
+        status = seconds ? await_nodes(c, &a, clock_mono_ms() + seconds * 1000, &verdict)
+                         : inspect(&once, &verdict);
+
+    if (!status) {
+        print_verdict(c, &verdict, seconds > 0);
+        bool fails =
+            seconds ? !verdict.allows_restart : findings_worst(verdict.findings, verdict.n) == HEALTH_ERROR;
+        status = fails ? CLI_FAILED : 0;
+    }
     admin_end(&a);
     return status;
 }

@@ -1,13 +1,14 @@
-/* ottla why group|topic|node|client, and ottla doctor: print what client/admin/explain.h finds. Much of that
+/* ottla why and ottla doctor: print what services/health/why.h finds. Much of that
  * was written by clients, so every text passes `harmless` on its way to the terminal. */
 #include <stdio.h>
 
 #include "api/list_groups.h"
 #include "base/io/date.h"
 #include "cli/admin.h"
+#include "cli/manage/findings.h"
 #include "cli/output.h"
 #include "cli/text.h"
-#include "client/admin/explain.h"
+#include "services/health/why.h"
 
 enum { EVENTS_SHOWN = 20, REBALANCES_SHOWN = 5, PARTITIONS_SHOWN = 20, SECONDS_TEXT = 19 };
 
@@ -192,12 +193,8 @@ static void print(const struct cli *c, struct admin *a, const struct explanation
     }
     if (x->lag) print_group(c, a, x);
     if (!x->findings_n && all_well) puts(all_well);
-    for (enum health_severity s = HEALTH_ERROR; s < HEALTH_SEVERITIES; s++)
-        for (const struct finding *f = x->findings; f != x->findings + x->findings_n; f++) {
-            if (f->severity != s) continue;
-            printf("%-7s  %s\n", health_severities[s], harmless(a, f->text));
-            print_mend(a, 9, f->mend);
-        }
+    if (x->lag && x->findings_n) putchar('\n');
+    findings_print(x->findings, x->findings_n);
     int32_t hidden =
         x->events.n ? begin_list(c, x->lag ? "Refusals" : "Events", x->events.n, EVENTS_SHOWN) : 0;
     if (x->events.n) print_events(a, x->events.v + hidden, x->events.n - hidden, true);
@@ -213,7 +210,9 @@ static int why_group(struct cli *c) {
     int seconds = (int)cli_number(c, "watch", 1, 3600, 0), status = admin_begin(c, &a);
     if (!status && !c->args_n && seconds)
         status = cli_wrong_usage("why group: --watch needs the name of a group");
-    if (!status) status = c->args_n ? explain_group(&a, c->args[0], seconds * 1000, &x) : list_groups(c, &a);
+    if (!status)
+        status = c->args_n ? why_of_group(&(struct inspection){&a}, c->args[0], seconds * 1000, &x)
+                           : list_groups(c, &a);
     if (!status && c->args_n && x.missing)
         status = cli_fail("there is no group '%s'; `ottla why group` lists them", c->args[0]);
     if (!status && c->args_n) print(c, &a, &x, NULL);
@@ -223,7 +222,7 @@ static int why_group(struct cli *c) {
 
 static int why_topic(struct cli *c, struct admin *a) {
     struct explanation x;
-    int status = explain_topic(a, c->args[0], &x);
+    int status = why_of_topic(&(struct inspection){a}, c->args[0], &x);
     if (!status && x.missing)
         status = cli_fail("there is no topic '%s'; `ottla topic list` shows them", c->args[0]);
     if (!status) print(c, a, &x, "Every partition has a leader, and all replicas are in sync.");
@@ -237,12 +236,12 @@ static int why_node(struct cli *c, struct admin *a) {
         return cli_wrong_usage(
             "why node: '%s' is not the id of a broker; `ottla cluster describe` shows them", c->args[0]);
 
-    int status = explain_node(a, *id, &x);
+    int status = why_of_node(&(struct inspection){a}, *id, &x);
     if (!status && x.missing)
         status = cli_fail(
             "no broker %d is running, and none has replicas; `ottla cluster describe` shows the brokers",
             *id);
-    if (!status) print(c, a, &x, "The broker is running, and all its replicas are in sync.");
+    if (!status) print(c, a, &x, "The node is running, and all its replicas are in sync.");
     return status;
 }
 
@@ -254,13 +253,22 @@ static int why_client(struct cli *c, struct admin *a) {
     return status;
 }
 
-static int doctor(struct cli *c, struct admin *a) {
+static int why_cluster(struct cli *c, struct admin *a) {
+    struct inspection in = inspection_of_command(c, a);
     struct explanation x;
-    int status = explain_cluster(a, admin_bootstrap(c), &x);
-    if (!status) print(c, a, &x, "This machine reaches every broker, and the cluster is healthy.");
-    for (int32_t i = 0; !status && i < x.findings_n; i++)
-        if (x.findings[i].severity == HEALTH_ERROR) status = CLI_FAILED;
+    int status = why_of_cluster(&in, &x);
+    if (!status) print(c, a, &x, "The cluster is healthy.");
     return status;
+}
+
+static int doctor(struct cli *c, struct admin *a) {
+    struct inspection in = inspection_of_command(c, a);
+    struct explanation x;
+    int status = doctor_examine(&in, &x);
+    if (status) return status;
+
+    print(c, a, &x, "This machine reaches every broker, and the cluster is healthy.");
+    return findings_worst(x.findings, x.findings_n) == HEALTH_ERROR ? CLI_FAILED : 0;
 }
 
 /* ---- tables ---- */
@@ -295,7 +303,13 @@ static const struct cli_example client_examples[] = {
     {"ottla why client billing-1", "by client id, user name or address"},
     {0},
 };
+static const struct cli_example cluster_examples[] = {
+    {"ottla why cluster", "all that is wrong, and when brokers have come and gone"},
+    {0},
+};
 static const struct cli_command commands[] = {
+    {"cluster", "", "why the cluster is not healthy", admin_run, NULL, options, cluster_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .with_admin = why_cluster},
     {"group", "[GROUP]", "why a group is behind, and why it rebalanced", why_group, NULL, group_options,
      group_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .most = 1},
     {"topic", "TOPIC", "why replicas of a topic left the ISR", admin_run, NULL, options, topic_examples,

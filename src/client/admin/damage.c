@@ -87,10 +87,6 @@ const struct scrub_logs_response_range *damage_unrepaired(const struct cluster_d
 
 static const char *or_empty(const char *text) { return text ? text : ""; }
 
-enum health_severity damage_severity(const struct scrub_logs_response_range *range) {
-    return range->state == DAMAGE_UNKNOWN ? HEALTH_WARNING : HEALTH_ERROR;
-}
-
 const char *damage_node_name(struct admin *a, const struct node_damage *node) {
     return or_empty(
         arena_printf(&a->arena, "%s %d", node->via == node->id ? "broker" : "controller", node->id));
@@ -128,6 +124,5 @@ const char *damage_next_step(struct admin *a, const struct scrub_logs_response_r
     if (kstr_is(range->topic, "__cluster_metadata"))
         return "the next snapshot repairs it; if this lasts, see that node's log";
     return "the repair waits for the other replicas: start their brokers. If one is gone for good, run "
-           "`ottla "
-           "cluster unregister ID`; the records that no other has are then given up";
+           "`ottla cluster unregister --force ID`; the records that no other has are then given up";
 }

@@ -5,7 +5,6 @@
 
 #include "api/scrub_logs.h"
 #include "client/admin/admin.h"
-#include "client/admin/health.h"
 #include "kafka/wire/damage_state.h"
 
 enum damage_reply {
@@ -43,7 +42,6 @@ const struct scrub_logs_response_range *damage_unrepaired(const struct cluster_d
                                                           struct kstr topic, int32_t partition);
 
 extern const char *const damage_state_names[DAMAGE_STATES]; /* "damaged", "incomplete", "lost", "unknown" */
-enum health_severity damage_severity(const struct scrub_logs_response_range *range);
 /* "broker 2", "controller 3" */
 const char *damage_node_name(struct admin *a, const struct node_damage *node);
 /* "orders:0 on broker 2: offsets 10 to 19 are damaged, and …" */

@@ -11,16 +11,19 @@
 
 enum { TEXT = 4096, IDS_TEXT = 200 };
 
-void explain_find(struct admin *a, struct explanation *x, enum health_severity severity, const char *mend,
-                  const char *format, ...) {
+struct finding *explain_find(struct admin *a, struct explanation *x, enum health_severity severity,
+                             const char *mend, const char *format, ...) {
     char text[TEXT];
     va_list args;
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    if (x->findings_n < FINDINGS_MAX)
-        x->findings[x->findings_n++] =
-            (struct finding){severity, admin_cstr(a, kstr_of(text)), mend ? mend : ""};
+
+    if (x->findings_n < FINDINGS_MAX) x->findings_n++;
+    struct finding *f = &x->findings[x->findings_n - 1];
+    *f = (struct finding){severity, admin_cstr(a, kstr_of(text)), "", .node = -1};
+    if (mend && *mend) f->mend = f->advice = mend;
+    return f;
 }
 
 static void note(struct explanation *x, const char *text) {
@@ -39,10 +42,8 @@ int explain_events(struct admin *a, struct explanation *x, int32_t chapters, con
     if (x->events.partial)
         note(x, "You may not describe the cluster, so you see nothing of other users' clients.");
     if (x->events.silent_n)
-        note(x, arena_printf(
-                    &a->arena,
-                    "The events of broker %s are missing: it does not answer at its advertised address.",
-                    format_ints(ids, sizeof ids, x->events.silent, x->events.silent_n)));
+        note(x, arena_printf(&a->arena, "The events of broker %s are missing: it does not answer.",
+                             format_ints(ids, sizeof ids, x->events.silent, x->events.silent_n)));
     return 0;
 }
 
@@ -57,9 +58,13 @@ void explain_filter(struct explanation *x, bool (*keeps)(const struct node_event
 bool event_is_recent(const struct node_event *e) { return e->is.last_ms > clock_wall_ms() - EVENT_RECENT_MS; }
 
 void explain_find_absentees(struct admin *a, struct explanation *x) {
-    for (const struct node_event *e = x->events.v; e != x->events.v + x->events.n; e++)
-        if (e->is.chapter == EVENTS_ADDRESS && event_is_recent(e))
-            explain_find(a, x, HEALTH_ERROR, event_mend(a, e), "%s", event_sentence(a, e));
+    for (const struct node_event *e = x->events.v; e != x->events.v + x->events.n; e++) {
+        if (e->is.chapter != EVENTS_ADDRESS || !event_is_recent(e)) continue;
+
+        struct finding *f = explain_find(a, x, HEALTH_ERROR, event_mend(a, e), "%s", event_sentence(a, e));
+        f->cause = "WrongAddress";
+        f->node = e->is.broker;
+    }
 }
 
 /* ---- clients ---- */

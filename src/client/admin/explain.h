@@ -1,20 +1,15 @@
-/* The answers of `ottla why` and `ottla doctor`, which the console shows, too: what is wrong now, with its
- * cause, and the events that led there. All memory is from the asker's arena. Texts hold names that clients
- * chose. */
+/* What the brokers know of a group, a topic, a node or a client: its state in detail, and the events that led
+ * there. services/health/why.h adds the verdict. All memory is from the asker's arena. Texts hold names that
+ * clients chose. */
 #ifndef OTTLA_CLIENT_ADMIN_EXPLAIN_H
 #define OTTLA_CLIENT_ADMIN_EXPLAIN_H
 
 #include "base/json/json.h"
 #include "client/admin/events.h"
-#include "client/admin/health.h"
+#include "client/admin/finding.h"
 #include "client/admin/lag.h"
 
 enum { FINDINGS_MAX = 200, NOTES_MAX = 4 };
-
-struct finding {
-    enum health_severity severity;
-    const char *text, *mend; /* mend "": none */
-};
 
 /* A replica that is not in its partition's ISR. */
 struct absent_replica {
@@ -59,9 +54,6 @@ int explain_client(struct admin *a, const char *name, struct explanation *x);
 int explain_probes(struct admin *a, const char *name, struct explanation *x);
 /* The clients that have lately not arrived at an advertised address. */
 int explain_addresses(struct admin *a, struct explanation *x);
-/* The same; whether this machine reaches each broker; the cluster's health; and recent refusals
- * (doctor.c). bootstrap: the list that a's client was made with, each address of which is tried. */
-int explain_cluster(struct admin *a, const char *bootstrap, struct explanation *x);
 
 /* One object. Offsets are strings, because JavaScript's numbers end at 2^53. */
 void explanation_json(struct admin *a, const struct explanation *x, struct json *j);
@@ -70,11 +62,12 @@ void explanation_lag_json(struct admin *a, const struct group_lag *lag, struct j
 /* Adds lag_seconds, still_seconds and cause of the view's partition i. */
 void explanation_partition_json(const struct group_lag *lag, int32_t i, struct json *j);
 
-/* ---- for the files of this module ---- */
+/* ---- for those who add to an explanation ---- */
 
-/* Adds a finding; those beyond FINDINGS_MAX are dropped. */
-void explain_find(struct admin *a, struct explanation *x, enum health_severity severity, const char *mend,
-                  const char *format, ...) __attribute__((format(printf, 5, 6)));
+/* Adds a finding, and returns it so that its cause and node can be set. Beyond FINDINGS_MAX it replaces the
+ * last one. mend: advice in prose. */
+struct finding *explain_find(struct admin *a, struct explanation *x, enum health_severity severity,
+                             const char *mend, const char *format, ...) __attribute__((format(printf, 5, 6)));
 /* Asks for the events, and notes what is missing of them. what: "rebalances", for that note. */
 int explain_events(struct admin *a, struct explanation *x, int32_t chapters, const char *name,
                    const char *what);

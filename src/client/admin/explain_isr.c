@@ -1,6 +1,6 @@
 /* Explains topics and nodes: which replicas are out of their ISRs, and why. The metadata says which. The
  * cause is damage to its log or its leader's, or else the newest event of that replica, or else what the
- * metadata shows of its broker. */
+ * metadata shows of its broker. These are details, and count as advice: the verdict says how bad each is. */
 #include <stdio.h>
 
 #include "base/id_list.h"
@@ -16,7 +16,7 @@
 #define TOPIC struct metadata_response_metadata_response_topic
 #define PARTITION struct metadata_response_metadata_response_partition
 
-enum { NAMED = 5, RANGES_NAMED = 10, NAMES_TEXT = 1400, ALL_BROKERS = -1 };
+enum { NAMED = 5, NAMES_TEXT = 1400, ALL_BROKERS = -1 };
 
 static const struct {
     const char *cause, *text;
@@ -134,25 +134,15 @@ static void tell_alike(struct admin *a, struct explanation *x, const struct meta
     if (r->left_ms >= 0)
         snprintf(ago, sizeof ago, " (%s ago)",
                  format_duration(time, now > r->left_ms ? now - r->left_ms : 0));
-    const char *mend = event_advice(r->cause);
-    if (up ? was_away : !*mend) mend = up ? "" : "start that broker";
-    explain_find(a, x, HEALTH_WARNING, mend, "broker %d is out of the ISR of %s (%s): %s%s%s", r->broker,
-                 format_count(count, n, "partition"), names, reason_of(r->cause), ago,
-                 up && was_away ? "; it is running again, and catching up" : "");
-}
 
-static void tell_leaderless(struct admin *a, struct explanation *x, const struct metadata_response *m,
-                            int32_t broker) {
-    char names[NAMES_TEXT] = "", count[COUNT_TEXT];
-    int32_t n = 0;
-    for (const TOPIC *t = m->topics; t != m->topics + m->topics_n; t++)
-        for (const PARTITION *p = t->partitions; p != t->partitions + t->partitions_n; p++)
-            if (p->leader_id < 0 &&
-                (broker == ALL_BROKERS || id_list_has(p->replica_nodes, p->replica_nodes_n, broker)))
-                add_name(names, n++, t->name, p->partition_index);
-    if (n)
-        explain_find(a, x, HEALTH_ERROR, "`ottla cluster health` says which broker has the records",
-                     "%s without a leader: %s", format_count(count, n, "partition"), names);
+    /* The verdict knows what helps a broker that is down. */
+    const char *mend = up && !was_away ? event_advice(r->cause) : "";
+    struct finding *f =
+        explain_find(a, x, HEALTH_ADVICE, mend, "broker %d is out of the ISR of %s (%s): %s%s%s", r->broker,
+                     format_count(count, n, "partition"), names, reason_of(r->cause), ago,
+                     up && was_away ? "; it is running again, and catching up" : "");
+    f->cause = "UnderReplicated";
+    f->node = r->broker;
 }
 
 /* Of the brokers that have told their events: the others would only be waited for again. */
@@ -164,33 +154,6 @@ static int ask_damage(struct admin *a, const struct explanation *x, const struct
         if (!id_list_has(x->events.silent, x->events.silent_n, m->brokers[i].node_id))
             ids[n++] = m->brokers[i].node_id;
     return damage_ask(a, ids, n, false, damage);
-}
-
-static bool waits_for_leader(const struct explanation *x, const struct scrub_logs_response_range *range) {
-    for (const struct absent_replica *r = x->absent; r != x->absent + x->absent_n; r++)
-        if (kstr_is(r->cause, "leader-damaged") && r->partition == range->partition &&
-            kstr_equal(r->topic, range->topic))
-            return true;
-    return false;
-}
-
-/* The ranges of the topic; or those of the broker, and those at which it waits. */
-static void tell_damage(struct admin *a, struct explanation *x, const struct cluster_damage *damage,
-                        int32_t broker) {
-    int32_t told = 0;
-    for (const struct node_damage *node = damage->nodes; node != damage->nodes + damage->count; node++)
-        for (int32_t i = 0; i < node->answer.ranges_n && told <= RANGES_NAMED; i++) {
-            const struct scrub_logs_response_range *range = &node->answer.ranges[i];
-            bool belongs = broker == ALL_BROKERS ? kstr_is(range->topic, x->name)
-                                                 : node->id == broker || waits_for_leader(x, range);
-            if (!belongs) continue;
-            if (told++ < RANGES_NAMED)
-                explain_find(a, x, damage_severity(range), damage_next_step(a, range), "%s",
-                             damage_sentence(a, node, range));
-            else
-                explain_find(a, x, HEALTH_ERROR, "`ottla log scrub --status` lists them",
-                             "more records are damaged or lost");
-        }
 }
 
 static int tell_replicas(struct admin *a, struct explanation *x, const struct metadata_response *m,
@@ -205,8 +168,6 @@ static int tell_replicas(struct admin *a, struct explanation *x, const struct me
     if (!told || !x->absent) return admin_fail(a, "too many partitions");
     list_absent(x, m, &damage, broker);
 
-    tell_damage(a, x, &damage, broker);
-    tell_leaderless(a, x, m, broker);
     for (int32_t i = 0; i < x->absent_n && x->findings_n < FINDINGS_MAX; i++)
         if (!told[i]) tell_alike(a, x, m, i, told);
     return 0;
@@ -219,18 +180,14 @@ static bool is_of_topic(const struct node_event *e, const void *name) {
 }
 
 /* A topic that refuses writes, or gets no records, can have all its replicas in sync. */
-static void tell_read_only(struct admin *a, struct explanation *x) {
+static void tell_mirror(struct admin *a, struct explanation *x) {
     struct read_only_topics topics = read_only_ask(a);
     const struct read_only_topic *t = read_only_find(&topics, kstr_of(x->name));
-    if (!t) return;
+    if (!t || t->link.len <= 0) return;
 
-    const char *mend = "`ottla cluster health` says how to finish it";
-    if (t->link.len > 0)
-        mend = arena_printf(&a->arena, "`ottla link describe %s` says how far it is behind, and why",
-                            format_shell_word(&a->arena, t->link));
-    bool is_idle = t->state == MIRROR_STOPPED || t->is_paused;
-    explain_find(a, x, is_idle ? HEALTH_WARNING : HEALTH_ADVICE, mend, "the topic is %s",
-                 read_only_words(a, t));
+    const char *mend = arena_printf(&a->arena, "`ottla link describe %s` says how far it is behind, and why",
+                                    format_shell_word(&a->arena, t->link));
+    explain_find(a, x, HEALTH_ADVICE, mend, "the topic is %s", read_only_words(a, t))->cause = "Mirror";
 }
 
 static void tell_held_back(struct admin *a, struct explanation *x) {
@@ -250,7 +207,7 @@ int explain_topic(struct admin *a, const char *name, struct explanation *x) {
     status =
         explain_events(a, x, 1 << EVENTS_REPLICA | 1 << EVENTS_REFUSAL, name, "the causes of ISR changes");
     explain_filter(x, is_of_topic, name);
-    if (!status) tell_read_only(a, x);
+    if (!status) tell_mirror(a, x);
     if (!status) tell_held_back(a, x);
     return status ? status : tell_replicas(a, x, &m, ALL_BROKERS);
 }
@@ -268,16 +225,6 @@ int explain_node(struct admin *a, int32_t id, struct explanation *x) {
                                 "the causes of ISR changes and refusals");
     if (status) return status;
     explain_filter(x, is_of_node, &id);
-    const struct node_event *last = NULL;
-    for (const struct node_event *e = x->events.v; e != x->events.v + x->events.n; e++)
-        if (e->is.chapter == EVENTS_BROKER) last = e;
-    if (!is_up(&m, id) && last && !kstr_is(last->is.cause, "up"))
-        explain_find(a, x, HEALTH_ERROR, event_mend(a, last), "%s", event_sentence(a, last));
-    else if (!is_up(&m, id))
-        explain_find(a, x, HEALTH_ERROR, "",
-                     "broker %d is not running, or has lost touch with the controller", id);
     explain_find_absentees(a, x);
-    status = tell_replicas(a, x, &m, id);
-    x->missing = !is_up(&m, id) && !x->events.n && x->findings_n == 1;
-    return status;
+    return tell_replicas(a, x, &m, id);
 }

@@ -124,13 +124,7 @@ void explanation_json(struct admin *a, const struct explanation *x, struct json 
     if (x->lag) add_group(a, j, x);
     if (x->absent) add_absent(j, x);
     begin_list(j, "findings");
-    for (const struct finding *f = x->findings; f != x->findings + x->findings_n; f++) {
-        json_open(j, '{');
-        json_text(j, "severity", health_severities[f->severity]);
-        json_text(j, "problem", f->text);
-        add_name(j, "mend", kstr_of(f->mend));
-        json_close(j, '}');
-    }
+    findings_json(j, x->findings, x->findings_n);
     json_close(j, ']');
     add_known(j, "since_ms", x->events.offered ? x->events.since_ms : -1);
     add_events(a, j, x->events.v, x->events.n);

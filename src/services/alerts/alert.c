@@ -100,6 +100,7 @@ void alert_write(struct json *j, const struct alert *a) {
     json_text(j, "cause", a->cause);
     json_text(j, "mend", a->mend);
     json_int(j, "since", a->starts_ms);
+    json_ints(j, "blamed", a->blamed.ids, a->blamed.is_partial ? 0 : a->blamed.n);
 }
 
 bool alert_read(struct alert *a, const struct jvalue *object) {
@@ -119,6 +120,11 @@ bool alert_read(struct alert *a, const struct jvalue *object) {
     /* With another alert's id, it would take that one's place. */
     subject_id(rule, &read.subject, read.id);
     if (strcmp(id, read.id) != 0) return false;
+
+    const struct jvalue *blamed = jvalue_get(object, "blamed");
+    int64_t node;
+    for (size_t i = 0; jvalue_integer(jvalue_item(blamed, i), 0, INT32_MAX, &node); i++)
+        node_set_add(&read.blamed, (int32_t)node);
 
     read.severity = (enum severity)level;
     alert_copy(a, &read);

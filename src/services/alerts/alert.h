@@ -3,6 +3,7 @@
 #define OTTLA_SERVICES_ALERTS_ALERT_H
 
 #include "base/json/value.h"
+#include "services/alerts/node_set.h"
 
 enum severity { SEVERITY_CRITICAL, SEVERITY_WARNING, SEVERITY_INFO, SEVERITIES };
 extern const char *const severity_names[]; /* "critical", "warning", "info" */
@@ -35,8 +36,9 @@ struct alert {
     int rule;          /* index in alert_rules */
     enum severity severity;
     struct subject subject;
-    const char *summary, *cause, *mend; /* mend: a line for a shell */
+    const char *summary, *cause, *mend; /* mend: a line for a shell, which may be only a comment */
     int64_t starts_ms;                  /* since 1970 */
+    struct node_set blamed;             /* the nodes whose absence causes it; empty: it has another cause */
 };
 
 /* A time by both clocks: durations are measured by the first, and people are told the second. */

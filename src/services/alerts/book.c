@@ -1,5 +1,6 @@
 #include "services/alerts/book.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -66,11 +67,24 @@ static bool covers(const struct silence *s, const struct alert *a) {
     return s->rule < 0 || s->rule == a->rule;
 }
 
-bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms) {
+static bool is_covered(const struct book *b, const struct alert *a, int64_t wall_ms) {
     const struct hashmap_entry *e;
     for (size_t i = 0; (e = hashmap_next(&b->silences, &i));)
         if (!silence_has_ended(e->value, wall_ms) && covers(e->value, a)) return true;
     return false;
+}
+
+bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms) {
+    if (is_covered(b, a, wall_ms)) return true;
+
+    for (int32_t i = 0; i < a->blamed.n; i++) {
+        char id[16];
+        snprintf(id, sizeof id, "%d", a->blamed.ids[i]);
+        struct alert of_node = *a;
+        of_node.subject.labels[LABEL_NODE] = id;
+        if (!is_covered(b, &of_node, wall_ms)) return false;
+    }
+    return a->blamed.n > 0 && !a->blamed.is_partial;
 }
 
 const char *silence_prepare(struct silence *s, const char *rule, const char *duration, int64_t wall_ms) {

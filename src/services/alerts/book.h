@@ -36,7 +36,7 @@ void book_init(struct book *b, uint64_t seed);
 void book_free(struct book *b);
 /* Takes a record about a rule or a silence, and skips others. */
 void book_apply(struct book *b, const struct store_record *r, int64_t wall_ms);
-/* Does a silence cover the alert? */
+/* Does a silence cover the alert, or is each node that it blames silenced? */
 bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms);
 /* Can this silence be added? Drops those that have ended. */
 bool book_has_room(struct book *b, const struct silence *s, int64_t wall_ms);

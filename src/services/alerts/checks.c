@@ -1,7 +1,4 @@
-/* Each function says for which subjects its rule holds now; the judge adds the time. A summary says what is
- * wrong, a cause why and what follows from it, and the last text is a command, or NULL for the one in
- * rules.c. The texts of an alert name no topic or group but those in its labels, because the labels decide
- * who may see it. */
+/* The rules about what goes on in topics, on brokers and on their disks. See checks.h. */
 #include "services/alerts/checks.h"
 
 #include "client/admin/words.h"
@@ -16,112 +13,14 @@ static struct subject of_node(struct look *l, int32_t id) {
     return (struct subject){.labels[LABEL_NODE] = look_text(l, "%d", id)};
 }
 
-static void found_on_node(struct look *l, int32_t id, const char *summary, const char *cause,
-                          const char *mend) {
-    struct subject s = of_node(l, id);
-    look_found(l, &s, summary, cause, mend);
+const char *advise_start(struct look *l, const struct node_set *nodes) {
+    return look_text(l, "ottla server server.properties  # to start %s (if %s hangs, end its process first)",
+                     look_nodes(l, "node", nodes), nodes->n == 1 ? "it" : "one");
 }
 
-static void blind_to_node(struct look *l, int32_t id) { look_blind(l, LABEL_NODE, look_text(l, "%d", id)); }
-
-/* ---- nodes ---- */
-
-void check_unreachable(struct look *l) {
-    if (!l->probe->reached) look_found(l, &(struct subject){0}, "no broker answers", l->probe->why, NULL);
-}
-
-void check_no_controller(struct look *l) {
-    l->is_blind = !l->probe->reached;
-    if (l->is_blind || l->probe->quorum != QUORUM_SILENT) return;
-    look_found(l, &(struct subject){0}, "no active controller answers",
-               "a majority of the controllers is down or cut off, so no leader is elected and nothing can be "
-               "changed",
-               NULL);
-}
-
-void check_two_controllers(struct look *l) {
-    l->is_blind = !l->probe->reached;
-    for (int i = 0; i < l->probe->nodes_n; i++) {
-        const struct seen_node *n = &l->probe->nodes[i];
-        if (!n->strays) continue;
-        look_found(
-            l, &(struct subject){0}, "two controllers act as the active one",
-            look_text(l,
-                      "broker %d follows controller %d, but controller %d has replaced it: the network "
-                      "is split, or the nodes disagree on the voters",
-                      n->id, n->old_controller, l->probe->controller),
-            look_text(l, "ottla cluster quorum  # and restart controller %d", n->old_controller));
-        return;
-    }
-}
-
-void check_node_down(struct look *l) {
-    /* Only the active controller knows about nodes that are no brokers. */
-    l->is_blind = !l->probe->reached || l->probe->quorum == QUORUM_SILENT;
-    for (int i = 0; i < l->probe->nodes_n; i++) {
-        const struct seen_node *n = &l->probe->nodes[i];
-        const char *cause = n->fenced ? "the controller has fenced it: it has stopped, or sends no heartbeats"
-                            : n->reply == REPLY_MISSING ? n->why
-                            : n->late                   ? "it does not fetch from the active controller"
-                                                        : NULL;
-        if (!cause && n->is_broker && n->reply == REPLY_UNKNOWN) blind_to_node(l, n->id);
-        if (!cause) continue;
-        found_on_node(
-            l, n->id, look_text(l, "%s %d is down", n->is_broker ? "broker" : "controller", n->id), cause,
-            look_text(l, "ottla server server.properties  # on node %d; if it is gone for good: %s %d", n->id,
-                      n->is_broker ? "ottla cluster decommission" : "ottla cluster remove-voter", n->id));
-    }
-}
-
-void check_certificate(struct look *l) {
-    l->is_blind = !l->probe->reached;
-    for (int i = 0; i < l->probe->nodes_n; i++) {
-        const struct seen_node *n = &l->probe->nodes[i];
-        if (n->reply != REPLY_CAME) blind_to_node(l, n->id);
-        if (n->reply != REPLY_CAME || !n->certificate_end || n->certificate_days >= l->values->threshold)
-            continue;
-        found_on_node(l, n->id,
-                      look_text(l, "the certificate of broker %d expires on %s", n->id, n->certificate_end),
-                      n->certificate_listener ? look_text(l, "from then on clients reject its listener %s",
-                                                          n->certificate_listener)
-                                              : "from then on clients reject the broker",
-                      NULL);
-    }
-}
-
-/* ---- partitions, by topic ---- */
+/* ---- topics ---- */
 
 #define OF_TOPIC(t) (&(struct subject){.labels[LABEL_TOPIC] = (t)->name})
-
-void check_offline(struct look *l) {
-    for (int i = 0; i < l->survey->topics_n; i++) {
-        const struct seen_topic *t = &l->survey->topics[i];
-        if (!t->offline) continue;
-        look_found(
-            l, OF_TOPIC(t),
-            look_text(l, "%s has %s without a leader", t->name, look_count(l, t->offline, "partition")),
-            look_text(l, "no running replica of partition %d has all the records; its replicas are on %s",
-                      t->first_offline, t->offline_replicas),
-            look_text(l,
-                      "ottla cluster health  # names the broker to start; or accept a loss of records: "
-                      "ottla cluster elect --unclean %s:%d",
-                      t->name, t->first_offline));
-    }
-}
-
-void check_under_min_isr(struct look *l) {
-    for (int i = 0; i < l->survey->topics_n; i++) {
-        const struct seen_topic *t = &l->survey->topics[i];
-        if (t->refusing < 0 || (!t->refusing && t->offline)) look_blind(l, LABEL_TOPIC, t->name);
-        if (t->refusing <= 0) continue;
-        look_found(l, OF_TOPIC(t),
-                   look_text(l, "%s refuses writes with acks=all in %s", t->name,
-                             look_count(l, t->refusing, "partition")),
-                   look_text(l, "min.insync.replicas is %d, and the replicas on %s are not in sync",
-                             t->min_isr, t->refusing_lack),
-                   NULL);
-    }
-}
 
 void check_unclean(struct look *l) {
     for (int i = 0; i < l->survey->topics_n; i++) {
@@ -190,21 +89,7 @@ void check_silent(struct look *l) {
     }
 }
 
-/* ---- partitions, by broker: one slow broker is one alert, however many topics it has ---- */
-
-void check_under_replicated(struct look *l) {
-    for (int i = 0; i < l->survey->brokers_n; i++) {
-        const struct seen_broker *b = &l->survey->brokers[i];
-        if (!b->behind) continue;
-        found_on_node(
-            l, b->id,
-            look_text(l, "broker %d is not in sync in %s", b->id, look_count(l, b->behind, "partition")),
-            b->up ? "it runs, but has not caught up: its disk or network is too slow, or replication is "
-                    "throttled"
-                  : "it is down",
-            b->up ? NULL : look_text(l, "ottla server server.properties  # on node %d", b->id));
-    }
-}
+/* ---- brokers: one slow broker is one alert, however many topics it has ---- */
 
 void check_flapping(struct look *l) {
     for (int i = 0; i < l->survey->brokers_n; i++) {
@@ -231,11 +116,18 @@ void check_unbalanced(struct look *l) {
     for (int i = 0; i < l->survey->brokers_n; i++) {
         const struct seen_broker *b = &l->survey->brokers[i];
         if ((int64_t)b->displaced * 100 <= l->values->threshold * b->preferred) continue;
-        found_on_node(l, b->id,
-                      look_text(l, "broker %d does not lead %d of its %s", b->id, b->displaced,
-                                look_count(l, b->preferred, "preferred partition")),
-                      "it is in sync again, but other brokers still do its work", NULL);
+        look_found_on_node(l, b->id,
+                           look_text(l, "broker %d does not lead %d of its %s", b->id, b->displaced,
+                                     look_count(l, b->preferred, "preferred partition")),
+                           "it is in sync again, but other brokers still do its work", NULL);
     }
+}
+
+void check_wrong_address(struct look *l) {
+    for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n; b++)
+        if (b->absentee && (b->up || b->runs))
+            look_found_on_node(l, b->id, look_text(l, "a client does not reach broker %d", b->id),
+                               b->absentee, NULL);
 }
 
 /* ---- disks ---- */
@@ -243,7 +135,7 @@ void check_unbalanced(struct look *l) {
 static void each_directory(struct look *l, void (*check)(struct look *l, const struct seen_directory *d,
                                                          const struct subject *s)) {
     for (int i = 0; i < l->survey->brokers_n; i++)
-        if (!l->survey->brokers[i].has_told_directories) blind_to_node(l, l->survey->brokers[i].id);
+        if (!l->survey->brokers[i].has_told_directories) look_blind_to_node(l, l->survey->brokers[i].id);
     for (int i = 0; i < l->survey->directories_n; i++) {
         const struct seen_directory *d = &l->survey->directories[i];
         struct subject s = of_node(l, d->node);
@@ -295,7 +187,9 @@ void check_disk_filling(struct look *l) { each_directory(l, judge_trend); }
 
 static void find_ranges(struct look *l, bool lost, const char *cause) {
     for (int i = 0; i < l->survey->brokers_n; i++)
-        if (!l->survey->brokers[i].has_told_damage) blind_to_node(l, l->survey->brokers[i].id);
+        if (!l->survey->brokers[i].has_told_damage) look_blind_to_node(l, l->survey->brokers[i].id);
+    for (int i = 0; i < l->survey->unchecked_controllers.n; i++)
+        look_blind_to_node(l, l->survey->unchecked_controllers.ids[i]);
 
     for (int i = 0; i < l->survey->damage_n; i++) {
         const struct seen_damage *d = &l->survey->damage[i];
@@ -305,11 +199,23 @@ static void find_ranges(struct look *l, bool lost, const char *cause) {
         s.labels[LABEL_TOPIC] = d->topic;
         s.labels[LABEL_PARTITION] = look_text(l, "%d", d->partition);
         s.labels[LABEL_OFFSETS] = look_text(l, "%lld-%lld", (long long)d->first, (long long)d->last);
-        look_found(l, &s,
-                   look_text(l, "offsets %s of %s:%d are %s on broker %d", s.labels[LABEL_OFFSETS], d->topic,
-                             d->partition, lost ? "lost" : "damaged", d->node),
-                   cause, NULL);
+
+        const char *summary = look_text(l, "offsets %s of %s:%d are %s on %s %d", s.labels[LABEL_OFFSETS],
+                                        d->topic, d->partition, lost ? "lost" : "damaged",
+                                        d->on_controller ? "controller" : "broker", d->node);
+        const char *mend = NULL;
+        if (d->next_step)
+            mend = look_text(l, "ottla log scrub --status --node %d  # %s", d->node, d->next_step);
+        look_found(l, &s, summary, d->is_withheld ? "that replica is not served until a repair" : cause,
+                   mend);
     }
+}
+
+void check_unchecked(struct look *l) {
+    for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n; b++)
+        if (b->unchecked)
+            look_found_on_node(l, b->id, look_text(l, "the logs of broker %d may not be whole", b->id),
+                               b->unchecked, NULL);
 }
 
 void check_damaged(struct look *l) {

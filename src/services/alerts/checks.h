@@ -1,21 +1,41 @@
-/* The function of each rule in rules.c. It reads what was seen, and reports through judge.h. Pure. */
+/* The function of each rule in rules.c. It reads what was seen, and says through judge.h for which subjects
+ * its rule holds now; the judge adds the time. Pure.
+ *
+ * A summary says what is wrong, and a cause why and what follows from it. The last text is the advice, or
+ * NULL for that of rules.c: "COMMAND", "COMMAND  # comment" or "# comment". A command must work as it is
+ * printed, in the state that was seen. An alert with a topic or a group in its labels names no other one,
+ * because the labels decide who may see it. */
 #ifndef OTTLA_SERVICES_ALERTS_CHECKS_H
 #define OTTLA_SERVICES_ALERTS_CHECKS_H
 
 enum { FLAPS_MOST = 16 };
 
 struct look;
+struct node_set;
 typedef void rule_check(struct look *l);
 
-rule_check check_unreachable, check_no_controller, check_two_controllers, check_node_down, check_certificate;
-rule_check check_offline, check_unclean, check_under_min_isr, check_silent, check_invalid;
-rule_check check_under_replicated, check_flapping, check_unbalanced;
+/* The advice for nodes that are down. It lives as long as the look. */
+const char *advise_start(struct look *l, const struct node_set *nodes);
+
+/* in checks_nodes.c: */
+rule_check check_unreachable, check_split, check_alone, check_no_controller, check_two_controllers;
+rule_check check_voters_lagging, check_single_voter, check_even_voters;
+rule_check check_node_down, check_decommissioned, check_certificate, check_certificate_due;
+/* in checks_replicas.c: */
+rule_check check_offline, check_under_min_isr, check_under_replicated, check_unregistered;
+rule_check check_throttle_left, check_single_replica, check_no_spare;
+/* in checks.c: */
+rule_check check_unclean, check_silent, check_invalid, check_flapping, check_unbalanced;
+rule_check check_wrong_address, check_unchecked;
 rule_check check_directory_failed, check_disk_low, check_disk_filling, check_damaged, check_lost;
+/* in checks_groups.c: */
 rule_check check_behind, check_lag_growing, check_stuck;
 rule_check check_gone, check_lost_records, check_crashing, check_churn, check_open_transaction;
+/* in checks_connectors.c: */
 rule_check check_connector_failed, check_connector_waiting, check_connector_skipping;
 rule_check check_slot_growing, check_slot_unread;
 /* in checks_copies.c: */
 rule_check check_link_behind, check_link_paused, check_mirror_stopped, check_tier_behind, check_backup_old;
+rule_check check_read_only;
 
 #endif

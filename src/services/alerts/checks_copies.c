@@ -1,4 +1,4 @@
-/* The rules about copies of the cluster's records: links, tiered storage and backups. See checks.c. */
+/* The rules about copies of the cluster's records: links, tiered storage and backups. See checks.h. */
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
 
@@ -30,11 +30,11 @@ void check_link_behind(struct look *l) {
 
     for (const struct seen_link *link = copies->links; link < copies->links + copies->links_n; link++) {
         bool keeps_up = link->lag_ms >= 0 && link->lag_ms <= l->values->threshold * SECOND_MS;
-        if (!link->runs || keeps_up) continue;
+        if (!link->runs || (keeps_up && !link->failure)) continue;
 
         struct subject s = of_link(link);
         const char *summary =
-            link->lag_ms < 0
+            link->lag_ms < 0 || keeps_up
                 ? look_text(l, "link %s cannot tell how far it is behind its source", link->name)
                 : look_text(l, "link %s is %s behind its source", link->name, look_duration(l, link->lag_ms));
         look_found(l, &s, summary, cause_of_lag(l, link), NULL);
@@ -65,6 +65,23 @@ void check_mirror_stopped(struct look *l) {
                        look_text(l, "%s; the mirror is kept as it is, and gets no new records", m->reason),
                        NULL);
         }
+}
+
+/* Nothing ends these states if their command was interrupted. */
+void check_read_only(struct look *l) {
+    const struct seen_copies *copies = &l->survey->copies;
+    l->is_blind = !copies->has_links;
+
+    for (int i = 0; i < copies->read_only_n; i++) {
+        const struct seen_read_only *t = &copies->read_only[i];
+        look_found(l, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
+                   look_text(l, "%s keeps %s read-only",
+                             t->is_restored ? "a restore" : "the reversal of a link", t->topic),
+                   "producers are refused until it has finished",
+                   t->is_restored
+                       ? "# if it was interrupted, run the same `ottla backup restore` again"
+                       : "# if it was interrupted, run `ottla link reverse` on the other cluster again");
+    }
 }
 
 /* ---- tiered storage ---- */

@@ -97,6 +97,20 @@ const char *look_duration(struct look *l, int64_t ms) {
     return look_text(l, "%s", format_duration(text, ms));
 }
 
+const char *look_ids(struct look *l, const struct node_set *set) {
+    char text[NODE_SET_MAX * 12] = "";
+    return look_text(l, "%s%s", format_ints(text, sizeof text, set->ids, set->n),
+                     set->is_partial ? ",…" : "");
+}
+
+const char *look_nodes(struct look *l, const char *noun, const struct node_set *set) {
+    return look_text(l, "%s%s %s", noun, set->n == 1 ? "" : "s", look_ids(l, set));
+}
+
+const char *look_word(struct look *l, const char *name) {
+    return format_shell_word(&l->texts, kstr_of(name));
+}
+
 static struct past *touch(struct look *l, struct hashmap *pasts, const struct subject *s, size_t size,
                           bool make) {
     char id[ALERT_ID];
@@ -128,6 +142,8 @@ void look_blind(struct look *l, enum label label, const char *value) {
     touch(l, &l->judge->rules[l->rule].blind, &s, 0, true);
 }
 
+void look_blind_to_node(struct look *l, int32_t id) { look_blind(l, LABEL_NODE, look_text(l, "%d", id)); }
+
 static bool is_blind_to(const struct rule_state *r, const struct subject *s) {
     for (int i = 0; i < LABELS; i++) {
         struct subject one = {0};
@@ -155,18 +171,33 @@ static void fire(struct judge *j, struct judged *a) {
     if (j->changed) j->changed(j->ctx, &a->alert, true);
 }
 
+static size_t room_for(const struct judge *j, const struct subject *s) {
+    for (int i = 0; i < LABELS; i++)
+        if (s->labels[i] && j->focus.labels[i] && !strcmp(s->labels[i], j->focus.labels[i]))
+            return (size_t)2 * ALERTS_OF_A_RULE;
+    return ALERTS_OF_A_RULE;
+}
+
+void look_blame(struct look *l, const struct node_set *nodes) { l->blamed = *nodes; }
+
 void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
                 const char *mend) {
     struct rule_state *r = &l->judge->rules[l->rule];
     char id[ALERT_ID];
     struct judged *a = find(l, s, id);
+    struct node_set blamed = l->blamed;
+    l->blamed = (struct node_set){0};
+
     int last = LABELS - 1;
     while (last >= 0 && !s->labels[last]) last--;
-    if (!a && last >= 0 && r->alerts.count >= ALERTS_OF_A_RULE) {
+    if (!a && last >= 0 && r->alerts.count >= room_for(l->judge, s)) {
         l->left_out++;
+        node_set_add_all(&l->left_out_blamed, blamed.ids, blamed.n);
+        l->left_out_blamed.is_partial |= blamed.is_partial || !blamed.n;
         look_blind(l, (enum label)last, s->labels[last]); /* a peer may have found room for it */
         return;
     }
+
     if (!a) {
         a = xcalloc(1, sizeof *a);
         memcpy(a->alert.id, id, ALERT_ID);
@@ -177,6 +208,8 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
         subject_copy(&a->alert.subject, s);
         hashmap_put(&r->alerts, a->alert.id, ALERT_ID, a);
     }
+
+    a->alert.blamed = blamed;
     a->alert.severity = l->values->severity;
     alert_set_texts(&a->alert, summary, cause, mend ? mend : advice_command(&l->texts, l->rule, s));
     a->look = r->looks;
@@ -185,6 +218,11 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
     if (!a->firing && l->now.mono_ms - a->since_ms >= l->values->for_ms &&
         l->now.mono_ms >= l->judge->quiet_until_ms)
         fire(l->judge, a);
+}
+
+void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause,
+                        const char *mend) {
+    look_found(l, &(struct subject){.labels[LABEL_NODE] = look_text(l, "%d", id)}, summary, cause, mend);
 }
 
 /* ---- a look ---- */
@@ -209,6 +247,7 @@ static void run_rule(struct look *l) {
     if (!r->looks++) r->first_ms = l->now.mono_ms;
     arena_init(&l->texts, SIZE_MAX);
     alert_rules[l->rule].check(l);
+    look_blame(l, &l->left_out_blamed);
     if (l->left_out)
         look_found(l, &(struct subject){0},
                    look_text(l, "%s holds for %d more", alert_rules[l->rule].name, l->left_out),
@@ -287,4 +326,14 @@ bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_m
     /* A web process that has just started lacks the history that the alert came from. */
     return r->looks && r->whole_ms[1] > since_ms && r->whole_ms[1] - r->first_ms >= 2 * v->window_ms &&
            !hashmap_get(&r->alerts, a->id, ALERT_ID) && !is_blind_to(r, &a->subject);
+}
+
+bool judge_has_cleared(const struct judge *j, const struct alert *a) {
+    const struct rule_state *r = &j->rules[a->rule];
+    const struct rule_values *v = &j->values[a->rule];
+    if (v->disabled) return true;
+
+    /* A peer also follows the groups that have lost their members since their alerts began. */
+    bool needs_history = v->window_ms || (alert_rules[a->rule].flags & RULE_GROUPS);
+    return !needs_history && r->whole_ms[0] != INT64_MIN && !is_blind_to(r, &a->subject);
 }

@@ -36,6 +36,7 @@ struct rule_state {
 struct judge {
     struct rule_values values[RULES]; /* the owner may change them between looks */
     int64_t quiet_until_ms;           /* monotonic; until then alerts stay pending */
+    struct subject focus;             /* borrowed; alerts with one of these labels have room of their own */
     /* Called when an alert begins or ceases to fire; may be NULL. */
     void (*changed)(void *ctx, const struct alert *a, bool fires);
     void *ctx;
@@ -65,6 +66,8 @@ void judge_adopt(struct judge *j, const struct alert *a);
 void judge_doubt(struct judge *j, const struct alert *a, int64_t mono_ms);
 /* Is it certain that this alert, which fired at since_ms (monotonic), is over? It may be a peer's. */
 bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_ms);
+/* Has a single look shown that a peer's alert no longer holds? Not if its rule needs a history. */
+bool judge_has_cleared(const struct judge *j, const struct alert *a);
 
 /* ---- for the rules' functions ---- */
 
@@ -79,6 +82,7 @@ struct look {
     struct judge *judge;
     int rule;
     int left_out;
+    struct node_set blamed, left_out_blamed;
     struct arena texts;
 };
 
@@ -88,11 +92,21 @@ const char *look_text(struct look *l, const char *format, ...) __attribute__((fo
 const char *look_count(struct look *l, int64_t n, const char *noun);
 const char *look_bytes(struct look *l, double bytes);
 const char *look_duration(struct look *l, int64_t ms);
+/* Such texts for "2,3", for "node 2" or "nodes 2,3", and for a name as one word of a shell. */
+const char *look_ids(struct look *l, const struct node_set *set);
+const char *look_nodes(struct look *l, const char *noun, const struct node_set *set);
+const char *look_word(struct look *l, const char *name);
+/* What is found next is due to the absence of these nodes. It is shown as their effect, and silenced with
+ * them. */
+void look_blame(struct look *l, const struct node_set *nodes);
 /* The rule holds for the subject. mend NULL: the usual command of the rule. */
 void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
                 const char *mend);
 /* The rule cannot judge the subjects that have this label. */
 void look_blind(struct look *l, enum label label, const char *value);
+/* The last two, where the subject is a node. */
+void look_found_on_node(struct look *l, int32_t id, const char *summary, const char *cause, const char *mend);
+void look_blind_to_node(struct look *l, int32_t id);
 bool look_is_firing(const struct look *l, const struct subject *s);
 /* The rule's memory of the subject: zeros at first, and whenever `size` changes. If it is not there and
  * `make` is false: NULL. It is forgotten when some looks in a row have not asked for it. */

@@ -143,6 +143,7 @@ static bool note_firing(struct ledger *o, const struct ledger_facts *f, bool may
         if (is_open) {
             judge_adopt(f->judge, &n->alert);
             alert_set_texts(&n->alert, a->alert.summary, a->alert.cause, a->alert.mend);
+            n->alert.blamed = a->alert.blamed;
             n->confirmed = true;
         }
         if (is_open || !a->firing || a->found_ms < a->doubted_ms) continue;

@@ -1,11 +1,12 @@
 /* A probe has three steps:
  *   1. All open connections get an ApiVersions request at once, so that brokers that hang share one timeout.
- *   2. Closed connections are opened, for as long as there is time. The others have their turn next time.
+ *   2. Closed connections are opened: first to the brokers that have not failed yet, then to the others, for as
+ *      long as there is time. The rest have their turn next time.
  *   3. One broker, another one each time, is asked for the quorum and for the list of brokers. A broker that
  *      is cut off has an old list, so if it gets no answer from the controller, a second one is asked.
  *
  * Between the last two, brokers that are new or due are asked for their certificates.
- * The bootstrap servers are asked only while no known broker answers. */
+ * The bootstrap servers are asked for the brokers only while no known one answers. */
 #include "services/alerts/prober.h"
 
 #include <stdio.h>
@@ -19,11 +20,16 @@
 #include "base/mem.h"
 #include "base/vec.h"
 #include "client/admin/quorum.h"
+#include "client/origin.h"
 #include "kafka/security/authority.h"
 #include "kafka/wire/kerr.h"
+#include "services/alerts/bootstrap_check.h"
 
 enum {
     LATE_MS = 2500, /* a voter fetches twice a second */
+    FETCH_MS = 600, /* so one fetch may be answered this long after its sender has died */
+    LAGGING_MS = 10000,
+    ADDRESS_PROBES = 15, /* between two checks of the bootstrap list */
     EPOCH_MS = 60 * 1000,
     HIDDEN_MS = 5 * 60 * 1000, /* each request that the ACLs refuse is a line in a broker's log */
     VANISHED_MS = 24 * 60 * 60 * 1000,
@@ -47,6 +53,7 @@ struct broker {
     int64_t listed_ms;                               /* when it last was */
     int age;                                         /* of what is known of its certificates, in probes */
     bool hangs;                                      /* it has used up its patience in this probe */
+    int64_t missing_ms; /* since when it does not answer, by the active controller's clock; 0: it does */
 };
 
 struct prober {
@@ -63,6 +70,13 @@ struct prober {
     struct strbuf addresses;
     struct arena arena; /* of one probe */
     struct probe_result probe;
+    struct describe_causes_response_layout layout; /* in that arena */
+
+    bool is_single; /* made by prober_create_for */
+    unsigned probes;
+    struct arena address_arena; /* of the last check of the bootstrap list */
+    struct seen_address *wrong_addresses;
+    int wrong_addresses_n;
 };
 
 static const char client_id[] = "ottla-alerts";
@@ -74,6 +88,7 @@ struct prober *prober_create(const char *bootstrap, struct client_security *secu
     p->timeout_ms = timeout_ms;
     strbuf_init(&p->addresses, ADDRESSES * (CLIENT_HOST_MAX + 16));
     arena_init(&p->arena, SIZE_MAX);
+    arena_init(&p->address_arena, SIZE_MAX);
     return p;
 }
 
@@ -89,6 +104,7 @@ void prober_free(struct prober *p) {
     client_destroy(p->bootstrap_client);
     strbuf_free(&p->addresses);
     arena_free(&p->arena);
+    arena_free(&p->address_arena);
     free(p);
 }
 
@@ -183,6 +199,28 @@ static bool ask_bootstrap(struct prober *p) {
     return !err && !r.error_code;
 }
 
+int prober_create_for(struct client *client, int timeout_ms, struct prober **out) {
+    const struct client_options *options = client_options_of(client);
+    struct prober *p = *out = prober_create(options->bootstrap, options->security, timeout_ms);
+    p->is_single = true;
+
+    struct describe_cluster_request q = list_request();
+    struct describe_cluster_response r;
+    struct client_call call = {
+        .key = API_DESCRIBE_CLUSTER, .request = &q, .response = &r, .arena = &p->arena};
+
+    /* Its open connection may lead to a broker that has frozen since. */
+    call.timeout_ms = client_is_reached(client) ? timeout_ms : 0;
+    int err = client_do(client, &call);
+    if (err == OE_TIMEOUT && call.timeout_ms) {
+        call.timeout_ms = 0;
+        err = client_do(client, &call);
+    }
+
+    if (!err && !r.error_code) update_brokers(p, &r, client_last_version(client));
+    return err;
+}
+
 /* ---- who answers ---- */
 
 static void note_reply(struct broker *b, int err) {
@@ -229,16 +267,31 @@ static void connect_broker(const struct prober *p, struct broker *b) {
     b->seen.certificate_days = authority_days_left(x);
 }
 
-/* Returns whether any broker is connected. */
+static bool needs_connection(const struct broker *b) {
+    return !b->seen.fenced && !b->hangs && !client_connection_is_open(&b->connection);
+}
+
+static bool is_any_connected(const struct prober *p) {
+    for (int i = 0; i < p->brokers.n; i++)
+        if (client_connection_is_open(&p->brokers.at[i]->connection)) return true;
+    return false;
+}
+
+/* Returns whether any broker is connected. Those that hang must not use up the time of the one that
+ * answers. */
 static bool connect_brokers(struct prober *p) {
     int64_t end = clock_mono_ms() + p->timeout_ms;
-    bool any = false;
+
+    for (int i = 0; i < p->brokers.n && (p->is_single || clock_mono_ms() < end); i++) {
+        struct broker *b = p->brokers.at[i];
+        if (needs_connection(b) && b->seen.reply != REPLY_MISSING) connect_broker(p, b);
+    }
+
     for (int i = 0; i < p->brokers.n && clock_mono_ms() < end; i++) {
         struct broker *b = p->brokers.at[p->to_open++ % (unsigned)p->brokers.n];
-        if (!b->seen.fenced && !b->hangs && !client_connection_is_open(&b->connection)) connect_broker(p, b);
+        if (needs_connection(b)) connect_broker(p, b);
     }
-    for (int i = 0; i < p->brokers.n; i++) any |= client_connection_is_open(&p->brokers.at[i]->connection);
-    return any;
+    return is_any_connected(p);
 }
 
 /* ---- the controller ---- */
@@ -307,6 +360,14 @@ static enum quorum_reply ask_quorum(struct prober *p, struct broker *b, struct q
     return QUORUM_ANSWERS;
 }
 
+static void ask_layout(struct prober *p, struct broker *b) {
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.wants_layout = true;
+    if (!call_broker(p, b, API_DESCRIBE_CAUSES, &q, &r)) p->layout = r.layout;
+}
+
 static struct broker *next_connected(struct prober *p) {
     for (int i = 0; i < p->brokers.n; i++) {
         struct broker *b = p->brokers.at[p->to_ask++ % (unsigned)p->brokers.n];
@@ -331,7 +392,8 @@ static enum quorum_reply ask_quorum_and_brokers(struct prober *p, struct quorum_
         asked = b;
         int known = client_version(&b->connection, API_DESCRIBE_CLUSTER, -1);
         if (call_broker(p, b, API_DESCRIBE_CLUSTER, &list, &got) || got.error_code) continue;
-        reply = ask_quorum(p, b, q);
+        ask_layout(p, b);
+        if (client_connection_is_open(&b->connection)) reply = ask_quorum(p, b, q);
         if (reply == QUORUM_SILENT && version >= 0) continue;
         r = got;
         version = known;
@@ -343,6 +405,10 @@ static enum quorum_reply ask_quorum_and_brokers(struct prober *p, struct quorum_
 /* ---- the result ---- */
 
 static void add_voters(struct probe_result *probe, const struct quorum_view *q) {
+    probe->epoch = q->metadata->leader_epoch;
+    probe->now_ms = quorum_now(q);
+    probe->caught_up_after_ms = probe->now_ms - LAGGING_MS;
+
     for (int32_t i = 0; i < q->metadata->current_voters_n; i++) {
         const struct describe_quorum_response_replica_state *v = &q->metadata->current_voters[i];
         int at = 0;
@@ -350,28 +416,80 @@ static void add_voters(struct probe_result *probe, const struct quorum_view *q) 
         if (at == probe->nodes_n) probe->nodes[probe->nodes_n++] = (struct seen_node){.id = v->replica_id};
         probe->nodes[at].is_voter = true;
         probe->nodes[at].late = v != q->leader && v->last_fetch_timestamp < quorum_now(q) - LATE_MS;
+        probe->nodes[at].caught_up_ms = v->last_caught_up_timestamp;
+        probe->voters_are_fixed |= uuid_is_zero(&v->replica_directory_id);
     }
+}
+
+/* A broker that does not answer may be well, and only out of this machine's reach. q may be NULL. */
+static void see_whether_it_runs(struct broker *b, const struct quorum_view *q, struct seen_node *seen) {
+    if (seen->reply != REPLY_MISSING) b->missing_ms = 0;
+    if (seen->reply != REPLY_MISSING || !q) return;
+    if (!b->missing_ms) b->missing_ms = quorum_now(q);
+
+    const struct describe_quorum_response_replica_state *replica = quorum_observer(q, seen->id);
+    if (!replica) replica = quorum_voter(q, seen->id);
+    if (!replica || replica->last_fetch_timestamp < quorum_now(q) - LATE_MS) return;
+
+    seen->runs = replica->last_fetch_timestamp > b->missing_ms + FETCH_MS;
+    seen->may_run = !seen->runs;
 }
 
 static void list_nodes(struct prober *p, const struct quorum_view *q) {
     struct probe_result *probe = &p->probe;
     int32_t voters = q ? q->metadata->current_voters_n : 0;
     probe->nodes = arena_calloc(&p->arena, (size_t)p->brokers.n + (size_t)voters + 1, sizeof *probe->nodes);
-    for (int i = 0, named = 0; probe->nodes && i < p->brokers.n; i++) {
-        const struct broker *b = p->brokers.at[i];
-        probe->nodes[probe->nodes_n++] = b->seen;
-        if (b->seen.reply == REPLY_CAME && named++ < ADDRESSES)
-            strbuf_addf(&p->addresses, strchr(b->address.host, ':') ? "[%s]:%d," : "%s:%d,", b->address.host,
-                        b->address.port);
+    if (!probe->nodes) return;
+
+    for (int i = 0, named = 0; i < p->brokers.n; i++) {
+        struct broker *b = p->brokers.at[i];
+        struct seen_node *seen = &probe->nodes[probe->nodes_n++];
+        *seen = b->seen;
+        seen->address = address_text(&p->arena, kstr_of(b->address.host), b->address.port);
+        seen->decommissioned = id_list_has(p->layout.decommissioned, p->layout.decommissioned_n, seen->id);
+        see_whether_it_runs(b, q, seen);
+
+        if (seen->reply == REPLY_CAME && named++ < ADDRESSES)
+            strbuf_addf(&p->addresses, "%s,", seen->address);
     }
-    if (q && probe->nodes) add_voters(probe, q);
+    if (q) add_voters(probe, q);
+}
+
+static void list_controllers(struct prober *p, const struct quorum_view *q) {
+    struct probe_result *probe = &p->probe;
+    probe->named_controllers = p->layout.named_controllers;
+    probe->candidates =
+        arena_calloc(&p->arena, (size_t)p->layout.controllers_n + 1, sizeof *probe->candidates);
+
+    for (int32_t i = 0; probe->candidates && i < p->layout.controllers_n; i++) {
+        const struct describe_causes_response_controller *c = &p->layout.controllers[i];
+        const struct describe_quorum_response_replica_state *observer = q ? quorum_observer(q, c->id) : NULL;
+        node_set_add(&probe->controllers, c->id);
+
+        if (observer && observer->last_fetch_timestamp >= probe->now_ms - LATE_MS && !probe->voters_are_fixed)
+            probe->candidates[probe->candidates_n++] =
+                (struct seen_candidate){c->id, address_text(&p->arena, c->host, c->port)};
+    }
+}
+
+static void list_wrong_addresses(struct prober *p) {
+    struct client_options options = {p->bootstrap, client_id, p->timeout_ms, RESPONSE_MAX,
+                                     .security = p->security};
+    if (p->probes++ % ADDRESS_PROBES == 0) {
+        arena_reset(&p->address_arena);
+        p->wrong_addresses = bootstrap_check(&options, &p->probe, &p->address_arena, &p->wrong_addresses_n);
+    }
+
+    p->probe.addresses = p->wrong_addresses;
+    p->probe.addresses_n = p->wrong_addresses_n;
 }
 
 const struct probe_result *prober_run(struct prober *p, int64_t expiring_days) {
     struct quorum_view q;
     arena_reset(&p->arena);
     strbuf_reset(&p->addresses);
-    p->probe = (struct probe_result){.why = p->why, .controller = p->leader};
+    p->probe = (struct probe_result){.why = p->why, .controller = p->leader, .cluster = p->cluster};
+    p->layout = (struct describe_causes_response_layout){0};
 
     ping_all(p, expiring_days);
     p->probe.reached = connect_brokers(p);
@@ -390,6 +508,11 @@ const struct probe_result *prober_run(struct prober *p, int64_t expiring_days) {
     ask_all_certificates(p);
     p->probe.quorum = ask_quorum_and_brokers(p, &q);
     p->probe.controller = p->leader;
-    list_nodes(p, p->probe.quorum == QUORUM_ANSWERS ? &q : NULL);
+    if (p->is_single) connect_brokers(p); /* those that are new in the list */
+
+    const struct quorum_view *quorum = p->probe.quorum == QUORUM_ANSWERS ? &q : NULL;
+    list_nodes(p, quorum);
+    list_controllers(p, quorum);
+    list_wrong_addresses(p);
     return &p->probe;
 }

@@ -7,11 +7,16 @@
 #include "base/arena.h"
 #include "services/alerts/seen.h"
 
+struct client;
 struct client_security;
 struct prober;
 
 /* Borrows both; security NULL: in the clear. timeout_ms: for an answer or a login. Does not connect. */
 struct prober *prober_create(const char *bootstrap, struct client_security *security, int timeout_ms);
+/* For a single look with a client's login: asks that client for the brokers. Its probes try every broker,
+ * however many hang. The client outlives the prober. 0, or an error of client_do; *out is set in either
+ * case. */
+int prober_create_for(struct client *client, int timeout_ms, struct prober **out);
 void prober_free(struct prober *p); /* NULL is allowed */
 
 /* The result lives until the next call. A certificate that expires within so many days is looked at more

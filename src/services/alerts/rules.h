@@ -1,11 +1,11 @@
 /* The table of the built-in rules, and the values that operators may change. A new rule is a row in rules.c,
- * a function in checks.c, and a row in docs/alerts.md. Pure. */
+ * a function of checks.h, and a row in docs/alerts.md. Pure. */
 #ifndef OTTLA_SERVICES_ALERTS_RULES_H
 #define OTTLA_SERVICES_ALERTS_RULES_H
 
 #include "services/alerts/alert.h"
 
-enum { RULES = 36, SETTING_TEXT = 24 };
+enum { RULES = 50, SETTING_TEXT = 24 };
 
 enum rule_source { FROM_PROBE, FROM_SURVEY, FROM_CONNECTORS };
 
@@ -22,6 +22,10 @@ enum rule_flags {
     RULE_PUBLIC = 1, /* says nothing that the ACLs could hide */
     RULE_QUIET = 2,  /* has the setting `all` */
     RULE_GROUPS = 4, /* judges readers */
+    /* For health, why and doctor: */
+    RULE_RESTART = 8,  /* no other node should be stopped while it holds; no setting hides it from them */
+    RULE_RISK = 16,    /* a warning, whatever its alert's severity: clients need not notice yet */
+    RULE_PASSING = 32, /* it mostly ends by itself, so it counts only once its alert fires */
 };
 
 struct look;

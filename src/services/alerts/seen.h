@@ -4,7 +4,10 @@
 #define OTTLA_SERVICES_ALERTS_SEEN_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
+
+#include "services/alerts/node_set.h"
 
 #include "kafka/wire/cause.h"
 
@@ -24,6 +27,26 @@ struct seen_node {
     const char *certificate_end; /* of the one that expires first: "2027-01-25"; NULL: it has shown none */
     int certificate_days;
     const char *certificate_listener; /* NULL: not known */
+
+    const char *address;  /* that a broker advertises */
+    bool runs;            /* it has fetched from the active controller since it has ceased to answer */
+    bool may_run;         /* a later probe will tell */
+    bool decommissioned;  /* fenced, cordoned and empty */
+    int64_t caught_up_ms; /* of a voter: when it last was, by the active controller's clock */
+};
+
+/* A running controller that has no vote, or whose vote belongs to its former disk. */
+struct seen_candidate {
+    int32_t id;
+    const char *address;
+};
+
+/* A bootstrap address that does not lead to this cluster. */
+struct seen_address {
+    const char *text;
+    const char *failure; /* NULL: it answers */
+    bool is_foreign;
+    const char *cluster; /* of a foreign one */
 };
 
 enum quorum_reply { QUORUM_SILENT, QUORUM_ANSWERS, QUORUM_HIDDEN /* by the ACLs, or there is none */ };
@@ -35,7 +58,33 @@ struct probe_result {
     int32_t controller; /* with QUORUM_ANSWERS */
     struct seen_node *nodes;
     int nodes_n;
+
+    const char *cluster; /* its id */
+    struct seen_address *addresses;
+    int addresses_n;
+
+    /* With QUORUM_ANSWERS; the times are by the active controller's clock: */
+    int32_t epoch;
+    int64_t now_ms, caught_up_after_ms; /* a voter lags unless it has caught up since then */
+    bool voters_are_fixed;              /* by controller.quorum.voters */
+
+    /* Apache Kafka does not tell these: */
+    struct node_set controllers; /* that have registered */
+    int named_controllers;       /* in controller.quorum.bootstrap.servers */
+    struct seen_candidate *candidates;
+    int candidates_n;
 };
+
+/* NULL: there is none. */
+static inline struct seen_node *probe_find_node(const struct probe_result *probe, int32_t id) {
+    for (int i = 0; i < probe->nodes_n; i++)
+        if (probe->nodes[i].id == id) return &probe->nodes[i];
+    return NULL;
+}
+
+static inline bool node_is_away(const struct seen_node *n) {
+    return n->is_broker ? n->fenced || n->reply == REPLY_MISSING : n->late;
+}
 
 /* ---- the survey ---- */
 
@@ -48,6 +97,13 @@ struct seen_broker {
     int32_t dropped;   /* it has left their ISR since the last survey, although it is up */
     int32_t preferred; /* it is their first replica, */
     int32_t displaced; /* and is in sync, but another one leads */
+
+    bool runs;             /* although it does not answer */
+    bool is_cordoned;      /* it takes no new replicas */
+    bool has_leaderless;   /* partitions */
+    int32_t most_replicas; /* that one of its partitions has */
+    const char *unchecked; /* why its logs may be damaged unnoticed; NULL: they are not */
+    const char *absentee;  /* a sentence about a client that was sent to it and never arrived; or NULL */
 };
 
 struct seen_directory {
@@ -57,18 +113,39 @@ struct seen_directory {
     int64_t total, free; /* bytes; total <= 0: unknown */
 };
 
+/* A partition without a leader. */
+struct seen_outage {
+    int32_t partition, replicas;
+    struct node_set awaited; /* the brokers that have all its records, or had them */
+    bool has_silent_leader;  /* which no controller can replace */
+    bool has_stand_in;       /* a replica that an unclean election could choose */
+    bool awaits_repair;
+};
+
 struct seen_topic {
     const char *name;
     bool internal;
-    int32_t partitions, offline, first_offline;
-    const char *offline_replicas; /* of first_offline: "1,2" */
-    int32_t refusing;             /* partitions below min_isr; -1: unknown */
-    int32_t min_isr;
-    const char *refusing_lack; /* the brokers that the first of them lacks */
-    int64_t lost;              /* committed records that elections have dropped since the last survey, */
+    int32_t partitions;
+    int32_t fewest_replicas, most_replicas; /* of its partitions */
+    int32_t min_isr;                        /* 0: unknown */
+    struct node_set absent;                 /* the brokers whose replicas are away or not in sync */
+
+    int32_t offline;                             /* partitions */
+    struct seen_outage outage;                   /* the first of them */
+    int32_t refusing;                            /* partitions below min_isr; -1: unknown */
+    struct node_set offline_lack, refusing_lack; /* the brokers that those partitions lack */
+    int32_t unregistered; /* partitions with a replica on a broker that the cluster does not list */
+
+    int64_t lost; /* committed records that elections have dropped since the last survey, */
     int32_t lost_partition, lost_leader; /* the last time here */
     int64_t written;                     /* the sum of its end offsets; -1: unknown */
 };
+
+static inline bool topic_has_single_replica(const struct seen_topic *t) { return t->fewest_replicas == 1; }
+
+static inline bool topic_has_no_spare(const struct seen_topic *t) {
+    return t->fewest_replicas > 1 && t->fewest_replicas <= t->min_isr;
+}
 
 struct seen_position {
     int32_t partition;
@@ -118,8 +195,11 @@ struct seen_damage {
     int32_t node;
     const char *topic;
     int32_t partition;
-    int64_t first, last; /* offsets */
-    bool lost;           /* else they wait for a repair */
+    int64_t first, last;   /* offsets */
+    bool lost;             /* else they wait for a repair */
+    bool is_withheld;      /* the whole replica is not served until then */
+    bool on_controller;    /* the node is no broker */
+    const char *next_step; /* may be NULL */
 };
 
 struct seen_mirror {
@@ -151,6 +231,12 @@ struct seen_backup {
     int64_t time_ms; /* wall clock: of its last point */
 };
 
+/* A topic that stays read-only until a command has finished. */
+struct seen_read_only {
+    const char *topic;
+    bool is_restored; /* else a link is being reversed */
+};
+
 /* Each `has_…` is false if the cluster has not told all of it. */
 struct seen_copies {
     struct seen_link *links;
@@ -158,6 +244,8 @@ struct seen_copies {
     struct seen_backup *backups;
     int links_n, tiers_n, backups_n;
     bool has_links, has_tiers, has_backups;
+    struct seen_read_only *read_only; /* with has_links */
+    int read_only_n;
 };
 
 struct survey {
@@ -172,6 +260,9 @@ struct survey {
     struct seen_damage *damage;
     int damage_n;
     struct seen_copies copies;
+    struct node_set unchecked_controllers; /* that have not told of damage */
+    bool is_headless;       /* no controller answers, so leaders and ISRs are the last known ones */
+    bool has_idle_throttle; /* replication is throttled, although nothing moves */
     struct seen_churn *churns;
     struct seen_transaction *transactions;
     int churns_n, transactions_n;

@@ -106,6 +106,17 @@ int16_t store_read(struct store *s, struct store_record **v, int *n, bool *is_ne
     return 0;
 }
 
+const char *store_read_all(struct store *s, int patience_ms, struct store_record **v, int *n) {
+    bool is_new;
+    *n = 0;
+
+    for (int64_t end = clock_mono_ms() + patience_ms;; clock_sleep_ms(PAUSE_MS)) {
+        int16_t code = store_read(s, v, n, &is_new);
+        if (!code || code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return NULL;
+        if (!client_retriable(code) || clock_mono_ms() >= end) return store_why(s, code);
+    }
+}
+
 /* ---- writing ---- */
 
 int16_t store_write(struct store *s, const struct store_record *v, int n) {

@@ -36,6 +36,9 @@ int16_t store_create(struct store *s);
 /* What the code means, for a human. In the asker's arena. */
 const char *store_why(const struct store *s, int16_t code);
 
+/* For a command: reads the whole topic, and tries again for that long. A missing topic has no records.
+ * Returns NULL, or what store_why does. */
+const char *store_read_all(struct store *s, int patience_ms, struct store_record **v, int *n);
 /* For an operator's change: creates the topic if it is missing, and tries again until the asker's timeout.
  * The cluster's ACLs decide whether the operator may. 0 or ADMIN_FAILED. */
 int store_change(struct admin *a, const struct store_record *v, int n);

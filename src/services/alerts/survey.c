@@ -5,24 +5,21 @@
 #include <stdlib.h>
 
 #include "api/describe_causes.h"
-#include "api/describe_log_dirs.h"
 #include "api/offset_for_leader_epoch.h"
-#include "api/scrub_logs.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/configs.h"
-#include "client/admin/moves.h"
+#include "client/admin/events.h"
 #include "client/admin/offsets.h"
 #include "client/admin/words.h"
 #include "kafka/record/own_topics.h"
-#include "kafka/wire/damage_state.h"
 #include "kafka/wire/event.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/alert.h"
 #include "services/alerts/store.h"
 
-enum { PATIENCE_MS = 2000, REPLICAS_MAX = 32 /* the bits of in_sync */, IDS_TEXT = 80 };
+enum { REPLICAS_MAX = 32 /* the bits of in_sync */ };
 
 typedef struct metadata_response_metadata_response_topic topic;
 typedef struct metadata_response_metadata_response_partition partition;
@@ -95,16 +92,15 @@ static int by_id(const void *x, const void *y) {
     return (a->id > b->id) - (a->id < b->id);
 }
 
-static struct seen_broker *broker_of(const struct survey *out, int32_t id) {
+struct seen_broker *survey_broker(const struct survey *out, int32_t id) {
     return bsearch(&(struct seen_broker){id}, out->brokers, (size_t)out->brokers_n, sizeof *out->brokers,
                    by_id);
 }
 
-static const char *ids_text(struct admin *a, const int32_t *v, int32_t n) {
-    char ids[IDS_TEXT];
-    const char *text =
-        arena_printf(&a->arena, "broker%s %s", n == 1 ? "" : "s", format_ints(ids, sizeof ids, v, n));
-    return text ? text : "";
+void *survey_extend(struct admin *a, const void *items, int n, int more, size_t size) {
+    void *all = arena_calloc(&a->arena, (size_t)n + (size_t)more + 1, size);
+    if (all && n) memcpy(all, items, size * (size_t)n);
+    return all;
 }
 
 /* ---- partitions ---- */
@@ -131,7 +127,7 @@ static struct topic_past *past_of(struct surveyor *s, const topic *t, const char
 static uint32_t count_replicas(struct survey *out, const partition *p, uint32_t in_sync_before) {
     uint32_t in_sync = 0;
     for (int32_t k = 0; k < p->replica_nodes_n && k < REPLICAS_MAX; k++) {
-        struct seen_broker *b = broker_of(out, p->replica_nodes[k]);
+        struct seen_broker *b = survey_broker(out, p->replica_nodes[k]);
         bool is_in = id_list_has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k]);
         in_sync |= (uint32_t)is_in << k;
         if (!b || p->leader_id < 0) continue;
@@ -157,13 +153,8 @@ static void see_partition(struct taking *w, struct seen_topic *t, const partitio
     past->end_before = past->end;
     past->end = end;
     t->written = end < 0 || t->written < 0 || end > INT64_MAX - t->written ? -1 : t->written + end;
-    if (p->leader_id < 0) {
-        if (t->offline++) return;
-        t->first_offline = p->partition_index;
-        t->offline_replicas = ids_text(w->a, p->replica_nodes, p->replica_nodes_n);
-        return;
-    }
-    if (p->isr_nodes_n < p->replica_nodes_n) t->refusing = -1; /* until min.insync.replicas is known */
+    if (p->leader_id < 0) return;
+
     if (is_suspect) { /* its past stays until the new leader has answered */
         w->suspects[w->suspects_n++] = (struct suspect){t, p, past};
         return;
@@ -183,7 +174,7 @@ static int see_topics(struct taking *w) {
     out->topics = arena_calloc(&w->a->arena, (size_t)w->meta.topics_n + 1, sizeof *out->topics);
     if (!w->ends || !w->suspects || !out->topics) return admin_fail(w->a, "too many partitions");
     for (int i = 0; i < n; i++) {
-        const struct seen_broker *b = broker_of(out, w->ends[i].leader);
+        const struct seen_broker *b = survey_broker(out, w->ends[i].leader);
         if (!b || !b->up) w->ends[i].leader = -1;
     }
     if (offsets_try(w->a, w->ends, n)) return ADMIN_FAILED;
@@ -257,152 +248,31 @@ static void see_elections(struct taking *w) {
     struct suspect *v = w->suspects;
     qsort(v, (size_t)w->suspects_n, sizeof *v, by_place);
     for (int i = 0, end; i < w->suspects_n; i = end) {
-        const struct seen_broker *b = broker_of(w->out, v[i].now->leader_id);
+        const struct seen_broker *b = survey_broker(w->out, v[i].now->leader_id);
         for (end = i; end < w->suspects_n && v[end].now->leader_id == v[i].now->leader_id;) end++;
         if (b && b->up) ask_epochs(w, v + i, end - i);
     }
 }
 
-/* ---- replicas that are missing ---- */
-
-static void count_refusing(struct admin *a, struct seen_topic *t, const topic *from) {
-    t->refusing = 0;
-    for (const partition *p = from->partitions; p < from->partitions + from->partitions_n; p++) {
-        int32_t lacking[REPLICAS_MAX], n = 0;
-        if (p->leader_id < 0 || p->isr_nodes_n >= t->min_isr || p->isr_nodes_n >= p->replica_nodes_n)
-            continue;
-        if (t->refusing++) continue;
-        for (int32_t k = 0; k < p->replica_nodes_n && n < REPLICAS_MAX; k++)
-            if (!id_list_has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k]))
-                lacking[n++] = p->replica_nodes[k];
-        t->refusing_lack = ids_text(a, lacking, n);
-    }
-}
-
-/* One request for one key: when a broker is down, it concerns nearly all topics. */
-static void see_min_isr(struct taking *w) {
-    struct describe_configs_request q;
-    struct describe_configs_response r;
-    struct kstr key = KSTR("min.insync.replicas");
-    struct hashmap asked;
-    describe_configs_request_init(&q);
-    q.resources = arena_alloc(&w->a->arena, sizeof *q.resources * ((size_t)w->out->topics_n + 1));
-    hashmap_init(&asked, w->s->topics.seed);
-    for (struct seen_topic *t = w->out->topics; q.resources && t < w->out->topics + w->out->topics_n; t++) {
-        if (t->refusing >= 0) continue;
-        q.resources[q.resources_n++] =
-            (struct describe_configs_request_describe_configs_resource){.resource_type = CONFIG_TOPIC,
-                                                                        .resource_name = kstr_of(t->name),
-                                                                        .configuration_keys = &key,
-                                                                        .configuration_keys_n = 1};
-        hashmap_put(&asked, t->name, strlen(t->name), t);
-    }
-    if (!q.resources_n || !survey_ask(w->s, w->a, -1, API_DESCRIBE_CONFIGS, 0, &q, &r)) r.results_n = 0;
-    for (int32_t i = 0; i < r.results_n; i++) {
-        struct kstr name = r.results[i].resource_name;
-        struct seen_topic *t = hashmap_get(&asked, name.s, (size_t)name.len);
-        if (!t || r.results[i].configs_n != 1) continue;
-        t->min_isr = (int32_t)strtol(admin_cstr(w->a, r.results[i].configs[0].value), NULL, 10);
-        count_refusing(w->a, t, &w->meta.topics[t - w->out->topics]);
-    }
-    hashmap_free(&asked);
-}
-
-static void excuse(struct survey *out, const topic *t,
-                   const struct list_partition_reassignments_response_ongoing_partition_reassignment *move) {
-    for (const partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
-        for (int32_t k = 0; p->partition_index == move->partition_index && k < move->adding_replicas_n; k++) {
-            struct seen_broker *b = broker_of(out, move->adding_replicas[k]);
-            if (b && b->behind && p->leader_id >= 0 &&
-                id_list_has(p->replica_nodes, p->replica_nodes_n, b->id) &&
-                !id_list_has(p->isr_nodes, p->isr_nodes_n, b->id))
-                b->behind--;
-        }
-}
-
-/* A replica that a reassignment is adding is not missing (KIP-352). */
-static void excuse_moves(struct taking *w) {
-    struct list_partition_reassignments_response r;
-    bool any = false;
-    for (int i = 0; i < w->out->brokers_n; i++) any |= w->out->brokers[i].up && w->out->brokers[i].behind;
-    if (!any || !moves_try(w->a, &r, PATIENCE_MS)) return;
-    for (int32_t m = 0; m < r.topics_n; m++)
-        for (const topic *t = w->meta.topics; t < w->meta.topics + w->meta.topics_n; t++)
-            for (int32_t i = 0; kstr_equal(t->name, r.topics[m].name) && i < r.topics[m].partitions_n; i++)
-                excuse(w->out, t, &r.topics[m].partitions[i]);
-}
-
-/* ---- disks ---- */
-
-static void see_directories(struct taking *w, struct seen_broker *b) {
-    struct survey *out = w->out;
-    struct describe_log_dirs_request q;
-    struct describe_log_dirs_response r;
-    describe_log_dirs_request_init(&q);
-    q.topics_n = 0; /* the directories alone */
-    if (!b->up || !survey_ask(w->s, w->a, b->id, API_DESCRIBE_LOG_DIRS, 0, &q, &r)) return;
-    w->s->is_denied = r.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED;
-    if (r.error_code) return;
-    struct seen_directory *all =
-        arena_calloc(&w->a->arena, (size_t)out->directories_n + (size_t)r.results_n + 1, sizeof *all);
-    if (!all) return;
-    if (out->directories_n) memcpy(all, out->directories, sizeof *all * (size_t)out->directories_n);
-    out->directories = all;
-    b->has_told_directories = true;
-    for (int32_t i = 0; i < r.results_n; i++) {
-        const struct describe_log_dirs_response_describe_log_dirs_result *d = &r.results[i];
-        if (d->log_dir.len > 0 && d->log_dir.len <= LABEL_MAX)
-            all[out->directories_n++] = (struct seen_directory){
-                b->id, admin_cstr(w->a, d->log_dir), d->error_code ? kerr_name(d->error_code) : NULL,
-                d->total_bytes, d->usable_bytes};
-    }
-}
-
-/* Apache Kafka does not tell. */
-static void see_damage(struct taking *w, struct seen_broker *b) {
-    struct survey *out = w->out;
-    struct scrub_logs_request q;
-    struct scrub_logs_response r;
-    scrub_logs_request_init(&q);
-    if (!b->up || !survey_ask(w->s, w->a, b->id, API_SCRUB_LOGS, 0, &q, &r) || r.error_code) return;
-
-    struct seen_damage *all =
-        arena_calloc(&w->a->arena, (size_t)out->damage_n + (size_t)r.ranges_n + 1, sizeof *all);
-    if (!all) return;
-    if (out->damage_n) memcpy(all, out->damage, sizeof *all * (size_t)out->damage_n);
-    out->damage = all;
-
-    b->has_told_damage = !r.ranges_left_out;
-    for (int32_t i = 0; i < r.ranges_n; i++) {
-        const struct scrub_logs_response_range *range = &r.ranges[i];
-        if (range->state == DAMAGE_UNKNOWN) b->has_told_damage = false;
-        if (range->from_offset >= range->to_offset || range->topic.len <= 0 || range->topic.len > LABEL_MAX)
-            continue;
-        all[out->damage_n++] = (struct seen_damage){.node = b->id,
-                                                    .topic = admin_cstr(w->a, range->topic),
-                                                    .partition = range->partition,
-                                                    .first = range->from_offset,
-                                                    .last = range->to_offset - 1,
-                                                    .lost = range->state == DAMAGE_LOST};
-    }
-}
-
-/* ---- invalid records ---- */
+/* ---- invalid records, and clients that never arrive ---- */
 
 /* From the broker's recent events; Apache Kafka has none. */
-static void see_invalid(struct taking *w, const struct seen_broker *b) {
+static void see_events(struct taking *w, const struct seen_broker *b) {
     struct survey *out = w->out;
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
-    q.chapters = 1 << EVENTS_REFUSAL;
+    q.chapters = 1 << EVENTS_REFUSAL | 1 << EVENTS_ADDRESS;
     if (!b->up || !survey_ask(w->s, w->a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r)) return;
-    struct seen_invalid *all =
-        arena_calloc(&w->a->arena, (size_t)out->invalid_n + (size_t)r.events_n + 1, sizeof *all);
+
+    struct seen_invalid *all = survey_extend(w->a, out->invalid, out->invalid_n, r.events_n, sizeof *all);
     if (!all) return;
-    if (out->invalid_n) memcpy(all, out->invalid, sizeof *all * (size_t)out->invalid_n);
     out->invalid = all;
     for (const struct describe_causes_response_event *e = r.events; e < r.events + r.events_n; e++) {
+        struct seen_broker *unreached = e->chapter == EVENTS_ADDRESS ? survey_broker(out, e->broker) : NULL;
+        if (unreached && e->last_ms > r.now_ms - EVENT_RECENT_MS)
+            unreached->absentee = event_sentence(w->a, &(struct node_event){*e});
+
         bool dead_letters = kstr_is(e->cause, EVENT_DEAD_LETTERS);
         if (!dead_letters && !kstr_is(e->cause, kerr_name(KERR_INVALID_RECORD))) continue;
         const char *client = format_client(&w->a->arena, e->client, e->host);
@@ -431,24 +301,27 @@ static void see_policy(struct taking *w) {
         w->s->expires = strstr(admin_cstr(w->a, r.results->configs->value), "delete") != NULL;
 }
 
-int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nodes, int nodes_n,
+int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *probe,
                 const struct group_choice *groups, struct survey *out) {
     struct taking w = {.s = s, .a = a, .out = out};
-    *out = (struct survey){.brokers = arena_calloc(&a->arena, (size_t)nodes_n + 1, sizeof *out->brokers)};
+    *out =
+        (struct survey){.brokers = arena_calloc(&a->arena, (size_t)probe->nodes_n + 1, sizeof *out->brokers),
+                        .is_headless = probe->quorum == QUORUM_SILENT};
     if (!out->brokers) return admin_fail(a, "too many brokers");
-    for (int i = 0; i < nodes_n; i++)
-        if (nodes[i].is_broker)
-            out->brokers[out->brokers_n++] = (struct seen_broker){nodes[i].id, nodes[i].reply == REPLY_CAME};
+
+    for (const struct seen_node *n = probe->nodes; n < probe->nodes + probe->nodes_n; n++)
+        if (n->is_broker)
+            out->brokers[out->brokers_n++] =
+                (struct seen_broker){n->id, n->reply == REPLY_CAME, .runs = n->runs};
     qsort(out->brokers, (size_t)out->brokers_n, sizeof *out->brokers, by_id);
+
     s->surveys++;
     if (admin_metadata(a, NULL, 0, &w.meta) || see_topics(&w)) return ADMIN_FAILED;
     see_elections(&w);
-    see_min_isr(&w);
     see_policy(&w);
-    excuse_moves(&w);
-    for (int i = 0; i < out->brokers_n; i++) see_directories(&w, &out->brokers[i]);
-    for (int i = 0; i < out->brokers_n; i++) see_damage(&w, &out->brokers[i]);
-    for (int i = 0; i < out->brokers_n; i++) see_invalid(&w, &out->brokers[i]);
+    survey_disks(s, a, probe, out);
+    survey_replicas(s, a, &w.meta, out);
+    for (int i = 0; i < out->brokers_n; i++) see_events(&w, &out->brokers[i]);
     survey_copies(s, a, out);
     survey_transactions(s, a, out);
     if (groups->any) survey_groups(s, a, groups, out);

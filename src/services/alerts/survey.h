@@ -32,9 +32,11 @@ struct surveyor {
     uint32_t surveys;
     unsigned turns[3];      /* of the groups that are examined one by one, by their urgency */
     const atomic_bool *end; /* once it is set, the survey gives up; may be NULL */
+    bool is_single; /* one survey for one user, who sees all of it; it also waits for followers that stall */
     /* As it was last told: */
-    bool is_denied; /* the ACLs do not let it describe the cluster */
-    bool expires;   /* retention deletes the records of the alerts' topic */
+    bool hides_throttle; /* the ACLs do not let it read the brokers' configuration */
+    bool is_denied;      /* the ACLs do not let it describe the cluster */
+    bool expires;        /* retention deletes the records of the alerts' topic */
 };
 
 /* Which groups to look at. */
@@ -49,16 +51,23 @@ void surveyor_free(struct surveyor *s);
 /* What an operator should mend, by the last survey: a static text, or NULL. */
 const char *surveyor_notice(const struct surveyor *s);
 
-/* nodes: of a recent probe; only those that have answered are asked. The result is in the asker's arena. 0,
+/* probe: a recent one; only the nodes that have answered are asked. The result is in the asker's arena. 0,
  * or ADMIN_FAILED if the topics cannot be listed; what else fails is marked as unknown in the result. */
-int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nodes, int nodes_n,
+int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *probe,
                 const struct group_choice *groups, struct survey *out);
-/* Its last steps, each in the file of its name. */
-void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out);
+/* Its steps, in the files survey_*.c. */
+void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result *probe, struct survey *out);
+void survey_replicas(struct surveyor *s, struct admin *a, const struct metadata_response *meta,
+                     struct survey *out);
 void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out);
+void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *groups,
                    struct survey *out);
 
+/* NULL: there is none. */
+struct seen_broker *survey_broker(const struct survey *out, int32_t id);
+/* A copy of n items with room for `more`, in the asker's arena; NULL: that is full. */
+void *survey_extend(struct admin *a, const void *items, int n, int more, size_t size);
 /* Asks one broker, and reports nothing if it fails. Returns whether there is a response. */
 bool survey_ask(const struct surveyor *s, struct admin *a, int32_t node, int16_t key, int16_t at_most,
                 const void *request, void *response);

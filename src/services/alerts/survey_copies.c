@@ -26,6 +26,14 @@ static void see_mirror(struct admin *a, const struct describe_links_response_top
     link->lacks = told->lag_records;
 }
 
+static void add_read_only(struct admin *a, const struct kstr *names, int32_t n, bool is_restored,
+                          struct seen_copies *out) {
+    for (int32_t i = 0; i < n; i++)
+        if (fits_label(names[i]))
+            out->read_only[out->read_only_n++] =
+                (struct seen_read_only){admin_cstr(a, names[i]), is_restored};
+}
+
 static bool see_links(const struct surveyor *s, struct admin *a, struct seen_copies *out) {
     struct describe_links_request q;
     struct describe_links_response r;
@@ -33,7 +41,12 @@ static bool see_links(const struct surveyor *s, struct admin *a, struct seen_cop
     if (!survey_ask(s, a, -1, API_DESCRIBE_LINKS, 0, &q, &r) || r.error_code) return false;
 
     out->links = arena_calloc(&a->arena, (size_t)r.links_n + 1, sizeof *out->links);
-    if (!out->links) return false;
+    out->read_only = arena_calloc(&a->arena, (size_t)r.restoring_topics_n + (size_t)r.read_only_topics_n + 1,
+                                  sizeof *out->read_only);
+    if (!out->links || !out->read_only) return false;
+
+    add_read_only(a, r.restoring_topics, r.restoring_topics_n, true, out);
+    add_read_only(a, r.read_only_topics, r.read_only_topics_n, false, out);
 
     for (const struct describe_links_response_link *told = r.links; told < r.links + r.links_n; told++) {
         struct seen_link link = {

@@ -25,15 +25,15 @@ static bool nodes_have_changed(const struct watch *w, const struct probe_result 
 static void publish_probe(struct watch *w, const struct prober *prober, const struct probe_result *seen,
                           int64_t began_ms) {
     if (nodes_have_changed(w, seen)) {
-        w->nodes.n = 0;
-        for (int i = 0; i < seen->nodes_n; i++) {
-            const struct seen_node *n = &seen->nodes[i];
-            vec_push(&w->nodes, (struct seen_node){n->id, n->is_broker, .reply = n->reply});
-        }
         bool is_first = !w->cluster;
         w->unsettled = is_first ? 0 : UNSETTLED_SURVEYS;
         cond_signal(&w->survey_due);
     }
+
+    w->nodes.n = 0;
+    for (const struct seen_node *n = seen->nodes; n < seen->nodes + seen->nodes_n; n++)
+        vec_push(&w->nodes, (struct seen_node){n->id, n->is_broker, .reply = n->reply, .late = n->late,
+                                               .runs = n->runs});
 
     const char *cluster = prober_cluster(prober), *addresses = prober_addresses(prober);
     if (*cluster) replace_text(&w->cluster, cluster);
@@ -109,12 +109,13 @@ static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch
     struct group_choice choice = choose_groups(w, a);
 
     /* A copy, because the probe may change them while the lock is released. */
-    int nodes_n = w->nodes.n;
-    const struct seen_node *nodes = arena_memdup(&a->arena, w->nodes.at, sizeof *nodes * (size_t)nodes_n);
+    struct probe_result probe = {.quorum = w->headless_ms == INT64_MAX ? QUORUM_ANSWERS : QUORUM_SILENT};
+    probe.nodes = arena_memdup(&a->arena, w->nodes.at, sizeof *probe.nodes * (size_t)w->nodes.n);
+    probe.nodes_n = probe.nodes ? w->nodes.n : 0;
 
     struct survey seen;
     mutex_unlock(&w->lock);
-    int status = survey_take(surveyor, a, nodes, nodes ? nodes_n : 0, &choice, &seen);
+    int status = survey_take(surveyor, a, &probe, &choice, &seen);
     mutex_lock(&w->lock);
 
     /* A failure or a notice is logged only when it is new. */

@@ -65,10 +65,10 @@ static void kill_web(int i) {
 
 /* Everything is well. */
 static void be_well(void) {
-    for (int i = 0; i < 2; i++) w.nodes[i] = (struct seen_node){i + 1, true, true, .reply = REPLY_CAME};
+    for (int i = 0; i < 2; i++) w.nodes[i] = (struct seen_node){i + 1, true, i == 0, .reply = REPLY_CAME};
     w.broker = (struct seen_broker){1, true, true, .preferred = 100};
     w.disk = (struct seen_directory){1, "/data", NULL, 1000 * GIB, 500 * GIB};
-    w.topics[0] = (struct seen_topic){"orders", .partitions = 1, .offline_replicas = "", .refusing_lack = ""};
+    w.topics[0] = (struct seen_topic){"orders", .partitions = 1};
     w.position = (struct seen_position){0, 10, 10};
     w.reader = (struct seen_reader){"billing", "orders", .positions = &w.position, .positions_n = 1};
     w.connector = (struct seen_connector){"shop", .tasks = 1, .is_started = true, .has_slot = true};
@@ -429,8 +429,7 @@ static void test_what_cannot_be_seen_stays(void **state) {
 
 static void test_a_storm_is_bounded(void **state) {
     for (int i = 0; i < TOPICS; i++)
-        w.topics[i] =
-            (struct seen_topic){arena_printf(&w.arena, "t%d", i), .offline = 1, .offline_replicas = ""};
+        w.topics[i] = (struct seen_topic){arena_printf(&w.arena, "t%d", i), .offline = 1};
     w.survey.topics_n = TOPICS;
     pass(10 * MINUTE);
     assert_int_equal(w.told.len, (ALERTS_OF_A_RULE + 1) * strlen("+PartitionOffline "));

@@ -6,6 +6,7 @@
  *                    partitions (node/replica/missed_reads.h); needs DESCRIBE on their topics
  *   visitor          whether this host has arrived here (network/arrivals.h); needs CLUSTER_ACTION
  *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
+ *   wantsLayout      the controllers and the decommissioned brokers (control/layout.h); likewise
  *
  * An event of a group or a topic needs DESCRIBE on that. Other events need DESCRIBE on the cluster, unless
  * they are about the sender's own user; and the resource that they name is left out without DESCRIBE on it.
@@ -17,6 +18,7 @@
 #include "node/replica/missed_reads.h"
 #include "node/replica/next_record.h"
 #include "node/replica/replica.h"
+#include "node/server/control/layout.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
@@ -177,6 +179,7 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
         out->arrived = arrivals_have(r->node->network->arrivals, in->visitor->listener, in->visitor->host);
     bool fits = add_events(r, in, out) && add_records(r, in, out);
     if (fits && in->wants_certificates && !out->partial) fits = add_certificates(r, out);
+    if (fits && in->wants_layout && !out->partial) fits = layout_describe(r, request_image(r), &out->layout);
     out->now_ms = clock_wall_ms();
     if (fits && in->group_id.len < 0) {
         request_finish(r, out);

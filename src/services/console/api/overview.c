@@ -4,9 +4,10 @@
 #include "api/describe_cluster.h"
 #include "base/id_list.h"
 #include "client/admin/brokers.h"
-#include "client/admin/health.h"
 #include "client/admin/quorum.h"
 #include "services/console/routes.h"
+#include "services/health/verdict.h"
+#include "services/host/services.h"
 
 enum { PATIENCE_MS = 2000 };
 
@@ -50,24 +51,29 @@ static struct counts count(const struct metadata_response *m, int32_t node) {
     return c;
 }
 
-static void add_broker(struct web_request *q, const broker *b, const struct metadata_response *m) {
+static void add_broker(struct web_request *q, const broker *b, const struct metadata_response *m,
+                       const struct probe_result *probe) {
     struct json *j = &q->json;
     struct counts c = count(m, b->broker_id);
+    const char *state = inspection_broker_state(probe, b->broker_id, b->is_fenced);
+    bool is_up = !strcmp(state, "running");
+
     json_open(j, '{');
     json_int(j, "id", b->broker_id);
     json_str(j, "host", b->host);
     json_int(j, "port", b->port);
     json_str(j, "rack", b->rack);
-    json_bool(j, "up", !b->is_fenced);
+    json_bool(j, "up", is_up);
+    json_text(j, "state", state);
     json_int(j, "leads", c.leads);
     json_int(j, "preferred", c.preferred);
     json_int(j, "replicas", c.has);
     json_int(j, "behind", c.behind);
-    if (!b->is_fenced) add_directories(q, b->broker_id);
+    if (is_up) add_directories(q, b->broker_id);
     json_close(j, '}');
 }
 
-void api_overview(struct web_request *q) {
+static void add_overview(struct web_request *q, const struct probe_result *probe) {
     struct describe_cluster_request d;
     struct describe_cluster_response r;
     struct metadata_response m;
@@ -83,17 +89,28 @@ void api_overview(struct web_request *q) {
             leaderless += p->leader_id < 0;
             behind += p->isr_nodes_n < p->replica_nodes_n;
         }
+
+    bool is_stale = probe->reached && probe->quorum == QUORUM_SILENT;
+    int32_t controller = probe->quorum == QUORUM_ANSWERS ? probe->controller : r.controller_id;
+
     json_open(j, '{');
     json_str(j, "cluster", r.cluster_id);
-    json_int(j, "controller", r.controller_id);
+    json_int(j, "controller", is_stale ? -1 : controller);
+    json_bool(j, "stale", is_stale);
     json_int(j, "topics", m.topics_n);
     json_int(j, "partitions", partitions);
     json_int(j, "leaderless", leaderless);
     json_int(j, "behind", behind);
     json_open_member(j, "brokers", '[');
-    for (int32_t i = 0; i < r.brokers_n; i++) add_broker(q, &r.brokers[i], &m);
+    for (int32_t i = 0; i < r.brokers_n; i++) add_broker(q, &r.brokers[i], &m, probe);
     json_close(j, ']');
     json_close(j, '}');
+}
+
+void api_overview(struct web_request *q) {
+    struct inspection in = {&q->admin};
+    if (!inspection_probe(&in)) add_overview(q, &in.probe);
+    inspection_free(&in);
 }
 
 static void add_replicas(struct json *j, const struct quorum_view *v, const char *role, const replica *r,
@@ -124,15 +141,14 @@ void api_quorum(struct web_request *q) {
     json_close(j, '}');
 }
 
-static void say(void *ctx, enum health_severity severity, const char *problem) {
-    struct json *j = &((struct web_request *)ctx)->json;
-    json_open(j, '{');
-    json_text(j, "severity", health_severities[severity]);
-    json_text(j, "problem", problem);
-    json_close(j, '}');
-}
-
 void api_health(struct web_request *q) {
-    json_open(&q->json, '[');
-    if (!health_look(&q->admin, NULL, say, q)) json_close(&q->json, ']');
+    struct inspection in = {.admin = &q->admin, .watch = q->services->alerts, .may_be_down = true};
+    struct verdict verdict;
+
+    if (!inspection_run(&in) && !verdict_of(&in, &verdict)) {
+        json_open(&q->json, '[');
+        findings_json(&q->json, verdict.findings, verdict.n);
+        json_close(&q->json, ']');
+    }
+    inspection_free(&in);
 }

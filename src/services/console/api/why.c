@@ -1,6 +1,9 @@
-/* What `ottla why` says, for the console (client/admin/explain.h). */
-#include "client/admin/explain.h"
+/* What `ottla why` says, for the console (services/health/why.h). */
 #include "services/console/routes.h"
+#include "services/health/why.h"
+#include "services/host/services.h"
+
+#define INSPECTION(q) (&(struct inspection){.admin = &(q)->admin, .watch = (q)->services->alerts})
 
 static void answer(struct web_request *q, int status, const struct explanation *x) {
     if (status) return;
@@ -12,12 +15,12 @@ static void answer(struct web_request *q, int status, const struct explanation *
 
 void api_why_group(struct web_request *q) {
     struct explanation x;
-    answer(q, explain_group(&q->admin, q->args[0].s, 0, &x), &x);
+    answer(q, why_of_group(INSPECTION(q), q->args[0].s, 0, &x), &x);
 }
 
 void api_why_topic(struct web_request *q) {
     struct explanation x;
-    answer(q, explain_topic(&q->admin, q->args[0].s, &x), &x);
+    answer(q, why_of_topic(INSPECTION(q), q->args[0].s, &x), &x);
 }
 
 void api_why_node(struct web_request *q) {
@@ -26,7 +29,7 @@ void api_why_node(struct web_request *q) {
     if (number_parse(q->args[0], 0, INT32_MAX, &id))
         web_refuse(q, 404, 0, "there is no node %s", q->args[0].s);
     else
-        answer(q, explain_node(&q->admin, (int32_t)id, &x), &x);
+        answer(q, why_of_node(INSPECTION(q), (int32_t)id, &x), &x);
 }
 
 void api_why_clients(struct web_request *q) {

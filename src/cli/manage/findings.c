@@ -1,0 +1,45 @@
+#include "cli/manage/findings.h"
+
+#include "cli/connector/connector.h"
+#include "cli/terminal.h"
+
+enum { ALIKE_SHOWN = 10 };
+
+static void add_connectors(void *c, struct admin *a, struct judge *judge, struct moment now) {
+    connector_judge_all(c, a, judge, now);
+}
+
+struct inspection inspection_of_command(struct cli *c, struct admin *a) {
+    return (struct inspection){.admin = a, .add_connectors = add_connectors, .ctx = c};
+}
+
+static bool are_alike(const struct finding *a, const struct finding *b) {
+    return a->cause && b->cause && !strcmp(a->cause, b->cause) && a->effect_of == b->effect_of;
+}
+
+/* root: its cause, or itself. */
+static void print_finding(const struct finding *f, const struct finding *root) {
+    print_escaped("%-7s  %s%s", health_severities[f->severity], f == root ? "" : "- ", f->text);
+    if (f->cause) print_escaped(" [%s%s]", f->cause, f->silenced ? ", silenced" : "");
+    putchar('\n');
+
+    bool is_repeated = f != root && !strcmp(f->mend, root->mend);
+    if (!*f->mend || is_repeated) return;
+    print_escaped("%9s%s%s %s\n", "", f == root ? "" : "  ", f->command ? "$" : "→",
+                  f->command ? f->mend : f->advice);
+}
+
+void findings_print(const struct finding *findings, int32_t n) {
+    const struct finding *root = findings;
+
+    for (int32_t i = 0, alike = 0; i < n; i++) {
+        const struct finding *f = &findings[i];
+        if (!f->effect_of) root = f;
+        alike = i && are_alike(f, f - 1) ? alike + 1 : 1;
+
+        if (alike <= ALIKE_SHOWN)
+            print_finding(f, root);
+        else if (i + 1 == n || !are_alike(f, f + 1))
+            printf("%9sand %d more of %s; --json lists them\n", "", alike - ALIKE_SHOWN, f->cause);
+    }
+}

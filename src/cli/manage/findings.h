@@ -1,0 +1,13 @@
+/* What `ottla cluster health`, `why`, `doctor` and `alert list` share. */
+#ifndef OTTLA_CLI_MANAGE_FINDINGS_H
+#define OTTLA_CLI_MANAGE_FINDINGS_H
+
+#include "cli/command.h"
+#include "services/health/verdict.h"
+
+/* An inspection of the whole cluster, with its connectors, that has not run yet. It borrows both. */
+struct inspection inspection_of_command(struct cli *c, struct admin *a);
+/* Prints each cause with its advice, and its effects under it. Of many alike, the first few. */
+void findings_print(const struct finding *findings, int32_t n);
+
+#endif

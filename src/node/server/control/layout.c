@@ -1,0 +1,56 @@
+#include "node/server/control/layout.h"
+
+#include <stdio.h>
+
+#include "api/describe_causes.h"
+#include "base/id_list.h"
+#include "node/cluster/image/image.h"
+#include "node/server/network/request.h"
+#include "node/server/node.h"
+
+static bool has_replicas(struct request *r, const struct image *image, int32_t id) {
+    size_t n = 0;
+    const struct topic **topics = image_topics_sorted(image, &r->arena, &n);
+    if (!topics) return image_topics_n(image) > 0;
+
+    for (size_t t = 0; t < n; t++)
+        for (int32_t i = 0; i < topics[t]->partitions_n; i++) {
+            const struct partition *p = topics[t]->partitions[i];
+            if (p && id_list_has(p->replicas, p->replicas_n, id)) return true;
+        }
+    return false;
+}
+
+/* `ottla cluster decommission` has cordoned and emptied it, and then it was stopped. */
+static bool is_decommissioned(struct request *r, const struct image *image, const struct broker *b) {
+    char id[16];
+    snprintf(id, sizeof id, "%d", b->id);
+    const char *cordoned = image_config(image, CONFIG_BROKER, id, "cordoned.log.dirs");
+
+    return b->fenced && cordoned && !strcmp(cordoned, "*") && !has_replicas(r, image, b->id);
+}
+
+bool layout_describe(struct request *r, const struct image *image,
+                     struct describe_causes_response_layout *out) {
+    out->decommissioned = request_array(r, (size_t)image_brokers_n(image) + 1, sizeof *out->decommissioned);
+    out->controllers = request_array(r, (size_t)image_controllers_n(image) + 1, sizeof *out->controllers);
+    if (!out->decommissioned || !out->controllers) return false;
+
+    for (int32_t i = 0; i < image_brokers_n(image); i++) {
+        const struct broker *b = image_broker_at(image, i);
+        if (is_decommissioned(r, image, b)) out->decommissioned[out->decommissioned_n++] = b->id;
+    }
+
+    const char *listener = config_listeners(r->node->config)->controller_name;
+    for (int32_t i = 0; listener && i < image_controllers_n(image); i++) {
+        const struct controller_node *c = image_controller_at(image, i);
+        const struct endpoint *e = c->endpoints;
+        while (e < c->endpoints + c->endpoints_n && strcmp(e->listener, listener) != 0) e++;
+        if (e < c->endpoints + c->endpoints_n)
+            out->controllers[out->controllers_n++] = (struct describe_causes_response_controller){
+                .id = c->id, .host = kstr_of(e->host), .port = e->port};
+    }
+
+    out->named_controllers = config_list(r->node->config, CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).n;
+    return true;
+}

@@ -1,0 +1,96 @@
+/* The survey's step for log directories and damaged records. Apache Kafka tells of directories only. */
+#include "api/describe_log_dirs.h"
+#include "client/admin/damage.h"
+#include "kafka/wire/kerr.h"
+#include "services/alerts/alert.h"
+#include "services/alerts/survey.h"
+
+static void see_directories(struct surveyor *s, struct admin *a, struct seen_broker *b, struct survey *out) {
+    struct describe_log_dirs_request q;
+    struct describe_log_dirs_response r;
+    describe_log_dirs_request_init(&q);
+    q.topics_n = 0; /* the directories alone */
+    if (!survey_ask(s, a, b->id, API_DESCRIBE_LOG_DIRS, 0, &q, &r)) {
+        b->unchecked = "it does not describe its log directories; a disk may hang";
+        return;
+    }
+    s->is_denied = r.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED;
+    if (r.error_code) return;
+
+    struct seen_directory *all =
+        survey_extend(a, out->directories, out->directories_n, r.results_n, sizeof *all);
+    if (!all) return;
+    out->directories = all;
+    b->has_told_directories = true;
+    b->is_cordoned = r.results_n > 0;
+
+    for (int32_t i = 0; i < r.results_n; i++) {
+        const struct describe_log_dirs_response_describe_log_dirs_result *d = &r.results[i];
+        b->is_cordoned &= d->is_cordoned;
+        if (d->log_dir.len > 0 && d->log_dir.len <= LABEL_MAX)
+            all[out->directories_n++] = (struct seen_directory){
+                b->id, admin_cstr(a, d->log_dir), d->error_code ? kerr_name(d->error_code) : NULL,
+                d->total_bytes, d->usable_bytes};
+    }
+}
+
+/* Adds the node's ranges. Returns why they may not be all, or NULL. */
+static const char *see_damage(const struct surveyor *s, struct admin *a, struct node_damage *node,
+                              struct survey *out) {
+    const struct scrub_logs_response *r = &node->answer;
+    damage_ask_node(a, node, false);
+
+    struct seen_damage *all = survey_extend(a, out->damage, out->damage_n, r->ranges_n, sizeof *all);
+    if (!all || node->reply == DAMAGE_SILENT) return "it does not say whether its logs are damaged";
+    out->damage = all;
+
+    const char *unchecked = r->ranges_left_out ? "it has more damaged ranges than it can list" : NULL;
+    for (const struct scrub_logs_response_range *range = r->ranges; range < r->ranges + r->ranges_n;
+         range++) {
+        bool is_empty = range->from_offset == range->to_offset;
+        if (is_empty || range->state == DAMAGE_UNKNOWN)
+            unchecked = "a log is being checked for damage, or repaired";
+        if (is_empty || range->topic.len <= 0 || range->topic.len > LABEL_MAX) continue;
+
+        /* An alert is also shown to users who may describe only its topic, and not the node's files. */
+        bool is_lost = range->state == DAMAGE_LOST;
+        all[out->damage_n++] =
+            (struct seen_damage){.node = node->id,
+                                 .topic = admin_cstr(a, range->topic),
+                                 .partition = range->partition,
+                                 .first = range->from_offset,
+                                 .last = range->to_offset - 1,
+                                 .lost = is_lost,
+                                 .is_withheld = range->state == DAMAGE_INCOMPLETE,
+                                 .on_controller = node->via != node->id,
+                                 .next_step = s->is_single || !is_lost ? damage_next_step(a, range) : NULL};
+    }
+    return unchecked;
+}
+
+/* Nodes that are only controllers are asked through the broker that has listed them. */
+static void see_controllers(const struct surveyor *s, struct admin *a, const struct probe_result *probe,
+                            const struct node_damage *via, struct survey *out) {
+    for (int32_t i = 0; i < via->answer.controllers_n; i++) {
+        struct node_damage node = {.id = via->answer.controllers[i], .via = via->id};
+        const struct seen_node *probed = probe_find_node(probe, node.id);
+        if (!probed || node_is_away(probed) || see_damage(s, a, &node, out))
+            node_set_add(&out->unchecked_controllers, node.id);
+    }
+}
+
+void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result *probe, struct survey *out) {
+    struct node_damage via = {0};
+
+    for (struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++) {
+        if (!b->up) continue;
+        see_directories(s, a, b, out);
+        if (!b->has_told_directories) continue;
+
+        struct node_damage node = {.id = b->id, .via = b->id};
+        b->unchecked = see_damage(s, a, &node, out);
+        b->has_told_damage = node.reply == DAMAGE_TOLD && !b->unchecked;
+        if (node.reply == DAMAGE_TOLD) via = node;
+    }
+    see_controllers(s, a, probe, &via, out);
+}

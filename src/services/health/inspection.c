@@ -1,0 +1,248 @@
+#include "services/health/inspection.h"
+
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "client/origin.h"
+#include "services/alerts/ledger.h"
+#include "services/alerts/prober.h"
+#include "services/alerts/watch.h"
+
+enum {
+    PATIENCE_MS = 3000,
+    SECOND_PROBE_MS = 1500,   /* a node that runs fetches twice in this time */
+    FRESH_MS = 2 * 60 * 1000, /* notes whose lease is older were left by a web process that no longer runs */
+    RECEIVERS_READ = 100,
+};
+
+/* What operators and web processes have said. */
+struct memory {
+    struct book book;
+    struct board watched;         /* from the watch, */
+    struct store_record *records; /* or else from the topic */
+    int records_n;
+};
+
+void inspection_free(struct inspection *in) {
+    if (in->prober) surveyor_free(&in->surveyor);
+    prober_free(in->prober);
+    in->prober = NULL;
+}
+
+/* ---- the nodes ---- */
+
+static int patience_of(const struct admin *a) {
+    return a->timeout_ms > 0 && a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS;
+}
+
+/* An election may be under way, or a broker that does not answer may have fetched just before it died. */
+static bool is_in_doubt(const struct probe_result *probe, bool was_quick) {
+    bool in_doubt = probe->reached && probe->quorum == QUORUM_SILENT && was_quick;
+    for (int i = 0; i < probe->nodes_n; i++) in_doubt |= probe->nodes[i].may_run;
+    return in_doubt;
+}
+
+int inspection_probe(struct inspection *in) {
+    struct admin *a = in->admin;
+    surveyor_init(&in->surveyor);
+    in->surveyor.is_single = true;
+
+    int err = prober_create_for(a->client, patience_of(a), &in->prober);
+    bool is_down = err == OE_CLOSED || err == OE_TIMEOUT || err == OE_NOTFOUND;
+    if (err) {
+        in->probe = (struct probe_result){.why = admin_cstr(a, kstr_of(client_why(a->client)))};
+        return in->wait || (is_down && in->may_be_down) ? 0 : admin_done(a, err);
+    }
+
+    int64_t began_ms = clock_mono_ms();
+    in->probe = *prober_run(in->prober, 0);
+    if (!in->wait && is_in_doubt(&in->probe, clock_mono_ms() - began_ms < patience_of(a))) {
+        clock_sleep_ms(SECOND_PROBE_MS);
+        in->probe = *prober_run(in->prober, 0);
+    }
+
+    if (in->wait && in->probe.quorum == QUORUM_ANSWERS) {
+        if (!in->wait->since_ms || in->wait->epoch != in->probe.epoch)
+            *in->wait = (struct restart_wait){in->probe.epoch, in->probe.now_ms};
+        if (in->probe.caught_up_after_ms < in->wait->since_ms)
+            in->probe.caught_up_after_ms = in->wait->since_ms;
+    }
+    return 0;
+}
+
+const char *inspection_broker_state(const struct probe_result *probe, int32_t id, bool is_fenced) {
+    const struct seen_node *node = probe_find_node(probe, id);
+    if (node && node->decommissioned) return "decommissioned";
+    if (is_fenced || (node && node->fenced)) return "down";
+    return !probe->reached || (node && node_is_away(node)) ? "does not answer" : "running";
+}
+
+static bool all_brokers_answer(const struct probe_result *probe) {
+    for (int i = 0; i < probe->nodes_n; i++)
+        if (probe->nodes[i].is_broker && probe->nodes[i].reply != REPLY_CAME) return false;
+    return true;
+}
+
+/* ---- rules, silences, and the alerts of web processes ---- */
+
+/* false: the watch is off, or lacks rights. */
+static bool recall_from_watch(struct inspection *in, struct memory *m) {
+    m->watched = (struct board){in->admin};
+    if (!in->watch || !watch_board(in->watch, &m->watched)) return false;
+    bool is_complete = !m->watched.notice;
+
+    watch_rules(in->watch, m->book.values);
+    for (const struct silence *s = m->watched.silences; s < m->watched.silences + m->watched.silences_n;
+         s++) {
+        struct store_record record = silence_record(&in->admin->arena, s->id, s);
+        if (record.key) book_apply(&m->book, &record, clock_wall_ms());
+    }
+
+    board_finish(&m->watched);
+    return is_complete;
+}
+
+struct probed_store {
+    struct store store; /* first */
+    const struct probe_result *probe;
+};
+
+static bool is_silent(struct store *store, int32_t id) {
+    const struct seen_node *node = probe_find_node(((struct probed_store *)store)->probe, id);
+    return !node || node->reply != REPLY_CAME;
+}
+
+static void recall_from_topic(struct inspection *in, struct memory *m) {
+    struct probed_store topic = {{in->admin, is_silent}, &in->probe};
+    int patience_ms = all_brokers_answer(&in->probe) ? PATIENCE_MS : 0;
+
+    in->board.trouble = store_read_all(&topic.store, patience_ms, &m->records, &m->records_n);
+    for (int i = 0; i < m->records_n; i++) book_apply(&m->book, &m->records[i], clock_wall_ms());
+}
+
+/* An alert outlasts its cause by two surveys. Where this look can judge, it has the last word. */
+static void add_known_alert(struct board *b, const struct judge *judge, const struct book *book,
+                            const struct alert *alert, const char *state) {
+    struct board_alert *same = b->alerts;
+    while (same < b->alerts + b->alerts_n && strcmp(same->alert.id, alert->id) != 0) same++;
+
+    if (same == b->alerts + b->alerts_n) {
+        if (judge_has_cleared(judge, alert)) return;
+        board_add(b, alert, state, book, clock_wall_ms());
+    }
+    same->state = state;
+    if (alert->starts_ms < same->alert.starts_ms) same->alert.starts_ms = alert->starts_ms;
+}
+
+/* Adds the open notes of each receiver that a web process has served lately. */
+static void add_notes(struct board *b, struct judge *judge, const struct memory *m) {
+    struct hashmap served;
+    hashmap_init(&served, clock_entropy());
+
+    for (int i = 0; i < m->records_n && served.count < RECEIVERS_READ; i++) {
+        const char *receiver = key_after(m->records[i].key, "sender/");
+        if (!receiver || m->records[i].timestamp < clock_wall_ms() - FRESH_MS) continue;
+        if (hashmap_put(&served, receiver, strlen(receiver), b)) continue;
+
+        struct ledger ledger;
+        ledger_init(&ledger, receiver, "", clock_entropy());
+        for (int k = 0; k < m->records_n; k++) ledger_apply(&ledger, judge, &m->records[k], 0);
+
+        const struct hashmap_entry *e;
+        for (size_t at = 0; (e = hashmap_next(&ledger.notes, &at));) {
+            const struct note *note = e->value;
+            if (!note->ends_ms) add_known_alert(b, judge, &m->book, &note->alert, "firing");
+        }
+        ledger_free(&ledger);
+    }
+    hashmap_free(&served);
+}
+
+/* false: the arena is full. */
+static bool fill_board(struct board *b, struct judge *judge, const struct memory *m) {
+    struct judge_cursor cursor = {0};
+    int most = m->records_n + m->watched.alerts_n;
+    while (judge_next(judge, &cursor)) most++;
+    if (!board_begin(b, most, &m->book, clock_wall_ms())) return false;
+
+    cursor = (struct judge_cursor){0};
+    for (const struct judged *found; (found = judge_next(judge, &cursor));)
+        board_add(b, &found->alert, "found", &m->book, clock_wall_ms());
+
+    /* A command sees what fires, and looks at the connectors itself. The console shows the same. */
+    for (const struct board_alert *w = m->watched.alerts; w < m->watched.alerts + m->watched.alerts_n; w++)
+        if (!strcmp(w->state, "firing") || alert_rules[w->alert.rule].source == FROM_CONNECTORS)
+            add_known_alert(b, judge, &m->book, &w->alert, w->state);
+    add_notes(b, judge, m);
+
+    board_finish(b);
+    return true;
+}
+
+/* ---- judging ---- */
+
+/* Returns what has failed, or NULL. */
+static const char *apply_rules(struct inspection *in, struct judge *judge, const struct book *book) {
+    struct moment now = {clock_mono_ms(), clock_wall_ms()};
+    struct group_choice groups = {.any = !in->skips_groups};
+
+    judge->focus = in->focus;
+    for (int i = 0; i < RULES; i++) {
+        bool is_fixed = (alert_rules[i].flags & RULE_RESTART) && !in->only_alerts;
+        judge->values[i] = is_fixed ? alert_rules[i].standard : book->values[i];
+        groups.all |= (alert_rules[i].flags & RULE_GROUPS) && judge->values[i].all;
+    }
+
+    judge_probe(judge, &in->probe, now);
+    if (!in->probe.reached) return NULL;
+
+    if (survey_take(&in->surveyor, in->admin, &in->probe, &groups, &in->survey))
+        return admin_cstr(in->admin, kstr_of(client_why(in->admin->client)));
+    judge_survey(judge, &in->survey, now);
+    in->board.notice = surveyor_notice(&in->surveyor);
+
+    if (in->add_connectors && !in->survey.is_headless) in->add_connectors(in->ctx, in->admin, judge, now);
+    return NULL;
+}
+
+static const char *judge_cluster(struct inspection *in) {
+    struct memory memory = {0};
+    struct judge judge;
+    book_init(&memory.book, clock_entropy());
+    judge_init(&judge, clock_entropy());
+
+    if (in->probe.reached && !recall_from_watch(in, &memory)) recall_from_topic(in, &memory);
+    const char *failure = apply_rules(in, &judge, &memory.book);
+    if (!failure && !fill_board(&in->board, &judge, &memory)) failure = "there are too many alerts";
+
+    judge_free(&judge);
+    book_free(&memory.book);
+    return failure;
+}
+
+static void ignore_failure(struct admin *a, const char *line) {}
+
+int inspection_run(struct inspection *in) {
+    struct admin *a = in->admin, asker = *a;
+    in->board = (struct board){a, .is_own = true};
+    int status = inspection_probe(in);
+    if (status) return status;
+
+    /* The asker's client would wait long for a broker that is away, or believe one that is cut off. */
+    struct client *brisk = NULL;
+    if (in->probe.reached && !all_brokers_answer(&in->probe)) {
+        struct client_options options = *client_options_of(a->client);
+        options.bootstrap = prober_addresses(in->prober);
+        options.timeout_ms = a->timeout_ms = 2 * patience_of(a);
+        if (!client_create(&options, &brisk)) a->client = brisk;
+        client_set_probing(brisk, true);
+    }
+
+    a->fail = ignore_failure; /* those of single groups, which the survey marks as unknown */
+    const char *failure = judge_cluster(in);
+    a->fail = asker.fail;
+    a->client = asker.client;
+    a->timeout_ms = asker.timeout_ms;
+    client_destroy(brisk);
+
+    return failure ? admin_fail(a, "the cluster cannot be checked: %s", failure) : 0;
+}

@@ -1,0 +1,1 @@
+sources += files('doctor.c', 'inspection.c', 'verdict.c', 'why.c')

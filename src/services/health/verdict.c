@@ -1,0 +1,169 @@
+#include "services/health/verdict.h"
+
+#include <stdlib.h>
+
+/* What ties an effect to a cause. */
+enum tie { TIE_ALWAYS, TIE_NODE_OR_BLAME, TIE_BLAMED_NODE, TIE_TOPIC, TIE_GROUP };
+
+/* The first row that fits counts. A cause is only ever the effect of one in an earlier row. */
+static const struct {
+    const char *cause, *effect; /* rules; the effect is the start of a name */
+    enum tie tie;
+} consequences[] = {
+    {"ClusterSplit", "NodeAlone", TIE_ALWAYS},
+    {"NoController", "", TIE_NODE_OR_BLAME},
+    {"LogDirectoryFailed", "", TIE_BLAMED_NODE},
+    {"RecordsDamaged", "", TIE_BLAMED_NODE},
+    {"NodeDown", "", TIE_BLAMED_NODE},
+    {"UnderReplicated", "UnderMinIsr", TIE_BLAMED_NODE},
+    {"PartitionOffline", "TopicSilent", TIE_TOPIC},
+    {"UnderMinIsr", "TopicSilent", TIE_TOPIC},
+    {"GroupCrashing", "GroupRebalancing", TIE_GROUP},
+    {"GroupCrashing", "GroupBehind", TIE_GROUP},
+    {"GroupCrashing", "GroupLagGrowing", TIE_GROUP},
+    {"GroupGone", "GroupBehind", TIE_GROUP},
+    {"GroupGone", "GroupLagGrowing", TIE_GROUP},
+    {"GroupStuck", "GroupBehind", TIE_GROUP},
+    {"GroupStuck", "GroupLagGrowing", TIE_GROUP},
+};
+
+struct entry {
+    const struct board_alert *found;
+    enum health_severity severity;
+    struct entry *root;         /* itself, if it is no effect */
+    enum health_severity worst; /* of a root and its effects */
+};
+
+int32_t alert_node(const struct alert *alert) {
+    const char *node = alert->subject.labels[LABEL_NODE];
+    return node ? (int32_t)strtol(node, NULL, 10) : -1;
+}
+
+static const char *rule_of(const struct entry *e) { return alert_rules[e->found->alert.rule].name; }
+
+/* An alert's severity says whom to wake, and a finding's whether clients notice. Mostly that is the same. */
+static enum health_severity severity_of(const struct alert *alert) {
+    static const enum health_severity levels[SEVERITIES] = {HEALTH_ERROR, HEALTH_WARNING, HEALTH_ADVICE};
+    return alert_rules[alert->rule].flags & RULE_RISK ? HEALTH_WARNING : levels[alert->severity];
+}
+
+/* ---- causes and effects ---- */
+
+static bool have_same(const struct alert *a, const struct alert *b, enum label label) {
+    const char *x = a->subject.labels[label], *y = b->subject.labels[label];
+    return x && y && !strcmp(x, y);
+}
+
+static bool is_tied(const struct entry *cause, const struct entry *effect, enum tie tie) {
+    const struct alert *from = &cause->found->alert, *to = &effect->found->alert;
+    bool topics_differ = from->subject.labels[LABEL_TOPIC] && to->subject.labels[LABEL_TOPIC] &&
+                         !have_same(from, to, LABEL_TOPIC);
+
+    switch (tie) {
+    case TIE_NODE_OR_BLAME: return to->blamed.n || !strcmp(rule_of(effect), "NodeDown");
+    case TIE_BLAMED_NODE: return !topics_differ && node_set_has(&to->blamed, alert_node(from));
+    case TIE_TOPIC: return have_same(from, to, LABEL_TOPIC);
+    case TIE_GROUP: return !topics_differ && have_same(from, to, LABEL_GROUP);
+    default: return true;
+    }
+}
+
+static void find_roots(struct entry *entries, int n) {
+    for (size_t row = 0; row < sizeof consequences / sizeof *consequences; row++)
+        for (struct entry *cause = entries; cause < entries + n; cause++) {
+            if (strcmp(rule_of(cause), consequences[row].cause) != 0) continue;
+
+            for (struct entry *e = entries; e < entries + n; e++) {
+                if (e->root != e || !key_after(rule_of(e), consequences[row].effect)) continue;
+                if (!is_tied(cause, e, consequences[row].tie)) continue;
+
+                e->root = cause->root;
+                if (e->severity < e->root->worst) e->root->worst = e->severity;
+            }
+        }
+}
+
+static int by_cause(const void *x, const void *y) {
+    const struct entry *a = *(const struct entry *const *)x, *b = *(const struct entry *const *)y;
+    if (a->root != b->root) {
+        a = a->root;
+        b = b->root;
+        if (a->worst != b->worst) return (int)a->worst - (int)b->worst;
+    } else if (a == a->root || b == b->root) {
+        return (b == b->root) - (a == a->root);
+    }
+
+    int order = a->found->alert.rule - b->found->alert.rule;
+    return order ? order : (a > b) - (a < b);
+}
+
+/* ---- findings ---- */
+
+static struct finding finding_of(struct arena *arena, const struct entry *e) {
+    const struct alert *alert = &e->found->alert;
+    const char *text = arena_printf(arena, "%s: %s", alert->summary, alert->cause);
+    struct finding f = {.severity = e->severity,
+                        .text = text ? text : alert->summary,
+                        .cause = rule_of(e),
+                        .id = alert->id,
+                        .effect_of = e->root == e ? NULL : e->root->found->alert.id,
+                        .summary = alert->summary,
+                        .detail = alert->cause,
+                        .node = alert_node(alert),
+                        .labels = {label_names, alert->subject.labels, LABELS},
+                        .silenced = e->found->silenced,
+                        .since_ms = strcmp(e->found->state, "found") ? alert->starts_ms : 0};
+
+    finding_set_mend(arena, &f, alert->mend);
+    return f;
+}
+
+/* "healthy" must not pass for more than was seen. NULL: all was. */
+static const char *what_is_unchecked(const struct inspection *in) {
+    if (in->surveyor.is_denied)
+        return "only the brokers, and your topics and groups, were checked; the quorum and the disks need "
+               "the "
+               "right to describe the cluster";
+    if (in->board.trouble && !in->survey.is_headless)
+        return arena_printf(
+            &in->admin->arena,
+            "changed rules, silences and the alerts of `ottla web` are left out: " ALERTS_TOPIC
+            " cannot be read: %s",
+            in->board.trouble);
+    return NULL;
+}
+
+int verdict_of(const struct inspection *in, struct verdict *out) {
+    struct arena *arena = &in->admin->arena;
+    size_t most = (size_t)in->board.alerts_n + 1;
+    struct entry *entries = arena_calloc(arena, most, sizeof *entries);
+    struct entry **order = arena_calloc(arena, most, sizeof(struct entry *));
+    *out = (struct verdict){.findings = arena_calloc(arena, most, sizeof *out->findings),
+                            .alerts = arena_calloc(arena, most, sizeof(struct alert *)),
+                            .allows_restart = true};
+    if (!entries || !order || !out->findings || !out->alerts)
+        return admin_fail(in->admin, "too many findings");
+
+    for (const struct board_alert *b = in->board.alerts; b < in->board.alerts + in->board.alerts_n; b++) {
+        unsigned flags = alert_rules[b->alert.rule].flags;
+        if (flags & RULE_RESTART) out->allows_restart = false;
+        if ((flags & RULE_PASSING) && strcmp(b->state, "firing") != 0) continue;
+
+        struct entry *e = order[out->n] = &entries[out->n];
+        *e = (struct entry){b, severity_of(&b->alert), e, severity_of(&b->alert)};
+        out->n++;
+    }
+
+    find_roots(entries, out->n);
+    qsort(order, (size_t)out->n, sizeof(struct entry *), by_cause);
+    for (int32_t i = 0; i < out->n; i++) {
+        out->findings[i] = finding_of(arena, order[i]);
+        out->alerts[i] = &order[i]->found->alert;
+    }
+
+    const char *unchecked = what_is_unchecked(in);
+    if (unchecked)
+        out->findings[out->n++] =
+            (struct finding){HEALTH_ADVICE, unchecked, "", .cause = "Unchecked", .node = -1};
+    return 0;
+}

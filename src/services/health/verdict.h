@@ -1,0 +1,22 @@
+/* Turns the alerts of an inspection into findings: the worst cause first, and its effects under it. It judges
+ * nothing itself. Pure. All memory is from the arena of the board's asker. */
+#ifndef OTTLA_SERVICES_HEALTH_VERDICT_H
+#define OTTLA_SERVICES_HEALTH_VERDICT_H
+
+#include "client/admin/finding.h"
+#include "services/health/inspection.h"
+
+struct verdict {
+    struct finding *findings;
+    const struct alert **alerts; /* of each finding; NULL: it says what could not be checked */
+    int32_t n;
+    bool allows_restart; /* nodes, quorum and replicas are well, so another node may be stopped */
+};
+
+/* 0 or ADMIN_FAILED. The verdict borrows from the arena only, so it outlives the inspection. */
+int verdict_of(const struct inspection *in, struct verdict *out);
+
+/* The node in the alert's labels; -1: none. */
+int32_t alert_node(const struct alert *alert);
+
+#endif

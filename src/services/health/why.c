@@ -1,0 +1,154 @@
+#include "services/health/why.h"
+
+/* ---- which findings concern a subject ---- */
+
+static bool has_label(const struct alert *alert, enum label label, const char *value) {
+    return value && alert->subject.labels[label] && !strcmp(alert->subject.labels[label], value);
+}
+
+/* Those about the brokers that a topic misses, and those that list many topics. */
+static bool concerns_topic(const struct survey *survey, const char *name, const struct finding *f,
+                           const struct alert *alert) {
+    const struct seen_topic *t = survey->topics;
+    while (t < survey->topics + survey->topics_n && strcmp(t->name, name) != 0) t++;
+    if (t == survey->topics + survey->topics_n) return false;
+
+    if (!strcmp(f->cause, "SingleReplica")) return topic_has_single_replica(t);
+    if (!strcmp(f->cause, "NoSpareReplica")) return topic_has_no_spare(t);
+    return (alert_rules[alert->rule].flags & RULE_RESTART) && !alert->subject.labels[LABEL_TOPIC] &&
+           node_set_has(&t->absent, f->node);
+}
+
+/* Those about the topics that a group reads, or in which a node is not in sync. */
+static bool concerns_its_topics(const struct explanation *x, const struct alert *alert) {
+    const char *topic = alert->subject.labels[LABEL_TOPIC];
+    if (!topic || alert->subject.labels[LABEL_GROUP]) return false;
+
+    for (int32_t i = 0; x->lag && i < x->lag->view.partitions_n; i++)
+        if (kstr_is(x->lag->view.partitions[i].topic, topic)) return true;
+    for (int32_t i = 0; i < x->absent_n && (alert_rules[alert->rule].flags & RULE_RESTART); i++)
+        if (kstr_is(x->absent[i].topic, topic)) return true;
+    return false;
+}
+
+static bool concerns_focus(const struct inspection *in, const struct explanation *x, const struct finding *f,
+                           const struct alert *alert) {
+    const char *const *focus = in->focus.labels;
+    if (!x->name) return true;
+    if (!alert) return false;
+
+    for (enum label label = 0; label < LABELS; label++)
+        if (has_label(alert, label, focus[label])) return true;
+
+    /* The quorum is the business of every node, and its loss that of everything. */
+    bool is_of_quorum = alert_rules[alert->rule].source == FROM_PROBE && f->node < 0 && !alert->blamed.n;
+    if (is_of_quorum) return focus[LABEL_NODE] || f->severity == HEALTH_ERROR;
+
+    if (node_set_has(&alert->blamed, alert_node(&(struct alert){.subject = in->focus}))) return true;
+    if (focus[LABEL_TOPIC]) return concerns_topic(&in->survey, focus[LABEL_TOPIC], f, alert);
+    return concerns_its_topics(x, alert);
+}
+
+/* ---- joining findings and details ---- */
+
+static void append(struct explanation *x, struct finding f) {
+    if (x->findings_n < FINDINGS_MAX) x->findings[x->findings_n++] = f;
+}
+
+/* A detail of the same cause and node says more, so it takes the finding's place. It is then cleared. */
+static void append_in_detail(struct explanation *x, const struct finding *f, struct finding *details,
+                             int32_t n) {
+    bool has_detail = false;
+
+    for (struct finding *d = details; d < details + n; d++) {
+        if (!d->cause || strcmp(d->cause, f->cause) != 0 || d->node != f->node) continue;
+
+        struct finding both = *f;
+        both.text = both.detail = d->text;
+        if (d->severity < f->severity) both.severity = d->severity;
+        if (*d->mend) {
+            both.mend = both.advice = d->mend;
+            both.command = NULL;
+        }
+        append(x, both);
+        *d = (struct finding){0};
+        has_detail = true;
+    }
+    if (!has_detail) append(x, *f);
+}
+
+int why_add_verdict(const struct inspection *in, struct explanation *x) {
+    struct verdict v;
+    int status = verdict_of(in, &v);
+    if (status) return status;
+
+    int32_t details_n = x->findings_n;
+    struct finding *details = arena_memdup(&in->admin->arena, x->findings, sizeof x->findings);
+    if (!details) return admin_fail(in->admin, "too many findings");
+    x->findings_n = 0;
+
+    /* An effect brings its cause along. */
+    const struct finding *untold_cause = NULL;
+    for (int32_t i = 0; i < v.n; i++) {
+        const struct finding *f = &v.findings[i];
+        if (!f->effect_of) untold_cause = f;
+        if (!concerns_focus(in, x, f, v.alerts[i])) continue;
+
+        if (untold_cause) append_in_detail(x, untold_cause, details, details_n);
+        if (f->effect_of) append_in_detail(x, f, details, details_n);
+        untold_cause = NULL;
+    }
+
+    for (int32_t i = 0; i < details_n; i++)
+        if (details[i].text) append(x, details[i]);
+    if (x->findings_n == FINDINGS_MAX && x->notes_n < NOTES_MAX)
+        x->notes[x->notes_n++] = "There may be more findings; `ottla cluster health --json` lists all.";
+    return 0;
+}
+
+/* ---- the subjects ---- */
+
+/* The steps after the details, of which `status` is the result. */
+static int judge_subject(struct inspection *in, int status, struct explanation *x) {
+    if (status || x->missing) return status;
+
+    status = inspection_run(in);
+    if (!status) status = why_add_verdict(in, x);
+    inspection_free(in);
+    return status;
+}
+
+int why_of_cluster(struct inspection *in, struct explanation *x) {
+    *x = (struct explanation){.about = "cluster"};
+    return judge_subject(in, explain_events(in->admin, x, 1 << EVENTS_BROKER, NULL, "their starts and stops"),
+                         x);
+}
+
+int why_of_node(struct inspection *in, int32_t id, struct explanation *x) {
+    int status = explain_node(in->admin, id, x);
+    in->focus.labels[LABEL_NODE] = x->name;
+    in->skips_groups = true;
+
+    if (!status) status = inspection_run(in);
+    if (!status) status = why_add_verdict(in, x);
+
+    /* Without the quorum's answer, it may be a controller. */
+    const struct probe_result *probe = &in->probe;
+    bool is_known = probe_find_node(probe, id) || probe->quorum == QUORUM_SILENT;
+    for (int i = 0; i < probe->candidates_n; i++) is_known |= probe->candidates[i].id == id;
+    x->missing = !is_known && !x->events.n && !x->absent_n;
+    if (!status && !is_known) explain_find(in->admin, x, HEALTH_ADVICE, "", "node %d is not registered", id);
+
+    inspection_free(in);
+    return status;
+}
+
+int why_of_topic(struct inspection *in, const char *name, struct explanation *x) {
+    in->focus.labels[LABEL_TOPIC] = name;
+    return judge_subject(in, explain_topic(in->admin, name, x), x);
+}
+
+int why_of_group(struct inspection *in, const char *name, int watch_ms, struct explanation *x) {
+    in->focus.labels[LABEL_GROUP] = name;
+    return judge_subject(in, explain_group(in->admin, name, watch_ms, x), x);
+}
