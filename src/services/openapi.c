@@ -152,6 +152,7 @@ static const struct details {
     {sr_change_associations, "207", "{'requests':[" ASSOCIATIONS("'opType':'UPSERT',") "]}",
      "context dryRun"},
     {web_log_in, "200", "{'user':'alice','password':'secret'}"},
+    {web_finish_oidc, "200", "{'state':'af0ifjsldkj','code':'SplxlOBeZQQYbYS6WxSbIA'}"},
     {web_log_out, "204"},
     {api_unregister_node, "204"},
     {api_rights, "200", NULL, "name"},

@@ -114,6 +114,27 @@ def the_cluster_sees_the_person() -> None:
 
 
 @case(needs=())
+def changes_carry_the_name_of_the_person() -> None:
+    address = f"http://127.0.0.1:{free_port()}"
+    with tempfile.TemporaryDirectory() as folder, OpenIdProvider(folder) as provider:
+        settings = {"ottla.web.listeners": address.upper(), "super.users": "User:ANONYMOUS;User:alice", **oidc_settings(provider.issuer)}
+        with trusting(provider, **settings):
+            web = NodeWeb(address, f"Bearer {provider.signer.token('key')}")
+            web.create("old")
+            web.login = None
+            alice = Visitor(web)
+            alice.log_in(provider)
+
+            equal(alice.ask(f"/v3/clusters/{web.id}/topics/old", "DELETE")[0], 204, "her deletion")
+            (entry,) = wait_for(lambda: alice.ask("/api/audit?q=topic.delete")[1]["entries"], "its entry in the audit log")
+            equal(entry["principal"], "User:alice", "who has deleted it")
+
+            equal(alice.ask("/api/alerts/silences", "POST", {"rule": "NodeDown", "duration": "1h"})[0], 201, "her silence")
+            (silence,) = wait_for(lambda: alice.ask("/api/alerts")[1]["silences"], "the silence", 40)
+            equal(silence["by"], "alice", "its author")
+
+
+@case(needs=())
 def a_login_belongs_to_its_browser() -> None:
     with console() as (provider, web, _):
         alice, other = Visitor(web), Visitor(web)

@@ -46,10 +46,10 @@ def every_route_is_closed_unless_it_only_reads() -> None:
         check("7" not in admin.ask("/topics")[1], "looking at a topic has created it")
 
         equal(web.ask("/subjects/s", "POST", SCHEMA, JSON)[1]["version"], 1, "the schema that is looked up")
-        check(is_refused(web, "/api/groups/readers/reset", "POST", {"to": "earliest", "execute": True}), "a reset")
+        check(is_refused(web, "/api/groups/readers/reset", "POST", {"to": "start", "execute": True}), "a reset")
         check(is_refused(web, "/api/topics/orders/copy", "POST", {"to": "orders", "execute": True}), "a copy")
         check(is_refused(web, "/api/topics/orders/replay", "POST", {"execute": True}), "a replay")
-        (preview,) = web.ask("/api/groups/readers/reset", "POST", {"to": "earliest"})[1]["partitions"]
+        (preview,) = web.ask("/api/groups/readers/reset", "POST", {"to": "start"})[1]["partitions"]
         equal((preview["now"], preview["new"]), (1, 0), "its preview")
 
 

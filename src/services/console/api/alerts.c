@@ -7,6 +7,12 @@
 #include "services/console/routes.h"
 #include "services/host/services.h"
 
+/* NULL: nobody in particular. The result may borrow from `room`. */
+static const char *name_author(const struct web_request *q, char room[WEB_NAME_MAX]) {
+    if (!web_user_has_login(q->user)) return NULL;
+    return web_user_name(q->user) ?: web_user_subject(q->user, room);
+}
+
 void api_alerts(struct web_request *q) {
     struct board b = {&q->admin};
     if (!watch_board(q->services->alerts, &b)) {
@@ -42,7 +48,8 @@ void api_test_alerts(struct web_request *q) {
 
     int severity = alert_name_index(severity_names, SEVERITIES, name.s);
     const char *why_mute = watch_why_mute(q->services->alerts);
-    struct store_record proof = {"test", web_user_name(q->user) ?: ""};
+    char author[WEB_NAME_MAX];
+    struct store_record proof = {"test", name_author(q, author) ?: ""};
 
     if (severity < 0)
         web_refuse(q, 400, 0, "severity must be critical, warning or info");
@@ -90,7 +97,8 @@ void api_set_alert_rule(struct web_request *q) {
 /* POST {"rule":"NodeDown","labels":{"node":"2"},"duration":"2h","reason":"…"} */
 void api_silence(struct web_request *q) {
     struct kstr rule = KSTR(""), duration = KSTR(""), reason = KSTR("");
-    struct silence s = {.by = web_user_name(q->user)};
+    char author[WEB_NAME_MAX];
+    struct silence s = {.by = name_author(q, author)};
     const struct jvalue *body = web_body(q);
     if (!body || !web_member_text(q, body, "rule", &rule) ||
         !web_member_text(q, body, "duration", &duration) || !web_member_text(q, body, "reason", &reason))
