@@ -13,6 +13,7 @@ from .tree import Problem, Tree, check
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKERS = os.path.join(os.path.dirname(os.path.dirname(HERE)), "build", "checkers")
 OXLINT = "oxlint@1.99.0"
+TYPED_TESTS = ("tests/deploy/",)
 IMPORTED_FROM = ["tools", "gen", "tests", "tests/reference", "packages/python"]  # what scripts add to sys.path
 
 
@@ -44,9 +45,9 @@ def python(tree: Tree) -> Iterator[Problem]:
         yield from python_checker(tree, "ruff", "check", *rules, "--output-format=concise", *sources)
 
 
-@check("types", "mypy finds nothing in Python outside of tests; a function has all of its annotations or none", slow=True)
+@check("types", "mypy finds nothing in Python outside of tests, and in TYPED_TESTS; a function has all of its annotations or none", slow=True)
 def types(tree: Tree) -> Iterator[Problem]:
-    if sources := [p for p in tree.scripts("python") if not p.startswith("tests/") and "/test_" not in p]:
+    if sources := [p for p in tree.scripts("python") if p.startswith(TYPED_TESTS) or (not p.startswith("tests/") and "/test_" not in p)]:
         rules = ["--config-file=", "--scripts-are-modules", "--ignore-missing-imports", "--follow-imports=silent", "--disallow-incomplete-defs"]
         yield from python_checker(tree, "mypy", *rules, f"--cache-dir={tree.build}/mypy", *sources, MYPYPATH=":".join(IMPORTED_FROM))
 
