@@ -2,8 +2,8 @@
  *   1. its leader does not answer                                          unknown
  *   2. the offset points to deleted records                                lost
  *   3. no record waits                                                     none
- *   4. the members do not subscribe to the topic                           unsubscribed
- *   5. the offset has stayed through several restarts of members           crashing
+ *   4. the offset has stayed through several restarts of members           crashing
+ *   5. the members do not subscribe to the topic                           unsubscribed
  *   6. nobody reads: no members, and no recent commit from outside         gone
  *   7. the group has no offsets, though it has had time to commit          never-committed
  *   8. the next record is younger than the patience                        none
@@ -13,7 +13,7 @@
  *  12. the group has rebalanced again and again                            rebalancing
  *  13. otherwise                                                           slow
  *
- * Consumers work off what they have fetched of one partition before they turn to the next. So 5 and 11 do not
+ * Consumers work off what they have fetched of one partition before they turn to the next. So 4 and 11 do not
  * hold while the partition's consumer makes progress in the backlog of another one. */
 #include "kafka/wire/cause.h"
 
@@ -21,7 +21,7 @@
 
 enum {
     MANY_REBALANCES = 3,
-    RESTART_PATIENCES = 10, /* Kubernetes waits up to five minutes before it restarts a container */
+    RESTART_PATIENCES = 20, /* for all restarts: Kubernetes waits up to five minutes before each */
 };
 
 const char *const lag_cause_names[LAG_CAUSES] = {"none",        "unsubscribed",    "unknown", "behind",
@@ -41,8 +41,8 @@ struct group_facts group_facts_of(const struct describe_causes_response_progress
                                 .rebalanced_ms = p->rebalanced_ms,
                                 .left_ms = p->left_ms,
                                 .timed_out = p->timed_out,
-                                .keeps_restarting =
-                                    p->restarts_ms >= 0 && p->left_ms / RESTART_PATIENCES < p->patience_ms,
+                                .keeps_restarting = p->restarts_ms >= 0 &&
+                                                    p->restarts_ms / RESTART_PATIENCES < p->patience_ms,
                                 .restarts_ms = p->restarts_ms};
 }
 
@@ -81,6 +81,9 @@ static bool has_stalled_for(const struct partition_facts *p, int64_t ms) {
 }
 
 static bool is_crashing(const struct group_facts *g, const struct partition_facts *p) {
+    /* What the members subscribe to is known only once they have rebalanced. */
+    if (g->members && !g->rebalancing && !p->subscribed) return false;
+
     int64_t ms = g->restarts_ms > g->patience_ms ? g->restarts_ms : g->patience_ms;
     return g->keeps_restarting && !p->in_transaction && p->age_ms >= ms && has_stalled_for(p, ms);
 }
@@ -91,8 +94,8 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
     if (p->is_unreachable) return CAUSE_UNKNOWN;
     if (lag_lost_ahead(g, p)) return CAUSE_LOST;
     if (!waits(p)) return CAUSE_NONE;
-    if (g->members && !p->subscribed) return CAUSE_UNSUBSCRIBED;
     if (is_crashing(g, p)) return CAUSE_CRASHING;
+    if (g->members && !p->subscribed) return CAUSE_UNSUBSCRIBED;
     if (!is_read(g, p)) return CAUSE_GONE;
     if (!g->has_offsets) return had_time ? CAUSE_NEVER_COMMITTED : CAUSE_NONE;
     if (p->age_ms >= 0 && p->age_ms < g->patience_ms) return CAUSE_NONE;

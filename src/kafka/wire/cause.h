@@ -44,8 +44,8 @@ struct group_facts {
     int64_t rebalanced_ms; /* since its last rebalance began */
     int64_t left_ms;       /* since a member last left */
     bool timed_out;        /* that member did not say goodbye */
-    bool keeps_restarting; /* members have come and left CRASH_RESTARTS times, the last one lately, */
-    int64_t restarts_ms;   /* and the first one so long ago */
+    bool keeps_restarting; /* members have lately come and left CRASH_RESTARTS times, */
+    int64_t restarts_ms;   /* the first time so long ago */
 };
 
 struct partition_facts {
