@@ -22,7 +22,8 @@ def console_views() -> list[str]:
 
 @case(needs=(), seconds=180)
 def only_what_clients_did() -> None:
-    with sasl.Guarded(**AUTHORIZER, **{"offsets.topic.num.partitions": 1}).start() as broker, wire.Connection(broker.bootstrap, client_id="setup") as c:
+    settings = {**AUTHORIZER, "offsets.topic.num.partitions": 1}
+    with sasl.Guarded(**settings).start() as broker, wire.Connection(broker.bootstrap, client_id="setup") as c:
 
         def refusals(*words: str) -> set[tuple[str, str]]:
             return {(e["client"], e["request"]) for e in why(broker, "client", *words)["events"] if e["client"] != "setup"}

@@ -3,7 +3,7 @@
  *
  *   start, step   ms; value i of a series stands for the time from start + i * step to the next value
  *   series        {name: [number or null]}: of all brokers together, by the rules below
- *   at_least      like series, for the points that are null there because a broker has taken its part with it:
+ *   at_least      like series, for the points that are null there because a broker's part is missing:
  *                 what the others know. Absent if there are none
  *   nodes         [{id, state, series}]: state is one of `states`; series only for the cluster, and only some
  *   partial       a node had no room for the topic or group in some steps: values are too low, or null
