@@ -50,7 +50,7 @@ def every_route_is_closed_unless_it_only_reads() -> None:
         check(is_refused(web, "/api/topics/orders/copy", "POST", {"to": "orders", "execute": True}), "a copy")
         check(is_refused(web, "/api/topics/orders/replay", "POST", {"execute": True}), "a replay")
         (preview,) = web.ask("/api/groups/readers/reset", "POST", {"to": "start"})[1]["partitions"]
-        equal((preview["now"], preview["new"]), (1, 0), "its preview")
+        equal((preview["now"], preview["new"]), ("1", "0"), "its preview")
 
 
 @case(needs=())
