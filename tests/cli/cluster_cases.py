@@ -143,7 +143,7 @@ def a_decommission_is_interrupted():
         os.mkdir(links)
         nodes.ottla("install-kafka-names", links)
         run([f"{links}/kafka-cluster.sh", "unregister", "--id", "4", "--bootstrap-server", nodes.nodes[1].bootstrap])
-        wait_for(lambda: "not registered; ottla reassign propose finds another: orders:0" in nodes.ottla("cluster", "health"), "health to miss it")
+        wait_for(lambda: "orders has replicas on a broker that is not registered" in nodes.ottla("cluster", "health"), "health to miss it")
         nodes.ottla("reassign", "apply", "--watch", *nodes.json("reassign", "propose", "orders"))
         nodes.healthy()
 
@@ -185,7 +185,7 @@ def what_does_not_work():
         nodes.ottla("produce", "pair", stdin=b"x\n")  # node 2 alone has it
         nodes.nodes[2].kill()
         nodes.start(1)
-        lost = r"1 partition without a leader until broker 2, which has all the records, is back: pair:0"
+        lost = r"1 partition without a leader: pair:0 waits for broker 2, which has all the records"
         wait_for(lambda: re.search(lost, nodes.ottla("cluster", "health", status=None)), "health to tell of the partition")
         nodes.ottla("cluster", "elect", "pair:0", status=1)
         equal(nodes.json("cluster", "elect", "--unclean", "pair:0")["elected"], 1, "elected")

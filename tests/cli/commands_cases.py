@@ -624,12 +624,13 @@ def health_tells_of_a_follower_that_does_not_get_on():
     with Canned(topics, ListOffsets=node(2)) as follower:
         nodes = [{"nodeId": 1}, {"nodeId": 2}]
         answers = {"ListOffsets": node(1), "Metadata": lambda _: {"brokers": nodes, "controllerId": 1, "topics": topics},
-                   "DescribeCluster": lambda _: {"clusterId": "canned", "brokers": [{"brokerId": i, "host": "h", "port": 1} for i in (1, 2)]}}
+                   "DescribeCluster": lambda _: {"clusterId": "canned", "brokers": [
+                       {"brokerId": n["nodeId"], "host": n["host"], "port": n["port"]} for n in nodes]}}
         with Canned(**answers) as leader:
             for at, broker in zip(nodes, (leader, follower)):
                 at["host"], at["port"] = broker.server_address
             told = run([os.environ["OTTLA"], "cluster", "health", "-b", leader.bootstrap], status=None)
-            check("broker 2 has not caught up in 1 partition\n" in told, f"health says: {told}")
+            check("broker 2 is not in sync in 1 partition: it runs, but has not caught up" in told, f"health says: {told}")
             ends[2] = 10
             told = run([os.environ["OTTLA"], "cluster", "health", "-b", leader.bootstrap], status=None)
             check("caught up" not in told, f"health says: {told}")

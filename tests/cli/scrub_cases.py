@@ -11,7 +11,7 @@ import subprocess
 import urllib.request
 from unittest import mock
 
-from canned import NODE, Canned
+from cli.canned import NODE, Canned
 from lib import keys, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, wait_for
@@ -102,8 +102,9 @@ def a_loss_is_told_until_it_is_acknowledged():
         broker.start()
         check(0 < ended == metrics(port)[f"ottla_log_last_scrub_timestamp_seconds{directory}"], "the last pass is forgotten")
         equal({k: v for k, v in metrics(port).items() if "_records{" in k}, {sample: 10}, "the ranges in the metrics")
-        for words, status in ((["cluster", "health"], 1), (["doctor"], 1), (["why", "topic", "t"], 0), (["log", "scrub", "--status"], 1)):
-            has(ottla(to, *words, status=status), "t:0 on broker 1: offsets 20 to 29 are lost", file)
+        for words, status in ((["cluster", "health"], 1), (["doctor"], 1), (["why", "topic", "t"], 0)):
+            has(ottla(to, *words, status=status), "offsets 20-29 of t:0 are lost on broker 1", file)
+        has(ottla(to, "log", "scrub", "--status", status=1), "t:0 on broker 1: offsets 20 to 29 are lost", file)
 
         with Web(to, *options(alertmanagers=receiver.url)):
             labels = {"node": 1, "topic": "t", "partition": 0, "offsets": "20-29"}
@@ -203,7 +204,7 @@ def damage_waits_for_the_only_whole_copy():
         nodes[2].start()
         nodes.complete()
 
-        where = "t:0 on broker 1: offsets 10 to 19 are damaged"
+        where = "offsets 10-19 of t:0 are damaged on broker 1"
         has(ottla(to, "cluster", "health", status=1), where, "ottla cluster unregister")
         for words in (["topic", "t"], ["node", "2"]):
             said = ottla(to, "why", *words)
@@ -239,9 +240,9 @@ def an_incomplete_replica_is_not_taken_for_a_failed_disk():
         wait_for(lambda: ranges(to, "--status", "--node", "1") == [(1, "incomplete", 20, 29)], "the damage")
         wait_for(lambda: nodes[1].partitions("t")[0]["leaderId"] < 0, "broker 1 to step aside")
 
-        where = "t:0 on broker 1: offsets 20 to 29 are damaged, and that replica is not served"
+        where = "offsets 20-29 of t:0 are damaged on broker 1: that replica is not served"
         health, why = ottla(to, "cluster", "health", status=1), ottla(to, "why", "topic", "t")
-        has(health, where, "without a leader until damaged records are repaired or given up: t:0")
+        has(health, where, "without a leader: it waits until damaged records are repaired or given up: t:0")
         check("disk" not in health.replace("of the disk", ""), health)
         has(why, where, "broker 1 is out of the ISR of 1 partition (t:0): its log is damaged")
 
@@ -301,4 +302,5 @@ def consumers_pass_a_hole_and_find_names_it():
             wait_for(lambda: not keys.unindexed(to), "the index")
 
 
-main()
+if __name__ == "__main__":
+    main()

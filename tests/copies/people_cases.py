@@ -124,8 +124,8 @@ def a_stopped_mirror_is_shown_and_kept():
         target.await_state("orders", "stopped", "east")
         about = web.ask("/api/links/east")[1]
         check(about["lag"] is None and about["lag_seconds"] != 0, f"a link that copies nothing has no lag: {about}")
-        check("warning  link east has 1 stopped mirror" in health(target), "the health hides it")
-        check(health(target, "--wait", "60").startswith("healthy\nadvice"), "a restart would wait for it")
+        check("warning  the mirror orders of link east has stopped" in health(target), "the health hides it")
+        check(health(target, "--wait", "60").startswith("nodes and replicas are ready"), "a restart would wait for it")
         check("a stopped mirror of the link east" in ottla(target, "why", "topic", "orders"), "why hides it")
         equal([t["read_only"] for t in web.ask("/api/topics")[1] if "read_only" in t], [{"state": "stopped", "link": "east"}], "the topics")
 
@@ -142,11 +142,11 @@ def a_stopped_mirror_is_shown_and_kept():
 def interrupted_commands_are_not_healthy():
     with Broker("ottla").start() as broker:
         topic = mirroring.Topic([broker], "t").create()
-        check("a restore keeps 1 topic read-only" in health(broker), "the health hides a restore")
+        check("a restore keeps t read-only" in health(broker), "the health hides a restore")
 
         topic.end()
         topic.alter(mirroring.MAKE_READ_ONLY, link="east")
-        wait_for(lambda: "the reversal of a link keeps 1 topic read-only" in health(broker), "the health to tell of the reversal")
+        wait_for(lambda: "the reversal of a link keeps t read-only" in health(broker), "the health to tell of the reversal")
 
 
 @case(seconds=180, needs=())

@@ -29,7 +29,7 @@ LAYERS = {
     "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/link", "kafka/remote", "kafka/security"]],
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
     "client": [["client"], ["client/admin"], ["client/consumer", "client/scan", "client/schemas"], ["client/backup", "client/balance"]],
-    "services": [["services/host"], ["services/http"], ["services/alerts", "services/registry"], ["services/rest"],
+    "services": [["services/host"], ["services/http"], ["services/alerts", "services/registry"], ["services/health", "services/rest"],
                  ["services/sql/values"], ["services/sql/libraries", "services/sql/functions"],
                  ["services/sql/compiler", "services/sql/tables"], ["services/sql/engine", "services/sql/catalog"],
                  ["services/sql/continuous"], ["services/sql/session"], ["services/sql/wire"], ["services/sql/continuous/run"],

@@ -12,10 +12,13 @@
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/admin/brokers.h"
+#include "services/health/inspection.h"
 
-/* controller: the active one; -1: none answers. (What DescribeCluster calls the controller can be any broker,
- * because brokers forward requests.) */
-static void show(const struct cli *c, const struct describe_cluster_response *r, int32_t controller) {
+/* What DescribeCluster calls the controller can be any broker, and without a controller nobody is fenced. So
+ * both come from the probe. */
+static void show(const struct cli *c, const struct describe_cluster_response *r,
+                 const struct probe_result *probe) {
+    int32_t controller = probe->quorum == QUORUM_ANSWERS ? probe->controller : -1;
     static const char *const headings[] = {"-broker", "address", "rack", "state"};
     struct json j;
     struct table t;
@@ -27,17 +30,20 @@ static void show(const struct cli *c, const struct describe_cluster_response *r,
     table_init(&t, headings, 4);
     for (int32_t i = 0; i < r->brokers_n; i++) {
         const struct describe_cluster_response_describe_cluster_broker *b = &r->brokers[i];
+        const char *state = inspection_broker_state(probe, b->broker_id, b->is_fenced);
+
         json_open(&j, '{');
         json_int(&j, "id", b->broker_id);
         json_str(&j, "host", b->host);
         json_int(&j, "port", b->port);
         json_str(&j, "rack", b->rack);
         json_bool(&j, "fenced", b->is_fenced);
+        json_text(&j, "state", state);
         json_close(&j, '}');
         table_add(&t, "%d", b->broker_id);
         table_add(&t, "%.*s:%d", b->host.len, b->host.s, b->port);
         table_adds(&t, b->rack.len > 0 ? b->rack : KSTR("-"));
-        table_add(&t, "%s", b->is_fenced ? "fenced" : "active");
+        table_add(&t, "%s", b->is_fenced ? "fenced" : strcmp(state, "running") ? state : "active");
     }
     json_close(&j, ']');
     json_close(&j, '}');
@@ -52,14 +58,24 @@ static void show(const struct cli *c, const struct describe_cluster_response *r,
 }
 
 static int cluster_describe(struct cli *c, struct admin *a) {
-    struct quorum_view q;
+    struct inspection in = {a};
     struct describe_cluster_request request;
     struct describe_cluster_response r = {0};
     describe_cluster_request_init(&request);
     request.include_fenced_brokers = true;
     int status = admin_ask(a, API_DESCRIBE_CLUSTER, &request, &r);
     if (!status && r.error_code) status = admin_refused("cluster describe", r.error_code, r.error_message);
-    if (!status) show(c, &r, quorum_try(a, &q) ? q.metadata->leader_id : -1);
+    if (!status) status = inspection_probe(&in);
+
+    /* Where no advertised address can be reached, the bootstrap server still tells the quorum. */
+    struct quorum_view q;
+    if (!status && !in.probe.reached && quorum_try(a, &q)) {
+        in.probe.quorum = QUORUM_ANSWERS;
+        in.probe.controller = q.metadata->leader_id;
+    }
+
+    if (!status) show(c, &r, &in.probe);
+    inspection_free(&in);
     return status;
 }
 
@@ -69,7 +85,7 @@ static int cluster_unregister(struct cli *c) {
     if (cli_parse_number(c->args[0], 0, INT32_MAX, &id))
         return cli_wrong_usage("'%s' is not a broker id", c->args[0]);
     int status = admin_begin(c, &a);
-    if (!status) status = broker_unregister(&a, (int32_t)id);
+    if (!status) status = broker_unregister(&a, (int32_t)id, cli_has(c, "force"));
     if (!status && c->json) {
         struct json j;
         json_init(&j);
@@ -83,10 +99,13 @@ static int cluster_unregister(struct cli *c) {
 }
 
 static const struct cli_option health_options[] = {
-    {0, "wait", "SECONDS", "wait up to this long for the cluster to be healthy; status 1 if it is not"}, {0}};
+    {0, "wait", "SECONDS", "wait up to this long for nodes and replicas; status 1 if they are not ready"},
+    {0}};
 static const struct cli_option voter_options[] = {
     {0, "listener", "NAME", "the name of the node's listener (default: the same as on the other voters)"},
     {0}};
+static const struct cli_option unregister_options[] = {
+    {0, "force", NULL, "even if it has replicas: the records that only they have are given up"}, {0}};
 static const struct cli_option elect_options[] = {
     {0, "unclean", NULL, "elect any replica, even if that loses records"}, {0}};
 static const struct cli_option decommission_options[] = {
@@ -130,8 +149,8 @@ static const struct cli_command commands[] = {
             cluster_balance_options, 0, 0),
     COMMAND("decommission", "BROKER", "move a broker's replicas to the others", cluster_decommission,
             decommission_options, 1, 1),
-    COMMAND("unregister", "BROKER", "forget a broker that will not come back", cluster_unregister, NULL, 1,
-            1),
+    COMMAND("unregister", "BROKER", "forget a broker that will not come back", cluster_unregister,
+            unregister_options, 1, 1),
     {0},
 };
 const struct cli_command cli_cluster_command = {"cluster", .summary = "check a cluster and manage its nodes",

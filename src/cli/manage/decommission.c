@@ -8,6 +8,8 @@
 #include "cli/output.h"
 #include "client/admin/brokers.h"
 
+enum { ABSENT_MS = 3000 /* a voter fetches several times a second */ };
+
 /* Prints the remaining steps, which the user must do. */
 static int show_end(const struct cli *c, struct admin *a, int32_t id, int32_t moved) {
     struct quorum_view q;
@@ -24,6 +26,16 @@ static int show_end(const struct cli *c, struct admin *a, int32_t id, int32_t mo
         return 0;
     }
     printf("broker %d has no partitions left (%d moved)\n", id, moved);
+
+    /* The voters of controller.quorum.voters have no directories. They can be set free only while all run. */
+    if (voter && uuid_is_zero(&quorum_voter(&q, id)->replica_directory_id)) {
+        for (int32_t i = 0; i < q.metadata->current_voters_n; i++)
+            voter &= q.metadata->current_voters[i].last_fetch_timestamp >= quorum_now(&q) - ABSENT_MS;
+        puts(voter ? "the voters are fixed, so while it still runs: ottla feature upgrade kraft.version=1"
+                   : "it stays a voter: the voters are fixed, and that can be changed only while all of them "
+                     "run");
+    }
+
     /* Stop the broker first, because it might join the quorum again by itself. But with two voters, both are
      * needed to remove one. */
     if (!voter)

@@ -6,3 +6,4 @@ sources += files(
   'why.c',
 )
 sources += files('balance.c', 'balance_print.c')
+sources += files('findings.c')

@@ -35,7 +35,7 @@ bool broker_cordon(struct admin *a, int32_t id) {
     return !err && r.responses_n == 1 && !r.responses[0].error_code;
 }
 
-static int check_gone(struct admin *a, int32_t id) {
+static int check_gone(struct admin *a, int32_t id, bool force) {
     struct describe_cluster_request q;
     struct describe_cluster_response r = {0};
     struct metadata_response all = {0};
@@ -51,16 +51,16 @@ static int check_gone(struct admin *a, int32_t id) {
             const struct metadata_response_metadata_response_partition *p = &all.topics[t].partitions[i];
             replicas += id_list_has(p->replica_nodes, p->replica_nodes_n, id);
         }
-    if (status || !replicas) return status;
+    if (status || !replicas || force) return status;
     return admin_object(
         a, "broker %d still has a replica of %s; move its replicas first: ottla cluster decommission %d", id,
         format_count(text, replicas, "partition"), id);
 }
 
-int broker_unregister(struct admin *a, int32_t id) {
+int broker_unregister(struct admin *a, int32_t id, bool force) {
     struct unregister_broker_request q = {.broker_id = id};
     struct unregister_broker_response r = {0};
-    int status = check_gone(a, id);
+    int status = check_gone(a, id, force);
     if (!status) status = admin_ask(a, API_UNREGISTER_BROKER, &q, &r);
     if (!status && r.error_code)
         status = admin_reject(a, "cluster unregister", r.error_code, r.error_message);

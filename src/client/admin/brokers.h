@@ -18,8 +18,8 @@ int broker_try_logs(struct admin *a, int32_t id, broker_logs_wanted *topics, int
  * anyway. Replicas that are still placed there are moved in another round. */
 bool broker_cordon(struct admin *a, int32_t id);
 /* Makes the cluster forget a broker. Refuses a running one, which would continue alone, and one that still
- * has replicas, which would be missing forever. 0 or ADMIN_FAILED. */
-int broker_unregister(struct admin *a, int32_t id);
+ * has replicas, which would be missing forever, unless it is forced. 0 or ADMIN_FAILED. */
+int broker_unregister(struct admin *a, int32_t id, bool force);
 
 /* Elects the preferred leaders of n partitions (KIP-460); n 0: of all. unclean: any replica, even one that
  * lacks records. Sets *elected if the controller has held the elections. 0, or ADMIN_FAILED after a line for

@@ -1,6 +1,7 @@
 /* See moves.h. Makes plans for the cluster's brokers and partitions with spread.h. */
 #include "api/describe_cluster.h"
 #include "base/id_list.h"
+#include "base/strbuf.h"
 #include "client/admin/brokers.h"
 #include "client/admin/moves.h"
 #include "client/admin/spread.h"
@@ -9,7 +10,11 @@
 
 #define TOPIC struct metadata_response_metadata_response_topic
 
-enum { ROUNDS = 3 /* the first makes each topic even, the others the total */, PATIENCE_MS = 3000 };
+enum {
+    ROUNDS = 3 /* the first makes each topic even, the others the total */,
+    PATIENCE_MS = 3000,
+    ADVICE_MAX = 6000 /* bytes; the next attempt names the remaining topics */
+};
 
 struct plan {
     struct admin *a;
@@ -128,21 +133,61 @@ static int check_names(const struct plan *p) {
     return 0;
 }
 
-static int place_all(struct plan *p) {
+/* Writes the command that leaves topics with as many replicas as there are brokers to take them. Writes
+ * nothing if that would not help, or would leave no second copy. */
+static void advise_fewer_replicas(const struct plan *p, struct strbuf *advice) {
+    int32_t takers = 0, named = 0;
+    strbuf_adds(advice,
+                ", or first keep fewer replicas, which survive fewer failures: ottla reassign apply --watch "
+                "$(ottla reassign propose --brokers ");
+    for (int32_t i = 0; i < p->spread.n; i++)
+        if (p->spread.v[i].takes) strbuf_addf(advice, "%s%d", takers++ ? "," : "", p->spread.v[i].id);
+    strbuf_addf(advice, " -r %d", takers);
+
+    bool has_leaders = true;
+    for (const TOPIC *t = p->all.topics; t < p->all.topics + p->all.topics_n && advice->len < ADVICE_MAX;
+         t++) {
+        bool has_too_many = false, is_led = true;
+        for (int32_t i = 0; i < t->partitions_n; i++) {
+            has_too_many |= t->partitions[i].replica_nodes_n > takers;
+            is_led &= t->partitions[i].leader_id >= 0;
+        }
+        if (!has_too_many || !is_wanted(p, t->name)) continue;
+
+        strbuf_addf(advice, " %s", format_shell_word(&p->a->arena, t->name));
+        has_leaders &= is_led;
+        named++;
+    }
+
+    strbuf_adds(advice, ")");
+    if (takers < 2 || !named || !has_leaders) strbuf_reset(advice);
+}
+
+static int refuse_for_lack_of_brokers(const struct plan *p, const TOPIC *topic, int32_t partition) {
     char replicas[COUNT_TEXT];
+    struct strbuf advice;
+    strbuf_init(&advice, (size_t)2 * ADVICE_MAX);
+    if (p->wish->factor)
+        strbuf_adds(&advice, ", or ask for fewer replicas");
+    else
+        advise_fewer_replicas(p, &advice);
+
+    int32_t n = p->wish->factor ? p->wish->factor : topic->partitions[partition].replica_nodes_n;
+    int status = admin_object(
+        p->a, "%.*s:%d should have %s, but there are not enough brokers; start or add one%s", topic->name.len,
+        topic->name.s, partition, format_count(replicas, n, "replica"), strbuf_str(&advice));
+    strbuf_free(&advice);
+    return status;
+}
+
+static int place_all(struct plan *p) {
     for (int round = 0; round < (p->wish->even ? ROUNDS : 1); round++)
         for (int32_t t = 0; t < p->all.topics_n; t++) {
             const TOPIC *topic = &p->all.topics[t];
             if (!is_wanted(p, topic->name)) continue;
             int32_t failed =
                 spread_topic(&p->spread, p->topics[t], topic->partitions_n, p->wish->factor, p->wish->even);
-            if (failed < 0) continue;
-            int32_t n = p->wish->factor ? p->wish->factor : topic->partitions[failed].replica_nodes_n;
-            return admin_object(
-                p->a,
-                "%.*s:%d should have %s, but there are not enough brokers; add one, or use fewer "
-                "replicas: ottla reassign propose --replication-factor",
-                topic->name.len, topic->name.s, failed, format_count(replicas, n, "replica"));
+            if (failed >= 0) return refuse_for_lack_of_brokers(p, topic, failed);
         }
     return 0;
 }

@@ -54,5 +54,5 @@ void api_node_logs(struct web_request *q) {
 
 void api_unregister_node(struct web_request *q) {
     int32_t id;
-    if (read_id(q, &id) && !broker_unregister(&q->admin, id)) q->status = 204;
+    if (read_id(q, &id) && !broker_unregister(&q->admin, id, false)) q->status = 204;
 }
