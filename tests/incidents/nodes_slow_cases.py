@@ -1,0 +1,252 @@
+"""Incidents of nodes and of their quorum. lib/incidents.py has the frame."""
+
+import json
+import re
+import shutil
+from collections.abc import Callable
+from typing import Any
+
+from lib.broker import free_port, ottla_binary, reference
+from lib.case import case, check, equal, main, run, wait_for
+from lib.incidents import PATIENCE, Scene
+from lib.nodes import BOTH, Node, Nodes
+from lib.receiver import Receiver, options
+from lib.web import Web
+
+
+def states(scene: Scene) -> dict[int, str]:
+    """Of the brokers, on which the console and `ottla cluster describe` agree."""
+    shown = scene.web.ask("/api/overview")[1]["brokers"]
+    equal([b["up"] for b in shown], [b["state"] == "running" for b in shown], "which are green")
+
+    described = json.loads(scene.ottla("cluster", "describe", "--json"))["brokers"]
+    equal([b["state"] for b in described], [b["state"] for b in shown], "the command's states")
+    return {b["id"]: b["state"] for b in shown}
+
+
+def await_voters(scene: Scene, count: int) -> None:
+    def voters() -> int:
+        return sum(n["role"] != "observer" for n in json.loads(scene.ottla("cluster", "quorum", "--json"))["nodes"])
+
+    wait_for(lambda: voters() == count, f"{count} voters", PATIENCE)
+
+
+def commands_in(text: str) -> list[str]:
+    """Each begins with "ottla ", and runs to the end of its line."""
+    return re.findall(r"\bottla [a-z].*", text)
+
+
+# ---- the quorum is lost ----
+
+
+def lose_two_of_three(fault: Callable[[Node], None]) -> None:
+    with Scene(3) as scene:
+        scene.ottla("topic", "create", "orders", "-p", "3", "-r", "3")
+        scene.all_clear()
+        for node in (1, 2):
+            fault(scene.nodes[node])
+
+        def is_whole(findings: list[dict[str, Any]]) -> bool:
+            down = {f["labels"]["node"] for f in findings if f["cause"] == "NodeDown"}
+            return down == {"1", "2"} and findings[0]["cause"] == "NoController"
+
+        said = scene.await_all(is_whole, "the lost quorum to come first, with both nodes", why=("topic", "orders"))
+        check("advertised" not in str(said), f"an address is blamed: {said}")
+        cause, *effects = said["health"]
+        equal({f["effect_of"] for f in effects}, {cause["id"]}, "the cause of all else")
+
+        now = states(scene)
+        equal([node for node, state in now.items() if state == "running"], [3], "the nodes that are said to run")
+        check("does not answer" in now.values(), now)
+
+        scene.follow(cause)
+        scene.all_clear()
+
+
+@case(seconds=400, needs=())
+def two_of_three_nodes_are_killed() -> None:
+    lose_two_of_three(Node.kill)
+
+
+@case(seconds=400, needs=())
+def two_of_three_nodes_freeze() -> None:
+    lose_two_of_three(Node.freeze)
+
+
+# ---- clusters that were set up wrongly ----
+
+
+@case(seconds=300, needs=())
+def one_voter_and_two_observers() -> None:
+    with Scene(Nodes(BOTH, BOTH, BOTH, joins=True, controller_quorum_auto_join_enable="false")) as scene:
+        scene.all_name("SingleVoter", why=("node", "2"))
+        check("healthy" not in scene.ottla("cluster", "health", "--wait", "60"), "it is called healthy")
+
+        scene.follow(scene.all_name("SingleVoter"))
+        await_voters(scene, 3)
+        scene.all_clear()
+
+
+class Standalone(Nodes):
+    """Three nodes with the settings of one cluster, each of which was formatted with --standalone."""
+
+    def __init__(self, *cluster_ids: str) -> None:
+        super().__init__(BOTH, BOTH, BOTH, joins=True)
+        for node, cluster_id in zip(self.all, cluster_ids):
+            shutil.rmtree(node.data)
+            run([ottla_binary(), "storage", "format", "-c", node.properties, "-t", cluster_id, "--standalone"])
+
+    def complete(self, seconds: float = PATIENCE) -> None:
+        wait_for(lambda: all(node.brokers() for node in self.all), "the nodes", seconds)
+
+
+def join_three_clusters(*cluster_ids: str) -> None:
+    with Scene(Standalone(*cluster_ids)) as scene:
+        finding = scene.all_name("ClusterSplit", why=("node", "1"))
+        equal(finding["command"], None, "a command that would destroy records")
+
+        for node in scene.nodes.all:
+            alone = json.loads(run([ottla_binary(), "cluster", "health", "--json", "-b", node.bootstrap]))
+            check("NodeAlone" in [f["cause"] for f in alone], f"with the address of node {node.id} alone: {alone}")
+
+        (command,) = commands_in(finding["advice"])
+        for node in scene.nodes.all[1:]:
+            scene.stop(node.id)
+            shutil.rmtree(node.data)
+            run([ottla_binary(), *command.split()[1:]], cwd=node.folder)
+        for node in scene.nodes.all[1:]:
+            node.start()
+
+        await_voters(scene, 3)
+        scene.follow(scene.all_name("SingleReplica"))  # of the topic that the first node has made alone
+        scene.all_clear()
+
+
+@case(seconds=300, needs=())
+def three_clusters_with_one_id() -> None:
+    join_three_clusters(*[reference.CLUSTER_ID] * 3)
+
+
+@case(seconds=300, needs=())
+def three_clusters_with_three_ids() -> None:
+    join_three_clusters(reference.CLUSTER_ID, "b3RoZXItY2x1c3Rlci0wMA", "b3RoZXItY2x1c3Rlci0wMQ")
+
+
+@case(seconds=300, needs=())
+def a_running_broker_advertises_a_wrong_address() -> None:
+    """Here advertised.listeners is to blame, and starting the node would not help."""
+    with Scene(3) as scene:
+        node = scene.nodes[3]
+
+        def restart_with(line: str) -> None:
+            scene.stop(node.id)
+            with open(node.properties, "a", encoding="utf-8") as settings:
+                print(line, file=settings)
+            node.start()
+
+        scene.ottla("reassign", "apply", "--watch", "__ottla_alerts:0=1,2")
+        restart_with(f"advertised.listeners=PLAINTEXT://127.0.0.1:{free_port()}")
+        equal(scene.all_name("NodeDown", why=("node", "3"), saying="advertise", node=3)["command"], "ottla doctor", "the advice")
+
+        said = run([ottla_binary(), "doctor", "-b", node.bootstrap], status=1)
+        restart_with(re.findall(r"set `(.*?)`", said)[0])
+        scene.all_clear()
+
+
+@case(seconds=300, needs=())
+def a_voter_comes_back_with_an_empty_disk() -> None:
+    with Scene(Nodes(BOTH, BOTH, BOTH, joins=True)) as scene:
+        await_voters(scene, 3)
+        node = scene.nodes[3]
+        node.kill()
+        shutil.rmtree(node.data)
+        node.format({"controller.quorum.auto.join.enable": "false"})
+        node.start()
+        scene.nodes.complete(PATIENCE)
+
+        finding = scene.all_name("ControllerLagging", why=("node", "3"))
+        scene.follow(finding)
+        scene.all_clear()
+
+
+# ---- nodes that are stopped on purpose ----
+
+
+def sent(receiver: Receiver) -> set[str]:
+    return {alert["labels"]["alertname"] for alert in list(receiver.posted)}
+
+
+@case(seconds=300, needs=())
+def a_silenced_node_is_stopped() -> None:
+    """What follows from its absence is silenced too, but still true. The failure of another node is sent."""
+    quiet = {rule: {"enabled": "false"} for rule in ("SingleReplica", "NoSpareReplica", "SingleVoter", "LeadersUnbalanced")}
+    with Scene(Nodes(BOTH, "broker", "broker"), rules=quiet) as scene:
+        scene.ottla("topic", "create", "lonely", "--assignment", "3")
+        scene.ottla("topic", "create", "strict", "--assignment", "1:2:3", "-c", "min.insync.replicas=3")
+        scene.ottla("alert", "silence", "all", "--node", "3", "--for", "1h")
+        wait_for(lambda: scene.web.ask("/api/alerts")[1]["silences"], "the web process to know the silence", PATIENCE)
+
+        scene.stop(3)
+        wanted = {"NodeDown", "PartitionOffline", "UnderMinIsr", "UnderReplicated"}
+        scene.await_all(lambda findings: {f["cause"] for f in findings if f.get("silenced")} == wanted, "all to be silenced")
+        scene.ottla("cluster", "health", "--wait", "1", status=1)
+        equal(sent(scene.receiver), set(), "the alerts that were sent")
+
+        scene.nodes[2].kill()
+        scene.receiver.fires("UnderMinIsr", topic="strict")
+        check("PartitionOffline" not in sent(scene.receiver), "what only the silenced node causes was sent")
+
+
+@case(seconds=300, needs=())
+def the_active_controller_is_silenced_and_stopped() -> None:
+    """With the rules' own times, and with a second web process that was told of that node only."""
+    with Scene(3, at_once=False) as scene:
+        scene.ottla("topic", "create", "orders", "-p", "3", "-r", "3", "-c", "min.insync.replicas=3")
+        leader = json.loads(scene.ottla("cluster", "quorum", "--json"))["leader"]
+        scene.ottla("alert", "silence", "all", "--node", str(leader), "--for", "1h")
+
+        with Web(scene.nodes[leader].bootstrap, *options(alertmanagers=scene.receiver.url, interval_ms=200)) as second:
+            wait_for(lambda: all(web.ask("/api/alerts")[1]["silences"] for web in (scene.web, second)), "the silence", PATIENCE)
+            scene.stop(leader)
+            scene.follow(scene.all_name("UnderMinIsr", topic="orders"))
+            scene.all_clear("NoSpareReplica")
+        equal(sent(scene.receiver), set(), "the alerts that were sent")
+
+
+def remove_one_of_three(nodes: Nodes) -> None:
+    with Scene(nodes, rules={"NodeDecommissioned": {"for": "0s"}}, at_once=False) as scene:
+        await_voters(scene, 3)
+        scene.ottla("topic", "create", "orders", "-p", "3", "-r", "3")
+        scene.ottla("topic", "create", "pairs", "-p", "3", "-r", "2")
+        scene.ottla("produce", "orders", stdin=b"x\n" * 100)
+
+        (fewer_replicas,) = commands_in(scene.shell("ottla cluster decommission 3", status=1))
+        scene.shell(fewer_replicas)
+        *while_it_runs, afterwards = commands_in(scene.ottla("cluster", "decommission", "3"))
+        for command in while_it_runs:
+            scene.shell(command)
+
+        scene.stop(3)
+        finding = scene.all_name("NodeDecommissioned", why=("node", "3"), node=3)
+        scene.none_names("NodeDown")
+        equal(states(scene)[3], "decommissioned", "its state")
+        equal(finding["command"], afterwards.replace(";", " &&"), "the last step")
+
+        scene.follow(finding)
+        scene.all_clear()
+        equal(sent(scene.receiver) - {"NodeDecommissioned"}, set(), "the alerts that were sent")
+        equal(scene.ottla("consume", "orders", "-e").count("x"), 100, "records")
+
+
+@case(seconds=300, needs=())
+def one_node_of_three_is_removed() -> None:
+    remove_one_of_three(Nodes(BOTH, BOTH, BOTH, joins=True))
+
+
+@case(seconds=300, needs=())
+def one_of_three_fixed_voters_is_removed() -> None:
+    remove_one_of_three(Nodes(BOTH, BOTH, BOTH))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,174 @@
+"""Incidents of partitions, replicas and disks. lib/incidents.py has the frame."""
+
+import json
+import os
+from typing import Any
+
+from cli.scrub_cases import flip_bit, write_batches
+from lib.case import case, check, equal, main, wait_for
+from lib.incidents import PATIENCE, Finding, Scene
+from lib.nodes import BOTH, Nodes
+
+
+def brokers(count: int, **settings: Any) -> Scene:
+    """Only the first one votes, so that any others may fail."""
+    return Scene(Nodes(BOTH, *["broker"] * (count - 1), **settings), rules={"SingleVoter": {"enabled": "false"}})
+
+
+def last_resort(finding: Finding) -> str:
+    """The commands at the end of the advice, for when its node cannot be started."""
+    check(": ottla " in finding["advice"], f"there is no last resort: {finding}")
+    return "ottla " + finding["advice"].partition(": ottla ")[2]
+
+
+@case(seconds=300, needs=())
+def the_only_replica_is_offline() -> None:
+    """First its node comes back, and then it is lost for good."""
+    with Scene(3) as scene:
+        scene.ottla("topic", "create", "lonely", "--assignment", "3")
+        scene.ottla("produce", "lonely", stdin=b"old\n")
+
+        scene.nodes[3].kill()
+        finding = scene.all_name("PartitionOffline", why=("topic", "lonely"), saying="its only replica", topic="lonely")
+        equal(finding["effect_of"], scene.all_name("NodeDown", why=("topic", "lonely"), node=3)["id"], "its cause")
+        check("decommission" not in str(scene.testimony()), "advice that two brokers cannot follow")
+        scene.follow(finding)
+        scene.all_clear("SingleReplica")
+        equal(scene.ottla("consume", "lonely", "-e"), "old\n", "its records")
+
+        scene.nodes[3].kill()
+        scene.shell(last_resort(scene.all_name("PartitionOffline", saying="its only replica", topic="lonely")))
+        scene.all_clear("SingleReplica", "NodeDown", "UnderReplicated", "ControllerLagging")
+        scene.ottla("produce", "lonely", stdin=b"new\n")
+        equal(scene.ottla("consume", "lonely", "-e"), "new\n", "its records, after they were given up")
+
+
+@case(seconds=300, needs=())
+def the_last_replica_in_sync_is_lost() -> None:
+    """Only a web process can know of the lost records, and nobody says "healthy" while its alert fires."""
+    with brokers(3) as scene:
+        scene.ottla("topic", "create", "pair", "--assignment", "2:3")
+        scene.stop(3)
+        scene.ottla("produce", "pair", stdin=b"x\n" * 7)
+        for threshold, status in ((100, "firing"), (0, "resolved")):  # after these surveys, the web process has seen the records
+            scene.ottla("alert", "set", "DiskLow", f"threshold={threshold}")
+            scene.receiver.becomes(status, "DiskLow", node=1)
+
+        scene.nodes[2].kill()
+        finding = scene.all_name("PartitionOffline", why=("node", "2"), saying="waits for broker 2", topic="pair")
+        check("elect" not in finding["mend"], f"an election without a candidate: {finding}")
+
+        scene.nodes[3].start()
+        scene.nodes.complete(PATIENCE)
+        scene.shell(last_resort(scene.all_name("PartitionOffline", topic="pair")))
+        scene.follow(scene.all_name("NodeDown", node=2))
+        scene.all_clear("UncleanElection")
+
+        scene.follow(scene.all_name("UncleanElection", why=("topic", "pair"), topic="pair"))
+        check("healthy" not in scene.ottla("cluster", "health", status=1), "it is called healthy")
+        said = scene.ottla("cluster", "health", "--wait", "60")
+        check(said.startswith("nodes and replicas are ready") and "UncleanElection" in said, said)
+
+
+@case(seconds=300, needs=())
+def a_broker_of_four_is_lost_for_good() -> None:
+    with brokers(4) as scene:
+        scene.ottla("topic", "create", "orders", "--assignment", "4:1:2,2:4:3")
+        scene.nodes[4].kill()
+        said = scene.shell(last_resort(scene.all_name("UnderReplicated", why=("topic", "orders"), node=4)))
+
+        # Switching an alert off does not make a restart safe.
+        scene.ottla("alert", "set", "NodeDown", "enabled=false")
+        scene.ottla("cluster", "health", "--wait", "1", status=1)
+
+        scene.shell(said[said.rindex("ottla cluster"):])
+        scene.all_clear()
+
+
+@case(seconds=300, needs=())
+def settings_that_would_hurt_later() -> None:
+    with Scene(3) as scene:
+        scene.ottla("topic", "create", "alone", "-p", "2", "-r", "1")
+        scene.ottla("topic", "create", "strict", "-r", "2", "-c", "min.insync.replicas=2")
+        scene.ottla("config", "set", "broker", "default", "leader.replication.throttled.rate=1000000")
+
+        throttle = scene.all_name("ThrottleLeftOn")
+        equal(throttle["action"]["kind"], "throttle-off", "the console's button")
+        scene.follow(throttle)
+        scene.follow(scene.all_name("SingleReplica", why=("topic", "alone"), saying="alone"))
+        scene.follow(scene.all_name("NoSpareReplica", why=("topic", "strict"), saying="strict"))
+        scene.await_all(lambda findings: {f["cause"] for f in findings} <= {"LeadersUnbalanced"}, "all three to end")
+
+
+@case(seconds=300, needs=())
+def a_restarted_broker_leads_nothing() -> None:
+    with brokers(2, auto_leader_rebalance_enable="false") as scene:
+        scene.ottla("topic", "create", "orders", "--assignment", "2:1")
+        scene.stop(2)
+        scene.follow(scene.all_name("NodeDown", node=2))
+        scene.ottla("cluster", "health", "--wait", "60")
+
+        scene.follow(scene.all_name("LeadersUnbalanced", why=("node", "2"), node=2))
+        scene.await_all(lambda findings: not findings, "the leaders to be back")
+
+
+@case(seconds=300, needs=())
+def a_log_directory_fails() -> None:
+    nodes = Nodes(BOTH)
+    disks = [os.path.join(nodes[1].folder, name) for name in ("one", "two")]
+    nodes[1].format({"log.dirs": ",".join(disks), "metadata.log.dir": os.path.join(nodes[1].folder, "metadata")})
+
+    with Scene(nodes) as scene:
+        scene.ottla("topic", "create", "orders", "-p", "1")
+        scene.ottla("produce", "orders", stdin=b"x\n")
+        disk = next(disk for disk in disks if os.path.exists(f"{disk}/orders-0"))
+        os.rename(disk, f"{disk}-away")
+
+        finding = scene.all_name("LogDirectoryFailed", why=("topic", "orders"), directory=disk)
+        equal(scene.all_name("PartitionOffline", topic="orders")["effect_of"], finding["id"], "the cause of the outage")
+
+        os.rename(f"{disk}-away", disk)
+        scene.follow(finding)
+        scene.all_clear()
+        equal(scene.ottla("consume", "orders", "-e"), "x\n", "its records")
+
+
+@case(seconds=300, needs=())
+def damaged_records_wait_for_a_broker_that_is_gone() -> None:
+    with brokers(3) as scene:
+        scene.ottla("reassign", "apply", "--watch", "__ottla_alerts:0=1,2")
+        scene.ottla("topic", "create", "t", "--assignment", "1:3")
+        scene.nodes.in_sync(scene.nodes[1], "t", 2)
+        write_batches(scene.nodes[1].bootstrap, 3)
+        scene.stop(3)
+        flip_bit(scene.nodes[1].data, b"<15>")
+        scene.ottla("log", "scrub", "--no-wait", status=None)
+
+        damaged = scene.all_name("RecordsDamaged", why=("topic", "t"), offsets="10-19")
+        scene.shell(damaged["advice"].split("`")[1].replace("ID", "3"))
+
+        lost = scene.all_name("RecordsLost", why=("topic", "t"), offsets="10-19")
+        os.remove(lost["advice"].rpartition(": ")[2])
+        scene.follow(scene.all_name("ReplicaUnregistered", why=("topic", "t"), topic="t"))
+        scene.all_clear()
+
+
+@case(seconds=300, needs=())
+def more_topics_are_offline_than_a_rule_names() -> None:
+    with brokers(2) as scene:
+        names = {f"t{i}" for i in range(105)}
+        scene.ottla("topic", "create", *names, "--assignment", "2")
+        scene.nodes[2].kill()
+
+        def offline(*words: str) -> set[str | None]:
+            said = json.loads(scene.ottla(*words, "--json", status=None))
+            return {f["labels"].get("topic") for f in (said["findings"] if "why" in words else said) if f["cause"] == "PartitionOffline"}
+
+        wait_for(lambda: None in offline("cluster", "health"), "the finding that counts the rest", PATIENCE)
+        unnamed = min(names - offline("cluster", "health"))
+        equal(offline("why", "topic", unnamed), {unnamed}, "what `why` says of one of the rest")
+        check(len(scene.ottla("cluster", "health", status=1).splitlines()) < 40, "the effects are not folded")
+
+
+if __name__ == "__main__":
+    main()
