@@ -2,6 +2,7 @@
 import { configuration } from "./configuration.js";
 import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
+import { needs } from "./rights.js";
 import { ask, attempt, bytes, count, dialog, h, meter, note, number, redraw, Refused, refusal, search, table, tabs, url, v3 } from "./ui.js";
 import { why } from "./why.js";
 
@@ -12,26 +13,27 @@ const usage = (d) => (d.failed ? h("span", { class: "tag bad" }, "failed") : d.t
 /** Does the broker take no new replicas, as during its decommissioning? */
 export const isCordoned = (b) => b.directories?.length > 0 && b.directories.every((d) => d.cordoned);
 
-/** The id of the active controller; -1 if none answers, or the reader may not know. */
-export const controller = () => ask("/api/quorum").then((q) => q.leader, () => -1);
+const TONES = { running: "good", decommissioned: "quiet" }; // of a broker's state; any other is bad
 
-/** update(brokers, the id of the active controller) fills it. */
+/** update(the answer of /api/overview) fills it. Without a controller, leaders and ISRs are not known. */
 export function brokerTable() {
-  let active = -1;
+  let active = -1, isStale = false;
+  const current = (n) => number(isStale ? null : n);
   const worst = (b) => (b.directories ?? []).toSorted((x, y) => y.failed - x.failed || used(y) - used(x))[0];
   const list = table("Brokers", [
     { name: "Broker", class: "fit", sort: (b) => b.id, cell: (b) => [link(b.id), b.id === active ? h("span", { class: "tag" }, "controller") : null] },
-    { name: "State", sort: (b) => b.up, cell: (b) => [h("span", { class: b.up ? "good" : "bad" }, b.up ? "running" : "down"), isCordoned(b) ? h("span", { class: "tag warn" }, "cordoned") : null] },
+    { name: "State", sort: (b) => b.up, cell: (b) => [h("span", { class: TONES[b.state] ?? "bad" }, b.state), isCordoned(b) ? h("span", { class: "tag warn" }, "cordoned") : null] },
     { name: "Address", class: "wide", cell: (b) => [h("code", {}, `${b.host}:${b.port}`), b.rack ? h("span", { class: "tag" }, b.rack) : null] },
-    { name: "Leads", number: true, sort: (b) => b.leads, cell: (b) => number(b.leads) },
+    { name: "Leads", number: true, sort: (b) => b.leads, cell: (b) => current(b.leads) },
     { name: "Replicas", number: true, sort: (b) => b.replicas, cell: (b) => number(b.replicas) },
-    { name: "Out of sync", number: true, sort: (b) => b.behind, cell: (b) => h("span", { class: b.behind ? "warn" : null }, number(b.behind)) },
+    { name: "Out of sync", number: true, sort: (b) => b.behind, cell: (b) => h("span", { class: b.behind ? "warn" : null }, current(b.behind)) },
     { name: "Fullest disk", class: "fit wide", cell: (b) => (worst(b) ? usage(worst(b)) : "–") },
   ], [], "No broker is registered.");
   return {
     box: list.box,
-    update(brokers, leader) {
-      active = leader;
+    update({ brokers, controller, stale }) {
+      active = controller;
+      isStale = stale;
       list.update(brokers.toSorted((a, b) => a.id - b.id));
     },
   };
@@ -47,7 +49,7 @@ function directoryTable() {
   return { box: list.box, update: (brokers) => list.update(brokers.toSorted((a, b) => a.id - b.id).flatMap((b) => (b.directories ?? []).map((d) => ({ ...d, broker: b.id })))) };
 }
 
-const elect = () => dialog("Elect the preferred leaders?", "Elect", [
+export const elect = () => dialog("Elect the preferred leaders?", "Elect", [
   h("p", {}, "Each partition is handed to its first replica, if that is in sync. No record is lost; clients pause for a moment while they find the new leaders."),
 ], async () => changed(`${count((await ask("/api/elections", "POST")).elected, "leader")} elected`));
 
@@ -59,20 +61,18 @@ export async function nodes(left) {
     { name: "Records behind", number: true, sort: (n) => n.behind, cell: (n) => (n.behind < 0 ? "–" : number(n.behind)) },
     { name: "Seconds behind", number: true, sort: (n) => n.late_ms, cell: (n) => (n.late_ms < 0 ? "–" : h("span", { class: n.late_ms > 5000 ? "warn" : null }, number(Math.floor(n.late_ms / 1000)))) },
   ], [], "No controller answers.");
-  let now, active = -1;
   await live(left, async () => {
-    now = await ask("/api/overview");
+    const now = await ask("/api/overview");
     redraw(about, `${now.brokers.filter((b) => b.up).length} of ${count(now.brokers.length, "broker")} running`);
-    brokers.update(now.brokers, active);
+    brokers.update(now);
     directories.update(now.brokers);
   });
   const voters = panel(left, quorum.box, async () => {
     const q = await ask("/api/quorum");
     quorum.update(q.nodes.sort((a, b) => (a.role === "observer") - (b.role === "observer") || a.id - b.id));
     redraw(epoch, `epoch ${number(q.epoch)}`);
-    brokers.update(now.brokers, (active = q.leader));
   });
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Nodes ", about), h("button", { onclick: elect }, "Elect preferred leaders"), h("a", { class: "button", href: "#/moves" }, "Balance")),
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Nodes ", about), h("button", { ...needs("Alter", "cluster"), onclick: elect }, "Elect preferred leaders"), h("a", { class: "button", href: "#/reassignments" }, "Balance")),
     brokers.box, h("h2", {}, "Log directories"), directories.box, h("div", { class: "bar" }, h("h2", {}, "Controller quorum"), epoch), voters);
 }
 
@@ -101,7 +101,7 @@ const uncordon = (id) => attempt(async () => {
   changed(`Broker ${id} takes new replicas again`);
 });
 
-const unregister = (id) => dialog(`Unregister broker ${id}?`, "Unregister", [
+export const unregister = (id) => dialog(`Unregister broker ${id}?`, "Unregister", [
   h("p", {}, "The cluster forgets this broker, which is down and has no replicas. If it is started again, it registers again."),
 ], async () => {
   await ask(`/api/nodes/${id}`, "DELETE");
@@ -130,15 +130,16 @@ export async function node([name, part], left) {
   const card = (value, text, bad) => h("div", { class: "card" }, h("b", { class: bad ? "bad" : null }, value), h("span", { class: "quiet" }, text));
   let b;
   await live(left, async () => {
-    b = (await ask("/api/overview")).brokers.find((one) => one.id === id);
+    const { brokers, stale } = await ask("/api/overview");
+    b = brokers.find((one) => one.id === id);
     if (!b) throw new Refused(404, `There is no broker ${name}.`);
     redraw(head, h("div", { class: "bar" }, h("h1", {}, `Broker ${id} `, h("small", {}, `${b.host}:${b.port}${b.rack ? `, rack ${b.rack}` : ""}`)),
-      isCordoned(b) ? h("button", { onclick: () => uncordon(id) }, "Take replicas again") : null,
-      b.replicas ? h("a", { class: "button danger", href: `#/moves?decommission=${id}` }, "Decommission") : null,
-      b.up || b.replicas ? null : h("button", { class: "danger", onclick: () => unregister(id) }, "Unregister")),
+      isCordoned(b) ? h("button", { ...needs("AlterConfigs", "cluster"), onclick: () => uncordon(id) }, "Take replicas again") : null,
+      b.replicas ? h("a", { class: "button danger", ...needs("Alter", "cluster"), href: `#/reassignments?decommission=${id}` }, "Decommission") : null,
+      b.up || b.replicas ? null : h("button", { class: "danger", ...needs("Alter", "cluster"), onclick: () => unregister(id) }, "Unregister")),
     isCordoned(b) ? h("div", { class: "note warning" }, leaving(b)) : null,
-    h("div", { class: "cards" }, card(b.up ? "Running" : "Down", "state", !b.up), card(number(b.leads), `partitions led, of ${number(b.preferred)} preferred`),
-      card(number(b.replicas), "replicas"), card(number(b.behind), "out of sync", b.behind)));
+    h("div", { class: "cards" }, card(b.state, "state", !TONES[b.state]), card(number(stale ? null : b.leads), `partitions led, of ${number(b.preferred)} preferred`),
+      card(number(b.replicas), "replicas"), card(number(stale ? null : b.behind), "out of sync", b.behind)));
     directories.update([b]);
   });
   if (!b.up) return h("section", {}, head, h("h2", {}, "Why"), why("nodes", id, left));

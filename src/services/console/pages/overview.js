@@ -1,17 +1,19 @@
 // The first screen: is the cluster well, and if not, where to look.
 import { units } from "./charts.js";
-import { cause } from "./groups.js";
+import { cause, lag } from "./groups.js";
 import { history } from "./history.js";
+import { incident } from "./incident.js";
 import { live, panel } from "./live.js";
-import { brokerTable, controller } from "./nodes.js";
+import { brokerTable } from "./nodes.js";
 import { meterOfRates, rate } from "./topics.js";
 import { ask, bytes, count, h, number, redraw, table, url } from "./ui.js";
-import { absentees, duration } from "./why.js";
+import { duration } from "./why.js";
 
 const TOP = 5;
 
 const card = (value, text, href, bad) => h("a", { class: "card", href }, h("b", { class: bad ? "bad" : null }, value), h("span", { class: "quiet" }, text));
 
+/** Without a controller nobody keeps leaders and ISRs up to date, so their counts are not known. */
 function cards(o) {
   const up = o.brokers.filter((b) => b.up).length;
   const disks = o.brokers.flatMap((b) => b.directories ?? []).filter((d) => d.total > 0);
@@ -20,20 +22,10 @@ function cards(o) {
     card(`${up}/${o.brokers.length}`, "brokers running", "#/nodes", up < o.brokers.length),
     card(number(o.topics), o.topics === 1 ? "topic" : "topics", "#/topics?internal=1"),
     card(number(o.partitions), o.partitions === 1 ? "partition" : "partitions", "#/topics?internal=1&sort=-Partitions"),
-    card(number(o.leaderless), "without a leader", "#/topics?trouble=1&internal=1", o.leaderless),
-    card(number(o.behind), "under-replicated", "#/topics?trouble=1&internal=1", o.behind),
+    card(number(o.stale ? null : o.leaderless), "without a leader", "#/topics?trouble=1&internal=1", o.leaderless),
+    card(number(o.stale ? null : o.behind), "under-replicated", "#/topics?trouble=1&internal=1", o.behind),
     fullest ? card(bytes(fullest.free), "free on the fullest disk", "#/nodes", fullest.free < fullest.total / 10) : null,
   ];
-}
-
-/** What `ottla cluster health` says, word for word. */
-function health(left) {
-  const said = h("div");
-  return panel(left, said, async () => {
-    const problems = await ask("/api/health");
-    redraw(said, problems.every((p) => p.severity === "advice") ? h("div", { class: "note good" }, "Healthy") : null,
-      problems.map((p) => h("div", { class: `note ${p.severity}` }, p.problem)));
-  });
 }
 
 /** The topics with the most traffic in the range of the history, which hands them to show(). Where it has none, as on Apache Kafka, end offsets say which are written now. */
@@ -57,7 +49,7 @@ function topTalkers(left) {
     const rates = await meter.measure();
     written = [...(rates ?? [])].map(([name, n]) => ({ name, rate: n })).filter((t) => t.rate > 0 && !t.name.startsWith("__")).sort((a, b) => b.rate - a.rate);
     present.update(written.slice(0, TOP));
-    if (rates) redraw(quiet, "Nothing is being written.");
+    if (rates) redraw(quiet, "No writes were seen.");
     draw();
   }, () => (period ? 5000 : meter.pause()));
   draw();
@@ -75,14 +67,14 @@ function behind(left) {
   const list = table("Groups behind", [
     { name: "Group", class: "name", cell: (g) => h("a", { href: `#/groups/${url(g.name)}` }, g.name) },
     { name: "State", cell: (g) => g.state },
-    { name: "Lag", number: true, cell: (g) => number(g.lag) },
+    { name: "Lag", number: true, cell: lag },
     { name: "Waiting", number: true, class: "wide", cell: (g) => duration(g.lag_seconds) },
     { name: "Cause", cell: (g) => cause(g.cause, g.why) },
   ], [], "");
   const none = h("div", { class: "scroll empty" }, "No group is behind."), more = h("p", { class: "quiet" });
   return panel(left, [list.box, none, more], async () => {
     const found = await ask("/api/lag");
-    const late = found.groups.filter((g) => g.lag > 0).sort((a, b) => b.lag - a.lag);
+    const late = found.groups.filter((g) => g.lag > 0 || g.unknown).sort((a, b) => b.lag - a.lag);
     const explained = await Promise.all(late.slice(0, TOP).map(async (g) => {
       const more = await ask(`/api/groups/${url(g.name)}`).catch(() => g);
       return { ...g, ...more, lag: more.lag ?? g.lag };
@@ -96,23 +88,27 @@ function behind(left) {
   }, 10000);
 }
 
-export async function overview(_path, _query, left) {
-  const id = h("small"), figures = h("div", { class: "cards" }), moving = h("div");
-  const brokers = brokerTable();
-  let now, active = -1;
-  const said = health(left), talkers = topTalkers(left);
-  await live(left, async () => {
-    now = await ask("/api/overview");
-    redraw(id, now.cluster);
+/** Each part comes and fails by itself, so that the cause is shown even when the cluster tells nothing else. */
+export function overview(_path, _query, left) {
+  const figures = h("div", { class: "cards" }), moving = h("div");
+  const brokers = brokerTable(), talkers = topTalkers(left);
+  const nodes = h("div", { hidden: true }, h("h2", {}, "Brokers"), brokers.box);
+
+  const totals = panel(left, figures, async () => {
+    const now = await ask("/api/overview").catch((e) => {
+      nodes.hidden = true; // they may no longer be running
+      throw e;
+    });
     redraw(figures, cards(now));
-    brokers.update(now.brokers, active);
+    brokers.update(now);
+    nodes.hidden = false;
   });
   live(left, async () => {
-    const [leader, going] = await Promise.all([controller(), ask("/api/moves").catch(() => null)]);
-    brokers.update(now.brokers, (active = leader));
-    redraw(moving, going?.moves.length ? h("div", { class: "note" }, h("a", { href: "#/moves" }, `${count(going.moves.length, "partition is", "partitions are")} being moved`)) : null);
+    const n = (await ask("/api/moves").catch(() => null))?.moves.length;
+    redraw(moving, n > 0 && h("div", { class: "note" }, h("a", { href: "#/reassignments" }, `${count(n, "partition is", "partitions are")} being reassigned`)));
   });
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Cluster ", id)), absentees(left), said, moving, figures,
-    h("div", { class: "halves" }, talkers.box, h("div", {}, h("h2", {}, "Groups behind"), behind(left))),
-    h("h2", {}, "Brokers"), brokers.box, history("cluster", null, left, talkers.show));
+
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Cluster overview")), h("div", { class: "health" }, incident(left)), moving, totals,
+    history("cluster", null, left, talkers.show),
+    h("div", { class: "halves" }, talkers.box, h("div", {}, h("h2", {}, "Groups behind"), behind(left))), nodes);
 }

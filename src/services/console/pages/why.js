@@ -37,13 +37,6 @@ export function why(kind, name, left) {
   });
 }
 
-/** Warns of clients that never arrived at an advertised address. It is empty while there are none. */
-export function absentees(left) {
-  const box = h("div");
-  live(left, async () => redraw(box, findings(await ask("/api/why/addresses").catch(() => ({ findings: [] })))), 10000);
-  return box;
-}
-
 /** What clients were refused or throttled for. */
 export async function clients(left) {
   let x;
