@@ -145,9 +145,11 @@ def documents(tree):
     for path in tree.files:
         if path.startswith(OWN) or not is_text(path):
             continue
+        writes_pages = path in ("gen/configs.py", "gen/metrics.py")
+        folder = "docs/reference" if writes_pages else os.path.dirname(path)
         for number, line in enumerate(tree.text(path).splitlines(), 1):
-            for name in re.findall(r"(?<![\w./-])[\w./-]*\w\.md\b", line):
-                places = name, os.path.join("docs", name), os.path.normpath(os.path.join(os.path.dirname(path), name))
+            for name in re.findall(r"(?<![\w./)-])[\w./-]*\w\.md\b", line):
+                places = name, os.path.join("docs", name), os.path.normpath(os.path.join(folder, name))
                 if os.path.basename(name) not in made and not any(os.path.exists(os.path.join(tree.root, p)) for p in places):
                     yield Problem(path, number, f"there is no document {name}")
 
