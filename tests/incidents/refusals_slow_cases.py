@@ -49,7 +49,7 @@ def only_what_clients_did() -> None:
             # A change in the console, and a program that uses the REST API.
             hers.ask("/api/groups/g", "DELETE")
             hers.v3("acls")
-            equal(refusals(), {("ottla-web", "DeleteGroups"), ("ottla-web", "DescribeAcls")}, "what she has tried herself")
+            equal(refusals(), {("ottla-web@127.0.0.1", "DeleteGroups"), ("ottla-web", "DescribeAcls")}, "what she has tried herself")
 
         with sasl.Connection(broker.guarded, "PLAIN", "bob", "b", client_id="ottla-web") as bob:
             produce(bob, "t", [b"x"])

@@ -76,6 +76,8 @@ def slow_gone_and_keeping_up():
         equal((x["cause"], story(x)), ("gone", [[("reader", "joined")], [("reader", "left")]]), "after it has left")
         check("poll timeout has expired" in ottla(broker, "why", "group", "g"), "the client's own reason is missing")
         broker.has("ottla_group_lag_cause", '{group="g",cause="gone"} 1')
+        c.call("DeleteRecords", 2, topics=[{"name": "t", "partitions": [{"partitionIndex": 0, "offset": 7}]}], timeoutMs=20000)
+        broker.has("ottla_group_lag_cause", '{group="g",cause="lost"} 1')
         commit(c, "g", "t", {0: 10})
         equal([(g["name"], g["cause"], g["lag"]) for g in why(broker, "group")], [("g", "none", 0)], "all groups")
         ottla(broker, "why", "group", "nobody", status=1)

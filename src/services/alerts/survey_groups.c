@@ -201,8 +201,9 @@ struct budget {
     int64_t end_ms; /* monotonic */
 };
 
-static struct budget new_budget(void) {
-    return (struct budget){EXAMINED_MAX, clock_mono_ms() + EXAMINING_MS};
+/* The first survey may be the only one, as for `ottla cluster health`, so only time limits it. */
+static struct budget new_budget(const struct gathering *g) {
+    return (struct budget){g->s->surveys > 1 ? EXAMINED_MAX : INT32_MAX, clock_mono_ms() + EXAMINING_MS};
 }
 
 static bool spend(const struct gathering *g, struct budget *b) {
@@ -217,7 +218,7 @@ static enum urgency urgency_of(const struct gathering *g, const struct seen_read
 }
 
 static void examine_readers(struct gathering *g, enum urgency urgency) {
-    struct budget budget = new_budget();
+    struct budget budget = new_budget(g);
     unsigned *turn = &g->s->turns[urgency];
     struct group_lag lag;
     bool missing = true;
@@ -240,7 +241,7 @@ static void examine_readers(struct gathering *g, enum urgency urgency) {
 /* Apart from the readers, because such a group may never get as far as a commit. */
 static void examine_churn(struct gathering *g) {
     struct survey *out = g->out;
-    struct budget budget = new_budget();
+    struct budget budget = new_budget(g);
     struct hashmap_entry *entry;
     out->churns = arena_calloc(&g->a->arena, g->rebalanced.count + 1, sizeof *out->churns);
 

@@ -1,0 +1,225 @@
+"""Incidents of consumer groups and transactions (lib/incidents.py)."""
+
+import contextlib
+import itertools
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from lib import wire
+from lib.case import case, check, equal, main, wait_for
+from lib.incidents import PATIENCE, Scene
+from lib.records import batch
+from lib.why import HOUR_MS, Classic, Modern, commit, coordinated, create, fill, why
+
+SETTINGS = {"ottla.group.patience.ms": 2000, "group.min.session.timeout.ms": 1, "log.retention.check.interval.ms": 200,
+            "log.initial.task.delay.ms": 0}  # fmt: skip
+RULES = {"GroupStuck": {"window": "2s"}, "TransactionOpen": {"threshold": "1"}}
+GROUP = ("group", "g")
+
+
+@contextlib.contextmanager
+def scene_with_topic(partitions: int = 1) -> Iterator[tuple[Scene, wire.Connection]]:
+    with Scene(settings=SETTINGS, rules=RULES) as scene, wire.Connection(scene.bootstrap) as c:
+        create(c, "t", partitions)
+        coordinated(c, "g")
+        yield scene, c
+
+
+@contextlib.contextmanager
+def again_and_again(action: Callable[[], Any]) -> Iterator[None]:
+    stop = threading.Event()
+
+    def repeat() -> None:
+        while not stop.wait(0.1):
+            action()
+
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            stop.set()
+            running.result()
+
+
+def await_group(scene: Scene, holds: Callable[[dict[str, Any]], bool], what: str) -> Any:
+    return wait_for(lambda: holds(said := why(scene, *GROUP)) and said, what, PATIENCE, 0.2)
+
+
+def await_cause(scene: Scene, cause: str) -> Any:
+    return await_group(scene, lambda said: said["cause"] == cause, f"the cause {cause}")
+
+
+def commands(advice: str) -> list[str]:
+    return advice.split("`")[1::2]
+
+
+def read_on(scene: Scene) -> int:
+    """A real consumer of the group reads to the end. Returns the number of records."""
+    return len(scene.ottla("consume", "t", "-g", "g", "-e").splitlines())
+
+
+def come_and_go(scene: Scene) -> None:
+    member = Classic(scene, "g", "t", "reader").join()
+    member.leave()
+    member.c.close()
+
+
+@case(needs=(), seconds=300)
+def the_only_member_dies() -> None:
+    with scene_with_topic() as (scene, c):
+        fill(c, "t", 10)
+        Modern(scene, "visitor", "t", "somebody").leave()
+        for group in ("g", "visitor"):
+            commit(c, group, "t", {0: 4})
+        Classic(scene, "g", "t", "reader", session_ms=300).join()
+
+        finding = scene.all_name("GroupGone", GROUP, saying="timed out", group="g", topic="t")
+        said = scene.follow(finding)
+        check("start them again" in said and "delete" not in said, said)
+
+        equal(read_on(scene), 6, "the records that have waited")
+        scene.all_clear()  # and nobody misses the visitor
+
+
+def lose_777_records(scene: Scene, c: wire.Connection) -> None:
+    """The group "punctual" has moved over the same offsets, but in time."""
+    fill(c, "t", 800, age_ms=HOUR_MS)
+    for group, offset in (("g", 23), ("punctual", 23), ("punctual", 800)):
+        commit(c, group, "t", {0: offset})
+
+    retention = {"name": "retention.ms", "value": str(HOUR_MS // 2)}
+    c.call("IncrementalAlterConfigs", 1, resources=[{"resourceType": 2, "resourceName": "t", "configs": [retention]}])
+    said = await_cause(scene, "lost")
+    equal((said["lost"], said["lag"]), (777, 0), "lost and waiting records")
+    fill(c, "t", 5)
+
+
+@case(needs=(), seconds=300)
+def retention_deletes_unread_records() -> None:
+    with scene_with_topic() as (scene, c):
+        for i in range(60):  # more than one survey of the alerts examines
+            commit(c, f"abandoned-{i}", "t", {0: 800})
+        lose_777_records(scene, c)
+        scene.follow(scene.all_name("GroupLostRecords", GROUP, saying="777 records", group="g", topic="t"))
+
+        scene.all_clear()
+        equal(read_on(scene), 5, "the records that were left")
+
+
+@case(needs=(), seconds=300)
+def a_consumer_goes_on_without_deleted_records() -> None:
+    with scene_with_topic() as (scene, c):
+        lose_777_records(scene, c)
+        equal(read_on(scene), 5, "the records that were left")
+        fill(c, "t", 2)
+        equal(read_on(scene), 2, "later records")
+
+        finding = scene.all_name("GroupLostRecords", GROUP, saying="gone on without them", group="g", topic="t")
+        check("cause: lost: 777 records of t:0" in scene.follow(finding), "the count is missing")
+        equal(why(scene, "group", "punctual")["lost"], 0, "the loss of a group that has read them")
+
+
+@case(needs=(), seconds=300)
+def one_partition_at_a_time() -> None:
+    with scene_with_topic(2) as (scene, c):
+        for partition in (0, 1):
+            fill(c, "t", 3000, partition, age_ms=HOUR_MS)
+        member = Classic(scene, "g", "t", "reader", (0, 1)).join()
+        offsets = itertools.count()
+
+        with again_and_again(lambda: member.commit({0: next(offsets), 1: 7})):
+            said = await_group(scene, lambda x: x["cause"] == "slow" and (x["partitions"][1]["still_seconds"] or 0) > 5, "a long wait")
+            equal(commands(said["mend"]), [], "commands for a slow group")
+            scene.all_name("GroupBehind", GROUP, saying="makes progress", group="g")
+            scene.await_all(lambda findings: all(f["cause"] != "GroupStuck" for f in findings), "nobody to call it stuck", GROUP)
+
+        said = await_group(scene, lambda x: "2 partitions stand still" in x["why"], "the consumer to hang")
+        check("reset" not in said["mend"], f"nobody knows at which record it hangs: {said['mend']}")
+
+        def keep_up_in_the_first() -> None:
+            fill(c, "t", 1)
+            member.commit({0: next(ends), 1: 7})
+
+        ends = itertools.count(3001)
+        with again_and_again(keep_up_in_the_first):
+            scene.all_name("GroupStuck", GROUP, saying="offset 7 of t:1", group="g")
+
+        member.commit({1: 3000})
+        scene.all_clear()
+
+
+@case(needs=(), seconds=300)
+def a_record_crashes_its_consumer() -> None:
+    with scene_with_topic() as (scene, c):
+        scene.ottla("produce", "t", stdin=b"good\npoison\ngood\ngood\n")
+        commit(c, "g", "t", {0: 1})
+        with again_and_again(lambda: come_and_go(scene)):
+            finding = scene.all_name("GroupCrashing", GROUP, saying="offset 1 of t:0", group="g", topic="t")
+            said = scene.follow(finding)
+
+        check("cause: crashing" in said and "group delete" not in said, said)
+        look, skip = commands(said)[:2]
+        equal(scene.shell(look), "poison\n", "the record")
+        scene.shell(skip)
+        scene.shell(skip)  # by a colleague, too
+        equal(read_on(scene), 2, "the good records after it")
+        scene.all_clear()
+
+
+@case(needs=(), seconds=300)
+def a_group_rebalances_again_and_again() -> None:
+    with scene_with_topic() as (scene, _):
+        with again_and_again(lambda: come_and_go(scene)):
+            finding = scene.all_name("GroupRebalancing", GROUP, saying="times in 10 s", group="g")
+            said = scene.follow(finding)
+            check("cause: rebalancing: it has rebalanced" in said and "reader at 127.0.0.1 left" in said, said)
+        scene.all_clear()
+
+
+def begin_transaction(c: wire.Connection, name: str) -> None:
+    """It writes two records."""
+    wait_for(lambda: not c.call("FindCoordinator", 3, keyType=1, key=name)["errorCode"], "a coordinator")
+    made = wait_for(lambda: not (r := c.call("InitProducerId", 4, transactionalId=name, transactionTimeoutMs=600000))["errorCode"] and r, "an id")
+    records = batch([b"a", b"b"], attributes=0x10, baseSequence=0, producerId=made["producerId"], producerEpoch=made["producerEpoch"])
+    data = [{"name": "t", "partitionData": [{"index": 0, "records": records}]}]
+    wait_for(lambda: wire.errors_in(c.call("Produce", 12, acks=-1, timeoutMs=20000, transactionalId=name, topicData=data)) <= {0}, "records")
+
+
+@case(needs=(), seconds=300)
+def records_behind_an_open_transaction() -> None:
+    with scene_with_topic() as (scene, c):
+        fill(c, "t", 1)
+        begin_transaction(c, "the writer")
+        scene.ottla("produce", "t", "--key", "wanted", stdin=b"behind\n")
+        member = Classic(scene, "g", "t", "reader").join()
+        member.commit({0: 1})
+
+        finding = scene.all_name("TransactionOpen", ("topic", "t"), topic="t")
+        answers = {
+            "why topic": scene.follow(finding),
+            "why group": await_cause(scene, "stuck")["why"],
+            "find": scene.shell("ottla find t --key wanted", status=1),
+            "consume": scene.shell("ottla consume t -e --isolation read_committed"),
+            "console": scene.web.messages("t", key="wanted")[-1]["held_back"],
+        }
+        for who, said in answers.items():
+            check("transaction 'the writer'" in said and "3 records of t:0, from offset 1 on" in said, f"{who}: {said}")
+        check("no record with this key" not in answers["find"], answers["find"])
+        check("behind" in scene.shell(answers["find"].split("to see them: ")[1].splitlines()[0]), "the advice of find")
+
+        (terminate,) = commands(await_cause(scene, "stuck")["mend"])
+        scene.shell(terminate)
+        wait_for(lambda: "not searched" not in scene.shell("ottla find t --key wanted", status=None), "the end of the transaction")
+        equal(scene.shell("ottla consume t -e --isolation read_committed"), "x\nbehind\n", "the committed records")
+        check("no open transaction" in scene.shell(terminate, status=1), "a second time")
+        scene.shell("ottla txn terminate misspelt", status=1)
+
+        member.commit({0: 4})
+        scene.all_clear()
+
+
+if __name__ == "__main__":
+    main()
