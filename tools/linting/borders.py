@@ -44,7 +44,7 @@ LAYERS = {
         ["node/coordinator/group", "node/coordinator/share", "node/coordinator/txn"],
         ["node/coordinator/runtime"],
         ["node/server"],  # struct node, with a pointer to each part and the hooks by which they call upwards
-        ["node/server/observe/events", "node/server/observe/telemetry"],
+        ["node/server/observe/audit", "node/server/observe/events", "node/server/observe/telemetry"],
         ["node/server/network"],
         ["node/server/control"],
         ["node/server/partitions"],

@@ -7,3 +7,4 @@ sources += files(
 )
 sources += files('balance.c', 'balance_print.c')
 sources += files('findings.c')
+sources += files('alert_web.c', 'audit.c', 'period.c')

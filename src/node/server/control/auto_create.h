@@ -27,7 +27,7 @@ void auto_create_add(struct auto_create *c, struct kstr name);
 void auto_create_add_topic(struct auto_create *c, const struct create_topics_request_creatable_topic *topic,
                            int64_t keep_ms);
 void auto_create_submit(struct auto_create *c);
-/* The same. If another node is the controller, it authorizes the client of `r`, not this broker. */
+/* The same for the client of `r`: the audit log names it, and another controller authorizes it. */
 void auto_create_submit_for(struct auto_create *c, struct request *r);
 
 #endif

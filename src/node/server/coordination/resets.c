@@ -28,7 +28,7 @@ bool resets_prepare(struct request *r, struct coord_op *commit) {
     return commit->replaced;
 }
 
-/* Java's admin client, Redpanda's command, and our console. Our commands connect anew each time. */
+/* Java's admin client, Redpanda's command, and our console. Each of our commands has a new connection. */
 static bool is_admin_tool(struct kstr client_id) {
     static const char *const prefixes[] = {"adminclient-", "rpk", "ottla-web" CLIENT_ORIGIN_MARK};
 

@@ -1,4 +1,4 @@
-/* Who has changed what on this node: lines of JSON in the directory of the metadata log. A change is noted
+/* The changes that this node has made: lines of JSON in the directory of the metadata log. A change is noted
  * only by the node that makes it, so tools ask every node (DescribeAudit) and merge the answers.
  *
  * It is no topic, because that would show up in users' listings, and could be deleted by those whom it

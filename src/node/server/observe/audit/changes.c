@@ -92,7 +92,7 @@ void changes_detail(struct changes *c, const char *format, ...) {
     if (*c->detail && strlen(c->detail) + strlen(separator) + strlen(part) >= DETAIL_BYTES) close_entry(c);
 
     char *end = c->detail + strlen(c->detail);
-    if (end > c->detail) end = stpcpy(end, separator);
+    if (end > c->detail) end = mempcpy(end, separator, strlen(separator));
     memcpy(end, part, strlen(part) + 1);
 }
 

@@ -5,7 +5,7 @@
 #include "base/kstr.h"
 #include "node/server/observe/audit/audit_log.h"
 
-/* Who has sent a request. Borrows its texts. */
+/* The sender of a request. Borrows its texts. */
 struct actor {
     struct kstr type, name; /* of the principal */
     struct kstr address, client_id;
