@@ -47,7 +47,7 @@ if [ ! -e /var/lib/ottla ]; then
 fi
 [ ! -d /run/systemd/system ] || systemctl daemon-reload
 if [ "$1" -gt 1 ] && systemctl --quiet is-active ottla 2> /dev/null; then
-    echo "ottla: the node keeps running the previous version. When 'ottla cluster health' says healthy: systemctl restart ottla"
+    echo "ottla: the node keeps running the previous version. When 'ottla cluster health --wait 60' succeeds: systemctl restart ottla"
 fi
 
 %preun

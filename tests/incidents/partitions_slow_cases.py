@@ -8,6 +8,7 @@ from cli.scrub_cases import flip_bit, write_batches
 from lib.case import case, check, equal, main, wait_for
 from lib.incidents import PATIENCE, Finding, Scene
 from lib.nodes import BOTH, Nodes
+from web.alert_rules_cases import commit, write
 
 
 def brokers(count: int, **settings: Any) -> Scene:
@@ -168,6 +169,21 @@ def more_topics_are_offline_than_a_rule_names() -> None:
         unnamed = min(names - offline("cluster", "health"))
         equal(offline("why", "topic", unnamed), {unnamed}, "what `why` says of one of the rest")
         check(len(scene.ottla("cluster", "health", status=1).splitlines()) < 40, "the effects are not folded")
+
+
+@case(seconds=300, needs=())
+def a_lagging_group_does_not_hold_up_a_restart() -> None:
+    """Its name looks like the end of a command, and stays a name in the advice and in the console's button."""
+    group = "it's  # $(mine)"
+    with Scene(rules={"GroupBehind": {"all": "true"}}) as scene:
+        scene.ottla("topic", "create", "orders", "-p", "1")
+        wait_for(lambda: write(scene.bootstrap, "orders", 5, age=3600), "old records", PATIENCE)
+        commit(scene.bootstrap, group, "orders", 1)
+
+        finding = scene.all_name("GroupBehind", why=("group", group), group=group)
+        equal((finding["action"]["kind"], finding["action"]["arguments"]), ("open-group", [group]), "the button")
+        check(scene.shell(finding["command"]).startswith(f"{group}: "), "the command is about another group")
+        check("healthy" not in scene.ottla("cluster", "health") + scene.ottla("cluster", "health", "--wait", "60"), "it is called healthy")
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from .tree import Problem, Tree, check
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKERS = os.path.join(os.path.dirname(os.path.dirname(HERE)), "build", "checkers")
 OXLINT = "oxlint@1.99.0"
-TYPED_TESTS = ("tests/deploy/",)
+TYPED_TESTS = ("tests/incidents/nodes_", "tests/incidents/partitions_", "tests/lib/incidents.py", "tests/deploy/")
 IMPORTED_FROM = ["tools", "gen", "tests", "tests/reference", "packages/python"]  # what scripts add to sys.path
 
 

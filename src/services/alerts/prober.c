@@ -1,7 +1,7 @@
 /* A probe has three steps:
  *   1. All open connections get an ApiVersions request at once, so that brokers that hang share one timeout.
- *   2. Closed connections are opened: first to the brokers that have not failed yet, then to the others, for as
- *      long as there is time. The rest have their turn next time.
+ *   2. Closed connections are opened: first to the brokers that have not failed yet, then to the others, for
+ *      as long as there is time. The rest have their turn next time.
  *   3. One broker, another one each time, is asked for the quorum and for the list of brokers. A broker that
  *      is cut off has an old list, so if it gets no answer from the controller, a second one is asked.
  *

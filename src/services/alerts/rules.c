@@ -90,7 +90,7 @@ const struct rule alert_rules[] = {
     {"LogDirectoryFailed", FROM_SURVEY, check_directory_failed, {SEVERITY_CRITICAL},
      "a log directory is offline",
      "log directory {directory} of broker {node} has failed",
-     "ottla server server.properties  # to start node {node} again; first end its process, and repair the disk",
+     "ottla server server.properties  # to start node {node}; first end its process, and repair the disk",
      RULE_RESTART},
     {"RecordsDamaged", FROM_SURVEY, check_damaged, {SEVERITY_CRITICAL, MINUTE},
      "damaged records of a replica still wait for a repair",

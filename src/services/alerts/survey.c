@@ -301,6 +301,15 @@ static void see_policy(struct taking *w) {
         w->s->expires = strstr(admin_cstr(w->a, r.results->configs->value), "delete") != NULL;
 }
 
+/* The metadata is newer than the probe. A broker that has died in between has not lost its records. */
+static void mark_fenced(struct survey *out, const struct metadata_response *meta) {
+    for (struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++) {
+        int32_t i = 0;
+        while (i < meta->brokers_n && meta->brokers[i].node_id != b->id) i++;
+        if (i == meta->brokers_n) b->up = b->runs = false;
+    }
+}
+
 int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *probe,
                 const struct group_choice *groups, struct survey *out) {
     struct taking w = {.s = s, .a = a, .out = out};
@@ -316,7 +325,10 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
     qsort(out->brokers, (size_t)out->brokers_n, sizeof *out->brokers, by_id);
 
     s->surveys++;
-    if (admin_metadata(a, NULL, 0, &w.meta) || see_topics(&w)) return ADMIN_FAILED;
+    if (admin_metadata(a, NULL, 0, &w.meta)) return ADMIN_FAILED;
+    mark_fenced(out, &w.meta);
+    if (see_topics(&w)) return ADMIN_FAILED;
+
     see_elections(&w);
     see_policy(&w);
     survey_disks(s, a, probe, out);

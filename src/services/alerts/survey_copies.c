@@ -2,6 +2,7 @@
 #include "api/describe_links.h"
 #include "api/describe_tiers.h"
 #include "base/io/clock.h"
+#include "client/admin/read_only.h"
 #include "client/backup/latest.h"
 #include "kafka/link/state.h"
 #include "kafka/link/verbs.h"
@@ -26,12 +27,17 @@ static void see_mirror(struct admin *a, const struct describe_links_response_top
     link->lacks = told->lag_records;
 }
 
-static void add_read_only(struct admin *a, const struct kstr *names, int32_t n, bool is_restored,
-                          struct seen_copies *out) {
-    for (int32_t i = 0; i < n; i++)
-        if (fits_label(names[i]))
+/* The answer that gathers the links' progress does not list these. */
+static bool see_read_only(struct admin *a, struct seen_copies *out) {
+    struct read_only_topics topics = read_only_ask(a);
+    out->read_only = arena_calloc(&a->arena, (size_t)topics.n + 1, sizeof *out->read_only);
+    if (!topics.at || !out->read_only) return false;
+
+    for (const struct read_only_topic *t = topics.at; t < topics.at + topics.n; t++)
+        if (t->link.len <= 0 && fits_label(t->name))
             out->read_only[out->read_only_n++] =
-                (struct seen_read_only){admin_cstr(a, names[i]), is_restored};
+                (struct seen_read_only){admin_cstr(a, t->name), t->state == MIRROR_RESTORING};
+    return true;
 }
 
 static bool see_links(const struct surveyor *s, struct admin *a, struct seen_copies *out) {
@@ -41,12 +47,7 @@ static bool see_links(const struct surveyor *s, struct admin *a, struct seen_cop
     if (!survey_ask(s, a, -1, API_DESCRIBE_LINKS, 0, &q, &r) || r.error_code) return false;
 
     out->links = arena_calloc(&a->arena, (size_t)r.links_n + 1, sizeof *out->links);
-    out->read_only = arena_calloc(&a->arena, (size_t)r.restoring_topics_n + (size_t)r.read_only_topics_n + 1,
-                                  sizeof *out->read_only);
-    if (!out->links || !out->read_only) return false;
-
-    add_read_only(a, r.restoring_topics, r.restoring_topics_n, true, out);
-    add_read_only(a, r.read_only_topics, r.read_only_topics_n, false, out);
+    if (!out->links || !see_read_only(a, out)) return false;
 
     for (const struct describe_links_response_link *told = r.links; told < r.links + r.links_n; told++) {
         struct seen_link link = {

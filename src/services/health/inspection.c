@@ -120,13 +120,14 @@ static void recall_from_topic(struct inspection *in, struct memory *m) {
 }
 
 /* An alert outlasts its cause by two surveys. Where this look can judge, it has the last word. */
-static void add_known_alert(struct board *b, const struct judge *judge, const struct book *book,
+static void add_known_alert(struct inspection *in, const struct judge *judge, const struct book *book,
                             const struct alert *alert, const char *state) {
+    struct board *b = &in->board;
     struct board_alert *same = b->alerts;
     while (same < b->alerts + b->alerts_n && strcmp(same->alert.id, alert->id) != 0) same++;
 
     if (same == b->alerts + b->alerts_n) {
-        if (judge_has_cleared(judge, alert)) return;
+        if (!in->only_alerts && judge_has_cleared(judge, alert)) return;
         board_add(b, alert, state, book, clock_wall_ms());
     }
     same->state = state;
@@ -134,14 +135,14 @@ static void add_known_alert(struct board *b, const struct judge *judge, const st
 }
 
 /* Adds the open notes of each receiver that a web process has served lately. */
-static void add_notes(struct board *b, struct judge *judge, const struct memory *m) {
+static void add_notes(struct inspection *in, struct judge *judge, const struct memory *m) {
     struct hashmap served;
     hashmap_init(&served, clock_entropy());
 
     for (int i = 0; i < m->records_n && served.count < RECEIVERS_READ; i++) {
         const char *receiver = key_after(m->records[i].key, "sender/");
         if (!receiver || m->records[i].timestamp < clock_wall_ms() - FRESH_MS) continue;
-        if (hashmap_put(&served, receiver, strlen(receiver), b)) continue;
+        if (hashmap_put(&served, receiver, strlen(receiver), in)) continue;
 
         struct ledger ledger;
         ledger_init(&ledger, receiver, "", clock_entropy());
@@ -150,7 +151,7 @@ static void add_notes(struct board *b, struct judge *judge, const struct memory 
         const struct hashmap_entry *e;
         for (size_t at = 0; (e = hashmap_next(&ledger.notes, &at));) {
             const struct note *note = e->value;
-            if (!note->ends_ms) add_known_alert(b, judge, &m->book, &note->alert, "firing");
+            if (!note->ends_ms) add_known_alert(in, judge, &m->book, &note->alert, "firing");
         }
         ledger_free(&ledger);
     }
@@ -158,7 +159,8 @@ static void add_notes(struct board *b, struct judge *judge, const struct memory 
 }
 
 /* false: the arena is full. */
-static bool fill_board(struct board *b, struct judge *judge, const struct memory *m) {
+static bool fill_board(struct inspection *in, struct judge *judge, const struct memory *m) {
+    struct board *b = &in->board;
     struct judge_cursor cursor = {0};
     int most = m->records_n + m->watched.alerts_n;
     while (judge_next(judge, &cursor)) most++;
@@ -171,8 +173,8 @@ static bool fill_board(struct board *b, struct judge *judge, const struct memory
     /* A command sees what fires, and looks at the connectors itself. The console shows the same. */
     for (const struct board_alert *w = m->watched.alerts; w < m->watched.alerts + m->watched.alerts_n; w++)
         if (!strcmp(w->state, "firing") || alert_rules[w->alert.rule].source == FROM_CONNECTORS)
-            add_known_alert(b, judge, &m->book, &w->alert, w->state);
-    add_notes(b, judge, m);
+            add_known_alert(in, judge, &m->book, &w->alert, w->state);
+    add_notes(in, judge, m);
 
     board_finish(b);
     return true;
@@ -212,7 +214,7 @@ static const char *judge_cluster(struct inspection *in) {
 
     if (in->probe.reached && !recall_from_watch(in, &memory)) recall_from_topic(in, &memory);
     const char *failure = apply_rules(in, &judge, &memory.book);
-    if (!failure && !fill_board(&in->board, &judge, &memory)) failure = "there are too many alerts";
+    if (!failure && !fill_board(in, &judge, &memory)) failure = "there are too many alerts";
 
     judge_free(&judge);
     book_free(&memory.book);

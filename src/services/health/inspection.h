@@ -29,7 +29,7 @@ struct inspection {
     struct subject focus; /* its alerts are found, however many others their rules have */
     bool may_be_down;     /* a cluster that does not answer is a finding, and no failure */
     bool skips_groups;
-    bool only_alerts; /* a rule that is switched off is left out even if restarts depend on it */
+    bool only_alerts; /* all settings apply, and an alert is listed until its web process resolves it */
     void (*add_connectors)(void *ctx, struct admin *a, struct judge *judge, struct moment now);
     void *ctx;
 

@@ -19,6 +19,7 @@ static const struct {
     {"PartitionOffline", "TopicSilent", TIE_TOPIC},
     {"UnderMinIsr", "TopicSilent", TIE_TOPIC},
     {"GroupCrashing", "GroupRebalancing", TIE_GROUP},
+    {"GroupCrashing", "GroupStuck", TIE_GROUP},
     {"GroupCrashing", "GroupBehind", TIE_GROUP},
     {"GroupCrashing", "GroupLagGrowing", TIE_GROUP},
     {"GroupGone", "GroupBehind", TIE_GROUP},

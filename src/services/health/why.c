@@ -137,7 +137,9 @@ int why_of_node(struct inspection *in, int32_t id, struct explanation *x) {
     bool is_known = probe_find_node(probe, id) || probe->quorum == QUORUM_SILENT;
     for (int i = 0; i < probe->candidates_n; i++) is_known |= probe->candidates[i].id == id;
     x->missing = !is_known && !x->events.n && !x->absent_n;
-    if (!status && !is_known) explain_find(in->admin, x, HEALTH_ADVICE, "", "node %d is not registered", id);
+    if (!status && !is_known)
+        explain_find(in->admin, x, HEALTH_ADVICE, "", "node %d is not registered", id)->cause =
+            "Unregistered";
 
     inspection_free(in);
     return status;
