@@ -34,8 +34,6 @@
     ROUTE(DELETE, "/api/moves", api_cancel_moves, 0, "cancel all moves") \
     ROUTE(DELETE, "/api/moves/{topic}/{partition}", api_cancel_move, 0, "cancel the move of a partition") \
     ROUTE(POST, "/api/elections", api_elect, 0, "elect the preferred leaders") \
-    ROUTE(POST, "/api/elections/unclean/{topic}/{partition}", api_elect_unclean, 0, \
-          "elect an out-of-sync leader, which may lose records") \
     ROUTE(GET, "/api/acl/test", api_test_acl, 0, "whether a user may do something, and why") \
     ROUTE(POST, "/api/configs/preview", api_preview_configs, ROUTE_READS, \
           "convert units, and see what retention would delete") \

@@ -252,15 +252,3 @@ void api_elect(struct web_request *q) {
     int64_t elected;
     if (!brokers_elect(&q->admin, false, NULL, 0, &elected)) answer_count(q, "elected", elected);
 }
-
-/* The new leader may lack committed records, so this never applies to more than one named partition. */
-void api_elect_unclean(struct web_request *q) {
-    int64_t partition, elected;
-    if (number_parse(q->args[1], 0, INT32_MAX, &partition)) {
-        web_refuse(q, 404, 0, "there is no such partition");
-        return;
-    }
-
-    struct move_to one = {.topic = q->args[0], .partition = (int32_t)partition};
-    if (!brokers_elect(&q->admin, true, &one, 1, &elected)) answer_count(q, "elected", elected);
-}

@@ -4,22 +4,8 @@ import { changed } from "./live.js";
 import { unthrottle } from "./moves.js";
 import { elect, unregister } from "./nodes.js";
 import { needs } from "./rights.js";
-import { ask, attempt, count, dialog, h, note, tick, url } from "./ui.js";
+import { ask, attempt, dialog, h, note, url } from "./ui.js";
 import { mend } from "./why.js";
-
-/** @param {string[]} partitions like "orders:3" */
-function electUnclean(partitions) {
-  dialog("Elect an out-of-sync leader?", "Elect, and lose records", [
-    h("p", {}, "A replica that is not in sync becomes the leader of:"),
-    h("pre", { tabindex: "0" }, partitions.join("\n")),
-    h("p", { class: "note error" }, "The records that it lacks are lost for good, even acknowledged ones. If the broker that has them can come back, start it instead."),
-    tick("I accept the loss", { required: true }),
-  ], async () => {
-    let elected = 0;
-    for (const partition of partitions) elected += (await ask(`/api/elections/unclean/${url(...partition.split(":"))}`, "POST")).elected;
-    changed(`${count(elected, "leader")} elected`);
-  }, true);
-}
 
 const removeThrottle = () => dialog("Remove the throttle?", "Remove", h("p", {}, "Replicas then copy as fast as they can, which may slow clients down."), unthrottle);
 
@@ -44,7 +30,6 @@ const SCREENS = {
 /** By the kind of an action: the operation that it needs on the cluster, and (its arguments) => asks the reader. */
 const CHANGES = {
   "elect-preferred": ["Alter", () => elect()],
-  "elect-unclean": ["Alter", electUnclean],
   unregister: ["Alter", ([id]) => unregister(id)],
   "throttle-off": ["AlterConfigs", removeThrottle],
   "resume-link": ["Alter", ([name]) => begin(name, "resume")],

@@ -117,11 +117,11 @@ export function deck(zoom) {
     const tip = h("div", { class: "tip", hidden: true });
     const placed = () => events.filter((e) => e.ms >= start && e.ms <= timeOf(points - 1) + 2 * step).map((e) => ({ ...e, x: Math.min(xAt(e.ms), width - RIGHT) }));
 
-    /** Events of one kind that would overlap share a mark. Rebalances can be many, so they get no line. */
+    /** Events of one kind that would overlap share a mark. Rebalances can be many, so they get no line. An alert stands below the death that it follows. */
     const eventMarks = () => Object.entries(SYMBOLS).flatMap(([kind, symbol]) => {
       const places = new Map(placed().filter((e) => e.kind === kind).map((e) => [Math.round(e.x / NEAR), e.x]));
       return [...places.values()].map((at) => s("g", { class: `event ${kind}` },
-        kind === "rebalance" ? [] : s("path", { d: `M${at} ${TOP}V${HEIGHT - BOTTOM}` }), s("text", { x: at, y: TOP - 4, "text-anchor": "middle" }, symbol)));
+        kind === "rebalance" ? [] : s("path", { d: `M${at} ${TOP}V${HEIGHT - BOTTOM}` }), s("text", { x: at, y: kind === "alert" ? TOP + 10 : TOP - 3, "text-anchor": "middle" }, symbol)));
     });
 
     /** What happened near the cursor, in a few lines. */

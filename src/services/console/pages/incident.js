@@ -36,20 +36,20 @@ const remarks = ({ since, silenced }) => [
  */
 function explanation(finding, effects) {
   const own = (finding.id && effects.get(finding.id)) || [];
-  return [finding.detail ? h("p", {}, capital(finding.detail)) : null, advice(finding), section("Effects", own, effects)];
+  return [finding.detail ? h("p", {}, capital(finding.detail, finding.labels)) : null, advice(finding), section("Effects", own, effects)];
 }
 
 /**
- * One line for all findings of a rule, which opens to each of them.
+ * One line for all findings of a rule, which opens to each of them. That of a wrong address begins open: it has the very setting to use.
  * @param {Finding[]} alike
  * @param {Map<?string, Finding[]>} effects
  */
 function folded([first, ...others], effects) {
-  return h("details", { "data-rule": first.cause },
-    h("summary", { class: TONES[first.severity] }, h("span", {}, capital(first.summary), remarks(first)),
+  return h("details", { "data-key": first.cause, open: first.cause === "address" },
+    h("summary", { class: TONES[first.severity] }, h("span", {}, capital(first.summary, first.labels), remarks(first)),
       others.length > 0 && h("span", { class: "tag" }, `and ${number(others.length)} more like it`)),
     explanation(first, effects),
-    others.slice(0, ALIKE_MAX).map((f) => [h("p", {}, h("b", {}, capital(f.summary)), remarks(f)), explanation(f, effects)]),
+    others.slice(0, ALIKE_MAX).map((f) => [h("p", {}, h("b", {}, capital(f.summary, f.labels)), remarks(f)), explanation(f, effects)]),
     others.length > ALIKE_MAX && h("p", { class: "quiet" }, `Not shown: ${count(others.length - ALIKE_MAX, "more finding")}.`));
 }
 
@@ -74,7 +74,7 @@ function card(findings) {
   if (!problems.length) return frame("good", h("h2", {}, "Healthy"));
 
   return frame(problems.some((f) => f.severity === "error") ? "bad" : "warn",
-    h("h2", {}, capital(worst.summary), remarks(worst)), explanation(worst, effects), section("Other problems", others, effects));
+    h("h2", {}, capital(worst.summary, worst.labels), remarks(worst)), explanation(worst, effects), section("Other problems", others, effects));
 }
 
 /** @param {AbortSignal} left */
@@ -83,6 +83,6 @@ export function incident(left) {
   return panel(left, box, async () => {
     // Clients that never arrive at an advertised address are a problem even while all nodes are well.
     const [health, astray] = await Promise.all([ask("/api/health"), ask("/api/why/addresses").catch(() => ({ findings: [] }))]);
-    redraw(box, card([...health, ...astray.findings.map((f) => ({ ...f, cause: "address" }))]));
+    redraw(box, card([...health, ...astray.findings.map((f) => ({ ...f, cause: "address", summary: `Client ${f.summary}` }))]));
   });
 }

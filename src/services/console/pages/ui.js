@@ -26,7 +26,7 @@ function morph(old, fresh) {
   wanted.forEach((node, i) => {
     const there = old.childNodes[i];
     if (!there) return old.append(node);
-    if (there.nodeName === "DETAILS" && node.nodeName === "DETAILS") node.open = there.open; // the reader's choice
+    if (there.nodeName === "DETAILS" && node.nodeName === "DETAILS" && there.dataset.key === node.dataset.key) node.open = there.open; // the reader's choice
     if (!isAlike(there, node)) return there.replaceWith(node);
     for (const name of ["onclick", "onchange", "checked"]) if (name in node) there[name] = node[name];
     morph(there, node);
@@ -128,10 +128,11 @@ export function groupBy(items, keyOf) {
 }
 
 /**
- * Begins a sentence of the server's with a capital, unless its first word may be a name.
+ * Begins a sentence of the server's with a capital, unless its first word is a name or an address.
  * @param {string} text
+ * @param {Record<string, string>} [names] those that it may begin with
  */
-export const capital = (text) => text.replace(/^(an?|the|no|its?|all|only|(node|broker|topic|group|partition|link|connector|client)s?) /, (word) => word[0].toUpperCase() + word.slice(1));
+export const capital = (text, names = {}) => text.replace(/^[a-z]+(?= )/, (word) => (["ottla", ...Object.values(names)].includes(word) ? word : word[0].toUpperCase() + word.slice(1)));
 
 // ---- numbers and times ----
 
