@@ -53,7 +53,7 @@ tell({
     for (const [hash, heading] of VIEWS) {
       await go(page, hash, heading);
       await loaded(page);
-      check(!(await page.locator(".note.error").count()), `${hash} shows an error`);
+      check(!(await page.locator(".note.error, .incident.bad").count()), `${hash} shows an error`);
       for (const [width, colorScheme] of [[390, "dark"], [2560, "light"]]) {
         await page.setViewportSize({ width, height: 900 });
         await page.emulateMedia({ colorScheme });
@@ -320,7 +320,7 @@ tell({
     for (const [hash, heading] of ALL_VIEWS) {
       await go(page, hash, heading);
       await loaded(page);
-      const errors = await page.locator(".note.error").allInnerTexts();
+      const errors = await page.locator(".note.error, .incident.bad").allInnerTexts();
       check(!errors.length, `${hash}: ${errors}`);
     }
     await go(page, "#/", "Cluster");
