@@ -23,7 +23,9 @@ static void print_finding(const struct finding *f, const struct finding *root) {
     if (f->cause) print_escaped(" [%s%s]", f->cause, f->silenced ? ", silenced" : "");
     putchar('\n');
 
-    bool is_repeated = f != root && !strcmp(f->mend, root->mend);
+    /* An effect repeats its cause's command only if its comment offers another one. */
+    bool is_same = f != root && f->command && root->command && !strcmp(f->command, root->command);
+    bool is_repeated = is_same && !(f->advice && strstr(f->advice, "ottla "));
     if (!*f->mend || is_repeated) return;
     print_escaped("%9s%s%s %s\n", "", f == root ? "" : "  ", f->command ? "$" : "→",
                   f->command ? f->mend : f->advice);
