@@ -51,11 +51,12 @@ def the_registry_says_that_it_cannot_log_in() -> None:
     settings = {"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
                 "sasl.mechanism.inter.broker.protocol": "PLAIN", "listener.name.plaintext.plain.sasl.jaas.config":
                 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_a="b";'}  # fmt: skip
-    with ottla.Server(settings) as kafka:
-        try:
-            raise Failure(f"a registry at {kafka.registry()}")
-        except ottla.ServerError as error:
-            check("ottla.web.listeners" in str(error), str(error))
+    with ottla.Server(settings) as single, ottla.Cluster(2, settings) as cluster:
+        for kafka in (single, cluster):
+            try:
+                raise Failure(f"a registry at {kafka.registry()}, for {kafka.bootstrap}")
+            except ottla.ServerError as error:
+                check("ottla.web.listeners" in str(error), str(error))
 
 
 @case(seconds=240, needs=())

@@ -47,9 +47,8 @@ enum port { PORT_BROKER, PORT_HTTP, PORT_CONTROLLER, PORTS };
 struct member {
     int id, ports[PORTS];
     char address[ADDRESS];
-    bool is_secured; /* that address needs TLS or a login */
-    pid_t pid;       /* 0: it does not run */
-    int to, from;    /* of a cluster: pipes */
+    pid_t pid;    /* 0: it does not run */
+    int to, from; /* of a cluster: pipes */
 };
 
 struct test {
@@ -365,8 +364,23 @@ static int start_registry(struct test *t) {
     return err ? CLI_FAILED : 0;
 }
 
+/* Does the bootstrap address need TLS or a login? A cluster's nodes are other processes, so this goes by the
+ * settings. */
+static bool is_secured(const struct test *t) {
+    struct config *config = configure(t, t->members);
+    if (!config) return false;
+
+    const struct listeners *all = config_listeners(config);
+    int32_t first = 0;
+    while (first < all->n && all->items[first].controller) first++;
+    bool needs_security = first < all->n && all->items[first].protocol != PROTOCOL_PLAINTEXT;
+
+    config_unref(config);
+    return needs_security;
+}
+
 static void say_registry(struct test *t) {
-    if (t->members->is_secured) {
+    if (!t->registry.pid && is_secured(t)) {
         say_error("the registry needs PLAINTEXT on the first listener; or set ottla.web.listeners, and use "
                   "that address");
         return;
@@ -454,7 +468,6 @@ static void find_address(const struct node *n, struct member *m) {
         const struct node_endpoint *e = &n->endpoints[i];
         if (e->controller) continue;
         snprintf(m->address, sizeof m->address, strchr(e->host, ':') ? "[%s]:%d" : "%s:%d", e->host, e->port);
-        m->is_secured = e->protocol != PROTOCOL_PLAINTEXT;
         return;
     }
 }
