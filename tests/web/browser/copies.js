@@ -67,7 +67,7 @@ tell({
     const box = page.getByRole("dialog"), write = page.getByRole("link", { name: "Produce", exact: true });
     await page.getByText("Healthy", { exact: true }).waitFor();
     await meanwhile("lose_the_source");
-    await page.getByText("link east is failing").waitFor();
+    await page.getByRole("region", { name: "Health" }).filter({ hasText: "The source cannot be reached" }).getByRole("heading", { name: "Link east" }).waitFor();
     await judge(page, "disaster, the overview");
     await go(page, "#/topics", "Topics");
     await row(page, "orders", "mirror").waitFor();
