@@ -286,6 +286,12 @@ void client_set_origin(struct client *c, const char *address) {
     c->origin_id = address ? xasprintf("%s" CLIENT_ORIGIN_MARK "%s", c->client_id, address) : NULL;
 }
 
+/* A broker without an audit log would take the longer client id for another client, with other quotas. */
+static bool is_audited(const struct client_connection *k, int16_t key) {
+    struct client_range audit = k->ranges[API_DESCRIBE_AUDIT];
+    return audit.last >= audit.first && api_is_audited(key);
+}
+
 static int exchange(struct client *c, struct client_connection *k, const struct client_call *call,
                     int64_t deadline) {
     int version = client_version(k, call->key, call->at_most ? call->at_most : -1);
@@ -293,7 +299,7 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
     if (version >= 0) {
         c->last_version = (int16_t)version;
         k->is_probing = c->is_probing;
-        if (c->origin_id && api_is_audited(call->key)) k->client_id = c->origin_id;
+        if (c->origin_id && is_audited(k, call->key)) k->client_id = c->origin_id;
         err = client_exchange(k, call->key, (int16_t)version, call->request, call->response, call->arena,
                               deadline);
         k->client_id = c->client_id;

@@ -12,6 +12,8 @@ from lib.nodes import BOTH, Nodes
 from lib.web import AUTHORIZER, Web
 
 TOPIC, BROKER, LOGGER = 2, 4, 8
+CLUSTER, CREATE, DESCRIBE_CONFIGS = 4, 5, 10  # of ACLs
+STRANGER = "127.0.0.9"
 Json = dict[str, Any]
 
 
@@ -132,11 +134,63 @@ def rights_and_secrets() -> None:
             alice.call("ExpireDelegationToken", 2, hmac=token["hmac"], expiryTimePeriodMs=-1)
             equal(trail.news("action", "client_id"), ['token.create x"\n\x1b[2J', 'token.delete x"\n\x1b[2J'], "a token")
 
+        equal(len(trail.read('X"', "TOKEN.create")["entries"]), 1, "a word that is escaped in the file")
         broker.wait_for_log("token.delete")
         shown = written(broker) + trail.ottla("audit")
         check("hunter" not in shown and "\x1b" not in shown, shown)
         for wrong in (["--since", "soon"], ["--limit", "0"], ["--since", "1h", "--until", "2h"]):
             trail.ottla("audit", *wrong, status=2)
+
+
+def deny(c: wire.Connection, kind: int, name: str, operation: int) -> None:
+    """Allows everything on the resource, except this operation from the address STRANGER."""
+    rule = {"resourceType": kind, "resourceName": name, "principal": "User:*"}
+    rules = [{**rule, "host": "*", "operation": 2, "permissionType": 3}, {**rule, "host": STRANGER, "operation": operation, "permissionType": 2}]
+    equal([r["errorCode"] for r in c.call("CreateAcls", 3, creations=rules)["results"]], [0, 0], "the ACLs")
+
+
+@case(seconds=180, needs=())
+def values_need_the_right_to_describe_them() -> None:
+    for roles, controller in (((BOTH,), -1), (("controller", "broker"), 1)):
+        with Nodes(*roles, authorizer_class_name=AUTHORIZER["authorizer.class.name"], allow_everyone_if_no_acl_found="true") as nodes:
+            bootstrap = nodes[len(roles)].bootstrap
+            with wire.Connection(bootstrap) as c, wire.Connection(bootstrap, source=STRANGER) as stranger:
+                for name in ("open", "closed"):
+                    create(c, name)
+                    configure(c, TOPIC, name, "retention.ms", "77777")
+                configure(c, BROKER, "", "log.retention.ms", "77777")
+                deny(c, TOPIC, "closed", DESCRIBE_CONFIGS)
+                deny(c, CLUSTER, "kafka-cluster", DESCRIBE_CONFIGS)
+
+                hidden, shown = "(not authorized)", "retention.ms=77777"
+                for who, word, details in ((c, ".config", [f"log.{shown}", shown, shown]),
+                                           (stranger, ".config", [hidden, hidden, shown]), (stranger, "77777", [shown])):
+                    answer = who.call("DescribeAudit", 0, controllerId=controller, words=[word], limit=len(details), toMs=1 << 60)
+                    equal(([e["detail"] for e in answer["entries"]], answer["moreMs"]), (details, -1), f"{word} on {roles}")
+
+
+@case(seconds=180, needs=())
+def a_broker_without_an_authorizer_creates_topics_for_anybody() -> None:
+    authorizer = AUTHORIZER["authorizer.class.name"]
+    with Nodes("controller", "broker", authorizer_class_name=(authorizer, ""), allow_everyone_if_no_acl_found="true") as nodes:
+        with wire.Connection(nodes[1].controller) as c, wire.Connection(nodes[2].bootstrap, source=STRANGER) as stranger:
+            deny(c, TOPIC, "auto", CREATE)
+            deny(c, CLUSTER, "kafka-cluster", CREATE)
+            equal(create(stranger, "auto"), 29, "the controller's answer to that client")
+            stranger.call("Metadata", 9, topics=[{"name": "auto"}], allowAutoTopicCreation=True)
+            wait_for(lambda: nodes[2].partitions("auto"), "the topic", 60)
+
+
+@case(seconds=180, needs=())
+def all_visitors_share_the_quota_of_the_console() -> None:
+    with Nodes("controller", "broker") as nodes:
+        quota = {"entity": [{"entityType": "client-id", "entityName": "ottla-web"}], "ops": [{"key": "controller_mutation_rate", "value": 0.001}]}
+        with wire.Connection(nodes[2].bootstrap) as c:
+            c.call("AlterClientQuotas", 1, entries=[quota])
+
+        for name, client_id, error in (("a", "ottla-web@10.0.0.7", 0), ("b", "ottla-web@10.0.0.8", 89), ("c", "ottla-webshop", 0)):
+            with wire.Connection(nodes[2].bootstrap, client_id=client_id) as c:
+                equal(create(c, name), error, client_id)
 
 
 @case(seconds=180, needs=())
@@ -285,6 +339,23 @@ def entries_wait_for_a_file_that_cannot_be_written() -> None:
         os.unlink(file)
         broker.stop()
         equal(json.loads(run(["cat", file]))["resource"], "t", "the file's only line")
+
+
+@case(seconds=180, needs=())
+def too_many_waiting_entries_leave_a_note() -> None:
+    with Broker("ottla").start() as broker, wire.Connection(broker.bootstrap, client_id="\x01" * 300, seconds=60) as c:
+        file = os.path.join(broker.data, ".ottla-audit")
+        os.symlink(os.path.join(broker.folder, "missing", "file"), file)
+        configure(c, LOGGER, "1", "root", "WARN")
+        quotas = [{"entity": [{"entityType": "user", "entityName": f"u{n}"}], "ops": [{"key": "producer_byte_rate", "value": 1}]}
+                  for n in range(9000)]  # 2 KB each, with that client id
+        c.call("AlterClientQuotas", 1, entries=quotas)
+
+        os.unlink(file)
+        broker.stop()
+        last, gap = map(json.loads, run(["tail", "-qn2", file + ".1", file]).splitlines()[-2:])
+        equal(gap["action"], "audit.gap", "the last line")
+        equal(last["resource"], f"user=u{8999 - int(gap['detail'].split()[0])}", "the last entry that was kept")
 
 
 if __name__ == "__main__":

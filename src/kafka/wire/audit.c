@@ -34,3 +34,9 @@ bool api_is_audited(int16_t key) {
     default: return false;
     }
 }
+
+struct kstr client_id_without_origin(struct kstr client_id) {
+    struct kstr prefix = KSTR("ottla-web@");
+    bool has_origin = client_id.len >= prefix.len && !memcmp(client_id.s, prefix.s, (size_t)prefix.len);
+    return has_origin ? KSTR("ottla-web") : client_id;
+}

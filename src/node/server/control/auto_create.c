@@ -22,7 +22,9 @@
 #include "node/server/control/forwarding.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/control/topic_errors.h"
+#include "node/server/network/access.h"
 #include "node/server/network/audited.h"
+#include "node/server/network/refusal.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
 
@@ -285,14 +287,6 @@ static void on_created(struct controller_call *call, int err, const void *respon
     auto_create_free(c);
 }
 
-static void on_returned(struct controller_call *call, int err, const void *response) {
-    struct auto_create *c = container_of(call, struct auto_create, call);
-    const struct envelope_response *p = response;
-    struct create_topics_response out;
-    if (!err && p->error_code) err = OE_UNSUPPORTED;
-    on_created(call, err ? err : forwarding_decode_response(&c->forwarding, p->response_data, &out), &out);
-}
-
 /* The node itself asks; or the controller is here, and what the client may is known. */
 static void send_create_topics(struct controller_call *call) {
     struct auto_create *c = container_of(call, struct auto_create, call);
@@ -300,6 +294,23 @@ static void send_create_topics(struct controller_call *call) {
         .key = API_CREATE_TOPICS, .request = &c->in, .deadline_ms = call->deadline_ms, .done = on_created};
     if (c->forwarding.arena) c->call.actor = &c->actor;
     to_controller_send(c->node, &c->call);
+}
+
+static void on_returned(struct controller_call *call, int err, const void *response) {
+    struct auto_create *c = container_of(call, struct auto_create, call);
+    const struct envelope_response *p = response;
+    struct create_topics_response out;
+    if (!err && p->error_code) err = OE_UNSUPPORTED;
+    if (!err) err = forwarding_decode_response(&c->forwarding, p->response_data, &out);
+
+    /* A broker without an authorizer names the client only for the audit log. If the controller refuses that
+     * client or the envelope, as it may while an authorizer is rolled out, the broker's own rights decide. */
+    bool is_refused = err ? err == OE_UNSUPPORTED
+                          : response_has_error(API_CREATE_TOPICS, &out, KERR_TOPIC_AUTHORIZATION_FAILED);
+    if (is_refused && !access_on(c->node))
+        send_create_topics(call);
+    else
+        on_created(call, err, &out);
 }
 
 static void create(struct mail *m) { /* control thread */

@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+struct forwarding;
 struct image;
 struct request;
 
@@ -20,5 +21,8 @@ struct passed_request {
  * caller checks the client's rights. 0, or Kafka's error code for the client. */
 int16_t pure_controller_ask(struct request *r, const struct image *image,
                             const struct passed_request *passed);
+/* The same in an Envelope, so that the controller sees the client as the sender. Waits for 4 s at most. */
+int16_t pure_controller_forward(struct request *r, const struct image *image,
+                                const struct passed_request *passed, struct forwarding *forwarding);
 
 #endif

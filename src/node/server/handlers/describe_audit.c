@@ -1,5 +1,6 @@
 /* DescribeAudit, a request of ottla's own: the newest entries of this node's audit log from fromMs to toMs
- * that contain all `words`, in any case. It needs DESCRIBE on the cluster.
+ * that contain all `words`, in any case. It needs DESCRIBE on the cluster. An entry's detail is hidden
+ * from a client that could not describe those values with Kafka's requests.
  *
  *   entries      up to `limit` from each of the node's files; those of one file come newest first
  *   moreMs       the time of the newest entry that was left out; -1: none was
@@ -11,6 +12,7 @@
 
 #include "base/io/worker.h"
 #include "kafka/wire/audit.h"
+#include "node/server/control/forwarding.h"
 #include "node/server/control/pure_controllers.h"
 #include "node/server/network/access.h"
 #include "node/server/observe/audit/search.h"
@@ -21,16 +23,50 @@ struct describe {
     const struct image *image;
     const struct describe_audit_request *in;
     struct describe_audit_response out;
+    struct forwarding forwarding; /* to that controller */
 };
+
+static const struct detail_right {
+    const char *action;
+    enum acl_operation operation;
+    enum acl_resource type;
+} detail_rights[] = {
+    {"topic.create", ACL_DESCRIBE_CONFIGS, ACL_TOPIC},
+    {"topic.config", ACL_DESCRIBE_CONFIGS, ACL_TOPIC},
+    {"group.config", ACL_DESCRIBE_CONFIGS, ACL_GROUP},
+    {"broker.config", ACL_DESCRIBE_CONFIGS, ACL_CLUSTER},
+    {"client-metrics.config", ACL_DESCRIBE_CONFIGS, ACL_CLUSTER},
+    {"logger.config", ACL_DESCRIBE_CONFIGS, ACL_CLUSTER},
+    {"quota.alter", ACL_DESCRIBE_CONFIGS, ACL_CLUSTER},
+    {"offsets.set", ACL_DESCRIBE, ACL_GROUP},
+};
+
+static bool may_see_detail(void *request, const struct describe_audit_response_entry *entry) {
+    struct request *r = request;
+    if (!access_on(r->node)) return true;
+
+    for (size_t i = 0; i < sizeof detail_rights / sizeof *detail_rights; i++) {
+        const struct detail_right *needed = &detail_rights[i];
+        if (!kstr_is(entry->action, needed->action)) continue;
+
+        struct kstr name = needed->type == ACL_CLUSTER ? KSTR(ACL_CLUSTER_NAME) : entry->resource;
+        return access_check(r, needed->operation, needed->type, name, 1, ACCESS_LOOK);
+    }
+    return true;
+}
 
 static int16_t find_entries(struct describe *d) {
     struct request *r = d->request;
-    if (d->in->controller_id < 0)
-        return audit_search(r->node->audit_log, d->in, &r->arena, &d->out) ? KERR_KAFKA_STORAGE_ERROR : 0;
+    if (d->in->controller_id < 0) {
+        struct audit_rights rights = {may_see_detail, r};
+        int err = audit_search(r->node->audit_log, d->in, rights, &r->arena, &d->out);
+        return err ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
+    }
 
     struct describe_audit_request own = *d->in;
     own.controller_id = -1;
-    return pure_controller_ask(r, d->image, &(struct passed_request){d->in->controller_id, &own, &d->out});
+    struct passed_request passed = {d->in->controller_id, &own, &d->out};
+    return pure_controller_forward(r, d->image, &passed, &d->forwarding);
 }
 
 static void finish(struct request *r) {
@@ -52,9 +88,7 @@ static void work(struct job *job) { /* a worker */
 
 static int16_t check_request(struct request *r, const struct describe_audit_request *in) {
     bool is_on_broker = r->handler->listener == API_BROKER;
-    bool is_passed_on =
-        !is_on_broker && access_allowed_quietly(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
-    if (!is_passed_on && !access_cluster(r, ACL_DESCRIBE)) return KERR_CLUSTER_AUTHORIZATION_FAILED;
+    if (!access_cluster(r, ACL_DESCRIBE)) return KERR_CLUSTER_AUTHORIZATION_FAILED;
 
     if (in->limit < 1 || in->limit > AUDIT_LIMIT_MAX || in->words_n > AUDIT_WORDS_MAX)
         return KERR_INVALID_REQUEST;
@@ -73,5 +107,8 @@ void handle_describe_audit(struct request *r, const struct describe_audit_reques
         .job = {.work = work, .lane = r->node->audit_log}, .request = r, .image = request_image(r), .in = in};
     describe_audit_response_init(&d->out);
     r->state = d;
+
+    request_keep_host(r); /* the worker authorizes, and the client may be gone by then */
+    if (in->controller_id >= 0) forwarding_begin(&d->forwarding, r, r->handler->key, r->version, &r->arena);
     workers_submit(r->node->workers, &d->job);
 }

@@ -49,6 +49,7 @@ static bool is_forwardable(int16_t key) {
     case API_UNREGISTER_BROKER:
     case API_ALLOCATE_PRODUCER_IDS:
     case API_ALTER_MIRRORS:
+    case API_DESCRIBE_AUDIT:
     case API_ADD_RAFT_VOTER:
     case API_REMOVE_RAFT_VOTER: return true;
     default: return false;

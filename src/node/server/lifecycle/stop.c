@@ -213,6 +213,7 @@ void node_stop(struct node *n) {
     if (n->coordinators) coordinators_destroy(n->coordinators);
     n->coordinators = NULL;
     destroy_active_parts(n);
+    audit_log_flush(n->audit_log); /* while the guard still watches, and the directory is still locked */
     close_storage(n, true, g);
     free_node(n);
 }

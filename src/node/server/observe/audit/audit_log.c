@@ -21,7 +21,7 @@
 #include "node/server/node.h"
 
 enum { TOTAL_BYTES = 32 << 20, TOTAL_LEAST = 64 << 10, TOTAL_MOST = 256 << 20 };
-enum { WAITING_MAX = 16 << 20, GAP_BYTES = 256 };
+enum { WAITING_MAX = 16 << 20, GAP_BYTES = 256, CHUNK_BYTES = 64 << 10 };
 
 static const char *const file_names[AUDIT_FILES] = {".ottla-audit", ".ottla-audit-offsets"};
 
@@ -89,7 +89,8 @@ static void note_gap(struct rolling_file *file) {
     free(detail);
 }
 
-static void forget_written(struct audit_log *log, struct rolling_file *file, size_t written) {
+/* Returns whether a new line about a gap waits now. */
+static bool forget_written(struct audit_log *log, struct rolling_file *file, size_t written) {
     struct strbuf rest;
     strbuf_init(&rest, WAITING_MAX + GAP_BYTES);
 
@@ -98,32 +99,53 @@ static void forget_written(struct audit_log *log, struct rolling_file *file, siz
         strbuf_add(&rest, file->waiting.s + written, file->waiting.len - written);
     strbuf_free(&file->waiting);
     file->waiting = rest;
-    if (file->dropped && rest.len < WAITING_MAX) {
-        note_gap(file);
-        log->has_news = true;
-    }
+    bool has_gap = file->dropped && rest.len < WAITING_MAX;
+    if (has_gap) note_gap(file);
     mutex_unlock(&log->lock);
+    return has_gap;
 }
 
-static void write_waiting(struct audit_log *log, struct rolling_file *file) {
+/* Copies only a chunk at a time: loops wait for `lock`, and on a full disk each new line causes an
+ * attempt. */
+static int64_t append_chunk(struct audit_log *log, struct rolling_file *file, size_t from, size_t to) {
+    size_t len = to - from < CHUNK_BYTES ? to - from : CHUNK_BYTES;
     mutex_lock(&log->lock);
-    size_t len = file->waiting.len, written = 0;
-    char *lines = xstrndup(strbuf_str(&file->waiting), len);
+    char *lines = xstrndup(file->waiting.s + from, len);
     mutex_unlock(&log->lock);
 
-    /* An empty file has room for the longest line, so this ends. */
+    int64_t written = append_lines(file->path, log->file_max, lines, len);
+    free(lines);
+    return written;
+}
+
+/* Returns as forget_written. */
+static bool write_round(struct audit_log *log, struct rolling_file *file) {
+    mutex_lock(&log->lock);
+    size_t len = file->waiting.len, written = 0;
+    mutex_unlock(&log->lock);
+
+    /* A chunk and an empty file have room for the longest line, so this ends. */
     int err = 0;
     while (!err && written < len) {
-        int64_t more = append_lines(file->path, log->file_max, lines + written, len - written);
+        int64_t more = append_chunk(log, file, written, len);
         if (more > 0)
             written += (size_t)more;
         else
             err = more < 0 ? (int)more : fs_rename(fs_real(), file->path, file->older_path);
     }
-    free(lines);
 
-    if (written) forget_written(log, file, written);
     if (err) LOG_LIMITED(LOG_WARN, "audit", "entries wait in memory: %s: %s", file->path, oerr_text(err));
+    return written && forget_written(log, file, written);
+}
+
+static void write_waiting(struct audit_log *log, struct rolling_file *file) {
+    if (write_round(log, file)) write_round(log, file);
+}
+
+void audit_log_flush(struct audit_log *log) {
+    mutex_lock(&log->disk_lock);
+    for (int i = 0; i < AUDIT_FILES; i++) write_waiting(log, &log->files[i]);
+    mutex_unlock(&log->disk_lock);
 }
 
 static bool take_news(struct audit_log *log) {
@@ -136,12 +158,7 @@ static bool take_news(struct audit_log *log) {
 
 static void write_files(struct job *job) { /* a worker */
     struct audit_log *log = container_of(job, struct audit_log, job);
-
-    while (take_news(log)) {
-        mutex_lock(&log->disk_lock);
-        for (int i = 0; i < AUDIT_FILES; i++) write_waiting(log, &log->files[i]);
-        mutex_unlock(&log->disk_lock);
-    }
+    while (take_news(log)) audit_log_flush(log);
 }
 
 void audit_log_append(struct audit_log *log, enum audit_file file, const char *line) {
@@ -156,7 +173,7 @@ void audit_log_append(struct audit_log *log, enum audit_file file, const char *l
     log->is_writing = log->has_news = true;
     mutex_unlock(&log->lock);
 
-    /* The last requests of a node that stops find no workers: audit_log_free writes their lines. */
+    /* The last requests of a node that stops find no workers: the stop flushes their lines. */
     if (needs_job && log->node->workers) workers_submit(log->node->workers, &log->job);
 }
 
@@ -224,7 +241,6 @@ void audit_log_free(struct audit_log *log) {
     if (!log) return;
 
     for (struct rolling_file *file = log->files; file < log->files + AUDIT_FILES; file++) {
-        if (file->path) write_waiting(log, file);
         strbuf_free(&file->waiting);
         free(file->path);
         free(file->older_path);

@@ -23,7 +23,9 @@ enum audit_file { AUDIT_METADATA, AUDIT_OFFSETS, AUDIT_FILES };
 struct audit_log *audit_log_create(struct node *n, struct strbuf *error);
 /* Once, before the first entry. */
 void audit_log_set_directory(struct audit_log *log, const char *directory);
-/* After the workers have ended. Writes the lines that are left. NULL is allowed. */
+/* Writes the lines that wait in memory, and so waits for the disk. */
+void audit_log_flush(struct audit_log *log);
+/* After the workers have ended. Touches no file. NULL is allowed. */
 void audit_log_free(struct audit_log *log);
 
 /* Any thread; never waits for the disk. The line has no line break. */

@@ -1,5 +1,8 @@
 #include "node/server/observe/audit/search.h"
 
+#include <ctype.h>
+#include <stdlib.h>
+
 #include "base/err.h"
 #include "base/json/value.h"
 
@@ -10,6 +13,7 @@ enum { TEXTS = 6 };
 struct search {
     const struct describe_audit_request *in;
     struct describe_audit_response *out;
+    struct audit_rights rights;
     struct arena *arena, tree;
     const char **words;
 };
@@ -19,6 +23,32 @@ struct line {
     struct describe_audit_response_entry entry;
     struct kstr *texts[TEXTS];
 };
+
+/* ---- most lines are ruled out unparsed, because parsing is slow ---- */
+
+/* Every entry begins with its time. -1: this line does not. */
+static int64_t peek_time(const char *text) {
+    static const char prefix[] = "{\"time\":";
+    if (strncmp(text, prefix, strlen(prefix)) != 0) return -1;
+
+    char *end;
+    int64_t time_ms = strtoll(text + strlen(prefix), &end, 10);
+    return *end == ',' ? time_ms : -1;
+}
+
+static bool is_verbatim_in_json(const char *word) {
+    while (*word && (isalnum((unsigned char)*word) || strchr(".-_:@=", *word))) word++;
+    return !*word;
+}
+
+static bool may_be_wanted(const struct search *s, const char *text) {
+    for (int32_t w = 0; w < s->in->words_n; w++)
+        if (!strcasestr(text, s->words[w]) && is_verbatim_in_json(s->words[w]))
+            return strstr(text, AUDIT_GAP);
+    return true;
+}
+
+/* ---- the others ---- */
 
 /* The line is valid until the next call. false: it is torn, or no entry. */
 static bool parse_line(struct search *s, const char *text, size_t len, struct line *to) {
@@ -37,7 +67,6 @@ static bool parse_line(struct search *s, const char *text, size_t len, struct li
 }
 
 static bool is_wanted(const struct search *s, const struct line *line) {
-    if (line->entry.time_ms < s->in->from_ms || line->entry.time_ms > s->in->to_ms) return false;
     if (kstr_is(line->entry.action, AUDIT_GAP)) return true; /* it may hide what is looked for */
 
     for (int32_t w = 0; w < s->in->words_n; w++) {
@@ -58,8 +87,19 @@ static int keep_entry(struct search *s, struct line *line) {
     return 0;
 }
 
-/* Reads from the newest line to the oldest, until it has enough. */
-static int search_lines(struct search *s, const struct strbuf *lines, bool has_rolled) {
+/* As parse_line, with what the client may see. false also if that does not match. */
+static bool match_line(struct search *s, const char *text, struct line *to) {
+    if (!may_be_wanted(s, text) || !parse_line(s, text, strlen(text), to)) return false;
+    if (s->rights.may_see_detail(s->rights.ctx, &to->entry)) return is_wanted(s, to);
+
+    to->entry.detail = KSTR("");
+    bool matches = is_wanted(s, to);
+    to->entry.detail = KSTR("(not authorized)");
+    return matches;
+}
+
+/* Reads from the newest line to the oldest, until it has enough. Overwrites the lines that it has passed. */
+static int search_lines(struct search *s, struct strbuf *lines, bool has_rolled) {
     int32_t found = 0;
     size_t found_bytes = 0;
     int64_t oldest_ms = -1;
@@ -67,11 +107,15 @@ static int search_lines(struct search *s, const struct strbuf *lines, bool has_r
     for (size_t end = lines->len, start; end > 0; end = start) {
         const char *before = memrchr(lines->s, '\n', end - 1);
         start = before ? (size_t)(before - lines->s) + 1 : 0;
+        lines->s[end] = 0;
+
+        int64_t time_ms = peek_time(lines->s + start);
+        if (time_ms < 0) continue;
+        oldest_ms = time_ms;
 
         struct line line;
-        if (!parse_line(s, lines->s + start, end - start, &line)) continue;
-        oldest_ms = line.entry.time_ms;
-        if (!is_wanted(s, &line)) continue;
+        if (time_ms < s->in->from_ms || time_ms > s->in->to_ms) continue;
+        if (!match_line(s, lines->s + start, &line)) continue;
 
         found_bytes += end - start;
         if (++found > s->in->limit || found_bytes > FOUND_MAX) {
@@ -87,9 +131,9 @@ static int search_lines(struct search *s, const struct strbuf *lines, bool has_r
     return 0;
 }
 
-int audit_search(struct audit_log *log, const struct describe_audit_request *in, struct arena *arena,
-                 struct describe_audit_response *out) {
-    struct search s = {.in = in, .out = out, .arena = arena};
+int audit_search(struct audit_log *log, const struct describe_audit_request *in, struct audit_rights rights,
+                 struct arena *arena, struct describe_audit_response *out) {
+    struct search s = {.in = in, .out = out, .rights = rights, .arena = arena};
     s.words = arena_calloc(arena, (size_t)in->words_n + 1, sizeof *s.words);
     out->entries = arena_calloc(arena, (size_t)in->limit * AUDIT_FILES, sizeof *out->entries);
     if (!s.words || !out->entries) return OE_LIMIT;
