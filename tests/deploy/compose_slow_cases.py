@@ -8,7 +8,7 @@ import programs
 from engine import PATIENCE, Container, Engine, running_engine
 from lib import bound
 from lib.case import ROOT, case, check, equal, main, run, wait_for
-from programs import Json
+from programs import BUILD_SECONDS, Json
 
 FROM_HOST = "localhost:19092,localhost:29092,localhost:39092"
 
@@ -45,10 +45,13 @@ def up(engine: Engine, specs: Json) -> list[Service]:
     return services
 
 
-@case(seconds=400, needs=())
+@case(seconds=400 + BUILD_SECONDS, needs=())
 def serves_the_host_and_containers() -> None:
     """The records survive `down` and `up`."""
     specs = json.loads(run([programs.compose(), "-f", f"{ROOT}/packaging/compose/compose.yaml", "config", "--format", "json"]))["services"]
+    for spec in specs.values():
+        spec.get("environment", {})["CLUSTER_ID"] = "shop"  # Kafka takes any text; the chart's cases have random ids
+
     with running_engine() as engine:
         services = up(engine, specs)
         run([os.environ["OTTLA"], "topic", "create", "orders", "-p", "3", "-b", FROM_HOST])
@@ -89,6 +92,27 @@ def defaults_of_the_image() -> None:
                        {"KAFKA_LISTENERS": "SSL://:9092,CONTROLLER://:9093"}, {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:SSL"},
                        {"KAFKA_AUTHORIZER_CLASS_NAME": "any"}):  # fmt: skip
             equal(setting("ottla.http.listeners", **closed), "HTTP://127.0.0.1:9644", f"with {closed}")
+
+
+@case(seconds=120, needs=())
+def data_reaches_the_volume_or_the_log_says_why() -> None:
+    with running_engine() as engine:
+        volume, config = engine.volume(), engine.volume()
+        node = Container(engine, "node", {}, {"/var/lib/kafka/data": volume, "/mnt/shared/config": config})
+        command = node.command("sh", "-c", "/etc/kafka/docker/settings 2>&1")
+        in_volume = "\nlog.dirs=/var/lib/kafka/data/kafka-logs\n"
+
+        end = command.index("--clearenv")
+        check(in_volume in run([*command[:end], "--tmpfs", "/tmp", *command[end:]]), "the data goes to a tmpfs")
+        (config / "server.properties").write_text(node.exec("cat", "/etc/kafka/docker/server.properties"))
+        check(in_volume in run(command), "a copy of the default file misses the volume")
+
+        os.chown(volume, 0, 0)  # as Docker creates the folder of a bind mount
+        volume.chmod(0o755)
+        check("cannot write to the volume" in run(command), "no warning of a volume that belongs to root")
+        (volume / "kafka-logs").mkdir()
+        (config / "server.properties").write_text("node.id=1\n")
+        check("has no log.dirs" in run(command), "no warning of data that is left behind")
 
 
 if __name__ == "__main__":

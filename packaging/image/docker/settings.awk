@@ -60,19 +60,6 @@ function has_variables(  name) {
     return 0
 }
 
-function is_directory(path) { return system("test -d " path) == 0 }
-
-# Where the data goes if nobody has said so: into the image's volume. But in_tmp, where apache/kafka has it, stays in use
-# if someone has data or a volume there.
-function default_log_dir(in_tmp,  volume) {
-    volume = "/var/lib/kafka/data"
-    if (is_directory("/tmp/kafka-logs")) return "/tmp/kafka-logs"
-    if (is_directory(in_tmp)) return in_tmp
-    if (is_directory(volume "/kafka-logs")) return volume "/kafka-logs"
-    if (system("touch " volume " 2> /dev/null") != 0 || system("grep -q '^[^ ]* /tmp ' /proc/mounts") == 0) return in_tmp
-    return volume "/kafka-logs"
-}
-
 function use_default_file(  path, line) {
     path = "/etc/kafka/docker/server.properties"
     while ((getline line < path) > 0) print line
@@ -80,7 +67,43 @@ function use_default_file(  path, line) {
     close(path)
 
     read_file(path)
-    if (effective("log.dirs") == "/tmp/kraft-combined-logs") all["log.dirs"] = default_log_dir("/tmp/kraft-combined-logs")
+}
+
+# ---- where the data goes ----
+
+function is_directory(path) { return system("test -d " path) == 0 }
+
+# Is something mounted at /tmp that may outlive the container? A tmpfs of its own does not.
+function tmp_is_volume() { return system("grep -v ' / /tmp .* - tmpfs ' /proc/self/mountinfo | cut -d ' ' -f 5 | grep -qx /tmp") == 0 }
+
+function warn_of_log_dir(folder, reason) {
+    print "warning: the data is in " folder ", not in " VOLUME ", because " reason ". Set KAFKA_LOG_DIRS to choose." > "/dev/stderr"
+}
+
+# The image's volume. But in_tmp, where apache/kafka has the data, stays in use if someone has data or a volume there.
+function default_log_dir(in_tmp) {
+    if (is_directory(in_tmp)) {
+        if (is_directory(VOLUME "/kafka-logs")) warn_of_log_dir(in_tmp, "that folder exists, too")
+        return in_tmp
+    }
+    if (is_directory(VOLUME "/kafka-logs")) return VOLUME "/kafka-logs"
+
+    if (tmp_is_volume()) warn_of_log_dir(in_tmp, "/tmp is a volume")
+    else if (system("touch " VOLUME " 2> /dev/null") != 0) warn_of_log_dir(in_tmp, "the container's user cannot write to the volume")
+    else return VOLUME "/kafka-logs"
+    return in_tmp
+}
+
+# A mounted copy of the default file must find the data where the default file has put it.
+function set_log_dirs(is_default_file) {
+    if (value("log.dirs") != "") return
+
+    if (effective("log.dirs") == "/tmp/kraft-combined-logs") {
+        all["log.dirs"] = default_log_dir(is_default_file && is_directory("/tmp/kafka-logs") ? "/tmp/kafka-logs" : "/tmp/kraft-combined-logs")
+    } else if (effective("log.dirs") == "" && effective("log.dir") == "") {
+        if (!has_file) all["log.dirs"] = default_log_dir("/tmp/kafka-logs")
+        else if (is_directory(VOLUME "/kafka-logs")) warn_of_log_dir("/tmp/kafka-logs", "server.properties has no log.dirs")
+    }
 }
 
 # ---- TLS: the variables name files in /etc/kafka/secrets ----
@@ -235,9 +258,12 @@ function print_property(name, text,  lines, n, i, continues) {
 }
 
 BEGIN {
+    VOLUME = "/var/lib/kafka/data"
     read_variables()
     read_file(mounted)
-    if (!has_file && !has_variables()) use_default_file()
+    needs_default_file = !has_file && !has_variables()
+    if (needs_default_file) use_default_file()
+    set_log_dirs(needs_default_file)
     set_stores()
 
     is_alone = !has_file && value("process.roles") == ""
@@ -247,7 +273,6 @@ BEGIN {
         if (is_alone) serve_default_port()
     }
     if (is_alone) stand_alone()
-    if (!has_file && value("log.dir") == "") standard("log.dirs", default_log_dir("/tmp/kafka-logs"))
     if (!("ottla.http.listeners" in in_file)) standard("ottla.http.listeners", "HTTP://" health_host() ":" health_port)
 
     for (name in all) print_property(name, all[name])
