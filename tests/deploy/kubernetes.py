@@ -4,6 +4,7 @@ import base64
 import concurrent.futures
 import contextlib
 import http.client
+import os
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -90,7 +91,10 @@ class Release:
 
     def claim(self, name: str, pod: str) -> Path:
         check(any(each["metadata"]["name"] == name for each in self.stateful_set["volumeClaimTemplates"]), f"no volume {name}")
-        return self.engine.volume(f"{name}-{pod}")
+        folder = self.engine.volume(f"{name}-{pod}")
+        os.chown(folder, 0, self.stateful_set["template"]["spec"]["securityContext"]["fsGroup"])  # the kubelet changes only the group
+        folder.chmod(0o2775)
+        return folder
 
     def put_secret(self, name: str, files: dict[str, bytes]) -> None:
         """As the kubelet writes one: each file is a link through ..data, which is replaced by a rename."""

@@ -11,11 +11,11 @@ import threading
 from collections.abc import Iterator
 from pathlib import Path
 
-from engine import PATIENCE, Container
+from engine import PATIENCE, Container, running_engine
 from kubernetes import SERVICE, HookFailed, Pod, Release, new_release
 from lib.case import Failure, case, check, equal, main, wait_for
 from lib.certificates import Authority
-from programs import Json
+from programs import BUILD_SECONDS, Json
 
 BOOTSTRAP = f"{SERVICE}:9092"
 NO_CONSOLE = {"enabled": False}
@@ -87,7 +87,7 @@ def load(release: Release) -> Iterator[None]:
     equal(sorted(map(int, client.exec("ottla", "consume", "orders", "-e", "-b", BOOTSTRAP).split())), sent, "records")
 
 
-@case(seconds=400, needs=())
+@case(seconds=400 + BUILD_SECONDS, needs=())
 def restarts_lose_nothing() -> None:
     """A rolling restart, then all pods at once."""
     with new_release() as release:
@@ -113,7 +113,7 @@ def restarts_lose_nothing() -> None:
         release.brokers[0].exec("wget", "-qO-", f"http://{console.host.address}:8080/", status=1)
 
 
-@case(seconds=400, needs=())
+@case(seconds=400 + BUILD_SECONDS, needs=())
 def a_pod_that_is_behind_holds_up_restarts() -> None:
     """It serves clients, but is not ready, and the others are ready, but do not stop."""
     with new_release() as release:
@@ -134,7 +134,7 @@ def a_pod_that_is_behind_holds_up_restarts() -> None:
         check(2 in partitions(release)[0]["isr"], "pod 0 has stopped before pod 2 was in sync")
 
 
-@case(seconds=400, needs=())
+@case(seconds=400 + BUILD_SECONDS, needs=())
 def an_empty_volume_founds_no_second_cluster() -> None:
     """The worst case: the founder loses its volume while all others are down."""
     with new_release() as release:
@@ -147,6 +147,13 @@ def an_empty_volume_founds_no_second_cluster() -> None:
         shutil.rmtree(release.claim("data", "kafka-0"))
         empty = release.create_broker(0)
         wait_for_line(empty, f"from: kafka-1.{SERVICE} kafka-2")
+
+        data = release.claim("data", "kafka-1") / "kafka-logs"
+        data.chmod(0)
+        wait_for_line(release.create_broker(1), "may not read it")  # and so does not call itself empty
+        release.brokers.pop(1).remove()
+        data.chmod(0o755)
+
         equal(list(empty.mounts["/var/lib/kafka/data"].iterdir()), [], "its volume")
         equal(empty.stop(), 143, "the exit status of a pod that is deleted while it waits")
         release.brokers.pop(0).remove()
@@ -161,7 +168,7 @@ def an_empty_volume_founds_no_second_cluster() -> None:
         equal(ottla(release, "consume", "orders", "-e"), "kept\n", "records")
 
 
-@case(seconds=600, needs=())
+@case(seconds=600 + BUILD_SECONDS, needs=())
 def scaling_keeps_replicas_and_quorum() -> None:
     with new_release() as release:
         release.upgrade(console=NO_CONSOLE)
@@ -190,6 +197,34 @@ def scaling_keeps_replicas_and_quorum() -> None:
             wait_for(lambda: 3 in holders(), "the pod that is back with its old volume gets replicas", PATIENCE, pause=1)
 
 
+@case(seconds=400 + BUILD_SECONDS, needs=())
+def an_upgrade_drains_a_pod_that_kubectl_has_added() -> None:
+    """Helm sets the number of pods back. That pod has the only replica, and a rack that looks like JSON."""
+    with new_release() as release:
+        release.zones = ['{"id":7,"fenced":true}']
+        release.upgrade(console=NO_CONSOLE, racks="zone")
+        release.create_broker(3).wait_until_ready()
+        ottla(release, "topic", "create", "orders", "-p", "4", "-r", "1")
+        (number,) = (str(i) for i, each in enumerate(partitions(release)) if each["isr"] == [3])
+        ottla(release, "produce", "orders", "-p", number, stdin="kept\n")
+
+        release.upgrade()
+        equal(sorted(each["id"] for each in describe(release)["brokers"]), [0, 1, 2], "registered brokers")
+        equal(ottla(release, "consume", "orders", "-e"), "kept\n", "records")
+
+
+@case(seconds=120, needs=())
+def an_unknown_answer_stops_scaling_down() -> None:
+    with running_engine() as engine:
+        stand_in = engine.volume() / "ottla"
+        variables = {"PATH": "/mnt:/bin", "REPLICAS": "3", "OLD_REPLICAS": "4"}
+        hook = Container(engine, "hook", variables, {"/mnt": stand_in.parent})
+        for answer, status in (('{"brokers":[{"id":2,"fenced":false}]}', 0), ('{"brokers":[{"id":2}]}', 1), ("3 active", 1), ("", 1)):
+            stand_in.write_text(f"#!/bin/sh\necho '{answer}'\n")
+            stand_in.chmod(0o755)
+            hook.exec("/etc/kafka/kubernetes/before-upgrade", status=status)
+
+
 def issue_certificate(release: Release, authority: Authority) -> None:
     names = (f"DNS:{SERVICE}", f"DNS:*.{SERVICE}", "DNS:*.kafka.example.org", "DNS:kafka-console")
     store = Path(authority.sign("/CN=ottla-node", names))
@@ -197,7 +232,7 @@ def issue_certificate(release: Release, authority: Authority) -> None:
     release.put_secret("kafka-tls", {name: path.read_bytes() for name, path in files.items()})
 
 
-@case(seconds=400, needs=())
+@case(seconds=400 + BUILD_SECONDS, needs=())
 def tls_and_logins() -> None:
     with new_release() as release:
         authority = Authority(str(release.engine.volume()))
@@ -244,7 +279,7 @@ def tls_and_logins() -> None:
             wait_for(lambda: serial_number(pod, port) != old, f"the renewed certificate on {pod.hostname}", PATIENCE, pause=0.5)
 
 
-@case(seconds=200, needs=())
+@case(seconds=200 + BUILD_SECONDS, needs=())
 def a_single_node() -> None:
     with new_release() as release:
         release.upgrade(replicas=1, controllers=1, racks="zone", console={"service": True})

@@ -7,6 +7,7 @@ metadata:
   labels: {{- $labels | nindent 4 }}
 spec:
   replicas: 1
+  strategy: {type: Recreate} # never two balancers at once
   selector:
     matchLabels: {{- $labels | nindent 6 }}
   template:

@@ -87,6 +87,8 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet: {path: /health/in-sync, port: metrics}
+            # DNS caches keep this pod's old address for 30 s. Until then it catches up, but nobody could reach it as a leader.
+            initialDelaySeconds: {{ eq (int .Values.controllers) 1 | ternary 0 35 }}
             periodSeconds: 2
             timeoutSeconds: 5
           lifecycle:

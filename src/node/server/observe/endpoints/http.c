@@ -106,11 +106,10 @@ static enum MHD_Result answer_health(struct http *h, struct MHD_Connection *c,
 
 static enum MHD_Result on_request(void *arg, struct MHD_Connection *c, const char *url, const char *method,
                                   const char *version, const char *body, size_t *body_n, void **state) {
-    static const char live
-        [] = "{\"status\":\"live\"}\n",
-    unknown[] =
-        "not found: /metrics, /health/live, /health/ready, /health/in-sync, /health/can-stop, /cluster-id\n",
-    not_allowed[] = "only GET and HEAD\n", no_body[] = "a request may have no body\n";
+    static const char live[] = "{\"status\":\"live\"}\n";
+    static const char unknown[] =
+        "not found: /metrics, /health/live, /health/ready, /health/in-sync, /health/can-stop, /cluster-id\n";
+    static const char not_allowed[] = "only GET and HEAD\n", no_body[] = "a request may have no body\n";
     struct way *way = arg;
     struct http *h = way->http;
 
