@@ -97,15 +97,19 @@ bool connect_is_loopback(const char *host) {
     return !strncmp(host, "127.", 4) || !strcmp(host, "::1");
 }
 
-/* Returns 0 with *fd set, or the errno of the last address tried. */
+/* Returns 0 with *fd set, ETIMEDOUT if any address was silent, or the errno of the last one. */
 static int try_all(const struct addrinfo *found, int64_t deadline, int *fd) {
+    bool silent = false;
     *fd = -1;
     errno = ETIMEDOUT;
     for (const struct addrinfo *a = found; a && *fd < 0; a = a->ai_next) {
         int64_t left = deadline - clock_mono_ms();
-        if (left > 0) *fd = connect_one(a, (int)left);
+
+        /* One name may stand for all brokers, and a dead machine must not use up the time of the others. */
+        if (left > 0) *fd = connect_one(a, (int)(a->ai_next ? (left + 1) / 2 : left));
+        silent |= *fd < 0 && errno == ETIMEDOUT;
     }
-    return *fd < 0 ? errno : 0;
+    return *fd >= 0 ? 0 : silent ? ETIMEDOUT : errno;
 }
 
 int connect_to(const char *host, int port, int timeout_ms, const char **why) {
