@@ -3,15 +3,17 @@
 import contextlib
 import itertools
 import threading
+import urllib.request
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from lib import wire
+from lib.broker import Broker, free_port
 from lib.case import case, check, equal, main, wait_for
 from lib.incidents import PATIENCE, Scene
 from lib.records import batch
-from lib.why import HOUR_MS, Classic, Modern, commit, coordinated, create, fill, why
+from lib.why import HOUR_MS, LONG_SESSIONS, Classic, Modern, commit, coordinated, create, fill, why
 
 SETTINGS = {"ottla.group.patience.ms": 2000, "group.min.session.timeout.ms": 1, "log.retention.check.interval.ms": 200,
             "log.initial.task.delay.ms": 0}  # fmt: skip
@@ -149,6 +151,62 @@ def one_partition_at_a_time() -> None:
 
         member.commit({1: 3000})
         scene.all_clear()
+
+
+def join_two_classic(broker: Broker, group: str) -> Callable[[dict[int, int]], Any]:
+    """Each member gets one partition. Returns how to commit."""
+    first = Classic(broker, group, "t", "a", (0,)).join()
+    second = Classic(broker, group, "t", "b", (1,)).begin_join()
+    wait_for(lambda: why(broker, "group", group)["state"] == "PreparingRebalance", "the second member")
+
+    first.generation = first.begin_join().c.receive()["generationId"]
+    second.id = second.c.receive()["memberId"]
+    plan = [{"memberId": m.id, "assignment": m.assignment} for m in (first, second)]
+    first.c.call("SyncGroup", 3, groupId=group, generationId=first.generation, memberId=first.id, assignments=plan)
+    return first.commit
+
+
+def join_two_modern(broker: Broker, group: str) -> Callable[[dict[int, int]], Any]:
+    first, second = Modern(broker, group, "t", "a"), Modern(broker, group, "t", "b")
+    wait_for(lambda: len(first.beat()) == len(second.beat()) == 1, "a partition for each member")
+    return lambda offsets: commit(first.c, group, "t", offsets, first.id, first.epoch)
+
+
+@case(needs=(), seconds=300)
+def a_slow_member_does_not_hide_a_stuck_one() -> None:
+    http = f"127.0.0.1:{free_port()}"
+    settings = {**SETTINGS, **LONG_SESSIONS, "offsets.topic.num.partitions": 1, "ottla.http.listeners": f"HTTP://{http}"}
+    causes = {"classic": "stuck", "modern": "stuck", "alone": "slow"}
+
+    def metrics_agree() -> bool:
+        with urllib.request.urlopen(f"http://{http}/metrics", timeout=PATIENCE) as answer:
+            text = answer.read().decode()
+        return all(f'ottla_group_lag_cause{{group="{group}",cause="{cause}"}} 1' in text for group, cause in causes.items())
+
+    with Broker("ottla", extra=settings).start() as broker, wire.Connection(broker.bootstrap) as c:
+        create(c, "t", 2)
+        for partition in (0, 1):
+            fill(c, "t", 9000, partition, age_ms=HOUR_MS)
+        alone = Classic(broker, "alone", "t", "a", (0, 1)).join()
+        committers = [alone.commit, join_two_classic(broker, "classic"), join_two_modern(broker, "modern")]
+        offsets = itertools.count()
+
+        with again_and_again(lambda: [commit_to({0: next(offsets), 1: 7}) for commit_to in committers]):
+            wait_for(lambda: {g["name"]: g["cause"] for g in why(broker, "group")} == causes, "the causes", PATIENCE, 0.2)
+            wait_for(metrics_agree, "the same causes in /metrics", PATIENCE, 0.2)
+
+
+@case(needs=(), seconds=300)
+def restarts_with_offsets_of_a_former_topic() -> None:
+    with scene_with_topic() as (scene, c):
+        create(c, "former")
+        fill(c, "former", 10, age_ms=HOUR_MS)
+        commit(c, "g", "former", {0: 4})
+        await_group(scene, lambda said: said["partitions"][0]["still_seconds"] > 2, "the offset to grow old")
+
+        for _ in range(3):
+            come_and_go(scene)
+        scene.none_names("GroupCrashing", GROUP)
 
 
 @case(needs=(), seconds=300)

@@ -111,13 +111,23 @@ def transactions():
         wait_for(lambda: wire.errors_in(c.call("Produce", 12, acks=-1, timeoutMs=20000, transactionalId="w", topicData=data)) <= {0}, "records")
         Classic(broker, "blocked", "t", "reader").join().commit({0: 0})
         check("a transaction is still open" in wait_for_cause(broker, "blocked", "stuck")["why"], "a group before an open transaction")
-        c.call("EndTxn", 5, transactionalId="w", committed=True, **me)
+        me["producerEpoch"] = c.call("EndTxn", 5, transactionalId="w", committed=True, **me)["producerEpoch"]
         Classic(broker, "done", "t", "reader").join().commit({0: 2})
         Classic(broker, "not-done", "t", "reader").join().commit({0: 1})
         wait_for(lambda: why(broker, "group", "done")["lag"] == 1, "the marker")
         wait_for_cause(broker, "not-done", "stuck")
         equal(why(broker, "group", "done")["cause"], "none", "a group before a marker")
         broker.has("ottla_group_lag_cause", '{group="done",cause="none"} 1')
+
+        def write_another(committed, lag):
+            data[0]["partitionData"][0]["records"] = batch([b"c"], attributes=0x10, baseSequence=0, **me)
+            wait_for(lambda: wire.errors_in(c.call("Produce", 12, acks=-1, timeoutMs=20000, transactionalId="w", topicData=data)) <= {0}, "a record")
+            me["producerEpoch"] = c.call("EndTxn", 5, transactionalId="w", committed=committed, **me)["producerEpoch"]
+            return wait_for(lambda: (x := why(broker, "group", "done"))["lag"] == lag and x, "the marker")["cause"]
+
+        equal(write_another(False, 3), "none", "a group before aborted records")
+        broker.has("ottla_group_lag_cause", '{group="done",cause="none"} 1')
+        equal(write_another(True, 5), "stuck", "with a committed record behind them")
 
 
 @case(needs=())

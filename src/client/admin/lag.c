@@ -121,12 +121,30 @@ static int ask_progress(struct admin *a, struct group_lag *l, struct commits *co
             if (!at) continue;
             struct partition_facts *f = &l->partitions[at - l->view.partitions];
             f->subscribed = topic->subscribed;
+            f->was_unsubscribed = topic->was_unsubscribed;
             f->still_ms = p->still_ms;
             f->from_outside = p->from_outside;
             if (p->offset != at->committed) f->deleted = 0; /* it has just committed */
             commits[at - l->view.partitions] = (struct commits){.told = p, .told_ms = now};
         }
     return 0;
+}
+
+/* For a coordinator that tells no progress. Kafka Streams purges records right after it has committed them,
+ * so an offset that was read before the partition's start proves no loss unless it is still the same. */
+static int confirm_deleted(struct admin *a, struct group_lag *l) {
+    bool any = false;
+    for (int32_t i = 0; i < l->view.partitions_n; i++) any |= l->partitions[i].deleted > 0;
+    if (!any) return 0;
+
+    struct group_view again = {.name = l->view.name};
+    int status = group_ask_committed(a, &again);
+    for (int32_t i = 0; !status && i < again.partitions_n; i++) {
+        const struct group_partition *now = &again.partitions[i];
+        const struct group_partition *then = group_find_partition(&l->view, now->topic, now->partition);
+        if (then && then->committed != now->committed) l->partitions[then - l->view.partitions].deleted = 0;
+    }
+    return status;
 }
 
 /* ---- the leaders ---- */
@@ -179,6 +197,7 @@ static int ask_leader(struct admin *a, struct question *v, int32_t n, int64_t pa
         if (v[i].facts->records <= 0) continue;
         v[i].facts->age_ms = age_ms;
         v[i].facts->is_marker = r.records[i].is_marker;
+        v[i].facts->is_rest_aborted = r.records[i].is_rest_aborted;
         v[i].facts->in_transaction = r.records[i].in_transaction;
     }
     return err;
@@ -308,6 +327,7 @@ int lag_ask(struct admin *a, const char *group, struct group_lag *l, bool *missi
 
     take_view(l);
     status = ask_progress(a, l, commits);
+    if (!status && !l->progress) status = confirm_deleted(a, l);
     if (!status) status = ask_leaders(a, l, commits);
     if (!status) judge(l, commits);
     return status;

@@ -53,7 +53,9 @@ bool group_churns(const struct group_facts *g) {
 /* ---- a partition ---- */
 
 /* Consumers commit the offset after their last record, so the marker that follows it stays in their lag. */
-static bool waits(const struct partition_facts *p) { return p->records > p->is_marker; }
+static bool waits(const struct partition_facts *p) {
+    return p->records > p->is_marker && !p->is_rest_aborted;
+}
 
 /* For that reason a single deleted offset is no loss: nobody can tell any more whether it was a marker. */
 static int64_t without_marker(int64_t offsets) { return offsets > 1 ? offsets : 0; }
@@ -82,7 +84,7 @@ static bool has_stalled_for(const struct partition_facts *p, int64_t ms) {
 
 static bool is_crashing(const struct group_facts *g, const struct partition_facts *p) {
     /* What the members subscribe to is known only once they have rebalanced. */
-    if (g->members && !g->rebalancing && !p->subscribed) return false;
+    if (g->members && !g->rebalancing ? !p->subscribed : p->was_unsubscribed) return false;
 
     int64_t ms = g->restarts_ms > g->patience_ms ? g->restarts_ms : g->patience_ms;
     return g->keeps_restarting && !p->in_transaction && p->age_ms >= ms && has_stalled_for(p, ms);

@@ -49,14 +49,16 @@ struct group_facts {
 };
 
 struct partition_facts {
-    int64_t records;     /* that wait; without an offset: all that the partition has. -1: not known */
-    int64_t age_ms;      /* of the next one */
-    int64_t still_ms;    /* since the committed offset last changed */
-    bool subscribed;     /* the members read the topic */
-    bool from_outside;   /* a consumer that is no member, as with assign(), last moved the offset forward */
-    bool is_marker;      /* the next offset holds the end of a transaction, which consumers do not get */
-    bool in_transaction; /* the next record comes after the start of a transaction that is still open */
-    bool is_unreachable; /* it has an offset, but the leader has not told the partition's end */
+    int64_t records;       /* that wait; without an offset: all that the partition has. -1: not known */
+    int64_t age_ms;        /* of the next one */
+    int64_t still_ms;      /* since the committed offset last changed */
+    bool subscribed;       /* the members read the topic */
+    bool was_unsubscribed; /* they did not after their last rebalance */
+    bool from_outside;     /* a consumer that is no member, as with assign(), last moved the offset forward */
+    bool is_marker;        /* the next offset holds the end of a transaction, which consumers do not get */
+    bool is_rest_aborted;  /* and only markers and aborted records follow it */
+    bool in_transaction;   /* the next record comes after the start of a transaction that is still open */
+    bool is_unreachable;   /* it has an offset, but the leader has not told the partition's end */
 
     bool has_other_backlog; /* its consumer has worked on old records of another partition, */
     int64_t other_still_ms; /* and has last committed there so long ago */

@@ -10,12 +10,13 @@ struct file;
 struct replica;
 
 struct next_record {
-    int64_t timestamp;   /* wall clock, ms; -1: not known */
-    bool is_marker;      /* the end of a transaction */
-    bool in_transaction; /* read_committed cannot get it yet */
+    int64_t timestamp;    /* wall clock, ms; -1: not known */
+    bool is_marker;       /* the end of a transaction */
+    bool in_transaction;  /* read_committed cannot get it yet */
+    bool is_rest_aborted; /* it is a marker, and only markers and aborted records follow */
     /* private */
     struct file *file;
-    int64_t position, stable_records;
+    int64_t position, stable_records, end;
 };
 
 /* With the log's lock held, and the log open. Call next_record_read after it. */

@@ -149,7 +149,10 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
     int64_t gone_ms = is_told ? r->facts.left_ms : l->now.mono_ms - seen->last_ms;
     int64_t ran_ms = is_told ? r->facts.awake_ms - r->facts.left_ms : seen->last_ms - seen->first_ms;
     bool was_at_work = r->facts.timed_out || ran_ms > l->values->threshold * 1000;
-    if (!look_is_firing(l, s) && (!was_at_work || gone_ms < r->facts.patience_ms)) return;
+
+    /* Consumers that are started on demand need time, too, however long ago they left. */
+    int64_t waited_ms = r->lag_ms >= 0 && r->lag_ms < gone_ms ? r->lag_ms : gone_ms;
+    if (!look_is_firing(l, s) && (!was_at_work || waited_ms < r->facts.patience_ms)) return;
 
     look_found(l, s,
                look_text(l, "group %.200s has stopped reading %s (lag: %s)", r->group, r->topic,

@@ -217,6 +217,20 @@ static enum urgency urgency_of(const struct gathering *g, const struct seen_read
     return r->empty && !g->choice->all ? ABANDONED : WITH_MEMBERS;
 }
 
+/* Of the `n` readers from `turn` on. */
+static int count_suspect_groups(const struct gathering *g, enum urgency urgency, unsigned turn, int n) {
+    const char *last = NULL;
+    int groups = 0;
+
+    for (; n > 0; n--, turn++) {
+        const struct seen_reader *r = &g->out->readers[turn % (unsigned)g->out->readers_n];
+        if (!r->is_suspect || r->group == last || urgency_of(g, r) != urgency) continue;
+        last = r->group;
+        groups++;
+    }
+    return groups;
+}
+
 static void examine_readers(struct gathering *g, enum urgency urgency) {
     struct budget budget = new_budget(g);
     unsigned *turn = &g->s->turns[urgency];
@@ -230,7 +244,11 @@ static void examine_readers(struct gathering *g, enum urgency urgency) {
         if (!r->is_suspect || urgency_of(g, r) != urgency) continue;
 
         if (r->group != known) {
-            if (!spend(g, &budget)) break;
+            if (!spend(g, &budget)) {
+                g->out->skipped_groups += count_suspect_groups(g, urgency, *turn, g->out->readers_n - i);
+                return;
+            }
+
             known = r->group;
             if (lag_ask(g->a, known, &lag, &missing)) missing = true;
         }

@@ -10,3 +10,4 @@ sources += files(
   'topic_regex.c', 'topology.c', 'topology_configure.c', 'uncommitted.c',
 )
 sources += files('copied_commits.c')
+sources += files('progress_members.c')

@@ -38,6 +38,7 @@ struct committed {
 struct topic_offsets {
     struct kstr name;          /* owned */
     struct hashmap partitions; /* int32_t partition → struct committed */
+    bool was_unsubscribed;     /* after the last rebalance that left the group with members; see story.c */
 };
 
 /* Changes that are not replicated yet: uncommitted.h. */

@@ -3,6 +3,7 @@
 #include "api/describe_causes.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/group/modern.h"
+#include "node/coordinator/group/progress_members.h"
 #include "node/coordinator/group/state.h"
 #include "node/coordinator/group/uncommitted.h"
 
@@ -64,8 +65,8 @@ static bool add_topic(struct group_shard *s, const struct group_event *e, const 
                       const struct topic_offsets *of, struct describe_causes_response_topic *t) {
     struct hashmap_entry *entry;
     t->name = step_copy(s, e, of->name);
-    t->subscribed = g->modern ? modern_reads(g->modern, of->name)
-                              : !g->classic->topics_known || classic_subscribed(g->classic, of->name);
+    t->subscribed = story_is_subscribed(g, of->name);
+    t->was_unsubscribed = of->was_unsubscribed;
     t->partitions = arena_calloc(e->arena, of->partitions.count + 1, sizeof *t->partitions);
     for (size_t i = 0; t->partitions && (entry = hashmap_next(&of->partitions, &i));) {
         const struct committed *c = entry->value;
@@ -119,6 +120,8 @@ static bool describe(struct group_shard *s, const struct group_event *e, struct 
     uncommitted_turn_back(g);
     bool fits = add_topics(s, e, g, r);
     uncommitted_turn_forth(g);
+
+    if (fits) progress_number_members(s, g, r);
     return fits;
 }
 

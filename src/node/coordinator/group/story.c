@@ -97,7 +97,23 @@ void story_began(struct group_shard *s, struct group *g) {
     push_time(y->began_ms, REBALANCES_COUNTED, s->now.wall);
 }
 
+bool story_is_subscribed(const struct group *g, struct kstr topic) {
+    if (g->modern) return modern_reads(g->modern, topic);
+    return !g->classic->topics_known || classic_subscribed(g->classic, topic);
+}
+
+/* Between two runs of its consumers, a group has no subscriptions to tell which offsets are left over. */
+static void remember_subscriptions(struct group *g) {
+    const struct hashmap_entry *entry;
+    for (size_t i = 0; (entry = hashmap_next(&g->offsets.topics, &i));) {
+        struct topic_offsets *t = entry->value;
+        t->was_unsubscribed = !story_is_subscribed(g, t->name);
+    }
+}
+
 void story_ended(struct group_shard *s, struct group *g, int32_t generation, int32_t members) {
+    if (members) remember_subscriptions(g);
+
     char text[TEXT];
     if (!g->story.is_rebalancing) return;
     g->story.is_rebalancing = false;

@@ -58,4 +58,7 @@ void story_ended(struct group_shard *s, struct group *g, int32_t generation, int
  * rebalances. */
 void story_replayed(struct group_shard *s, struct group *g, int32_t epoch);
 
+/* Whether the members read the topic. Also true if the coordinator cannot decode their subscriptions. */
+bool story_is_subscribed(const struct group *g, struct kstr topic);
+
 #endif

@@ -117,6 +117,7 @@ static int16_t find_record(struct request *r, const struct describe_causes_reque
     next_record_read(&next);
     out->timestamp = next.timestamp;
     out->is_marker = next.is_marker;
+    out->is_rest_aborted = next.is_rest_aborted;
     out->in_transaction = next.in_transaction;
     return code;
 }

@@ -168,11 +168,13 @@ void v3_one_assignment(struct web_request *q) {
 /* ---- lags ---- */
 
 static bool find_lags(struct web_request *q, struct kstr *id, struct group_view *g) {
-    if (!find(q, id, g) || group_ask_committed(&q->admin, g) || group_ask_ends(&q->admin, g)) return false;
+    return find(q, id, g) && !group_ask_committed(&q->admin, g) && !group_ask_ends(&q->admin, g);
+}
 
-    /* This API has no value for a lag that is not known. */
-    for (int32_t i = 0; i < g->partitions_n; i++) {
-        const struct group_partition *p = &g->partitions[i];
+/* This API has no value for a lag that is not known. false: an error answer is set. */
+static bool require_lags(struct web_request *q, const struct group_partition *partitions, int32_t n) {
+    for (int32_t i = 0; i < n; i++) {
+        const struct group_partition *p = &partitions[i];
         if (p->committed < 0 || p->end >= 0) continue;
         web_refuse(q, 503, 0, "the lag is not known: %.*s:%d has no leader that answers", p->topic.len,
                    p->topic.s, p->partition);
@@ -211,7 +213,7 @@ static void add_lag(struct web_request *q, struct kstr id, const struct group_vi
 void v3_lags(struct web_request *q) {
     struct group_view g;
     struct kstr id;
-    if (!find_lags(q, &id, &g)) return;
+    if (!find_lags(q, &id, &g) || !require_lags(q, g.partitions, g.partitions_n)) return;
     v3_open_list(q, "KafkaConsumerLagList", id, v3_path(q, "%s/lags", path_of(q, g.name)));
     for (int32_t i = 0; i < g.partitions_n; i++) add_lag(q, id, &g, &g.partitions[i]);
     v3_close_list(q);
@@ -221,7 +223,7 @@ void v3_one_lag(struct web_request *q) {
     struct group_view g;
     struct kstr id;
     const struct group_partition *p = find_lags(q, &id, &g) ? find_partition(q, &g, 2) : NULL;
-    if (p) add_lag(q, id, &g, p);
+    if (p && require_lags(q, p, 1)) add_lag(q, id, &g, p);
 }
 
 void v3_lag_summary(struct web_request *q) {
@@ -229,7 +231,7 @@ void v3_lag_summary(struct web_request *q) {
     struct kstr id;
     const struct group_partition *most = NULL;
     int64_t total = 0;
-    if (!find_lags(q, &id, &g)) return;
+    if (!find_lags(q, &id, &g) || !require_lags(q, g.partitions, g.partitions_n)) return;
     for (int32_t i = 0; i < g.partitions_n; i++) {
         total += lag_of(&g.partitions[i]);
         if (!most || lag_of(&g.partitions[i]) > lag_of(most)) most = &g.partitions[i];

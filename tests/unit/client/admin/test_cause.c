@@ -68,6 +68,8 @@ static void restarts_at_one_offset_are_crashes(void **state) {
 #define RESTARTS g.members = 0, g.keeps_restarting = true, g.restarts_ms = LONG, p.still_ms = 2 * LONG
     EXPECT("crashing", RESTARTS);
     EXPECT("crashing", RESTARTS, g.members = 1, g.rebalancing = true, p.subscribed = false);
+    EXPECT("unsubscribed", RESTARTS, g.members = 1, g.rebalancing = true, p.subscribed = false,
+           p.was_unsubscribed = true);
     EXPECT("unsubscribed", RESTARTS, g.members = 1, p.subscribed = false);
     EXPECT("gone", RESTARTS, p.still_ms = LONG - 1); /* one of them has committed */
     EXPECT("gone", RESTARTS, p.age_ms = LONG - 1);   /* the record came later */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "api/describe_causes.h"
+#include "base/mem.h"
 #include "kafka/wire/cause.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/next_record.h"
@@ -19,7 +20,11 @@ typedef struct describe_causes_response_progress progress;
 typedef struct describe_causes_response_topic topic_progress;
 typedef struct describe_causes_response_partition partition_progress;
 
-typedef VEC(struct partition_facts) partition_list;
+struct read_partition {
+    struct partition_facts facts;
+    int32_t member; /* from 1; 0: none */
+};
+typedef VEC(struct read_partition) partition_list;
 
 static int by_name(const void *a, const void *b) {
     return kstr_compare(((const topic_progress *)a)->name, ((const topic_progress *)b)->name);
@@ -34,9 +39,9 @@ static struct replica *replica_of(const struct scrape *s, struct kstr topic, int
     return replicas_get(s->node->partitions->replicas, topic.s, (size_t)topic.len, partition);
 }
 
-/* Is the one offset that a group has left the end of a transaction? Also yes if this node cannot see it: a
- * group must not be called stuck for it. */
-static bool may_be_marker(struct scrape *s, struct kstr topic, const struct lag *lag) {
+/* If this node cannot see the record, it counts as a marker: a group must not be called stuck for one. */
+static void look_at_next(struct scrape *s, struct kstr topic, const struct lag *lag,
+                         struct partition_facts *facts) {
     struct replica *p = replica_of(s, topic, lag->partition);
     struct next_record next = {.is_marker = true};
     if (p && p->log && !replica_recovers(p) && scrape_lock(s, p->log)) {
@@ -45,17 +50,20 @@ static bool may_be_marker(struct scrape *s, struct kstr topic, const struct lag 
         next_record_read(&next);
     }
     if (p) replica_unref(p);
-    return next.is_marker;
+
+    facts->is_marker = next.is_marker;
+    facts->is_rest_aborted = next.is_rest_aborted;
+    facts->in_transaction = next.in_transaction;
 }
 
-/* The offsets of the topic at place `t` of the lags. */
+/* The offsets of the topic at place `t` of the lags. The coordinator has sorted topics and partitions. */
 static void add_committed(struct scrape *s, int t, const progress *g, const struct group_facts *facts,
                           partition_list *partitions) {
     const struct group_lags *l = s->lags;
     topic_progress *of = bsearch(&(topic_progress){.name = l->topics.at[t].topic}, g->topics,
                                  (size_t)g->topics_n, sizeof *of, by_name);
     if (!of || !of->partitions_n) return;
-    qsort(of->partitions, (size_t)of->partitions_n, sizeof *of->partitions, by_number);
+
     for (const struct lag *lag = l->at + (t ? l->topics.at[t - 1].end : 0);
          lag != l->at + l->topics.at[t].end; lag++) {
         const partition_progress *at =
@@ -67,24 +75,33 @@ static void add_committed(struct scrape *s, int t, const progress *g, const stru
                                     .still_ms = at->still_ms,
                                     .subscribed = of->subscribed,
                                     .from_outside = at->from_outside,
-                                    .deleted = lag->deleted};
-        p.is_marker = p.records == 1 && lag_cause_of(facts, &p) && may_be_marker(s, of->name, lag);
-        vec_push(partitions, p);
+                                    .was_unsubscribed = of->was_unsubscribed,
+                                    .deleted = at->offset == lag->committed ? lag->deleted : 0};
+
+        /* This reads from the disk, so it is not done for each backlog of an abandoned group. */
+        enum lag_cause cause = lag_cause_of(facts, &p);
+        if (cause == CAUSE_STUCK || cause == CAUSE_CRASHING || (cause && p.records == 1))
+            look_at_next(s, of->name, lag, &p);
+        vec_push(partitions, ((struct read_partition){p, at->member}));
     }
 }
 
-/* Which member reads a partition is not known here, so progress in any backlog counts for all partitions. */
+/* Progress in a backlog excuses only the other partitions of the same member. */
 static void judge_committed(partition_list *partitions, const struct group_facts *facts,
                             struct lag_verdict *v) {
-    int64_t still_ms = INT64_MAX;
+    int64_t *still_ms = xcalloc((size_t)facts->members + 1, sizeof *still_ms); /* by member */
+    for (int32_t i = 0; i <= facts->members; i++) still_ms[i] = INT64_MAX;
+
     vec_each (p, partitions)
-        if (p->age_ms >= facts->patience_ms && p->still_ms < still_ms) still_ms = p->still_ms;
+        if (p->facts.age_ms >= facts->patience_ms && p->facts.still_ms < still_ms[p->member])
+            still_ms[p->member] = p->facts.still_ms;
 
     vec_each (p, partitions) {
-        p->has_other_backlog = still_ms < p->still_ms;
-        p->other_still_ms = still_ms;
-        lag_verdict_add(v, facts, p);
+        p->facts.other_still_ms = still_ms[p->member];
+        p->facts.has_other_backlog = p->facts.other_still_ms < p->facts.still_ms;
+        lag_verdict_add(v, facts, &p->facts);
     }
+    free(still_ms);
 }
 
 /* For a group without offsets, one partition with records decides. */
@@ -114,7 +131,6 @@ static void add_cause(struct scrape *s, struct kstr name, progress *g) {
     facts.has_offsets = g->topics_n && g->topics->partitions_n;
     partition_list partitions = {0};
     struct lag_verdict v = lag_verdict_begin(&facts);
-    qsort(g->topics, (size_t)g->topics_n, sizeof *g->topics, by_name);
     for (int t = first; t < s->lag_topic; t++) add_committed(s, t, g, &facts, &partitions);
     judge_committed(&partitions, &facts, &v);
     vec_free(&partitions);

@@ -1,0 +1,94 @@
+#include "node/coordinator/group/progress_members.h"
+
+#include <stdlib.h>
+
+#include "node/cluster/image/image.h"
+#include "node/coordinator/group/consumer.h"
+#include "node/coordinator/group/embedded.h"
+#include "node/coordinator/group/streams.h"
+
+enum { ASSIGNMENT_MEMORY = 16 << 20 };
+
+typedef struct describe_causes_response_progress progress;
+typedef struct describe_causes_response_topic topic_progress;
+typedef struct describe_causes_response_partition partition_progress;
+
+static int by_name(const void *a, const void *b) {
+    return kstr_compare(((const topic_progress *)a)->name, ((const topic_progress *)b)->name);
+}
+
+static int by_number(const void *x, const void *y) {
+    const partition_progress *a = x, *b = y;
+    return (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+static void set_member(progress *r, struct kstr topic, const int32_t *partitions, int32_t n, int32_t member) {
+    topic_progress *t =
+        bsearch(&(topic_progress){.name = topic}, r->topics, (size_t)r->topics_n, sizeof *t, by_name);
+
+    for (int32_t i = 0; t && t->partitions_n && i < n; i++) {
+        partition_progress *p = bsearch(&(partition_progress){.partition = partitions[i]}, t->partitions,
+                                        (size_t)t->partitions_n, sizeof *p, by_number);
+        if (p) p->member = member;
+    }
+}
+
+/* The group's leader wrote the assignments, so they may be malformed. */
+static void number_classic(const struct classic *c, progress *r) {
+    struct arena memory;
+    int32_t member = 1;
+    arena_init(&memory, ASSIGNMENT_MEMORY);
+
+    for (const struct classic_member *m = c->members; m; m = m->next, member++) {
+        struct consumer_protocol_assignment assignment;
+        if (!embedded_assignment(&memory, m->assignment, &assignment)) continue;
+
+        for (int32_t i = 0; i < assignment.assigned_partitions_n; i++) {
+            const struct consumer_protocol_assignment_topic_partition *t = &assignment.assigned_partitions[i];
+            set_member(r, t->topic, t->partitions, t->partitions_n, member);
+        }
+    }
+    arena_free(&memory);
+}
+
+static void number_consumer(const struct image *image, const struct consumer_member *m, int32_t member,
+                            progress *r) {
+    for (int32_t i = 0; image && i < assigned_topics(m->assigned); i++) {
+        const struct assigned_topic *assigned = &m->assigned->topics[i];
+        const struct topic *t = image_topic_by_id(image, &assigned->id);
+        if (t) set_member(r, (struct kstr){t->name, t->name_len}, assigned->partitions, assigned->n, member);
+    }
+}
+
+static void number_streams(const struct configured *topology, const struct streams_member *m, int32_t member,
+                           progress *r) {
+    for (int32_t i = 0; topology && topology->known && i < m->assigned.of[TASK_ACTIVE].n; i++) {
+        const struct task *task = &m->assigned.of[TASK_ACTIVE].list[i];
+        const struct configured_subtopology *part = configured_find(topology, task->subtopology);
+        if (!part) continue;
+
+        for (int32_t k = 0; k < part->from->source_topics_n; k++)
+            set_member(r, part->from->source_topics[k], &task->partition, 1, member);
+        for (int32_t k = 0; k < part->from->repartition_source_topics_n; k++)
+            set_member(r, part->from->repartition_source_topics[k].name, &task->partition, 1, member);
+    }
+}
+
+void progress_number_members(const struct group_shard *s, const struct group *g, progress *r) {
+    qsort(r->topics, (size_t)r->topics_n, sizeof *r->topics, by_name);
+    for (topic_progress *t = r->topics; t != r->topics + r->topics_n; t++)
+        if (t->partitions_n) qsort(t->partitions, (size_t)t->partitions_n, sizeof *t->partitions, by_number);
+
+    if (g->classic) {
+        if (classic_uses_consumer_protocol(g->classic)) number_classic(g->classic, r);
+        return;
+    }
+
+    const struct hashmap_entry *entry;
+    int32_t member = 1;
+    for (size_t i = 0; (entry = hashmap_next(&g->modern->members, &i)); member++) {
+        if (g->type == GROUP_KIND_CONSUMER) number_consumer(s->image, entry->value, member, r);
+        if (g->type == GROUP_KIND_STREAMS)
+            number_streams(streams_of(g->modern)->configured, entry->value, member, r);
+    }
+}
