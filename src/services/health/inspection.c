@@ -185,7 +185,9 @@ static bool fill_board(struct inspection *in, struct judge *judge, const struct 
 /* Returns what has failed, or NULL. */
 static const char *apply_rules(struct inspection *in, struct judge *judge, const struct book *book) {
     struct moment now = {clock_mono_ms(), clock_wall_ms()};
-    struct group_choice groups = {.any = !in->skips_groups};
+    struct group_choice groups = {.any = !in->skips_groups,
+                                  .also = &in->focus.labels[LABEL_GROUP],
+                                  .also_n = in->focus.labels[LABEL_GROUP] != NULL};
 
     judge->focus = in->focus;
     for (int i = 0; i < RULES; i++) {

@@ -134,9 +134,14 @@ static const char *what_is_unchecked(const struct inspection *in) {
     return NULL;
 }
 
+static void add_unchecked(struct verdict *out, const char *text) {
+    if (text)
+        out->findings[out->n++] = (struct finding){HEALTH_ADVICE, text, "", .cause = "Unchecked", .node = -1};
+}
+
 int verdict_of(const struct inspection *in, struct verdict *out) {
     struct arena *arena = &in->admin->arena;
-    size_t most = (size_t)in->board.alerts_n + 1;
+    size_t most = (size_t)in->board.alerts_n + 2; /* with those that say what was not checked */
     struct entry *entries = arena_calloc(arena, most, sizeof *entries);
     struct entry **order = arena_calloc(arena, most, sizeof(struct entry *));
     *out = (struct verdict){.findings = arena_calloc(arena, most, sizeof *out->findings),
@@ -162,9 +167,13 @@ int verdict_of(const struct inspection *in, struct verdict *out) {
         out->alerts[i] = &order[i]->found->alert;
     }
 
-    const char *unchecked = what_is_unchecked(in);
-    if (unchecked)
-        out->findings[out->n++] =
-            (struct finding){HEALTH_ADVICE, unchecked, "", .cause = "Unchecked", .node = -1};
+    add_unchecked(out, what_is_unchecked(in));
+    if (in->survey.skipped_groups)
+        add_unchecked(
+            out,
+            arena_printf(
+                arena,
+                "there was no time to check %d of the consumer groups; `ottla why group` checks them all",
+                in->survey.skipped_groups));
     return 0;
 }
