@@ -3,6 +3,7 @@ server under a failed test, time that moves, a server for each worker, and what 
 
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -167,6 +168,18 @@ def client() -> str:
         return re.search(r"^kafka-python==.*$", f.read(), re.M).group()
 
 
+def copy_repository(folder: str) -> str:
+    """A new repository with the files of HEAD. pip clones with --filter, and from a shallow checkout git 2.39 then forks without end."""
+    copy = os.path.join(folder, "repository")
+    run(["git", "clone", "-q", "--depth", "1", f"file://{ROOT}", copy], seconds=120)
+    shutil.rmtree(os.path.join(copy, ".git"))
+
+    git = ["git", "-C", copy, "-c", "user.name=test", "-c", "user.email=test@localhost"]
+    for command in (["init", "-q"], ["add", "--force", "."], ["commit", "-q", "--no-gpg-sign", "-m", "HEAD"]):
+        run([*git, *command], seconds=120)
+    return copy
+
+
 def leaves_nothing(e: Environment) -> None:
     """kill -9 of the process that has started a server."""
     with subprocess.Popen([e.python, e.write("killed.py", KILLED)], cwd=e.folder, env=e.env, stdout=subprocess.PIPE, text=True) as parent:
@@ -182,7 +195,7 @@ def leaves_nothing(e: Environment) -> None:
 def installs_and_tests() -> None:
     with tempfile.TemporaryDirectory(prefix="ottla-python-") as folder:
         e = Environment(folder)
-        e.install(f"git+file://{ROOT}", "pytest", "pytest-xdist", "mypy", client())
+        e.install(f"git+file://{copy_repository(folder)}", "pytest", "pytest-xdist", "mypy", client())
         e.do("-m", "mypy", "--strict", "-p", "ottla")
         check("ottla" in run([os.path.join(folder, "venv", "bin", "ottla"), "--version"], env=e.env), "the command")
         e.do("-m", "pytest", "-q", e.write("test_all.py", TESTS))
