@@ -316,19 +316,24 @@ static int find_continuation(struct verifier *v, const struct candidate *bad, st
 
 /* The position of the first sector, or rest of one, that may never have been written; or of the end of the
  * search; or an error. */
-static int64_t find_unwritten(struct verifier *v) {
+static int64_t find_unwritten(struct verifier *v, const struct candidate *bad) {
+    /* A batch that is bad only by its epoch was written whole: zeros in it belong to its records. */
+    int is_written = bad && bad->first == v->next ? has_right_crc(v, bad) : 0;
+    if (is_written < 0) return is_written;
+    uint32_t from = is_written ? bad->position + bad->size : v->position;
+
     static const uint8_t zeros[SECTOR];
     uint8_t offset[sizeof(int64_t)];
-    uint32_t end = (uint32_t)least(v->limits.size, (int64_t)v->position + ROT_MOST);
-    put_i64(offset, v->next);
+    uint32_t end = (uint32_t)least(v->limits.size, (int64_t)from + ROT_MOST);
+    put_i64(offset, is_written ? bad->last + 1 : v->next);
 
-    for (uint32_t at = v->position, n; at < end; at += n) {
+    for (uint32_t at = from, n; at < end; at += n) {
         const uint8_t *bytes;
         n = (uint32_t)least(SECTOR - at % SECTOR, v->limits.size - at);
         int64_t have = view(v, at, n, &bytes);
         if (have < 0) return have;
 
-        bool meant = at == v->position && n <= sizeof offset && !memcmp(offset, zeros, n);
+        bool meant = at == from && n <= sizeof offset && !memcmp(offset, zeros, n);
         if (!meant && !memcmp(bytes, zeros, n)) return at;
     }
     return end;
@@ -359,7 +364,7 @@ static int find_continuation_after_rot(struct verifier *v, const struct candidat
     if (have < 0) return (int)have;
     memcpy(head, bytes, sizeof head);
 
-    int64_t unwritten = find_unwritten(v);
+    int64_t unwritten = find_unwritten(v, bad);
     if (unwritten < 0) return (int)unwritten;
     int found = find_continuation(v, bad, (struct search){resume, (uint32_t)unwritten + 1, INT64_MAX}, c);
     if (found < 0) return found;

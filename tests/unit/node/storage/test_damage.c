@@ -300,6 +300,45 @@ static void an_epoch_that_the_next_segment_contradicts_is_not_believed(void **st
     copy_destroy(whole);
 }
 
+static void append_zeros(struct copy *c, int32_t epoch) {
+    static const uint8_t zeros[1200];
+    struct batch_options options = BATCH_OPTIONS_NONE;
+    options.base_offset = log_end_offset(c->l);
+    options.leader_epoch = epoch;
+
+    struct batch_builder b;
+    struct log_append_args args = {.leader_epoch = epoch, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
+    batch_builder_init(&b, &options, 1 << 20);
+    assert_int_equal(batch_builder_add(&b, COPY_NOW + options.base_offset, "k", 1, zeros, sizeof zeros), 0);
+    assert_int_equal(batch_builder_finish(&b, c->codec, &args.bytes, &args.len), 0);
+
+    struct log_append_result result;
+    log_lock(c->l);
+    assert_int_equal(log_append_follower(c->l, &args, &result), 0);
+    assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
+    log_unlock(c->l);
+    batch_builder_free(&b);
+}
+
+/* At offset 10 the batch is the last of its segment. */
+static void a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn(void **state) {
+    for (int offset = 10; offset >= 5; offset -= 5) {
+        struct copy *c = copy_create(SEGMENT);
+        copy_append(c, 3, offset);
+        append_zeros(c, 3);
+        copy_append(c, 3, BATCHES - offset - 1);
+        copy_stop(c, STOP_POWER_CUT);
+        flip(c, offset, 13, 2);
+
+        copy_start(c);
+        assert_int_equal(log_end_offset(c->l), BATCHES);
+        assert_int_equal(log_latest_epoch(c->l), 3);
+        copy_repair(c, NULL);
+        assert_string_equal(copy_read(c), ALL);
+        copy_destroy(c);
+    }
+}
+
 /* The list of epochs begins with the log start, so it cannot contradict such a batch. */
 static void an_epoch_below_the_log_start_is_not_believed(void **state) {
     static const int offsets[] = {27, 39, 41, 46};
@@ -871,6 +910,7 @@ int main(void) {
         cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
         cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
         cmocka_unit_test(an_epoch_that_the_next_segment_contradicts_is_not_believed),
+        cmocka_unit_test(a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn),
         cmocka_unit_test(a_log_start_beyond_the_end_deletes_nothing),
         cmocka_unit_test(a_damaged_time_index_does_not_make_records_old),
         cmocka_unit_test(a_damaged_log_start_hides_no_record),
