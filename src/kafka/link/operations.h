@@ -48,7 +48,7 @@ enum mirrors_operation {
     MIRRORS_STOP = 7,
     /* [sourceTopicId, unless zero] STOPPED → REWINDING, with a new leader epoch. */
     MIRRORS_REWIND = 8,
-    /* REWINDING or STOPPED → FOLLOWING. Nothing may be cut any more. */
+    /* REWINDING or STOPPED → FOLLOWING, after a rewind with a new leader epoch. Nothing may be cut now. */
     MIRRORS_FOLLOW = 9,
     /* [epochs] A mirror → ENDED, in a new era that is also above these epochs; a restored topic loses its
      * key. With null for `topics`: all of the link or restore, and the link ends. The response then lists

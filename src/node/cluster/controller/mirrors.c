@@ -379,7 +379,9 @@ static struct api_error follow(struct topic_step *t) {
 
     set_reason(&t->mirror, MIRROR_REASON_NONE, -1, -1);
     write_state(t, MIRROR_FOLLOWING);
-    return API_OK;
+
+    /* Only at the start of an epoch does a follower check whether it has missed a rewind. */
+    return t->mirror.rewound_ms ? write_epochs(t, NEW_EPOCH) : API_OK;
 }
 
 static struct api_error end(struct topic_step *t) {

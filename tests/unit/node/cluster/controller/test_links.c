@@ -401,6 +401,22 @@ static void a_source_is_held_and_released_or_adopted(void **state) {
                            KERR_POLICY_VIOLATION);
 }
 
+static void a_rewound_mirror_follows_in_a_new_epoch(void **state) { /* */
+    struct world *w = *state;
+    w->x.now_ms = 1000; /* a rewind is known by its time, and 0 stands for none */
+    start(w);
+
+    for (int is_interrupted = 0; is_interrupted < 2; is_interrupted++) {
+        assert_changes(on_topic(w, MIRRORS_STOP, &first_id, topic(w, "t", 1, -1)));
+        assert_changes(on_topic(w, MIRRORS_REWIND, &first_id, topic(w, "t", 1, -1)));
+        if (is_interrupted) assert_changes(on_topic(w, MIRRORS_STOP, &first_id, topic(w, "t", 1, -1)));
+        int32_t before = p0(w)->leader_epoch;
+
+        assert_changes(on_topic(w, MIRRORS_FOLLOW, &first_id, topic(w, "t", 1, -1)));
+        assert_int_equal(p0(w)->leader_epoch, before + 1);
+    }
+}
+
 static void links_and_apache_kafka_exclude_each_other(void **state) {
     struct world *w = *state;
     start(w);
@@ -458,6 +474,7 @@ int main(void) {
         cmocka_unit_test(the_losses_of_many_partitions_fit_one_value),
         OTTLA_STORY(a_deleted_link_leaves_no_key),
         OTTLA_STORY(a_source_is_held_and_released_or_adopted),
+        OTTLA_STORY(a_rewound_mirror_follows_in_a_new_epoch),
         OTTLA_STORY(links_and_apache_kafka_exclude_each_other),
         OTTLA_STORY(a_link_removes_only_the_acls_that_it_has_copied),
     };
