@@ -56,6 +56,18 @@ __attribute__((format(printf, 2, 3))) static void report(struct balancer *b, con
     memcpy(b->last_line, line, sizeof line);
 }
 
+/* It may be a typing error, but also a broker that has been removed while the balancer runs. */
+static void report_unknown_exclusions(const struct balance_options *o, const struct snapshot *s) {
+    for (int32_t i = 0; i < o->excluded_n; i++) {
+        if (snapshot_find_broker(s, o->excluded[i]) >= 0) continue;
+
+        char line[LINE];
+        snprintf(line, sizeof line, "warning: --exclude-brokers names %d, which is not a running broker",
+                 o->excluded[i]);
+        o->report(line);
+    }
+}
+
 /* ---- looking and waiting ---- */
 
 static int look(struct balancer *b) {
@@ -220,6 +232,7 @@ static int attempt_balance(struct balancer *b) {
     if (status) return status;
 
     keep_arena(b);
+    if (b->plan.moves_n > 0) report_unknown_exclusions(o, &b->now);
     b->result->is_even = b->plan.is_even;
     if (b->plan.moves_n > 0 && o->show_plan) o->show_plan(&b->plan);
     return run_plan(b);
@@ -276,6 +289,7 @@ int balancer_preview(struct admin *a, const struct balance_options *o, struct ba
     if (snapshot_take(a, &none, o->excluded, o->excluded_n, &s)) return ADMIN_FAILED;
     if (s.obstacle) return admin_fail(a, "cannot plan now: %s; see ottla cluster health", s.obstacle);
 
+    report_unknown_exclusions(o, &s);
     if (snapshot_measure_traffic(a, &none, o->window_ms, &s)) return ADMIN_FAILED;
     return balance_plan_make(a, &s, o->limits, plan);
 }
