@@ -275,6 +275,31 @@ def the_operator_comes_first() -> None:
             equal(cluster.replicas("orders").total(), 4, "replicas")
 
 
+@case(seconds=240, needs=())
+def moves_by_hand_restore_the_throttles() -> None:
+    """reassign and decommission are throttled from the start, and put back what the operator had set."""
+    with Cluster(2) as cluster:
+        cluster.fill("orders", "1,1", 5)
+        cluster.ottla("reassign", "apply", *CRAWL, "orders:1=2")
+        lists = {"leader.replication.throttled.replicas": "1:1", "follower.replication.throttled.replicas": "1:2"}
+        wait_for(lambda: cluster.throttles() == {**dict.fromkeys(RATES, "1024"), **lists}, "the move's throttles")
+        equal(len(cluster.moving()), 1, "reassignments")
+        cluster.ottla("reassign", "cancel", "orders:1")
+        cluster.ottla("reassign", "throttle", "off")
+
+        own = {RATES[0]: "90000000", "follower.replication.throttled.replicas": "*"}
+        cluster.ottla("config", "set", "broker", "default", f"{RATES[0]}=90000000")
+        cluster.ottla("config", "set", "topic", "orders", "follower.replication.throttled.replicas=*")
+        cluster.is_left_clean(own)
+
+        cluster.ottla("reassign", "apply", *CRAWL, "orders:0=9", "missing:0=1", status=1)
+        cluster.is_left_clean(own)
+        cluster.ottla("reassign", "apply", "--throttle", "50m", "--watch", "orders:0=2")
+        cluster.is_left_clean(own)
+        cluster.ottla("cluster", "decommission", "2", "--throttle", "50m")
+        cluster.is_left_clean(own)
+
+
 @case(needs=())
 def wrong_options() -> None:
     """Each is refused as wrong usage, and a cluster without topics has nothing to move."""
@@ -290,6 +315,8 @@ def wrong_options() -> None:
             "--exclude-brokers one",
         ):
             cluster.ottla("cluster", "balance", *wrong.split(), status=2)
+        with cluster.balancer("--dry-run", "--exclude-brokers", "1,7") as balancer:
+            balancer.wait_for("names 7, which is not a running broker")
         check("nothing to move" in cluster.ottla(*BALANCE, "--dry-run"), "the preview")
         equal(cluster.json(*BALANCE), {"moved": 0, "bytes": 0, "even": True}, "the result")
 

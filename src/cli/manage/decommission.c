@@ -57,7 +57,10 @@ static int wait_for_others(struct admin *a, int64_t rate, int32_t *waited) {
     if (status || !going.topics_n) return status;
     fputs("replicas are already moving; waiting for them first\n", stderr);
     if (rate > 0) status = moves_limit(a, rate);
-    return status ? status : moves_watch(a, NULL, -1, waited);
+    if (!status) status = moves_watch(a, NULL, -1, waited);
+
+    /* The limit is ours, and the moves that follow must not take it for the operator's. */
+    return status || rate == 0 ? status : moves_limit(a, 0);
 }
 
 int cluster_decommission(struct cli *c) {
@@ -83,12 +86,13 @@ int cluster_decommission(struct cli *c) {
     }
 
     while (!status && !dry && moves_n > 0) {
-        status = moves_begin(&a, moves, moves_n, false, rate);
-        if (!status) status = moves_watch(&a, moves, moves_n, &moved);
+        status = moves_run(&a, moves, moves_n, false, rate, &moved);
         all += all ? moved : moves_n;
         if (!status) status = moves_plan(&a, &wish, &moves, &moves_n); /* new replicas since then */
     }
-    if (!status && !dry && (waited > 0 || rate > 0)) status = moves_limit(&a, 0);
+
+    /* What an interrupted decommission has set cannot be told from the operator's own throttles. */
+    if (!status && !dry && waited > 0) status = moves_limit(&a, 0);
     if (!status && !dry) status = show_end(c, &a, wish.gone, waited + all);
     admin_end(&a);
     return status;

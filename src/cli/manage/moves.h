@@ -15,5 +15,8 @@ int move_parse(struct admin *a, const char *text, bool replicas, struct move_to 
  * progress. Says so if a broker that is down blocks them. *moved: how many partitions it waited for. 0 or an
  * exit status. */
 int moves_watch(struct admin *a, const struct move_to *v, int n, int32_t *moved);
+/* moves_begin, then moves_watch. At the end, the limits are again what they were before. */
+int moves_run(struct admin *a, const struct move_to *v, int n, bool same_factor, int64_t bytes,
+              int32_t *moved);
 
 #endif

@@ -66,3 +66,16 @@ int moves_watch(struct admin *a, const struct move_to *v, int n, int32_t *moved)
     free(order);
     return status;
 }
+
+int moves_run(struct admin *a, const struct move_to *v, int n, bool same_factor, int64_t bytes,
+              int32_t *moved) {
+    struct saved_limits before = {0};
+    int status = bytes > 0 ? moves_save_limits(a, v, n, &before) : 0;
+    if (!status) status = moves_begin(a, v, n, same_factor, bytes);
+    if (!status) status = moves_watch(a, v, n, moved);
+    if (!status) status = moves_restore_limits(a, &before);
+
+    if (!status && before.has_rate)
+        fputs("the earlier throttle applies again; to remove it: ottla reassign throttle off\n", stderr);
+    return status;
+}

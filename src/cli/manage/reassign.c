@@ -51,11 +51,15 @@ static int reassign_apply(struct cli *c, struct admin *a) {
     const char *rate = cli_get(c, "throttle");
     int status = rate ? parse_rate(c, rate, &bytes) : 0;
     if (!status) status = parse_all(c, a, true, &v);
-    if (!status) status = moves_begin(a, v, c->args_n, cli_has(c, "same-factor"), bytes);
-    if (!status && rate && !bytes) status = moves_limit(a, 0);
-    if (!status && cli_has(c, "watch")) {
-        status = moves_watch(a, v, c->args_n, &moved);
-        if (!status && bytes > 0) status = moves_limit(a, 0);
+    if (status) return status;
+
+    bool same_factor = cli_has(c, "same-factor"), watches = cli_has(c, "watch");
+    if (watches && bytes > 0) {
+        status = moves_run(a, v, c->args_n, same_factor, bytes, &moved);
+    } else {
+        status = moves_begin(a, v, c->args_n, same_factor, bytes);
+        if (!status && rate && !bytes) status = moves_limit(a, 0);
+        if (!status && watches) status = moves_watch(a, v, c->args_n, &moved);
     }
     if (!status && c->json) print_count(c, "begun", "", c->args_n);
     return status;

@@ -42,6 +42,16 @@ int moves_limit(struct admin *a, int64_t bytes);
 /* That limit; 0 if there is none, or the user may not see it. */
 int64_t moves_rate(struct admin *a);
 
+/* The limits of all brokers and of some topics, as the changes that bring them back. */
+struct saved_limits {
+    struct incremental_alter_configs_request_alter_configs_resource *at;
+    int32_t n;
+    bool has_rate;
+};
+/* Saves the limits that these moves would replace, and restores them. 0 or ADMIN_FAILED. */
+int moves_save_limits(struct admin *a, const struct move_to *v, int n, struct saved_limits *saved);
+int moves_restore_limits(struct admin *a, const struct saved_limits *saved);
+
 /* ---- moves in progress ---- */
 
 /* Gets all moves in progress in the cluster. 0 or ADMIN_FAILED. */
