@@ -61,6 +61,7 @@ foreach name : [
     'links.js',
     'live.js',
     'login.js',
+    'message_export.js',
     'message_fields.js',
     'message_record.js',
     'message_search.js',

@@ -174,7 +174,8 @@ def the_screen():
 
         file = pathlib.Path(folder, "export")
         web.browse("messages", "browse", str(file))
-        row = next(csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines()))
+        row, *others = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines())
+        equal(len(others), 2, "the other rows of the page")
         cells = [row[name] for name in ("decoded_key", "value.id", "value.total", "value.customer.name", "value.coupon")]
         equal(cells, ["order-0", str(2**63 - 1), "-1.5", "'=1+1", ""], "the export")
 

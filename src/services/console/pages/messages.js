@@ -4,12 +4,13 @@
 // written meanwhile shift nothing. A page that is read against the order of the list is drawn from the bottom up.
 import { keep } from "./app.js";
 import { copyRecords, offsetRange, replayRecords } from "./copy.js";
+import { exportPage, exportSearch } from "./message_export.js";
 import { DECODERS, encodeKey, fieldsOf, parseFields } from "./message_fields.js";
 import { columnHeads, readable, recordRow } from "./message_record.js";
 import { SearchBox, chipsOf, queryOf } from "./message_search.js";
 import { sendAgain } from "./produce.js";
 import { needs } from "./rights.js";
-import { base64, exportAs, exportDecoded } from "./transfer.js";
+import { base64 } from "./transfer.js";
 import { attempt, count, dialog, field, h, lines, number, remember, tick, time, url } from "./ui.js";
 
 /**
@@ -126,16 +127,16 @@ class MessagesScreen {
       event.preventDefault();
       this.#search();
     };
-    const exporter = (label, title, save) => h("button", { class: "plain", title, onclick: () => save(this.#result.isReversed ? this.#result.records.toReversed() : this.#result.records) }, label);
+    const exporter = (label, title, format) => h("button", { class: "plain", title, onclick: () => this.#export(format) }, label);
 
     return h("div", { class: "messages" },
       h("form", { class: "bar", role: "search", onsubmit: submit }, this.box.element, this.order, h("button", { class: "main" }, "Search")),
       h("div", { class: "bar view" }, h("label", { class: "row" }, "Key", this.keyDecoder), h("label", { class: "row" }, "Value", this.valueDecoder),
         h("button", { class: "grow", onclick: () => this.#chooseColumns() }, "Columns"),
-        h("span", { class: "quiet" }, "Export this page:",
-          exporter("Decoded CSV", "For a spreadsheet, with a column for each field", (records) => exportDecoded(this.topic, records, this.view.columns)),
-          exporter("Raw CSV", "The exact bytes, which can be imported", (records) => exportAs(this.topic, records, "csv")),
-          exporter("JSON", "The exact bytes, and what their schemas decode", (records) => exportAs(this.topic, records, "json"))),
+        h("span", { class: "quiet" }, "Export:",
+          exporter("Decoded CSV", "For a spreadsheet, with a column for each field", "decoded"),
+          exporter("Raw CSV", "The exact bytes, which can be imported", "csv"),
+          exporter("JSON", "The exact bytes, and what their schemas decode", "json")),
         this.#copy, this.#replay),
       this.#notes, h("div", { class: "scroll" }, this.#grid),
       h("div", { class: "bar foot" }, this.#pager, this.#stop, this.#progress, this.#state));
@@ -362,6 +363,17 @@ class MessagesScreen {
     const isFiltered = Object.keys(filters).some((name) => !name.endsWith("_decoder"));
     const all = [isFiltered ? "All that match the search" : `All of ${this.topic}`, { query }];
     return page ? [all, [`Only the ${number(records.length)} on this page`, { query, after: page.start, before: page.end }]] : [all];
+  }
+
+  /** @param {import("./transfer.js").Format} format */
+  #export(format) {
+    const { records, isReversed, query, page } = this.#result;
+    const what = { topic: this.topic, format, columns: this.view.columns, records: isReversed ? records.toReversed() : [...records] };
+    const isOnlyPage = !query?.paged || (page && !page.older && !page.newer);
+    if (isOnlyPage) return exportPage(what);
+
+    const [[label, all]] = this.#scopes();
+    exportSearch(what, label, this.order.value === "start" ? { from: "start", ...all.query } : all.query);
   }
 
   #replayAll() {

@@ -53,29 +53,79 @@ export function download(name, type, parts) {
   setTimeout(() => URL.revokeObjectURL(a.href), 1000);
 }
 
-/** kind: "csv" or "json". */
-export function exportAs(topic, records, kind) {
-  if (kind === "json") download(`${topic}.jsonl`, "application/x-ndjson", records.map((r) => jsonLine(topic, r)));
-  else download(`${topic}.csv`, "text/csv", [csvText([COLUMNS, ...records.map(csvRow)])]);
-}
+/** @type {(row: Array, cells: Array) => Array} */
+const withFields = (row, cells) => row.toSpliced(COLUMNS.indexOf("value"), 0, ...cells);
 
 /**
- * CSV for a spreadsheet. It has no column `value`, so that an import refuses it instead of writing JSON in place of the bytes.
- * @param {string} topic
- * @param {import("./message_fields.js").KafkaRecord[]} records
- * @param {string[]} columns fields; without any, those of the keys and values
+ * @param {import("./message_fields.js").KafkaRecord} r
+ * @param {string[]} fields
  */
-export function exportDecoded(topic, records, columns) {
-  const fields = columns.length ? columns : fieldsOf(records).filter((path) => !path.startsWith("header"));
+function decodedRow(r, fields) {
   const decoded = (part) => (part?.decoded ? { text: unquoted(part.decoded) } : part);
-  const withFields = (row, cells) => row.toSpliced(COLUMNS.indexOf("value"), 0, ...cells);
+  const cells = fieldValues(r, fields).map((json) => (json === null || json === "null" ? null : unquoted(json)));
+  return withFields(csvRow({ ...r, key: decoded(r.key), value: decoded(r.value) }), cells);
+}
 
-  const head = withFields(COLUMNS.map((name) => (name === "key" || name === "value" ? `decoded_${name}` : name)), fields);
-  const rows = records.map((r) => withFields(csvRow({ ...r, key: decoded(r.key), value: decoded(r.value) }),
-    fieldValues(r, fields).map((json) => (json === null || json === "null" ? null : unquoted(json)))));
+/** @typedef {"json" | "csv" | "decoded"} Format "decoded" is CSV for a spreadsheet */
 
-  // Excel reads UTF-8 only after a byte order mark.
-  download(`${topic}-decoded.csv`, "text/csv", ["\ufeff", csvText([head, ...rows], head.map(() => true))]);
+const CHUNK_RECORDS = 5000, CHUNK_CHARACTERS = 32 << 20;
+
+/** A file that grows by records. It is kept in blobs, which a browser can move to its disk. */
+export class ExportFile {
+  count = 0;
+  cut = 0; // records of which it has only the beginning
+  #blobs = [];
+  #chunk = [];
+  #chunkCharacters = 0;
+
+  /**
+   * @param {string} topic
+   * @param {Format} format
+   * @param {string[]} columns the fields of decoded CSV; without any, those of the first keys and values
+   */
+  constructor(topic, format, columns) {
+    Object.assign(this, { topic, format, fields: columns.length ? columns : null });
+  }
+
+  /**
+   * @param {import("./message_fields.js").KafkaRecord} record
+   * @param {number} characters about how much memory it takes
+   */
+  add(record, characters = 0) {
+    this.count++;
+    if (isCut(record)) this.cut++;
+
+    this.#chunk.push(record);
+    this.#chunkCharacters += characters;
+    if (this.#chunk.length >= CHUNK_RECORDS || this.#chunkCharacters > CHUNK_CHARACTERS) this.#flush();
+  }
+
+  #flush() {
+    if (this.format === "decoded") this.fields ??= fieldsOf(this.#chunk).filter((path) => !path.startsWith("header"));
+    this.#blobs.push(new Blob(this.#chunk.map((record) => this.#line(record))));
+    this.#chunk = [];
+    this.#chunkCharacters = 0;
+  }
+
+  /** @param {import("./message_fields.js").KafkaRecord} record */
+  #line(record) {
+    if (this.format === "json") return jsonLine(this.topic, record);
+    if (this.format === "csv") return `\r\n${csvText([csvRow(record)])}`;
+
+    const row = decodedRow(record, this.fields);
+    return `\r\n${csvText([row], row.map(() => true))}`;
+  }
+
+  save() {
+    this.#flush();
+    if (this.format === "json") return download(`${this.topic}.jsonl`, "application/x-ndjson", this.#blobs);
+    if (this.format === "csv") return download(`${this.topic}.csv`, "text/csv", [csvText([COLUMNS]), ...this.#blobs]);
+
+    // Without a column `value`, an import refuses the file instead of writing JSON in place of the bytes.
+    // Excel reads UTF-8 only after a byte order mark.
+    const head = withFields(COLUMNS.map((name) => (name === "key" || name === "value" ? `decoded_${name}` : name)), this.fields);
+    download(`${this.topic}-decoded.csv`, "text/csv", ["\ufeff", csvText([head]), ...this.#blobs]);
+  }
 }
 
 // ---- import ----
