@@ -1,4 +1,4 @@
-"""Loses the commit of a transaction on its way, or is a slow line."""
+"""Loses a request on its way, such as the commit of a transaction, or is a slow line."""
 
 import contextlib
 import socket
@@ -8,17 +8,18 @@ import time
 
 from lib.broker import free_port
 
-INIT_PRODUCER_ID, END_TXN = 22, 26
+PRODUCE, INIT_PRODUCER_ID, END_TXN = 0, 22, 26
 
 
 class Proxy:
-    """Stands before a broker. When it is armed, the next EndTxn or its answer is lost, and so is everything after that."""
+    """Stands before a broker. When it is armed, the next request of `api` or its answer is lost, and so is everything after that."""
 
     def __init__(self, broker):
         """The broker has not started yet. It gets a listener that only the proxy uses."""
         self.listener = socket.create_server(("127.0.0.1", free_port()))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.loses = None  # "request" or "answer"
+        self.api = END_TXN
         self.is_down = False
         self.rate = None  # bytes of a request per second
         self.inits = []  # the InitProducerId requests
@@ -48,7 +49,7 @@ class Proxy:
                 if self.rate:
                     time.sleep(len(request) / self.rate)
 
-                loses = self.loses if key == END_TXN else None
+                loses = self.loses if key == self.api else None
                 if loses != "request":
                     broker.sendall(request)
                     answer = frame(broker)

@@ -1,11 +1,15 @@
 """Copies and replays of records, by their routes and in the console (browser/messages.js)."""
 
 import contextlib
+import json
+import pathlib
 import struct
 
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
+from lib.connect import PATIENCE, PLAIN_JSON, STRINGS, ConnectNode
 from lib.messages import NOW, create, stored, write
+from lib.proxy import PRODUCE, Proxy
 from lib.web import AUTHORIZER, Web, allow
 
 story = case(seconds=180, needs=())
@@ -74,7 +78,8 @@ def a_wrong_request_writes_nothing():
         wrong = [("copy", {"to": None}, "name the topic"), ("copy", {"to": "from"}, "already"), ("copy", {"to": "typo"}, "not exist"),
                  ("copy", {"to": "a b"}, "valid name"), ("copy", {"to": "_schemas"}, "internal"), ("copy", {"keep_partitions": True}, "too few"),
                  ("copy?kye=a", {}, "kye"), ("copy?limit=1", {}, "limit"), ("copy", {"key": "a"}, "query"), ("copy", {"after": "0"}, "before"),
-                 ("replay", {}, "came from")]
+                 ("copy?header=a&header=b", {}, "twice"), ("copy", {"topics": ["to"]}, "for a replay"), ("replay", {}, "came from"),
+                 *(("replay", {"to": None, "topics": topics}, "list the topics") for topics in (None, [], "to", [1]))]
         for path, body, words in wrong:
             status, answer = web.ask(f"/api/topics/from/{path}", "POST", {"to": "to", "execute": True, **body})
             check(status == 400 and words in answer["message"], f"{path} {body}: {answer}")
@@ -124,6 +129,7 @@ def plain(prefix, reason, topic=b"orders", partition=b"2"):
 @story
 def dead_letters_go_back_to_their_origin():
     kinds = [plain("ottla.dlq.", "reason"), plain("__streams.errors.", "message"),
+             [("x-original-topic", b"orders"), ("x-original-partition", b"2"), ("x-exception-message", b"why")],
              plain("__connect.errors.", "exception.message", b"earlier", b"0") + plain("__connect.errors.", "exception.message"),
              spring("kafka_dlt-"), spring("kafka_") + [("retry_topic-attempts", b"\3")], spring("x-")]
     strays = [plain("ottla.dlq.", "reason", topic, b"7") for topic in (b"small", b"gone", b"dlq", b"__consumer_offsets", b"")] + [[]]
@@ -136,12 +142,92 @@ def dead_letters_go_back_to_their_origin():
         added = [list(range(len(own), len(own + headers))) for headers in kinds]
         equal(shown, [{"topic": "orders", "reason": "why", "returned": False, "added_headers": indexes} for indexes in added], "what a search shows")
 
-        answers = portions(web, "dlq/replay", execute=True, label="first", keep_timestamps=True)
+        answers = portions(web, "dlq/replay", execute=True, label="first", keep_timestamps=True,
+                           topics=["orders", "small", "gone", "dlq", "__consumer_offsets"])
         equal(stored(web, "orders", 2), [(b"%d" % n, b"\xff", [*own, ("ottla.replay", b"first")]) for n in range(len(kinds))], "the records")
-        equal([r["timestamp"] for r in web.messages("orders")[:-1]], [NOW - 5] * 3 + [NOW] * 3, "their times")
+        equal([r["timestamp"] for r in web.messages("orders")[:-1]], [NOW - 5] * 3 + [NOW] * 4, "their times")
         equal(len(stored(web, "small")), 1, "a record whose partition is gone")
         equal([f["topic"] for f in failures(answers)], ["gone", "dlq", "__consumer_offsets"], "refused")
         equal(sum(answer["no_origin"] for answer in answers), 2, "records that name no topic")
+
+
+def with_forged_letters(web):
+    for topic in ("bills", "bills.DLT", "payouts"):
+        create(web, topic)
+    names = (b"bills", b"payouts", b"_schemas", b"..", "bills\u200b".encode())
+    write(web, "bills.DLT", [(b"k", b"v", [("kafka_dlt-original-topic", name)]) for name in names])
+
+
+@story
+def a_forged_header_chooses_no_target():
+    with console() as web:
+        with_forged_letters(web)
+        offered = [r["dead_letter"]["topic"] for r in web.messages("bills.DLT") if "dead_letter" in r]
+        equal(offered, ["payouts", "bills"], "the topics that a record's buttons name")
+
+        answers = portions(web, "bills.DLT/replay", execute=True, topics=["bills"])
+        equal([sum(answer[why] for answer in answers) for why in ("other_topics", "no_origin")], [2, 2], "left out")
+        equal((len(stored(web, "bills")), stored(web, "payouts")), (1, []), "written")
+
+
+@story
+def a_connector_gets_its_dead_letter_again():
+    with ConnectNode() as node:
+        web, file = node.web, pathlib.Path(node.path("out"))
+        create(web, "lines", 3, {"segment.ms": str(2**62)})  # stored() reads one segment, and the replay is years after NOW
+        create(web, "dead")
+        forged = ("kafka_dlt-original-topic", b"payouts")
+        write(node, "lines", [(None, b"{broken", [forged])], 2)
+        node.create("out", {"connector.class": "FileStreamSink", "file": str(file), "topics": "lines", **PLAIN_JSON, "errors.tolerance": "all",
+                            "errors.deadletterqueue.topic.name": "dead", "errors.deadletterqueue.context.headers.enable": "true"})
+        node.wait_records("dead", 1)
+
+        portions(web, "dead/replay", execute=True, topics=["lines"])
+        equal(stored(node, "lines", 2)[1:], [(None, b"{broken", [forged, ("ottla.replay", b"dead")])], "the replayed record")
+        node.wait_records("dead", 2)
+        equal([r["dead_letter"]["returned"] for r in web.messages("dead")[:-1]], [True, False], "it has failed again")
+
+        wait_for(lambda: any(o["offset"]["kafka_offset"] == 2 for o in node.offsets("out")), "the connector to pass both", PATIENCE)
+        node.stop("out")
+        wait_for(lambda: not node.status("out")["tasks"], "the task's end", PATIENCE)
+        node.change("out", STRINGS)
+        node.resume("out")
+        node.wait_running("out")
+        equal(total(portions(web, "dead/replay", execute=True, topics=["lines"]), "written"), 1, "the second replay")
+        wait_for(lambda: file.exists() and b"{broken" in file.read_bytes(), "the line in the sink's file", PATIENCE)
+
+
+@story
+def a_broker_dies_in_a_copy():
+    """It stores a batch, but its answer is lost. Then it is killed."""
+    records = [(b"%d" % n, b"x" * 600_000, []) for n in range(5)]
+    with Broker("ottla") as broker:
+        proxy = Proxy(broker)
+        broker.start()
+        with Web(proxy.address) as web:
+            for topic in ("from", "to"):
+                create(web, topic)
+            for one in records:
+                write(web, "from", [one])
+
+            proxy.api, proxy.loses = PRODUCE, "answer"
+            body = {"to": "to", "execute": True}
+            with web.open("/api/topics/from/copy", "POST", body, timeout=120) as response:
+                answer = json.load(response)
+            resume_at = int(answer["after"])
+            equal((total([answer], "written"), sum(f["records"] for f in answer["failed"])), (0, resume_at), "written and failed")
+            equal((answer["failed"][0]["first"], answer["failed"][0]["in_doubt"]), ("0", True), "the stored record")
+
+            broker.kill()
+            body.update(after=answer["after"], before=answer["before"])
+            status, refusal = web.ask("/api/topics/from/copy", "POST", body)
+            equal((status, refusal["error_code"]), (502, 502), "a refusal, after which the console offers to continue")
+
+            broker.start()
+            proxy.is_down = False
+            wait_for(lambda: web.ask("/api/topics/from/copy", "POST", {"to": "to"})[0] == 200, "the broker", PATIENCE)
+            equal(failures(portions(web, "from/copy", **body)), [], "failures in the rest")
+            equal(stored(web, "to"), records[:1] + records[resume_at:], "the target")
 
 
 @story
@@ -151,13 +237,13 @@ def a_record_that_fails_again_does_not_loop():
         for n in range(4):
             write(web, "orders", [(b"%d" % n, b"x" * 600_000, [])])
 
-        answers = portions(web, "orders.dlq/replay", execute=True)
+        answers = portions(web, "orders.dlq/replay", execute=True, topics=["orders"])
         check(len(answers) > 1, "it was only one portion")
         equal([r["dead_letter"]["returned"] for r in web.messages("orders.dlq")[:-1]], [True] * 4 + [False] * 4, "the queue")
         preview = portions(web, "orders.dlq/replay")
         equal((total(preview, "records"), sum(answer["returned"] for answer in preview)), (4, 4), "the next preview")
 
-        answers = portions(web, "orders.dlq/replay?header=ottla.replay", execute=True, include_returned=True)
+        answers = portions(web, "orders.dlq/replay?header=ottla.replay", execute=True, include_returned=True, topics=["orders"])
         letters = stored(web, "orders.dlq")
         equal((total(answers, "written"), len(letters), len(letters[-1][2])), (4, 12, len(letters[4][2])), "once more, and with no more headers")
 
@@ -166,6 +252,7 @@ def a_record_that_fails_again_does_not_loop():
 def in_the_console():
     with console() as web:
         with_keyless_records(web)
+        with_forged_letters(web)
         create(web, "orders", 1, VALIDATED)
         write(web, "orders", [(b"order-%d" % n, b'{"total":%d}' % n, []) for n in range(3)])
         for topic in ("large", "stopped"):
@@ -178,6 +265,7 @@ def in_the_console():
         orders = [(value, [name for name, _ in headers]) for _, value, headers in stored(web, "orders")]
         equal(orders, [(b"edited", []), (b'{"total":1}', ["ottla.replay"])], "a letter that was edited, and then replayed alone")
         equal([value for _, value, _ in stored(web, "compacted")], [b"0", b"3", b"1", b"2", b"4"], "a copy with a retry")
+        equal((len(stored(web, "bills")), stored(web, "payouts")), (1, []), "a replay with forged headers")
         equal(stored(web, "stopped"), stored(web, "large"), "a copy that was stopped and continued")
 
 

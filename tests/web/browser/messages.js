@@ -1,5 +1,6 @@
 // A person who browses, copies and replays records (reader.js). browse_slow_cases.py and copy_slow_cases.py prepare the topics and judge them.
 "use strict";
+const fs = require("node:fs");
 const { check, go, judge, meanwhile, tell } = require("./reader.js");
 
 const button = (page, name) => page.getByRole("button", { name, exact: true }).last();
@@ -106,6 +107,47 @@ async function chooseDecoders(page) {
   await sees(page, "3ff8000000000000");
 }
 
+async function exportAll(page) {
+  const requests = /limit=1000000/;
+  await page.route(requests, (route) => route.continue({ url: route.request().url().replace(requests, "limit=7") }));
+
+  for (const [format, query, numbers] of [["Decoded CSV", "where=value.total>8", range(44, 10)], ["JSON", "from=start", range(0, 44)]]) {
+    await go(page, `#/topics/orders/messages?limit=2&${query}`, "orders");
+    await shows(page, numbers.slice(0, 2));
+    await press(page, /›/);
+    await shows(page, numbers.slice(2, 4));
+
+    await press(page, format);
+    const [file] = await Promise.all([page.waitForEvent("download"), press(page, "Export")]);
+    const exported = fs.readFileSync(await file.path(), "utf8").match(/(?<=order-)\d+/g);
+    check(exported.join() === numbers.join(), `${format} has ${exported}`);
+  }
+
+  await page.route(requests, (route) => route.fulfill({ body: "" }));
+  await press(page, "Raw CSV");
+  await press(page, "Export");
+  await sees(page, "No file was saved");
+  await judge(page, "an export that broke off");
+
+  await page.route(requests, (route) => route.fulfill({ body: '{"end":"all","missing":[2]}\n' }));
+  await press(page, "Export");
+  await sees(page, "These partitions could not be read: 2.");
+  await press(page, "Close");
+}
+
+async function replayForged(page) {
+  await go(page, "#/topics/bills.DLT/messages", "bills.DLT");
+  await press(page, "Replay dead letters");
+  await button(page, "Replay 1 record to bills").waitFor();
+  await judgeLooks(page, "a replay to several topics");
+
+  await page.getByLabel("payouts: 1 record").check();
+  await button(page, "Replay 2 records to 2 topics").waitFor();
+  await page.getByLabel("payouts: 1 record").uncheck();
+  await press(page, "Replay 1 record to bills");
+  await sees(page, "Left out: 2 records for other topics.");
+}
+
 async function previewCopy(page, from, to) {
   await go(page, `#/topics/${from}/messages`, from);
   await press(page, "Copy to topic");
@@ -140,11 +182,13 @@ async function copyWithTrouble(page) {
 
 tell({
   async browse(page, exportPath) {
-    for (const chapter of [turnPages, typeFilters, readRecord, chooseDecoders]) await chapter(page);
+    for (const chapter of [turnPages, typeFilters, readRecord, chooseDecoders, exportAll]) await chapter(page);
 
     await go(page, "#/topics/orders/messages?from=start&limit=3", "orders");
     await shows(page, [0, 1, 2]);
-    const [file] = await Promise.all([page.waitForEvent("download"), press(page, "Decoded CSV")]);
+    await press(page, "Decoded CSV");
+    await page.getByRole("dialog").getByLabel("Records").selectOption("Only the 3 on this page");
+    const [file] = await Promise.all([page.waitForEvent("download"), press(page, "Export")]);
     await file.saveAs(exportPath);
   },
 
@@ -154,7 +198,7 @@ tell({
     await sees(page, "3 records will be written to orders.");
     await sees(page, "orders puts invalid records into orders.dlq");
     await judgeLooks(page, "the preview of a replay");
-    await press(page, "Replay 3 records");
+    await press(page, "Replay 3 records to orders");
     await sees(page, "3 records have already failed again");
     await page.getByRole("link", { name: "Show them" }).press("Enter");
 
@@ -169,9 +213,10 @@ tell({
     await press(page, "Produce");
     await sees(page, "Written: partition 0");
     await press(page, "Replay to orders");
-    await press(page, "Replay 1 record");
+    await press(page, "Replay 1 record to orders");
     await sees(page, "Wrote 1 of 1 record");
 
+    await replayForged(page);
     await copyWithTrouble(page);
   },
 });

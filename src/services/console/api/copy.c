@@ -6,7 +6,8 @@
  *
  *   1. A request that is refused has written nothing. Otherwise the answer accounts for each record read.
  *   2. The first answer fixes `before`, so a record that comes back during a replay is not read again.
- *   3. Without "execute" it does all the same, except that it writes nothing. */
+ *   3. Without "execute" it does all the same, except that it writes nothing.
+ *   4. A replay writes only to topics that the caller has named, because anybody can forge a header. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -26,7 +27,7 @@ enum {
     PORTION_MS = 1000,
 };
 
-enum skip { NOT_SKIPPED, SKIP_NO_ORIGIN, SKIP_RETURNED, SKIPS };
+enum skip { NOT_SKIPPED, SKIP_NO_ORIGIN, SKIP_RETURNED, SKIP_OTHER_TOPIC, SKIPS };
 
 /* A topic that records go to. */
 struct destination {
@@ -53,6 +54,7 @@ struct copy {
 
     /* the body */
     struct kstr to, label, before;
+    const struct jvalue *topics; /* that a replay may write to; NULL: a preview of all */
     bool keeps_partitions, keeps_timestamps, includes_returned, executes;
 
     struct message_query query;
@@ -86,17 +88,28 @@ static bool is_among(struct kstr name, const char *const *names) {
     return *names != NULL;
 }
 
-/* A filter that is misspelled, or is in the wrong place, would copy more than was meant. */
+/* A filter that is misspelled, repeated or in the wrong place would copy more than was meant. */
 static bool check_names(struct web_request *q, const struct jvalue *body) {
     static const char *const parameters[] = {"from",  "since",       "until",         "now",  "partition",
                                              "key",   "key_base64",  "value",         "find", "header",
                                              "where", "key_decoder", "value_decoder", NULL};
-    static const char *const members[] = {"to",     "execute",         "label",           "after",
-                                          "before", "keep_partitions", "keep_timestamps", "include_returned",
+    static const char *const members[] = {"to",
+                                          "execute",
+                                          "label",
+                                          "after",
+                                          "before",
+                                          "keep_partitions",
+                                          "keep_timestamps",
+                                          "include_returned",
+                                          "topics",
                                           NULL};
 
     for (int i = 0; i < q->target.query_n; i++) {
         struct kstr name = q->target.query[i].name;
+        if (target_value(&q->target, name.s).s != q->target.query[i].value.s) {
+            web_refuse(q, 400, 0, "the query has %s twice; combine conditions in where, with AND", name.s);
+            return false;
+        }
         if (is_among(name, parameters)) continue;
         web_refuse(q, 400, 0, "the query cannot have %s; choose the records by filters and times", name.s);
         return false;
@@ -109,6 +122,22 @@ static bool check_names(struct web_request *q, const struct jvalue *body) {
         return false;
     }
     return true;
+}
+
+static bool read_topics(struct copy *copy, const struct jvalue *topics) {
+    if (jvalue_is_absent(topics) && !(copy->is_replay && copy->executes)) return true;
+
+    bool are_names = jvalue_count(topics) > 0;
+    for (uint32_t i = 0; i < jvalue_count(topics); i++) are_names &= jvalue_is(&topics->items[i], J_STRING);
+
+    if (!copy->is_replay)
+        web_refuse(copy->q, 400, 0, "\"topics\" is for a replay; a copy has one target, in \"to\"");
+    else if (!are_names)
+        web_refuse(copy->q, 400, 0,
+                   "list the topics that the replay may write to, like \"topics\": [\"orders\"]; "
+                   "a preview without it shows which ones the records name");
+    copy->topics = topics;
+    return copy->q->status == 200;
 }
 
 static bool read_body(struct copy *copy) {
@@ -134,7 +163,8 @@ static bool read_body(struct copy *copy) {
         web_refuse(q, 400, 0, "name the topic to copy to in \"to\"");
     else if (after.len >= 0 && copy->before.len < 0)
         web_refuse(q, 400, 0, "\"after\" needs \"before\": pass on both from the last answer");
-    return q->status == 200 && (!copy->executes || web_may_change(q));
+    return q->status == 200 && (!copy->executes || web_may_change(q)) &&
+           read_topics(copy, jvalue_get(body, "topics"));
 }
 
 /* ---- reading ---- */
@@ -260,9 +290,16 @@ static struct destination *find_destination(struct copy *copy, struct kstr topic
     return *link = to;
 }
 
+static bool is_chosen(const struct copy *copy, struct kstr topic) {
+    for (uint32_t i = 0; i < jvalue_count(copy->topics); i++)
+        if (kstr_equal(jvalue_kstr(jvalue_item(copy->topics, i)), topic)) return true;
+    return !copy->topics;
+}
+
 static enum skip read_letter(const struct copy *copy, struct item *item) {
     if (!dead_letter_read(&item->record, &item->letter)) return SKIP_NO_ORIGIN;
-    return item->letter.has_returned && !copy->includes_returned ? SKIP_RETURNED : NOT_SKIPPED;
+    if (item->letter.has_returned && !copy->includes_returned) return SKIP_RETURNED;
+    return is_chosen(copy, item->letter.topic) ? NOT_SKIPPED : SKIP_OTHER_TOPIC;
 }
 
 static bool route_records(struct copy *copy) {
@@ -400,6 +437,7 @@ static void add_answer(struct json *j, const struct copy *copy) {
     add_failures(j, copy);
     json_int(j, "no_origin", copy->skipped[SKIP_NO_ORIGIN]);
     json_int(j, "returned", copy->skipped[SKIP_RETURNED]);
+    json_int(j, "other_topics", copy->skipped[SKIP_OTHER_TOPIC]);
     json_bool(j, "damaged", search_report(copy->search).unreadable);
     if (copy->held_back) json_text(j, "held_back", held_back_sentence(&copy->q->admin, copy->held_back));
 

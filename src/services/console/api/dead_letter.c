@@ -1,5 +1,7 @@
 #include "services/console/api/dead_letter.h"
 
+#include <ctype.h>
+
 #include "base/bytes.h"
 #include "base/number.h"
 
@@ -75,10 +77,23 @@ static const struct dead_letter_format *last_format(const struct record *r) {
 static int64_t read_number(const struct dead_letter_format *format, struct kstr value) {
     int64_t number;
     if (value.len <= 0) return -1;
-    if (!format->has_binary_numbers) return number_parse(value, 0, INT64_MAX, &number) ? -1 : number;
+
+    /* Applications also use Spring's names with text. A binary partition or time never begins with a
+     * digit. */
+    if (!number_parse(value, 0, INT64_MAX, &number)) return number;
+    if (!format->has_binary_numbers) return -1;
 
     if (value.len == sizeof(int32_t)) return get_i32(value.s);
     return value.len == sizeof(int64_t) ? get_i64(value.s) : -1;
+}
+
+/* The console puts the name on buttons and into URLs, where other text could pass for what it is not. */
+static bool is_topic_name(struct kstr name) {
+    for (int32_t i = 0; i < name.len; i++) {
+        unsigned char c = (unsigned char)name.s[i];
+        if (!isalnum(c) && c != '.' && c != '_' && c != '-') return false;
+    }
+    return name.len > 0 && name.len <= TOPIC_LEN_MAX && !kstr_is(name, ".") && !kstr_is(name, "..");
 }
 
 bool dead_letter_read(const struct record *r, struct dead_letter *out) {
@@ -95,7 +110,7 @@ bool dead_letter_read(const struct record *r, struct dead_letter *out) {
         .timestamp = timestamp >= 0 ? timestamp : r->timestamp,
         .has_returned = last_header(r, DEAD_LETTER_REPLAY_HEADER).len >= 0,
     };
-    return out->topic.len > 0 && out->topic.len <= TOPIC_LEN_MAX;
+    return is_topic_name(out->topic);
 }
 
 bool dead_letter_owns_header(const struct dead_letter *letter, const struct record_header *header) {

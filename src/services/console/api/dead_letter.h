@@ -20,7 +20,7 @@ struct dead_letter {
     bool has_returned;  /* after a replay */
 };
 
-/* Of a record that has failed several times, the last failure counts. false: it names no origin. */
+/* Of a record that has failed several times, the last failure counts. false: it names no legal topic. */
 bool dead_letter_read(const struct record *r, struct dead_letter *out);
 
 /* Was this header added by the failure, or by an earlier replay? */

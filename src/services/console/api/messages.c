@@ -15,6 +15,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/held_back.h"
+#include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/api/dead_letter.h"
 #include "services/console/api/message_query.h"
@@ -97,6 +98,8 @@ static void end_line(struct json *j) {
 static void add_dead_letter(struct json *j, const struct record *r) {
     struct dead_letter letter;
     if (!dead_letter_read(r, &letter)) return;
+    /* A forged header must not make the console offer to write to an internal topic. */
+    if (internal_topic_holds(letter.topic.s, letter.topic.len)) return;
 
     if (letter.reason.len > REASON_MAX) letter.reason.len = REASON_MAX;
     json_open_member(j, "dead_letter", '{');

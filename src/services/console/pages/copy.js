@@ -53,6 +53,7 @@ class Run {
   failed = [];
   noOrigin = 0;
   returned = 0;
+  otherTopics = 0;
   isDamaged = false;
 
   /**
@@ -84,6 +85,7 @@ class Run {
     this.failed = this.failed.concat(answer.failed.map((f) => (isInDoubt ? { ...f, in_doubt: true } : f)));
     this.noOrigin += answer.no_origin;
     this.returned += answer.returned;
+    this.otherTopics += answer.other_topics;
     this.isDamaged ||= answer.damaged;
     this.heldBack ??= answer.held_back;
   }
@@ -177,16 +179,45 @@ class CopyDialog {
       this.#show();
     }
 
-    this.#expected = sum(run.topics, "records");
     this.#showPreview(run);
-    const writable = sum(run.topics.filter((to) => !to.problem), "records");
-    if (writable) this.#offer([`${this.verb} ${count(writable, "record")}`, () => this.#write(new Run(this.path, { ...options, execute: true }, run.whole))]);
+    this.#offerToWrite(run);
+  }
+
+  /** @param {Run} preview */
+  #offerToWrite(preview) {
+    const unticked = Array.from(this.#output.querySelectorAll("input:not(:checked)"), (input) => input.value);
+    const chosen = preview.topics.filter((to) => !to.problem && !unticked.includes(to.topic));
+    this.#expected = sum(chosen, "records");
+    if (!this.#expected) return this.#offer(["Preview", (form) => this.#preview(form)]);
+
+    const options = { ...preview.options, execute: true };
+    let label = `${this.verb} ${count(this.#expected, "record")}`;
+    if (this.verb === "Replay") {
+      options.topics = chosen.map((to) => to.topic);
+      label += ` to ${chosen.length > 1 ? count(chosen.length, "topic") : chosen[0].topic}`;
+    }
+    this.#offer([label, () => this.#write(new Run(this.path, options, preview.whole))]);
+  }
+
+  /**
+   * A forged header must not hide among real ones. So of several topics, only the one that this topic is named after is ticked.
+   * @param {Run} run
+   */
+  #listDestinations(run) {
+    const isChoice = run.topics.length > 1, namesake = this.topic.replace(/[._-]dl[qt]$/i, "");
+    const destination = ({ topic, records, problem }) => {
+      const howMany = count(records, "record");
+      if (problem) return h("p", { class: "note error" }, `${howMany} cannot be written to `, h("b", {}, topic), `: ${problem}.`);
+      if (isChoice) return tick(`${topic}: ${howMany}`, { value: topic, checked: topic === namesake, onchange: () => this.#offerToWrite(run) });
+      return h("p", { class: "note" }, `${howMany} will be written to `, h("b", {}, topic), ".");
+    };
+
+    return [isChoice && h("p", { class: "note warning" }, "The records name several topics. Tick only those that you expect: a producer can put any topic into a header."),
+      run.topics.map(destination)];
   }
 
   /** @param {Run} run */
   #showPreview(run) {
-    const destination = ({ topic, records, problem }) => h("p", { class: problem ? "note error" : "note" },
-      `${count(records, "record")} ${problem ? "cannot" : "will"} be written to `, h("b", {}, topic), problem ? `: ${problem}.` : ".");
     const warnings = [
       run.returned && `Left out: ${count(run.returned, "record")} that failed again after an earlier replay.`,
       run.noOrigin && `Left out: ${count(run.noOrigin, "record")} without a header that names the original topic.`,
@@ -194,7 +225,7 @@ class CopyDialog {
       run.isDamaged && "Some records are damaged, and are left out.",
       ...this.#caveats,
     ];
-    this.#show(this.#expected ? run.topics.map(destination) : h("p", { class: "note" }, "There is nothing to write."),
+    this.#show(sum(run.topics, "records") ? this.#listDestinations(run) : h("p", { class: "note" }, "There is nothing to write."),
       warnings.filter(Boolean).map((text) => h("p", { class: "note warning" }, text)));
   }
 
@@ -263,6 +294,7 @@ class CopyDialog {
       h("p", { class: isComplete ? "note good" : "note warning" }, `Wrote ${isUnknown ? "at least " : ""}${number(written)} of ${count(this.#expected, "record")}`, destinations, "."),
       error && h("p", { class: "note error" }, error.message),
       vanished > 0 && h("p", { class: "note warning" }, `${count(vanished, "record")} of the preview could no longer be read from ${this.topic}.`),
+      run.otherTopics > 0 && h("p", { class: "note warning" }, `Left out: ${count(run.otherTopics, "record")} for other topics.`),
       listing("Not written", failures(false)),
       listing("Perhaps written, so a retry may write them twice", failures(true)),
       listing(isUnknown ? "The last request got no answer, so some of these may be written" : "Not tried yet", run.pendingPlaces()),
