@@ -8,6 +8,7 @@ import subprocess
 
 from lib.broker import Broker, reference
 from lib.case import Failure, case, check, equal, main, run, wait_for
+from lib.health import check_healthy
 from lib.nodes import BOTH, Nodes as Configured
 
 with open(os.path.join(os.path.dirname(__file__), "../../docs/operations.md"), encoding="utf-8") as manual:
@@ -70,7 +71,7 @@ class Nodes:
         return [p["replicas"] for p in self.json("topic", "describe", topic)[0]["partitions"]]
 
     def healthy(self):
-        equal(self.ottla("cluster", "health", "--wait", "30"), "healthy\n", "health")
+        check_healthy(self.ottla("cluster", "health", "--wait", "30"))
 
 
 @case(seconds=120, needs=())
@@ -317,11 +318,11 @@ def configured_voters_are_set_free():
             node.signal(signal.SIGTERM)
             equal(node.ended(), 0, "status")
             node.start()
-            equal(ottla("cluster", "health", "--wait", "30"), "healthy\n", "health")
+            check_healthy(ottla("cluster", "health", "--wait", "30"))
         ottla("cluster", "remove-voter", "3")
         equal([n["node"] for n in json.loads(ottla("cluster", "quorum", "--json"))["nodes"] if n["role"] != "observer"], [1, 2], "voters")
         ottla("cluster", "add-voter", "3", nodes[3].controller)
-        equal(ottla("cluster", "health", "--wait", "30"), "healthy\n", "health")
+        check_healthy(ottla("cluster", "health", "--wait", "30"))
 
 
 @case(needs=())
@@ -333,12 +334,12 @@ def health_names_topics_that_would_not_survive_a_node():
 
         ottla("topic", "create", "safe", "-r", "3", "-c", "min.insync.replicas=2")
         ottla("topic", "create", "pair", "-r", "2")
-        equal(ottla("cluster", "health", "--wait", "30"), "healthy\n", "health")
+        check_healthy(ottla("cluster", "health", "--wait", "30"))
 
         ottla("topic", "create", "alone", "-p", "3", "-r", "1")
         ottla("topic", "create", "strict", "-r", "2", "-c", "min.insync.replicas=2")
         wait_for(lambda: "strict" in ottla("cluster", "health", "--wait", "30"), "node 1 to know the topics")
-        problems = json.loads(ottla("cluster", "health", "--json"))
+        problems = [p for p in json.loads(ottla("cluster", "health", "--json")) if p["cause"] != "DiskLow"]
         equal([(p["severity"], p["problem"].rpartition(": ")[2]) for p in problems], [("warning", "alone"), ("warning", "strict")], "problems")
         check("healthy" not in ottla("cluster", "health") + ottla("doctor"), "it is called healthy")
 
@@ -351,20 +352,20 @@ def who_waits_for_health_waits_for_controllers():
         def cluster(*words, status=0):
             return run([os.environ["OTTLA"], "cluster", *words, "-b", nodes[4].bootstrap], status=status)
 
-        equal(cluster("health", "--wait", "30"), "healthy\n", "health")
+        check_healthy(cluster("health", "--wait", "30"))
         follower = next(n["node"] for n in json.loads(cluster("quorum", "--json"))["nodes"] if n["role"] == "voter")
         nodes[follower].signal(signal.SIGTERM)
         equal(nodes[follower].ended(), 0, "status")
         check(f"1 of 3 controllers are lagging ({follower})" in cluster("health", "--wait", "3", status=1), "who is missed")
         nodes[follower].start()
-        equal(cluster("health", "--wait", "30"), "healthy\n", "health")
+        check_healthy(cluster("health", "--wait", "30"))
         nodes[4].signal(signal.SIGTERM)
         equal(nodes[4].ended(), 0, "status")
         with subprocess.Popen([os.environ["OTTLA"], "cluster", "health", "--wait", "60", "-b", nodes[4].bootstrap],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as waiting:
             check(b"cannot connect" in waiting.stderr.readline(), "who it waits for")
             nodes[4].start()
-            equal(waiting.stdout.read(), b"healthy\n", "health of the node that has just started")
+            check_healthy(waiting.stdout.read().decode(), "health of the node that has just started")
 
 
 @case(needs=())

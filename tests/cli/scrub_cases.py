@@ -15,6 +15,7 @@ from cli.canned import NODE, Canned
 from lib import keys, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, wait_for
+from lib.health import check_healthy, without_low_disk
 from lib.nodes import Nodes
 from lib.receiver import Receiver, alert, options
 from lib.records import batch
@@ -112,7 +113,7 @@ def a_loss_is_told_until_it_is_acknowledged():
             has(alert(to, "list", status=None), "offsets 20-29 of t:0 are lost")
             os.remove(file)
             receiver.clears("RecordsLost", **labels)
-        equal(ottla(to, "cluster", "health"), "healthy\n", "health")
+        check_healthy(ottla(to, "cluster", "health"))
         check(sample not in metrics(port), "the metric stays")
         has(ottla(to, "log", "scrub"), "no new damage found")
 
@@ -243,7 +244,7 @@ def an_incomplete_replica_is_not_taken_for_a_failed_disk():
         where = "offsets 20-29 of t:0 are damaged on broker 1: that replica is not served"
         health, why = ottla(to, "cluster", "health", status=1), ottla(to, "why", "topic", "t")
         has(health, where, "without a leader: it waits until damaged records are repaired or given up: t:0")
-        check("disk" not in health.replace("of the disk", ""), health)
+        check("disk" not in without_low_disk(health), health)
         has(why, where, "broker 1 is out of the ISR of 1 partition (t:0): its log is damaged")
 
 

@@ -13,6 +13,7 @@ import tempfile
 from lib import bound, tools
 from lib.broker import free_port, is_held
 from lib.case import case, check, equal, main, run, wait_for
+from lib.health import check_healthy
 
 # In the folder of the files; prints what each client finds.
 PYTHON = """
@@ -76,7 +77,7 @@ def uses(work, folder, java):
         at = next(line.split("=")[1].strip() for line in file if line.startswith("bootstrap.servers"))
     status, out, err = tools.call("topics", ["--bootstrap-server", at, "--command-config", java, "--list"])
     check(status == 0 and b"t" in out.split(), f"kafka-topics: {out + err}")
-    equal(ottla("cluster", "health"), "healthy\n", "health")
+    check_healthy(ottla("cluster", "health"))
     ottla("secure", "-d", folder, "--days", "20")
     wait_for(lambda: "listener CLIENTS has loaded new key and trust stores" in log(), "the new certificate")
     check("certificate of broker 1 expires on" in ottla("cluster", "health"), "health says that the certificate ends soon")
@@ -136,7 +137,7 @@ def follow_steps(stack, folder, *words):
             out.write(f"listeners={settings_of(folder, step[1].split('/')[-2])['advertised.listeners']}\n")
         process = stack.enter_context(bound.popen([os.environ["OTTLA"], *step], stderr=subprocess.DEVNULL))
         stack.callback(process.kill)
-    equal(said, "healthy\n", "the last step")
+    check_healthy(said, "the last step")
     os.environ["OTTLA_CONFIG"] = f"{folder}/clients/admin.properties"
 
 

@@ -10,6 +10,7 @@ import mirroring
 from lib import links, tiering
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
+from lib.health import check_healthy
 from lib.receiver import Receiver, alert, options
 from lib.sasl import Guarded
 from lib.web import AUTHORIZER, SCRAM, Web
@@ -113,7 +114,7 @@ def a_preview_asks_the_source():
 def a_stopped_mirror_is_shown_and_kept():
     with links.clusters() as (source, target), Web(target.bootstrap) as web:
         link(source, target, "orders")
-        equal(health(target), "healthy\n", "a link that is in sync")
+        check_healthy(health(target), "a link that is in sync")
         check("a read-only mirror of the link east" in ottla(target, "topic", "describe", "orders"), "topic describe hides the mirror")
         source.commit("billing", "orders", 1)
         target.await_commit("billing", "orders", 1)
@@ -230,6 +231,7 @@ def links_in_the_console():
 def a_disaster_in_the_console():
     with links.clusters() as (source, target), Web(target.bootstrap) as web:
         link(source, target, "orders", "payments")
+        alert(target.bootstrap, "set", "DiskLow", "threshold=0")  # other tests share the disk
 
         def bring_the_source_back():
             source[1].start()

@@ -15,6 +15,7 @@ import urllib.request
 from lib import bound, certificates, sasl, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, unique, wait_for
+from lib.health import check_healthy
 from lib.nodes import Nodes
 from lib.records import batch
 from lib.why import HOUR_MS, LONG_SESSIONS, Classic, DeadPort, Modern
@@ -231,7 +232,8 @@ def doctor_compares_the_bootstrap_addresses():
         def doctor(*addresses, status):
             return run([ottla_binary(), "doctor", "-b", ",".join(addresses), "--timeout-ms", "2000"], status=status)
 
-        check("healthy" in doctor(one.bootstrap, f"localhost:{one.port}", status=0), "two addresses of one node")
+        check_healthy(doctor(one.bootstrap, f"localhost:{one.port}", status=0), "two addresses of one node",
+                      "This machine reaches every broker, and the cluster is healthy.\n")
         said = doctor(one.bootstrap, other_id.bootstrap, status=0)
         check(f"{other_id.bootstrap} does not answer" in said, said)
         said = doctor(one.bootstrap, other_id.start().bootstrap, status=1)

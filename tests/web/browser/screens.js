@@ -65,7 +65,7 @@ tell({
   /** The life of a topic. */
   async topics(page) {
     const { button, confirm, link, row, sees, tick, type } = hands(page);
-    await sees("Healthy");
+    await page.getByRole("heading", { name: /^Healthy$|of its disk left/ }).waitFor(); // other tests share the disk
     await page.keyboard.press("?");
     await confirm("Close");
     await page.keyboard.press("2");
