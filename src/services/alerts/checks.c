@@ -193,7 +193,7 @@ static void find_ranges(struct look *l, bool lost, const char *cause) {
 
     for (int i = 0; i < l->survey->damage_n; i++) {
         const struct seen_damage *d = &l->survey->damage[i];
-        if (d->lost != lost) continue;
+        if (d->lost != lost || d->last < d->first) continue;
 
         struct subject s = of_node(l, d->node);
         s.labels[LABEL_TOPIC] = d->topic;
@@ -216,6 +216,19 @@ void check_unchecked(struct look *l) {
         if (b->unchecked)
             look_found_on_node(l, b->id, look_text(l, "the logs of broker %d may not be whole", b->id),
                                b->unchecked, NULL);
+
+    /* Damage without offsets names its log, and may also be on a node that is only a controller. */
+    for (const struct seen_damage *d = l->survey->damage; d < l->survey->damage + l->survey->damage_n; d++) {
+        if (d->last >= d->first) continue;
+
+        const char *state = d->is_withheld
+                                ? "was damaged, and is not served until it has been recovered again"
+                                : "is being checked for damage, or repaired";
+        look_found_on_node(l, d->node,
+                           look_text(l, "the logs of %s %d may not be whole",
+                                     d->on_controller ? "controller" : "broker", d->node),
+                           look_text(l, "%s:%d %s", d->topic, d->partition, state), NULL);
+    }
 }
 
 void check_damaged(struct look *l) {

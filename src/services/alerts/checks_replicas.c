@@ -19,6 +19,13 @@ static struct node_set find_stopped(const struct survey *survey, const struct no
     struct node_set stopped = {0};
     for (const struct seen_broker *b = survey->brokers; b < survey->brokers + survey->brokers_n; b++)
         if (!b->up && !b->runs && node_set_has(set, b->id)) node_set_add(&stopped, b->id);
+
+    /* A broker that is not listed does not run, and may well have its records. */
+    for (int i = 0; i < set->n; i++) {
+        bool is_listed = false;
+        for (int k = 0; k < survey->brokers_n; k++) is_listed |= survey->brokers[k].id == set->ids[i];
+        if (!is_listed) node_set_add(&stopped, set->ids[i]);
+    }
     return stopped;
 }
 
@@ -121,6 +128,7 @@ void check_under_replicated(struct look *l) {
         struct node_set itself = {{b->id}, 1};
         bool runs = b->up || b->runs;
         const char *mend = runs ? NULL : advise_start(l, &itself);
+        if (runs && b->is_receiving) mend = "ottla reassign watch  # replicas are moving to it";
 
         /* Each of its replicas needs a leader to be copied from, and another broker to go to. */
         if (!runs && !b->has_leaderless && b->most_replicas <= takers)
@@ -146,7 +154,12 @@ void check_unregistered(struct look *l) {
         if (!t->unregistered) continue;
 
         const char *mend = "# its replicas can be moved once it has leaders, and enough brokers are running";
-        if (!t->offline && t->most_replicas <= takers)
+        if (l->survey->hides_fenced)
+            mend = look_text(l,
+                             "ottla topic describe %s  # and start that broker: this version of Kafka does "
+                             "not list those that are down",
+                             look_word(l, t->name));
+        else if (!t->offline && t->most_replicas <= takers)
             mend = reassign_command(l, t->most_replicas, look_word(l, t->name));
         look_found(
             l, OF_TOPIC(t), look_text(l, "%s has replicas on a broker that is not registered", t->name),

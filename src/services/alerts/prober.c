@@ -15,6 +15,7 @@
 #include "api/api_versions.h"
 #include "api/describe_causes.h"
 #include "api/describe_cluster.h"
+#include "api/metadata.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
@@ -180,23 +181,57 @@ static struct describe_cluster_request list_request(void) {
     return q;
 }
 
-/* Returns whether one of them has answered. */
-static bool ask_bootstrap(struct prober *p) {
+/* Before 2.8, Apache Kafka lists its brokers only in Metadata. This is what version 0 would answer. */
+static struct describe_cluster_response list_of_metadata(struct prober *p,
+                                                         const struct metadata_response *m) {
+    struct describe_cluster_response r = {.cluster_id = m->cluster_id.s ? m->cluster_id : KSTR("")};
+    r.brokers = arena_calloc(&p->arena, (size_t)m->brokers_n + 1, sizeof *r.brokers);
+
+    for (int32_t i = 0; r.brokers && i < m->brokers_n; i++)
+        r.brokers[r.brokers_n++] = (struct describe_cluster_response_describe_cluster_broker){
+            .broker_id = m->brokers[i].node_id, .host = m->brokers[i].host, .port = m->brokers[i].port};
+    return r;
+}
+
+/* Updates the brokers. 0, or an error of client_do, or Kafka's error in *code. timeout_ms 0: the client's. */
+static int list_by_client(struct prober *p, struct client *client, int timeout_ms, int16_t *code) {
     struct describe_cluster_request q = list_request();
     struct describe_cluster_response r;
-    struct client_call call = {
-        .key = API_DESCRIBE_CLUSTER, .request = &q, .response = &r, .arena = &p->arena};
+    struct client_call call = {.key = API_DESCRIBE_CLUSTER,
+                               .request = &q,
+                               .response = &r,
+                               .arena = &p->arena,
+                               .timeout_ms = timeout_ms};
+    int err = client_do(client, &call);
+    int version = client_last_version(client);
+
+    if (err == OE_UNSUPPORTED) {
+        struct metadata_response meta;
+        call.key = API_METADATA;
+        call.request = &(struct metadata_request){0};
+        call.response = &meta;
+        err = client_do(client, &call);
+        if (!err) r = list_of_metadata(p, &meta);
+        version = 0;
+    }
+
+    *code = err ? KERR_NONE : r.error_code;
+    if (!err && !*code) update_brokers(p, &r, version);
+    return err;
+}
+
+/* Returns whether one of them has answered. */
+static bool ask_bootstrap(struct prober *p) {
     if (!p->bootstrap_client)
         client_create(&(struct client_options){p->bootstrap, client_id, p->timeout_ms, RESPONSE_MAX, false,
                                                p->security},
                       &p->bootstrap_client);
-    int err = client_do(p->bootstrap_client, &call);
-    if (err || r.error_code)
-        snprintf(p->why, sizeof p->why, "%s",
-                 err ? client_why(p->bootstrap_client) : kerr_name(r.error_code));
-    else
-        update_brokers(p, &r, client_last_version(p->bootstrap_client));
-    return !err && !r.error_code;
+
+    int16_t code;
+    int err = list_by_client(p, p->bootstrap_client, 0, &code);
+    if (err || code)
+        snprintf(p->why, sizeof p->why, "%s", err ? client_why(p->bootstrap_client) : kerr_name(code));
+    return !err && !code;
 }
 
 int prober_create_for(struct client *client, int timeout_ms, struct prober **out) {
@@ -204,21 +239,11 @@ int prober_create_for(struct client *client, int timeout_ms, struct prober **out
     struct prober *p = *out = prober_create(options->bootstrap, options->security, timeout_ms);
     p->is_single = true;
 
-    struct describe_cluster_request q = list_request();
-    struct describe_cluster_response r;
-    struct client_call call = {
-        .key = API_DESCRIBE_CLUSTER, .request = &q, .response = &r, .arena = &p->arena};
-
-    /* Its open connection may lead to a broker that has frozen since. */
-    call.timeout_ms = client_is_reached(client) ? timeout_ms : 0;
-    int err = client_do(client, &call);
-    if (err == OE_TIMEOUT && call.timeout_ms) {
-        call.timeout_ms = 0;
-        err = client_do(client, &call);
-    }
-
-    if (!err && !r.error_code) update_brokers(p, &r, client_last_version(client));
-    return err;
+    /* Its open connection may lead to a broker that has frozen since. The probe reports Kafka's errors. */
+    int16_t code;
+    int first_ms = client_is_reached(client) ? timeout_ms : 0;
+    int err = list_by_client(p, client, first_ms, &code);
+    return err == OE_TIMEOUT && first_ms ? list_by_client(p, client, 0, &code) : err;
 }
 
 /* ---- who answers ---- */
@@ -376,8 +401,20 @@ static struct broker *next_connected(struct prober *p) {
     return NULL;
 }
 
+/* Returns the version of the list; -1: there is none. */
+static int list_by_broker(struct prober *p, struct broker *b, struct describe_cluster_response *list) {
+    struct describe_cluster_request q = list_request();
+    int version = client_version(&b->connection, API_DESCRIBE_CLUSTER, -1);
+    if (version >= 0)
+        return call_broker(p, b, API_DESCRIBE_CLUSTER, &q, list) || list->error_code ? -1 : version;
+
+    struct metadata_response meta;
+    if (call_broker(p, b, API_METADATA, &(struct metadata_request){0}, &meta)) return -1;
+    *list = list_of_metadata(p, &meta);
+    return 0;
+}
+
 static enum quorum_reply ask_quorum_and_brokers(struct prober *p, struct quorum_view *q) {
-    struct describe_cluster_request list = list_request();
     struct describe_cluster_response r;
     enum quorum_reply reply = QUORUM_SILENT;
     int version = -1;
@@ -390,15 +427,18 @@ static enum quorum_reply ask_quorum_and_brokers(struct prober *p, struct quorum_
         struct broker *b = next_connected(p);
         if (!b || b == asked) break;
         asked = b;
-        int known = client_version(&b->connection, API_DESCRIBE_CLUSTER, -1);
-        if (call_broker(p, b, API_DESCRIBE_CLUSTER, &list, &got) || got.error_code) continue;
+
+        int known = list_by_broker(p, b, &got);
+        if (known < 0) continue;
         ask_layout(p, b);
         if (client_connection_is_open(&b->connection)) reply = ask_quorum(p, b, q);
         if (reply == QUORUM_SILENT && version >= 0) continue;
         r = got;
         version = known;
     }
+
     if (version >= 0) update_brokers(p, &r, version);
+    p->probe.hides_fenced = version >= 0 && version < LISTS_FENCED;
     return reply;
 }
 

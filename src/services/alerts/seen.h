@@ -60,6 +60,7 @@ struct probe_result {
     int nodes_n;
 
     const char *cluster; /* its id */
+    bool hides_fenced;   /* before 4.0, Apache Kafka does not list the brokers that are down */
     struct seen_address *addresses;
     int addresses_n;
 
@@ -100,6 +101,7 @@ struct seen_broker {
 
     bool runs;             /* although it does not answer */
     bool is_cordoned;      /* it takes no new replicas */
+    bool is_receiving;     /* `behind` includes replicas that a reassignment is adding */
     bool has_leaderless;   /* partitions */
     int32_t most_replicas; /* that one of its partitions has */
     const char *unchecked; /* why its logs may be damaged unnoticed; NULL: they are not */
@@ -195,7 +197,7 @@ struct seen_damage {
     int32_t node;
     const char *topic;
     int32_t partition;
-    int64_t first, last;   /* offsets */
+    int64_t first, last;   /* offsets; last < first: the log is being checked or recovered */
     bool lost;             /* else they wait for a repair */
     bool is_withheld;      /* the whole replica is not served until then */
     bool on_controller;    /* the node is no broker */
@@ -263,6 +265,7 @@ struct survey {
     struct seen_copies copies;
     struct node_set unchecked_controllers; /* that have not told of damage */
     bool is_headless;       /* no controller answers, so leaders and ISRs are the last known ones */
+    bool hides_fenced;      /* as in the probe */
     bool has_idle_throttle; /* replication is throttled, although nothing moves */
     struct seen_churn *churns;
     struct seen_transaction *transactions;

@@ -315,7 +315,8 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
     struct taking w = {.s = s, .a = a, .out = out};
     *out =
         (struct survey){.brokers = arena_calloc(&a->arena, (size_t)probe->nodes_n + 1, sizeof *out->brokers),
-                        .is_headless = probe->quorum == QUORUM_SILENT};
+                        .is_headless = probe->quorum == QUORUM_SILENT,
+                        .hides_fenced = probe->hides_fenced};
     if (!out->brokers) return admin_fail(a, "too many brokers");
 
     for (const struct seen_node *n = probe->nodes; n < probe->nodes + probe->nodes_n; n++)

@@ -33,6 +33,7 @@ struct surveyor {
     unsigned turns[3];      /* of the groups that are examined one by one, by their urgency */
     const atomic_bool *end; /* once it is set, the survey gives up; may be NULL */
     bool is_single; /* one survey for one user, who sees all of it; it also waits for followers that stall */
+    bool awaits_moves; /* a replica that a reassignment is adding counts as behind */
     /* As it was last told: */
     bool hides_throttle; /* the ACLs do not let it read the brokers' configuration */
     bool is_denied;      /* the ACLs do not let it describe the cluster */

@@ -47,10 +47,9 @@ static const char *see_damage(const struct surveyor *s, struct admin *a, struct 
     const char *unchecked = r->ranges_left_out ? "it has more damaged ranges than it can list" : NULL;
     for (const struct scrub_logs_response_range *range = r->ranges; range < r->ranges + r->ranges_n;
          range++) {
-        bool is_empty = range->from_offset == range->to_offset;
-        if (is_empty || range->state == DAMAGE_UNKNOWN)
-            unchecked = "a log is being checked for damage, or repaired";
-        if (is_empty || range->topic.len <= 0 || range->topic.len > LABEL_MAX) continue;
+        bool has_offsets = range->from_offset < range->to_offset && range->state != DAMAGE_UNKNOWN;
+        if (!has_offsets) unchecked = "a log is being checked for damage, or repaired";
+        if (range->topic.len <= 0 || range->topic.len > LABEL_MAX) continue;
 
         /* An alert is also shown to users who may describe only its topic, and not the node's files. */
         bool is_lost = range->state == DAMAGE_LOST;
@@ -59,7 +58,7 @@ static const char *see_damage(const struct surveyor *s, struct admin *a, struct 
                                  .topic = admin_cstr(a, range->topic),
                                  .partition = range->partition,
                                  .first = range->from_offset,
-                                 .last = range->to_offset - 1,
+                                 .last = (has_offsets ? range->to_offset : range->from_offset) - 1,
                                  .lost = is_lost,
                                  .is_withheld = range->state == DAMAGE_INCOMPLETE,
                                  .on_controller = node->via != node->id,
@@ -74,8 +73,10 @@ static void see_controllers(const struct surveyor *s, struct admin *a, const str
     for (int32_t i = 0; i < via->answer.controllers_n; i++) {
         struct node_damage node = {.id = via->answer.controllers[i], .via = via->id};
         const struct seen_node *probed = probe_find_node(probe, node.id);
-        if (!probed || node_is_away(probed) || see_damage(s, a, &node, out))
-            node_set_add(&out->unchecked_controllers, node.id);
+        bool runs = probed && !node_is_away(probed);
+        for (int k = 0; k < probe->candidates_n; k++) runs |= probe->candidates[k].id == node.id;
+
+        if (!runs || see_damage(s, a, &node, out)) node_set_add(&out->unchecked_controllers, node.id);
     }
 }
 

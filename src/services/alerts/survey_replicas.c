@@ -125,16 +125,22 @@ static void see_partition(struct step *w, struct seen_topic *t, const partition 
 
 /* ---- reassignments ---- */
 
-/* A replica that a reassignment is adding is not missing (KIP-352). */
+/* A replica that a reassignment is adding is not missing (KIP-352). But it cannot stand in for another
+ * one yet, so a restart waits for it. */
 static void excuse_new_replicas(
-    struct survey *out, const topic *t,
+    struct step *w, const topic *t,
     const struct list_partition_reassignments_response_ongoing_partition_reassignment *move) {
     for (const partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
         for (int32_t k = 0; p->partition_index == move->partition_index && k < move->adding_replicas_n; k++) {
-            struct seen_broker *b = survey_broker(out, move->adding_replicas[k]);
-            if (b && b->behind && p->leader_id >= 0 &&
-                id_list_has(p->replica_nodes, p->replica_nodes_n, b->id) &&
-                !id_list_has(p->isr_nodes, p->isr_nodes_n, b->id))
+            struct seen_broker *b = survey_broker(w->out, move->adding_replicas[k]);
+            bool is_counted = b && b->behind && p->leader_id >= 0 &&
+                              id_list_has(p->replica_nodes, p->replica_nodes_n, b->id) &&
+                              !id_list_has(p->isr_nodes, p->isr_nodes_n, b->id);
+            if (!is_counted) continue;
+
+            if (w->s->awaits_moves)
+                b->is_receiving = true;
+            else
                 b->behind--;
         }
 }
@@ -166,7 +172,7 @@ static void see_moves(struct step *w) {
     for (int32_t m = 0; m < r.topics_n; m++)
         for (const topic *t = w->meta->topics; t < w->meta->topics + w->meta->topics_n; t++)
             for (int32_t i = 0; kstr_equal(t->name, r.topics[m].name) && i < r.topics[m].partitions_n; i++)
-                excuse_new_replicas(w->out, t, &r.topics[m].partitions[i]);
+                excuse_new_replicas(w, t, &r.topics[m].partitions[i]);
 }
 
 /* ---- the step ---- */

@@ -45,6 +45,7 @@ int inspection_probe(struct inspection *in) {
     struct admin *a = in->admin;
     surveyor_init(&in->surveyor);
     in->surveyor.is_single = true;
+    in->surveyor.awaits_moves = in->wait != NULL;
 
     int err = prober_create_for(a->client, patience_of(a), &in->prober);
     bool is_down = err == OE_CLOSED || err == OE_TIMEOUT || err == OE_NOTFOUND;

@@ -279,6 +279,24 @@ static void test_states(void **state) {
     assert_int_equal(w.records_n, written);
 }
 
+static void test_a_controller_that_repairs_its_log(void **state) {
+    static struct seen_damage repair = {9, "__cluster_metadata", .first = 0, .last = -1,
+                                        .on_controller = true};
+    w.survey.damage = &repair;
+    w.survey.damage_n = 1;
+    AFTER(7 * MINUTE, "+LogsUnchecked ");
+}
+
+/* Apache Kafka 3 does not list a broker that is down. */
+static void test_an_unlisted_broker_should_be_started(void **state) {
+    w.topics[0].offline = 1;
+    w.topics[0].outage = (struct seen_outage){.replicas = 2, .awaited = {{7}, 1}};
+    AFTER(2 * MINUTE, "+PartitionOffline ");
+
+    const struct judged *found = judge_next(&webs[0].judge, &(struct judge_cursor){0});
+    assert_string_equal(found->alert.cause, "orders:0 waits for broker 7, which has all the records");
+}
+
 static void test_a_tier_without_a_leader_is_not_well(void **state) {
     w.tier.failing = 1;
     AFTER(7 * MINUTE, "+TierBehind ");
@@ -589,6 +607,8 @@ int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
     const struct CMUnitTest tests[] = {
         TEST(test_states),
+        TEST(test_a_controller_that_repairs_its_log),
+        TEST(test_an_unlisted_broker_should_be_started),
         TEST(test_a_tier_without_a_leader_is_not_well),
         TEST(test_just_below_the_thresholds),
         TEST(test_events),
