@@ -73,7 +73,7 @@ static void be_well(void) {
     w.reader = (struct seen_reader){"billing", "orders", .positions = &w.position, .positions_n = 1};
     w.connector = (struct seen_connector){"shop", .tasks = 1, .is_started = true, .has_slot = true};
     w.probe = (struct probe_result){true, "refused", QUORUM_ANSWERS, 1, w.nodes, 2};
-    w.survey = (struct survey){&w.broker, &w.disk, w.topics, &w.reader, 1, 1, 1, 1, true};
+    w.survey = (struct survey){&w.broker, &w.disk, w.topics, &w.reader, 1, 1, 1, 1, .has_all_groups = true};
     w.link = (struct seen_link){"east", .runs = true, .stopped = &w.mirror};
     w.mirror = (struct seen_mirror){"orders", "the topic was deleted at the source"};
     w.tier = (struct seen_tier){"orders"};
