@@ -594,6 +594,8 @@ def what_apache_kafka_can_tell():
         equal(why(kafka, "group", group)["cause"], "gone", "without members")
         equal(why(kafka, "topic", topic)["out_of_sync"], [], "replicas")
         check("note no events" in ottla(kafka, "why", "client") and "note no events" in ottla(kafka, "doctor", status=None), "what is missing")
+        for words in (["why", "cluster"], ["why", "node", "1"], ["cluster", "health", "--wait", "50"]):
+            check("[NodeDown]" not in ottla(kafka, *words), f"{words} misses a node")
 
 
 if __name__ == "__main__":
