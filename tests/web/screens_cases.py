@@ -1,11 +1,12 @@
 """The overview, topics, nodes, moves and security in a browser (browser/screens.js), and the size of the console."""
 
 import base64
+import gzip
 import json
-import os
+import re
 
 from lib.broker import Broker, ottla_binary
-from lib.case import ROOT, case, check, equal, main, run, wait_for
+from lib.case import case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.sasl import Guarded
 from lib.web import AUTHORIZER, SCRAM, Web, allow
@@ -136,15 +137,19 @@ def in_front_of_apache_kafka():
 
 @case(needs=())
 def under_110_kb():
-    """All files of the console together, as a browser gets them."""
-    names = os.listdir(os.path.join(ROOT, "src", "services", "console", "pages"))
-    size = 0
+    """What a browser loads to open the console: the page, the files that it names, and their static imports."""
+    reference = re.compile(r"""(?:\b(?:from|import)\s*|\b(?:href|src)=|\burl\()["']?(?:\./|/ui/)([\w.-]+)""")
+    sizes, waiting = {}, {"/"}
     with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
-        for name in names:
-            path = "/" if name == "index.html" else f"/ui/{name}"
+        while waiting:
+            path = waiting.pop()
             with web.open(path, headers={"Accept": "text/html", "Accept-Encoding": "gzip"}) as answer:
-                size += len(answer.read())
-    check(size < 110000, f"the console has {size} bytes")
+                packed = answer.read()
+            sizes[path] = len(packed)
+            waiting |= {f"/ui/{name}" for name in reference.findall(gzip.decompress(packed).decode())} - sizes.keys()
+
+    check({"/ui/app.css", "/ui/overview.js", "/ui/incident.js"} <= sizes.keys(), f"the first screen is not among {sorted(sizes)}")
+    check(sum(sizes.values()) < 110000, f"opening the console loads {sum(sizes.values())} bytes: {sizes}")
 
 
 if __name__ == "__main__":

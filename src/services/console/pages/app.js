@@ -2,8 +2,6 @@
 // and a signal that says when the reader has left, and gives its element.
 import { h } from "./ui.js";
 import { alerts, sign } from "./alerts.js";
-import { audit } from "./audit.js";
-import { connector, connectors } from "./connectors.js";
 import { clearHeader, refreshHeader, setTitle } from "./header.js";
 import { icon } from "./icons.js";
 import { link, links } from "./links.js";
@@ -14,13 +12,29 @@ import { node, nodes } from "./nodes.js";
 import { overview } from "./overview.js";
 import { resetRights } from "./rights.js";
 import { topics } from "./topics.js";
-import { topic } from "./topic.js";
 import { groups, group } from "./groups.js";
 import { subjects } from "./schemas.js";
-import { subject } from "./subject.js";
-import { security } from "./security.js";
-import { sql } from "./sql.js";
-import { transactions } from "./transactions.js";
+
+/** A browser may remember an import that has failed, so only a reload helps. */
+const notLoaded = (error) => h("section", {}, h("h1", {}, "This screen could not be loaded"),
+  h("p", { class: "note error" }, "The console's server does not answer, or was upgraded after you opened this page."),
+  h("p", { class: "quiet" }, error.message), h("button", { onclick: () => location.reload() }, "Reload"));
+
+/**
+ * A screen whose code is fetched when it is first shown. Its last argument is the signal that the reader has left.
+ * @param {() => Promise<Function>} load
+ */
+const onDemand = (load) => (...args) => load().then((draw) => (args.at(-1).aborted ? null : draw(...args)), notLoaded);
+
+// The screens that are imported above share their code with the overview or the header.
+const audit = onDemand(async () => (await import("./audit.js")).audit);
+const connector = onDemand(async () => (await import("./connectors.js")).connector);
+const connectors = onDemand(async () => (await import("./connectors.js")).connectors);
+const security = onDemand(async () => (await import("./security.js")).security);
+const sql = onDemand(async () => (await import("./sql.js")).sql);
+const subject = onDemand(async () => (await import("./subject.js")).subject);
+const topic = onDemand(async () => (await import("./topic.js")).topic);
+const transactions = onDemand(async () => (await import("./transactions.js")).transactions);
 
 /** The navigation, by its headings. at: the screen's address; formerly: an older one, which still works; key: its shortcut. */
 const menu = {
