@@ -1,5 +1,5 @@
 /* To abort a live transaction in one partition breaks its atomicity, so one counts as hanging only if:
- *   1. no coordinator has it, although all of them answer and the user may see all transactional ids;
+ *   1. no coordinator has it, although all of them answer, none has moved, and the user may see all ids;
  *   2. it was open both before and after the coordinators were asked;
  *   3. its topic is no mirror, whose transactions have their coordinators in another cluster;
  *   4. its last write is older than a transaction may be. */
@@ -7,10 +7,13 @@
 
 #include <stdlib.h>
 
+#include "api/describe_acls.h"
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "client/admin/offsets.h"
 #include "client/admin/read_only.h"
 #include "client/admin/send.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
 
@@ -22,6 +25,15 @@ enum {
 
 typedef struct describe_transactions_response_transaction_state transaction;
 typedef struct metadata_response_metadata_response_topic topic_metadata;
+
+#define STATE_TOPIC "__transaction_state"
+
+/* The cluster just before its coordinators were asked. */
+struct cluster_before {
+    struct metadata_response metadata;
+    const int32_t *asked; /* the brokers that the client knew */
+    int asked_n;
+};
 
 static int compare_numbers(int64_t a, int64_t b) { return (a > b) - (a < b); }
 
@@ -180,41 +192,103 @@ static int ask_coordinators(struct admin *a, struct txn_survey *survey) {
 
 /* ---- transactions that no coordinator has told of ---- */
 
-static bool is_a_coordinator_offline(const struct metadata_response *metadata) {
-    for (int32_t t = 0; t < metadata->topics_n; t++) {
-        const topic_metadata *topic = &metadata->topics[t];
-        if (!kstr_is(topic->name, "__transaction_state")) continue;
-
-        for (int32_t i = 0; i < topic->partitions_n; i++)
-            if (topic->partitions[i].leader_id < 0) return true;
-    }
-    return false;
+/* NULL: it does not exist, or the user may not describe it. */
+static const topic_metadata *find_state_topic(const struct metadata_response *metadata) {
+    for (int32_t t = 0; t < metadata->topics_n; t++)
+        if (kstr_is(metadata->topics[t].name, STATE_TOPIC)) return &metadata->topics[t];
+    return NULL;
 }
 
-/* A list silently leaves out the ids that the user may not describe. Only a right on all ids covers "*". A
- * broker checks the right before it looks whether it is the coordinator, so any will do. */
-static bool sees_all_ids(struct admin *a) {
-    struct kstr any = KSTR("*");
-    struct describe_transactions_request request = {&any, 1};
+/* Was the leader of each partition of the state topic asked, and has it been the leader all the while? */
+static bool were_all_leaders_asked(const struct cluster_before *before, const topic_metadata *now) {
+    const topic_metadata *then = find_state_topic(&before->metadata);
+    if (!then) return now->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (now->error_code || now->partitions_n != then->partitions_n) return false;
+
+    sort_by(then->partitions, then->partitions_n, partition_index);
+    sort_by(now->partitions, now->partitions_n, partition_index);
+    for (int32_t i = 0; i < now->partitions_n; i++) {
+        const struct metadata_response_metadata_response_partition *was = &then->partitions[i],
+                                                                   *is = &now->partitions[i];
+        if (is->leader_id != was->leader_id || is->leader_epoch != was->leader_epoch ||
+            !id_list_has(before->asked, before->asked_n, is->leader_id))
+            return false;
+    }
+    return true;
+}
+
+/* A broker lists only the transactions that it believes it coordinates, so all brokers must agree on who
+ * does. Returns why the lists may have a gap, or NULL. */
+static const char *doubt_coordinators(struct admin *a, const struct cluster_before *before) {
+    const char *away = "A transaction coordinator is offline or has just moved, and may know it.";
+    struct metadata_request_metadata_request_topic topic = {.name = KSTR(STATE_TOPIC)};
+    struct metadata_request request = {.topics = &topic, .topics_n = 1};
+
+    for (int i = 0; i < before->asked_n; i++) {
+        struct metadata_response now;
+        if (admin_send_node(a, before->asked[i], PATIENCE_MS, API_METADATA, &request, &now) ||
+            now.topics_n != 1)
+            return away;
+        if (now.topics->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+            return "Its coordinator may be offline. To check that, you need Describe on " STATE_TOPIC ".";
+        if (!were_all_leaders_asked(before, now.topics)) return away;
+    }
+    return before->asked_n ? NULL : away;
+}
+
+/* A broker checks the right before it looks whether it is the coordinator, so any broker will do. */
+static bool may_describe_ids(struct admin *a, const struct describe_transactions_request *request) {
     struct describe_transactions_response answer;
     struct client_call call = {
-        .key = API_DESCRIBE_TRANSACTIONS, .request = &request, .response = &answer, .arena = &a->arena};
+        .key = API_DESCRIBE_TRANSACTIONS, .request = request, .response = &answer, .arena = &a->arena};
+    if (client_do(a->client, &call) || answer.transaction_states_n != request->transactional_ids_n)
+        return false;
 
-    return !client_do(a->client, &call) && answer.transaction_states_n == 1 &&
-           answer.transaction_states->error_code != KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    for (int32_t i = 0; i < answer.transaction_states_n; i++)
+        if (answer.transaction_states[i].error_code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+            return false;
+    return true;
+}
+
+/* A list silently leaves out the ids that the user may not describe. Rights differ between ids only where an
+ * ACL names them, so this tries one id for each name or prefix in the ACLs, and one that none of them names.
+ * Returns why the lists may have a gap, or NULL. */
+static const char *doubt_rights(struct admin *a) {
+    const char *hidden = "It may belong to a transactional id that you may not describe.";
+    const char *unnamed = "~any-other-id";
+    struct describe_acls_request filter = {
+        ACL_TRANSACTIONAL_ID, KSTR_NULL, ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
+    struct describe_acls_response acls;
+    if (admin_send_within(a, PATIENCE_MS, API_DESCRIBE_ACLS, &filter, &acls)) return hidden;
+    if (acls.error_code == KERR_SECURITY_DISABLED) return NULL;
+    if (acls.error_code)
+        return "An ACL may hide its transactional id. To check that, you need Describe on the cluster.";
+
+    struct kstr *ids = arena_calloc(&a->arena, (size_t)acls.resources_n + 1, sizeof *ids);
+    if (!ids) return hidden;
+    for (int32_t i = 0; i < acls.resources_n; i++) {
+        struct kstr name = acls.resources[i].resource_name;
+        bool is_prefix = acls.resources[i].pattern_type == ACL_PREFIXED;
+        ids[i] = is_prefix ? kstr_of(arena_printf(&a->arena, "%.*s%s", name.len, name.s, unnamed)) : name;
+        if (ids[i].len < 0) return hidden;
+    }
+    ids[acls.resources_n] = kstr_of(unnamed);
+
+    struct describe_transactions_request request = {ids, acls.resources_n + 1};
+    return may_describe_ids(a, &request) ? NULL : hidden;
 }
 
 /* Drops those that have ended meanwhile, and finds the doubts about the others. */
-static int judge_ownerless(struct admin *a, const struct metadata_response *metadata,
-                           struct txn_survey *survey) {
+static int judge_ownerless(struct admin *a, const struct cluster_before *before, struct txn_survey *survey) {
     struct txn_finding still;
     int32_t unchecked = 0, kept = 0;
-    int status = ask_partitions(a, metadata, &still, &unchecked);
+    int status = ask_partitions(a, &before->metadata, &still, &unchecked);
     if (status) return status;
     if (unchecked > survey->unchecked) survey->unchecked = unchecked;
 
     struct read_only_topics mirrors = read_only_ask(a);
-    bool is_offline = is_a_coordinator_offline(metadata), sees_all = sees_all_ids(a);
+    const char *gap = doubt_rights(a);
+    if (!gap) gap = doubt_coordinators(a, before);
 
     for (int32_t i = 0; i < survey->parts_n; i++) {
         struct txn_part part = survey->parts[i];
@@ -227,10 +301,8 @@ static int judge_ownerless(struct admin *a, const struct metadata_response *meta
             continue;
         else if (read_only_find(&mirrors, part.found.topic))
             part.doubt = "The topic is read-only. A mirror's transactions end in its source cluster.";
-        else if (is_offline)
-            part.doubt = "A transaction coordinator is offline, and may know it.";
-        else if (!sees_all)
-            part.doubt = "It may belong to a transactional id that you may not describe.";
+        else if (gap)
+            part.doubt = gap;
         else if (part.found.p.last_timestamp > clock_wall_ms() - HANGING_MS)
             part.doubt = "No coordinator knows it. It counts as hanging 15 minutes after its last write.";
         survey->parts[kept++] = part;
@@ -241,12 +313,13 @@ static int judge_ownerless(struct admin *a, const struct metadata_response *meta
 
 int txn_survey_ask(struct admin *a, struct txn_survey *survey) {
     struct metadata_request all = {.topics_n = -1, .include_topic_authorized_operations = true};
-    struct metadata_response metadata;
+    struct cluster_before before = {0};
     struct txn_finding open;
     *survey = (struct txn_survey){0};
 
-    int status = admin_ask(a, API_METADATA, &all, &metadata);
-    if (!status) status = ask_partitions(a, &metadata, &open, &survey->unchecked);
+    int status = admin_ask(a, API_METADATA, &all, &before.metadata);
+    if (!status) status = ask_partitions(a, &before.metadata, &open, &survey->unchecked);
+    if (!status) status = admin_done(a, admin_try_nodes(a, &before.asked, &before.asked_n));
     if (!status) status = ask_coordinators(a, survey);
     if (status || !open.n) return status;
 
@@ -264,6 +337,6 @@ int txn_survey_ask(struct admin *a, struct txn_survey *survey) {
         survey->parts[survey->parts_n++] = (struct txn_part){.found = open.v[i], .owner = owner};
     }
 
-    if (has_ownerless) status = judge_ownerless(a, &metadata, survey);
+    if (has_ownerless) status = judge_ownerless(a, &before, survey);
     return status ? status : ask_ends(a, survey);
 }

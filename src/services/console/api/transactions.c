@@ -76,9 +76,11 @@ static void abort_open(struct web_request *q, const char *id, int64_t start_ms) 
         q->status = 204;
 }
 
-static void abort_hanging(struct web_request *q, struct kstr topic, int64_t partition, int64_t start_offset) {
+/* NULL: it is not sure to hang, and an error answer is set. */
+static const struct txn_part *find_hanging(struct web_request *q, struct kstr topic, int64_t partition,
+                                           int64_t start_offset) {
     struct txn_survey survey;
-    if (txn_survey_ask(&q->admin, &survey)) return;
+    if (txn_survey_ask(&q->admin, &survey)) return NULL;
 
     const struct txn_part *part = NULL;
     for (int32_t i = 0; i < survey.parts_n; i++) {
@@ -95,8 +97,16 @@ static void abort_hanging(struct web_request *q, struct kstr topic, int64_t part
                    "This transaction does not hang. Abort it as a whole, by its transactional id.");
     else if (part->doubt)
         web_refuse(q, 409, 0, "Nothing was aborted. %s", part->doubt);
-    else if (!txn_send_abort(&q->admin, &part->found))
-        q->status = 204;
+    else
+        return part;
+    return NULL;
+}
+
+/* It looks twice: a broker may have learned only during the first look that it has become a coordinator. */
+static void abort_hanging(struct web_request *q, struct kstr topic, int64_t partition, int64_t start_offset) {
+    const struct txn_part *part = find_hanging(q, topic, partition, start_offset);
+    if (part) part = find_hanging(q, topic, partition, start_offset);
+    if (part && !txn_send_abort(&q->admin, &part->found)) q->status = 204;
 }
 
 void api_abort_transaction(struct web_request *q) {
