@@ -28,7 +28,8 @@ static bool read_partition(struct web_request *q, const struct jvalue *item, str
                                    !web_member_text(q, item, "before", &text)))
         return false;
 
-    if (index < 0 || purge->before[index] != KEEP || number_parse(text, 0, INT64_MAX, &before)) {
+    if (index < 0 || item->len != 2 || purge->before[index] != KEEP ||
+        number_parse(text, 0, INT64_MAX, &before)) {
         web_refuse(q, 400, 0, "name each partition once, like {\"partition\": 0, \"before\": \"100\"}");
         return false;
     }
@@ -49,11 +50,23 @@ static bool read_partition(struct web_request *q, const struct jvalue *item, str
 
 static bool read_purge(struct web_request *q, const struct metadata_response *metadata, struct purge *purge) {
     const struct jvalue *body = web_body(q), *list = NULL;
-    if (!body || !web_member_list(q, body, "partitions", &list)) return false;
+    struct kstr previewed_id = KSTR_NULL;
+    if (!body || !web_member_list(q, body, "partitions", &list) ||
+        !web_member_text(q, body, "topic_id", &previewed_id))
+        return false;
+    bool has_id = previewed_id.len >= 0;
 
     /* Whoever adds a member such as "execute": false must not lose records because it is ignored. */
-    if (!list || !list->len || body->len != 1) {
-        web_refuse(q, 400, 0, "give only partitions, like [{\"partition\": 0, \"before\": \"100\"}]");
+    if (!list || !list->len || body->len != (has_id ? 2 : 1)) {
+        web_refuse(
+            q, 400, 0,
+            "give only an optional topic_id, and partitions like [{\"partition\": 0, \"before\": \"100\"}]");
+        return false;
+    }
+
+    char id[UUID_TEXT];
+    if (has_id && !kstr_is(previewed_id, uuid_format(&metadata->topics->topic_id, id))) {
+        web_refuse(q, 409, 0, "nothing was deleted: a new topic has taken this name since the preview");
         return false;
     }
 

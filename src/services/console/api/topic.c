@@ -84,10 +84,14 @@ void api_partitions(struct web_request *q) {
     struct cluster_tiers tiers;
     if (admin_done(&q->admin, tiers_ask(&q->admin, &m.topics[0].name, 1, &tiers))) return;
 
+    char topic_id[UUID_TEXT];
+    uuid_format(&m.topics[0].topic_id, topic_id);
+
     json_open(j, '[');
     for (int32_t i = 0; i < n; i++) {
         json_open(j, '{');
         json_int(j, "partition", p[i].partition_index);
+        json_text(j, "topic_id", topic_id);
         json_int(j, "leader", p[i].leader_id);
         json_ints(j, "replicas", p[i].replica_nodes, p[i].replica_nodes_n);
         json_ints(j, "in_sync", p[i].isr_nodes, p[i].isr_nodes_n);

@@ -25,13 +25,13 @@ export async function purge(topic) {
   dialog(`Purge ${topic}?`, "Purge", [
     scope, summary,
     behind.length > 0 && h("p", { class: "note warning" }, `These groups have unread records in the topic: ${behind.join(", ")}.`),
-    (!readers || readers.left > 0) && h("p", { class: "note warning" }, "Not all groups could be checked for unread records."),
+    (!readers || readers.left > 0 || readers.groups.some((g) => g.lag === null)) && h("p", { class: "note warning" }, "Not all groups could be checked for unread records."),
     field(`Type ${topic} to go on`, { name: "sure", required: true, autocomplete: "off" }),
   ], async (form) => {
     if (form.get("sure") !== topic) throw new Error("The confirmation does not match; nothing was deleted.");
     if (silent()) throw new Error("Choose a partition that answers; nothing was deleted.");
 
-    await ask(`${path}/purge`, "POST", { partitions: chosen().map((p) => ({ partition: p.partition, before: p.end })) });
+    await ask(`${path}/purge`, "POST", { topic_id: all[0].topic_id, partitions: chosen().map((p) => ({ partition: p.partition, before: p.end })) });
     changed(`Purged ${count(chosen().length, "partition")} of ${topic}`);
     again();
   }, true);
