@@ -45,7 +45,7 @@ function explanation(finding, effects) {
  * @param {Map<?string, Finding[]>} effects
  */
 function folded([first, ...others], effects) {
-  return h("details", { "data-key": first.cause, open: first.cause === "address" },
+  return h("details", { "data-key": first.cause, open: first.cause === "WrongAddress" },
     h("summary", { class: TONES[first.severity] }, h("span", {}, capital(first.summary, first.labels), remarks(first)),
       others.length > 0 && h("span", { class: "tag" }, `and ${number(others.length)} more like it`)),
     explanation(first, effects),
@@ -77,12 +77,32 @@ function card(findings) {
     h("h2", {}, capital(worst.summary, worst.labels), remarks(worst)), explanation(worst, effects), section("Other problems", others, effects));
 }
 
+/**
+ * Where health finds a broker out of reach, the brokers' events may have the very advertised.listeners to use.
+ * @param {Finding[]} health
+ * @returns {Promise<Finding[]>}
+ */
+async function withAddressAdvice(health) {
+  const has = (cause) => health.some((f) => f.cause === cause);
+  if (!has("WrongAddress") && !has("ClusterUnreachable")) return health;
+
+  const { findings } = await ask("/api/why/addresses").catch(() => ({ findings: [] }));
+  if (!has("WrongAddress")) return [...health, ...findings.map((f) => ({ ...f, summary: `Client ${f.summary}` }))];
+
+  return health.map((f) => {
+    const told = f.cause === "WrongAddress" && findings.find((other) => other.labels.node === f.labels.node);
+    return told ? { ...f, advice: told.advice, command: told.command, mend: told.mend } : f;
+  });
+}
+
 /** @param {AbortSignal} left */
 export function incident(left) {
   const box = h("div");
   return panel(left, box, async () => {
-    // Clients that never arrive at an advertised address are a problem even while all nodes are well.
-    const [health, astray] = await Promise.all([ask("/api/health"), ask("/api/why/addresses").catch(() => ({ findings: [] }))]);
-    redraw(box, card([...health, ...astray.findings.map((f) => ({ ...f, cause: "address", summary: `Client ${f.summary}` }))]));
+    const [health, board] = await Promise.all([ask("/api/health").then(withAddressAdvice), ask("/api/alerts").catch(() => ({ alerts: [] }))]);
+
+    // A risk such as NodeDown is a warning while clients are served, but its alert is critical. It gets the colour that it has in the header.
+    const critical = new Set(board.alerts.filter((a) => a.severity === "critical" && a.state === "firing" && !a.silenced).map((a) => a.id));
+    redraw(box, card(health.map((f) => (critical.has(f.id) ? { ...f, severity: "error" } : f))));
   });
 }
