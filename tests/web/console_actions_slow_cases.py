@@ -19,11 +19,11 @@ UNVERIFIED = {"transaction.partition.verification.enable": "false"}  # lets a tr
 story = case(seconds=240, needs=("browser",))
 
 
-def begin(c, name, topic, hangs=False, age_ms=HOUR_MS):
+def begin(c, name, topic, hangs=False, age_ms=HOUR_MS, coordinator=None):
     """Writes a record in a transaction. Before version 12, Produce does not tell the coordinator of the partition."""
 
     def settled(*words, **fields):
-        answer = c.call(*words, **fields)
+        answer = (coordinator or c).call(*words, **fields)
         return not answer["errorCode"] and answer
 
     wait_for(lambda: settled("FindCoordinator", 3, keyType=1, key=name), "a coordinator", 60)
@@ -45,8 +45,19 @@ def starts(web, topic):
     return [p["start"] for p in web.ask(f"/api/topics/{topic}/partitions")[1]]
 
 
-def grant(admin, operation, name, kind="TOPIC"):
-    equal(admin.v3("acls", "POST", {**allow("User:bob", operation, name), "resource_type": kind})[0], 201, "grant")
+def grant(admin, operation, name, kind="TOPIC", **more):
+    equal(admin.v3("acls", "POST", {**allow("User:bob", operation, name), "resource_type": kind, **more})[0], 201, "grant")
+
+
+def part_at(web, offset):
+    """The transaction that begins at this offset, or {}."""
+    return next((p for p in web.ask("/api/transactions")[1].get("partitions", []) if p["start_offset"] == offset), {})
+
+
+def refuses_abort(web, offset, why):
+    wait_for(lambda: why in (part_at(web, offset).get("doubt") or ""), f"the doubt '{why}'", 60)
+    status, answer = web.ask(ABORT, "POST", {"topic": "orders", "partition": 0, "start_offset": offset})
+    check(status == 409 and why in answer["message"], f"offset {offset}: {status} {answer}")
 
 
 # ---- routes ----
@@ -68,6 +79,7 @@ def a_wrong_purge_deletes_nothing():
         for wrong in (good, 7, {"partition": 1}, {"before": "1"}, {"partition": 2, "before": "1"}, {"partition": 1, "before": "-1"}):
             check(purge("orders", good, wrong)[0] in (400, 422), f"{wrong} is not refused")
         equal(purge("orders", good, {"partition": 1, "before": "11"})[0], 409, "beyond the end")
+        equal(purge("orders", {**good, "from": "2"})[0], 400, "a range")
         equal(purge("orders")[0], 400, "no partitions")
         equal(web.ask("/api/topics/orders/purge", "POST", {"partitions": [good], "execute": False})[0], 400, "a member that means nothing here")
         equal(starts(web, "orders"), ["0", "0"], "the first offsets")
@@ -78,6 +90,13 @@ def a_wrong_purge_deletes_nothing():
 
         equal(purge("orders", good)[0], 204, "a purge")
         equal(web.ask("/api/contents?topic=orders")[1][0]["records"], "16", "the records that are left")
+
+        preview = {"topic_id": web.ask("/api/topics/orders/partitions")[1][0]["topic_id"], "partitions": [good]}
+        equal(web.v3("topics/orders", "DELETE")[0], 204, "delete")
+        web.create("orders")
+        fill(c, "orders", 10)
+        equal(web.ask("/api/topics/orders/purge", "POST", preview)[0], 409, "the preview of an earlier topic of that name")
+        equal(starts(web, "orders"), ["0"], "the new topic's first offset")
 
 
 @case(seconds=120, needs=())
@@ -105,6 +124,46 @@ def a_transaction_that_may_live_is_not_aborted_in_one_partition():
             equal(admin.ask(ABORT, "POST", {"id": "living"})[0], 400, "without its start")
             equal(admin.ask(ABORT, "POST", {"id": "living", "start_ms": living["start_ms"], "execute": False})[0], 400, "a stray member")
             equal(stable_offset(c, "orders"), 1, "the last stable offset")
+
+
+@case(seconds=120, needs=())
+def nothing_hangs_for_a_user_who_cannot_see_everything():
+    with Guarded(**AUTHORIZER, **UNVERIFIED).start() as broker, Web(broker.bootstrap) as admin, Web(broker.guarded, *SCRAM) as web:
+        with wire.Connection(broker.bootstrap) as c:
+            admin.create("orders")
+            fill(c, "orders", 1)
+            begin(c, "pay-1", "orders")
+            begin(c, "forgotten", "orders", hangs=True)
+        web.login = BOB
+
+        grant(admin, "DESCRIBE", "*", "TRANSACTIONAL_ID")
+        grant(admin, "READ", "orders")
+        refuses_abort(web, "2", "Describe on the cluster")
+        grant(admin, "ALTER", "kafka-cluster", "CLUSTER")
+        refuses_abort(web, "2", "Describe on __transaction_state")
+        grant(admin, "DESCRIBE", "__transaction_state")
+        wait_for(lambda: part_at(web, "2").get("hanging"), "bob to see that it hangs")
+
+        grant(admin, "DESCRIBE", "pay-", "TRANSACTIONAL_ID", pattern_type="PREFIXED", permission="DENY")
+        refuses_abort(web, "1", "may not describe")
+        equal(admin.ask(ABORT, "POST", {"topic": "orders", "partition": 0, "start_offset": "2"})[0], 204, "an abort by one whom no Deny concerns")
+
+
+@case(seconds=120, needs=())
+def nothing_hangs_while_a_coordinator_is_away():
+    with Nodes(BOTH, "broker") as nodes, Web(nodes[1].bootstrap) as web, wire.Connection(nodes[1].bootstrap) as c:
+        for topic, node in (("orders", 1), ("__transaction_state", 2)):
+            partitions = range(1 if topic == "orders" else 50)
+            placed = [{"partitionIndex": p, "brokerIds": [node]} for p in partitions]
+            wanted = {"name": topic, "numPartitions": -1, "replicationFactor": -1, "assignments": placed}
+            equal(c.call("CreateTopics", 5, topics=[wanted], timeoutMs=20000)["topics"][0]["errorCode"], 0, f"create {topic}")
+        fill(c, "orders", 1)
+        with wire.Connection(nodes[2].bootstrap) as coordinator:
+            begin(c, "living", "orders", coordinator=coordinator)
+
+        nodes[2].kill()
+        refuses_abort(web, "1", "coordinator is offline")
+        equal(stable_offset(c, "orders"), 1, "the last stable offset")
 
 
 @case(seconds=120, needs=())
@@ -195,6 +254,18 @@ def a_lost_quorum_is_the_cause():
     with Nodes(BOTH, BOTH, BOTH) as nodes, Web(nodes[1].bootstrap) as web:
         web.create("orders", replication_factor=3)
         web.browse("actions", "quorum", kill=lambda: [nodes[n].kill() for n in (2, 3)])
+
+
+@story
+def a_screen_that_cannot_be_loaded_says_so():
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        web.browse("actions", "notLoaded")
+
+
+@story
+def the_card_has_the_colour_of_the_alert():
+    with Nodes(BOTH, "broker") as nodes, Web(nodes[1].bootstrap) as web:
+        web.browse("actions", "colour", kill=nodes[2].kill)
 
 
 @story

@@ -55,6 +55,14 @@ tell({
     await page.getByRole("dialog", { name: "Reset offsets of readers" }).waitFor();
   },
 
+  async notLoaded(page) {
+    await page.route("**/ui/transactions.js", (route) => route.abort());
+    await go(page, "#/transactions", "This screen could not be loaded");
+    await page.unroute("**/ui/transactions.js");
+    await button(page, "Reload").click();
+    await sees(page, "No transaction is open");
+  },
+
   async transactions(page) {
     await page.keyboard.press("t");
     await sees(page, "1 transaction hangs");
@@ -109,6 +117,13 @@ tell({
     await sees(card, /^c has 1 partition/);
     await sees(page.getByRole("region", { name: "Events in this time" }), "Broker 2 was fenced");
     await judge(page, "an incident");
+  },
+
+  async colour(page) {
+    await sees(page, "2/2");
+    await meanwhile("kill");
+    await page.locator("#sign .bad").waitFor();
+    await page.locator(".incident.bad").getByRole("heading", { level: 2, name: "Broker 2" }).waitFor();
   },
 
   async quorum(page) {
