@@ -22,7 +22,6 @@
 #include "base/mem.h"
 #include "client/known_brokers.h"
 #include "client/node_access.h"
-#include "client/origin.h"
 #include "kafka/wire/audit.h"
 #include "kafka/wire/kerr.h"
 
@@ -168,11 +167,6 @@ static struct node *find_node(const struct client *c, int32_t id) {
 
 const struct client_address *client_bootstrap_address(const struct client *c) {
     return &c->bootstrap[c->bootstrap_at];
-}
-
-struct x509_st *client_node_certificate(const struct client *c, int32_t id) {
-    const struct node *n = find_node(c, id);
-    return n && n->connection.stream.tls ? tls_peer(n->connection.stream.tls) : NULL;
 }
 
 const struct client_options *client_options_of(const struct client *c) { return &c->options; }

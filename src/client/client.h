@@ -70,9 +70,8 @@ int client_nodes(struct client *c, const int32_t **ids, int *n);
 /* Can a node, or every one, be reached at the address that the cluster gives for it? Check this before
  * starting another client that would keep trying for long. 0 or as client_do. */
 int client_reach(struct client *c, bool every);
-/* The certificate that a node has shown; NULL: it speaks no TLS, or has not been asked yet. Lives as long as
- * the connection. */
-struct x509_st *client_node_certificate(const struct client *c, int32_t id);
+/* What the client was created with, for more connections with the same login. Lives as long as it does. */
+const struct client_options *client_options_of(const struct client *c);
 /* Lets requests to any node go to another of the nodes that are known. For a caller that doubts the answers:
  * a node that is cut off from its cluster keeps telling what it knew last. */
 void client_move_on(struct client *c);

@@ -21,7 +21,6 @@
 #include "base/mem.h"
 #include "base/vec.h"
 #include "client/admin/quorum.h"
-#include "client/origin.h"
 #include "kafka/security/authority.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/bootstrap_check.h"

@@ -2,7 +2,6 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "client/origin.h"
 #include "services/alerts/ledger.h"
 #include "services/alerts/prober.h"
 #include "services/alerts/watch.h"
