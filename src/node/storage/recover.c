@@ -142,9 +142,18 @@ static struct verify_limits verify_limits_of(const struct recovery *c, const str
 /* Only the next segment can contradict the epoch of a segment's last batch. If it cannot be read, that shows
  * when its turn comes. */
 static void find_next_epoch(struct log *l, struct segment *s, struct verify_limits *limits) {
+    if (s == log_active(l)) return;
+
+    /* segment_open could make room by closing the files of s, whose indexes are being built. */
+    char path[LOG_PATH];
+    struct file *next;
+    log_file_path(l, s[1].base, ".log", path);
+    if (fs_open(log_fs(l), path, FS_READ, &next)) return;
+
     uint8_t b[BATCH_HEADER];
-    if (s == log_active(l) || segment_open(l, s + 1, false)) return;
-    if (file_pread(s[1].files->data, b, sizeof b, 0) != sizeof b || batch_magic(b) != 2) return;
+    int64_t got = file_pread(next, b, sizeof b, 0);
+    file_unref(next);
+    if (got != sizeof b || batch_magic(b) != 2) return;
 
     limits->next_epoch = batch_leader_epoch(b);
     limits->has_next_epoch = limits->next_epoch >= 0 && batch_base_offset(b) >= s[1].base;
