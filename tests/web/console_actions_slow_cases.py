@@ -6,6 +6,7 @@ import time
 from lib import wire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
+from lib.incidents import Scene
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from lib.sasl import Guarded
@@ -264,8 +265,8 @@ def a_screen_that_cannot_be_loaded_says_so():
 
 @story
 def the_card_has_the_colour_of_the_alert():
-    with Nodes(BOTH, "broker") as nodes, Web(nodes[1].bootstrap) as web:
-        web.browse("actions", "colour", kill=nodes[2].kill)
+    with Scene(nodes=3) as scene:
+        scene.web.browse("actions", "colour", kill=scene.nodes[2].kill)
 
 
 @story

@@ -120,10 +120,10 @@ tell({
   },
 
   async colour(page) {
-    await sees(page, "2/2");
+    await sees(page, "3/3");
     await meanwhile("kill");
     await page.locator("#sign .bad").waitFor();
-    await page.locator(".incident.bad").getByRole("heading", { level: 2, name: "Broker 2" }).waitFor();
+    await page.locator(".incident.bad").getByRole("heading", { level: 2, name: /^(Broker|Node) 2/ }).waitFor();
   },
 
   async quorum(page) {
