@@ -127,7 +127,8 @@ def mistaken_hosts():
 
 
 def follow_steps(stack, folder, *words):
-    """Runs `ottla secure`, and then the commands that it prints. Its nodes share this machine, so each listens on its own address only."""
+    """Runs `ottla secure`, and then the commands that it prints. Its nodes share this machine, so each listens on its own address only.
+    Returns what the last one says."""
     steps = [shlex.split(line)[1:] for line in ottla("secure", "-d", folder, *words).splitlines() if line.startswith("  ottla ")]
     for step in steps:
         if step[0] != "server":
@@ -137,8 +138,8 @@ def follow_steps(stack, folder, *words):
             out.write(f"listeners={settings_of(folder, step[1].split('/')[-2])['advertised.listeners']}\n")
         process = stack.enter_context(bound.popen([os.environ["OTTLA"], *step], stderr=subprocess.DEVNULL))
         stack.callback(process.kill)
-    check_healthy(said, "the last step")
     os.environ["OTTLA_CONFIG"] = f"{folder}/clients/admin.properties"
+    return said
 
 
 def voters():
@@ -148,9 +149,9 @@ def voters():
 @case(seconds=120, needs=())
 def three_nodes_and_a_fourth():
     with tempfile.TemporaryDirectory(prefix="secure-test-") as folder, contextlib.ExitStack() as stack:
-        follow_steps(stack, folder, "127.0.0.1", "127.0.0.2", "127.0.0.3", "--port", three_ports())
+        check_healthy(follow_steps(stack, folder, "127.0.0.1", "127.0.0.2", "127.0.0.3", "--port", three_ports()))
         equal(voters(), [1, 2, 3], "voters")
-        follow_steps(stack, folder, "127.0.0.4")
+        check_healthy(follow_steps(stack, folder, "127.0.0.4"))
         wait_for(lambda: len(json.loads(ottla("cluster", "describe", "--json"))["brokers"]) == 4, "four brokers")
 
         equal(json.loads(ottla("topic", "create", "t", "--json"))[0]["replicationFactor"], 3, "replicas")
@@ -161,9 +162,10 @@ def three_nodes_and_a_fourth():
 @case(seconds=120, needs=())
 def one_node_becomes_three():
     with tempfile.TemporaryDirectory(prefix="secure-test-") as folder, contextlib.ExitStack() as stack:
-        follow_steps(stack, folder, "127.0.0.1", "--port", three_ports())
+        check_healthy(follow_steps(stack, folder, "127.0.0.1", "--port", three_ports()))
         follow_steps(stack, folder, "127.0.0.2", "127.0.0.3")
         wait_for(lambda: voters() == [1, 2, 3], "the new nodes to become voters", 60)
+        check_healthy(ottla("cluster", "health", "--wait", "60"))  # until then, it warns of too few voters
 
 
 @case(needs=())
