@@ -30,7 +30,7 @@ bool resets_prepare(struct request *r, struct coord_op *commit) {
 
 /* Java's admin client, Redpanda's command, and our console. Each of our commands has a new connection. */
 static bool is_admin_tool(struct kstr client_id) {
-    static const char *const prefixes[] = {"adminclient-", "rpk", "ottla-web" CLIENT_ORIGIN_MARK};
+    static const char *const prefixes[] = {"adminclient-", "rpk", ("ottla-web" CLIENT_ORIGIN_MARK)};
 
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
         size_t len = strlen(prefixes[i]);
