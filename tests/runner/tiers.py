@@ -52,7 +52,7 @@ ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing",)
 ALWAYS_SLOW += ("connect/registry/from-postgresql-to-postgresql",)
 ALWAYS_SLOW += ("copies/remote_read_s3",)
 ALWAYS_SLOW += ("server/loops",)
-IN_EVERY_SHARE = ("nodes/commit",)
+IN_EVERY_SHARE = ("nodes/commit", "server/released")
 BY_HAND = ("apps", "cluster/coordinators", "cluster/migration", "cluster/secured", "sql/engine/declarations-are-those-of-the-header")
 
 TIMES = times.read(times.RECORDED)
