@@ -4,8 +4,8 @@
  *
  * - It is needed: it clearly narrows a gap that is wider than half the tolerance. Moves begin only above the
  *   whole tolerance, so a balanced cluster can drift a while before anything moves again.
- * - It helps overall: it lowers the weighted sum of the squares of all loads. That sum only falls, so one
- *   load cannot undo the work of another, and the search ends.
+ * - It helps overall: it lowers the weighted sum of the squares of its goal's loads, and if possible of all
+ *   loads. The replicas' sum only falls, and a change of leaders leaves it alone, so the search ends.
  *
  * Both depend on nothing but the layout, and the search ends only when no move passes them: hence promise 4.
  * Gaps are between two brokers, not to the average, because racks can keep a broker from the average forever.
@@ -32,10 +32,12 @@ static const struct {
 /* The loads that a kind of move is meant to even out: from `first` to before `end`. */
 struct goal {
     int first, end;
-    bool copies;
+    bool copies, ignores_leaders;
 };
-static const struct goal replica_goal = {LOAD_BYTES, LOAD_LEADERS, true};
-static const struct goal leader_goal = {LOAD_LEADERS, LOADS, false};
+static const struct goal replica_goal = {LOAD_BYTES, LOAD_LEADERS, true, false};
+static const struct goal leader_goal = {LOAD_LEADERS, LOADS, false, false};
+/* A leader's replica takes the leadership along. In a small cluster, that can speak against every move. */
+static const struct goal last_replica_goal = {LOAD_BYTES, LOAD_LEADERS, true, true};
 
 struct broker_state {
     VEC(int32_t) partitions; /* those that may move, shuffled so that neighbours are of different topics */
@@ -125,9 +127,9 @@ static double carried_load(const struct layout_partition *part, int32_t broker, 
  * goes the other way, or NULL. */
 static double gain_of(const struct planner *p, const struct layout_partition *part,
                       const struct layout_partition *back, struct pair pair, struct goal goal) {
-    double gain = 0, needed = 0, effort = 0;
+    double gain = 0, own_gain = 0, needed = 0, effort = 0;
 
-    for (int load = goal.first; load < LOADS; load++) {
+    for (int load = goal.first; load < (goal.ignores_leaders ? goal.end : LOADS); load++) {
         double given = carried_load(part, pair.from, load), taken = carried_load(back, pair.to, load);
         double gap = level_of(p, pair.from, load) - level_of(p, pair.to, load);
         double shift =
@@ -136,13 +138,14 @@ static double gain_of(const struct planner *p, const struct layout_partition *pa
         double fall = weight * (given - taken) * (gap - shift);
 
         gain += fall;
+        if (load < goal.end) own_gain += fall;
         effort += weight * (given + taken);
         if (load < goal.end && narrows_gap(gap, shift, p->aim)) needed += fall;
     }
 
     /* A gain that is tiny for the load that moves may be no more than noise in the measurements. */
     double least = effort * p->aim / 4;
-    return needed > least && gain > least ? gain : 0;
+    return needed > least && own_gain > least && gain > least ? gain : 0;
 }
 
 static bool keeps_racks(const struct layout *l, const struct layout_partition *p, struct pair pair) {
@@ -488,6 +491,7 @@ bool planner_balance(struct layout *l, struct planner_limits limits) {
     for (bool has_moved = true; has_moved;) {
         has_moved = balance_brokers(&p, leader_goal);
         has_moved |= balance_brokers(&p, replica_goal);
+        if (!has_moved) has_moved = balance_brokers(&p, last_replica_goal);
         if (!has_moved) has_moved = balance_disks(&p);
     }
     bool even = is_even(&p);

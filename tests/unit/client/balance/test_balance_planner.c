@@ -194,6 +194,19 @@ static void leaders_move_without_copies(void **state) {
     assert_int_equal(bytes_copied(), 0);
 }
 
+/* The empty partition evens out the counts, and the leaders must not keep the bytes uneven. */
+static void few_partitions_get_even_wherever_they_begin(void **state) {
+    for (uint64_t seed = 1; seed <= 200; seed++) {
+        random_seed(&dice, seed);
+        clear(NULL);
+        for (int32_t i = 0; i < 4; i++) add_broker(0, 1, 1000 * GIB);
+        for (int32_t i = 0; i < 7; i++) add_partition(roll(4), 2, i < 6 ? 5 * MIB : 0, 0);
+
+        balance();
+        for (int32_t i = 0; i < 4; i++) assert_int_equal(l.brokers[i].load[LOAD_BYTES], 15 * MIB);
+    }
+}
+
 static void a_larger_disk_gets_more_bytes(void **state) {
     add_broker(0, 1, 100 * GIB);
     add_broker(1, 1, 300 * GIB);
@@ -226,6 +239,7 @@ int main(void) {
         cmocka_unit_test_setup(a_new_broker_gets_some_of_each_topic_and_nothing_else_moves, clear),
         cmocka_unit_test_setup(hot_partitions_are_spread_though_counts_and_sizes_are_even, clear),
         cmocka_unit_test_setup(leaders_move_without_copies, clear),
+        cmocka_unit_test_setup(few_partitions_get_even_wherever_they_begin, clear),
         cmocka_unit_test_setup(a_larger_disk_gets_more_bytes, clear),
         cmocka_unit_test_setup(a_second_disk_gets_half, clear),
         cmocka_unit_test_setup(one_huge_partition_stays_and_is_reported, clear),
