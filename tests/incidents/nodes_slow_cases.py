@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from lib.broker import free_port, ottla_binary, reference
-from lib.case import case, check, equal, main, run, wait_for
+from lib.case import Failure, case, check, equal, main, run, wait_for
 from lib.incidents import PATIENCE, Scene
 from lib.nodes import BOTH, Node, Nodes
 from lib.receiver import Receiver, options
@@ -213,6 +213,21 @@ def the_active_controller_is_silenced_and_stopped() -> None:
         equal(sent(scene.receiver), set(), "the alerts that were sent")
 
 
+def run_once_voters_have_reported(scene: Scene, command: str) -> None:
+    """Fixed voters report their directories some seconds after the first election. Until then kraft.version cannot be raised."""
+
+    def succeeds() -> bool:
+        try:
+            scene.shell(command)
+        except Failure as e:
+            if "not all of the voters support" not in str(e):
+                raise
+            return False
+        return True
+
+    wait_for(succeeds, command, PATIENCE)
+
+
 def remove_one_of_three(nodes: Nodes) -> None:
     with Scene(nodes, rules={"NodeDecommissioned": {"for": "0s"}}, at_once=False) as scene:
         await_voters(scene, 3)
@@ -224,7 +239,7 @@ def remove_one_of_three(nodes: Nodes) -> None:
         scene.shell(fewer_replicas)
         *while_it_runs, afterwards = commands_in(scene.ottla("cluster", "decommission", "3"))
         for command in while_it_runs:
-            scene.shell(command)
+            run_once_voters_have_reported(scene, command)
 
         scene.stop(3)
         finding = scene.all_name("NodeDecommissioned", why=("node", "3"), node=3)
