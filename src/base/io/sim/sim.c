@@ -139,9 +139,11 @@ struct sim_task *sim_task_make(struct sim_host *h, const char *name, size_t stac
 void sim_tasks_kill(struct sim_host *h) {
     struct sim *s = h->sim;
     bool own = s->current && s->current->host == h;
+
+    /* First of all, because a task may wait in a queue that is part of another one. */
+    for (struct sim_task *t = h->tasks; t; t = t->after) queue_remove(t);
     for (struct sim_task *t = h->tasks, *next; t; t = next) {
         next = t->after;
-        queue_remove(t);
         sim_event_cancel(s, &t->timer);
         if (t != s->current) free_task(t);
     }
