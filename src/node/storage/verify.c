@@ -133,12 +133,32 @@ static int read_successor(struct verifier *v, const struct candidate *c, struct 
     return found > 0 && successor->legacy ? 0 : found;
 }
 
+/* Is the header after c unreadable, or its offset too high for what follows? A second gap alone proves
+ * nothing: Apache Kafka may have compacted the log before its policy was changed. */
+static int is_successor_misplaced(struct verifier *v, const struct candidate *c) {
+    struct candidate successor, third;
+    if (c->position + c->size == v->limits.size) return 0;
+
+    int found = read_header(v, c->position + c->size, &successor);
+    if (found <= 0) return found < 0 ? found : 1;
+    if (successor.first <= c->last + 1) return 0;
+    if (successor.last >= (v->limits.written_is_end ? v->limits.written : v->limits.end)) return 1;
+
+    found = read_successor(v, &successor, &third);
+    return found > 0 ? third.first <= successor.last : found;
+}
+
 /* A gap before a batch is usual after compaction, but a damaged offset makes one, too. *resume: where to
  * search for the next whole batch, if this one does not fit. */
 static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_t *resume) {
     struct candidate successor;
     bool spans_written = v->next < v->limits.written && c->last >= v->limits.written;
     if (spans_written && !v->limits.written_in_gap) return 0; /* a batch had ended there */
+
+    /* Where no gap is expected, a successor that is damaged too must not vouch for one. */
+    bool needs_witness = v->limits.contiguous && c->last + 1 != v->limits.written;
+    int misplaced = needs_witness ? is_successor_misplaced(v, c) : 0;
+    if (misplaced) return misplaced < 0 ? misplaced : 0;
 
     int found = read_successor(v, c, &successor);
     if (!found) {

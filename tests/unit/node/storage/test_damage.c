@@ -271,6 +271,23 @@ static void a_torn_tail_is_cut_and_put_aside(void **state) {
     copy_destroy(c);
 }
 
+/* No checksum covers an offset, and a wrong one would put records in the place of others. */
+static void a_damaged_neighbour_does_not_vouch_for_an_offset(void **state) {
+    for (int byte = 0; byte < 7; byte++) {
+        struct copy *c = filled(), *whole = filled();
+        copy_stop(c, STOP_POWER_CUT);
+        flip(c, 42, 7, 2); /* it says 46 */
+        flip(c, 43, byte, 0);
+        copy_start(c);
+
+        assert_int_equal(log_verify_from(c->l, 0), 0);
+        copy_repair(c, whole);
+        assert_same_segment(c, whole, 40);
+        copy_destroy(c);
+        copy_destroy(whole);
+    }
+}
+
 /* After a power cut the batches are the only source of the epochs. */
 static void an_epoch_that_stands_out_is_not_believed(void **state) {
     struct copy *c = filled(), *whole = filled();
@@ -908,6 +925,7 @@ int main(void) {
         cmocka_unit_test(zeros_and_missing_bytes_are_damage),
         cmocka_unit_test(a_removed_segment_is_fetched_again),
         cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
+        cmocka_unit_test(a_damaged_neighbour_does_not_vouch_for_an_offset),
         cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
         cmocka_unit_test(an_epoch_that_the_next_segment_contradicts_is_not_believed),
         cmocka_unit_test(a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn),
