@@ -1,6 +1,7 @@
 """Disabled actions, topics' contents, purge, validation, transactions and the incident card: their routes, and browser/actions.js."""
 
 import base64
+import subprocess
 import time
 
 from lib import wire
@@ -59,6 +60,13 @@ def refuses_abort(web, offset, why):
     wait_for(lambda: why in (part_at(web, offset).get("doubt") or ""), f"the doubt '{why}'", 60)
     status, answer = web.ask(ABORT, "POST", {"topic": "orders", "partition": 0, "start_offset": offset})
     check(status == 409 and why in answer["message"], f"offset {offset}: {status} {answer}")
+
+
+def txn(bootstrap, words):
+    """The exit status and the error output of `ottla txn`."""
+    command = [ottla_binary(), "txn", *words.split(), "-b", bootstrap]
+    ended = subprocess.run(command, input="", capture_output=True, text=True, timeout=100, check=False)
+    return ended.returncode, ended.stderr
 
 
 # ---- routes ----
@@ -126,6 +134,10 @@ def a_transaction_that_may_live_is_not_aborted_in_one_partition():
             equal(admin.ask(ABORT, "POST", {"id": "living", "start_ms": living["start_ms"], "execute": False})[0], 400, "a stray member")
             equal(stable_offset(c, "orders"), 1, "the last stable offset")
 
+        equal(txn(broker.bootstrap, "find-hanging --older-than 0"), (0, ""), "the command, which is told the age")
+        equal(txn(broker.bootstrap, "abort orders -p 0 --start-offset 2"), (0, ""), "its abort of the hanging one")
+        check("as a whole" in txn(broker.bootstrap, "abort orders -p 0 --start-offset 1")[1], "the command does not warn of a living one")
+
 
 @case(seconds=120, needs=())
 def nothing_hangs_for_a_user_who_cannot_see_everything():
@@ -164,6 +176,8 @@ def nothing_hangs_while_a_coordinator_is_away():
 
         nodes[2].kill()
         refuses_abort(web, "1", "coordinator is offline")
+        status, error = txn(nodes[1].bootstrap, "find-hanging --topic orders")
+        check(status == 1 and "coordinator is offline" in error, f"find-hanging: {status} {error}")
         equal(stable_offset(c, "orders"), 1, "the last stable offset")
 
 

@@ -2,8 +2,10 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
+#include "cli/confirm.h"
 #include "cli/manage/txn.h"
 #include "cli/output.h"
+#include "client/admin/transaction_survey.h"
 
 enum { MINUTE_MS = 60000 };
 
@@ -48,11 +50,15 @@ int txn_find_hanging(struct cli *c) {
     int64_t minutes = cli_number(c, "older-than", 0, INT32_MAX, TXN_HANGING_MINUTES);
     struct txn_finding f = {
         .replica = -1, .open_only = true, .before_ms = clock_wall_ms() - minutes * MINUTE_MS};
+    const char *doubt = NULL;
+
     int status = admin_begin(c, &a);
     if (c->failed) status = c->failed;
     if (!status) status = txn_ask_producers(&a, &f, cli_get(c, "topic"), -1);
-    if (!status) status = txn_keep_hanging(&a, &f);
+    if (!status) status = txn_survey_keep_hanging(&a, &f, &doubt);
+
     if (!status) print(c, &f);
+    if (doubt) status = cli_fail("a listed transaction may still commit, so do not abort it yet. %s", doubt);
     admin_end(&a);
     return status;
 }
@@ -76,6 +82,21 @@ static void show_aborted(const struct cli *c, int64_t partition, int64_t produce
     json_print(&j);
 }
 
+static int confirm_unless_hanging(const struct cli *c, struct admin *a, struct txn_found open) {
+    struct txn_finding hanging = {.v = &open, .n = 1, .cap = 1};
+    const char *doubt;
+    if (txn_survey_keep_hanging(a, &hanging, &doubt))
+        doubt = "Not all coordinators could be asked.";
+    else if (!hanging.n)
+        doubt = "Its coordinator knows it: `ottla txn terminate` aborts it as a whole.";
+    if (!doubt) return 0;
+
+    char warning[256];
+    snprintf(warning, sizeof warning,
+             "this transaction may still commit, without its records in this partition. %s", doubt);
+    return confirm_warning(c, warning);
+}
+
 int txn_abort(struct cli *c) {
     struct admin a;
     struct txn_finding f = {.replica = -1, .open_only = true, .before_ms = INT64_MAX};
@@ -84,6 +105,7 @@ int txn_abort(struct cli *c) {
     if (c->failed) return c->failed;
     if (partition < 0 || start < 0)
         return cli_wrong_usage("give --partition and --start-offset to identify the transaction");
+
     const struct txn_found *x = NULL;
     int status = admin_begin(c, &a);
     if (!status) status = txn_ask_producers(&a, &f, c->args[0], partition);
@@ -92,6 +114,8 @@ int txn_abort(struct cli *c) {
     if (!status && !x)
         status = cli_fail("%s-%lld has no transaction that is open from offset %lld", c->args[0],
                           (long long)partition, (long long)start);
+
+    if (!status) status = confirm_unless_hanging(c, &a, *x);
     if (!status) status = txn_send_abort(&a, x);
     if (!status) show_aborted(c, partition, x->p.producer_id);
     admin_end(&a);
@@ -110,5 +134,6 @@ const struct cli_option txn_hanging_options[] = {
 const struct cli_option txn_abort_options[] = {
     {'p', "partition", "N", "the partition"},
     {0, "start-offset", "OFFSET", "the transaction's first offset"},
+    {0, "force", NULL, "ask no question, even if the transaction may still commit"},
     {0},
 };

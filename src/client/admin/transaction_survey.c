@@ -27,6 +27,7 @@ typedef struct describe_transactions_response_transaction_state transaction;
 typedef struct metadata_response_metadata_response_topic topic_metadata;
 
 #define STATE_TOPIC "__transaction_state"
+#define MIRROR_DOUBT "The topic is read-only. A mirror's transactions end in its source cluster."
 
 /* The cluster just before its coordinators were asked. */
 struct cluster_before {
@@ -300,7 +301,7 @@ static int judge_ownerless(struct admin *a, const struct cluster_before *before,
         else if (!is_still_open)
             continue;
         else if (read_only_find(&mirrors, part.found.topic))
-            part.doubt = "The topic is read-only. A mirror's transactions end in its source cluster.";
+            part.doubt = MIRROR_DOUBT;
         else if (gap)
             part.doubt = gap;
         else if (part.found.p.last_timestamp > clock_wall_ms() - HANGING_MS)
@@ -339,4 +340,23 @@ int txn_survey_ask(struct admin *a, struct txn_survey *survey) {
 
     if (has_ownerless) status = judge_ownerless(a, &before, survey);
     return status ? status : ask_ends(a, survey);
+}
+
+int txn_survey_keep_hanging(struct admin *a, struct txn_finding *open, const char **doubt) {
+    struct metadata_request all = {.topics_n = -1};
+    struct cluster_before before = {0};
+    *doubt = NULL;
+    if (!open->n) return 0;
+
+    int status = admin_ask(a, API_METADATA, &all, &before.metadata);
+    if (!status) status = admin_done(a, admin_try_nodes(a, &before.asked, &before.asked_n));
+    if (!status) status = txn_keep_hanging(a, open);
+    if (status || !open->n) return status;
+
+    struct read_only_topics mirrors = read_only_ask(a);
+    for (int32_t i = 0; i < open->n; i++)
+        if (read_only_find(&mirrors, open->v[i].topic)) *doubt = MIRROR_DOUBT;
+    if (!*doubt) *doubt = doubt_rights(a);
+    if (!*doubt) *doubt = doubt_coordinators(a, &before);
+    return 0;
 }

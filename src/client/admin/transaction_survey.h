@@ -25,4 +25,8 @@ struct txn_survey {
 /* 0 or ADMIN_FAILED. It fails unless all running brokers tell their transactions. */
 int txn_survey_ask(struct admin *a, struct txn_survey *survey);
 
+/* As txn_keep_hanging. *doubt is a static sentence on why one of those that are kept may still commit, or
+ * NULL if they all hang. Their age is the caller's concern. */
+int txn_survey_keep_hanging(struct admin *a, struct txn_finding *open, const char **doubt);
+
 #endif

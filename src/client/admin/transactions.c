@@ -4,6 +4,7 @@
 #include "api/write_txn_markers.h"
 #include "client/admin/send.h"
 #include "client/admin/why.h"
+#include "kafka/wire/kerr.h"
 
 /* ---- what coordinators know ---- */
 
@@ -140,7 +141,11 @@ static int is_known(struct admin *a, const struct txn_found *x, bool *known) {
     for (int32_t i = 0; !status && i < n; i++) {
         struct describe_transactions_response_transaction_state *s = NULL;
         status = txn_ask(a, admin_cstr(a, v[i].transactional_id), &s);
-        *known |= !status && !s->error_code && txn_writes_to(s, x);
+        if (status || s->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND) continue;
+
+        if (s->error_code)
+            return admin_reject(a, admin_cstr(a, v[i].transactional_id), s->error_code, KSTR_NULL);
+        *known |= txn_writes_to(s, x);
     }
     return status;
 }
