@@ -204,8 +204,12 @@ def resets_but_no_commits() -> None:
         trail.expect("group reset g -a --to earliest --execute", "offsets.set g t:0=0 (was 3)")
         trail.expect("group reset g -a --to latest --execute", "offsets.set g t:0=3 (was 0)")
 
-        commit(c, 4, epoch=0)
+        for offset in (1, 2):
+            commit(c, offset, epoch=0, group="assigned")
         equal(trail.news(), [], "a consumer with assign()")
+        with wire.Connection(broker.bootstrap) as tool:
+            commit(tool, 4, epoch=0)
+        equal(trail.news("detail"), ["t:0=4 (was 3)"], "a tool that sends leader epochs, in a group that has had members")
         for offset in (5, 6, 6, 7, 2):
             commit(c, offset)
         equal(trail.news("detail"), ["t:0=5 (was 4)", "t:0=2 (was 7)"], "one without leader epochs, which goes back at last")

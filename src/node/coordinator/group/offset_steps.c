@@ -110,9 +110,12 @@ static int16_t begin_transactional(struct group_shard *s, const struct group_txn
     return KERR_NONE;
 }
 
-static void list_replaced_offsets(struct group_shard *s, const struct offset_commit_request *q, int64_t *to) {
+static void list_replaced_offsets(struct group_shard *s, const struct offset_commit_request *q,
+                                  struct replaced_offsets *replaced) {
     const struct group *g = group_existing(s, q->group_id);
+    replaced->had_members = g && !group_is_simple(g);
 
+    int64_t *to = replaced->offsets;
     for (int32_t t = 0; t < q->topics_n; t++) {
         for (int32_t i = 0; i < q->topics[t].partitions_n; i++) {
             int32_t partition = q->topics[t].partitions[i].partition_index;

@@ -126,6 +126,12 @@ struct group_client {
     void (*free)(struct group_client *c);
 };
 
+/* What a group was like before a commit. */
+struct replaced_offsets {
+    bool had_members;  /* at some time */
+    int64_t offsets[]; /* one for each partition of the request, or -1 */
+};
+
 /* A request. All of it is borrowed until the answer. */
 struct group_event {
     enum group_api api;
@@ -134,10 +140,9 @@ struct group_event {
     struct kstr client_host;           /* as Java prints an address: "/127.0.0.1" */
     const struct group_client *client; /* NULL: it sees all topics */
     const void *request;
-    void *handle;        /* returned with the answer; not NULL */
-    struct arena *arena; /* for result.response */
-    /* A commit fills it with the offset that each of its partitions had, or -1. NULL: nobody asks. */
-    int64_t *replaced;
+    void *handle;                      /* returned with the answer; not NULL */
+    struct arena *arena;               /* for result.response */
+    struct replaced_offsets *replaced; /* a commit fills it; NULL: nobody asks */
 };
 
 struct group_after; /* the `after` of a shard_result */

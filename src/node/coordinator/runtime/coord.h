@@ -86,7 +86,7 @@ struct coord_op {
     int16_t version;
     struct kstr client_id, client_host;
     const struct group_client *client; /* of groups: node/coordinator/group/shard.h */
-    int64_t *replaced;                 /* likewise */
+    struct replaced_offsets *replaced; /* likewise */
     const void *request;
     /* For a read: does not wait for a write of its partition that hangs, but fails as during a load. */
     bool hurries;

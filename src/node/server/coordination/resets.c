@@ -4,6 +4,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/client.h"
+#include "node/coordinator/group/shard.h"
 #include "node/server/network/audited.h"
 #include "node/server/network/connection.h"
 #include "node/server/node.h"
@@ -24,7 +25,7 @@ bool resets_prepare(struct request *r, struct coord_op *commit) {
     for (int32_t t = 0; t < in->topics_n; t++) partitions += (size_t)in->topics[t].partitions_n;
 
     request_keep_host(r);
-    commit->replaced = request_array(r, partitions + 1, sizeof *commit->replaced);
+    commit->replaced = request_array(r, 1, sizeof *commit->replaced + partitions * sizeof(int64_t));
     return commit->replaced;
 }
 
@@ -62,8 +63,9 @@ static bool track_commit(struct request *r, uint64_t key, int64_t was, int64_t o
     return follows;
 }
 
-static bool is_reset(struct request *r, uint64_t topic_key, const partition_commit *p, int64_t was) {
-    bool is_progress = p->committed_leader_epoch >= 0;
+static bool is_reset(struct request *r, uint64_t topic_key, const partition_commit *p, int64_t was,
+                     bool had_members) {
+    bool is_progress = !had_members && p->committed_leader_epoch >= 0;
     if (!is_progress) {
         uint64_t key = hash_bytes(&p->partition_index, sizeof p->partition_index, topic_key);
         is_progress = track_commit(r, key, was, p->committed_offset);
@@ -85,7 +87,7 @@ static void add_reset(struct changes *c, struct kstr topic, const partition_comm
 void resets_audit(struct request *r, const struct coord_op *commit) {
     const struct offset_commit_request *in = commit->request;
     const struct offset_commit_response *out = commit->response; /* in the order of the request */
-    const int64_t *was = commit->replaced;
+    const int64_t *was = commit->replaced->offsets;
     uint64_t group_key = hash_bytes(in->group_id.s ?: "", (size_t)in->group_id.len, r->node->seed);
     struct changes *changes = NULL;
 
@@ -94,7 +96,8 @@ void resets_audit(struct request *r, const struct coord_op *commit) {
 
         for (int32_t i = 0; i < out->topics[t].partitions_n; i++, was++) {
             const partition_commit *p = &in->topics[t].partitions[i];
-            if (out->topics[t].partitions[i].error_code || !is_reset(r, topic_key, p, *was)) continue;
+            if (out->topics[t].partitions[i].error_code) continue;
+            if (!is_reset(r, topic_key, p, *was, commit->replaced->had_members)) continue;
 
             if (!changes) changes = request_changes(r, AUDIT_OFFSETS);
             changes_add(changes, "offsets.set", in->group_id);

@@ -5,7 +5,7 @@
  *   the offset stays as it is                                              no entry
  *   it goes back                                                           an entry
  *   the client id is that of a tool for administration                     an entry
- *   it has a leader epoch, which consumers take from a record              no entry
+ *   it has a leader epoch, and the group has never had members             no entry
  *   it follows this connection's own commit of the last ten minutes        no entry
  *   anything else                                                          an entry
  *
