@@ -7,6 +7,8 @@
  *   visitor          whether this host has arrived here (network/arrivals.h); needs CLUSTER_ACTION
  *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
  *   wantsLayout      the controllers and the decommissioned brokers (control/layout.h); likewise
+ *   rightsOn         what the sender itself may do with a resource, or without a name with at least one of
+ *                    the type; needs no right, and does not tell whether the resource exists
  *
  * An event of a group or a topic needs DESCRIBE on that. Other events need DESCRIBE on the cluster, unless
  * they are about the sender's own user; and the resource that they name is left out without DESCRIBE on it.
@@ -15,6 +17,7 @@
 
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
+#include "kafka/record/own_topics.h"
 #include "node/replica/missed_reads.h"
 #include "node/replica/next_record.h"
 #include "node/replica/replica.h"
@@ -155,6 +158,28 @@ static bool add_certificates(struct request *r, struct describe_causes_response 
     return true;
 }
 
+/* ---- rights ---- */
+
+/* -1: there is no such type. Create on a topic may also come from the cluster, as in CreateTopics. */
+static int32_t find_rights(struct request *r, const struct describe_causes_request_rights_on *asked) {
+    if (asked->resource_type <= ACL_ANY || asked->resource_type >= ACL_RESOURCES) return -1;
+    enum acl_resource type = (enum acl_resource)asked->resource_type;
+
+    int32_t allowed = 0;
+    if (asked->name.len >= 0) {
+        allowed = access_operations(r, type, asked->name);
+    } else {
+        for (int op = ACL_READ; op < ACL_OPERATIONS; op++)
+            if (acl_supported(type) & 1U << op && access_any(r, (enum acl_operation)op, type))
+                allowed |= 1 << op;
+    }
+
+    if (type == ACL_TOPIC && !topic_is_own(asked->name.s, asked->name.len) &&
+        access_allowed_quietly(r, ACL_CREATE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)))
+        allowed |= 1 << ACL_CREATE;
+    return allowed;
+}
+
 /* ---- a group ---- */
 
 static void finish(struct request *r) {
@@ -176,6 +201,7 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     out->release = KSTR(OTTLA_VERSION);
     out->since_ms = event_log_since_ms(r->node->event_log);
     out->partial = !access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
+    out->authorized_operations = find_rights(r, &in->rights_on);
     if (in->visitor && access_cluster(r, ACL_CLUSTER_ACTION))
         out->arrived = arrivals_have(r->node->network->arrivals, in->visitor->listener, in->visitor->host);
     bool fits = add_events(r, in, out) && add_records(r, in, out);
