@@ -71,11 +71,13 @@ SAN_ENV += TSAN_OPTIONS=halt_on_error=1:report_thread_leaks=0
 TESTS := $(or $(TESTS),--quick unit wire fuzz sim/nodes server/broker)
 endif
 
-.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-share test-all test-apps test-cluster check bench bench-cluster sim soak fuzz install deps deps-build deps-sql deps-check deps-test format lint reference clean
+DEPS_TARGETS := $(addprefix deps-,build sql deb rpm image packages bench check test)
+
+.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-share test-all test-apps test-cluster check bench bench-cluster sim soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
 all: build
 
-deps: deps-build deps-sql deps-check deps-test
-deps-build deps-sql deps-check deps-test:
+deps: $(DEPS_TARGETS)
+$(DEPS_TARGETS):
 ifneq ($(DEPS),0)
 	@tools/deps $(@:deps-%=%)
 endif
@@ -97,13 +99,13 @@ sql: deps-sql
 release: $(if $(MACHINE),deps-build,program) deps-sql
 	@tools/release --build $(B) $(if $(MACHINE),--machine $(MACHINE))
 
-deb rpm: release
+deb rpm: %: deps-% release
 	@packaging/$@/build $(B)/release/ottla-$$(uname -m) $(B)/$@
 
-image: release
+image: deps-image release
 	@packaging/image/build $(B)/release/ottla-$$(uname -m) $(B)
 
-packages: release
+packages: deps-packages release
 	@packages/build $(B)/release/ottla-$$(uname -m) $(B)/packages
 
 # Without the libraries a node still starts, and only the tests of SQL fail.
@@ -141,10 +143,10 @@ reference:
 	@python3 gen/configs.py docs $(addprefix spec/configs/,broker topic group client-metrics) $(REFERENCE)/settings.md
 	@python3 gen/metrics.py docs spec/metrics $(REFERENCE)/metrics.md spec/metrics-absent
 
-bench-cluster: build
+bench-cluster: build deps-bench
 	@bench/cluster $(if $(QUICK),--quick) $(BENCH)
 
-bench: build
+bench: build deps-bench
 	@bench/compare $(if $(QUICK),--quick) $(BENCH)
 
 sim: build
