@@ -4,7 +4,7 @@ import json
 import os
 
 from lib.case import case, check, equal, main, run
-from programs import BUILD_SECONDS, CHART, KUBE_VERSION, Json, helm, python, render, template
+from programs import CHART, KUBE_VERSION, Json, helm, python, render, template
 
 EVERYTHING: Json = {
     "image": {"repository": "example.org/ottla", "tag": "1", "pullSecrets": ["pull"]},
@@ -22,7 +22,7 @@ def validate(objects: list[Json], version: str, status: int = 0) -> None:
     run([python(), "-c", script, version], stdin=json.dumps(objects).encode(), status=status, seconds=200)
 
 
-@case(seconds=400 + BUILD_SECONDS, needs=())
+@case(seconds=400, needs=())
 def objects_fit_the_schemas() -> None:
     run([helm(), "lint", "--strict", CHART, KUBE_VERSION, "--set", "image.repository=ottla"], env={"KUBECONFIG": os.devnull})
     plain, full = render({}), render(EVERYTHING)
@@ -35,7 +35,7 @@ def objects_fit_the_schemas() -> None:
     validate([plain["StatefulSet/kafka"]], "1.37", status=1)
 
 
-@case(seconds=120 + BUILD_SECONDS, needs=())
+@case(seconds=120, needs=())
 def the_budget_and_the_service_select_only_brokers() -> None:
     objects = render(EVERYTHING)
     pods = {name: each["spec"]["template"]["metadata"]["labels"] for name, each in objects.items() if "template" in each.get("spec", {})}
@@ -43,14 +43,14 @@ def the_budget_and_the_service_select_only_brokers() -> None:
         equal([name for name, labels in pods.items() if selector.items() <= labels.items()], ["StatefulSet/kafka"], "selected")
 
 
-@case(seconds=120 + BUILD_SECONDS, needs=())
+@case(seconds=120, needs=())
 def settings_arrive_as_written() -> None:
     config = {"a.ms": 604800000, "b": {"c": False}, "d": ["x", "y"], "e": "\\w\nnode.id=7", "f": 0.5, "g": "{{ . }}"}
     text = base64.b64decode(render({"config": config})["Secret/kafka-config"]["data"]["server.properties"]).decode()
     equal(text.splitlines()[-6:], ["a.ms=604800000", "b.c=false", "d=x,y", r"e=\\w\nnode.id=7", "f=0.5", "g={{ . }}"], "the last lines")
 
 
-@case(seconds=120 + BUILD_SECONDS, needs=())
+@case(seconds=120, needs=())
 def wrong_values_are_explained() -> None:
     mistakes: list[tuple[Json, str]] = [
         ({"image": {}}, "image.repository is missing"),

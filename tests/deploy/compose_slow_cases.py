@@ -8,7 +8,7 @@ import programs
 from engine import PATIENCE, Container, Engine, running_engine
 from lib import bound
 from lib.case import ROOT, case, check, equal, main, run, wait_for
-from programs import BUILD_SECONDS, Json
+from programs import Json
 
 FROM_HOST = "localhost:19092,localhost:29092,localhost:39092"
 
@@ -45,7 +45,7 @@ def up(engine: Engine, specs: Json) -> list[Service]:
     return services
 
 
-@case(seconds=400 + BUILD_SECONDS, needs=())
+@case(seconds=400, needs=())
 def serves_the_host_and_containers() -> None:
     """The records survive `down` and `up`."""
     specs = json.loads(run([programs.compose(), "-f", f"{ROOT}/packaging/compose/compose.yaml", "config", "--format", "json"]))["services"]

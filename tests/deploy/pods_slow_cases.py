@@ -15,7 +15,7 @@ from engine import PATIENCE, Container, running_engine
 from kubernetes import SERVICE, HookFailed, Pod, Release, new_release
 from lib.case import Failure, case, check, equal, main, wait_for
 from lib.certificates import Authority
-from programs import BUILD_SECONDS, Json
+from programs import Json
 
 BOOTSTRAP = f"{SERVICE}:9092"
 NO_CONSOLE = {"enabled": False}
@@ -87,7 +87,7 @@ def load(release: Release) -> Iterator[None]:
     equal(sorted(map(int, client.exec("ottla", "consume", "orders", "-e", "-b", BOOTSTRAP).split())), sent, "records")
 
 
-@case(seconds=400 + BUILD_SECONDS, needs=())
+@case(seconds=400, needs=())
 def restarts_lose_nothing() -> None:
     """A rolling restart, then all pods at once."""
     with new_release() as release:
@@ -113,7 +113,7 @@ def restarts_lose_nothing() -> None:
         release.brokers[0].exec("wget", "-qO-", f"http://{console.host.address}:8080/", status=1)
 
 
-@case(seconds=400 + BUILD_SECONDS, needs=())
+@case(seconds=400, needs=())
 def a_pod_that_is_behind_holds_up_restarts() -> None:
     """It serves clients, but is not ready, and the others are ready, but do not stop."""
     with new_release() as release:
@@ -134,7 +134,7 @@ def a_pod_that_is_behind_holds_up_restarts() -> None:
         check(2 in partitions(release)[0]["isr"], "pod 0 has stopped before pod 2 was in sync")
 
 
-@case(seconds=400 + BUILD_SECONDS, needs=())
+@case(seconds=400, needs=())
 def an_empty_volume_founds_no_second_cluster() -> None:
     """The worst case: the founder loses its volume while all others are down."""
     with new_release() as release:
@@ -168,7 +168,7 @@ def an_empty_volume_founds_no_second_cluster() -> None:
         equal(ottla(release, "consume", "orders", "-e"), "kept\n", "records")
 
 
-@case(seconds=600 + BUILD_SECONDS, needs=())
+@case(seconds=600, needs=())
 def scaling_keeps_replicas_and_quorum() -> None:
     with new_release() as release:
         release.upgrade(console=NO_CONSOLE)
@@ -197,7 +197,7 @@ def scaling_keeps_replicas_and_quorum() -> None:
             wait_for(lambda: 3 in holders(), "the pod that is back with its old volume gets replicas", PATIENCE, pause=1)
 
 
-@case(seconds=400 + BUILD_SECONDS, needs=())
+@case(seconds=400, needs=())
 def an_upgrade_drains_a_pod_that_kubectl_has_added() -> None:
     """Helm sets the number of pods back. That pod has the only replica, and a rack that looks like JSON."""
     with new_release() as release:
@@ -232,7 +232,7 @@ def issue_certificate(release: Release, authority: Authority) -> None:
     release.put_secret("kafka-tls", {name: path.read_bytes() for name, path in files.items()})
 
 
-@case(seconds=400 + BUILD_SECONDS, needs=())
+@case(seconds=400, needs=())
 def tls_and_logins() -> None:
     with new_release() as release:
         authority = Authority(str(release.engine.volume()))
@@ -279,7 +279,7 @@ def tls_and_logins() -> None:
             wait_for(lambda: serial_number(pod, port) != old, f"the renewed certificate on {pod.hostname}", PATIENCE, pause=0.5)
 
 
-@case(seconds=200 + BUILD_SECONDS, needs=())
+@case(seconds=200, needs=())
 def a_single_node() -> None:
     with new_release() as release:
         release.upgrade(replicas=1, controllers=1, racks="zone", console={"service": True})

@@ -2,7 +2,6 @@
 import fcntl
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -16,8 +15,6 @@ CHART = f"{ROOT}/packaging/helm/ottla"
 CACHE = Path.home() / ".cache/ottla"
 RELEASE, NAMESPACE = "kafka", "shop"
 KUBE_VERSION = "--kube-version=1.25.0"  # the oldest that the chart allows; Helm's default depends on how it was built
-OLDEST_GO = (1, 26, 3)  # for both programs
-BUILD_SECONDS = 0 if shutil.which("micromamba") else 1800  # added to the limit of each case that may have to build one
 
 
 def install_once(folder: Path, *commands: list[str]) -> None:
@@ -28,41 +25,26 @@ def install_once(folder: Path, *commands: list[str]) -> None:
             return
         shutil.rmtree(folder, ignore_errors=True)
         for command in commands:
-            run(command, seconds=300 + BUILD_SECONDS)
+            run(command, seconds=300)
         (folder / "installed").touch()
 
 
-def go_version() -> tuple[int, ...]:
-    """Empty without Go."""
-    text = run(["go", "env", "GOVERSION"]) if shutil.which("go") else ""
-    return tuple(map(int, re.findall(r"\d+", text)[:3]))
+def from_conda_forge(package: str, version: str) -> str:
+    """Returns the folder of its programs."""
+    if not shutil.which("micromamba"):
+        raise Skip(f"install micromamba, which gets {package} {version} from conda-forge (docs/kubernetes.md#what-is-tested)")
 
-
-def install(program: str, version: str, conda_package: str, go_package: str) -> str:
-    """From conda-forge; without micromamba from its source, which takes minutes. HELM or DOCKER_COMPOSE may name another one."""
-    variable = program.upper().replace("-", "_")
-    if chosen := os.environ.get(variable):
-        return chosen
-
-    folder = CACHE / f"{conda_package}-{version}"
-    if shutil.which("micromamba"):
-        install_once(folder, ["micromamba", "create", "-qy", "-p", str(folder), "-c", "conda-forge", f"{conda_package}={version}"])
-    elif go_version() >= OLDEST_GO:
-        # In a module of its own, because `go install` refuses Compose's go.mod for its `exclude`.
-        go = ["go", "-C", str(folder)]
-        install_once(folder, ["mkdir", str(folder)], [*go, "mod", "init", "tool"], [*go, "get", f"{go_package}@v{version}"],
-                     [*go, "build", "-buildvcs=false", "-o", f"bin/{program}", go_package])  # fmt: skip
-    else:
-        raise Skip(f"installing {program} needs micromamba or Go {'.'.join(map(str, OLDEST_GO))}; or name your own in {variable}")
-    return f"{folder}/bin/{program}"
+    folder = CACHE / f"{package}-{version}"
+    install_once(folder, ["micromamba", "create", "-qy", "-p", str(folder), "-c", "conda-forge", f"{package}={version}"])
+    return f"{folder}/bin"
 
 
 def helm() -> str:
-    return install("helm", "4.2.0", "kubernetes-helm", "helm.sh/helm/v4/cmd/helm")
+    return os.environ.get("HELM") or from_conda_forge("kubernetes-helm", "4.2.0") + "/helm"
 
 
 def compose() -> str:
-    return install("docker-compose", "5.5.1", "docker-compose", "github.com/docker/compose/v5/cmd")
+    return os.environ.get("DOCKER_COMPOSE") or from_conda_forge("docker-compose", "5.5.1") + "/docker-compose"
 
 
 def python() -> str:
