@@ -1,10 +1,14 @@
-/* What the user may not do with a resource, by the authorized operations that the cluster tells (KIP-430).
- * The pages disable actions by it, so an operation is called denied only if the cluster has said so. */
+/* What the user may not do with a resource. The pages disable actions by it, so an operation is called denied
+ * only if the cluster has said so. ottla's brokers answer any such question (DescribeCauses). Apache Kafka
+ * tells the authorized operations (KIP-430) of a cluster, topic or group that the user may describe. */
+#include "services/console/api/rights.h"
+
+#include "api/create_topics.h"
+#include "api/describe_causes.h"
 #include "api/describe_cluster.h"
 #include "api/describe_groups.h"
 #include "client/admin/send.h"
 #include "data/subjects/subject.h"
-#include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/routes.h"
 
@@ -73,10 +77,45 @@ static int32_t allowed_on_group(struct admin *a, struct kstr name) {
     return if_told(answer.groups->authorized_operations);
 }
 
-static void answer_denied(struct web_request *q, enum acl_resource type, const char *words, struct kstr name,
-                          int32_t allowed) {
+static int32_t ask_ottla(struct admin *a, enum acl_resource type, struct kstr name) {
+    struct describe_causes_request request;
+    struct describe_causes_response answer;
+    describe_causes_request_init(&request);
+    request.rights_on.resource_type = (int8_t)type;
+    request.rights_on.name = name;
+
+    if (admin_send(a, API_DESCRIBE_CAUSES, &request, &answer)) return NOT_TOLD;
+    return if_told(answer.authorized_operations);
+}
+
+int32_t allowed_operations(struct admin *a, enum acl_resource type, struct kstr name) {
+    int32_t allowed = ask_ottla(a, type, name);
+    if (allowed != NOT_TOLD || name.len < 0) return allowed;
+
+    if (type == ACL_CLUSTER) return allowed_on_cluster(a);
+    if (type == ACL_GROUP) return allowed_on_group(a, name);
+    if (type == ACL_TOPIC) return allowed_on_topic(a, name) | 1 << ACL_CREATE; /* the cluster may allow it */
+    return NOT_TOLD;
+}
+
+/* Apache Kafka tells only by a request that it validates and does not carry out. */
+static bool may_create(struct admin *a, struct kstr name) {
+    int32_t allowed = ask_ottla(a, ACL_TOPIC, name);
+    if (allowed != NOT_TOLD) return allowed & 1 << ACL_CREATE;
+
+    struct create_topics_request_creatable_topic topic = {
+        .name = name, .num_partitions = 1, .replication_factor = 1};
+    struct create_topics_request request = {
+        .topics = &topic, .topics_n = 1, .timeout_ms = a->timeout_ms, .validate_only = true};
+    struct create_topics_response answer;
+    if (admin_send(a, API_CREATE_TOPICS, &request, &answer) || answer.topics_n != 1) return true;
+    return answer.topics->error_code != KERR_TOPIC_AUTHORIZATION_FAILED;
+}
+
+/* ---- the route ---- */
+
+static void answer_denied(struct web_request *q, const char *words, struct kstr name, uint32_t denied) {
     struct json *j = &q->json;
-    uint32_t denied = acl_supported(type) & ~(uint32_t)allowed;
 
     json_open(j, '{');
     json_text(j, "resource", arena_printf(&q->admin.arena, "%s%.*s", words, name.len, name.s));
@@ -85,6 +124,10 @@ static void answer_denied(struct web_request *q, enum acl_resource type, const c
         if (denied & 1U << operations[i].operation) json_text(j, NULL, operations[i].name);
     json_close(j, ']');
     json_close(j, '}');
+}
+
+static uint32_t denied_on(struct web_request *q, enum acl_resource type, struct kstr name) {
+    return acl_supported(type) & ~(uint32_t)allowed_operations(&q->admin, type, name);
 }
 
 void api_rights(struct web_request *q) {
@@ -98,12 +141,23 @@ void api_rights(struct web_request *q) {
         kind = KSTR("topic");
     }
 
+    /* The question for any topic does not see that one right implies another. */
+    uint32_t implied = 1U << ACL_DESCRIBE | 1U << ACL_DESCRIBE_CONFIGS;
+
     if (kstr_is(kind, "cluster"))
-        answer_denied(q, ACL_CLUSTER, "the cluster", KSTR(""), allowed_on_cluster(&q->admin));
+        answer_denied(q, "the cluster", KSTR(""), denied_on(q, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)));
+    else if (kstr_is(kind, "any-topic"))
+        answer_denied(q, "at least one topic", KSTR(""), denied_on(q, ACL_TOPIC, KSTR_NULL) & ~implied);
     else if (kstr_is(kind, "topic") && name.len > 0)
-        answer_denied(q, ACL_TOPIC, "the topic ", name, allowed_on_topic(&q->admin, name));
+        answer_denied(q, "the topic ", name, denied_on(q, ACL_TOPIC, name));
+    else if (kstr_is(kind, "new-topic") && name.len > 0)
+        answer_denied(q, "the topic ", name, may_create(&q->admin, name) ? 0 : 1U << ACL_CREATE);
     else if (kstr_is(kind, "group") && name.len > 0)
-        answer_denied(q, ACL_GROUP, "the group ", name, allowed_on_group(&q->admin, name));
+        answer_denied(q, "the group ", name, denied_on(q, ACL_GROUP, name));
+    else if (kstr_is(kind, "transactional-id") && name.len > 0)
+        answer_denied(q, "the transactional id ", name, denied_on(q, ACL_TRANSACTIONAL_ID, name));
     else
-        web_refuse(q, 400, 0, "ask for the cluster, or for a topic, group or subject with ?name=");
+        web_refuse(q, 400, 0,
+                   "ask for cluster or any-topic, or with ?name= for topic, new-topic, subject, group or "
+                   "transactional-id");
 }

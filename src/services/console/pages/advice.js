@@ -15,6 +15,12 @@ const resumeConnector = (name) => dialog(`Resume ${name}?`, "Resume", h("p", {},
   changed(`Resuming ${name}`);
 });
 
+/** @param {string[]} words as in `ottla reassign apply --watch $(ottla reassign propose -r 3 orders bills)` */
+function reassignmentPlan(words) {
+  const [, replicas, topics] = / propose -r (\d+) (.+?)\)/.exec(words.join(" ")) ?? [];
+  return replicas ? `#/reassignments?${new URLSearchParams({ replicas, topics })}` : "#/reassignments";
+}
+
 /** By the kind of an action: (its arguments, the finding's labels) => the address of a screen. */
 const SCREENS = {
   "open-node": ([id]) => `#/nodes/${url(id)}/why`,
@@ -23,8 +29,8 @@ const SCREENS = {
   "open-link": ([name]) => `#/links/${url(name)}`,
   "open-connector": ([name]) => `#/connectors/${url(name)}`,
   "open-transactions": () => "#/transactions",
-  "open-reassignments": () => "#/reassignments",
-  "reset-offsets": (_, { group }) => `#/groups/${url(group)}?reset=1`,
+  "open-reassignments": reassignmentPlan,
+  "reset-offsets": (words, { group }) => `#/groups/${url(group)}?reset=1${words.includes("--shift") ? `&shift=${url(words[words.indexOf("--shift") + 1])}` : ""}`,
 };
 
 /** By the kind of an action: the operation that it needs on the cluster, and (its arguments) => asks the reader. */

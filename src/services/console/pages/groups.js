@@ -1,8 +1,8 @@
 // Groups of all kinds: how far each is behind and why, its members and rebalances, and new offsets.
 import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
-import { needs, unavailable } from "./rights.js";
-import { absolute, ask, choice, count, dialog, field, groupBy, h, note, number, redraw, remember, search, table, tick, time, url, utc, zone } from "./ui.js";
+import { guardDialog, needs, unavailable } from "./rights.js";
+import { absolute, ask, choice, count, dialog, field, groupBy, h, note, number, recalled, redraw, remember, search, table, tick, time, url, utc, zone } from "./ui.js";
 import { duration, eventTable, mend, notes } from "./why.js";
 
 const KINDS = { classic: "classic", consumer: "consumer (KIP-848)", share: "share", streams: "streams" };
@@ -112,14 +112,22 @@ function reset(g) {
   }, true);
   box.classList.add("offsets");
   const form = box.querySelector("form");
+  const topicsIn = (data) => [...data.getAll("topic"), ...(data.get("others").match(/[^\s,]+/g) ?? [])];
+  guardDialog(box, "Read", "topic", topicsIn);
+
+  // Advice can bring its own choice along.
+  if (recalled().has("shift")) {
+    form.elements.how.value = "shift";
+    form.elements.value.value = recalled().get("shift");
+    remember({ shift: "" });
+  }
 
   async function plan() {
     const mine = ++turn, f = new FormData(form), how = f.get("how"), value = f.get("value").trim();
-    const chosen = [...f.getAll("topic"), ...(f.get("others").match(/[^\s,]+/g) ?? [])];
     const isOpen = how === "now" || (["at", "shift"].includes(how) && !value);
     form.elements.value.parentElement.hidden = !["at", "shift"].includes(how);
     const wish = isOpen ? { to: "end" } : how === "shift" ? { shift: /^[-+]?\d+$/.test(value) ? Number(value) : value } : { to: how === "at" ? absolute(value) : how };
-    const found = await ask(path, "POST", { ...wish, topics: chosen }).catch((e) => e);
+    const found = await ask(path, "POST", { ...wish, topics: topicsIn(f) }).catch((e) => e);
     if (mine !== turn) return;
     shown = mine;
     rows = (found.partitions ?? []).map((r) => (isOpen ? { ...r, new: r.now === "-1" ? "" : r.now } : r));

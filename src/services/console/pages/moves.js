@@ -1,7 +1,7 @@
 // Moves of replicas: a plan and its preview, then progress and cancelling. All state is the cluster's, so the page may be closed at any time.
 import { changed, live } from "./live.js";
 import { isCordoned, leaving } from "./nodes.js";
-import { needs } from "./rights.js";
+import { guardDialog, needs } from "./rights.js";
 import { ask, attempt, bytes, choice, count, dialog, field, h, meter, note, number, redraw, remember, table, tick, url } from "./ui.js";
 
 const MIB = 1 << 20;
@@ -17,6 +17,8 @@ let throttled = false;
 
 const throttleField = (value) => field("Throttle, in MiB a second for each broker", { name: "throttle", type: "number", min: 0.001, step: "any", placeholder: "no limit", value });
 const throttleOf = (form) => Math.round(Number(form.get("throttle")) * MIB);
+/** @param {HTMLDialogElement} box */
+const guardThrottle = (box) => guardDialog(box, "AlterConfigs", "cluster", (form) => (throttleOf(form) ? [""] : []));
 
 async function begin(list, form, more) {
   const throttle = throttleOf(form);
@@ -27,14 +29,14 @@ async function begin(list, form, more) {
 
 /** Asks where one partition should go. */
 export function moveOne(topic, p) {
-  dialog(`Move ${topic}:${p.partition}`, "Move", [
+  guardThrottle(dialog(`Move ${topic}:${p.partition}`, "Move", [
     h("p", {}, `It is on ${p.replicas.join(", ")} now. New replicas copy its ${bytes(p.size)}; the old ones are deleted once the new ones are in sync.`),
     field("Brokers, the preferred leader first", { name: "to", required: true, pattern: " *\\d+( *, *\\d+)* *", title: "ids with commas: 2,3", value: p.replicas.join(",") }),
     throttleField(""),
   ], async (form) => {
     await begin([{ topic, partition: p.partition, from: p.replicas, to: form.get("to").split(",").map(Number) }], form);
     location.hash = "#/reassignments";
-  });
+  }));
 }
 
 // ---- a plan ----
@@ -52,14 +54,14 @@ function preview(plan, brokers, gone, started) {
     free: b.directories?.some((d) => d.total > 0) ? sum(b.directories, (d) => Math.max(d.free, 0)) : Infinity,
   }));
   const change = (now, then) => (now === then ? number(now) : [h("span", { class: "quiet" }, `${number(now)} → `), h("b", {}, number(then))]);
-  const start = () => dialog(gone === undefined ? `Start ${count(plan.length, "move")}?` : `Decommission broker ${gone}?`, "Start", [
+  const start = () => guardThrottle(dialog(gone === undefined ? `Start ${count(plan.length, "move")}?` : `Decommission broker ${gone}?`, "Start", [
     h("p", {}, summary, " Clients go on working, and you can cancel the moves that have not ended."),
     gone === undefined ? null : h("p", {}, `Broker ${gone} gets no new replicas from now on.`),
     throttleField(""),
   ], async (form) => {
     await begin(plan, form, { decommission: gone });
     started();
-  }, gone !== undefined);
+  }, gone !== undefined));
   return [h("div", { class: "bar" }, h("h2", {}, "Preview"), h("span", {}, summary), h("button", { class: "main", ...needs("Alter", "cluster"), onclick: start }, "Start")),
     effects.filter((b) => b.grows > b.free).map((b) => h("div", { class: "note error" }, `Broker ${b.id} would get ${bytes(b.grows)}, but has only ${bytes(b.free)} free.`)),
     h("div", { class: "halves" }, table("Brokers after the moves", [
@@ -77,7 +79,7 @@ function preview(plan, brokers, gone, started) {
 function planner(query, brokers) {
   const result = h("div"), chosen = query.balance?.split(",");
   const balance = [
-    h("fieldset", {}, h("legend", {}, "Over the brokers"), brokers().map((b) => tick(b.id, { name: "brokers", value: b.id, checked: chosen?.includes(`${b.id}`) ?? !isCordoned(b) }))),
+    h("fieldset", {}, h("legend", {}, "Over the brokers"), brokers().map((b) => tick(b.id, { name: "brokers", value: b.id, checked: chosen?.includes(`${b.id}`) ?? (b.up && !isCordoned(b)) }))),
     field("Topics", { name: "topics", placeholder: "all", value: query.topics ?? "" }),
     field("Replicas", { name: "replicas", type: "number", min: 1, placeholder: "as now", value: query.replicas ?? "" }),
   ];
@@ -174,6 +176,6 @@ export async function moves(query, left) {
     going.hidden = idle;
     plans.box.hidden = !idle;
   }, () => (now.moves.length ? 1000 : 5000));
-  if (!now.moves.length && (query.decommission || query.balance)) plans.plan();
+  if (!now.moves.length && (query.decommission || query.balance || query.topics)) plans.plan();
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Reassignments")), notes, going, plans.box);
 }

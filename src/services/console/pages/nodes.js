@@ -2,7 +2,7 @@
 import { configuration } from "./configuration.js";
 import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
-import { needs } from "./rights.js";
+import { needs, needsToLook } from "./rights.js";
 import { ask, attempt, bytes, count, dialog, h, meter, note, number, redraw, Refused, refusal, search, table, tabs, url, v3 } from "./ui.js";
 import { why } from "./why.js";
 
@@ -72,7 +72,7 @@ export async function nodes(left) {
     quorum.update(q.nodes.sort((a, b) => (a.role === "observer") - (b.role === "observer") || a.id - b.id));
     redraw(epoch, `epoch ${number(q.epoch)}`);
   });
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Nodes ", about), h("button", { ...needs("Alter", "cluster"), onclick: elect }, "Elect preferred leaders"), h("a", { class: "button", href: "#/reassignments" }, "Balance")),
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Nodes ", about), h("button", { ...needs("Alter", "cluster"), onclick: elect }, "Elect preferred leaders"), h("a", { class: "button", ...needsToLook(["Describe", "cluster"]), href: "#/reassignments" }, "Balance")),
     brokers.box, h("h2", {}, "Log directories"), directories.box, h("div", { class: "bar" }, h("h2", {}, "Controller quorum"), epoch), voters);
 }
 

@@ -3,9 +3,15 @@
 // An element declares what it needs in `data-needs`. The cluster is asked when such an element appears, and until it has denied the
 // operation, the element stays enabled. It is never `disabled`, because a keyboard or a finger could then not reach the reason.
 import { session } from "./login.js";
-import { ask, note, url } from "./ui.js";
+import { ask, h, note, url } from "./ui.js";
+
+/**
+ * @typedef {[operation: string, kind: "cluster" | "any-topic" | "topic" | "new-topic" | "subject" | "group" | "transactional-id", name?: string]} Need
+ *   The operation is spelled as in an ACL: "Write", "AlterConfigs".
+ */
 
 const FRESH_MS = 10000;
+const TYPING_MS = 300; // the pause after which a typed name is checked
 const NAMES_MAX = 20; // of a longer selection, the rest is left to the cluster
 
 /** @type {Map<string, {askedAt: number, denied: string[], resource?: string}>} by the path of the question */
@@ -35,15 +41,17 @@ function rightsOn(kind, name) {
 }
 
 /**
- * @param {string[]} need the arguments of needs()
- * @returns {?string} why the action is not available
+ * @param {{changes: boolean, all: Need[]}} action
+ * @returns {?string} why it is not available
  */
-function obstacle([operation, kind, ...names]) {
-  if (session.read_only) return "This console is read-only.";
+function obstacle({ changes, all }) {
+  if (changes && session.read_only) return "This console is read-only.";
 
-  const rights = names.map((name) => rightsOn(kind, name));
-  const lacking = rights.find((r) => r.denied.includes(operation));
-  return lacking ? `You need the ${operation} permission on ${lacking.resource}.` : null;
+  for (const [operation, kind, name = ""] of all) {
+    const { denied, resource } = rightsOn(kind, name);
+    if (denied.includes(operation)) return `You need the ${operation} permission on ${resource}.`;
+  }
+  return null;
 }
 
 /**
@@ -52,27 +60,55 @@ function obstacle([operation, kind, ...names]) {
  */
 export const unavailable = (reason) => ({ "aria-disabled": reason && "true", title: reason });
 
-/**
- * Properties for h() of an action that changes something. Without arguments, only the read-only mode forbids it.
- * @param {string} [operation] as in an ACL: "Write", "AlterConfigs"
- * @param {"cluster" | "topic" | "group" | "subject"} [kind]
- * @param {string} [name]
- */
-export function needs(operation, kind, name = "") {
-  const need = operation ? [operation, kind, name] : [];
-  return { "data-needs": JSON.stringify(need), ...unavailable(obstacle(need)) };
-}
+/** @param {{changes: boolean, all: Need[]}} action */
+const declare = (action) => ({ "data-needs": JSON.stringify(action), ...unavailable(obstacle(action)) });
 
 /**
- * The same for a button that stays on the page, and acts on a selection.
+ * Properties for h() of an action that changes something.
+ * @param {...Need} all
+ */
+export const needsAll = (...all) => declare({ changes: true, all });
+
+/** @type {(...need: Need) => Object} */
+export const needs = (...need) => needsAll(need);
+
+/**
+ * The same for an action that a read-only console allows.
+ * @param {...Need} all
+ */
+export const needsToLook = (...all) => declare({ changes: false, all });
+
+/**
+ * For a button that stays on the page, and acts on a selection.
  * @param {HTMLElement} element
  * @param {string} operation
- * @param {"topic" | "subject"} kind
+ * @param {Need[1]} kind
  * @param {string[]} names the operation is needed on each
  */
 export function setNeeds(element, operation, kind, names) {
-  element.dataset.needs = JSON.stringify([operation, kind, ...names.slice(0, NAMES_MAX)]);
+  element.dataset.needs = JSON.stringify({ changes: true, all: names.slice(0, NAMES_MAX).map((name) => [operation, kind, name]) });
   markAll();
+}
+
+/**
+ * For a dialog whose needs depend on what is typed into it. The reason appears above its buttons.
+ * @param {HTMLDialogElement} box
+ * @param {string} operation
+ * @param {Need[1]} kind
+ * @param {(form: FormData) => string[]} namesIn
+ */
+export function guardDialog(box, operation, kind, namesIn) {
+  const form = box.querySelector("form"), button = form.querySelector(":scope > .bar > .main");
+  const check = () => setNeeds(button, operation, kind, namesIn(new FormData(form)));
+  let timer;
+
+  button.parentElement.before(h("p", { class: "note warning obstacle", role: "status", hidden: true }));
+  form.addEventListener("input", () => {
+    setNeeds(button, operation, kind, []);
+    clearTimeout(timer);
+    timer = setTimeout(check, TYPING_MS);
+  });
+  check();
 }
 
 function markAll() {
@@ -83,6 +119,9 @@ function markAll() {
     element.ariaDisabled = reason && "true";
     if (reason) element.title = reason;
     else element.removeAttribute("title");
+
+    const notice = element.closest("dialog")?.querySelector(".obstacle");
+    if (notice) Object.assign(notice, { textContent: reason, hidden: !reason });
   }
 }
 
@@ -96,5 +135,5 @@ document.addEventListener("click", (event) => {
 
   event.preventDefault();
   event.stopPropagation();
-  note(element.title, "warning");
+  if (!element.closest("dialog")) note(element.title, "warning");
 }, { capture: true });

@@ -2,7 +2,7 @@
 import { again } from "./app.js";
 import { difference } from "./diff.js";
 import { changed, live } from "./live.js";
-import { needs, setNeeds } from "./rights.js";
+import { guardDialog, needs, needsAll, setNeeds } from "./rights.js";
 import { ask, attempt, choice, count, dialog, field, h, indent, note, redraw, remember, search, table, tick, url } from "./ui.js";
 
 export const TYPES = { AVRO: "Avro", JSON: "JSON Schema", PROTOBUF: "Protobuf" };
@@ -99,6 +99,7 @@ export function register(from) {
     if (form.reportValidity()) check(new FormData(form)).catch((e) => result.replaceChildren(h("div", { class: "note error" }, e.message)));
   };
   box.classList.add("broad");
+  if (!from) guardDialog(box, "Write", "subject", (data) => [data.get("subject").trim()].filter(Boolean));
   form.oninput = () => {
     edits++;
     result.replaceChildren();
@@ -151,7 +152,7 @@ export async function subjects(query, left) {
   const gone = h("button", { class: "danger", onclick: () => remove(picked().map(({ subject, deleted }) => ({ subject, deleted })), (s) => chosen.delete(s.subject)) });
   const every = h("input", { type: "checkbox", "aria-label": "choose all that match", onchange: (e) => choose(fit, e.target.checked) });
   const words = search("Search subjects", () => draw());
-  const level = h("button", { ...needs("AlterConfigs", "cluster"), onclick: () => attempt(() => chooseLevel()) });
+  const level = h("button", { ...needsAll(["AlterConfigs", "cluster"], ["Describe", "cluster"]), onclick: () => attempt(() => chooseLevel()) });
   const total = h("small");
   const list = table("Subjects", [
     { head: every, class: "fit", cell: (s) => h("input", { type: "checkbox", "aria-label": `choose ${shown(s.subject)}`, checked: chosen.has(s.subject), onchange: (e) => choose([s], e.target.checked) }) },
@@ -183,6 +184,6 @@ export async function subjects(query, left) {
     remember({ deleted: (query.deleted = e.target.checked ? "1" : "") });
     draw();
   } });
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Schemas ", total), gone, level, h("button", { class: "main", ...needs(), onclick: () => register() }, "Register")),
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Schemas ", total), gone, level, h("button", { class: "main", ...needs("Write", "any-topic"), onclick: () => register() }, "Register")),
     h("div", { class: "bar filters" }, words.input, deleted), list.box);
 }

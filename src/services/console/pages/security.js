@@ -1,6 +1,6 @@
 // Who may do what: ACLs, the question whether they allow something, users, and quotas.
 import { changed, live } from "./live.js";
-import { needs } from "./rights.js";
+import { needs, needsToLook } from "./rights.js";
 import { ask, choice, dialog, field, h, number, redraw, refusal, remember, search, table, tabs, url, v3 } from "./ui.js";
 import { clients } from "./why.js";
 
@@ -72,7 +72,7 @@ async function check(_left, query) {
     field("May", { name: "principal", placeholder: "alice", required: true, value: query.principal ?? "" }),
     choice("Operation", "operation", options(OPERATIONS), query.operation), choice("Resource", "resource_type", options(RESOURCES), query.resource_type),
     field("Name", { name: "resource_name", placeholder: "orders", value: query.resource_name ?? "" }),
-    field("From the address", { name: "host", placeholder: "any", value: query.host ?? "" }), h("button", { class: "main" }, "Check"));
+    field("From the address", { name: "host", placeholder: "any", value: query.host ?? "" }), h("button", { class: "main", ...needsToLook(["Describe", "cluster"], ["DescribeConfigs", "cluster"]) }, "Check"));
   const run = async () => {
     const question = Object.fromEntries(new FormData(form));
     remember(question);

@@ -2,7 +2,7 @@
 import { retentionGuard } from "./configuration.js";
 import { askContents, records, retention, retentionMs, schema, size, UNKNOWN } from "./contents.js";
 import { changed, live } from "./live.js";
-import { needs, setNeeds } from "./rights.js";
+import { guardDialog, needs, needsAll, setNeeds } from "./rights.js";
 import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, remember, search, table, tick, url, v3 } from "./ui.js";
 
 export const INTERNAL = "This is an internal topic: the cluster keeps its own state in it, such as schemas, alerts or committed offsets.";
@@ -36,12 +36,15 @@ async function known(name) {
   }
 }
 
+/** @param {string} name */
+export const needsToClone = (name) => needsAll(["Create", "any-topic"], ["DescribeConfigs", "topic", name]);
+
 /** Asks for a new topic; like: one whose partitions and configuration are taken over. */
 export async function create(like) {
   const all = like ? (await ask(await v3(`topics/${url(like.name)}/configs`))).data : [];
   const configs = all.filter((c) => c.source === "DYNAMIC_TOPIC_CONFIG" && !c.name.endsWith(".throttled.replicas"));
   const guard = retentionGuard();
-  dialog(like ? `Clone ${like.name}` : "Create a topic", "Create", [
+  const box = dialog(like ? `Clone ${like.name}` : "Create a topic", "Create", [
     like ? h("p", { class: "quiet" }, "The new topic gets the same settings, but no records.") : null,
     field("Name", { name: "name", required: true, pattern: "[a-zA-Z0-9._\\-]+", maxlength: 249, title: "letters, digits, . _ and -", value: like ? `${like.name}-copy` : "" }),
     field("Partitions", { name: "partitions", type: "number", min: 1, placeholder: "the cluster's default", value: like?.partitions ?? "" }),
@@ -62,6 +65,7 @@ export async function create(like) {
     note(`Created ${name}`);
     location.hash = `#/topics/${url(name)}`;
   });
+  guardDialog(box, "Create", "new-topic", (form) => [form.get("name")].filter(Boolean));
 }
 
 /** Asks whether to delete these topics; gone(name) is called for each that was. One that is refused does not stop the others. internal: it is one internal topic. */
@@ -112,6 +116,8 @@ export async function topics(query, left) {
     remember({ [name]: (query[name] = e.target.checked ? "1" : "") });
     draw();
   } });
+  // Visible settings prove DescribeConfigs, which saves a request for each row.
+  const cloneNeeds = (t) => (contents.has(t.name) && retentionMs(of(t)) < 0 ? needsToClone(t.name) : needs("Create", "any-topic"));
   const state = (t) => (t.leaderless ? h("span", { class: "tag bad" }, "no leader") : t.behind ? h("span", { class: "tag warn" }, "under-replicated") : null);
   const list = table("Topics", [
     { head: every, class: "fit", cell: (t) => !t.internal && h("input", { type: "checkbox", "aria-label": `choose ${t.name}`, checked: chosen.has(t.name), onchange: (e) => choose([t], e.target.checked) }) },
@@ -124,7 +130,7 @@ export async function topics(query, left) {
     all.some((t) => "remote_size" in t) && { name: "In the store", number: true, sort: (t) => t.remote_size ?? -1, cell: (t) => bytes(t.remote_size ?? -1) },
     { name: "Retention", class: "wide", sort: (t) => retentionMs(of(t)), cell: (t) => retention(of(t)) },
     { name: "Schema", class: "ids wide", sort: (t) => of(t).schemas?.[0]?.type ?? "", cell: (t) => schema(of(t)) },
-    { class: "fit wide", cell: (t) => h("button", { class: "plain", ...needs(), onclick: () => attempt(() => create(t)), "aria-label": `clone ${t.name}` }, "Clone") },
+    { class: "fit wide", cell: (t) => h("button", { class: "plain", ...cloneNeeds(t), onclick: () => attempt(() => create(t)), "aria-label": `clone ${t.name}` }, "Clone") },
   ].filter(Boolean), [], () => (all.some((t) => !t.internal) ? "No topic matches." : "No topics yet, or none that you may see."));
   const total = h("small");
 
@@ -152,6 +158,6 @@ export async function topics(query, left) {
     rates = await meter.measure().catch(() => null); // the list is of use without them
     draw();
   }, meter.pause);
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Topics ", total), gone, h("button", { class: "main", ...needs(), onclick: () => attempt(() => create()) }, "Create")),
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Topics ", total), gone, h("button", { class: "main", ...needs("Create", "any-topic"), onclick: () => attempt(() => create()) }, "Create")),
     h("div", { class: "bar filters" }, words.input, option("internal", "Show internal"), option("trouble", "Only with problems")), list.box);
 }

@@ -55,7 +55,7 @@ export async function transactions(left) {
     { name: "Producer", number: true, class: "wide", cell: (t) => t.producer },
     { name: "Open for", number: true, sort: (t) => -t.start_ms, cell: (t) => age(t.start_ms) },
     { name: "Timeout", number: true, sort: (t) => t.timeout_ms, cell: (t) => duration(t.timeout_ms / 1000) },
-    { class: "fit", cell: (t) => abortButton(t.id, t.state === "Ongoing" ? needs() : unavailable("It is already ending."), () => abortOpen(t)) },
+    { class: "fit", cell: (t) => abortButton(t.id, t.state === "Ongoing" ? needs("Write", "transactional-id", t.id) : unavailable("It is already ending."), () => abortOpen(t)) },
   ], [], () => (found?.transactions.length ? "No transaction matches." : "No transaction is open, or none that you may see."));
 
   const held = table("Partitions held up", [

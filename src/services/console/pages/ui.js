@@ -328,8 +328,8 @@ export function dialog(title, button, fields, act, danger = false) {
   const box = h("dialog", { "aria-label": title, onclose: () => box.remove() }, form);
   form.onsubmit = async (event) => {
     event.preventDefault();
-    if (go.ariaDisabled) return;
-    go.ariaDisabled = "true"; // a disabled button would lose the focus
+    if (go.ariaBusy) return;
+    go.ariaBusy = go.ariaDisabled = "true"; // a disabled button would lose the focus
     trouble.hidden = true;
     try {
       if ((await act(new FormData(form), form)) ?? true) box.close();
@@ -339,7 +339,8 @@ export function dialog(title, button, fields, act, danger = false) {
       trouble.textContent = e.message;
       trouble.hidden = false;
     }
-    go.ariaDisabled = null;
+    go.ariaBusy = null;
+    if (!go.title) go.ariaDisabled = null; // otherwise rights.js has disabled it meanwhile
   };
   document.body.append(box);
   box.showModal();
