@@ -5,10 +5,11 @@ import json
 import pathlib
 import struct
 
-from lib.broker import Broker
-from lib.case import case, check, equal, main, wait_for
+from lib.broker import Broker, ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
 from lib.connect import PATIENCE, PLAIN_JSON, STRINGS, ConnectNode
 from lib.messages import NOW, create, stored, write
+from lib.nodes import BOTH, Nodes
 from lib.proxy import PRODUCE, Proxy
 from lib.web import AUTHORIZER, Web, allow
 
@@ -151,6 +152,108 @@ def dead_letters_go_back_to_their_origin():
         equal(sum(answer["no_origin"] for answer in answers), 2, "records that name no topic")
 
 
+def letters(*topics):
+    return [(b"k", b"%d" % n, [("ottla.dlq.topic", topic)]) for n, topic in enumerate(topics)]
+
+
+def replay(web, query="", topics=("a", "b"), **body):
+    """How many letters it has written, and how many it has left out as replayed."""
+    answers = portions(web, f"dlq/replay?{query}", execute=True, topics=topics, **body)
+    return total(answers, "written"), sum(answer["replayed"] for answer in answers)
+
+
+def replayed(web, query=""):
+    return [(r["partition"], int(r["first"]), int(r["last"])) for r in web.ask(f"/api/topics/dlq/replayed?{query}")[1]["ranges"]]
+
+
+@story
+def only_written_letters_count_as_replayed():
+    with console() as web:
+        create(web, "dlq", 2)
+        create(web, "a", 1, {"cleanup.policy": "compact"})
+        write(web, "dlq", [*letters(b"a", b"a", b"b", b"a", b"a"), (None, b"5", [("ottla.dlq.topic", b"a")])])
+        write(web, "dlq", letters(b"b"), 1)
+
+        portions(web, "dlq/replay")
+        equal(web.v3("topics/__ottla_replays")[0], 404, "the list after a preview")
+        equal(replay(web, "value=3"), (1, 0), "one letter")
+        equal(replay(web), (3, 1), "all, while b is missing and a refuses a record without a key")
+        equal(replayed(web), [(0, 0, 1), (0, 3, 3), (0, 4, 4)], "what was recorded")
+        equal(replayed(web, "after=2.0&before=4.1"), [(0, 3, 3)], "of a page")
+
+        create(web, "b")
+        configure(web, "a", "cleanup.policy", "delete")
+        with Web(web.bootstrap) as other:
+            equal([replay(other, topics=["a"]), replay(other), replay(other)], [(1, 4), (2, 5), (0, 7)], "in another process")
+        equal([replay(web, include_replayed=True), replay(web)], [(7, 0), (0, 7)], "again on request")
+        equal(web.ask("/api/groups")[1], [], "the groups")
+
+        equal(web.v3("topics/dlq", "DELETE")[0], 204, "delete")
+        create(web, "dlq")
+        write(web, "dlq", letters(b"a"))
+        equal(replay(web), (1, 0), "a new topic of the same name")
+
+
+@story
+def the_list_of_replays_has_gaps_and_forgets():
+    with console() as web:
+        for topic in ("dlq", "a", "b"):
+            create(web, topic)
+        write(web, "dlq", letters(*[b"a", b"b"] * 3000))
+        equal([replay(web, topics=["a"]), replay(web), replay(web)], [(3000, 0), (3000, 3000), (0, 6000)], "every other letter")
+
+        # The record of an older letter at this offset, as after a truncation; and some that make no sense.
+        topic_id = web.ask("/api/topics/dlq/partitions")[1][0]["topic_id"]
+        strays = {"/0/6000/1": f"{NOW - 1} 6000-6000", "": "1 0-9", "/x": "-", "/0/a": "", "/0/b": f"{NOW} 6000", "/0/c": f"{NOW} -6000 x"}
+        write(web, "__ottla_replays", [((topic_id + key).encode(), value.encode(), []) for key, value in strays.items()])
+        write(web, "dlq", letters(b"a"))
+        equal(web.ask("/api/topics/dlq/purge", "POST", {"partitions": [{"partition": 0, "before": "6000"}]})[0], 204, "purge")
+        equal((replay(web), set(replayed(web))), ((1, 0), {(0, 6000, 6000)}), "after the old letters are gone")
+
+
+@story
+def a_replay_says_when_it_is_not_recorded():
+    settings = {**AUTHORIZER, "super.users": "User:admin", "allow.everyone.if.no.acl.found": "true"}
+    with Broker("ottla", extra=settings) as broker, Web(broker.start().bootstrap) as web:
+        for topic in ("dlq", "a"):
+            create(web, topic)
+        write(web, "dlq", letters(b"a"))
+
+        for operation, member, lacking in (("DESCRIBE", "replays_unknown", "Read"), ("READ", "not_recorded", "Write")):
+            equal(web.v3("acls", "POST", allow("User:ANONYMOUS", operation, "__ottla_replays"))[0], 201, operation)
+            wait_for(lambda m=member, word=lacking: word in (portions(web, "dlq/replay")[0][m] or ""), f"the preview to miss {lacking}")
+            equal(replay(web), (1, 0), "a replay all the same")
+
+
+@story
+def no_letter_is_replayed_while_the_list_is_offline():
+    with Nodes(BOTH, "broker") as nodes, Web(nodes[1].bootstrap) as web:
+        for topic, node in (("dlq", 1), ("a", 1), ("__ottla_replays", 2)):
+            run([ottla_binary(), "topic", "create", topic, "--assignment", str(node), "-c", "retention.ms=-1", "-b", web.bootstrap])
+        write(web, "dlq", letters(b"a"))
+        nodes[2].kill()
+
+        status, answer = web.ask("/api/topics/dlq/replay", "POST", {"execute": True, "topics": ["a"]})
+        check(status == 503 and "earlier replays" in answer["message"], answer)
+        equal(stored(web, "a"), [], "the target")
+
+
+@story
+def a_letter_in_doubt_does_not_count_as_replayed():
+    with Broker("ottla") as broker:
+        proxy = Proxy(broker)
+        broker.start()
+        with Web(proxy.address) as web:
+            for topic in ("dlq", "a"):
+                create(web, topic)
+            write(web, "dlq", letters(b"a"))
+
+            proxy.api, proxy.loses = PRODUCE, "answer"
+            with web.open("/api/topics/dlq/replay", "POST", {"execute": True, "topics": ["a"]}, timeout=120) as response:
+                answer = json.load(response)
+            equal((answer["failed"][0]["in_doubt"], answer["not_recorded"]), (True, None), "the letter, and a failed attempt to record it")
+
+
 def with_forged_letters(web):
     for topic in ("bills", "bills.DLT", "payouts"):
         create(web, topic)
@@ -193,7 +296,7 @@ def a_connector_gets_its_dead_letter_again():
         node.change("out", STRINGS)
         node.resume("out")
         node.wait_running("out")
-        equal(total(portions(web, "dead/replay", execute=True, topics=["lines"]), "written"), 1, "the second replay")
+        equal(total(portions(web, "dead/replay", execute=True, topics=["lines"], include_returned=True), "written"), 1, "the second replay")
         wait_for(lambda: file.exists() and b"{broken" in file.read_bytes(), "the line in the sink's file", PATIENCE)
 
 
@@ -241,7 +344,7 @@ def a_record_that_fails_again_does_not_loop():
         check(len(answers) > 1, "it was only one portion")
         equal([r["dead_letter"]["returned"] for r in web.messages("orders.dlq")[:-1]], [True] * 4 + [False] * 4, "the queue")
         preview = portions(web, "orders.dlq/replay")
-        equal((total(preview, "records"), sum(answer["returned"] for answer in preview)), (4, 4), "the next preview")
+        equal([total(preview, "records"), *(sum(answer[why] for answer in preview) for why in ("replayed", "returned"))], [0, 4, 4], "the next preview")
 
         answers = portions(web, "orders.dlq/replay?header=ottla.replay", execute=True, include_returned=True, topics=["orders"])
         letters = stored(web, "orders.dlq")

@@ -26,6 +26,7 @@ const char *internal_topic_holds(const char *name, int32_t len) {
         {"__ottla_alerts", "the rules and silences of alerts, and what each receiver has been told"},
         {"__ottla_queries", "the definitions of all continuous queries"},
         {"__ottla_backups", "the time and the place of the last backup"},
+        {"__ottla_replays", "the list of the dead letters that have been replayed"},
         {"__remote_log_metadata",
          "the list of all tiered segments, without which their records cannot be read"},
         {"__consumer_offsets", "the committed offsets of all groups"},

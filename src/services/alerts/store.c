@@ -16,10 +16,12 @@ static int call(struct store *s, int16_t key, const void *request, void *respons
                          .key = key, .request = request, .response = response, .arena = &s->admin->arena});
 }
 
+static struct kstr topic_of(const struct store *s) { return kstr_of(s->topic ? s->topic : ALERTS_TOPIC); }
+
 static bool has_silent_leader(struct store *s) { return s->is_silent && s->is_silent(s, s->leader); }
 
 static int16_t locate(struct store *s) {
-    struct metadata_request_metadata_request_topic topic = {.name = KSTR(ALERTS_TOPIC)};
+    struct metadata_request_metadata_request_topic topic = {.name = topic_of(s)};
     struct metadata_request q = {.topics = &topic, .topics_n = 1};
     struct metadata_response r;
     s->is_located = s->is_located && !has_silent_leader(s);
@@ -78,7 +80,7 @@ static void forget_records(void *ctx, int64_t offset) {
 static bool check_fetch(void *ctx, const struct admin_fetch *f) {
     const struct reading *to = ctx;
     if (f->unreadable)
-        LOG_LIMITED(LOG_ERROR, "alerts", ADMIN_DAMAGED ", and is left out", ALERTS_TOPIC, 0,
+        LOG_LIMITED(LOG_ERROR, "alerts", ADMIN_DAMAGED ", and is left out", f->topic.s, 0,
                     (long long)f->damaged_offset);
     return !to->is_full;
 }
@@ -88,7 +90,7 @@ int16_t store_read(struct store *s, struct store_record **v, int *n, bool *is_ne
     if (code) return code;
 
     struct reading to = {.arena = &s->admin->arena, .is_new = s->next == 0};
-    struct replay replay = {.fetch = {.topic = KSTR(ALERTS_TOPIC),
+    struct replay replay = {.fetch = {.topic = topic_of(s),
                                       .leader = s->leader,
                                       .from = s->next,
                                       .each = keep_record,
@@ -125,7 +127,7 @@ int16_t store_write(struct store *s, const struct store_record *v, int n) {
 
     struct producer_records batch = {0};
     for (int i = 0; i < n; i++) producer_records_add_text(&batch, v[i].key, v[i].value);
-    struct producer_append append = {.topic = KSTR(ALERTS_TOPIC),
+    struct producer_append append = {.topic = topic_of(s),
                                      .leader = s->leader,
                                      .options = BATCH_OPTIONS_NONE,
                                      .max_bytes = BATCH_MAX,
@@ -144,7 +146,7 @@ int16_t store_create(struct store *s) {
         {KSTR("min.insync.replicas"), KSTR("1")},
         {KSTR("min.compaction.lag.ms"), KSTR("0")},
         {KSTR("segment.bytes"), KSTR("1048576")}};
-    struct create_topics_request_creatable_topic topic = {.name = KSTR(ALERTS_TOPIC),
+    struct create_topics_request_creatable_topic topic = {.name = topic_of(s),
                                                           .num_partitions = 1,
                                                           .configs = configs,
                                                           .configs_n = sizeof configs / sizeof *configs};
@@ -166,23 +168,28 @@ const char *store_why(const struct store *s, int16_t code) {
                                           : kerr_name(code);
 }
 
+int16_t store_write_patiently(struct store *s, const struct store_record *v, int n) {
+    for (int64_t end = clock_mono_ms() + s->admin->timeout_ms;; clock_sleep_ms(PAUSE_MS)) {
+        int16_t code = store_write(s, v, n);
+        if (!code || clock_mono_ms() >= end) return code;
+
+        if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) code = store_create(s);
+        if (code && !client_retriable(code)) return code;
+    }
+}
+
 int store_change(struct admin *a, const struct store_record *v, int n) {
     struct store s = {a};
     const int32_t *ids;
-    int64_t end = clock_mono_ms() + a->timeout_ms;
     int brokers, status = admin_done(a, client_nodes(a->client, &ids, &brokers));
-    for (; !status; clock_sleep_ms(PAUSE_MS)) {
-        int16_t code = store_write(&s, v, n);
-        if (!code) return 0;
-        bool may_wait = clock_mono_ms() < end;
-        if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION && may_wait) code = store_create(&s);
-        if (code == KERR_TOPIC_AUTHORIZATION_FAILED)
-            status = admin_reject(a, ALERTS_TOPIC, code,
-                                  KSTR("to change rules and silences, or to send a test alert, you need the "
-                                       "right to write to this topic, and to create it if it is missing"));
-        else if (code && (!may_wait || !client_retriable(code)))
-            status = admin_reject(a, ALERTS_TOPIC, code,
-                                  code == KERR_NETWORK_EXCEPTION ? kstr_of(store_why(&s, code)) : KSTR_NULL);
-    }
-    return status;
+    if (status) return status;
+
+    int16_t code = store_write_patiently(&s, v, n);
+    if (!code) return 0;
+    if (code == KERR_TOPIC_AUTHORIZATION_FAILED)
+        return admin_reject(a, ALERTS_TOPIC, code,
+                            KSTR("to change rules and silences, or to send a test alert, you need the "
+                                 "right to write to this topic, and to create it if it is missing"));
+    return admin_reject(a, ALERTS_TOPIC, code,
+                        code == KERR_NETWORK_EXCEPTION ? kstr_of(store_why(&s, code)) : KSTR_NULL);
 }

@@ -18,7 +18,8 @@ struct store {
     struct admin *admin;
     /* Is the node known not to answer? Asking it would only use up the timeout. May be NULL. */
     bool (*is_silent)(struct store *s, int32_t node);
-    bool is_located; /* `leader` is worth a try */
+    const char *topic; /* for other state that is kept in the same way; NULL: ALERTS_TOPIC */
+    bool is_located;   /* `leader` is worth a try */
     int32_t leader;
     struct uuid id;
     int64_t next; /* the offset to read */
@@ -33,6 +34,8 @@ int16_t store_read(struct store *s, struct store_record **v, int *n, bool *is_ne
 int16_t store_write(struct store *s, const struct store_record *v, int n);
 /* With up to three replicas. It is no error if the topic exists. */
 int16_t store_create(struct store *s);
+/* Like store_write, but creates the topic if it is missing, and tries again until the asker's timeout. */
+int16_t store_write_patiently(struct store *s, const struct store_record *v, int n);
 /* What the code means, for a human. In the asker's arena. */
 const char *store_why(const struct store *s, int16_t code);
 

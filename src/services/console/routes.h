@@ -11,7 +11,7 @@
     ROUTE(GET, "/api/cluster", api_cluster, 0, "the cluster's name, id and version") \
     ROUTE(GET, "/api/events", api_events, 0, "brokers that have stopped or returned, and rebalances") \
     ROUTE(GET, "/api/rights/{kind}", api_rights, 0, \
-          "what the user may not do with the cluster, a topic, a group or a subject") \
+          "what the user may not do with the cluster, or with a topic, group or other resource") \
     ROUTE(GET, "/api/topics", api_topics, 0, "the topics, with their sizes") \
     ROUTE(GET, "/api/contents", api_contents, 0, "the records, retention and validation of topics") \
     ROUTE(POST, "/api/topics/{topic}/purge", api_purge, 0, "delete the records before given offsets") \
@@ -55,6 +55,7 @@
           "preview or copy a portion of records to another topic") \
     ROUTE(POST, "/api/topics/{topic}/replay", api_replay_messages, ROUTE_READS, \
           "preview or replay a portion of dead letters") \
+    ROUTE(GET, "/api/topics/{topic}/replayed", api_replayed, 0, "the dead letters that were replayed") \
     /* ---- history; the query may have span and end (ms), and points ---- */ \
     ROUTE(GET, "/api/history", api_history, 0, "the cluster's figures over time, and its busiest topics") \
     ROUTE(GET, "/api/nodes/{node}/history", api_node_history, 0, "a node's figures over time") \

@@ -146,6 +146,15 @@ async function replayForged(page) {
   await page.getByLabel("payouts: 1 record").uncheck();
   await press(page, "Replay 1 record to bills");
   await sees(page, "Left out: 2 records for other topics.");
+
+  await press(page, "Close");
+  await page.locator("summary").getByText("replayed").waitFor();
+  await press(page, "Replay dead letters");
+  await sees(page, "Left out: 1 record that was already replayed.");
+  check(!(await page.getByLabel("payouts: 1 record").isChecked()), "the forged letters are chosen, now that only they are left");
+  await page.getByLabel("Only those not yet replayed").uncheck();
+  await press(page, "Preview");
+  await button(page, "Replay 1 record to bills").waitFor();
 }
 
 async function previewCopy(page, from, to) {

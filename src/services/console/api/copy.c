@@ -7,7 +7,8 @@
  *   1. A request that is refused has written nothing. Otherwise the answer accounts for each record read.
  *   2. The first answer fixes `before`, so a record that comes back during a replay is not read again.
  *   3. Without "execute" it does all the same, except that it writes nothing.
- *   4. A replay writes only to topics that the caller has named, because anybody can forge a header. */
+ *   4. A replay writes only to topics that the caller has named, because anybody can forge a header.
+ *   5. A letter is recorded as replayed (replayed.h) only after its target has confirmed it. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -19,6 +20,7 @@
 #include "kafka/wire/kerr.h"
 #include "services/console/api/dead_letter.h"
 #include "services/console/api/message_query.h"
+#include "services/console/api/replayed.h"
 #include "services/console/routes.h"
 #include "services/rest/produce.h"
 
@@ -27,7 +29,7 @@ enum {
     PORTION_MS = 1000,
 };
 
-enum skip { NOT_SKIPPED, SKIP_NO_ORIGIN, SKIP_RETURNED, SKIP_OTHER_TOPIC, SKIPS };
+enum skip { NOT_SKIPPED, SKIP_NO_ORIGIN, SKIP_REPLAYED, SKIP_RETURNED, SKIP_OTHER_TOPIC, SKIPS };
 
 /* A topic that records go to. */
 struct destination {
@@ -55,7 +57,7 @@ struct copy {
     /* the body */
     struct kstr to, label, before;
     const struct jvalue *topics; /* that a replay may write to; NULL: a preview of all */
-    bool keeps_partitions, keeps_timestamps, includes_returned, executes;
+    bool keeps_partitions, keeps_timestamps, includes_returned, includes_replayed, executes;
 
     struct message_query query;
     struct search *search;
@@ -67,6 +69,8 @@ struct copy {
     int items_n;
     struct destination *destinations;
     int skipped[SKIPS];
+    struct replayed replayed;
+    struct replayed_range *confirmed;  /* has room for each item */
     const struct held_back *held_back; /* by open transactions, when `before` was fixed; or NULL */
 };
 
@@ -101,6 +105,7 @@ static bool check_names(struct web_request *q, const struct jvalue *body) {
                                           "keep_partitions",
                                           "keep_timestamps",
                                           "include_returned",
+                                          "include_replayed",
                                           "topics",
                                           NULL};
 
@@ -152,6 +157,7 @@ static bool read_body(struct copy *copy) {
         !web_member_bool(q, body, "keep_partitions", &copy->keeps_partitions) ||
         !web_member_bool(q, body, "keep_timestamps", &copy->keeps_timestamps) ||
         !web_member_bool(q, body, "include_returned", &copy->includes_returned) ||
+        !web_member_bool(q, body, "include_replayed", &copy->includes_replayed) ||
         !web_member_bool(q, body, "execute", &copy->executes) ||
         !message_query_parse_position(q, after, &o->after) ||
         !message_query_parse_position(q, copy->before, &o->before))
@@ -296,8 +302,26 @@ static bool is_chosen(const struct copy *copy, struct kstr topic) {
     return !copy->topics;
 }
 
+/* A passing failure must not turn "those not yet replayed" into "all". */
+static bool load_replayed(struct copy *copy) {
+    replayed_load(&copy->replayed, copy->q, &copy->query.topic->topic_id);
+    if (copy->replayed.has_failed && !copy->includes_replayed) {
+        web_refuse(copy->q, 503, 0,
+                   "earlier replays cannot be looked up (%s); try again, or include the letters that were "
+                   "already replayed",
+                   copy->replayed.unreadable);
+        return false;
+    }
+
+    copy->confirmed = allocate(copy, (size_t)copy->items_n, sizeof *copy->confirmed);
+    return copy->confirmed != NULL;
+}
+
 static enum skip read_letter(const struct copy *copy, struct item *item) {
     if (!dead_letter_read(&item->record, &item->letter)) return SKIP_NO_ORIGIN;
+    if (!copy->includes_replayed &&
+        replayed_has(&copy->replayed, item->partition, item->record.offset, item->record.timestamp))
+        return SKIP_REPLAYED;
     if (item->letter.has_returned && !copy->includes_returned) return SKIP_RETURNED;
     return is_chosen(copy, item->letter.topic) ? NOT_SKIPPED : SKIP_OTHER_TOPIC;
 }
@@ -374,6 +398,27 @@ static bool write_portion(struct copy *copy) {
     return true;
 }
 
+/* A search that is narrowed by time does not tell it. */
+static int64_t known_log_start(const void *ctx, int32_t partition) {
+    const struct copy *copy = ctx;
+    const struct search_options *o = &copy->query.options;
+    if (o->since_ms || o->from != SEARCH_START) return 0;
+
+    struct search_span span = search_span(copy->search, partition);
+    return span.first < span.end ? span.first : 0; /* nor does a partition that was left out */
+}
+
+static void save_replayed(struct copy *copy) {
+    int n = 0;
+    for (const struct item *item = copy->items; item < copy->items + copy->items_n; item++) {
+        const struct record *r = &item->record;
+        if (item->destination && !item->destination->records[item->index].error)
+            copy->confirmed[n++] =
+                (struct replayed_range){item->partition, r->offset, r->offset, r->timestamp};
+    }
+    replayed_save(&copy->replayed, copy->confirmed, n, known_log_start, copy);
+}
+
 /* ---- the answer ---- */
 
 /* NULL: the record was written, or was not meant to be. */
@@ -436,10 +481,13 @@ static void add_answer(struct json *j, const struct copy *copy) {
     add_destinations(j, copy);
     add_failures(j, copy);
     json_int(j, "no_origin", copy->skipped[SKIP_NO_ORIGIN]);
+    json_int(j, "replayed", copy->skipped[SKIP_REPLAYED]);
     json_int(j, "returned", copy->skipped[SKIP_RETURNED]);
     json_int(j, "other_topics", copy->skipped[SKIP_OTHER_TOPIC]);
     json_bool(j, "damaged", search_report(copy->search).unreadable);
     if (copy->held_back) json_text(j, "held_back", held_back_sentence(&copy->q->admin, copy->held_back));
+    json_text(j, "replays_unknown", copy->replayed.unreadable);
+    json_text(j, "not_recorded", copy->replayed.unwritable);
 
     json_bool(j, "done", copy->is_done);
     json_int(j, "now", copy->query.now_ms);
@@ -462,8 +510,11 @@ static void copy_portion(struct web_request *q, bool is_replay) {
     strbuf_init(&copy.packed, INT32_MAX);
 
     if (!message_query_read(&copy.query, q) || !read_body(&copy)) goto out;
-    if (!begin_search(&copy) || !read_portion(&copy) || !route_records(&copy)) goto out;
+    if (!begin_search(&copy) || !read_portion(&copy)) goto out;
+    if (is_replay && !load_replayed(&copy)) goto out;
+    if (!route_records(&copy)) goto out;
     if (copy.executes && !write_portion(&copy)) goto out;
+    if (copy.executes && is_replay) save_replayed(&copy);
     add_answer(&q->json, &copy);
 
 out:

@@ -52,6 +52,7 @@ class Run {
   /** @type {Failure[]} */
   failed = [];
   noOrigin = 0;
+  replayed = 0;
   returned = 0;
   otherTopics = 0;
   isDamaged = false;
@@ -84,10 +85,13 @@ class Run {
     }
     this.failed = this.failed.concat(answer.failed.map((f) => (isInDoubt ? { ...f, in_doubt: true } : f)));
     this.noOrigin += answer.no_origin;
+    this.replayed += answer.replayed;
     this.returned += answer.returned;
     this.otherTopics += answer.other_topics;
     this.isDamaged ||= answer.damaged;
     this.heldBack ??= answer.held_back;
+    this.replaysUnknown ??= answer.replays_unknown;
+    this.notRecorded ??= answer.not_recorded;
   }
 
   /** The failed records come first, which keeps their order with those that were not tried. */
@@ -114,6 +118,7 @@ class CopyDialog {
   #next; // what the main button does
   #isStopped = false;
   #expected = 0; // records, by the preview
+  #replayedBefore = 0; // likewise
   #caveats = [];
 
   /**
@@ -161,6 +166,7 @@ class CopyDialog {
   async #preview(form) {
     const options = { to: form.get("to")?.trim(), label: new Date().toISOString() };
     for (const name of ["keep_partitions", "keep_timestamps", "include_returned"]) options[name] = form.has(name);
+    options.include_replayed = !form.has("only_new");
     const run = new Run(this.path, options, this.scopes[form.get("scope")][1]);
 
     // The focus leaves the main button, so that a second Enter does not write before the preview has been read.
@@ -188,6 +194,7 @@ class CopyDialog {
     const unticked = Array.from(this.#output.querySelectorAll("input:not(:checked)"), (input) => input.value);
     const chosen = preview.topics.filter((to) => !to.problem && !unticked.includes(to.topic));
     this.#expected = sum(chosen, "records");
+    this.#replayedBefore = preview.replayed;
     if (!this.#expected) return this.#offer(["Preview", (form) => this.#preview(form)]);
 
     const options = { ...preview.options, execute: true };
@@ -204,7 +211,9 @@ class CopyDialog {
    * @param {Run} run
    */
   #listDestinations(run) {
-    const isChoice = run.topics.length > 1, namesake = this.topic.replace(/[._-]dl[qt]$/i, "");
+    const namesake = this.topic.replace(/[._-]dl[qt]$/i, "");
+    const isLeftOver = run.replayed > 0 && run.topics[0].topic !== namesake; // an earlier replay may have left it unticked
+    const isChoice = run.topics.length > 1 || isLeftOver;
     const destination = ({ topic, records, problem }) => {
       const howMany = count(records, "record");
       if (problem) return h("p", { class: "note error" }, `${howMany} cannot be written to `, h("b", {}, topic), `: ${problem}.`);
@@ -212,13 +221,15 @@ class CopyDialog {
       return h("p", { class: "note" }, `${howMany} will be written to `, h("b", {}, topic), ".");
     };
 
-    return [isChoice && h("p", { class: "note warning" }, "The records name several topics. Tick only those that you expect: a producer can put any topic into a header."),
+    return [isChoice && h("p", { class: "note warning" }, "Tick only the topics that you expect: a producer can put any topic into a header."),
       run.topics.map(destination)];
   }
 
   /** @param {Run} run */
   #showPreview(run) {
     const warnings = [
+      run.replaysUnknown && `Some of these may have been replayed before. That cannot be checked: ${run.replaysUnknown}.`,
+      run.notRecorded && `This replay will not be recorded, so a later one would write these records again: ${run.notRecorded}.`,
       run.returned && `Left out: ${count(run.returned, "record")} that failed again after an earlier replay.`,
       run.noOrigin && `Left out: ${count(run.noOrigin, "record")} without a header that names the original topic.`,
       run.heldBack && `Left out: ${run.heldBack}.`,
@@ -226,6 +237,7 @@ class CopyDialog {
       ...this.#caveats,
     ];
     this.#show(sum(run.topics, "records") ? this.#listDestinations(run) : h("p", { class: "note" }, "There is nothing to write."),
+      run.replayed > 0 && h("p", { class: "note" }, `Left out: ${count(run.replayed, "record that was", "records that were")} already replayed.`),
       warnings.filter(Boolean).map((text) => h("p", { class: "note warning" }, text)));
   }
 
@@ -255,7 +267,7 @@ class CopyDialog {
     this.#offerNextStep(run, isUnknown);
 
     if (this.box.open) return;
-    if (!run.pending.length && !run.failed.length && !this.#caveats.length) return note(this.#output.firstChild.textContent);
+    if (!run.pending.length && !run.failed.length && !this.#caveats.length && !run.notRecorded) return note(this.#output.firstChild.textContent);
     document.body.append(this.box); // it was closed half-way, and the user must learn how far it came
     this.box.showModal();
   }
@@ -284,7 +296,8 @@ class CopyDialog {
    */
   #describe(run, error, isUnknown) {
     const written = sum(run.topics, "written"), isComplete = written === this.#expected && !run.pending.length && !this.#caveats.length;
-    const vanished = run.pending.length ? 0 : this.#expected - written - sum(run.failed, "records");
+    const overtaken = Math.max(run.replayed - this.#replayedBefore, 0);
+    const vanished = run.pending.length ? 0 : this.#expected - written - overtaken - sum(run.failed, "records");
     const failures = (isInDoubt) => run.failed.filter((f) => f.in_doubt === isInDoubt)
       .map((f) => `${place(f.partition, f.first, f.last)} (${count(f.records, "record")} for ${f.topic}): ${f.message}`);
     const destinations = run.topics.filter((to) => to.written)
@@ -293,6 +306,8 @@ class CopyDialog {
     return [
       h("p", { class: isComplete ? "note good" : "note warning" }, `Wrote ${isUnknown ? "at least " : ""}${number(written)} of ${count(this.#expected, "record")}`, destinations, "."),
       error && h("p", { class: "note error" }, error.message),
+      written > 0 && run.notRecorded && h("p", { class: "note warning" }, `This replay could not be recorded, so a later one may write these records again: ${run.notRecorded}.`),
+      overtaken > 0 && h("p", { class: "note warning" }, `Left out: ${count(overtaken, "record")} that another replay has written since the preview.`),
       vanished > 0 && h("p", { class: "note warning" }, `${count(vanished, "record")} of the preview could no longer be read from ${this.topic}.`),
       run.otherTopics > 0 && h("p", { class: "note warning" }, `Left out: ${count(run.otherTopics, "record")} for other topics.`),
       listing("Not written", failures(false)),
@@ -310,7 +325,7 @@ class CopyDialog {
     if (!sum(run.topics, "written")) return null;
 
     const query = { header: `ottla.replay=${run.options.label}` }, href = `#/topics/${url(this.topic)}/messages?${new URLSearchParams(query)}`;
-    const search = new Run(this.path, {}, { query, after: run.whole.before, before: run.whole.before.replace(/\d+/g, LAST_OFFSET) });
+    const search = new Run(this.path, { include_replayed: true }, { query, after: run.whole.before, before: run.whole.before.replace(/\d+/g, LAST_OFFSET) });
     try {
       while (search.pending.length && !this.#isStopped) await search.step();
     } catch {
@@ -344,12 +359,15 @@ export async function copyRecords(topic, scopes) {
  * @param {string} topic
  * @param {[string, Range][]} scopes
  * @param {boolean} includesReturned the user has picked out records that failed again
+ * @returns {HTMLDialogElement}
  */
 export function replayRecords(topic, scopes, includesReturned) {
-  const { main } = new CopyDialog(topic, "Replay", scopes, [
-    tick("Use the original partitions", { name: "keep_partitions", checked: true }), keepTimes(),
+  const { box, main } = new CopyDialog(topic, "Replay", scopes, [
+    tick("Only those not yet replayed", { name: "only_new", checked: true }),
     tick("Include records that failed again after an earlier replay", { name: "include_returned", checked: includesReturned }),
-    h("p", { class: "quiet" }, "Every consumer of the original topic gets the records. The dead letters also stay here, so a second replay writes them again."),
+    tick("Use the original partitions", { name: "keep_partitions", checked: true }), keepTimes(),
+    h("p", { class: "quiet" }, "Every consumer of the original topic gets the records. The dead letters stay in this topic."),
   ]);
   main.click();
+  return box;
 }

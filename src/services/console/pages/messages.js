@@ -11,7 +11,7 @@ import { SearchBox, chipsOf, queryOf } from "./message_search.js";
 import { sendAgain } from "./produce.js";
 import { needs } from "./rights.js";
 import { base64 } from "./transfer.js";
-import { attempt, count, dialog, field, h, lines, number, remember, tick, time, url } from "./ui.js";
+import { ask, attempt, count, dialog, field, h, lines, number, remember, tick, time, url } from "./ui.js";
 
 /**
  * @typedef {import("./message_fields.js").KafkaRecord} KafkaRecord
@@ -82,8 +82,8 @@ class MessagesScreen {
   #previous = h("button", { onclick: () => this.#turn(this.#previous) }, "‹ Newer");
   #next = h("button", { onclick: () => this.#turn(this.#next) }, "Older ›");
   #pager = h("nav", { "aria-label": "Pages" }, this.#first, this.#previous, this.#next);
-  #copy = h("button", { hidden: true, onclick: () => copyRecords(this.topic, this.#scopes()), ...needs() }, "Copy to topic");
-  #replay = h("button", { class: "main", hidden: true, onclick: () => this.#replayAll(), ...needs() }, "Replay dead letters");
+  #copy = h("button", { hidden: true, onclick: () => copyRecords(this.topic, this.#scopes()), ...needs("Write", "any-topic") }, "Copy to topic");
+  #replay = h("button", { class: "main", hidden: true, onclick: () => this.#replayAll(), ...needs("Write", "any-topic") }, "Replay dead letters");
   /** @type {Map<HTMLElement, ?Turn>} where each button of the pager leads */
   #turns = new Map();
 
@@ -208,6 +208,7 @@ class MessagesScreen {
 
     this.#stop.hidden = this.#progress.hidden = true;
     this.#drawPager();
+    this.#markReplayed();
   }
 
   /**
@@ -290,6 +291,7 @@ class MessagesScreen {
     if (error.status === 401) document.dispatchEvent(new Event("logged-out"));
 
     this.#state.textContent = "";
+    this.#copy.hidden = true;
     this.#notes.prepend(h("p", { class: "note error" }, error instanceof TypeError ? "The connection to the server was lost." : error.message));
     this.#showEmpty("The search has failed.");
   }
@@ -377,7 +379,29 @@ class MessagesScreen {
   }
 
   #replayAll() {
-    replayRecords(this.topic, this.#scopes(), Boolean(this.#result.filters.header?.startsWith("ottla.replay=")));
+    this.#openReplay(this.#scopes(), Boolean(this.#result.filters.header?.startsWith("ottla.replay=")));
+  }
+
+  /**
+   * @param {[string, import("./copy.js").Range][]} scopes
+   * @param {boolean} includesReturned
+   */
+  #openReplay(scopes, includesReturned) {
+    replayRecords(this.topic, scopes, includesReturned).addEventListener("close", () => this.#markReplayed());
+  }
+
+  /** Tags the page's dead letters that were replayed. If that cannot be looked up, the preview of a replay says why. */
+  async #markReplayed() {
+    const { page, records } = this.#result, letters = records.filter((record) => record.dead_letter);
+    if (!page || !letters.length) return;
+
+    const { ranges } = await ask(`/api/topics/${url(this.topic)}/replayed?after=${page.start}&before=${page.end}`).catch(() => ({ ranges: [] }));
+    const spans = ranges.map((range) => ({ ...range, first: BigInt(range.first), last: BigInt(range.last) }));
+    for (const record of letters.slice(0, SHOWN)) {
+      const { partition, timestamp } = record, offset = BigInt(record.offset);
+      record.dead_letter.replayed = spans.some((s) => s.partition === partition && s.first <= offset && offset <= s.last && timestamp <= s.newest_timestamp);
+    }
+    if (spans.length) this.#drawColumns();
   }
 
   /** @param {import("./message_fields.js").Part} key */
@@ -398,10 +422,10 @@ class MessagesScreen {
     const editLetter = () => sendAgain(letter.topic, { ...record, headers: record.headers.filter((_, i) => !letter.added_headers.includes(i)) });
 
     return [
-      letter && h("button", { class: "main", onclick: () => replayRecords(topic, scopes, letter.returned), ...needs("Write", "topic", letter.topic) }, `Replay to ${letter.topic}`),
+      letter && h("button", { class: "main", onclick: () => this.#openReplay(scopes, letter.returned), ...needs("Write", "topic", letter.topic) }, `Replay to ${letter.topic}`),
       letter && h("button", { onclick: editLetter, ...needs("Write", "topic", letter.topic) }, "Edit and produce"),
       !letter && this.isWritable && h("button", { onclick: () => sendAgain(topic, record), ...needs("Write", "topic", topic) }, "Produce again"),
-      h("button", { onclick: () => copyRecords(topic, scopes), ...needs() }, "Copy to topic"),
+      h("button", { onclick: () => copyRecords(topic, scopes), ...needs("Write", "any-topic") }, "Copy to topic"),
       key && key.text !== "" && !key.size && h("button", { onclick: () => this.#showHistory(key) }, "History of this key"),
       h("a", { class: "button", href: `#/topics/${url(topic)}/messages?${new URLSearchParams(place)}` }, "Show in its partition"),
       navigator.clipboard && h("button", { onclick: () => attempt(() => navigator.clipboard.writeText(readable(record.value)), "Copied") }, "Copy the value"),

@@ -1,0 +1,243 @@
+#include "services/console/api/replayed.h"
+
+#include <inttypes.h>
+
+#include "base/io/clock.h"
+#include "base/number.h"
+#include "client/admin/sort.h"
+#include "services/console/api/message_query.h"
+#include "services/console/api/rights.h"
+#include "services/console/routes.h"
+
+enum {
+    RANGES_PER_RECORD = 500, /* at most 20 kB */
+    RECORDS_PER_BATCH = 40,
+    PATIENCE_MS = 5000,
+    TOMBSTONES_MAX = 500, /* for one portion */
+};
+
+static const char NO_MEMORY[] = REPLAYS_TOPIC " takes too much memory";
+
+static const char *describe_failure(struct replayed *replayed, const char *why) {
+    const char *text = arena_printf(&replayed->store.admin->arena, "%s: %s", REPLAYS_TOPIC, why);
+    return text ? text : NO_MEMORY;
+}
+
+/* ---- reading ---- */
+
+/* Parses the number before the separator or the end of the text, and moves *at behind both. */
+static bool take_number(const char **at, const char *separator, int64_t max, int64_t *out) {
+    struct kstr digits = {*at, (int32_t)strcspn(*at, separator)};
+    *at += digits.len + (digits.s[digits.len] != 0);
+    return !number_parse(digits, 0, max, out);
+}
+
+static bool is_of_topic(const struct replayed *replayed, const char *key) {
+    return !strncmp(key, replayed->topic_id, UUID_TEXT - 1) && key[UUID_TEXT - 1] == '/';
+}
+
+/* What cannot be parsed is skipped, because a newer release may have written it. */
+static void parse_record(struct replayed *replayed, const struct store_record *record) {
+    const char *key = record->key + UUID_TEXT, *at = record->value;
+    int64_t partition, newest_ms, first, last;
+    if (!take_number(&key, "/", INT32_MAX, &partition) || !take_number(&at, " ", INT64_MAX, &newest_ms))
+        return;
+
+    while (take_number(&at, "-", INT64_MAX, &first) && take_number(&at, " ", INT64_MAX, &last))
+        replayed->ranges[replayed->ranges_n++] = (struct replayed_range){
+            (int32_t)partition, first, last, newest_ms, .reach = last, .key = *at ? NULL : record->key};
+}
+
+/* Keeps the topic's records that no tombstone has deleted, and returns their number. */
+static int keep_live_records(const struct replayed *replayed, struct store_record *records, int n) {
+    int kept = 0;
+    sort_by(records, n, key);
+
+    for (int i = 0, next; i < n; i = next) {
+        bool is_deleted = false;
+        for (next = i; next < n && !strcmp(records[next].key, records[i].key); next++)
+            is_deleted |= !records[next].value;
+        if (!is_deleted && is_of_topic(replayed, records[i].key)) records[kept++] = records[i];
+    }
+    return kept;
+}
+
+/* Returns NULL, or why it has failed. */
+static const char *read_ranges(struct replayed *replayed) {
+    struct store_record *records = NULL;
+    int n;
+    const char *why = store_read_all(&replayed->store, PATIENCE_MS, &records, &n);
+    if (why) return describe_failure(replayed, why);
+
+    size_t dashes = 0; /* each range has one */
+    n = keep_live_records(replayed, records, n);
+    for (int i = 0; i < n; i++)
+        for (const char *at = records[i].value; *at; at++) dashes += *at == '-';
+    replayed->ranges = arena_calloc(&replayed->store.admin->arena, dashes + 1, sizeof *replayed->ranges);
+    if (!replayed->ranges) return NO_MEMORY;
+
+    for (int i = 0; i < n; i++) parse_record(replayed, &records[i]);
+    sort_by_two(replayed->ranges, replayed->ranges_n, partition, first);
+    for (int i = 1; i < replayed->ranges_n; i++) {
+        struct replayed_range *range = &replayed->ranges[i], *previous = range - 1;
+        if (previous->partition == range->partition && previous->reach > range->reach)
+            range->reach = previous->reach;
+    }
+    return NULL;
+}
+
+void replayed_load(struct replayed *out, struct web_request *q, const struct uuid *topic_id) {
+    *out = (struct replayed){.store = {&q->admin, .topic = REPLAYS_TOPIC}};
+    uuid_format(topic_id, out->topic_id);
+    if (uuid_is_zero(topic_id)) {
+        out->unreadable = out->unwritable = "that needs topic ids, which Kafka has from 2.8 on";
+        return;
+    }
+
+    int32_t allowed = allowed_operations(&q->admin, ACL_TOPIC, KSTR(REPLAYS_TOPIC));
+    if (!(allowed & 1 << ACL_WRITE)) out->unwritable = "you need the Write permission on " REPLAYS_TOPIC;
+    if (!(allowed & 1 << ACL_READ)) {
+        out->unreadable = "you need the Read permission on " REPLAYS_TOPIC;
+        return;
+    }
+
+    out->unreadable = read_ranges(out);
+    out->has_failed = out->unreadable != NULL;
+
+    bool is_missing = !out->has_failed && !out->store.is_located;
+    if (is_missing && !out->unwritable && !(allowed & 1 << ACL_CREATE))
+        out->unwritable = "you need the Create permission on " REPLAYS_TOPIC;
+}
+
+bool replayed_has(const struct replayed *replayed, int32_t partition, int64_t offset, int64_t timestamp_ms) {
+    const struct replayed_range *ranges = replayed->ranges;
+
+    /* Finds the first range that begins after the letter. */
+    int low = 0, high = replayed->ranges_n;
+    while (low < high) {
+        int middle = low + (high - low) / 2;
+        const struct replayed_range *range = &ranges[middle];
+        if (range->partition < partition || (range->partition == partition && range->first <= offset))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+
+    for (int i = low - 1; i >= 0 && ranges[i].partition == partition && ranges[i].reach >= offset; i--)
+        if (ranges[i].last >= offset && ranges[i].newest_ms >= timestamp_ms) return true;
+    return false;
+}
+
+/* ---- writing ---- */
+
+/* Sorts the ranges, joins neighbours, and returns how many are left. */
+static int join_ranges(struct replayed_range *ranges, int n) {
+    int kept = 0;
+    sort_by_two(ranges, n, partition, first);
+
+    for (int i = 0; i < n; i++) {
+        struct replayed_range *previous = kept ? &ranges[kept - 1] : NULL;
+        if (!previous || previous->partition != ranges[i].partition ||
+            previous->last + 1 != ranges[i].first) {
+            ranges[kept++] = ranges[i];
+            continue;
+        }
+        previous->last = ranges[i].last;
+        if (ranges[i].newest_ms > previous->newest_ms) previous->newest_ms = ranges[i].newest_ms;
+    }
+    return kept;
+}
+
+/* Makes a record of the first ranges, and returns how many it has taken. 0: the arena is full. */
+static int format_record(struct replayed *replayed, const struct replayed_range *ranges, int n,
+                         struct store_record *out) {
+    struct arena *arena = &replayed->store.admin->arena;
+    struct strbuf offsets;
+    int64_t newest_ms = 0;
+    int taken = 0;
+
+    strbuf_init(&offsets, INT32_MAX);
+    for (; taken < n && taken < RANGES_PER_RECORD && ranges[taken].partition == ranges->partition; taken++) {
+        strbuf_addf(&offsets, " %" PRId64 "-%" PRId64, ranges[taken].first, ranges[taken].last);
+        if (ranges[taken].newest_ms > newest_ms) newest_ms = ranges[taken].newest_ms;
+    }
+
+    out->key = arena_printf(arena, "%s/%d/%" PRId64 "/%" PRId64, replayed->topic_id, ranges->partition,
+                            ranges->first, clock_wall_ms());
+    out->value = arena_printf(arena, "%" PRId64 "%s", newest_ms, strbuf_str(&offsets));
+    bool is_whole = out->key && out->value && strbuf_ok(&offsets);
+    strbuf_free(&offsets);
+    return is_whole ? taken : 0;
+}
+
+/* Returns NULL, or why it has failed. */
+static const char *write_ranges(struct replayed *replayed, const struct replayed_range *ranges, int n) {
+    for (int done = 0; done < n;) {
+        struct store_record batch[RECORDS_PER_BATCH];
+        int batch_n = 0;
+        while (done < n && batch_n < RECORDS_PER_BATCH) {
+            int taken = format_record(replayed, ranges + done, n - done, &batch[batch_n++]);
+            if (!taken) return NO_MEMORY;
+            done += taken;
+        }
+
+        int16_t code = store_write_patiently(&replayed->store, batch, batch_n);
+        if (code) return describe_failure(replayed, store_why(&replayed->store, code));
+    }
+    return NULL;
+}
+
+void replayed_save(struct replayed *replayed, struct replayed_range *letters, int n,
+                   int64_t (*log_start)(const void *ctx, int32_t partition), const void *ctx) {
+    if (!n || replayed->unwritable) return;
+
+    replayed->unwritable = write_ranges(replayed, letters, join_ranges(letters, n));
+    if (replayed->unwritable) return;
+
+    /* The next replay deletes what this one leaves, or fails to delete. */
+    struct store_record tombstones[TOMBSTONES_MAX];
+    int tombstones_n = 0;
+    for (int i = 0; i < replayed->ranges_n && tombstones_n < TOMBSTONES_MAX; i++) {
+        const struct replayed_range *range = &replayed->ranges[i];
+        if (range->key && range->last < log_start(ctx, range->partition))
+            tombstones[tombstones_n++] = (struct store_record){range->key};
+    }
+    if (tombstones_n) (void)store_write(&replayed->store, tombstones, tombstones_n);
+}
+
+/* ---- the route ---- */
+
+static int64_t offset_at(struct search_position position, int32_t partition) {
+    return partition < position.n ? position.offsets[partition] : 0;
+}
+
+/* The ranges between the positions `after` and `before`, by which a page marks its letters. */
+void api_replayed(struct web_request *q) {
+    struct message_query query;
+    struct replayed replayed;
+    struct json *j = &q->json;
+    if (!message_query_read(&query, q)) goto out;
+
+    replayed_load(&replayed, q, &query.topic->topic_id);
+    json_open(j, '{');
+    json_text(j, "replays_unknown", replayed.unreadable);
+    json_open_member(j, "ranges", '[');
+    for (int i = 0; i < replayed.ranges_n; i++) {
+        const struct replayed_range *range = &replayed.ranges[i];
+        if (range->last < offset_at(query.options.after, range->partition)) continue;
+        if (query.options.before.offsets && range->first >= offset_at(query.options.before, range->partition))
+            continue;
+
+        json_open(j, '{');
+        json_int(j, "partition", range->partition);
+        strbuf_addf(json_begin_value(j, "first"), "\"%" PRId64 "\"", range->first);
+        strbuf_addf(json_begin_value(j, "last"), "\"%" PRId64 "\"", range->last);
+        json_int(j, "newest_timestamp", range->newest_ms);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    json_close(j, '}');
+
+out:
+    message_query_free(&query);
+}
