@@ -61,6 +61,7 @@ def wrong_values_are_explained() -> None:
         ({"storage": {"size": "20GB"}}, "size"),
         ({"auth": {"enabled": True}}, "needs tls.secretName"),
         ({"external": {"domain": "example.org"}}, "full access"),
+        ({"env": [{"name": "OTTLA_BOOTSTRAP", "value": "a"}]}, "the chart sets OTTLA_BOOTSTRAP"),
         ({"config": {"log": {"dirs": "/tmp"}}}, "the chart sets log.dirs"),
         ({"config": {"min.insync.replicas": 4}}, "needs more brokers"),
         ({"config": {"log.retention.ms": 2**63 - 1}}, "in quotes"),

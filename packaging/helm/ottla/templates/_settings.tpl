@@ -24,6 +24,11 @@ controllers={{ .Values.controllers }} tls={{ not (empty .Values.tls.secretName) 
 {{- print " clusterDomain=" .Values.clusterDomain }}
 {{- end }}
 
+{{/* As it is written in the values. In a claim, Kubernetes turns 1.5Gi into 1536Mi. */}}
+{{- define "ottla.storage" -}}
+size={{ .Values.storage.size }}{{ with .Values.storage.className }} className={{ . }}{{ end }}
+{{- end }}
+
 {{- define "ottla.nodeProtocol" -}}
 {{ if .Values.tls.secretName }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end }}

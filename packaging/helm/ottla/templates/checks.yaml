@@ -26,6 +26,21 @@
 {{- fail "external.domain would give everyone outside full access: set auth.enabled, or external.sourceRanges" }}
 {{- end }}
 
+{{- /* Kubernetes refuses the next two as well, but only after the hook has drained brokers and other objects have changed. */}}
+{{- $storage := include "ottla.storage" . }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "metadata" "annotations" "ottla/storage" $storage }}
+{{- if ne $storage $installed }}
+{{- fail (printf "storage was installed with %s, and cannot change. To enlarge the volumes, edit the claims data-%s-N" $installed .Release.Name) }}
+{{- end }}
+
+{{- $variables := list "POD_NAME" "PODS_DOMAIN" "CONTROLLERS" "OTTLA_PEERS" "OTTLA_BOOTSTRAP" "OTTLA_CONFIG" "EXTERNAL_DOMAIN" }}
+{{- if ne .Values.racks "none" }}{{ $variables = append $variables "KAFKA_BROKER_RACK" }}{{ end }}
+{{- range .Values.env }}
+{{- if has .name $variables }}
+{{- fail (printf "env: the chart sets %s from its other values; remove it" .name) }}
+{{- end }}
+{{- end }}
+
 {{- $reserved := list "node.id" "broker.id" "broker.rack" "process.roles" "log.dir" "log.dirs" "metadata.log.dir" "super.users"
     "listeners" "advertised.listeners" "listener.security.protocol.map" "inter.broker.listener.name" "ottla.http.listeners"
     "controller.listener.names" "controller.quorum.voters" "controller.quorum.bootstrap.servers" "controller.quorum.auto.join.enable" }}

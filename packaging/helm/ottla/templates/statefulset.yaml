@@ -4,6 +4,8 @@ kind: StatefulSet
 metadata:
   name: {{ quote .Release.Name }}
   labels: {{- $labels | nindent 4 }}
+  annotations:
+    ottla/storage: {{ include "ottla.storage" . | quote }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ quote .Release.Name }}
