@@ -1,9 +1,14 @@
 """The examples of the pages for developers, on a single node."""
 
+import json
+import sys
+
 from lib import s3
-from lib.case import case, main
+from lib.broker import reference
+from lib.case import ROOT, Skip, case, check, main, wait_for
+from lib.http_mock import HttpMock, response
 from pages import block
-from reader import Reader
+from reader import PATIENCE, Reader, stop
 
 page = case(needs=(), seconds=300)
 ORDER = '{"type": "record", "name": "Order", "namespace": "com.acme", "fields": [%s]}'
@@ -28,16 +33,94 @@ def clients():
         reader.types("kcat -b", "some-key some value")
 
 
+@case(needs=("python",), seconds=300)
+def python():
+    with Reader("clients.md") as reader:
+        reader.make_run()
+        reader.variables |= {"PYTHON": sys.executable, "PYTHONPATH": f"{ROOT}/packages/python"}
+        reader.write("client.py", "".join(map(reader.example, ("import json", "producer.flush()", "for record in"))))
+        reader.shell('"$PYTHON" client.py', "0 0 {'id': 1, 'paid': True}")
+
+        # The pytest fixture `kafka` is such a server; tests/packages covers the plugin.
+        imports = "import ottla\nfrom kafka import KafkaProducer\nfrom confluent_kafka.schema_registry import SchemaRegistryClient\n"
+        examples = "".join(block("testing.md", words) for words in ("def test_orders", "def test_avro", "ottla.Cluster(3)"))
+        reader.write("tests.py", imports + examples + "with ottla.Server() as kafka: test_orders(kafka); test_avro(kafka)")
+        reader.shell('"$PYTHON" tests.py', "127.0.0.1:")
+
+
+@case(needs=(), seconds=900)
+def java():
+    try:
+        reference.install()  # while there still is a network
+    except reference.Unavailable as e:
+        raise Skip(f"unavailable: {e}") from None
+
+    with Reader("clients.md") as reader:
+        reader.serve("ottla server")
+        reader.variables |= {"KAFKA_REF_HOME": reference.HOME, "CLASSPATH": f"{reference.LIBS}/*"}
+        reader.write("Example.java", f"""import java.util.*; import org.apache.kafka.clients.producer.*;
+            class Example {{ public static void main(String[] a) throws Exception {{ {reader.example("new Properties")} }} }}""")
+        reader.shell("java -XX:TieredStopAtLevel=1 Example.java")
+        reader.shell("ottla consume orders -e", "value")
+
+        (reader.folder / "tests").symlink_to(f"{ROOT}/tests")
+        reader.types("kafka tool topics", "orders")
+
+
 @page
-def settings_alerts_and_validation():
+def settings_history_and_audit():
     with Reader("settings.md") as reader:
-        reader.make_run(*block("alerts.md", "alertmanagers=").replace("//alertmanager:9093", "//127.0.0.1:8080").split())
+        reader.make_run()
         reader.shell("ottla topic create orders")
         reader.types("config describe broker", "log.retention.ms")
-        reader.shell(block("alerts.md", "alert set NodeDown"), "GroupBehind")
-        reader.shell(block("alerts.md", "alert silence all"), "new disk")
-        reader.shell(block("validation.md", "value.validation=schema"))
         reader.shell(block("history.md", "api/history"))
+
+        reader.shell("ottla topic delete orders --force")
+        reader.waits_for(block("audit.md", "--since 7d"), "User:ANONYMOUS")
+
+
+@page
+def alerts():
+    with Reader("alerts.md") as reader, HttpMock(lambda _: response(200)) as alertmanager:
+        reader.placeholders["http://alertmanager:9093"] = alertmanager.url
+        reader.make_run(*reader.example("alertmanagers=").split())
+        reader.types("alert set NodeDown", "GroupBehind")
+        reader.types("alert silence all", "new disk")
+
+        reader.waits_for("ottla alert test", "accepted")
+        check(any(b"TestAlert" in request.body for request in alertmanager.requests), "Alertmanager has not got the test alert")
+
+
+@page
+def proxy():
+    with Reader("operations.md") as reader, HttpMock() as mock:
+        mock.tunnels_to = mock.port
+        reader.placeholders["proxy.example.com:3128"] = f"127.0.0.1:{mock.port}"
+        reader.serve("ottla server --override listeners=PLAINTEXT://h1:9092", "h1")
+        reader.start(reader.example("https_proxy=") + "ottla web -b h1:9092 -X ottla.alerts.alertmanagers=https://h1:9093")
+        reader.waits_for("curl 127.0.0.1:8080/subjects", "[]")
+
+        reader.start("until ottla alert test --web http://127.0.0.1:8080 -b h1:9092; do sleep 1; done")
+        request = wait_for(lambda: mock.requests, "a request at the proxy", PATIENCE)[0]
+        check(request.target == reader.localize("h1:9093") and "Proxy-Authorization" in request.headers, f"the proxy has got {request}")
+
+
+@page
+def validation_and_replay():
+    with Reader("validation.md") as reader:
+        reader.make_run()
+        schema = ORDER % '{"name": "count", "type": "int"}, {"name": "email", "type": ["null", "string"]}'
+        reader.placeholders['"…"'] = json.dumps(schema)
+        reader.write("contract.json", reader.example("ruleSet"))
+        reader.shell("""ottla topic create orders
+                        curl localhost:8080/subjects/orders-value/versions -H 'Content-Type: application/json' -d @contract.json""")
+        reader.types("value.validation=schema")
+        reader.shell("ottla config set topic orders ottla.value.validation=rules")
+
+        reader.shell("""printf '{"count": %d, "email": "a"}\\n' 0 7 | ottla produce orders -s latest""")
+        reader.shell("ottla consume orders -e -f json", '"count":7')
+        reader.waits_for("ottla consume orders.dlq -e -f json", "positive")
+        reader.shell(block("messages.md", "orders.dlq/replay"), '"orders"')
 
 
 @page
@@ -50,6 +133,10 @@ def find():
                         echo found | ottla produce orders --key '{"id": 4711}' --key-schema latest""")
         reader.types("--history", '"country": "NO"')
         reader.types("--key-schema", "found")
+
+        reader.shell("""echo '{"items": [{"price": 10}]}' | ottla produce orders --key 1 --header trace-id=1""")
+        reader.write("condition", reader.example("value.items[0]"))
+        reader.shell('ottla find orders --where "$(cat condition)"', '"price": 10')
 
 
 @page
@@ -68,6 +155,8 @@ def schemas():
     with Reader("schemas.md") as reader:
         reader.make_run()
         reader.types("schemas/ids/1", "string")
+        reader.write("serializer.properties", reader.example("schema.registry.url="))
+        reader.shell("curl $(cut -d= -f2 serializer.properties)/subjects", "orders-value")
 
         reader.write("order.avsc", ORDER % '{"name": "card", "type": "string"}')
         reader.shell("""curl -X DELETE localhost:8080/subjects/orders-value
@@ -83,46 +172,79 @@ def sql():
         reader.make_run()
         reader.types("ottla produce orders", "12.5")
         reader.types("psql -h", "12.5")
-        reader.shell(block("continuous-queries.md", "topic create per_minute"), "revenue")
+
+        reader.write("write.sql", reader.example("COPY orders") + "18,SE,7\n")
+        reader.shell("psql -h 127.0.0.1 -v ON_ERROR_STOP=1 < write.sql", "COPY 1")
+        reader.shell(block("console.md", "api/sql"), '"3"')
+
+
+@page
+def continuous_queries():
+    with Reader("continuous-queries.md") as reader:
+        reader.make_run()
+        order = """echo '{"country": "NO", "amount": 125}' | ottla produce orders"""
+        reader.shell(order)
+        reader.start(f"while sleep 1; do {order}; done")
+        reader.types("SUBSCRIBE SELECT", "125", ends=False)
+        reader.types("topic create per_minute", "revenue")
+
+        reader.write("query.sql", reader.example("recompute = "))
+        reader.shell('ottla sql "DROP CONTINUOUS QUERY revenue"; ottla sql "$(cat query.sql)"')
+        reader.waits_for('ottla sql "SELECT state FROM ottla.queries"', "running")
 
 
 @page
 def collect():
     with Reader("collect.md") as reader:
-        reader.make_run("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
+        reader.make_run()
         reader.types("--once", "the first line")
+
+        # On a busy machine the agent may need longer than the example's pause, and UDP does not wait.
+        reader.types("--syslog")
+        reader.waits_for(reader.example("--syslog").splitlines()[-1] + "; ottla consume logs -e", "order 17 is paid")
+
+
+@page
+def collect_as_a_service():
+    with Reader("collect.md") as reader:
+        reader.serve("ottla server --override listeners=PLAINTEXT://kafka-1:9092", "h1")
+        reader.shell("ottla topic create logs -b kafka-1:9092")
+        reader.write("var/log/nginx/access.log", "GET /\n")
+        reader.write("collect.properties", reader.example("collect.files="))
+        reader.shell("ottla collect --config-file collect.properties --once -b kafka-1:9092; ottla consume logs -e -b kafka-1:9092", "GET /")
+
+
+@page
+def acls():
+    with Reader("collect.md") as reader:
+        reader.make_run("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
         reader.types("acl add collect")
+        reader.shell(block("continuous-queries.md", "acl add runner"))
 
 
 @page
-def connectors():
-    with Reader("connectors.md") as reader:
-        reader.types("mkdir -p", "hello", ends=False)
+def console():
+    with Reader("console.md") as reader:
+        reader.serve("ottla server")
+        reader.serve("ottla server --override listeners=PLAINTEXT://kafka1:9092", "h1")
+        reader.shell("ottla topic create near; ottla topic create far -b kafka1:9092")
 
+        near, _ = [reader.start(f"exec {line}")[0] for line in reader.example("HTTP://127.0.0.1:8000").splitlines()]
+        reader.waits_for("curl 127.0.0.1:8080/topics", "near")
+        reader.waits_for("curl 127.0.0.1:8000/topics", "far")
 
-@page
-def connectors_for_files():
-    with Reader("connectors/files.md") as reader:
-        reader.types("mkdir -p", "hello", ends=False)
+        reader.shell("ottla topic create orders -b kafka1:9092; ottla link create east --from kafka1:9092")
+        reader.waits_for("ottla link describe east", "orders")
+        reader.types("east/failover", "orders")
 
-
-@page
-def converters():
-    with Reader("connectors/converters.md") as reader:
-        reader.types("mkdir -p", '"subject":"lines-value"')
-
-
-@page
-def settings_of_connectors():
-    with Reader("connectors.md") as reader:
-        reader.shell("mkdir -p /etc/ottla/connect")
-        reader.make_run(*reader.example("group.id=").split(), *reader.example("config.providers=").split())
-        reader.shell("curl --retry 9 --retry-all-errors 127.0.0.1:8080/connectors", "[]")
+        stop(near)
+        reader.start(block("console-access.md", "--read-only"))
+        reader.waits_for("curl --no-fail -X DELETE 127.0.0.1:8080/subjects/far-value", "read-only")
 
 
 def start_two_clusters(reader):
     for host in "h1", "h2":
-        reader.serve(f"--override listeners=PLAINTEXT://{host}:9092", host)
+        reader.serve(f"ottla server --override listeners=PLAINTEXT://{host}:9092", host)
     reader.shell("ottla topic create orders -b h1:9092; echo copied | ottla produce orders -b h1:9092")
 
 
@@ -130,7 +252,7 @@ def start_two_clusters(reader):
 def links():
     with Reader("links.md") as reader:
         start_two_clusters(reader)
-        reader.shell(reader.example("link promote dr").rpartition("ottla link failover")[0])  # one or the other
+        reader.types("link promote dr")
         reader.shell("ottla consume orders -e -b h2:9092", "copied")
 
 
@@ -139,7 +261,8 @@ def backup():
     with Reader("backup.md") as reader, s3.S3Mock() as store:
         start_two_clusters(reader)
         reader.variables |= s3.environment(store.url)
-        reader.shell(reader.example("backup create").replace("//backups", f"//{s3.BUCKET}"))
+        reader.placeholders["//backups"] = f"//{s3.BUCKET}"
+        reader.types("backup create")
         reader.shell("ottla consume orders -e -b h2:9092", "copied")
 
 
@@ -147,7 +270,8 @@ def backup():
 def tiered_storage():
     with Reader("tiered-storage.md") as reader, s3.S3Mock() as store:
         reader.variables |= s3.environment(store.url)
-        reader.make_run(*reader.example("storage.url=").replace("my-bucket", s3.BUCKET).split())
+        reader.placeholders["my-bucket"] = s3.BUCKET
+        reader.make_run(*reader.example("storage.url=").split())
         reader.types("remote.storage.enable=true", "local.retention.ms")
 
 

@@ -1,7 +1,7 @@
 """Somebody who types in the manual's examples, in a private network where the usual ports are free and nothing else can be reached.
 
-An example runs as it is printed, except that host names become addresses of that network, and absolute paths lead into a temporary
-folder."""
+An example runs as it is printed, except that host names become addresses of that network, absolute paths lead into a temporary
+folder, and the case fills in placeholders. A case fails unless it has used every line of the blocks that blocks.txt lists for it."""
 
 import contextlib
 import os
@@ -12,13 +12,15 @@ import subprocess
 import tempfile
 
 from cluster import net
+from inventory import lines_due
 from lib import bound
 from lib.broker import ottla_binary
-from lib.case import Failure, Skip, check, run, wait_for
+from lib.case import Failure, Skip, check, wait_for
 from pages import block
 
 PATIENCE = 120  # seconds
-HOSTS = {"h1": 11, "h2": 12, "h3": 13, "h4": 14, "main1": 11, "standby1": 12, "broker:": 11, "new-broker:": 12}
+HOSTS = {"h1": 11, "h2": 12, "h3": 13, "h4": 14, "main1": 11, "standby1": 12, "broker:": 11, "new-broker:": 12,
+         "kafka1": 11, "kafka-1": 11, "kafka-2": 12}
 AS_MAKE_RUN = ("ottla.web.listeners=HTTP://127.0.0.1:8080", "ottla.sql.listeners=PLAINTEXT://127.0.0.1:5432")
 
 # `ottla` in the reader's path. A command that names no cluster gets the test's own, and never a default.
@@ -38,6 +40,8 @@ class Reader:
             raise Skip(f"unavailable: {e}") from None
 
         self.page, self.hosts = page, {}
+        self.placeholders = {}  # printed text: what the reader puts in its place
+        self.used = []  # scripts and files, as printed
         self.cleanup = contextlib.ExitStack()
         self.folder = pathlib.Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="manual-", ignore_cleanup_errors=True)))
         self.net = self.cleanup.enter_context(contextlib.closing(net.Net()))
@@ -49,16 +53,22 @@ class Reader:
     def __enter__(self):
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, failure, *_):
         self.cleanup.close()
+        if not failure:
+            missed = [line for line in lines_due() if not any(line in text for text in self.used)]
+            check(not missed, "blocks.txt lists this case for lines that it has not used:\n" + "\n".join(missed))
 
     def localize(self, text, host=""):
+        for printed, value in self.placeholders.items():
+            text = text.replace(printed, value)
         for name, number in HOSTS.items():
             pattern = rf"{name[:-1]}(?=:\d)" if name.endswith(":") else rf"{name}(?![\w.])"
             text = re.sub(rf"(?<![\w-]){pattern}", f"{net.PREFIX}{number}", text)
         return re.sub(r"(?<![\w.])/(?=tmp/|srv/|etc/ottla|var/l)", f"{self.folder / host}/", text)
 
     def write(self, name, text, host="", localize=True):
+        self.used.append(text)
         path = self.folder / host / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(self.localize(text, host) if localize else text, encoding="utf-8")
@@ -69,6 +79,7 @@ class Reader:
 
     def start(self, script, host=""):
         """Returns its process, and a function that gives its output so far. What it leaves running ends with the reader."""
+        self.used.append(script)
         command = ["bash", "-euo", "pipefail", "-c", self.localize(script, host)]
         if host and host not in self.hosts:
             self.hosts[host] = self.net.add(host, HOSTS[host])
@@ -94,9 +105,15 @@ class Reader:
         """Runs the example that has these words."""
         return self.shell(self.example(words), shows, **how)
 
-    def serve(self, arguments, host="", waits=True):
+    def waits_for(self, script, shows, host=""):
+        """Repeats it until it prints `shows`."""
+        with contextlib.suppress(Failure):
+            wait_for(lambda: shows in self.shell(f"({script}\n) || true", host=host), shows, PATIENCE, 0.5)
+        return self.shell(script, shows, host)
+
+    def serve(self, command, host="", waits=True):
         """Starts a node, which must know all its settings. Returns its process."""
-        process, log = self.start(f"exec ottla server {arguments}", host)
+        process, log = self.start(f"exec {command}", host)
         if waits:
             with contextlib.suppress(Failure):
                 wait_for(lambda: "Kafka Server started" in log() or process.poll() is not None, "the node", PATIENCE)
@@ -105,8 +122,14 @@ class Reader:
 
     def make_run(self, *settings):
         """A node with a console and SQL."""
-        self.serve(" ".join(f"--override '{setting}'" for setting in (*AS_MAKE_RUN, *settings)))
-        run(["curl", "-sf", "--retry", "60", "--retry-delay", "1", "--retry-all-errors", "127.0.0.1:8080/subjects"], seconds=PATIENCE)
+        self.serve("ottla server " + " ".join(f"--override '{setting}'" for setting in (*AS_MAKE_RUN, *settings)))
+        self.waits_for("curl 127.0.0.1:8080/subjects", "[]")
+
+
+def stop(process):
+    """As `systemctl stop` would."""
+    process.terminate()
+    check(process.wait(PATIENCE) == 0, f"the exit status after SIGTERM is {process.returncode}")
 
 
 def end_group(process):

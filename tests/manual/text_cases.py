@@ -4,7 +4,9 @@ import pathlib
 import re
 import subprocess
 import tempfile
+from collections import Counter
 
+from inventory import PAGES, REASONS, beginning_of, read_rows
 from lib.broker import ottla_binary
 from lib.case import ROOT, case, check, equal, main, run
 from pages import DOCS, FENCED, all_pages, blocks_of, commands_of, is_settings, text_of
@@ -35,6 +37,24 @@ def settings_can_be_pasted():
     lines = [(page, line) for page in all_pages() for text in blocks_of(page) if is_settings(text) for line in text.splitlines()]
     check(len(lines) > 50, f"only {len(lines)} settings were found")
     no_problems([f"{page.name}: {line}" for page, line in lines if re.search(r"\S\s+#", line)])
+
+
+def is_a_test(name):
+    program, _, function = name.rpartition("/")
+    source = pathlib.Path(ROOT, "tests", f"{program}_cases.py")
+    return source.exists() and f"\ndef {function.replace('-', '_')}()" in source.read_text(encoding="utf-8")
+
+
+@case(needs=())
+def every_block_has_a_test_or_a_reason():
+    rows = read_rows()
+    listed = Counter((row.page, row.beginning) for row in rows)
+    printed = Counter((page, beginning_of(text)) for page in PAGES for text in blocks_of(page))
+
+    problems = [f"under [{page}], add: TEST OR REASON | {beginning}" for page, beginning in printed - listed]
+    problems += [f"under [{page}], remove: {beginning}" for page, beginning in listed - printed]
+    problems += [f"{name} is neither a test nor a reason" for name in {row.test for row in rows} - REASONS if not is_a_test(name)]
+    no_problems([f"tests/manual/blocks.txt: {problem}" for problem in problems])
 
 
 def anchors_of(page):

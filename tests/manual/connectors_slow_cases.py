@@ -1,0 +1,94 @@
+"""The examples of docs/connectors.md and docs/connectors/."""
+
+from lib.case import case, main
+from lib.postgres import Postgres
+from reader import Reader
+
+page = case(needs=(), seconds=300)
+
+
+def postgres_on_its_usual_port() -> Postgres:
+    server = Postgres(wal_level="logical")
+    server.port = server.settings["port"] = 5432
+    return server
+
+
+@page
+def first_connectors() -> None:
+    with Reader("connectors.md") as reader:
+        reader.types("mkdir -p", "hello", ends=False)
+
+        reader.write("shop.json", """{"name": "shop", "config": {"connector.class": "FileStreamSource",
+                                      "file": "/tmp/in/app.log", "topic": "shop", "value.converter": "StringConverter"}}""")
+        reader.types("connector create shop.json", "shop")
+        reader.waits_for("cat /tmp/in/copy", "hello")
+
+
+@page
+def settings() -> None:
+    with Reader("connectors.md") as reader:
+        reader.shell("mkdir -p /etc/ottla/connect")
+        reader.make_run(*reader.example("group.id=").split(), *reader.example("config.providers=").split())
+        reader.waits_for("curl 127.0.0.1:8080/connectors", "[]")
+
+
+@page
+def files() -> None:
+    with Reader("connectors/files.md") as reader:
+        reader.types("mkdir -p", "hello", ends=False)
+
+
+@page
+def converters() -> None:
+    with Reader("connectors/converters.md") as reader:
+        reader.types("mkdir -p", '"subject":"lines-value"')
+
+
+@page
+def transformations() -> None:
+    with Reader("connectors/transformations.md") as reader:
+        reader.types("mkdir -p", '{"line":"hello","site":"eu"}', ends=False)
+
+        reader.shell("""curl 127.0.0.1:8083/topics/cards -H 'Content-Type: application/vnd.kafka.json.v2+json' \
+                        -d '{"records": [{"key": 1, "value": null}, {"key": 2, "value": {"card": "4711"}}]}'""")
+        reader.write("mask.json", """{"connector.class": "FileStreamSink", "topics": "cards", "file": "/tmp/files/masked",
+            "key.converter": "StringConverter", "value.converter": "JsonConverter", "value.converter.schemas.enable": "false",
+            "transforms": "mask", "transforms.mask.type": "MaskField$Value", "transforms.mask.fields": "card",
+            "transforms.mask.replacement": "hidden", """ + reader.example('"predicates"') + "}")
+        reader.shell("curl -X PUT 127.0.0.1:8083/connectors/mask/config -d @mask.json")
+        reader.waits_for("cat /tmp/files/masked", "hidden")
+
+
+@page
+def http() -> None:
+    with Reader("connectors/http.md") as reader:
+        reader.shell(reader.example("HttpSink") + "wait %1", "POST /orders")
+
+
+@page
+def objects() -> None:
+    with Reader("connectors/objects.md") as reader:
+        reader.types("ObjectSink", '"id": 7')
+
+
+@page
+def postgres_sink() -> None:
+    with Reader("connectors/postgres-sink.md") as reader, postgres_on_its_usual_port() as server:
+        server.rows("create user app password 'secret'")
+        server.rows("create database shop owner app")
+        reader.serve("ottla server --override ottla.web.listeners=HTTP://127.0.0.1:8083")
+        reader.waits_for("curl 127.0.0.1:8083/connectors", "[]")
+
+        reader.types("JdbcSinkConnector")
+        reader.waits_for("psql -h 127.0.0.1 shop app -At -c 'table orders'", "1|tea|5")
+
+
+@page
+def postgres_source() -> None:
+    with Reader("connectors/postgres-source.md") as reader, postgres_on_its_usual_port() as server:
+        server.rows("create user postgres superuser password 'secret'")
+        reader.types("PostgresConnector", '"item":"coffee"', ends=False)
+
+
+if __name__ == "__main__":
+    main()
