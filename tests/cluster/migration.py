@@ -1,5 +1,5 @@
-"""Moves a running cluster from Apache Kafka to ottla on the same directories, and back, node by node and under load, with the
-commands that docs/operations.md gives."""
+"""Moves a running cluster from Apache Kafka, or from a released ottla, to this one on the same directories, and back, node by node and
+under load, with the commands that docs/operations.md and docs/upgrades.md give."""
 
 import os
 import subprocess
@@ -43,7 +43,8 @@ def replace(cluster, node, kind, say):
 
 def there_and_back(cluster, say):
     ottla(cluster, "cluster", "health", "--wait", str(PATIENCE))
-    for kind in ("ottla", "kafka"):
+    original = cluster.nodes[0].kind
+    for kind in ("ottla", original):
         for node in cluster.nodes:
             replace(cluster, node, kind, say)
         ottla(cluster, "cluster", "elect")

@@ -1,4 +1,4 @@
-"""Apache Kafka's nodes are replaced by ottla's under load, and back; `run` beside this file says what is checked, migration.py how."""
+"""Nodes of Apache Kafka, or of a released ottla, are replaced under load, and back. `run` says what is checked, migration.py how."""
 
 from lib.case import case, main
 from mixtures_cases import mixture
@@ -12,6 +12,16 @@ def combined_nodes():
 @case(seconds=600, needs=("python",), alone=True)
 def roles_apart_and_two_disks():
     mixture("migration-of-roles")
+
+
+@case(seconds=1800, needs=("python",), alone=True)
+def upgrade_from_format_1():
+    mixture("upgrade-4d15055")
+
+
+@case(seconds=1800, needs=("python",), alone=True)
+def upgrade_from_format_2():
+    mixture("upgrade-4f8fa60")
 
 
 if __name__ == "__main__":

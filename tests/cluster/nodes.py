@@ -15,6 +15,7 @@ import struct
 import subprocess
 import tempfile
 
+import released
 from lib import bound, wire
 from lib.broker import ottla_binary, reference
 from lib.case import freeze, wait_for
@@ -68,7 +69,7 @@ SETTINGS = {
 
 class Node:
     """disks: how many log directories it has, each on a file system of its own; `data` is the first, with the metadata log.
-    process: None when it was ended by us."""
+    kind: "ottla", "kafka", or the commit of a released ottla. process: None when it was ended by us."""
 
     def __init__(self, cluster, number, kind, roles, disks=1):
         self.cluster, self.id, self.kind, self.roles = cluster, number, kind, roles
@@ -141,16 +142,19 @@ class Node:
                 os.remove(image)
         return True
 
+    def ottla(self):
+        return released.program(self.kind) if self.kind in released.COMMITS else ottla_binary()
+
     def format(self):
         """Formats the disks that need it, always with ottla: the reference accepts its directories, and no
         JVM must start."""
         path = reference.write_properties(self.folder, self.properties())
-        call(ottla_binary(), "storage", "format", "-c", path, "-t", reference.CLUSTER_ID, "--no-initial-controllers", "--ignore-formatted")
+        call(self.ottla(), "storage", "format", "-c", path, "-t", reference.CLUSTER_ID, "--no-initial-controllers", "--ignore-formatted")
 
     def command(self):
         path = os.path.join(self.folder, "server.properties")
-        if self.kind == "ottla":
-            return [ottla_binary(), "server", path]
+        if self.kind != "kafka":
+            return [self.ottla(), "server", path]
         return reference.java("kafka.Kafka", path, heap=HEAP, options=reference.quick("G1"))
 
     def start(self):
@@ -199,7 +203,7 @@ class Node:
         if self.kind == "kafka":
             wait_for(lambda: self.answers() or not self.alive(), f"{self} to be up before it is stopped", seconds, 0.1)
         process, self.process = self.process, None
-        return reference.stop(process, seconds) and process.returncode in ((0,) if self.kind == "ottla" else (0, 143))
+        return reference.stop(process, seconds) and process.returncode in ((0, 143) if self.kind == "kafka" else (0,))
 
     def fill(self, disk):
         """Fills one of its disks completely."""
