@@ -129,7 +129,8 @@ static void answer(filter_result *to, struct api_error error) {
     to->error_message = kstr_of(error.message);
 }
 
-/* Adds the records of what no earlier filter has found. False: no memory. */
+/* Adds the records of what no earlier filter has found. The response gets copies, because it is sent after
+ * the commit that frees the rules. False: no memory. */
 static bool delete (const struct image *i, const struct acl_filter *f, struct hashmap *seen, struct arena *a,
                     filter_result *to, struct record_list *records) {
     int32_t n;
@@ -142,12 +143,14 @@ static bool delete (const struct image *i, const struct acl_filter *f, struct ha
         delete_acls_response_delete_acls_matching_acl_init(m);
         m->error_message = KSTR_NULL;
         m->resource_type = one->resource_type;
-        m->resource_name = kstr_of(one->resource);
+        m->resource_name = kstr_of(arena_strndup(a, one->resource, strlen(one->resource)));
         m->pattern_type = one->pattern_type;
-        m->principal = kstr_of(one->principal);
-        m->host = kstr_of(one->host);
+        m->principal = kstr_of(arena_strndup(a, one->principal, strlen(one->principal)));
+        m->host = kstr_of(arena_strndup(a, one->host, strlen(one->host)));
         m->operation = one->operation;
         m->permission_type = one->permission;
+        if (!m->resource_name.s || !m->principal.s || !m->host.s) return false;
+
         if (hashmap_put(seen, one->id.b, sizeof one->id.b, seen)) continue;
         record_add_remove_access_control_entry(records, 0,
                                                &(struct remove_access_control_entry_record){.id = one->id});

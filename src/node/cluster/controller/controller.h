@@ -222,7 +222,7 @@ void controller_alter_partition_reassignments(struct controller *c, const struct
                                               const struct alter_partition_reassignments_request *request,
                                               struct alter_partition_reassignments_response *response,
                                               struct record_list *records);
-/* Any thread: the reassignments of an image. The answer borrows from image and request. */
+/* Any thread: the reassignments of an image. The answer is in the arena, and outlives the image. */
 void reassignments_list(const struct image *image, struct arena *a,
                         const struct list_partition_reassignments_request *request,
                         struct list_partition_reassignments_response *response);

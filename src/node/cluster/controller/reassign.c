@@ -142,6 +142,8 @@ void controller_alter_partition_reassignments(struct controller *c, const struct
 
 /* ---- what goes on ---- */
 
+/* Copies what it lists: the response waits for a commit, and the image may be freed meanwhile. False: no
+ * memory. */
 static bool list_topic(const struct topic *t, const int32_t *partitions, int32_t n, struct arena *a,
                        struct list_partition_reassignments_response *response) {
     struct list_partition_reassignments_response_ongoing_topic_reassignment *to =
@@ -157,17 +159,20 @@ static bool list_topic(const struct topic *t, const int32_t *partitions, int32_t
             &to->partitions[to->partitions_n++];
         list_partition_reassignments_response_ongoing_partition_reassignment_init(o);
         o->partition_index = index;
-        o->replicas = (int32_t *)p->replicas;
+        o->replicas = arena_memdup(a, p->replicas, (size_t)p->replicas_n * sizeof *p->replicas);
         o->replicas_n = p->replicas_n;
-        o->adding_replicas = (int32_t *)p->adding;
+        o->adding_replicas = arena_memdup(a, p->adding, (size_t)p->adding_n * sizeof *p->adding);
         o->adding_replicas_n = p->adding_n;
-        o->removing_replicas = (int32_t *)p->removing;
+        o->removing_replicas = arena_memdup(a, p->removing, (size_t)p->removing_n * sizeof *p->removing);
         o->removing_replicas_n = p->removing_n;
+        if (!o->replicas || (p->adding_n && !o->adding_replicas) || (p->removing_n && !o->removing_replicas))
+            return false;
     }
+
     if (to->partitions_n == 0) return true;
-    to->name = kstr_of(t->name);
+    to->name = kstr_of(arena_strndup(a, t->name, (size_t)t->name_len));
     response->topics_n++;
-    return true;
+    return to->name.s != NULL;
 }
 
 void reassignments_list(const struct image *image, struct arena *a,

@@ -150,11 +150,33 @@ static void what_two_filters_find_goes_once(void **state) {
     assert_int_equal(w->image->acls.count + w->image->acls_by_rule.count, 0);
 }
 
+/* The response is sent after the commit that frees the rule. */
+static void a_response_outlives_the_deleted_rule(void **state) {
+    struct world *w = *state;
+    creation one = rule("a", "User:u");
+    create(w, &one, 1);
+    commit(w);
+
+    struct delete_acls_request_delete_acls_filter all = {ACL_ANY,   KSTR_NULL, ACL_ANY, KSTR_NULL,
+                                                         KSTR_NULL, ACL_ANY,   ACL_ANY};
+    struct delete_acls_request in = {&all, 1};
+    struct delete_acls_response out;
+    controller_delete_acls(w->c, &w->x, &in, &out, &w->records);
+    const struct delete_acls_response_delete_acls_matching_acl *deleted = out.filter_results[0].matching_acls;
+
+    assert_true(kstr_is(deleted->principal, "User:u"));
+    pmap_each (const struct acl, stored, &w->image->acls) {
+        assert_ptr_not_equal(deleted->resource_name.s, stored->resource);
+        assert_ptr_not_equal(deleted->principal.s, stored->principal);
+        assert_ptr_not_equal(deleted->host.s, stored->host);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         STORY(good_rules_are_made_and_others_refused), STORY(a_rule_for_any_fails_all),
         STORY(a_request_changes_only_so_much),         STORY(a_filter_finds_what_it_names),
-        STORY(what_two_filters_find_goes_once),
+        STORY(what_two_filters_find_goes_once),        STORY(a_response_outlives_the_deleted_rule),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -102,6 +102,28 @@ static void a_reassignment_waits_for_the_new_replica(void **state) {
     assert_int_equal(going_on(w), 0);
 }
 
+/* A response waits for a commit, and its image may be freed meanwhile. */
+static void a_list_of_reassignments_outlives_its_image(void **state) {
+    struct world *w = *state;
+    int32_t on[] = {1}, there[] = {2};
+    add_broker(w, 2);
+    topic_on(w, "t", on, 1);
+    reassign(w, there, 1, true);
+    commit(w);
+
+    struct list_partition_reassignments_request all = {.topics_n = -1};
+    struct list_partition_reassignments_response out;
+    reassignments_list(w->image, &w->arena, &all, &out);
+    const struct list_partition_reassignments_response_ongoing_partition_reassignment *listed =
+        out.topics[0].partitions;
+
+    assert_ids(listed->replicas, listed->replicas_n, "2,1");
+    assert_ptr_not_equal(listed->replicas, p0(w)->replicas);
+    assert_ptr_not_equal(listed->adding_replicas, p0(w)->adding);
+    assert_ptr_not_equal(listed->removing_replicas, p0(w)->removing);
+    assert_ptr_not_equal(out.topics[0].name.s, image_topic_by_name(w->image, "t", 1)->name);
+}
+
 static void what_is_in_sync_already_is_reached_at_once(void **state) {
     struct world *w = *state;
     int32_t on[] = {1, 2}, turned[] = {2, 1}, less[] = {2};
@@ -210,6 +232,7 @@ int main(void) {
         STORY(the_first_replica_is_preferred),
         STORY(an_unclean_election_takes_who_is_there),
         STORY(a_reassignment_waits_for_the_new_replica),
+        STORY(a_list_of_reassignments_outlives_its_image),
         STORY(what_is_in_sync_already_is_reached_at_once),
         STORY(a_broker_is_forgotten),
         STORY(users_are_kept),
