@@ -1,5 +1,5 @@
-/* ottla cluster. This file has describe and unregister; quorum.c, leaders.c, health.c, balance.c and
- * decommission.c have the other commands. */
+/* ottla cluster. This file has describe and unregister; quorum.c, leaders.c, disks.c, health.c, balance.c
+ * and decommission.c have the other commands. */
 #include "cli/manage/cluster.h"
 
 #include <stdio.h>
@@ -119,6 +119,7 @@ static const struct cli_example examples[] = {
     {"ottla cluster quorum", "its controllers and their lag"},
     {"ottla cluster add-voter 4 host4:9093", "turn node 4 from an observer into a voter"},
     {"ottla cluster leaders", "how leaders and replicas are distributed"},
+    {"ottla cluster disks 2", "what fills the disks of broker 2"},
     {"ottla cluster elect", "back to the preferred leaders"},
     {"ottla cluster elect --unclean orders:3", "a leader at any price: records may be lost"},
     {"ottla cluster balance --dry-run", "each broker's load now, and after balancing"},
@@ -143,6 +144,8 @@ static const struct cli_command commands[] = {
     COMMAND("remove-voter", "NODE", "remove a controller from the voters", cluster_remove_voter, NULL, 1, 1),
     COMMAND("leaders", "", "count the partitions that each broker leads", admin_run, NULL, 0, 0,
             .with_admin = cluster_leaders),
+    COMMAND("disks", "BROKER", "show a broker's free disk space and its largest topics", admin_run, NULL, 1,
+            1, .with_admin = cluster_disks),
     COMMAND("elect", "[TOPIC:PARTITION]...", "elect the preferred leaders", cluster_elect, elect_options, 0,
             -1),
     COMMAND("balance", "", "even out replicas, leaders and disks by load", cluster_balance,

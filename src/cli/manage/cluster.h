@@ -6,6 +6,7 @@
 
 int cluster_health(struct cli *c);
 int cluster_leaders(struct cli *c, struct admin *a);
+int cluster_disks(struct cli *c, struct admin *a);
 int cluster_elect(struct cli *c);
 int cluster_decommission(struct cli *c);
 

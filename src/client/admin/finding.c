@@ -11,6 +11,7 @@ static const struct action {
     const char *command, *kind, *label;
 } actions[] = {
     {"ottla why node", "open-node", "Show the broker"},
+    {"ottla cluster disks", "open-node", "Show the broker"},
     {"ottla why topic", "open-topic", "Show the topic"},
     {"ottla topic describe", "open-topic", "Show the topic"},
     {"ottla why group", "open-group", "Show the consumer group"},
