@@ -425,9 +425,12 @@ static int run(struct cli *c) {
     table_init(&s.t, headings, 4);
 
     int status = find_new_nodes(&s);
-    if (!status) status = make_folder(s.folder);
-    if (!status) status = scan_folder(&s);
-    if (!status && !s.names_n && !c->args_n) status = cli_wrong_usage("secure: name the hosts of the nodes");
+    if (!status && c->args_n) status = make_folder(s.folder);
+    if (!status && is_there(s.folder)) status = scan_folder(&s);
+    if (!status && !s.names_n && !c->args_n)
+        status = cli_wrong_usage("secure: %s has no certificates to renew; give their folder with --dir, or "
+                                 "name the hosts of the nodes",
+                                 s.folder);
     if (!status) status = open_authority(&s);
     if (!status) status = plan_cluster(&s);
     if (!status) status = make_clients(&s);
