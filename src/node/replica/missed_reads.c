@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/io/ahead.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "node/replica/replica.h"
@@ -15,5 +16,5 @@ void missed_reads_note(struct replica *p, int64_t offset, int64_t log_start) {
         if (all->at[i].offset == offset && all->at[i].log_start == log_start) return;
 
     if (all->n == MISSED_READS_MAX) memmove(all->at, all->at + 1, (size_t)--all->n * sizeof *all->at);
-    all->at[all->n++] = (struct missed_read){offset, log_start, clock_mono_ms()};
+    all->at[all->n++] = (struct missed_read){offset, log_start, clock_mono_ms() + clock_ahead_ms()};
 }

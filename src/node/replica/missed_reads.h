@@ -14,7 +14,7 @@ struct missed_reads {
     int n;
     struct missed_read {
         int64_t offset, log_start;
-        int64_t first_ms;   /* monotonic */
+        int64_t first_ms;   /* on the coordinators' clock (base/io/ahead.h) */
     } at[MISSED_READS_MAX]; /* the oldest first */
 };
 

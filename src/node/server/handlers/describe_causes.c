@@ -16,6 +16,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/describe_causes.h"
+#include "base/io/ahead.h"
 #include "base/io/clock.h"
 #include "kafka/record/own_topics.h"
 #include "node/replica/missed_reads.h"
@@ -97,10 +98,10 @@ static void add_missed_reads(struct request *r, const struct missed_reads *all,
                              struct describe_causes_response_record *out) {
     out->missed_reads = request_array(r, (size_t)all->n, sizeof *out->missed_reads);
     for (int i = 0; out->missed_reads && i < all->n; i++)
-        out->missed_reads[out->missed_reads_n++] =
-            (struct describe_causes_response_missed_read){.offset = all->at[i].offset,
-                                                          .log_start_offset = all->at[i].log_start,
-                                                          .ago_ms = clock_mono_ms() - all->at[i].first_ms};
+        out->missed_reads[out->missed_reads_n++] = (struct describe_causes_response_missed_read){
+            .offset = all->at[i].offset,
+            .log_start_offset = all->at[i].log_start,
+            .ago_ms = clock_mono_ms() + clock_ahead_ms() - all->at[i].first_ms};
 }
 
 static int16_t find_record(struct request *r, const struct describe_causes_request_position *at,

@@ -10,12 +10,14 @@
 #include "base/container_of.h"
 #include "base/io/loop.h"
 #include "base/uuid.h"
+#include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/server/control/auto_create.h"
 #include "node/server/coordination/coordinators.h"
 #include "node/server/network/access.h"
 #include "node/server/network/arrivals.h"
+#include "node/server/network/complaints.h"
 #include "node/server/network/net.h"
 
 enum {
@@ -108,6 +110,25 @@ static struct found find(struct request *r, int8_t type, struct kstr key) {
     if (type == COORDINATOR_SHARE && (r->version < FIRST_VERSION_WITH_SHARE || !read_share_key(r, &key)))
         return none(KERR_INVALID_REQUEST);
     return find_partition(r, (enum coordinator_kind)type, key);
+}
+
+static void check_replication_factor(struct request *r, enum coordinator_kind kind) {
+    static const struct {
+        enum cfg_id id;
+        const char *name;
+    } settings[COORDINATORS] = {
+        [COORDINATOR_GROUP] = {CFG_OFFSETS_TOPIC_REPLICATION_FACTOR, "offsets.topic.replication.factor"},
+        [COORDINATOR_TXN] = {CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
+                             "transaction.state.log.replication.factor"},
+        [COORDINATOR_SHARE] = {CFG_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR,
+                               "share.coordinator.state.topic.replication.factor"},
+    };
+
+    int64_t replicas = config_int(r->node->config, settings[kind].id);
+    int32_t brokers = image_brokers_n(request_image(r));
+    if (replicas > brokers)
+        complain_of_replication_factor(r, coordinators_topic(r->node->coordinators, kind),
+                                       settings[kind].name, replicas, brokers);
 }
 
 /* Once for a request, however many keys it has: they are all of one type. */
@@ -214,6 +235,7 @@ void handle_find_coordinator(struct request *r, const struct find_coordinator_re
         return;
     }
     struct waiting *w = request_alloc(r, sizeof *w);
+    check_replication_factor(r, (enum coordinator_kind)in->key_type);
     create_topic(r, in->key_type);
     *w = (struct waiting){.timer.on_due = on_retry_timer, .request = r, .in = in};
     w->until = loop_now(r->net->loop) + WAIT_MS;

@@ -100,6 +100,19 @@ void complain_of_dead_letters(const struct request *r, const char *topic, int32_
     event_log_note(r->node->event_log, &e);
 }
 
+void complain_of_replication_factor(const struct request *r, struct kstr topic, const char *setting,
+                                    int64_t replicas, int32_t brokers) {
+    char text[COMPLAINT_TEXT];
+    snprintf(text, sizeof text, "%s is %lld, but the cluster has only %d broker%s", setting,
+             (long long)replicas, brokers, brokers == 1 ? "" : "s");
+
+    struct event e = event_of(r, EVENTS_REFUSAL, kerr_name(KERR_INVALID_REPLICATION_FACTOR));
+    e.text = kstr_of(text);
+    e.resource_type = ACL_TOPIC;
+    e.resource = topic;
+    event_log_note(r->node->event_log, &e);
+}
+
 /* ---- errors in responses ---- */
 
 /* Clients get over most retriable errors by themselves; these they do not, or not soon. */
@@ -181,9 +194,12 @@ static void log_error_event(struct search *s, const struct place *where, int16_t
     if (e.resource_type == ACL_TOPIC && partition) e.partition = *partition;
 
     /* ottla's services create their topics only when they need them, and until then keep asking for them. */
-    bool awaits_own_topic = code == KERR_UNKNOWN_TOPIC_OR_PARTITION && r->handler->key == API_METADATA &&
-                            topic_is_own(e.resource.s, e.resource.len);
-    if (awaits_own_topic || is_probe(r)) e.chapter = EVENTS_PROBE;
+    bool awaits_own_topic =
+        code == KERR_UNKNOWN_TOPIC_OR_PARTITION && r->handler->key == API_METADATA &&
+        (topic_is_own(e.resource.s, e.resource.len) || kstr_is(e.resource, "__consumer_offsets"));
+    /* While nodes are down, the alerts keep trying to write to theirs. */
+    bool is_of_alerts = code == KERR_REQUEST_TIMED_OUT && kstr_is(e.resource, "__ottla_alerts");
+    if (awaits_own_topic || is_of_alerts || is_probe(r)) e.chapter = EVENTS_PROBE;
 
     event_log_note(r->node->event_log, &e);
     image_unref(image);

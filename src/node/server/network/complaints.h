@@ -25,6 +25,10 @@ void complain_of_quota(const struct request *r, enum quota_type type, int32_t ms
 /* Loop thread: records of a Produce were moved to a dead-letter topic, which no answer says. */
 void complain_of_dead_letters(const struct request *r, const char *topic, int32_t partition, int32_t records,
                               const char *reason);
+/* Loop thread: a coordinator's topic cannot be created, because its setting asks for more replicas than there
+ * are brokers. The client is only told to try again. */
+void complain_of_replication_factor(const struct request *r, struct kstr topic, const char *setting,
+                                    int64_t replicas, int32_t brokers);
 /* Loop thread: looks for errors in a response of that request. Those that are part of a healthy client's
  * life, such as NOT_LEADER_OR_FOLLOWER, are left out. */
 void complain_of_response(const struct request *r, const void *response);
