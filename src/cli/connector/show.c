@@ -20,7 +20,7 @@ bool connector_print_json(const struct connector_link *link, const struct jvalue
 
 int connector_tell_failure(struct connector_link *link, const char *name, const char *cause) {
     fflush(stdout);
-    return cli_fail("%s has failed: %s; when that is mended: `ottla connector restart %s`", name, cause,
+    return cli_fail("%s has failed: %s; once that is fixed: `ottla connector restart %s`", name, cause,
                     format_shell_word(&link->arena, kstr_of(name)));
 }
 

@@ -153,12 +153,23 @@ static void print_total_lag(const struct group_view *g) {
         printf(", lag %s%lld", unknown ? "at least " : "", (long long)total);
 }
 
+/* They are not part of the lag, which would look fine without this. A single offset may be a marker. */
+static void print_deleted(const struct group_view *g) {
+    int64_t total = 0;
+    for (int32_t i = 0; i < g->partitions_n; i++) {
+        const struct group_partition *p = &g->partitions[i];
+        if (p->committed >= 0 && p->start - 1 > p->committed) total += p->start - p->committed;
+    }
+    if (total) printf(", %lld records deleted past its offsets", (long long)total);
+}
+
 static void view_text(const struct group_view *g) {
     print_escaped("%.*s: %.*s, %.*s%s%.*s, %d member%s", g->name.len, g->name.s, g->state.len, g->state.s,
                   g->type.len, g->type.s, g->assignor.len > 0 ? ", assignor " : "",
                   g->assignor.len > 0 ? g->assignor.len : 0, g->assignor.s ? g->assignor.s : "", g->members_n,
                   g->members_n == 1 ? "" : "s");
     print_total_lag(g);
+    print_deleted(g);
     if (g->epoch >= 0) printf(", epoch %d (assigned %d)", g->epoch, g->assignment_epoch);
     putchar('\n');
     if (g->members_n) members_text(g);

@@ -126,7 +126,7 @@ static void print_group(const struct cli *c, struct admin *a, const struct expla
     if (lag_records(l) < 0 && !l->verdict.records)
         printf("lag:   -");
     else
-        printf("lag:   %s%s", lag_records(l) < 0 ? "at least " : "",
+        printf("lag:   %s%s", l->verdict.unknown && l->verdict.records ? "at least " : "",
                format_count(records, l->verdict.records, "record"));
     if (l->verdict.age_ms > 0) printf(", %s", format_duration(age, l->verdict.age_ms));
     if (l->verdict.unknown)
@@ -199,8 +199,8 @@ static void print(const struct cli *c, struct admin *a, const struct explanation
         x->events.n ? begin_list(c, x->lag ? "Refusals" : "Events", x->events.n, EVENTS_SHOWN) : 0;
     if (x->events.n) print_events(a, x->events.v + hidden, x->events.n - hidden, true);
     if (x->events.offered && !x->events.n && !x->rebalances_n && strcmp(x->about, "cluster"))
-        printf("%sThe brokers have noted no event of it since %s.\n", x->lag || x->findings_n ? "\n" : "",
-               time_of(x->events.since_ms, time));
+        printf("%sThe brokers have recorded no related events since %s.\n",
+               x->lag || x->findings_n ? "\n" : "", time_of(x->events.since_ms, time));
     for (int32_t i = 0; i < x->notes_n; i++) printf("%s%s\n", i ? "" : "\n", x->notes[i]);
 }
 

@@ -76,7 +76,7 @@ int events_ask(struct admin *a, int32_t chapters, const char *name, struct event
 static const struct {
     const char *cause, *advice;
 } advices[] = {
-    {"session-timeout", "its process died, paused, or lost its network; see its log"},
+    {"session-timeout", "its process died or paused, or it could not reach the coordinator; see its log"},
     {"rebalance-timeout",
      "it takes too long between two polls: lower max.poll.records, or raise max.poll.interval.ms"},
     {"not-fetching", "see whether that broker hangs, and whether it can reach the leader"},

@@ -42,7 +42,10 @@ int explain_events(struct admin *a, struct explanation *x, int32_t chapters, con
     if (x->events.partial)
         note(x, "You may not describe the cluster, so you see nothing of other users' clients.");
     if (x->events.silent_n)
-        note(x, arena_printf(&a->arena, "The events of broker %s are missing: it does not answer.",
+        note(x, arena_printf(&a->arena,
+                             x->events.silent_n == 1
+                                 ? "The events of broker %s are missing: it does not answer."
+                                 : "The events of brokers %s are missing: they do not answer.",
                              format_ints(ids, sizeof ids, x->events.silent, x->events.silent_n)));
     return 0;
 }

@@ -38,4 +38,7 @@ const char *lag_mend(struct admin *a, const struct group_lag *lag);
 /* The sentence for a group that churns (group_churns), whatever its verdict. */
 const char *lag_churn_sentence(struct admin *a, const struct group_lag *lag);
 
+/* lag_sentence has these words if the group waits behind an open transaction. */
+#define LAG_IN_TRANSACTION "a transaction is still open there"
+
 #endif

@@ -4,6 +4,10 @@
 #include "client/admin/lag.h"
 #include "client/admin/words.h"
 
+#define QUERY_GROUPS "ottla-sql-" /* the prefix of their names */
+
+enum { DAY_MS = 24 * 60 * 60 * 1000 };
+
 static const char *or_nothing(const char *text) { return text ? text : ""; }
 
 /* "orders:3" */
@@ -45,15 +49,15 @@ static const char *rebalancing(struct admin *a, const struct group_lag *l) {
 /* "; a transaction is still open there: …", or nothing */
 static const char *transaction(struct admin *a, const struct group_lag *l) {
     if (l->verdict.worst < 0 || !l->partitions[l->verdict.worst].in_transaction) return "";
-    if (!l->held_back) return "; a transaction is still open there";
-    return or_nothing(arena_printf(&a->arena, "; a transaction is still open there: %s",
-                                   held_back_sentence(a, l->held_back)));
+    if (!l->held_back) return "; " LAG_IN_TRANSACTION;
+    return or_nothing(
+        arena_printf(&a->arena, "; " LAG_IN_TRANSACTION ": %s", held_back_sentence(a, l->held_back)));
 }
 
-/* "; in all, 3 partitions stand still", or nothing */
+/* "; in all, 3 partitions have stalled", or nothing */
 static const char *others_stalled(struct admin *a, const struct group_lag *l) {
     if (l->verdict.stalled < 2) return "";
-    return or_nothing(arena_printf(&a->arena, "; in all, %d partitions stand still", l->verdict.stalled));
+    return or_nothing(arena_printf(&a->arena, "; in all, %d partitions have stalled", l->verdict.stalled));
 }
 
 static const char *stuck(struct admin *a, const struct group_lag *l) {
@@ -67,8 +71,7 @@ static const char *stuck(struct admin *a, const struct group_lag *l) {
 static const char *crashing(struct admin *a, const struct group_lag *l) {
     char time[DURATION_TEXT];
     return arena_printf(
-        &a->arena,
-        "its consumers start and end again and again, and none has got past offset %lld of %s for %s%s",
+        &a->arena, "its consumers keep restarting, and none has got past offset %lld of %s for %s%s",
         (long long)l->view.partitions[l->verdict.worst].committed, place(a, l),
         format_duration(time, l->partitions[l->verdict.worst].still_ms), others_stalled(a, l));
 }
@@ -144,7 +147,10 @@ static const char *unstick(struct admin *a, const struct group_lag *l, const cha
                                     "look at the consumer's log, and at the record: `ottla consume %s "
                                     "--partition %d --from %lld --count 1`",
                                     topic, p->partition, (long long)p->committed);
-    if (!look || l->verdict.stalled > 1) return look;
+    if (!look) return NULL;
+    if (l->verdict.stalled > 1)
+        return arena_printf(&a->arena, "%s; the cause may just as well be in another stalled partition",
+                            look);
 
     return arena_printf(&a->arena,
                         "%s; only if the log shows that it fails on this very record, and you can do without "
@@ -166,8 +172,15 @@ static const char *accept_loss(struct admin *a, const struct group_lag *l, const
 }
 
 static const char *restart(struct admin *a, const struct group_lag *l, const char *group) {
-    if (l->facts.timed_out || l->facts.recent_rebalances > 2) /* more than one to join, and one to leave */
-        return "see in its consumers' logs why they ended, and start them again";
+    const struct group_facts *g = &l->facts;
+    if (!strncmp(admin_cstr(a, l->view.name), QUERY_GROUPS, strlen(QUERY_GROUPS)))
+        return "it belongs to a continuous query: `ottla sql 'SELECT name, state, error FROM ottla.queries'`";
+
+    /* Deleting a group loses its position, so that is not offered for one that has just been at work. */
+    bool has_restarted = g->recent_rebalances > 2; /* more than one to join, and one to leave */
+    bool was_at_work = g->left_ms >= 0 && g->left_ms < DAY_MS && g->awake_ms - g->left_ms > CAUSE_PATIENCE_MS;
+    if (g->timed_out || has_restarted || was_at_work)
+        return "check its consumers' logs for why they exited or stopped polling, and start them again";
     return arena_printf(&a->arena, "start its consumers; if it is no longer needed: `ottla group delete %s`",
                         group);
 }
@@ -199,6 +212,8 @@ const char *lag_mend(struct admin *a, const struct group_lag *l) {
     case CAUSE_CRASHING: text = unstick(a, l, group); break;
     case CAUSE_LOST: text = accept_loss(a, l, group); break;
     case CAUSE_REBALANCING:
+        if (l->verdict.unreachable)
+            return "a broker does not answer, which can hold up a rebalance; see `ottla cluster health`";
         text = arena_printf(
             &a->arena,
             "`ottla why group %s` lists who came and left; a member must poll within max.poll.interval.ms",

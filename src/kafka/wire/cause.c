@@ -64,8 +64,13 @@ static bool is_read(const struct group_facts *g, const struct partition_facts *p
     return g->members || (p->from_outside && p->still_ms < g->patience_ms);
 }
 
+/* What the members subscribe to is known only once they have rebalanced. */
+bool lag_is_unsubscribed(const struct group_facts *g, const struct partition_facts *p) {
+    return g->members && !g->rebalancing ? !p->subscribed : p->was_unsubscribed;
+}
+
 int64_t lag_lost_ahead(const struct group_facts *g, const struct partition_facts *p) {
-    if (g->members && !p->subscribed) return 0;
+    if (g->members && lag_is_unsubscribed(g, p)) return 0;
 
     /* A consumer that is at work may have fetched them in time, and only not have committed yet. */
     bool is_at_work = is_read(g, p) && p->still_ms >= 0 && p->still_ms < g->patience_ms;
@@ -83,8 +88,7 @@ static bool has_stalled_for(const struct partition_facts *p, int64_t ms) {
 }
 
 static bool is_crashing(const struct group_facts *g, const struct partition_facts *p) {
-    /* What the members subscribe to is known only once they have rebalanced. */
-    if (g->members && !g->rebalancing ? !p->subscribed : p->was_unsubscribed) return false;
+    if (lag_is_unsubscribed(g, p)) return false;
 
     int64_t ms = g->restarts_ms > g->patience_ms ? g->restarts_ms : g->patience_ms;
     return g->keeps_restarting && !p->in_transaction && p->age_ms >= ms && has_stalled_for(p, ms);
@@ -97,7 +101,7 @@ static enum lag_cause present_cause(const struct group_facts *g, const struct pa
     if (lag_lost_ahead(g, p)) return CAUSE_LOST;
     if (!waits(p)) return CAUSE_NONE;
     if (is_crashing(g, p)) return CAUSE_CRASHING;
-    if (g->members && !p->subscribed) return CAUSE_UNSUBSCRIBED;
+    if (g->members && lag_is_unsubscribed(g, p)) return CAUSE_UNSUBSCRIBED;
     if (!is_read(g, p)) return CAUSE_GONE;
     if (!g->has_offsets) return had_time ? CAUSE_NEVER_COMMITTED : CAUSE_NONE;
     if (p->age_ms >= 0 && p->age_ms < g->patience_ms) return CAUSE_NONE;

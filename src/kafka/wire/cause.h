@@ -73,6 +73,8 @@ struct group_facts group_facts_of(const struct describe_causes_response_progress
 /* It has rebalanced far more often than a healthy group does, and has not calmed down yet. */
 bool group_churns(const struct group_facts *g);
 
+/* The offset is left over from a topic that the members no longer read. */
+bool lag_is_unsubscribed(const struct group_facts *g, const struct partition_facts *p);
 /* The records that were deleted before the group read them, and that its offset still points to. */
 int64_t lag_lost_ahead(const struct group_facts *g, const struct partition_facts *p);
 /* Those, and the ones that it has moved past. */

@@ -28,6 +28,7 @@ static void each_cause_has_its_facts(void **state) {
     EXPECT("gone", g.members = 0, p.age_ms = SHORT);
     EXPECT("never-committed", g.has_offsets = false);
     EXPECT("unsubscribed", p.subscribed = false, p.still_ms = LONG);
+    EXPECT("rebalancing", g.rebalancing = true, p.subscribed = false); /* that is not known yet */
     EXPECT("behind", p.still_ms = -1);
     EXPECT("rebalancing", g.rebalancing = true, p.still_ms = LONG);
     EXPECT("rebalancing", g.recent_rebalances = 3);
