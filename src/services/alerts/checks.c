@@ -89,6 +89,30 @@ void check_silent(struct look *l) {
     }
 }
 
+void check_no_coordinator(struct look *l) {
+    for (int i = 0; i < l->survey->missing_topics_n; i++) {
+        const struct seen_missing_topic *t = &l->survey->missing_topics[i];
+        look_found(
+            l, OF_TOPIC(t),
+            look_text(l, "clients find no coordinator, because %s cannot be created", t->name), t->why,
+            "# start more brokers, or lower that setting in server.properties and restart the brokers");
+    }
+}
+
+/* Their names and errors are left to SQL, because those need the right to read the queries' topic. */
+void check_queries(struct look *l) {
+    const struct seen_queries *q = &l->survey->queries;
+    int failing = q->failed + q->retrying;
+    l->is_blind = !q->is_known;
+    if (!failing) return;
+
+    look_found(l, &(struct subject){0},
+               look_text(l, "%d continuous %s failing", failing, failing == 1 ? "query is" : "queries are"),
+               q->failed ? "a query in the state `failed` stays stopped until it is replaced or resumed"
+                         : "a query in the state `retrying` continues by itself once the cause is gone",
+               NULL);
+}
+
 /* ---- brokers: one slow broker is one alert, however many topics it has ---- */
 
 void check_flapping(struct look *l) {
@@ -214,7 +238,7 @@ static void find_ranges(struct look *l, bool lost, const char *cause) {
 void check_unchecked(struct look *l) {
     for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n; b++)
         if (b->unchecked)
-            look_found_on_node(l, b->id, look_text(l, "the logs of broker %d may not be whole", b->id),
+            look_found_on_node(l, b->id, look_text(l, "the logs of broker %d may not be intact", b->id),
                                b->unchecked, NULL);
 
     /* Damage without offsets names its log, and may also be on a node that is only a controller. */
@@ -225,7 +249,7 @@ void check_unchecked(struct look *l) {
                                 ? "was damaged, and is not served until it has been recovered again"
                                 : "is being checked for damage, or repaired";
         look_found_on_node(l, d->node,
-                           look_text(l, "the logs of %s %d may not be whole",
+                           look_text(l, "the logs of %s %d may not be intact",
                                      d->on_controller ? "controller" : "broker", d->node),
                            look_text(l, "%s:%d %s", d->topic, d->partition, state), NULL);
     }
@@ -233,10 +257,10 @@ void check_unchecked(struct look *l) {
 
 void check_damaged(struct look *l) {
     find_ranges(l, false,
-                "the repair waits for another replica, which may have a whole copy but does not give it");
+                "the repair waits for another replica, which may have an intact copy but is not serving it");
 }
 
 void check_lost(struct look *l) {
     find_ranges(l, true,
-                "they were damaged on the disk, and no replica had a whole copy; consumers pass them");
+                "they were damaged on the disk, and no replica had an intact copy; consumers skip them");
 }

@@ -18,8 +18,8 @@ static void judge_failed_connector(struct look *l, const struct seen_connector *
 
     const char *cause = "it cannot run here, or not as it is configured";
     if (c->failed_tasks)
-        cause = look_text(l, "%d of its %s met an error that does not pass by itself, and will not try again",
-                          c->failed_tasks, look_count(l, c->tasks, "task"));
+        cause = look_text(l, "%d of its %s hit a permanent error, and will not retry", c->failed_tasks,
+                          look_count(l, c->tasks, "task"));
     if (c->has_slot)
         cause = look_text(l, "%s; meanwhile PostgreSQL keeps all new WAL for its replication slot", cause);
     look_found(l, s, look_text(l, "connector %.200s has failed", c->name), cause, NULL);

@@ -120,10 +120,12 @@ static void judge_restarts(struct look *l, const struct seen_reader *r, const st
     if (r->is_suspect) look_blind(l, LABEL_GROUP, r->group);
     if (r->verdict != CAUSE_CRASHING) return;
 
-    look_found(l, s,
-               look_text(l, "group %.200s keeps crashing at offset %lld of %s:%d", r->group,
-                         (long long)r->stalled.committed, r->topic, r->stalled.partition),
-               r->cause, NULL);
+    /* Where several partitions have stalled, the first one need not have the record that is to blame. */
+    const char *where = r->stalled_partitions > 1
+                            ? look_text(l, "in %s", r->topic)
+                            : look_text(l, "at offset %lld of %s:%d", (long long)r->stalled.committed,
+                                        r->topic, r->stalled.partition);
+    look_found(l, s, look_text(l, "group %.200s keeps crashing %s", r->group, where), r->cause, NULL);
 }
 
 void check_stuck(struct look *l) { each_reader(l, WITH_MEMBERS, judge_commits); }
@@ -150,8 +152,9 @@ static void judge_absence(struct look *l, const struct seen_reader *r, const str
     int64_t ran_ms = is_told ? r->facts.awake_ms - r->facts.left_ms : seen->last_ms - seen->first_ms;
     bool was_at_work = r->facts.timed_out || ran_ms > l->values->threshold * 1000;
 
-    /* Consumers that are started on demand need time, too, however long ago they left. */
-    int64_t waited_ms = r->lag_ms >= 0 && r->lag_ms < gone_ms ? r->lag_ms : gone_ms;
+    /* Consumers that are started on demand need time, too, however long ago they left. One that has timed out
+     * had stopped reading long before it was removed. */
+    int64_t waited_ms = r->lag_ms >= 0 && (r->lag_ms < gone_ms || r->facts.timed_out) ? r->lag_ms : gone_ms;
     if (!look_is_firing(l, s) && (!was_at_work || waited_ms < r->facts.patience_ms)) return;
 
     look_found(l, s,
@@ -171,7 +174,7 @@ void check_churn(struct look *l) {
             continue;
         }
         look_found(l, &(struct subject){.labels[LABEL_GROUP] = c->group},
-                   look_text(l, "group %.200s rebalances again and again", c->group), c->cause, NULL);
+                   look_text(l, "group %.200s keeps rebalancing", c->group), c->cause, NULL);
     }
 }
 

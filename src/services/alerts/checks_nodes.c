@@ -32,7 +32,7 @@ void check_split(struct look *l) {
     struct node_set own = {0};
     for (int i = 0; i < probe->nodes_n; i++) node_set_add(&own, probe->nodes[i].id);
     look_found(l, &whole_cluster, "the bootstrap addresses lead to different clusters",
-               look_text(l, "a client's records go now to one and now to another. Cluster %s has only %s%s",
+               look_text(l, "a client's records may end up in any of them. Cluster %s has only %s%s",
                          probe->cluster, look_nodes(l, "node", &own), others),
                look_text(l, "# list only one cluster's nodes; or, %s", advise_joining(l)));
 }
@@ -71,8 +71,8 @@ void check_no_controller(struct look *l) {
     bool knows_which = away.n && probed == probe->controllers.n;
     look_found(
         l, &whole_cluster, "no active controller answers",
-        "the controller quorum does not answer, because a majority of it is down or cut off. No leader is "
-        "elected, nothing can be changed, and writes with acks=all fail where a replica is away",
+        "the controller quorum does not answer, because half or more of it is down or cut off. No leader is "
+        "elected, nothing can be changed, and writes with acks=all fail where a replica is down",
         knows_which ? advise_start(l, &away) : NULL);
 }
 

@@ -136,6 +136,7 @@ int alerts_options_read(struct alerts_options *o, const struct web_cluster *c, c
                                  .interval_ms = 2000,
                                  .timeout_ms = 2000,
                                  .start_delay_ms = 60000,
+                                 .has_fixed_delay = own(c, "start.delay.ms") != NULL,
                                  .topic_timeout_ms = 15000,
                                  .cluster_name = own(c, "cluster.name"),
                                  .bootstrap = bootstrap ? bootstrap : c->bootstrap,

@@ -12,6 +12,7 @@ enum { RECEIVERS_MAX = 16 };
 struct alerts_options {
     bool enabled;
     int64_t interval_ms, timeout_ms, start_delay_ms, topic_timeout_ms;
+    bool has_fixed_delay;     /* the operator has set start.delay.ms, so nothing cuts it short */
     const char *cluster_name; /* NULL: its id */
     const char *bootstrap;
     bool has_bad_login; /* alerts_options_read has failed, but only because of the login */

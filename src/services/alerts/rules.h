@@ -1,11 +1,11 @@
 /* The table of the built-in rules, and the values that operators may change. A new rule is a row in rules.c,
- * a function of checks.h, and a row in docs/alerts.md. Pure. */
+ * a function of checks.h, a row in docs/alerts.md, and an incident in tests/incidents. Pure. */
 #ifndef OTTLA_SERVICES_ALERTS_RULES_H
 #define OTTLA_SERVICES_ALERTS_RULES_H
 
 #include "services/alerts/alert.h"
 
-enum { RULES = 50, SETTING_TEXT = 24 };
+enum { RULES = 52, SETTING_TEXT = 24 };
 
 enum rule_source { FROM_PROBE, FROM_SURVEY, FROM_CONNECTORS };
 

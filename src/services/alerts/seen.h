@@ -172,6 +172,7 @@ struct seen_reader {
     int64_t lost, lost_ahead;     /* records, as kafka/wire/cause.h counts them */
     struct seen_position stalled; /* where it is stuck or crashing, */
     int64_t stalled_ms;           /* and for how long */
+    int32_t stalled_partitions;
 };
 
 /* A group that rebalances again and again. */
@@ -250,6 +251,18 @@ struct seen_copies {
     int read_only_n;
 };
 
+/* A coordinator's topic that clients are waiting for, and that has too few brokers to be created. */
+struct seen_missing_topic {
+    const char *name, *why;
+};
+enum { MISSING_TOPICS_MAX = 3 }; /* of groups, of transactions and of share groups */
+
+/* Continuous queries that are not paused. */
+struct seen_queries {
+    bool is_known;
+    int failed, retrying;
+};
+
 struct survey {
     struct seen_broker *brokers;
     struct seen_directory *directories;
@@ -271,6 +284,9 @@ struct survey {
     struct seen_transaction *transactions;
     int churns_n, transactions_n;
     bool has_all_transactions;
+    struct seen_missing_topic missing_topics[MISSING_TOPICS_MAX];
+    int missing_topics_n;
+    struct seen_queries queries;
 };
 
 /* ---- the connectors ---- */

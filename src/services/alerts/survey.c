@@ -19,7 +19,10 @@
 #include "services/alerts/alert.h"
 #include "services/alerts/store.h"
 
-enum { REPLICAS_MAX = 32 /* the bits of in_sync */ };
+enum {
+    REPLICAS_MAX = 32,     /* the bits of in_sync */
+    ASKS_AGAIN_MS = 30000, /* a client that still needs a coordinator asks again within this time */
+};
 
 typedef struct metadata_response_metadata_response_topic topic;
 typedef struct metadata_response_metadata_response_partition partition;
@@ -77,6 +80,8 @@ void surveyor_free(struct surveyor *s) {
 
 bool survey_ask(const struct surveyor *s, struct admin *a, int32_t node, int16_t key, int16_t at_most,
                 const void *request, void *response) {
+    if (node >= 0 && s->is_silent && s->is_silent(s->ctx, node)) return false;
+
     return !(s->end && atomic_load(s->end)) &&
            !client_do(a->client, &(struct client_call){.key = key,
                                                        .at_most = at_most,
@@ -254,7 +259,22 @@ static void see_elections(struct taking *w) {
     }
 }
 
-/* ---- invalid records, and clients that never arrive ---- */
+/* ---- invalid records, and clients that find no broker or coordinator ---- */
+
+static void see_missing_topic(struct taking *w, const struct describe_causes_response_event *e) {
+    struct survey *out = w->out;
+    if (!kstr_is(e->request, "FindCoordinator") ||
+        !kstr_is(e->cause, kerr_name(KERR_INVALID_REPLICATION_FACTOR)))
+        return;
+    if (e->resource.len <= 0 || e->resource.len > LABEL_MAX) return;
+    if (hashmap_get(&w->s->topics, e->resource.s, (size_t)e->resource.len)) return; /* it exists by now */
+
+    for (int i = 0; i < out->missing_topics_n; i++)
+        if (kstr_is(e->resource, out->missing_topics[i].name)) return;
+    if (out->missing_topics_n < MISSING_TOPICS_MAX)
+        out->missing_topics[out->missing_topics_n++] =
+            (struct seen_missing_topic){admin_cstr(w->a, e->resource), admin_cstr(w->a, e->text)};
+}
 
 /* From the broker's recent events; Apache Kafka has none. */
 static void see_events(struct taking *w, const struct seen_broker *b) {
@@ -272,6 +292,7 @@ static void see_events(struct taking *w, const struct seen_broker *b) {
         struct seen_broker *unreached = e->chapter == EVENTS_ADDRESS ? survey_broker(out, e->broker) : NULL;
         if (unreached && e->last_ms > r.now_ms - EVENT_RECENT_MS)
             unreached->absentee = event_sentence(w->a, &(struct node_event){*e});
+        if (e->last_ms > r.now_ms - ASKS_AGAIN_MS) see_missing_topic(w, e);
 
         bool dead_letters = kstr_is(e->cause, EVENT_DEAD_LETTERS);
         if (!dead_letters && !kstr_is(e->cause, kerr_name(KERR_INVALID_RECORD))) continue;
@@ -336,6 +357,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
     survey_replicas(s, a, &w.meta, out);
     for (int i = 0; i < out->brokers_n; i++) see_events(&w, &out->brokers[i]);
     survey_copies(s, a, out);
+    survey_queries(s, a, out);
     survey_transactions(s, a, out);
     if (groups->any) survey_groups(s, a, groups, out);
     return 0;

@@ -32,6 +32,9 @@ struct surveyor {
     uint32_t surveys;
     unsigned turns[3];      /* of the groups that are examined one by one, by their urgency */
     const atomic_bool *end; /* once it is set, the survey gives up; may be NULL */
+    /* Has a later probe found this broker silent? Each step would otherwise wait for it. May be NULL. */
+    bool (*is_silent)(void *ctx, int32_t id);
+    void *ctx;
     bool is_single; /* one survey for one user, who sees all of it; it also waits for followers that stall */
     bool awaits_moves; /* a replica that a reassignment is adding counts as behind */
     /* As it was last told: */
@@ -61,6 +64,7 @@ void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result
 void survey_replicas(struct surveyor *s, struct admin *a, const struct metadata_response *meta,
                      struct survey *out);
 void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out);
+void survey_queries(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *groups,
                    struct survey *out);

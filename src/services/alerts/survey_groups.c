@@ -177,7 +177,7 @@ static void explain(struct admin *a, struct group_lag lag, struct seen_reader *r
     if (lag.verdict.unreachable) return;
 
     r->is_suspect = false;
-    r->empty |= !lag.partitions[0].subscribed; /* the offsets are left over from another time */
+    r->empty |= !lag.facts.members || lag_is_unsubscribed(&lag.facts, lag.partitions);
     r->lag = lag.verdict.records;
     r->lag_ms = lag.verdict.age_ms;
     r->verdict = lag.verdict.cause;
@@ -190,6 +190,7 @@ static void explain(struct admin *a, struct group_lag lag, struct seen_reader *r
     const struct group_partition *at = &lag.view.partitions[lag.verdict.worst];
     const struct partition_facts *facts = &lag.partitions[lag.verdict.worst];
     r->stalled = (struct seen_position){at->partition, at->committed, at->end};
+    r->stalled_partitions = lag.verdict.stalled;
     r->stalled_ms = facts->still_ms < facts->age_ms ? facts->still_ms : facts->age_ms;
     if (lag.facts.awake_ms < r->stalled_ms) r->stalled_ms = lag.facts.awake_ms;
 }

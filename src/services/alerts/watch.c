@@ -38,8 +38,11 @@ static void on_alert_changed(void *ctx, const struct alert *a, bool fires) {
 }
 
 #define EACH_COND(w)                                                                                         \
-    { &(w)->probe_due, &(w)->survey_due, &(w)->topic_due, &(w)->delivery_due, &(w)->caught_up }
-enum { CONDS = 5 };
+    {                                                                                                        \
+        &(w)->probe_due, &(w)->survey_due, &(w)->connectors_due, &(w)->topic_due, &(w)->delivery_due,        \
+            &(w)->caught_up                                                                                  \
+    }
+enum { CONDS = 6 };
 
 static int start_thread(struct watch *w, const char *name, void *(*run)(void *arg), void *arg) {
     int err = thread_start(&w->threads[w->threads_n], name, 0, run, arg);
@@ -63,6 +66,7 @@ static int start_threads(struct watch *w) {
     int err = start_thread(w, "alerts-topic", watch_run_topic, w);
     if (!err) err = start_thread(w, "alerts-probe", watch_run_probes, w);
     if (!err) err = start_thread(w, "alerts-survey", watch_run_surveys, w);
+    if (!err) err = start_thread(w, "alerts-connect", watch_run_connectors, w);
     for (int i = 0; !err && i < w->senders_n; i++)
         err = start_thread(w, "alerts-sender", watch_run_sender, &w->senders[i]);
     mutex_unlock(&w->lock);

@@ -23,7 +23,8 @@ const char *watch_cluster_name(const struct watch *w);
 
 /* The result is in the arena. It may block. false: they cannot be listed now. */
 typedef bool connector_lister(void *ctx, struct arena *arena, struct seen_connectors *out);
-/* From now on it is called after each survey, on that thread. ctx outlives the watch. */
+/* From now on it is called as often as the cluster is surveyed, on a thread of its own. ctx outlives
+ * the watch. */
 void watch_follow_connectors(struct watch *w, connector_lister *list, void *ctx);
 
 /* Fills the board with everything; board_finish comes next. false: the arena is full. */

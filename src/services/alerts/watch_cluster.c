@@ -1,4 +1,4 @@
-/* The two threads that look at the cluster, and show the judge what they see (watch_state.h). */
+/* The threads that look at the cluster, and show the judge what they see (watch_state.h). */
 #include "base/log.h"
 #include "services/alerts/prober.h"
 #include "services/alerts/survey.h"
@@ -8,6 +8,7 @@ enum {
     SURVEY_INTERVALS = 15,     /* between two surveys, at most */
     SURVEY_SOON_INTERVALS = 3, /* and at least */
     UNSETTLED_SURVEYS = 2,     /* come soon after the nodes have changed */
+    CONNECTORS_MEMORY_MAX = 512 << 20,
 };
 
 /* ---- the probe ---- */
@@ -21,9 +22,22 @@ static bool nodes_have_changed(const struct watch *w, const struct probe_result 
     return false;
 }
 
+/* Has a broker that answered the last probe gone away? */
+static bool has_lost_a_broker(struct watch *w, const struct probe_result *seen) {
+    vec_each (before, &w->nodes) {
+        const struct seen_node *now = probe_find_node(seen, before->id);
+        if (before->reply == REPLY_CAME && (!seen->reached || (now && node_is_away(now)))) return true;
+    }
+    return false;
+}
+
 /* Tells the other threads what they need of a probe. */
 static void publish_probe(struct watch *w, const struct prober *prober, const struct probe_result *seen,
                           int64_t began_ms) {
+    /* The delay is for nodes that are still starting, not for one that has failed since. */
+    if (!w->options.has_fixed_delay && has_lost_a_broker(w, seen))
+        w->judge.quiet_until_ms = sooner(w->judge.quiet_until_ms, began_ms);
+
     if (nodes_have_changed(w, seen)) {
         bool is_first = !w->cluster;
         w->unsettled = is_first ? 0 : UNSETTLED_SURVEYS;
@@ -103,6 +117,17 @@ static struct group_choice choose_groups(const struct watch *w, struct admin *a)
     return choice;
 }
 
+/* The survey calls it, so the lock is not held. */
+static bool is_broker_silent(void *ctx, int32_t id) {
+    struct watch *w = ctx;
+    bool answers = false;
+
+    mutex_lock(&w->lock);
+    vec_each (node, &w->nodes) answers |= node->id == id && node->reply == REPLY_CAME;
+    mutex_unlock(&w->lock);
+    return !answers;
+}
+
 static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch_client *client) {
     struct admin *a = &client->admin;
     struct moment began = moment_now();
@@ -129,27 +154,10 @@ static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch
     arena_reset(&a->arena);
 }
 
-/* After the survey is judged, because a broker that hangs may keep it waiting. */
-static void look_at_connectors(struct watch *w, struct arena *arena) {
-    connector_lister *list = w->list_connectors;
-    void *ctx = w->connectors;
-    if (!list || w->survey_failure || w->closing) return;
-
-    struct moment began = moment_now();
-    struct seen_connectors seen;
-    mutex_unlock(&w->lock);
-    bool is_listed = list(ctx, arena, &seen);
-    mutex_lock(&w->lock);
-
-    if (is_listed && !w->closing) judge_connectors(&w->judge, &seen, began);
-    arena_reset(arena);
-}
-
 static void wait_for_next_survey(struct watch *w) {
     int64_t now = clock_mono_ms(), interval = w->options.interval_ms;
     int64_t earliest = now + SURVEY_SOON_INTERVALS * interval;
     int64_t due = sooner(now + SURVEY_INTERVALS * interval, judge_due(&w->judge, FROM_SURVEY));
-    due = sooner(due, judge_due(&w->judge, FROM_CONNECTORS));
 
     /* The probe may set `unsettled` during the wait. */
     while (watch_wait_until(w, &w->survey_due, w->unsettled || due < earliest ? earliest : due)) {}
@@ -161,6 +169,8 @@ void *watch_run_surveys(void *arg) {
     struct watch_client client;
     surveyor_init(&surveyor);
     surveyor.end = &w->closing;
+    surveyor.is_silent = is_broker_silent;
+    surveyor.ctx = w;
     watch_client_init(&client, 3 * (int)w->options.timeout_ms);
 
     mutex_lock(&w->lock);
@@ -171,12 +181,47 @@ void *watch_run_surveys(void *arg) {
         }
         if (w->unsettled) w->unsettled--;
         survey_once(w, &surveyor, &client);
-        look_at_connectors(w, &client.admin.arena);
         wait_for_next_survey(w);
     }
     mutex_unlock(&w->lock);
 
     watch_client_free(&client);
     surveyor_free(&surveyor);
+    return NULL;
+}
+
+/* ---- the connectors ---- */
+
+static void look_at_connectors(struct watch *w) {
+    connector_lister *list = w->list_connectors;
+    void *ctx = w->connectors;
+    struct moment began = moment_now();
+    struct seen_connectors seen;
+    struct arena arena;
+    arena_init(&arena, CONNECTORS_MEMORY_MAX);
+
+    mutex_unlock(&w->lock);
+    bool is_listed = list(ctx, &arena, &seen);
+    mutex_lock(&w->lock);
+
+    if (is_listed && !w->closing) judge_connectors(&w->judge, &seen, began);
+    arena_free(&arena);
+}
+
+/* Their client knows nothing of the probe, so it may wait long for a broker that hangs. */
+void *watch_run_connectors(void *arg) {
+    struct watch *w = arg;
+    int64_t interval = w->options.interval_ms;
+
+    mutex_lock(&w->lock);
+    while (!w->closing) {
+        bool can_look = w->list_connectors && w->addresses && !w->survey_failure;
+        if (can_look) look_at_connectors(w);
+
+        int64_t now = clock_mono_ms(), earliest = now + (can_look ? SURVEY_SOON_INTERVALS : 1) * interval;
+        int64_t due = sooner(now + SURVEY_INTERVALS * interval, judge_due(&w->judge, FROM_CONNECTORS));
+        while (watch_wait_until(w, &w->connectors_due, can_look && due > earliest ? due : earliest)) {}
+    }
+    mutex_unlock(&w->lock);
     return NULL;
 }

@@ -1,8 +1,9 @@
 /* What the threads of the watch share. Each blocks on something else, so that none delays the others:
  *
  *   probe    the nodes, once an interval                                             watch_cluster.c
- *   survey   partitions, disks, groups and connectors: every 15 intervals, and
+ *   survey   partitions, disks and groups: every 15 intervals, and
  *            sooner after a node has come or gone                                    watch_cluster.c
+ *   connect  the connectors, every 15 intervals                                      watch_cluster.c
  *   topic    reads the topic, updates the ledgers, writes leases and notes           watch_topic.c
  *   sender   one for each receiver                                                   watch_sender.c
  *
@@ -20,7 +21,7 @@
 #include "services/alerts/options.h"
 #include "services/alerts/watch.h"
 
-enum { WATCH_WHY_MAX = 1000, WATCH_THREADS = 3 + RECEIVERS_MAX };
+enum { WATCH_WHY_MAX = 1000, WATCH_THREADS = 4 + RECEIVERS_MAX };
 
 struct sender {
     struct watch *watch;
@@ -37,7 +38,7 @@ struct watch {
     int threads_n;
     atomic_bool closing;
     struct mutex lock;
-    struct cond probe_due, survey_due, topic_due, delivery_due, caught_up;
+    struct cond probe_due, survey_due, connectors_due, topic_due, delivery_due, caught_up;
 
     struct judge judge;
     struct book book;
@@ -69,6 +70,7 @@ struct watch {
 /* The threads. watch_run_sender takes a struct sender, the others the watch. */
 void *watch_run_probes(void *arg);
 void *watch_run_surveys(void *arg);
+void *watch_run_connectors(void *arg);
 void *watch_run_topic(void *arg);
 void *watch_run_sender(void *arg);
 

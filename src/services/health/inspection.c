@@ -196,6 +196,12 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
         groups.all |= (alert_rules[i].flags & RULE_GROUPS) && judge->values[i].all;
     }
 
+    /* A look does not wait as an alert does. Unless the operator has chosen a time, it agrees with the cause
+     * that `ottla why group` gives. */
+    int stuck = rule_find("GroupStuck");
+    if (!in->only_alerts && judge->values[stuck].window_ms == alert_rules[stuck].standard.window_ms)
+        judge->values[stuck].window_ms = CAUSE_PATIENCE_MS;
+
     judge_probe(judge, &in->probe, now);
     if (!in->probe.reached) return NULL;
 

@@ -2,8 +2,10 @@
 
 #include <stdlib.h>
 
+#include "client/admin/lag.h"
+
 /* What ties an effect to a cause. */
-enum tie { TIE_ALWAYS, TIE_NODE_OR_BLAME, TIE_BLAMED_NODE, TIE_TOPIC, TIE_GROUP };
+enum tie { TIE_ALWAYS, TIE_NODE_OR_BLAME, TIE_BLAMED_NODE, TIE_TOPIC, TIE_GROUP, TIE_TRANSACTION };
 
 /* The first row that fits counts. A cause is only ever the effect of one in an earlier row. */
 static const struct {
@@ -18,6 +20,7 @@ static const struct {
     {"UnderReplicated", "UnderMinIsr", TIE_BLAMED_NODE},
     {"PartitionOffline", "TopicSilent", TIE_TOPIC},
     {"UnderMinIsr", "TopicSilent", TIE_TOPIC},
+    {"TransactionOpen", "Group", TIE_TRANSACTION},
     {"GroupCrashing", "GroupRebalancing", TIE_GROUP},
     {"GroupCrashing", "GroupStuck", TIE_GROUP},
     {"GroupCrashing", "GroupBehind", TIE_GROUP},
@@ -65,6 +68,7 @@ static bool is_tied(const struct entry *cause, const struct entry *effect, enum 
     case TIE_BLAMED_NODE: return !topics_differ && node_set_has(&to->blamed, alert_node(from));
     case TIE_TOPIC: return have_same(from, to, LABEL_TOPIC);
     case TIE_GROUP: return !topics_differ && have_same(from, to, LABEL_GROUP);
+    case TIE_TRANSACTION: return have_same(from, to, LABEL_TOPIC) && strstr(to->cause, LAG_IN_TRANSACTION);
     default: return true;
     }
 }
