@@ -2,16 +2,16 @@
 
 import contextlib
 import itertools
-import threading
+import json
 import urllib.request
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from lib import wire
 from lib.broker import Broker, free_port
 from lib.case import case, check, equal, main, wait_for
-from lib.incidents import PATIENCE, Scene
+from lib.incidents import PATIENCE, NodeWithClock, Scene, again_and_again, incident, quoted_commands
+from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from lib.why import HOUR_MS, LONG_SESSIONS, Classic, Modern, commit, coordinated, create, fill, why
 
@@ -22,28 +22,11 @@ GROUP = ("group", "g")
 
 
 @contextlib.contextmanager
-def scene_with_topic(partitions: int = 1) -> Iterator[tuple[Scene, wire.Connection]]:
-    with Scene(settings=SETTINGS, rules=RULES) as scene, wire.Connection(scene.bootstrap) as c:
+def scene_with_topic(partitions: int = 1, nodes: int | NodeWithClock = 1) -> Iterator[tuple[Scene, wire.Connection]]:
+    with Scene(nodes, settings=SETTINGS, rules=RULES) as scene, wire.Connection(scene.bootstrap) as c:
         create(c, "t", partitions)
         coordinated(c, "g")
         yield scene, c
-
-
-@contextlib.contextmanager
-def again_and_again(action: Callable[[], Any]) -> Iterator[None]:
-    stop = threading.Event()
-
-    def repeat() -> None:
-        while not stop.wait(0.1):
-            action()
-
-    with ThreadPoolExecutor(1) as pool:
-        running = pool.submit(repeat)
-        try:
-            yield
-        finally:
-            stop.set()
-            running.result()
 
 
 def await_group(scene: Scene, holds: Callable[[dict[str, Any]], bool], what: str) -> Any:
@@ -52,10 +35,6 @@ def await_group(scene: Scene, holds: Callable[[dict[str, Any]], bool], what: str
 
 def await_cause(scene: Scene, cause: str) -> Any:
     return await_group(scene, lambda said: said["cause"] == cause, f"the cause {cause}")
-
-
-def commands(advice: str) -> list[str]:
-    return advice.split("`")[1::2]
 
 
 def read_on(scene: Scene) -> int:
@@ -69,7 +48,7 @@ def come_and_go(scene: Scene) -> None:
     member.c.close()
 
 
-@case(needs=(), seconds=300)
+@incident("GroupGone")
 def the_only_member_dies() -> None:
     with scene_with_topic() as (scene, c):
         fill(c, "t", 10)
@@ -85,6 +64,24 @@ def the_only_member_dies() -> None:
         equal(read_on(scene), 6, "the records that have waited")
         scene.all_clear()  # and nobody misses the visitor
 
+        (delete,) = quoted_commands(why(scene, "group", "visitor")["mend"])
+        scene.shell(delete)
+        equal([group["name"] for group in why(scene, "group")], ["g"], "the groups that are left")
+
+
+@incident("NoCoordinator")
+def one_broker_has_the_replication_factor_of_three() -> None:
+    with Scene(Nodes(BOTH, group_initial_rebalance_delay_ms=0)) as scene:
+        scene.ottla("topic", "create", "t")
+        scene.ottla("produce", "t", stdin=b"x\n")
+        scene.all_clear()  # while nobody needs a group
+
+        with again_and_again(lambda: scene.nodes[1].ask("FindCoordinator", 3, key="g")):
+            finding = scene.all_name("NoCoordinator", saying="is 3, but the cluster has only 1 broker", topic="__consumer_offsets")
+            scene.restart(1, finding["detail"].split()[0] + "=1")
+            scene.all_clear()
+        equal(read_on(scene), 1, "the records that a group reads")
+
 
 def lose_777_records(scene: Scene, c: wire.Connection) -> None:
     """The group "punctual" has moved over the same offsets, but in time."""
@@ -96,24 +93,29 @@ def lose_777_records(scene: Scene, c: wire.Connection) -> None:
     c.call("IncrementalAlterConfigs", 1, resources=[{"resourceType": 2, "resourceName": "t", "configs": [retention]}])
     said = await_cause(scene, "lost")
     equal((said["lost"], said["lag"]), (777, 0), "lost and waiting records")
+    check("777 records deleted" in scene.ottla("group", "describe", "g"), "its description hides the loss")
     fill(c, "t", 5)
 
 
-@case(needs=(), seconds=300)
+@incident("GroupLostRecords")
 def retention_deletes_unread_records() -> None:
     with scene_with_topic() as (scene, c):
         for i in range(60):  # more than one survey of the alerts examines
             commit(c, f"abandoned-{i}", "t", {0: 800})
         lose_777_records(scene, c)
-        scene.follow(scene.all_name("GroupLostRecords", GROUP, saying="777 records", group="g", topic="t"))
+        finding = scene.all_name("GroupLostRecords", GROUP, saying="777 records", group="g", topic="t")
+        equal(quoted_commands(why(scene, *GROUP)["mend"]), [finding["command"]], "the commands of `why`")
+        scene.follow(finding)
 
         scene.all_clear()
         equal(read_on(scene), 5, "the records that were left")
 
 
-@case(needs=(), seconds=300)
+@incident("GroupLostRecords")
 def a_consumer_goes_on_without_deleted_records() -> None:
-    with scene_with_topic() as (scene, c):
+    """With the default patience, the loss is reported for an hour."""
+    node = NodeWithClock({"log.retention.check.interval.ms": 200, "log.initial.task.delay.ms": 0})
+    with scene_with_topic(nodes=node) as (scene, c):
         lose_777_records(scene, c)
         equal(read_on(scene), 5, "the records that were left")
         fill(c, "t", 2)
@@ -123,8 +125,15 @@ def a_consumer_goes_on_without_deleted_records() -> None:
         check("cause: lost: 777 records of t:0" in scene.follow(finding), "the count is missing")
         equal(why(scene, "group", "punctual")["lost"], 0, "the loss of a group that has read them")
 
+        check("raise the topic's retention.ms" in why(scene, *GROUP)["mend"], "the advice")
+        scene.ottla("config", "set", "topic", "t", "retention.ms=7d")
+        node.advance(HOUR_MS * 3 // 4)
+        equal(why(scene, *GROUP)["lost"], 777, "the loss after 45 minutes")
+        node.advance(HOUR_MS // 4)
+        scene.all_clear()
 
-@case(needs=(), seconds=300)
+
+@incident("GroupBehind", "GroupStuck")
 def one_partition_at_a_time() -> None:
     with scene_with_topic(2) as (scene, c):
         for partition in (0, 1):
@@ -134,12 +143,13 @@ def one_partition_at_a_time() -> None:
 
         with again_and_again(lambda: member.commit({0: next(offsets), 1: 7})):
             said = await_group(scene, lambda x: x["cause"] == "slow" and (x["partitions"][1]["still_seconds"] or 0) > 5, "a long wait")
-            equal(commands(said["mend"]), [], "commands for a slow group")
-            scene.all_name("GroupBehind", GROUP, saying="makes progress", group="g")
+            equal(quoted_commands(said["mend"]), [], "commands for a slow group")
+            check("cause: slow" in scene.follow(scene.all_name("GroupBehind", GROUP, saying="makes progress", group="g")), "it is not slow")
             scene.await_all(lambda findings: all(f["cause"] != "GroupStuck" for f in findings), "nobody to call it stuck", GROUP)
 
-        said = await_group(scene, lambda x: "2 partitions stand still" in x["why"], "the consumer to hang")
-        check("reset" not in said["mend"], f"nobody knows at which record it hangs: {said['mend']}")
+        said = await_group(scene, lambda x: "2 partitions have stalled" in x["why"], "the consumer to hang")
+        (look,) = quoted_commands(said["mend"])  # and no skip: nobody knows at which record it hangs
+        equal(scene.shell(look), "x\n", "the record")
 
         def keep_up_in_the_first() -> None:
             fill(c, "t", 1)
@@ -147,10 +157,70 @@ def one_partition_at_a_time() -> None:
 
         ends = itertools.count(3001)
         with again_and_again(keep_up_in_the_first):
-            scene.all_name("GroupStuck", GROUP, saying="offset 7 of t:1", group="g")
+            look, skip = quoted_commands(scene.follow(scene.all_name("GroupStuck", GROUP, saying="offset 7 of t:1", group="g")))
 
-        member.commit({1: 3000})
+        equal(scene.shell(look), "x\n", "the record")
+        scene.shell(skip, status=1)  # the advice is to stop the members first
+        member.leave()
+        scene.shell(skip)
+        equal(read_on(scene), 3000 - 8, "the records after it")
         scene.all_clear()
+
+
+@incident("GroupLagGrowing")
+def records_arrive_faster_than_they_are_read() -> None:
+    with scene_with_topic() as (scene, c):
+        scene.ottla("alert", "set", "GroupLagGrowing", "window=3s", "threshold=10")
+        member = Classic(scene, "g", "t", "reader").join()
+        offsets = itertools.count()
+
+        with again_and_again(lambda: (fill(c, "t", 10), member.commit({0: next(offsets)}))):
+            await_cause(scene, "slow")
+            said = scene.follow(scene.all_name("GroupLagGrowing", GROUP, group="g", topic="t"))
+            check("make the consumers faster" in said, said)
+
+        member.leave()
+        read_on(scene)
+        scene.all_clear()
+
+
+@case(needs=(), seconds=300)
+def health_agrees_with_why_before_an_alert_is_due() -> None:
+    """With the default times. A consumer hangs for 90 s, is replaced, and its successor dies."""
+    node = NodeWithClock({})
+    with Scene(node, at_once=False) as scene, wire.Connection(scene.bootstrap) as c:
+
+        def health() -> list[str]:
+            return [f["cause"] for f in json.loads(scene.ottla("cluster", "health", "--json")) if f["cause"] != "GroupBehind"]
+
+        create(c, "t")
+        fill(c, "t", 10, age_ms=90_000)
+        member = Classic(scene, "g", "t", "reader").join()
+        member.commit({0: 4})
+        node.advance(90_000)
+        equal((why(scene, *GROUP)["cause"], health()), ("stuck", ["GroupStuck"]), "while it hangs")
+
+        member.leave()  # as clients do after max.poll.interval.ms
+        equal(quoted_commands(await_cause(scene, "gone")["mend"]), [], "commands for a group that has just been at work")
+
+        Classic(scene, "g", "t", "reader", session_ms=45_000).join()
+        node.advance(46_000)
+        equal((why(scene, *GROUP)["cause"], health()), ("gone", ["GroupGone"]), "after the session timeout")
+
+
+@case(needs=(), seconds=300)
+def a_crash_stalls_several_partitions() -> None:
+    """Nobody can know which record is to blame."""
+    with scene_with_topic(2) as (scene, c):
+        for partition in (0, 1):
+            fill(c, "t", 3, partition)
+        commit(c, "g", "t", {0: 1, 1: 1})
+
+        with again_and_again(lambda: come_and_go(scene)):
+            said = scene.follow(scene.all_name("GroupCrashing", GROUP, saying="keeps crashing in t:"))
+        (look,) = quoted_commands(said)
+        equal(scene.shell(look), "x\n", "the record")
+        check("another stalled partition" in said and "unsubscribed" not in said, said)
 
 
 def join_two_classic(broker: Broker, group: str) -> Callable[[dict[int, int]], Any]:
@@ -208,8 +278,13 @@ def restarts_with_offsets_of_a_former_topic() -> None:
             come_and_go(scene)
         scene.none_names("GroupCrashing", GROUP)
 
+        Classic(scene, "g", "t", "reader").join()
+        (forget,) = quoted_commands(await_cause(scene, "unsubscribed")["mend"])
+        scene.shell(forget)
+        await_cause(scene, "none")
 
-@case(needs=(), seconds=300)
+
+@incident("GroupCrashing")
 def a_record_crashes_its_consumer() -> None:
     with scene_with_topic() as (scene, c):
         scene.ottla("produce", "t", stdin=b"good\npoison\ngood\ngood\n")
@@ -219,7 +294,7 @@ def a_record_crashes_its_consumer() -> None:
             said = scene.follow(finding)
 
         check("cause: crashing" in said and "group delete" not in said, said)
-        look, skip = commands(said)[:2]
+        look, skip = quoted_commands(said)
         equal(scene.shell(look), "poison\n", "the record")
         scene.shell(skip)
         scene.shell(skip)  # by a colleague, too
@@ -227,13 +302,14 @@ def a_record_crashes_its_consumer() -> None:
         scene.all_clear()
 
 
-@case(needs=(), seconds=300)
+@incident("GroupRebalancing")
 def a_group_rebalances_again_and_again() -> None:
     with scene_with_topic() as (scene, _):
         with again_and_again(lambda: come_and_go(scene)):
             finding = scene.all_name("GroupRebalancing", GROUP, saying="times in 10 s", group="g")
             said = scene.follow(finding)
             check("cause: rebalancing: it has rebalanced" in said and "reader at 127.0.0.1 left" in said, said)
+            equal(set(quoted_commands(said)), {finding["command"]}, "the commands in the answer")
         scene.all_clear()
 
 
@@ -246,7 +322,7 @@ def begin_transaction(c: wire.Connection, name: str) -> None:
     wait_for(lambda: wire.errors_in(c.call("Produce", 12, acks=-1, timeoutMs=20000, transactionalId=name, topicData=data)) <= {0}, "records")
 
 
-@case(needs=(), seconds=300)
+@incident("TransactionOpen")
 def records_behind_an_open_transaction() -> None:
     with scene_with_topic() as (scene, c):
         fill(c, "t", 1)
@@ -256,6 +332,7 @@ def records_behind_an_open_transaction() -> None:
         member.commit({0: 1})
 
         finding = scene.all_name("TransactionOpen", ("topic", "t"), topic="t")
+        equal(scene.all_name("GroupStuck", GROUP)["effect_of"], finding["id"], "the cause of the stuck group")
         answers = {
             "why topic": scene.follow(finding),
             "why group": await_cause(scene, "stuck")["why"],
@@ -268,7 +345,7 @@ def records_behind_an_open_transaction() -> None:
         check("no record with this key" not in answers["find"], answers["find"])
         check("behind" in scene.shell(answers["find"].split("to see them: ")[1].splitlines()[0]), "the advice of find")
 
-        (terminate,) = commands(await_cause(scene, "stuck")["mend"])
+        (terminate,) = quoted_commands(await_cause(scene, "stuck")["mend"])
         scene.shell(terminate)
         wait_for(lambda: "not searched" not in scene.shell("ottla find t --key wanted", status=None), "the end of the transaction")
         equal(scene.shell("ottla consume t -e --isolation read_committed"), "x\nbehind\n", "the committed records")

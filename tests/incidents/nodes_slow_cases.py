@@ -6,12 +6,14 @@ import shutil
 from collections.abc import Callable
 from typing import Any
 
+from lib import wire
 from lib.broker import free_port, ottla_binary, reference
 from lib.case import Failure, case, check, equal, main, run, wait_for
-from lib.incidents import PATIENCE, Scene
+from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident
 from lib.nodes import BOTH, Node, Nodes
 from lib.receiver import Receiver, options
 from lib.web import Web
+from lib.why import ask_for_leaders
 
 
 def states(scene: Scene) -> dict[int, str]:
@@ -29,11 +31,6 @@ def await_voters(scene: Scene, count: int) -> None:
         return sum(n["role"] != "observer" for n in json.loads(scene.ottla("cluster", "quorum", "--json"))["nodes"])
 
     wait_for(lambda: voters() == count, f"{count} voters", PATIENCE)
-
-
-def commands_in(text: str) -> list[str]:
-    """Each begins with "ottla ", and runs to the end of its line."""
-    return re.findall(r"\bottla [a-z].*", text)
 
 
 # ---- the quorum is lost ----
@@ -63,20 +60,36 @@ def lose_two_of_three(fault: Callable[[Node], None]) -> None:
         scene.all_clear()
 
 
-@case(seconds=400, needs=())
+@incident("NoController", "NodeDown", seconds=400)
 def two_of_three_nodes_are_killed() -> None:
     lose_two_of_three(Node.kill)
 
 
-@case(seconds=400, needs=())
+@incident("NoController", "NodeDown", seconds=400)
 def two_of_three_nodes_freeze() -> None:
     lose_two_of_three(Node.freeze)
+
+
+@case(seconds=300, needs=())
+def a_node_dies_just_after_the_alerts_have_started() -> None:
+    """The default delay ends with that failure. One that the operator has set does not."""
+
+    def state(web: Web, rule: str) -> list[str]:
+        return [alert["state"] for alert in web.ask("/api/alerts")[1]["alerts"] if alert["rule"] == rule]
+
+    with Nodes(BOTH, BOTH) as nodes, Receiver() as receiver:
+        to = nodes[1].bootstrap
+        with Web(to, "-X", "ottla.alerts.start.delay.ms=60000") as fixed, Web(to, "-X", f"ottla.alerts.alertmanagers={receiver.url}") as usual:
+            wait_for(lambda: state(usual, "EvenVoters"), "a look at both nodes", PATIENCE)
+            nodes[2].kill()
+            receiver.fires("NodeDown", node=2)
+            equal(wait_for(lambda: state(fixed, "NodeDown"), "the other one to notice"), ["pending"], "with a delay that was set")
 
 
 # ---- clusters that were set up wrongly ----
 
 
-@case(seconds=300, needs=())
+@incident("SingleVoter")
 def one_voter_and_two_observers() -> None:
     with Scene(Nodes(BOTH, BOTH, BOTH, joins=True, controller_quorum_auto_join_enable="false")) as scene:
         scene.all_name("SingleVoter", why=("node", "2"))
@@ -84,7 +97,17 @@ def one_voter_and_two_observers() -> None:
 
         scene.follow(scene.all_name("SingleVoter"))
         await_voters(scene, 3)
+        scene.await_end("SingleVoter")
         scene.all_clear()
+
+
+@incident("EvenVoters")
+def two_voters_and_an_observer() -> None:
+    with Scene(Nodes(BOTH, BOTH, BOTH, joins=True, controller_quorum_auto_join_enable="false")) as scene:
+        scene.ottla("cluster", "add-voter", "2", scene.nodes[2].controller)
+        scene.follow(scene.all_name("EvenVoters", why=("node", "3")))
+        await_voters(scene, 3)
+        scene.await_end("EvenVoters")
 
 
 class Standalone(Nodes):
@@ -104,6 +127,7 @@ def join_three_clusters(*cluster_ids: str) -> None:
     with Scene(Standalone(*cluster_ids)) as scene:
         finding = scene.all_name("ClusterSplit", why=("node", "1"))
         equal(finding["command"], None, "a command that would destroy records")
+        scene.all_name("NodeAlone")
 
         for node in scene.nodes.all:
             alone = json.loads(run([ottla_binary(), "cluster", "health", "--json", "-b", node.bootstrap]))
@@ -122,38 +146,65 @@ def join_three_clusters(*cluster_ids: str) -> None:
         scene.all_clear()
 
 
-@case(seconds=300, needs=())
+@incident("ClusterSplit", "NodeAlone")
 def three_clusters_with_one_id() -> None:
     join_three_clusters(*[reference.CLUSTER_ID] * 3)
 
 
-@case(seconds=300, needs=())
+@incident("ClusterSplit", "NodeAlone")
 def three_clusters_with_three_ids() -> None:
     join_three_clusters(reference.CLUSTER_ID, "b3RoZXItY2x1c3Rlci0wMA", "b3RoZXItY2x1c3Rlci0wMQ")
 
 
-@case(seconds=300, needs=())
+@incident("NodeDown")
 def a_running_broker_advertises_a_wrong_address() -> None:
     """Here advertised.listeners is to blame, and starting the node would not help."""
     with Scene(3) as scene:
         node = scene.nodes[3]
-
-        def restart_with(line: str) -> None:
-            scene.stop(node.id)
-            with open(node.properties, "a", encoding="utf-8") as settings:
-                print(line, file=settings)
-            node.start()
-
         scene.ottla("reassign", "apply", "--watch", "__ottla_alerts:0=1,2")
-        restart_with(f"advertised.listeners=PLAINTEXT://127.0.0.1:{free_port()}")
+        scene.restart(3, f"advertised.listeners=PLAINTEXT://127.0.0.1:{free_port()}")
         equal(scene.all_name("NodeDown", why=("node", "3"), saying="advertise", node=3)["command"], "ottla doctor", "the advice")
 
         said = run([ottla_binary(), "doctor", "-b", node.bootstrap], status=1)
-        restart_with(re.findall(r"set `(.*?)`", said)[0])
+        scene.restart(3, re.findall(r"set `(.*?)`", said)[0])
         scene.all_clear()
 
 
-@case(seconds=300, needs=())
+@incident("ClusterUnreachable")
+def the_only_broker_advertises_a_wrong_address() -> None:
+    with Scene() as scene:
+        scene.restart(1, f"advertised.listeners=PLAINTEXT://127.0.0.1:{free_port()}")
+        finding = scene.all_name("ClusterUnreachable", saying="advertise")
+
+        scene.restart(1, *re.findall(r"set `(.*?)`", scene.shell(finding["mend"], status=1)))
+        scene.all_clear()
+
+
+@incident("WrongAddress")
+def a_second_listener_advertises_a_wrong_address() -> None:
+    """The witnesses use the first listener, so only the broker sees that a client is in trouble."""
+    nodes = Nodes(BOTH)
+    node, outside = nodes[1], f"127.0.0.1:{free_port()}"
+    shutil.rmtree(node.data)
+    node.format({
+        "listeners": f"PLAINTEXT://{node.bootstrap},OUTSIDE://{outside},CONTROLLER://{node.controller}",
+        "advertised.listeners": f"PLAINTEXT://{node.bootstrap},OUTSIDE://127.0.0.1:{free_port()}",
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT",
+        "ottla.arrival.timeout.ms": 300,
+    })
+
+    with Scene(nodes) as scene:
+        scene.ottla("topic", "create", "orders")
+        with wire.Connection(outside, source="127.0.0.2") as client, again_and_again(lambda: ask_for_leaders(client, "orders")):
+            finding = scene.all_name("WrongAddress", why=("node", "1"), saying="OUTSIDE", node=1)
+
+        said = run([ottla_binary(), *finding["command"].split()[1:], "-b", outside], status=1)
+        scene.restart(1, re.findall(r"set `(.*?)`", said)[0])
+        scene.all_clear()
+        run([ottla_binary(), "produce", "orders", "-b", outside], stdin=b"x\n")
+
+
+@incident("ControllerLagging")
 def a_voter_comes_back_with_an_empty_disk() -> None:
     with Scene(Nodes(BOTH, BOTH, BOTH, joins=True)) as scene:
         await_voters(scene, 3)
@@ -197,7 +248,7 @@ def a_silenced_node_is_stopped() -> None:
         check("PartitionOffline" not in sent(scene.receiver), "what only the silenced node causes was sent")
 
 
-@case(seconds=300, needs=())
+@incident("UnderMinIsr")
 def the_active_controller_is_silenced_and_stopped() -> None:
     """With the rules' own times, and with a second web process that was told of that node only."""
     with Scene(3, at_once=False) as scene:
@@ -248,17 +299,18 @@ def remove_one_of_three(nodes: Nodes) -> None:
         equal(finding["command"], afterwards.replace(";", " &&"), "the last step")
 
         scene.follow(finding)
+        scene.await_end("NodeDecommissioned")
         scene.all_clear()
         equal(sent(scene.receiver) - {"NodeDecommissioned"}, set(), "the alerts that were sent")
         equal(scene.ottla("consume", "orders", "-e").count("x"), 100, "records")
 
 
-@case(seconds=300, needs=())
+@incident("NodeDecommissioned")
 def one_node_of_three_is_removed() -> None:
     remove_one_of_three(Nodes(BOTH, BOTH, BOTH, joins=True))
 
 
-@case(seconds=300, needs=())
+@incident("NodeDecommissioned")
 def one_of_three_fixed_voters_is_removed() -> None:
     remove_one_of_three(Nodes(BOTH, BOTH, BOTH))
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from cli.scrub_cases import flip_bit, write_batches
 from lib.case import case, check, equal, main, wait_for
-from lib.incidents import PATIENCE, Finding, Scene
+from lib.incidents import PATIENCE, Finding, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
 from web.alert_rules_cases import commit, write
 
@@ -22,7 +22,7 @@ def last_resort(finding: Finding) -> str:
     return "ottla " + finding["advice"].partition(": ottla ")[2]
 
 
-@case(seconds=300, needs=())
+@incident("PartitionOffline")
 def the_only_replica_is_offline() -> None:
     """First its node comes back, and then it is lost for good."""
     with Scene(3) as scene:
@@ -44,7 +44,7 @@ def the_only_replica_is_offline() -> None:
         equal(scene.ottla("consume", "lonely", "-e"), "new\n", "its records, after they were given up")
 
 
-@case(seconds=300, needs=())
+@incident("PartitionOffline", "UncleanElection")
 def the_last_replica_in_sync_is_lost() -> None:
     """Only a web process can know of the lost records, and nobody says "healthy" while its alert fires."""
     with brokers(3) as scene:
@@ -69,9 +69,10 @@ def the_last_replica_in_sync_is_lost() -> None:
         check("healthy" not in scene.ottla("cluster", "health", status=1), "it is called healthy")
         said = scene.ottla("cluster", "health", "--wait", "60")
         check(said.startswith("nodes and replicas are ready") and "UncleanElection" in said, said)
+        scene.await_window("UncleanElection")
 
 
-@case(seconds=300, needs=())
+@incident("UnderReplicated")
 def a_broker_of_four_is_lost_for_good() -> None:
     with brokers(4) as scene:
         scene.ottla("topic", "create", "orders", "--assignment", "4:1:2,2:4:3")
@@ -86,7 +87,7 @@ def a_broker_of_four_is_lost_for_good() -> None:
         scene.all_clear()
 
 
-@case(seconds=300, needs=())
+@incident("ThrottleLeftOn", "SingleReplica", "NoSpareReplica")
 def settings_that_would_hurt_later() -> None:
     with Scene(3) as scene:
         scene.ottla("topic", "create", "alone", "-p", "2", "-r", "1")
@@ -101,7 +102,7 @@ def settings_that_would_hurt_later() -> None:
         scene.await_all(lambda findings: {f["cause"] for f in findings} <= {"LeadersUnbalanced"}, "all three to end")
 
 
-@case(seconds=300, needs=())
+@incident("LeadersUnbalanced")
 def a_restarted_broker_leads_nothing() -> None:
     with brokers(2, auto_leader_rebalance_enable="false") as scene:
         scene.ottla("topic", "create", "orders", "--assignment", "2:1")
@@ -113,7 +114,49 @@ def a_restarted_broker_leads_nothing() -> None:
         scene.await_all(lambda findings: not findings, "the leaders to be back")
 
 
-@case(seconds=300, needs=())
+@incident("IsrFlapping")
+def a_follower_keeps_falling_behind() -> None:
+    """It waits for more bytes than ever come, and for longer than its leader allows."""
+    slow = {"replica_lag_time_max_ms": (1000, 30000), "replica_fetch_wait_max_ms": (100, 3000), "replica_fetch_min_bytes": 1 << 20}
+    with brokers(2, **slow) as scene:
+        scene.ottla("topic", "create", "orders", "--assignment", "1:2")
+        with again_and_again(lambda: write(scene.nodes[1].bootstrap, "orders")):
+            said = scene.follow(scene.all_name("IsrFlapping", why=("node", "2"), node=2))
+            check("replica.lag.time.max.ms" in said, said)
+
+            scene.restart(2, "replica.fetch.min.bytes=1", "replica.fetch.wait.max.ms=100")
+            scene.ottla("cluster", "health", "--wait", "60")
+            scene.await_window("IsrFlapping")
+
+
+@incident("InvalidRecords")
+def a_producer_sends_invalid_records() -> None:
+    with Scene() as scene:
+        scene.ottla("topic", "create", "orders", "-c", "ottla.value.validation=id")
+        scene.ottla("produce", "orders", stdin=b"plain text\n", status=1)
+
+        said = scene.follow(scene.all_name("InvalidRecords", why=("topic", "orders"), saying="ottla-cli", topic="orders"))
+        check("INVALID_RECORD" in said, said)
+        scene.await_window("InvalidRecords")
+
+
+@incident("TopicSilent")
+def the_producers_of_a_busy_topic_are_refused() -> None:
+    with Scene(rules={"TopicSilent": {"window": "1s", "threshold": "1"}}) as scene:
+        scene.ottla("topic", "create", "orders", "-p", "1")
+        accepted: list[bool] = []
+
+        with again_and_again(lambda: accepted.append(write(scene.bootstrap, "orders"))):
+            wait_for(lambda: sum(accepted) > 120, "the topic to be busy for several windows", PATIENCE)
+            scene.ottla("config", "set", "topic", "orders", "max.message.bytes=1")
+            said = scene.follow(scene.all_name("TopicSilent", why=("topic", "orders"), topic="orders"))
+            check("MESSAGE_TOO_LARGE" in said, said)
+
+            scene.ottla("config", "unset", "topic", "orders", "max.message.bytes")
+            scene.await_end("TopicSilent")
+
+
+@incident("LogDirectoryFailed")
 def a_log_directory_fails() -> None:
     nodes = Nodes(BOTH)
     disks = [os.path.join(nodes[1].folder, name) for name in ("one", "two")]
@@ -134,7 +177,7 @@ def a_log_directory_fails() -> None:
         equal(scene.ottla("consume", "orders", "-e"), "x\n", "its records")
 
 
-@case(seconds=300, needs=())
+@incident("RecordsDamaged", "RecordsLost", "ReplicaUnregistered")
 def damaged_records_wait_for_a_broker_that_is_gone() -> None:
     with brokers(3) as scene:
         scene.ottla("reassign", "apply", "--watch", "__ottla_alerts:0=1,2")

@@ -1,16 +1,20 @@
 """The frame of tests/incidents. An incident is played on real nodes, and five witnesses must name the same cause: `ottla cluster
 health`, `ottla why`, `ottla doctor`, the alerts and the console. Then the advice is run as it was printed, and the incident must end."""
 
+import functools
 import json
 import re
 import signal
-from collections.abc import Callable, Sequence
+import subprocess
+import threading
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from typing import Any
 
+from lib import bound
 from lib.broker import ottla_binary
-from lib.case import Failure, check, equal, run, wait_for
+from lib.case import Failure, case, check, equal, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.receiver import Receiver, options
 from lib.web import Web
@@ -22,6 +26,74 @@ PATIENCE = 120  # seconds
 START = "ottla server server.properties"
 # Other tests share the disk.
 RULES = {"DiskLow": {"threshold": "0"}, "DiskFilling": {"enabled": "false"}}
+
+# The causes that all five have named in this process, and those of them that none has named at a later time.
+NAMED: set[str] = set()
+ENDED: set[str] = set()
+
+
+def incident(*rules: str, seconds: int = 300) -> Callable[[Callable[[], None]], Any]:
+    """A case that fails unless all five witnesses name each of these rules, and later none does. incidents/catalogue_cases.py
+    checks that every rule has such a case."""
+
+    def mark(play: Callable[[], None]) -> Any:
+        @functools.wraps(play)
+        def play_and_check() -> None:
+            play()
+            equal(set(rules) - NAMED, set(), "the rules that not all five have named")
+            equal(set(rules) - ENDED, set(), "the rules whose end was not seen")
+
+        return case(seconds=seconds, needs=())(play_and_check)
+
+    return mark
+
+
+@contextmanager
+def again_and_again(action: Callable[[], Any]) -> Iterator[None]:
+    """Repeats the action in the background."""
+    stop = threading.Event()
+
+    def repeat() -> None:
+        while not stop.wait(0.1):
+            action()
+
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            stop.set()
+            running.result()
+
+
+def quoted_commands(text: str) -> list[str]:
+    """Those between backticks."""
+    return text.split("`")[1::2]
+
+
+def commands_in(text: str) -> list[str]:
+    """Each begins with "ottla ", and runs to the end of its line."""
+    return re.findall(r"\bottla [a-z].*", text)
+
+
+class NodeWithClock(Nodes):
+    """`ottla server --test`, whose clock a case can advance."""
+
+    def __init__(self, settings: dict[str, Any]) -> None:
+        super().__init__(BOTH)
+        self.overrides = [word for key, value in settings.items() for word in ("--override", f"{key}={value}")]
+
+    def __enter__(self) -> "NodeWithClock":
+        node = self[1]
+        with open(node.log, "wb") as log:
+            command = [ottla_binary(), "server", "--test", *self.overrides]
+            node.process = bound.popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
+        node.port = int(json.loads(node.process.stdout.readline())["bootstrap"].rpartition(":")[2])
+        return self
+
+    def advance(self, ms: int) -> None:
+        print("advance", ms, file=self[1].process.stdin, flush=True)
+        equal(json.loads(self[1].process.stdout.readline()).get("error"), None, "the error of advance")
 
 
 class Scene:
@@ -42,9 +114,12 @@ class Scene:
             nodes = Nodes(*[BOTH] * nodes, **values)
 
         self.nodes = nodes
-        self.bootstrap = ",".join(node.bootstrap for node in nodes.all if node.is_broker)
         self.rules, self.at_once = {**RULES, **(rules or {})}, at_once
         self.stack = ExitStack()
+
+    @property
+    def bootstrap(self) -> str:
+        return ",".join(node.bootstrap for node in self.nodes.all if node.is_broker)
 
     def __enter__(self) -> "Scene":
         with ExitStack() as stack:
@@ -83,6 +158,13 @@ class Scene:
         """In order, as a service manager does."""
         self.nodes[node].signal(signal.SIGTERM)
         equal(self.nodes[node].ended(), 0, f"the exit status of node {node}")
+
+    def restart(self, node: int, *lines: str) -> None:
+        """With more lines in its server.properties."""
+        self.stop(node)
+        with open(self.nodes[node].properties, "a", encoding="utf-8") as settings:
+            print(*lines, sep="\n", file=settings)
+        self.nodes[node].start()
 
     def follow(self, finding: Finding) -> str:
         """Runs the finding's command. A server is started on the nodes that the advice names, and on no other."""
@@ -138,6 +220,10 @@ class Scene:
         except Failure as e:
             others = {name: [(f["cause"], f["problem"]) for f in findings] for name, findings in said.items() if not holds(findings)}
             raise Failure(f"{e}; these say otherwise: {json.dumps(others, indent=1)}") from None
+
+        causes = [{f["cause"] for f in findings} for findings in said.values()]
+        ENDED.update(NAMED.difference(*causes))
+        NAMED.update(set.intersection(*causes))
         return said
 
     def all_name(self, cause: str, why: Sequence[str] = ("cluster",), saying: str = "", **labels: Any) -> Finding:
@@ -156,6 +242,15 @@ class Scene:
         """Checks what the five say now."""
         for witness, findings in self.testimony(why).items():
             equal([f["problem"] for f in findings if f["cause"] in (cause, "failure")], [], f"what {witness} says of {cause}")
+
+    def await_end(self, cause: str) -> None:
+        """Waits until none of the five names the cause, not even as advice."""
+        self.await_all(lambda findings: all(f["cause"] not in (cause, "failure") for f in findings), f"{cause} to end")
+
+    def await_window(self, cause: str) -> None:
+        """The same for a rule that reports past events. Its window is shortened, so that they leave it."""
+        self.ottla("alert", "set", cause, "window=3s")
+        self.await_end(cause)
 
     def all_clear(self, *remaining: str) -> None:
         """Waits until none of the five has an error or a warning, except of these causes."""

@@ -1,0 +1,133 @@
+"""Incidents of connectors, their replication slots, and continuous queries (lib/incidents.py)."""
+
+import contextlib
+from collections.abc import Iterator
+from typing import Any
+
+from lib import pgwire
+from lib.broker import free_port
+from lib.case import check, main, wait_for
+from lib.http_mock import HttpMock, response
+from lib.incidents import PATIENCE, Scene, again_and_again, commands_in, incident, quoted_commands
+from lib.postgres import Postgres
+from lib.web import NodeWeb
+from lib.why import why
+
+
+@contextlib.contextmanager
+def scene_with_a_worker(**rules: dict[str, Any]) -> Iterator[Scene]:
+    """The node starts a web process, by which the commands find the connectors."""
+    listener = f"127.0.0.1:{free_port()}"
+    with Scene(settings={"ottla.web.listeners": f"HTTP://{listener}", "ottla.alerts.enable": "false"}, rules=rules) as scene:
+        NodeWeb(f"http://{listener}")
+        yield scene
+
+
+@contextlib.contextmanager
+def scene_with_a_sink(status: int, *settings: str) -> Iterator[tuple[Scene, HttpMock]]:
+    """The connector "to shop" posts a record to a server that answers with this status."""
+    with HttpMock(lambda _: response(status)) as shop, scene_with_a_worker() as scene:
+        scene.ottla("topic", "create", "orders", "-p", "1")
+        scene.ottla("connector", "create", "to shop", "connector.class=HttpSink", "topics=orders", f"http.api.url={shop.url}/",
+                    "value.converter=StringConverter", *settings)  # fmt: skip
+        scene.ottla("produce", "orders", stdin=b"tea\n")
+        yield scene, shop
+
+
+def repair(shop: HttpMock) -> None:
+    shop.answer = lambda _: response(200)
+    shop.requests.clear()
+
+
+def await_tea(shop: HttpMock) -> None:
+    wait_for(lambda: any(b"tea" in request.body for request in shop.requests), "the record to arrive", PATIENCE)
+
+
+@incident("ConnectorFailed")
+def the_target_rejects_a_record() -> None:
+    with scene_with_a_sink(400) as (scene, shop):
+        finding = scene.all_name("ConnectorFailed", connector="to shop")
+        said = scene.shell(finding["mend"], status=1)
+        check("status 400" in said, said)
+
+        repair(shop)
+        (restart,) = commands_in(finding["advice"])
+        scene.shell(restart)
+        await_tea(shop)
+        scene.all_clear()
+
+
+@incident("ConnectorWaiting")
+def the_target_is_unavailable() -> None:
+    with scene_with_a_sink(503) as (scene, shop):
+        said = scene.follow(scene.all_name("ConnectorWaiting", saying="answers 503", connector="to shop"))
+        check("answers 503" in said, said)
+        scene.none_names("ClientRefused")
+
+        repair(shop)
+        await_tea(shop)
+        scene.all_clear()
+
+
+@incident("ConnectorSkipping")
+def a_tolerant_sink_drops_a_record() -> None:
+    with scene_with_a_sink(200, "value.converter=JsonConverter", "errors.tolerance=all") as (scene, _):
+        said = scene.follow(scene.all_name("ConnectorSkipping", connector="to shop"))
+        check("WORKER" in said, said)
+        scene.await_window("ConnectorSkipping")
+
+
+@incident("SlotUnread", "SlotGrowing", seconds=500)
+def a_replication_slot_holds_the_log() -> None:
+    """First its connector is paused, and then a transaction stays open."""
+    with Postgres(wal_level="logical") as database, scene_with_a_worker(SlotUnread={"window": "1s"}) as scene:
+        database.rows("create table orders (id serial primary key)")
+        login = {"hostname": "127.0.0.1", "port": database.port, "user": "ottla", "password": "unused", "dbname": "ottla"}
+        scene.ottla("connector", "create", "shop", "connector.class=PostgresConnector", "topic.prefix=shop",
+                    *(f"database.{name}={value}" for name, value in login.items()))  # fmt: skip
+
+        scene.ottla("connector", "pause", "shop")
+        scene.follow(scene.all_name("SlotUnread", connector="shop"))
+        scene.all_clear()
+
+        scene.ottla("alert", "set", "SlotGrowing", "window=16s", "threshold=0")
+        with pgwire.Connection(database.port, database="ottla") as forgotten, pgwire.Connection(database.port, database="ottla") as busy:
+            forgotten.rows("begin; insert into orders default values")
+
+            with again_and_again(lambda: busy.rows("insert into orders select from generate_series(1, 10)")):
+                said = scene.follow(scene.all_name("SlotGrowing", connector="shop"))
+                check("SLOT" in said and "KiB" in said, said)
+
+                def query_in_the_alert() -> str:
+                    return str(scene.receiver.fires("SlotGrowing")["description"].partition("end the oldest of: ")[2])
+
+                pid, _ = min(database.rows(wait_for(query_in_the_alert, "the query", PATIENCE)), key=lambda row: row[1])
+                database.rows(f"select pg_terminate_backend({pid})")
+                scene.all_clear()
+
+
+@incident("QueryFailing")
+def a_continuous_query_divides_by_zero() -> None:
+    settings = {"ottla.sql.listeners": f"PLAINTEXT://127.0.0.1:{free_port()}", "ottla.alerts.enable": "false"}
+    define = "CREATE OR REPLACE CONTINUOUS QUERY prices AS INSERT INTO prices SELECT 12 / {} AS price FROM orders"
+    with Scene(settings=settings) as scene:
+        scene.ottla("topic", "create", "orders", "prices", "-p", "1")
+        scene.ottla("produce", "orders", stdin=b'{"items":1}\n')
+        scene.ottla("sql", define.format("items"))
+        scene.ottla("produce", "orders", stdin=b'{"items":0}\n{"items":4}\n')
+
+        said = scene.follow(scene.all_name("QueryFailing", saying="`failed`"))
+        check("prices" in said and "22012" in said, said)
+
+        # Deleting its group would make it lose its position.
+        (group,) = wait_for(lambda: [g for g in why(scene, "group") if g["cause"] == "gone"], "its group to be empty", PATIENCE)
+        (look,) = quoted_commands(why(scene, "group", group["name"])["mend"])
+        check("22012" in scene.shell(look), look)
+
+        scene.ottla("sql", define.format("nullif(items, 0)"))
+        wait_for(lambda: '"price":3' in scene.ottla("consume", "prices", "-e"), "the next result", PATIENCE, 0.5)
+        scene.all_clear()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,140 @@
+"""Incidents of links, tiered storage and backups (lib/incidents.py)."""
+
+import contextlib
+import json
+import os
+import tempfile
+from collections.abc import Iterator
+
+from copies.backup_slow_cases import URL, Stall, passes
+from lib import backups, links, s3, tiering
+from lib.case import check, equal, main
+from lib.incidents import Scene, commands_in, incident
+
+
+@contextlib.contextmanager
+def linked_scene() -> Iterator[tuple[Scene, links.Cluster, links.Cluster]]:
+    """Gives the scene of the target, the source, and the target. The mirror `orders` has two records."""
+    target = links.Cluster()
+    with links.Cluster() as source, Scene(target) as scene:
+        source.create_topic("orders")
+        source.produce("orders", [b"a", b"b"])
+        scene.ottla("link", "create", "dr", "--from", source.bootstrap)
+        target.await_end("orders", 2)
+        scene.all_clear()
+        yield scene, source, target
+
+
+@incident("LinkPaused", "LinkBehind")
+def a_link_is_paused_and_then_loses_its_source() -> None:
+    with linked_scene() as (scene, source, target):
+        scene.ottla("link", "pause", "dr")
+        scene.follow(scene.all_name("LinkPaused", link="dr"))
+        scene.await_end("LinkPaused")
+        scene.all_clear()
+
+        source[1].kill()
+        said = scene.follow(scene.all_name("LinkBehind", link="dr"))
+        check(source[1].bootstrap in said, said)
+
+        source[1].start()
+        source.produce("orders", [b"c"])
+        target.await_end("orders", 3)
+        scene.all_clear()
+
+
+def stop_the_mirror(scene: Scene, source: links.Cluster) -> list[str]:
+    """Returns the commands that are offered."""
+    source.delete_topic("orders")
+    source.create_topic("orders")
+    source.produce("orders", [b"new"])
+    return commands_in(scene.follow(scene.all_name("MirrorStopped", why=("topic", "orders"), link="dr", topic="orders")))
+
+
+@incident("MirrorStopped")
+def a_stopped_mirror_is_kept() -> None:
+    with linked_scene() as (scene, source, target):
+        keep, _ = stop_the_mirror(scene, source)
+        scene.shell(keep)
+        scene.all_clear()
+        equal(target.values("orders"), [b"a", b"b"], "its records")
+
+
+@incident("MirrorStopped")
+def a_stopped_mirror_follows_again() -> None:
+    with linked_scene() as (scene, source, target):
+        _, drop = stop_the_mirror(scene, source)
+        scene.shell(drop)
+        target.await_end("orders", 1)
+        scene.all_clear()
+        equal(target.values("orders"), [b"new"], "its records")
+
+
+@incident("TierBehind")
+def the_remote_store_disappears() -> None:
+    with tempfile.TemporaryDirectory(prefix="ottla-store-") as folder, Scene(settings=tiering.settings(f"file://{folder}/store")) as scene:
+        partition = tiering.Partition(scene.nodes)
+        partition.write(5)
+        partition.wait_until(copyLagSegments=0, remoteSegments=2)
+
+        os.rename(f"{folder}/store", f"{folder}/away")
+        partition.write(4)
+        said = scene.follow(scene.all_name("TierBehind", why=("topic", "t"), saying="it fails", topic="t"))
+        check(f"{folder}/store" in said, f"it does not name the store: {said}")
+
+        os.rename(f"{folder}/away", f"{folder}/store")
+        scene.all_clear()
+        equal(len(scene.ottla("consume", "t", "-e").splitlines()), 9, "its records")
+
+
+@incident("TopicReadOnly")
+def a_restore_is_interrupted() -> None:
+    mock = s3.S3Mock()
+    backup = backups.Backup(URL, mock.env)
+    with Scene() as scene:
+        scene.ottla("topic", "create", "orders", "-p", "1")
+        scene.ottla("produce", "orders", stdin=b"saved\n")
+        backup.create(scene, "--topics", "orders")
+        scene.ottla("topic", "delete", "orders")
+
+        # It reads the point and checks the object before it creates the topic.
+        stall = Stall()
+        mock.faults_of["get"] = [passes, passes, stall]
+        with backup.start("restore", "-b", scene.bootstrap) as restore:
+            stall.wait()
+            restore.kill()
+
+        finding = scene.all_name("TopicReadOnly", why=("topic", "orders"), topic="orders")
+        check("the same `ottla backup restore` again" in finding["advice"], finding)
+        backup.restore(scene)
+        scene.await_end("TopicReadOnly")
+        equal(scene.ottla("consume", "orders", "-e"), "saved\n", "its records")
+
+
+def age_the_backup(scene: Scene) -> None:
+    """Makes the cluster's record of its last backup two days older."""
+    last = json.loads(scene.ottla("consume", "__ottla_backups", "-e", "-f", "json").splitlines()[-1])
+    note = json.loads(last["value"])
+    note["time_ms"] -= 48 * 3600_000
+    scene.ottla("backup", "forget", last["key"])  # or else the later time would count
+    scene.ottla("produce", "__ottla_backups", "--key", last["key"], stdin=json.dumps(note).encode())
+
+
+@incident("BackupOld")
+def the_nightly_backup_has_not_run() -> None:
+    with tempfile.TemporaryDirectory(prefix="ottla-backup-") as folder, Scene() as scene:
+        url = f"file://{folder}/Ann's backup"
+        scene.ottla("backup", "create", "--to", url)
+
+        age_the_backup(scene)
+        scene.follow(scene.all_name("BackupOld", backup=url))
+        scene.all_clear()
+
+        age_the_backup(scene)
+        (forget,) = commands_in(scene.all_name("BackupOld", backup=url)["advice"])
+        scene.shell(forget)
+        scene.all_clear()
+
+
+if __name__ == "__main__":
+    main()
