@@ -195,6 +195,24 @@ def only_written_letters_count_as_replayed():
 
 
 @story
+def a_letter_that_validation_diverts_does_not_count_as_replayed():
+    settings = {**AUTHORIZER, "super.users": "User:admin", "allow.everyone.if.no.acl.found": "true"}
+    with Broker("ottla", extra=settings) as broker, Web(broker.start().bootstrap) as web:
+        create(web, "dlq")
+        create(web, "a", 2, VALIDATED)
+        schema = {"schemaType": "JSON", "schema": '{"enum": [1, 2, 4]}'}
+        equal(web.ask("/subjects/a-value/versions", "POST", schema, {"Content-Type": "application/json"})[0], 200, "register")
+        write(web, "dlq", [(None, b"%d" % n, plain("ottla.dlq.", "reason", b"a", b"%d" % (n % 2))) for n in range(6)])
+
+        answers = portions(web, "dlq/replay", execute=True, topics=["a"])
+        equal((replayed(web), {answer["not_recorded"] for answer in answers}), ([(0, 1, 2), (0, 4, 4)], {None}), "what was recorded")
+
+        equal(web.v3("acls", "POST", allow("User:ANONYMOUS", "WRITE", "a"))[0], 201, "only Write")
+        wait_for(lambda: "Read permission on a," in (portions(web, "dlq/replay")[0]["not_recorded"] or ""), "the preview to warn")
+        equal([replay(web), replay(web)], [(3, 3)] * 2, "when nothing can be read back")
+
+
+@story
 def the_list_of_replays_has_gaps_and_forgets():
     with console() as web:
         for topic in ("dlq", "a", "b"):
@@ -344,7 +362,7 @@ def a_record_that_fails_again_does_not_loop():
         check(len(answers) > 1, "it was only one portion")
         equal([r["dead_letter"]["returned"] for r in web.messages("orders.dlq")[:-1]], [True] * 4 + [False] * 4, "the queue")
         preview = portions(web, "orders.dlq/replay")
-        equal([total(preview, "records"), *(sum(answer[why] for answer in preview) for why in ("replayed", "returned"))], [0, 4, 4], "the next preview")
+        equal([total(preview, "records"), *(sum(answer[why] for answer in preview) for why in ("replayed", "returned"))], [4, 0, 4], "the next preview")
 
         answers = portions(web, "orders.dlq/replay?header=ottla.replay", execute=True, include_returned=True, topics=["orders"])
         letters = stored(web, "orders.dlq")

@@ -8,7 +8,7 @@
  *   2. The first answer fixes `before`, so a record that comes back during a replay is not read again.
  *   3. Without "execute" it does all the same, except that it writes nothing.
  *   4. A replay writes only to topics that the caller has named, because anybody can forge a header.
- *   5. A letter is recorded as replayed (replayed.h) only after its target has confirmed it. */
+ *   5. A letter is recorded as replayed (replayed.h) only once its target is known to have stored it. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -20,6 +20,7 @@
 #include "kafka/wire/kerr.h"
 #include "services/console/api/dead_letter.h"
 #include "services/console/api/message_query.h"
+#include "services/console/api/read_back.h"
 #include "services/console/api/replayed.h"
 #include "services/console/routes.h"
 #include "services/rest/produce.h"
@@ -31,6 +32,9 @@ enum {
 
 enum skip { NOT_SKIPPED, SKIP_NO_ORIGIN, SKIP_REPLAYED, SKIP_RETURNED, SKIP_OTHER_TOPIC, SKIPS };
 
+/* What shows that a topic has stored a record. */
+enum proof { PROOF_NONE, PROOF_ACKNOWLEDGEMENT, PROOF_READ_BACK };
+
 /* A topic that records go to. */
 struct destination {
     struct kstr topic;
@@ -38,6 +42,8 @@ struct destination {
     const char *problem; /* why nothing can be written to it, or NULL */
     struct producer_record *records;
     int records_n;
+    enum proof proof; /* in a replay */
+    bool *is_stored;  /* for each record, by that proof */
     struct destination *next;
 };
 
@@ -70,6 +76,7 @@ struct copy {
     struct destination *destinations;
     int skipped[SKIPS];
     struct replayed replayed;
+    const char *unproven;              /* why some written letters cannot be recorded as replayed, or NULL */
     struct replayed_range *confirmed;  /* has room for each item */
     const struct held_back *held_back; /* by open transactions, when `before` was fixed; or NULL */
 };
@@ -398,6 +405,39 @@ static bool write_portion(struct copy *copy) {
     return true;
 }
 
+/* ---- recording a replay ---- */
+
+/* Before anything is written, so that a preview can warn. */
+static bool choose_proofs(struct copy *copy) {
+    struct admin *a = &copy->q->admin;
+
+    for (struct destination *to = copy->destinations; to; to = to->next) {
+        to->is_stored = allocate(copy, (size_t)to->records_n, sizeof *to->is_stored);
+        if (!to->is_stored) return false;
+        if (to->problem || copy->replayed.unwritable) continue;
+
+        if (!read_back_is_needed(a, to->metadata.topics))
+            to->proof = PROOF_ACKNOWLEDGEMENT;
+        else if (to->metadata.topics->topic_authorized_operations & 1 << ACL_READ)
+            to->proof = PROOF_READ_BACK;
+        else
+            copy->unproven =
+                arena_printf(&a->arena, "you need the Read permission on %.*s, to check that they arrive",
+                             to->topic.len, to->topic.s);
+    }
+    return true;
+}
+
+static void find_stored(struct copy *copy, struct destination *to) {
+    if (to->proof == PROOF_ACKNOWLEDGEMENT)
+        for (int i = 0; i < to->records_n; i++) to->is_stored[i] = !to->records[i].error;
+
+    if (to->proof == PROOF_READ_BACK &&
+        !read_back(&copy->q->admin, to->metadata.topics, to->records, to->records_n, to->is_stored))
+        copy->unproven =
+            "some could not be read back from their topic, perhaps because a transaction is open";
+}
+
 /* A search that is narrowed by time does not tell it. */
 static int64_t known_log_start(const void *ctx, int32_t partition) {
     const struct copy *copy = ctx;
@@ -409,10 +449,12 @@ static int64_t known_log_start(const void *ctx, int32_t partition) {
 }
 
 static void save_replayed(struct copy *copy) {
+    for (struct destination *to = copy->destinations; to; to = to->next) find_stored(copy, to);
+
     int n = 0;
     for (const struct item *item = copy->items; item < copy->items + copy->items_n; item++) {
         const struct record *r = &item->record;
-        if (item->destination && !item->destination->records[item->index].error)
+        if (item->destination && item->destination->is_stored[item->index])
             copy->confirmed[n++] =
                 (struct replayed_range){item->partition, r->offset, r->offset, r->timestamp};
     }
@@ -487,7 +529,7 @@ static void add_answer(struct json *j, const struct copy *copy) {
     json_bool(j, "damaged", search_report(copy->search).unreadable);
     if (copy->held_back) json_text(j, "held_back", held_back_sentence(&copy->q->admin, copy->held_back));
     json_text(j, "replays_unknown", copy->replayed.unreadable);
-    json_text(j, "not_recorded", copy->replayed.unwritable);
+    json_text(j, "not_recorded", copy->replayed.unwritable ? copy->replayed.unwritable : copy->unproven);
 
     json_bool(j, "done", copy->is_done);
     json_int(j, "now", copy->query.now_ms);
@@ -513,6 +555,7 @@ static void copy_portion(struct web_request *q, bool is_replay) {
     if (!begin_search(&copy) || !read_portion(&copy)) goto out;
     if (is_replay && !load_replayed(&copy)) goto out;
     if (!route_records(&copy)) goto out;
+    if (is_replay && !choose_proofs(&copy)) goto out;
     if (copy.executes && !write_portion(&copy)) goto out;
     if (copy.executes && is_replay) save_replayed(&copy);
     add_answer(&q->json, &copy);

@@ -3,5 +3,5 @@ sources += files(
   'overview.c', 'security.c', 'sql.c', 'sql_lines.c', 'subjects.c', 'topic.c', 'topics.c', 'why.c',
 )
 sources += files('cluster.c', 'contents.c', 'purge.c', 'rights.c', 'transactions.c')
-sources += files('copy.c', 'dead_letter.c', 'message_decoders.c', 'message_query.c', 'replayed.c')
+sources += files('copy.c', 'dead_letter.c', 'message_decoders.c', 'message_query.c', 'read_back.c', 'replayed.c')
 sources += files('audit.c', 'period.c')
