@@ -33,6 +33,7 @@ def looks():
     with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         fill(web, broker.bootstrap)
         web.browse("screens", "looks")
+        web.browse("screens", "phone")
 
 
 @story

@@ -34,18 +34,18 @@ tell({
     await button(page, "Purge").click();
     await sees(page, "deletes up to 10 records");
     await sees(page, "readers (6)");
-    await page.getByLabel("Type orders to go on").fill("order");
+    await page.getByLabel("Type orders to confirm").fill("order");
     await page.keyboard.press("Enter");
     await sees(page, "nothing was deleted");
     await meanwhile("write");
-    await page.getByLabel("Type orders to go on").fill("orders");
+    await page.getByLabel("Type orders to confirm").fill("orders");
     await confirm(page, "Purge");
     await sees(page.locator(".facts"), /^2$/);
 
     await button(page, "Validation").click();
     await page.getByRole("combobox", { name: "Keys" }).selectOption("id");
     await sees(page, "No schema was found under orders-key");
-    await button(page, "Save").click(); // not without "I mean it"
+    await button(page, "Save").click(); // not without "I understand"
     await page.getByRole("combobox", { name: "Keys" }).selectOption("none");
     await page.getByRole("combobox", { name: "Values" }).selectOption("schema");
     await confirm(page, "Save");
@@ -81,13 +81,13 @@ tell({
 
   async readOnly(page) {
     const actions = {
-      topics: ["Create", "clone orders"],
+      topics: ["Create topic", "clone orders"],
       "topics/orders/partitions": ["Validation", "Clone", "Purge", "Delete", "Add partitions", "move partition 0"],
       "topics/orders/produce": ["Produce", "Import"],
       "topics/orders/configuration": ["change retention.ms"],
       "groups/readers": ["Reset offsets", "Delete"],
       transactions: ["abort open"],
-      schemas: ["Register"],
+      schemas: ["Register schema"],
       connectors: ["New connector"],
       nodes: ["Elect preferred leaders"],
       links: ["New link"],

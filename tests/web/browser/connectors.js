@@ -10,7 +10,7 @@ async function begin(page, label) {
   await go(page, "#/connectors", "Connectors");
   await button(page, "New connector").click();
   await page.getByLabel("Class").selectOption({ label });
-  await button(page, "Go on").click();
+  await button(page, "Continue").click();
   await page.getByRole("heading", { name: /^New connector \w/ }).waitFor();
 }
 
@@ -38,12 +38,12 @@ async function aConnectorsLife(page, file) {
 
   await state(page, "running");
   await page.getByRole("link", { name: "lines" }).waitFor();
-  await page.getByText('{"kafka_offset":2}').waitFor();
+  await page.getByRole("row", { name: "lines:0 2" }).waitFor();
   await button(page, "Stop").click();
   await state(page, "stopped");
   await button(page, "Reset").click();
   await page.getByRole("dialog").getByRole("button", { name: "Reset" }).click();
-  await page.getByText("It has stored none.").waitFor();
+  await page.getByText("No offsets are stored.").waitFor();
 
   await page.getByRole("link", { name: "Edit" }).click();
   await key(page, "value.converter").fill("JsonConverter");
@@ -71,7 +71,7 @@ async function typingLogsInNowhere(page, port) {
   check((await (await validated).json()).error_count === 0, "the keys are not complete");
   check((await key(page, "database.password").getAttribute("type")) === "password", "the password is shown");
   await meanwhile("nobody_has_called");
-  await button(page, "Check, with the target").click();
+  await button(page, "Test the connection").click();
   await page.getByText(/The configuration has \d/).waitFor();
   await page.setViewportSize({ width: 390, height: 900 });
   await page.emulateMedia({ colorScheme: "dark" });

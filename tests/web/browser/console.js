@@ -7,13 +7,13 @@ const stories = {
   /** New offsets are shown before they count. */
   async offsets(page) {
     await go(page, "#/groups/readers", "readers");
-    await page.getByText("0 records behind").waitFor();
+    await page.locator(".facts").getByText("0 records", { exact: true }).waitFor();
     await page.getByRole("button", { name: "Reset offsets" }).click();
     await page.locator("select[name=how]").selectOption("start");
     await page.getByRole("region", { name: "New offsets" }).getByRole("cell", { name: "100", exact: true }).first().waitFor();
     await judge(page, "the dialog of new offsets");
     await page.getByRole("button", { name: "Reset", exact: true }).click();
-    await page.getByText("100 records behind").waitFor();
+    await page.locator(".facts").getByText("100 records").waitFor();
   },
 
   /** A time that is copied from the page means the record that it was copied from, wherever the web process is. */
@@ -27,11 +27,11 @@ const stories = {
     await go(page, "#/groups/readers", "readers");
     await page.getByRole("button", { name: "Reset offsets" }).click();
     await page.locator("select[name=how]").selectOption("at");
-    await page.getByLabel("Time, offset, or by how many").fill(shown);
+    await page.getByLabel("Time, offset, or number of records").fill(shown);
     await page.getByText(`The first records since ${shown} in your time zone, Asia/Tokyo`).waitFor();
     await page.getByText("0 records are skipped, 12 are read again").waitFor();
 
-    await page.getByLabel("Time, offset, or by how many").fill("2026-01-31 12:00:00,250"); // as Kafka's log has it
+    await page.getByLabel("Time, offset, or number of records").fill("2026-01-31 12:00:00,250"); // as Kafka's log has it
     await page.getByText("The first records since 2026-01-31 12:00:00.250 in your time zone").waitFor();
   },
 
@@ -52,10 +52,10 @@ const stories = {
     await page.getByText("means 7 milliseconds").waitFor();
     await page.getByText("deletes up to 24 of 24 records").waitFor();
     await judge(page, "a warning of retention");
-    await page.getByLabel("I mean it").check();
+    await page.getByLabel("I understand").check();
     await set("10.5h"); // what was accepted was another value
     await page.getByText("deletes up to 14 of 24 records").waitFor();
-    await page.getByLabel("I mean it").check();
+    await page.getByLabel("I understand").check();
     await set("10.5h");
     await page.getByText(/retention.ms is now 37800000 .*it was/).waitFor();
   },
@@ -64,8 +64,8 @@ const stories = {
   async internal(page) {
     const button = (name) => page.getByRole("button", { name, exact: true }).click();
     const confirm = async (word) => {
-      await page.getByLabel(`Type ${word} to go on`).fill(word);
-      await button("Delete for good");
+      await page.getByLabel(`Type ${word} to confirm`).fill(word);
+      await button("Delete permanently");
       await page.getByText(`Deleted ${word}`).waitFor();
     };
     await go(page, "#/topics?internal=1", "Topics");
@@ -79,7 +79,7 @@ const stories = {
     await page.getByLabel("Value", { exact: true }).fill("4m");
     await button("Set");
     await page.getByText("holds all schemas").waitFor();
-    await page.getByLabel("I mean it").check();
+    await page.getByLabel("I understand").check();
     await button("Set");
     await page.getByText("max.message.bytes is now 4194304").waitFor();
 

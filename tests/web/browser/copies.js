@@ -93,7 +93,7 @@ tell({
     await page.setViewportSize({ width: 1280, height: 720 });
 
     await button(page, "Fail over").click();
-    await box.getByText("For 2 topics nobody can tell").waitFor();
+    await box.getByText("For 2 topics the loss is unknown").waitFor();
     await judge(page, "disaster, the preview");
     await box.getByLabel("Type east").fill("east");
     await button(box, "Fail over").click();

@@ -26,7 +26,7 @@ const SUBJECT = `a/b %?${HOSTILE}`;
 
 async function register(page, subject, schema, references = "") {
   await go(page, "#/schemas", "Schemas");
-  await press(page, "Register");
+  await press(page, "Register schema");
   await page.getByRole("textbox", { name: "Subject" }).fill(subject);
   await page.getByRole("textbox", { name: "Schema" }).fill(schema);
   await page.getByLabel("References").fill(references);
@@ -109,7 +109,7 @@ tell({
     await press(page, `choose ${SUBJECT}`, "checkbox");
     await judgeBoth(page, "schemas, one deleted");
     await press(page, "Delete 1 subject");
-    await press(page, /^Delete for good/, "checkbox");
+    await press(page, /^Delete permanently/, "checkbox");
     await confirm(page, "Delete");
     await heading(page, "2 subjects");
     await go(page, "#/schemas/gone", "This does not exist");
@@ -151,7 +151,7 @@ tell({
 
     await go(page, "#/topics/orders/write", "orders");
     await box("Key").fill("7");
-    await press(page, /^A tombstone/, "checkbox");
+    await press(page, /^Tombstone/, "checkbox");
     await written(page, 2);
 
     await go(page, "#/topics/users/write", "users");

@@ -62,6 +62,25 @@ tell({
     }
   },
 
+  /** The records begin in the upper half of a phone's screen, and all that is folded away for that can be reached. */
+  async phone(page) {
+    const { button, link, sees } = hands(page);
+    await page.setViewportSize({ width: 375, height: 667 });
+    await button("Menu");
+    await judge(page, "the menu of a phone");
+    await link("Topics");
+    await page.getByRole("heading", { name: "Topics" }).waitFor();
+    await link("orders");
+
+    const { y } = await page.locator(".record").first().boundingBox();
+    check(y < 667 / 2, `the first record is ${y} pixels down`);
+    for (const [name, text] of [["Details", "Purge"], ["More", "Decoded CSV"]]) {
+      await button(name);
+      await sees(text);
+    }
+    await judge(page, "a topic on a phone, unfolded");
+  },
+
   /** The life of a topic. */
   async topics(page) {
     const { button, confirm, link, row, sees, tick, type } = hands(page);
@@ -70,18 +89,27 @@ tell({
     await confirm("Close");
     await page.keyboard.press("2");
     await sees("No topics yet");
-    await button("Create");
+    await button("Create topic");
     await type("Name", "typed");
-    await type("Replicas", "9");
+    await type("Replication factor", "9");
     await button("Create");
     await page.getByRole("dialog").getByRole("alert").getByText(/replication factor/i).waitFor();
-    await type("Replicas", "1");
+    await type("Replication factor", "1");
     await type("Partitions", "1");
+    await type("Retention", "3d");
+    await type("Cleanup policy", "compact and");
+    for (const [line, complaint] of [["retention.ms", "needs the form key=value"], ["retention.ms=1d", "is set twice"]]) {
+      await type("Other settings, one per line", line);
+      await button("Create");
+      await sees(complaint);
+    }
+    await type("Other settings, one per line", "min.insync.replicas=1");
     await confirm("Create");
+    await sees("compacted, 3 d");
 
     await link("Produce");
     for (const label of ["Key", "Value"]) await type(label, HOSTILE);
-    await type("Headers, a line each", `<b>=${HOSTILE}`);
+    await type("Headers, one per line", `<b>=${HOSTILE}`);
     await button("Produce");
     await link("partition 0, offset 0");
     await reach(page, page.locator("summary").filter({ hasText: HOSTILE }));
@@ -118,14 +146,14 @@ tell({
     await sees("2 topics");
     await tick("choose all that match");
     await button("Delete 2 topics");
-    await type("Type delete to go on", "delete");
-    await confirm("Delete for good");
+    await type("Type delete to confirm", "delete");
+    await confirm("Delete permanently");
     await sees("Deleted 2 topics");
     await sees("No topic matches");
     await go(page, "#/topics/other", "other");
     await button("Delete");
-    await type("Type other to go on", "other");
-    await confirm("Delete for good");
+    await type("Type other to confirm", "other");
+    await confirm("Delete permanently");
     await page.getByRole("heading", { name: "Topics 1 topic" }).waitFor();
     await go(page, "#/topics/other", "This does not exist");
   },
@@ -161,10 +189,10 @@ tell({
   async moves(page) {
     const { button, confirm, link, row, sees, type } = hands(page);
     await link("Reassignments");
-    await type("Replicas", "4");
+    await type("Replication factor", "4");
     await button("Preview");
     await sees("there are not enough brokers");
-    await type("Replicas", "1");
+    await type("Replication factor", "1");
     await button("Preview");
     await sees("4 partitions will change");
     await page.reload();
@@ -204,7 +232,7 @@ tell({
       await sees("1 partition cannot continue until a broker is back");
       if (partition === 0) {
         await button("Throttle");
-        await type("Throttle, in MiB a second for each broker", "2");
+        await type("Throttle per broker, in MiB/s", "2");
         await confirm("Set");
         await sees("at most 2.0 MiB a second.");
         await judge(page, "a move that waits");
@@ -245,7 +273,7 @@ tell({
     await confirm("Add");
     await row(HOSTILE).getByText("prefix").waitFor();
     await link("Check access");
-    await type("May", `User:${HOSTILE}`);
+    await type("Principal", `User:${HOSTILE}`);
     await type("Name", "orders-eu");
     await button("Check");
     await sees("Yes: a rule allows it");
@@ -310,8 +338,8 @@ tell({
     await page.route("**/api/rights/**", (route) => route.abort());
     await page.reload();
     await button("Delete");
-    await type("Type orders to go on", "orders");
-    await button("Delete for good");
+    await type("Type orders to confirm", "orders");
+    await button("Delete permanently");
     await sees("1 topic was not deleted");
   },
 

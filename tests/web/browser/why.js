@@ -3,6 +3,7 @@
 const { HOSTILE, check, go, judge, meanwhile, reach, tell } = require("./reader.js");
 
 const sees = (page, text) => page.getByText(text).filter({ visible: true }).first().waitFor();
+const hasFacts = (page, hasText) => page.locator(".facts", { hasText }).waitFor();
 
 async function press(page, locator, key = "Enter") {
   await reach(page, locator);
@@ -31,10 +32,10 @@ async function offsets(page) {
   await press(page, page.getByRole("button", { name: "Reset", exact: true }));
   await sees(page, "left has new offsets in 1 partition");
   await meanwhile("one_is_set");
-  await sees(page, "8 records behind");
+  await hasFacts(page, "Lag8 records");
   await press(page, page.getByRole("button", { name: "Reset offsets" }));
-  await type(page, "Other topics, which it has not read yet", "returns");
-  await page.getByRole("combobox", { name: "Fill in" }).selectOption("end");
+  await type(page, "Topics that it has not read yet", "returns");
+  await page.getByRole("combobox", { name: "Reset to" }).selectOption("end");
   await sees(page, "3 partitions change");
   await press(page, page.getByRole("button", { name: "Reset", exact: true }));
   await sees(page, "it has no members, and nothing to read");
@@ -52,17 +53,18 @@ tell({
     await sees(page, `${HOSTILE} at 127.0.0.1 joined`);
     await judge(page, "why a stuck group");
     await go(page, "#/groups/modern", "modern");
-    await sees(page, /consumer \(KIP-848\), uniform, epoch \d+, 1 member/);
+    await sees(page, /consumer \(KIP-848\), uniform, epoch \d+/);
+    await hasFacts(page, "Members1Lag");
     await go(page, "#/groups/flow", "flow");
     await page.getByRole("region", { name: "Tasks" }).getByRole("row", { name: /^0_1 active/ }).waitFor();
     await sees(page, /epoch \d+ has 1 member/);
     await go(page, "#/groups/queue", "queue");
-    await sees(page, "0 members, 16 records behind");
+    await hasFacts(page, "Members0Lag16 records");
     await press(page, page.getByRole("button", { name: "Reset offsets" }));
-    await page.getByRole("combobox", { name: "Fill in" }).selectOption("end");
+    await page.getByRole("combobox", { name: "Reset to" }).selectOption("end");
     await sees(page, /[1-9]\d* partitions? changes?/);
     await press(page, page.getByRole("button", { name: "Reset", exact: true }));
-    await sees(page, ", 0 records behind");
+    await hasFacts(page, "Lag0 records");
     await offsets(page);
 
     await go(page, "#/topics/orders/why", "orders");

@@ -24,6 +24,7 @@ static bool ask_configs(struct web_request *q, const struct metadata_response *m
     struct kstr keys[] = {KSTR("cleanup.policy"),
                           KSTR("retention.ms"),
                           KSTR("retention.bytes"),
+                          KSTR("ottla.invalid.records"),
                           KSTR("ottla.key.validation"),
                           KSTR("ottla.value.validation"),
                           KSTR("confluent.key.schema.validation"),

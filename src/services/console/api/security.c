@@ -62,6 +62,8 @@ void api_set_user(struct web_request *q) {
         return;
     }
 
+    /* That a new user does not exist yet is no refusal. */
+    client_set_probing(q->admin.client, true);
     if (!mechanisms) mechanisms = user_mechanisms_to_set(&q->admin, name);
     if (!mechanisms) mechanisms = USER_SHA_512;
     if (!user_set_password(&q->admin, name, password.s, mechanisms, USER_ITERATIONS_MIN)) q->status = 204;

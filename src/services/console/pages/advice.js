@@ -10,7 +10,7 @@ import { mend } from "./why.js";
 const removeThrottle = () => dialog("Remove the throttle?", "Remove", h("p", {}, "Replicas then copy as fast as they can, which may slow clients down."), unthrottle);
 
 /** @param {string} name */
-const resumeConnector = (name) => dialog(`Resume ${name}?`, "Resume", h("p", {}, "It goes on from its stored offsets."), async () => {
+const resumeConnector = (name) => dialog(`Resume ${name}?`, "Resume", h("p", {}, "It continues from its stored offsets."), async () => {
   await ask(`/connectors/${url(name)}/resume`, "PUT");
   changed(`Resuming ${name}`);
 });

@@ -1,13 +1,14 @@
 // Alerts with their causes, the silences, the history, the table of rules, and the sign that every screen shows while an alert fires.
 import { changed, live } from "./live.js";
 import { needs } from "./rights.js";
-import { ask, attempt, choice, count, dialog, field, h, number, redraw, search, table, tabs, tick, time, url } from "./ui.js";
+import { ask, attempt, capital, choice, count, dialog, field, h, number, redraw, search, sideBySide, table, tabs, tick, time, url } from "./ui.js";
+import { duration } from "./why.js";
 
 const SIGN_PAUSE = 10000; // ms
 const TONES = { critical: "bad", warning: "warn", info: "" };
 const PAGES = { node: "nodes", topic: "topics", group: "groups", connector: "connectors", link: "links" };
 const DURATIONS = [["1h", "1 hour"], ["4h", "4 hours"], ["1d", "1 day"], ["7d", "7 days"], ["forever", "until it is removed"]];
-const SETTINGS = { for: "For: how long it must hold (30s, 5m, 2h)", window: "Window: how far it looks back", threshold: "Threshold" };
+const SETTINGS = { for: "For: how long it must last (30s, 5m, 2h)", window: "Window: how far it looks back", threshold: "Threshold" };
 
 const needsWrite = () => needs("Write", "topic", "__ottla_alerts");
 
@@ -38,10 +39,10 @@ async function silence(like) {
   const rules = await ask("/api/alerts/rules");
   const labels = like ? Object.keys(like.labels) : Object.keys(PAGES);
   dialog("Silence alerts", "Silence", [
-    h("p", {}, "They stay on this page, but no receiver is told of them. An empty field matches everything; a * at the end makes a prefix."),
+    h("p", {}, "They stay on this page, but no receiver is notified. An empty field matches everything; a * at the end makes a prefix."),
     choice("Rule", "rule", [["all", "all rules"], ...rules.map((r) => [r.rule, r.rule])], like?.rule),
-    labels.map((name) => field(name[0].toUpperCase() + name.slice(1), { name, value: like?.labels[name] ?? "", autocomplete: "off" })),
-    choice("For", "duration", DURATIONS),
+    sideBySide(labels.map((name) => field(name[0].toUpperCase() + name.slice(1), { name, value: like?.labels[name] ?? "", autocomplete: "off" })),
+      choice("Duration", "duration", DURATIONS)),
     field("Reason", { name: "reason", maxlength: 500 }),
   ], async (form) => {
     const given = Object.fromEntries(labels.map((name) => [name, form.get(name)]).filter(([, value]) => value));
@@ -54,12 +55,12 @@ function card(a) {
   const tone = a.state === "firing" && !a.silenced ? TONES[a.severity] : "";
   const links = Object.entries(a.labels).filter(([name]) => PAGES[name]).map(([name, value]) => [" · ", h("a", { href: `#/${PAGES[name]}/${url(value)}` }, `${name} ${value}`)]);
   return h("article", { class: `card alert ${tone}` },
-    h("div", { class: "bar" }, h("h2", {}, a.summary),
+    h("div", { class: "bar" }, h("h2", {}, capital(a.summary, a.labels)),
       a.state === "pending" ? h("span", { class: "tag", title: "It fires if it lasts" }, "pending") : null,
       a.silenced ? h("span", { class: "tag" }, "silenced") : null,
       h("span", { class: `tag ${tone}` }, a.severity),
       a.silenced ? null : h("button", { class: "plain", "aria-label": `Silence: ${a.summary}`, onclick: () => attempt(() => silence(a)), ...needsWrite() }, "Silence")),
-    h("p", {}, `${a.cause.charAt(0).toUpperCase()}${a.cause.slice(1)}.`),
+    h("p", {}, `${capital(a.cause, a.labels)}.`),
     h("p", { class: "quiet" }, a.rule, " since ", time(a.since), links),
     h("pre", {}, a.mend));
 }
@@ -90,7 +91,7 @@ async function now(left) {
   });
   const silences = table("Silences", [
     { name: "Rule", cell: (s) => s.rule },
-    { name: "About", class: "name", cell: (s) => named(s.labels) || "everything" },
+    { name: "Matches", class: "name", cell: (s) => named(s.labels) || "everything" },
     { name: "Until", cell: (s) => (s.until ? time(s.until) : "it is removed") },
     { name: "By", cell: (s) => s.by || "–" },
     { name: "Reason", class: "name", cell: (s) => s.reason || "–" },
@@ -120,17 +121,10 @@ async function now(left) {
 
 /** @typedef {{rule: string, severity: "critical" | "warning" | "info", summary: string, cause: string, since: number, until: number | null, silenced: boolean}} PastAlert */
 
-/** @param {number} ms */
-function duration(ms) {
-  const minutes = Math.round(ms / 60000);
-  if (minutes < 2) return `${Math.round(ms / 1000)} s`;
-  return minutes < 120 ? `${minutes} min` : `${number(Math.round(minutes / 60))} h`;
-}
-
 /** @type {{name: string, class?: string, sort?: (a: PastAlert) => unknown, cell: (a: PastAlert) => unknown}[]} */
 const HISTORY_COLUMNS = [
   { name: "Since", sort: (a) => a.since, cell: (a) => time(a.since) },
-  { name: "Lasted", sort: (a) => (a.until ?? Infinity) - a.since, cell: (a) => (a.until ? duration(a.until - a.since) : h("b", {}, "not resolved")) },
+  { name: "Lasted", sort: (a) => (a.until ?? Infinity) - a.since, cell: (a) => (a.until ? duration(Math.round((a.until - a.since) / 1000)) : h("b", {}, "not resolved")) },
   { name: "Severity", cell: (a) => h("span", { class: `tag ${TONES[a.severity]}` }, a.severity) },
   { name: "Rule", sort: (a) => a.rule, cell: (a) => a.rule },
   { name: "Summary", class: "name", cell: (a) => [h("span", { title: a.cause }, a.summary), a.silenced && h("span", { class: "tag" }, "silenced")] },
@@ -159,7 +153,7 @@ async function past(left) {
 function edit(r) {
   const typed = Object.keys(SETTINGS).filter((name) => name in r.settings);
   dialog(`Change ${r.rule}`, "Save", [
-    h("p", {}, `It holds when ${r.when}. An empty field means the default.`),
+    h("p", {}, `It fires when ${r.when}. An empty field means the default.`),
     tick("Enabled", { name: "enabled", value: "true", checked: r.settings.enabled === "true" }),
     choice("Severity", "severity", Object.keys(TONES).map((name) => [name, name]), r.settings.severity),
     typed.map((name) => field(SETTINGS[name], { name, placeholder: r.defaults[name], value: r.settings[name] === r.defaults[name] ? "" : r.settings[name] })),
@@ -176,19 +170,26 @@ async function rules(left) {
   const value = (name) => (r) => (r.settings[name] === r.defaults[name] ? r.settings[name] ?? "–" : h("b", { title: `default: ${r.defaults[name]}` }, r.settings[name]));
   const list = table("Rules", [
     { name: "Rule", cell: (r) => [r.rule, r.settings.enabled === "true" ? null : h("span", { class: "tag warn" }, "off")] },
-    { name: "Holds when", class: "name", cell: (r) => r.when },
+    { name: "Fires when", class: "name", cell: (r) => r.when },
     { name: "Severity", cell: value("severity") },
     { name: "For", number: true, cell: value("for") },
     { name: "Window", number: true, cell: value("window") },
     { name: "Threshold", number: true, cell: value("threshold") },
     { name: "", class: "fit", cell: (r) => h("button", { class: "plain", "aria-label": `Change ${r.rule}`, onclick: () => edit(r), ...needsWrite() }, "Change") },
-  ], [], "");
-  await live(left, async () => list.update(await ask("/api/alerts/rules", "GET", undefined, left)));
-  return list.box;
+  ], [], "No rule matches.");
+
+  let all;
+  const draw = () => list.update(all.filter((r) => words.fits(`${r.rule} ${r.when} ${r.settings.severity}`)));
+  const words = search("Search the rules", draw);
+  await live(left, async () => {
+    all = await ask("/api/alerts/rules", "GET", undefined, left);
+    draw();
+  });
+  return [h("div", { class: "bar" }, words.input), list.box];
 }
 
 const TABS = [
-  { name: "Now", href: "#/alerts", draw: now },
+  { name: "Active", href: "#/alerts", draw: now },
   { name: "History", href: "#/alerts/history", draw: past },
   { name: "Rules", href: "#/alerts/rules", draw: rules },
 ];

@@ -1,6 +1,6 @@
 // The address behind "#" is the view: #/topics/orders/messages?from=start. Each screen is a function that gets the rest of the path, the query,
 // and a signal that says when the reader has left, and gives its element.
-import { h } from "./ui.js";
+import { foldOnPhone, h } from "./ui.js";
 import { alerts, sign } from "./alerts.js";
 import { clearHeader, refreshHeader, setTitle } from "./header.js";
 import { icon } from "./icons.js";
@@ -59,6 +59,7 @@ const menu = {
 const screens = Object.values(menu).flat();
 const main = document.getElementById("main");
 const nav = document.getElementById("nav");
+const menuButton = foldOnPhone("Menu", nav);
 let leave = null;
 
 /** Replaces the query of the address without a new entry in the browser's history. */
@@ -73,7 +74,7 @@ const closeDialogs = () => document.querySelectorAll("dialog").forEach((box) => 
 function login() {
   leave?.();
   closeDialogs();
-  nav.hidden = true;
+  nav.hidden = menuButton.hidden = true;
   sign(false);
   clearHeader();
   resetRights();
@@ -118,7 +119,7 @@ async function show(focus) {
 }
 
 async function start() {
-  nav.hidden = false;
+  nav.hidden = menuButton.hidden = false;
   if (!(await loadSession())) return login();
   sign(true);
   await show();
@@ -126,7 +127,7 @@ async function start() {
 
 function keys() {
   const all = [["/", "go to the search field"], ["r", "refresh the figures now"], ...screens.map((s) => [s.key, s.name]), ["Esc", "close a dialog"], ["?", "show this list"]];
-  const box = h("dialog", { class: "keys", "aria-label": "Keys", onclose: () => box.remove() }, h("form", { method: "dialog" }, h("h1", {}, "Keys"),
+  const box = h("dialog", { class: "keys", "aria-label": "Keyboard shortcuts", onclose: () => box.remove() }, h("form", { method: "dialog" }, h("h1", {}, "Keyboard shortcuts"),
     h("dl", {}, all.map(([key, what]) => [h("dt", {}, h("kbd", {}, key)), h("dd", {}, what)])), h("div", { class: "bar" }, h("button", {}, "Close"))));
   document.body.append(box);
   box.showModal();
@@ -149,6 +150,8 @@ document.addEventListener("keydown", (event) => {
 });
 document.addEventListener("logged-out", login);
 document.getElementById("keys").onclick = keys;
+document.getElementById("top").append(menuButton);
+nav.onclick = menuButton.fold;
 window.addEventListener("hashchange", () => {
   closeDialogs();
   show(true);

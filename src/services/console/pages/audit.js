@@ -9,12 +9,10 @@ const LIMIT_FIRST = 100, LIMIT_MOST = 10000;
 /** @type {{name: string, class?: string, number?: boolean, cell: (e: Entry) => unknown}[]} */
 const COLUMNS = [
   { name: "Time", cell: (e) => time(e.time) },
-  { name: "Action", cell: (e) => [e.action, e.unconfirmed && h("span", { class: "tag warn", title: "It was begun, but the node did not learn whether it took effect" }, "unconfirmed")] },
+  { name: "Action", cell: (e) => [e.action, e.unconfirmed && h("span", { class: "tag warn", title: "It was started, but the node did not learn whether it took effect" }, "unconfirmed")] },
   { name: "Resource", class: "name", cell: (e) => e.resource || "–" },
-  { name: "Detail", class: "name", cell: (e) => h("span", { title: e.detail }, e.detail || "–") },
-  { name: "Principal", class: "name", cell: (e) => e.principal || "–" },
-  { name: "Address", cell: (e) => e.address || "–" },
-  { name: "Client ID", class: "name", cell: (e) => e.client_id || "–" },
+  { name: "Detail", class: "mono detail", cell: (e) => h("span", { title: e.detail }, e.detail || "–") },
+  { name: "Who", class: "name", cell: (e) => [e.principal || "–", " ", h("span", { class: "about" }, e.address && `from ${e.address}`, e.client_id && `, client ${e.client_id}`)] },
 ];
 
 /**

@@ -35,7 +35,7 @@ export function retentionGuard() {
       const { configs, warnings } = await ask("/api/configs/preview", "POST", request), asked = JSON.stringify(request);
       if (!warnings.length || (shown === asked && box.querySelector("input").checked)) return configs;
       shown = asked;
-      box.replaceChildren(...warnings.map((text) => h("p", { class: "note warning" }, `Warning: ${text}.`)), tick("I mean it", {}));
+      box.replaceChildren(...warnings.map((text) => h("p", { class: "note warning" }, `Warning: ${text}.`)), tick("I understand", {}));
       return null;
     },
   };
@@ -71,7 +71,7 @@ export async function configuration(resource, own, left) {
   const list = table("Configuration", [
     { name: "Name", class: "name", sort: (c) => c.name, cell: (c) => [h("code", {}, c.name), h("div", { class: "about wide" }, explanation(c))] },
     { name: "Value", class: "name mono", cell: (c) => [c.is_sensitive ? "hidden" : c.value ?? "–", readable(c), fallback(c) ? h("div", { class: "quiet" }, `default: ${fallback(c)}`) : null] },
-    { name: "From", class: "fit wide", sort: (c) => c.source, cell: (c) => h("span", { class: c.source === own ? "tag warn" : c.is_default ? "quiet" : "tag" }, SOURCES[c.source] ?? "unknown") },
+    { name: "Source", formerly: "From", class: "fit wide", sort: (c) => c.source, cell: (c) => h("span", { class: c.source === own ? "tag warn" : c.is_default ? "quiet" : "tag" }, SOURCES[c.source] ?? "unknown") },
     { class: "fit", cell: (c) => (c.is_read_only ? null : h("button", { class: "plain", ...rights(), onclick: () => change(c), "aria-label": `change ${c.name}` }, "Change")) },
   ], [], "No setting matches.");
   let all;

@@ -92,7 +92,7 @@ export async function connectorForm(config, left, stored) {
 
   async function check() {
     const errors = await validate(true, true);
-    if (errors !== null) say(errors ? "error" : "good", errors ? `The configuration has ${count(errors, "error")}.` : "Nothing is wrong with it.");
+    if (errors !== null) say(errors ? "error" : "good", errors ? `The configuration has ${count(errors, "error")}.` : "The configuration is valid.");
     document.querySelector("main [aria-invalid]")?.focus();
     return errors;
   }
@@ -138,6 +138,6 @@ export async function connectorForm(config, left, stored) {
     h("form", { class: "card connector", onsubmit: pressed(save) }, first, more,
       h("div", { class: "item" }, other, h("button", { type: "button", class: "plain", onclick: pressed(addKey) }, "Add the key")), verdict,
       h("div", { class: "bar" }, h("button", { class: "main", ...needs("Alter", "cluster") }, stored ? "Save and restart" : "Create"),
-        h("button", { type: "button", onclick: pressed(check) }, hasSecrets ? "Check, with the target" : "Check"),
+        h("button", { type: "button", onclick: pressed(check) }, hasSecrets ? "Test the connection" : "Check"),
         h("a", { class: "button", href: stored ? `#/connectors/${url(stored)}` : "#/connectors" }, "Cancel"))));
 }

@@ -30,7 +30,7 @@ const lag = { name: "Lag", number: true, cell: (r) => ("lag" in r.progress ? num
 
 async function chooseClass() {
   const plugins = await ask("/connector-plugins");
-  dialog("New connector", "Go on", choice("Class", "class", plugins.map((p) => [p.class, `${short(p.class)} (${p.type})`])), (form) => {
+  dialog("New connector", "Continue", choice("Class", "class", plugins.map((p) => [p.class, `${short(p.class)} (${p.type})`])), (form) => {
     location.hash = `#/connectors?new=${url(form.get("class"))}`;
   });
 }
@@ -42,25 +42,27 @@ export async function connectors(query, left) {
   const words = search("Search the connectors", () => list.show(shown()));
   const list = table("Connectors", [
     { name: "Connector", class: "name", sort: (c) => c.name, cell: (c) => h("a", { href: `#${route(c.name)}` }, c.name) },
+    { name: "Type", class: "wide", sort: (c) => c.type, cell: (c) => c.type },
     { name: "Class", class: "wide", sort: (c) => c.class, cell: (c) => c.class },
     { name: "State", sort: rank, cell: tag },
     { name: "Tasks running", number: true, class: "wide", cell: (c) => `${c.tasks.filter((t) => stateOf(t) === "RUNNING").length} of ${c.tasks.length}` },
     rate, lag,
     { name: "Cause", class: "name", cell: (c) => (c.trace?.length > CAUSE_IN_LIST ? `${c.trace.slice(0, CAUSE_IN_LIST)}…` : c.trace ?? "–") },
-  ], [], () => (all.length ? "No connector fits the search." : "There are no connectors yet. They move records between topics and files, PostgreSQL, HTTP or object stores."));
+  ], [], () => (all.length ? "No connector matches." : "There are no connectors yet. They move records between topics and files, PostgreSQL, HTTP or object stores."));
   await live(left, async () => {
     const answer = await ask("/connectors?expand=status&expand=progress&expand=info", "GET", undefined, left);
-    all = Object.entries(answer).map(([name, { status, info }]) => ({ ...summary(status), name, tasks: status.tasks, class: short(info.config["connector.class"]) }));
+    all = Object.entries(answer).map(([name, { status, info }]) => ({ ...summary(status), name, type: status.type, tasks: status.tasks, class: short(info.config["connector.class"]) }));
     list.update(shown());
   });
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Connectors"), words.input, h("button", { class: "main", ...needs("Alter", "cluster"), onclick: () => attempt(chooseClass) }, "New connector")), list.box);
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Connectors"), h("button", { class: "main", ...needs("Alter", "cluster"), onclick: () => attempt(chooseClass) }, "New connector")),
+    h("div", { class: "bar" }, words.input), list.box);
 }
 
 // ---- one connector ----
 
 /** What the connector leaves behind, such as a slot that fills a disk, stays on the screen until it is read. */
 function remove(name) {
-  dialog(`Delete ${name}`, "Delete", h("p", {}, "Its configuration is lost. Its topics and offsets stay, so a new connector of this name goes on where this one ends."), async () => {
+  dialog(`Delete ${name}`, "Delete", h("p", {}, "Its configuration is lost. Its topics and offsets stay, so a new connector of this name continues where this one stopped."), async () => {
     const rest = (await request(route(name), "DELETE")).headers.get("Ottla-Note");
     if (rest) addEventListener("hashchange", () => dialog(`${name} has left something behind`, "Close", h("p", { class: "note warning" }, rest), () => true), { once: true });
     location.hash = "#/connectors";
@@ -73,6 +75,15 @@ function resetOffsets(name) {
     await ask(route(name, "/offsets"), "DELETE");
     changed(`Reset the offsets of ${name}`);
   }, true);
+}
+
+/**
+ * A sink's offsets are Kafka's. Those of a source can be any JSON.
+ * @param {{partition: Object, offset: ?Object}} stored
+ */
+function readableOffset({ partition, offset }) {
+  if (offset?.kafka_offset === undefined) return [JSON.stringify(partition), JSON.stringify(offset)];
+  return [`${partition.kafka_topic}:${partition.kafka_partition}`, number(offset.kafka_offset)];
 }
 
 async function details(name, left) {
@@ -90,13 +101,13 @@ async function details(name, left) {
     { name: "", class: "fit", cell: (t) => h("button", { class: "plain", "aria-label": `Restart task ${t.id}`, ...needs("Alter", "cluster"), onclick: action(`/tasks/${t.id}/restart`, "POST", `Restarting task ${t.id}`) }, "Restart") },
   ], [], "It has no tasks.");
   const pairs = (caption, names, empty) => table(caption, names.map((title, i) => ({ name: title, class: "name mono", cell: (pair) => pair[i] })), [], empty);
-  const offsets = pairs("Offsets", ["Partition", "Offset"], "It has stored none."), keys = pairs("Configuration", ["Key", "Value"], "");
+  const offsets = pairs("Offsets", ["Partition", "Offset"], "No offsets are stored."), keys = pairs("Configuration", ["Key", "Value"], "");
 
   await live(left, async () => {
     const [status, config, topics] = await Promise.all(["/status?expand=progress", "/config", "/topics"].map((rest) => ask(route(name, rest), "GET", undefined, left)));
     const { state, pinned_host: host } = status.connector, isIdle = state === "PAUSED" || state === "STOPPED";
     const unlessStopped = state === "STOPPED" ? unavailable("It is stopped. Resume it first.") : needs("Alter", "cluster");
-    redraw(head, h("h1", {}, name, " ", h("small", {}, `${status.type}, ${short(config["connector.class"])}${host ? `, with the files of ${host}` : ""}`), tag(summary(status))),
+    redraw(head, h("h1", {}, name, " ", h("small", {}, `${status.type}, ${short(config["connector.class"])}${host ? `, pinned to host ${host}` : ""}`), tag(summary(status))),
       h("button", { ...needs("Alter", "cluster"), onclick: isIdle ? action("/resume", "PUT", `Resuming ${name}`) : action("/pause", "PUT", `Pausing ${name}`) }, isIdle ? "Resume" : "Pause"),
       h("button", { ...unlessStopped, onclick: action("/stop", "PUT", `Stopping ${name}`) }, "Stop"),
       h("button", { ...unlessStopped, onclick: action("/restart?includeTasks=true", "POST", `Restarting ${name}`) }, "Restart"),
@@ -105,12 +116,12 @@ async function details(name, left) {
     redraw(causes, [status.connector, ...status.tasks].filter((part) => part.trace).map((part) => h("p", { class: part.state === "FAILED" ? "note error" : "note warning" },
       h("b", {}, `${"id" in part ? `Task ${part.id}` : "The connector"} ${part.state === "FAILED" ? "has failed" : "is waiting"}: `), part.trace)));
     const names = topics[name].topics;
-    redraw(used, names.length ? names.map((topic, i) => [i ? ", " : "", h("a", { href: `#/topics/${url(topic)}` }, topic)]) : "It has used none yet.");
+    redraw(used, names.length ? names.map((topic, i) => [i ? ", " : "", h("a", { href: `#/topics/${url(topic)}` }, topic)]) : "No topics yet.");
     tasks.update(status.tasks);
     keys.update(Object.entries(config));
     reset.hidden = state !== "STOPPED";
   });
-  const showOffsets = async () => offsets.update((await ask(route(name, "/offsets"), "GET", undefined, left)).offsets.map((o) => [o.partition, o.offset].map((x) => JSON.stringify(x))));
+  const showOffsets = async () => offsets.update((await ask(route(name, "/offsets"), "GET", undefined, left)).offsets.map(readableOffset));
   return h("section", {}, head, causes, h("h2", {}, "Tasks"), tasks.box, h("h2", {}, "Topics"), used,
     h("div", { class: "halves" }, h("div", {}, h("div", { class: "bar" }, h("h2", {}, "Offsets"), reset), panel(left, offsets.box, showOffsets)), h("div", {}, h("h2", {}, "Configuration"), keys.box)));
 }

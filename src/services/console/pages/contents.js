@@ -30,12 +30,13 @@ const isCompacted = ({ configs }) => Boolean(configs["cleanup.policy"]?.includes
  * @param {number} n bytes; -1: not known
  * @param {boolean} isPartial
  */
-export const size = (n, isPartial) => (isPartial && n >= 0 ? h("span", { title: "Some brokers have not told their part." }, `≥ ${bytes(n)}`) : bytes(n));
+export const size = (n, isPartial) => (isPartial && n >= 0 ? h("span", { title: "Some brokers did not report their size." }, `≥ ${bytes(n)}`) : bytes(n));
 
 /** @param {Contents} contents */
 export function records(contents) {
-  const title = "Counted by offsets, which include transaction markers and records that compaction has removed.";
-  return h("span", { title }, isCompacted(contents) && contents.records > 0 && "≤ ", number(contents.records));
+  const title = "Counted by offsets, which include transaction markers, records that compaction has removed, and invalid ones that became dead letters.";
+  const hasGaps = isCompacted(contents) || contents.configs["ottla.invalid.records"] === "dead-letter";
+  return h("span", { title }, hasGaps && contents.records > 0 && "≤ ", number(contents.records));
 }
 
 /**

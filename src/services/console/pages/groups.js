@@ -2,7 +2,7 @@
 import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
 import { guardDialog, needs, unavailable } from "./rights.js";
-import { absolute, ask, choice, count, dialog, field, groupBy, h, note, number, recalled, redraw, remember, search, table, tick, time, url, utc, zone } from "./ui.js";
+import { absolute, ask, capital, choice, count, dialog, facts, field, groupBy, h, note, number, recalled, redraw, remember, search, table, tick, time, url, utc, zone } from "./ui.js";
 import { duration, eventTable, mend, notes } from "./why.js";
 
 const KINDS = { classic: "classic", consumer: "consumer (KIP-848)", share: "share", streams: "streams" };
@@ -11,7 +11,7 @@ const AT_ONCE = 3; // groups whose lags are being asked for
 const REBALANCES = 20;
 
 const kind = (g) => KINDS[g.type || "classic"] ?? g.type;
-const state = (text) => h("span", { class: `tag ${/Stable|Empty/.test(text) ? "" : "warn"}` }, text || "unknown");
+export const state = (text) => h("span", { class: `tag ${{ Stable: "good", Empty: "" }[text] ?? "warn"}` }, text || "unknown");
 export const cause = (name, why) => (name && name !== "none" ? h("span", { class: `tag ${SEVERITIES[name] ?? ""}`, title: why }, name.replace("-", " ")) : "–");
 const offset = (text) => (text === "-1" ? "–" : number(text));
 const topicsOf = (names) => (names.length > 2 ? count(names.length, "topic") : names.join(", ") || "–");
@@ -31,12 +31,12 @@ export async function groups(left) {
   const lags = new Map(), about = h("small");
   const list = table("Consumer groups", [
     { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => h("a", { href: `#/groups/${url(g.name)}`, "data-group": g.name }, g.name) },
-    { name: "Kind", class: "wide", sort: kind, cell: kind },
+    { name: "Type", formerly: "Kind", class: "wide", sort: kind, cell: kind },
     { name: "State", sort: (g) => g.state, cell: (g) => state(g.state) },
     { name: "Topics", class: "wide", cell: (g) => topicsOf(lags.get(g.name)?.topics ?? []) },
     { name: "Members", number: true, class: "wide", sort: (g) => lags.get(g.name)?.members ?? -1, cell: (g) => number(lags.get(g.name)?.members) },
     { name: "Lag", number: true, sort: (g) => lags.get(g.name)?.lag ?? -1, cell: (g) => (lags.has(g.name) ? known(lags.get(g.name).lag) : h("span", { class: "quiet" }, "…")) },
-    { name: "Waiting", number: true, sort: (g) => lags.get(g.name)?.lag_seconds ?? -1, cell: (g) => duration(lags.get(g.name)?.lag_seconds) },
+    { name: "Time lag", formerly: "Waiting", number: true, class: "wide", sort: (g) => lags.get(g.name)?.lag_seconds ?? -1, cell: (g) => duration(lags.get(g.name)?.lag_seconds) },
     { name: "Cause", sort: (g) => lags.get(g.name)?.cause ?? "", cell: (g) => cause(lags.get(g.name)?.cause, lags.get(g.name)?.why) },
   ], [], () => (all.length ? "No group matches." : "No group yet. A group appears when its first consumer joins."));
   const draw = () => list.update(all.filter((g) => words.fits(`${g.name} ${kind(g)} ${g.state}`)));
@@ -76,8 +76,9 @@ function reset(g) {
   const isValid = (r) => /^\d{1,19}$/.test(r.new) && BigInt(r.new) >= BigInt(r.start) && BigInt(r.new) <= BigInt(r.end);
   const changes = () => rows.filter((r) => r.new !== r.now && r.new !== "");
   const lagThen = (r) => (isValid(r) ? number(BigInt(r.end) - BigInt(r.new)) : "–");
+  const nextReadable = (r) => (BigInt(r.now) < BigInt(r.start) ? BigInt(r.start) : BigInt(r.now)); // deleted records cannot be skipped
   const sum = () => {
-    const moves = changes().filter((r) => isValid(r) && r.now !== "-1").map((r) => BigInt(r.new) - BigInt(r.now));
+    const moves = changes().filter((r) => isValid(r) && r.now !== "-1").map((r) => BigInt(r.new) - nextReadable(r));
     const total = (sign) => moves.filter((n) => n * sign > 0n).reduce((all, n) => all + n * sign, 0n);
     redraw(summary, `${count(changes().length, "partition changes", "partitions change")}: ${number(total(1n))} records are skipped, ${number(total(-1n))} are read again.`);
   };
@@ -93,20 +94,20 @@ function reset(g) {
   });
   const list = table("New offsets", [
     { name: "Topic", class: "name", cell: (r) => r.topic }, { name: "Partition", number: true, cell: (r) => r.partition },
-    { name: "Now", number: true, cell: (r) => offset(r.now) }, { name: "New", number: true, cell: input },
-    { name: "Lag then", number: true, cell: lagThen }], [], "Choose a topic.");
+    { name: "Current", number: true, cell: (r) => offset(r.now) }, { name: "New", number: true, cell: input },
+    { name: "New lag", number: true, class: "wide", cell: lagThen }], [], "Choose a topic.");
   const topics = [...new Set(g.partitions.map((p) => p.topic))];
   const box = dialog(`Reset offsets of ${g.name}`, "Reset", [
     h("fieldset", {}, h("legend", {}, "Topics"), topics.map((t) => tick(t, { name: "topic", value: t, checked: true }))),
-    field("Other topics, which it has not read yet", { name: "others", placeholder: "returns, refunds" }),
-    choice("Fill in", "how", [["now", "the present offsets"], ["start", "the start: read everything again"], ["end", "the end: skip all records"], ["at", "a time or an offset"], ["shift", "forward, or back with -"]], "now"),
-    field("Time, offset, or by how many", { name: "value", placeholder: "2026-01-31 12:00:00, 15m, 4711 or -100" }),
+    field("Topics that it has not read yet", { name: "others", placeholder: "returns, refunds" }),
+    choice("Reset to", "how", [["now", "the current offsets, to edit below"], ["start", "earliest: read everything again"], ["end", "latest: skip all records"], ["at", "a time or an offset"], ["shift", "a shift forward or back"]], "now"),
+    field("Time, offset, or number of records", { name: "value", placeholder: "2026-01-31 12:00:00, 15m, 4711 or -100" }),
     understood, list.box, summary,
   ], async () => {
     if (shown !== turn) throw new Error("Check the new offsets, then reset.");
     const wrong = changes().find((r) => !isValid(r));
     if (wrong) throw new Error(`${wrong.topic} partition ${wrong.partition} has the offsets ${wrong.start} to ${wrong.end}.`);
-    if (!changes().length) throw new Error("No offset differs from the present one.");
+    if (!changes().length) throw new Error("No offset differs from the current one.");
     const done = await ask(path, "POST", { offsets: changes().map((r) => ({ topic: r.topic, partition: r.partition, offset: r.new })), execute: true });
     changed(`${g.name} has new offsets in ${count(done.partitions.length, "partition")}`);
   }, true);
@@ -157,12 +158,12 @@ function foldRebalances(all) {
 
 function rebalances(name, left) {
   const list = table("Rebalances", [
-    { name: "Last", class: "fit", cell: (r) => time(r.began_ms) },
-    { name: "Times", number: true, cell: (r) => number(r.times) },
+    { name: "Last seen", class: "when", cell: (r) => time(r.began_ms) },
+    { name: "Count", number: true, cell: (r) => number(r.times) },
     { name: "Took", number: true, class: "wide", cell: (r) => (r.ended_ms === null ? "–" : duration((r.ended_ms - r.began_ms) / 1000)) },
     { name: "Why", class: "name", cell: (r) => r.events.map((e, i) => h("div", { class: e.mend ? "warn" : null }, e.text, r.events.findLastIndex((o) => o.cause === e.cause) === i ? mend(e.mend) : null)) },
     { name: "Result", class: "wide", cell: (r) => r.result ?? "–" },
-  ], [], "There was none since its coordinator started.");
+  ], [], "No rebalances since its coordinator started.");
   const refusals = eventTable("Refusals", ""), refused = h("div", {}, h("h2", {}, "Refusals"), refusals.box), missing = h("div");
   return panel(left, [list.box, refused, missing], async () => {
     const x = await ask(`/api/why/groups/${url(name)}`);
@@ -184,12 +185,12 @@ function head(g, now) {
   const rights = (operation) => (g.members.length ? unavailable("Stop its members first.") : needs(operation, "group", g.name));
   const epoch = g.epoch >= 0 ? `, epoch ${number(g.epoch)}` : "";
   return [
-    h("div", { class: "bar" }, h("h1", {}, g.name), h("button", { ...rights("Read"), onclick: () => reset(now()) }, "Reset offsets"),
+    h("div", { class: "bar" }, h("h1", {}, g.name, " ", h("small", {}, `${kind(g)}${g.assignor ? `, ${g.assignor}` : ""}${epoch}`)),
+      h("button", { ...rights("Read"), onclick: () => reset(now()) }, "Reset offsets"),
       h("button", { class: "danger", ...rights("Delete"), onclick: () => remove(g.name) }, "Delete")),
-    h("p", {}, state(g.state), ` ${kind(g)}${g.assignor ? `, ${g.assignor}` : ""}${epoch}, ${count(g.members.length, "member")}`,
-      g.lag === null ? null : `, ${count(g.lag, "record")} behind`, g.lag_seconds ? `; the oldest has waited for ${duration(g.lag_seconds)}` : null),
+    facts([["State", g.state || "unknown"], ["Members", number(g.members.length)], ["Lag", g.lag === null ? "–" : count(g.lag, "record")], ["Time lag", duration(g.lag_seconds)]]),
     h("div", { class: `note ${{ bad: "error", warn: "warning" }[SEVERITIES[g.cause]] ?? (g.cause === "none" ? "good" : "")}` },
-      g.cause === "none" ? null : h("b", {}, `${g.cause.replace("-", " ")}: `), g.why, mend(g.mend)),
+      g.cause === "none" ? null : h("b", {}, `${g.cause.replace("-", " ")}: `), g.cause === "none" ? capital(g.why) : g.why, mend(g.mend)),
   ];
 }
 
@@ -204,9 +205,9 @@ export async function group(name, query, left) {
       cell: (p) => (p.lag > 0 ? h("a", { href: `#/topics/${url(p.topic)}/messages?partition=${p.partition}&from=${p.committed}`, title: "the next record" }, offset(p.committed)) : offset(p.committed)) },
     { name: "End", number: true, class: "wide", cell: (p) => offset(p.end) },
     { name: "Lag", number: true, sort: (p) => p.lag, cell: (p) => known(p.lag) },
-    { name: "Waiting", number: true, sort: (p) => p.lag_seconds ?? -1, cell: (p) => duration(p.lag_seconds) },
+    { name: "Time lag", formerly: "Waiting", number: true, sort: (p) => p.lag_seconds ?? -1, cell: (p) => duration(p.lag_seconds) },
     { name: "Cause", sort: (p) => p.cause, cell: (p) => cause(p.cause) },
-    ...(isShare ? [] : [{ name: "Read by", class: "name wide", cell: (p) => client(p.member) }]), // members of a share group share partitions
+    ...(isShare ? [] : [{ name: "Consumer", class: "name wide", cell: (p) => client(p.member) }]), // members of a share group share partitions
   ], [], "It has read nothing yet.");
   const members = table("Members", [
     { name: "Client", class: "name", sort: (m) => m.client, cell: (m) => m.client }, { name: "Address", class: "mono", cell: (m) => m.host.replace(/^\//, "") },

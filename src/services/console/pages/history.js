@@ -40,13 +40,13 @@ const charts = {
   topic: [traffic, records],
   group: [
     ["Lag", units.count, of(["Records", "lag_records"])],
-    ["Lag in time", units.seconds, of(["Age of the next record", "lag_seconds"])],
+    ["Time lag", units.seconds, of(["Age of the next record", "lag_seconds"])],
     ["Progress", units.rate, of(["Records committed", "records_read"])]],
 };
 
 /** Why a node has no figures; `who` is one node or several. */
 const troubles = {
-  away: (who) => `No answer from ${who}. Where its figures are missing, a sum has a gap, or a faint line for what the other nodes know.`,
+  away: (who) => `No answer from ${who}. Totals that lack its data have a gap, or a faint line that counts only the other nodes.`,
   unsupported: (who) => `There is no history on ${who}: Apache Kafka keeps none, and neither do older releases of ottla.`,
   disabled: (who) => `There is no history on ${who}, because ottla.history.enable is false there.`,
   no_file: (who) => `There is no history on ${who}, because its file cannot be written. The server's log says why.`,

@@ -26,7 +26,7 @@ const ALIKE_MAX = 50; // findings of one rule that are drawn
 
 /** @param {Finding} finding */
 const remarks = ({ since, silenced }) => [
-  Boolean(since) && h("small", {}, ` for ${duration(Math.max(Math.round((Date.now() - since) / 1000), 0))}`),
+  Boolean(since) && h("small", {}, ` noticed ${duration(Math.max(Math.round((Date.now() - since) / 1000), 0))} ago`),
   silenced && h("span", { class: "tag" }, "silenced"),
 ];
 

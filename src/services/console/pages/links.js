@@ -1,18 +1,18 @@
 // Links to other clusters: how far each mirror is behind, and the verbs of `ottla link`, each with a preview of what it would cost.
 import { changed, live } from "./live.js";
 import { needs } from "./rights.js";
-import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, search, table, tick, url } from "./ui.js";
+import { ask, attempt, bytes, confirmField, count, dialog, facts, field, h, note, number, parseSettings, redraw, search, table, tick, url } from "./ui.js";
 import { duration } from "./why.js";
 
 const TONES = { running: "good", following: "good", paused: "warn", ending: "warn", rewinding: "warn", "left alone": "warn", stopped: "bad", failing: "bad", "not copying": "bad" };
-const CUT_TRANSACTIONS = "Open transactions are aborted, and one that was being committed may be whole in some partitions only.";
+const CUT_TRANSACTIONS = "Open transactions are aborted, and one that was being committed may end up committed in only some partitions.";
 /** Each verb: its button, what it does, and what is said when it is done. */
 const VERBS = {
   pause: ["Pause", "Nothing is copied until you resume. The mirrors stay read-only.", "Paused"],
-  resume: ["Resume", "Copying goes on.", "Resumed"],
-  promote: ["Promote", "Waits for all that the source has now; then the mirrors take writes. Stop the source's producers first.", "Promoted"],
-  failover: ["Fail over", `The mirrors take writes at once, without the source. This cannot be undone. ${CUT_TRANSACTIONS}`, "Failed over"],
-  reverse: ["Reverse", "This cluster takes the writes, and the other one mirrors it. What only the other one has after a failover is cut off.", "Reversed"],
+  resume: ["Resume", "Copying continues.", "Resumed"],
+  promote: ["Promote", "Waits until the mirrors have caught up, then makes them writable. Stop the source's producers first.", "Promoted"],
+  failover: ["Fail over", `The mirrors become writable at once, without the source. This cannot be undone. ${CUT_TRANSACTIONS}`, "Failed over"],
+  reverse: ["Reverse", "This cluster becomes the source, and the other one mirrors it. Records that only the other one has after a failover are deleted.", "Reversed"],
   delete: ["Delete", "The topics stay. Those that are still mirrors fail over first.", "Deleted"],
 };
 
@@ -39,10 +39,10 @@ function preview(verb, { topics, warnings }) {
   const rows = verb === "promote" ? [] : topics.filter((t) => t[key] !== 0 || t.note).sort((a, b) => Number(b[key] ?? -1) - Number(a[key] ?? -1));
   const sum = rows.reduce((n, t) => n + BigInt(t[key] ?? 0), 0n), blind = rows.filter((t) => t[key] === null).length;
   const total = sum ? `${loses ? "At least " : ""}${count(Number(sum), "record")} would be ${loses ? "lost" : "cut off"}.` : "";
-  const doubt = blind ? `For ${count(blind, "topic")} nobody can tell what would be lost.` : "";
+  const doubt = blind ? `For ${count(blind, "topic")} the loss is unknown.` : "";
   return [
     total || doubt ? h("p", { class: "note error" }, `${total} ${doubt}`) : null,
-    loses && topics.length && !rows.length ? h("p", { class: "note" }, "The mirrors have all that the source has in their topics now. What it gets from now on may be lost.") : null,
+    loses && topics.length && !rows.length ? h("p", { class: "note" }, "The mirrors are up to date. Records that reach the source from now on may be lost.") : null,
     warnings.map((text) => h("p", { class: "note warning" }, text)),
     rows.length ? table("What it costs", [
       { name: "Topic", class: "name", cell: (t) => t.name },
@@ -61,7 +61,7 @@ function confirm(link, verb, topic, outcome) {
   const cuts = verb === "resume" && Boolean(topic), isFinal = cuts || !["pause", "resume"].includes(verb);
   dialog(`${button} ${subject}?`, button, [
     h("p", {}, cuts ? "The mirror is cut back to what the source has, and follows it again." : what), preview(verb, outcome),
-    isFinal && field(`Type ${subject} to go on`, { name: "sure", required: true, autocomplete: "off" }),
+    isFinal && confirmField(subject),
   ], async (form) => {
     if (isFinal && form.get("sure") !== subject) throw new Error("The confirmation does not match; nothing was changed.");
     const { warnings } = await send(link, verb, topic, true);
@@ -102,11 +102,9 @@ function create() {
     field("Topics, as a regular expression", { name: "topics", class: "mono", placeholder: "all but __*" }),
     field("Groups, as a regular expression", { name: "groups", class: "mono", placeholder: "all but __*" }),
     tick("Copy their ACLs", { name: "acls" }),
-    field("Client settings for the source, a line each", { name: "client", class: "mono", spellcheck: "false", placeholder: "security.protocol=SASL_SSL" }, "textarea"),
+    field("Client settings for the source, one per line", { name: "client", class: "mono", spellcheck: "false", placeholder: "security.protocol=SASL_SSL" }, "textarea"),
   ], async (form) => {
-    const name = form.get("name"), lines = form.get("client").split("\n").map((l) => l.trim()).filter(Boolean);
-    if (lines.some((l) => !l.includes("="))) throw new Error("Each line of the client settings needs the form key=value.");
-    const client = Object.fromEntries(lines.map((l) => [l.split("=")[0].trim(), l.slice(l.indexOf("=") + 1).trim()]));
+    const name = form.get("name"), client = Object.fromEntries(parseSettings(form.get("client")));
     const made = await ask("/api/links", "POST", { name, from: form.get("from"), topics: form.get("topics") || null, groups: form.get("groups") || null, acls: form.has("acls"), client });
     for (const text of made.warnings) note(text, "error");
     location.hash = `#/links/${url(name)}`;
@@ -127,11 +125,10 @@ export async function links(left) {
 
 // ---- one link ----
 
-function cards(l) {
-  const card = (name, value) => h("div", { class: "card" }, h("b", {}, value), h("span", { class: "quiet" }, name));
+function summarize(l) {
   const known = (value, format) => (value === null ? "unknown" : format(value));
-  return [card(l.mirrors === 1 ? "mirror" : "mirrors", number(l.mirrors)), hasLag(l) && [card("behind the source", known(l.lag_seconds, age)), card("records behind", known(l.lag, number))],
-    l.state === "paused" ? card("topics and commits are not copied", "paused") : card("since topics and commits were copied", known(l.synced_seconds_ago, age))];
+  return facts([["Mirrors", number(l.mirrors)], hasLag(l) && ["Behind the source", known(l.lag_seconds, age)], hasLag(l) && ["Records behind", known(l.lag, number)],
+    ["Topics and commits synced", l.state === "paused" ? "paused" : known(l.synced_seconds_ago, (s) => `${age(s)} ago`)]]);
 }
 
 /** The verbs that can succeed now. Promote and reverse need every mirror to be copied. */
@@ -143,7 +140,7 @@ const verbsOfMirror = (l, t) => [l.state === "running" && { following: "promote"
 
 export async function link(name, left) {
   let now;
-  const head = h("div", { class: "bar" }), about = h("div"), figures = h("div", { class: "cards" });
+  const head = h("div", { class: "bar" }), about = h("div"), figures = h("div");
   const isWell = (t) => TONES[doing(now, t)] !== "bad";
   const shown = () => now.topics.filter((t) => words.fits(`${t.name} ${doing(now, t)}`)).sort((a, b) => isWell(a) - isWell(b));
   const words = search("Search the topics", () => list.show(shown()));
@@ -153,20 +150,20 @@ export async function link(name, left) {
     ...lags,
     { name: "Reason", class: "name wide", cell: (t) => (doing(now, t) !== "paused" && t.reason) || "–" },
     { class: "fit", cell: (t) => verbsOfMirror(now, t).map((verb) => verbButton(name, verb, t.name)) },
-  ], [], () => (now?.topics.length ? "No topic fits the search." : "No topic of the source matches yet."));
+  ], [], () => (now?.topics.length ? "No topic matches." : "No topic of the source matches yet."));
 
   await live(left, async () => {
     now = await ask(route(name), "GET", undefined, left);
     redraw(head, h("h1", {}, name, " ", h("small", {}, `from ${now.source}`), states(now)), [...verbsOf(now), "delete"].map((verb) => verbButton(name, verb)));
     redraw(about,
       now.error && h("p", { class: "note error" }, now.error),
-      now.state === "paused" && h("p", { class: "note warning" }, "Nothing is copied. A failover would lose all that the source has got since the pause began."),
-      now.state === "ended" && h("p", { class: "note" }, "The topics take writes here, and nothing is copied. Reverse the link to make the other cluster their mirror."),
+      now.state === "paused" && h("p", { class: "note warning" }, "Nothing is copied. A failover would lose everything written to the source since the pause began."),
+      now.state === "ended" && h("p", { class: "note" }, "The topics are writable here, and nothing is copied. Reverse the link to make the other cluster their mirror."),
       now.stopped ? h("p", { class: "note error" }, `${count(now.stopped, "mirror has", "mirrors have")} stopped, and may hold the only copy of some records. In the list below, fail a mirror over to keep them, or resume it to follow the source again.`) : null,
       now.lost ? h("p", { class: "note warning" }, `The source deleted ${count(now.lost, "record")} before the link could copy them.`) : null,
-      h("p", { class: "quiet" }, "Topics ", h("code", {}, now.topic_pattern ?? "all but __*"), ", groups ", h("code", {}, now.group_pattern ?? "all but __*"),
+      h("p", { class: "quiet" }, "Topics: ", h("code", {}, now.topic_pattern ?? "all but __*"), "; groups: ", h("code", {}, now.group_pattern ?? "all but __*"),
         now.acls && ", with ACLs", now.throttle && `, at most ${bytes(now.throttle)}/s`));
-    redraw(figures, now.state !== "ended" && cards(now));
+    redraw(figures, now.state !== "ended" && summarize(now));
     list.update(shown());
   });
   return h("section", {}, head, about, figures, h("div", { class: "bar" }, h("h2", {}, "Topics"), words.input), list.box);

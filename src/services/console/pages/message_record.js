@@ -130,7 +130,7 @@ function cells(record, view) {
     h("span", { class: "mono" }, record.key === null ? h("span", { class: "quiet" }, "no key") : preview("key")),
     ...fieldValues(record, view.columns).map(field),
     h("span", { class: "mono" }, record.dead_letter?.returned && h("span", { class: "tag warn" }, "failed again"),
-      record.dead_letter?.replayed && h("span", { class: "tag good" }, "replayed"),
+      record.dead_letter?.replayed && h("span", { class: "tag" }, "replayed"),
       record.value === null ? h("span", { class: "tag warn", title: "A record without a value: it deletes its key" }, "tombstone") : preview("value")),
     ...(record.dead_letter?.reason ? [h("span", { class: "reason warn" }, printable(record.dead_letter.reason))] : [])];
 }

@@ -11,7 +11,7 @@ import { SearchBox, chipsOf, queryOf } from "./message_search.js";
 import { sendAgain } from "./produce.js";
 import { needs } from "./rights.js";
 import { base64 } from "./transfer.js";
-import { ask, attempt, count, dialog, field, h, lines, number, remember, tick, time, url } from "./ui.js";
+import { ask, attempt, count, dialog, field, foldOnPhone, h, lines, number, remember, tick, time, url } from "./ui.js";
 
 /**
  * @typedef {import("./message_fields.js").KafkaRecord} KafkaRecord
@@ -129,15 +129,17 @@ class MessagesScreen {
     };
     const exporter = (label, title, format) => h("button", { class: "plain", title, onclick: () => this.#export(format) }, label);
 
+    const options = h("div", { class: "bar view" }, h("label", { class: "row" }, "Key", this.keyDecoder), h("label", { class: "row" }, "Value", this.valueDecoder),
+      h("button", { class: "grow", onclick: () => this.#chooseColumns() }, "Columns"),
+      h("span", { class: "quiet" }, "Export:",
+        exporter("Decoded CSV", "For a spreadsheet, with a column for each field", "decoded"),
+        exporter("Raw CSV", "The exact bytes, which can be imported", "csv"),
+        exporter("JSON", "The exact bytes, and what their schemas decode", "json")),
+      this.#copy, this.#replay);
+
     return h("div", { class: "messages" },
-      h("form", { class: "bar", role: "search", onsubmit: submit }, this.box.element, this.order, h("button", { class: "main" }, "Search")),
-      h("div", { class: "bar view" }, h("label", { class: "row" }, "Key", this.keyDecoder), h("label", { class: "row" }, "Value", this.valueDecoder),
-        h("button", { class: "grow", onclick: () => this.#chooseColumns() }, "Columns"),
-        h("span", { class: "quiet" }, "Export:",
-          exporter("Decoded CSV", "For a spreadsheet, with a column for each field", "decoded"),
-          exporter("Raw CSV", "The exact bytes, which can be imported", "csv"),
-          exporter("JSON", "The exact bytes, and what their schemas decode", "json")),
-        this.#copy, this.#replay),
+      h("form", { class: "bar", role: "search", onsubmit: submit }, this.box.element, this.order, h("button", { class: "main" }, "Search"), foldOnPhone("More", options)),
+      options,
       this.#notes, h("div", { class: "scroll" }, this.#grid),
       h("div", { class: "bar foot" }, this.#pager, this.#stop, this.#progress, this.#state));
   }

@@ -15,7 +15,7 @@ const topicColumns = [
 /** Has this page set the throttle? Then it removes it when the moves are over, as `ottla reassign apply --watch` does. */
 let throttled = false;
 
-const throttleField = (value) => field("Throttle, in MiB a second for each broker", { name: "throttle", type: "number", min: 0.001, step: "any", placeholder: "no limit", value });
+const throttleField = (value) => field("Throttle per broker, in MiB/s", { name: "throttle", type: "number", min: 0.001, step: "any", placeholder: "no limit", value });
 const throttleOf = (form) => Math.round(Number(form.get("throttle")) * MIB);
 /** @param {HTMLDialogElement} box */
 const guardThrottle = (box) => guardDialog(box, "AlterConfigs", "cluster", (form) => (throttleOf(form) ? [""] : []));
@@ -55,7 +55,7 @@ function preview(plan, brokers, gone, started) {
   }));
   const change = (now, then) => (now === then ? number(now) : [h("span", { class: "quiet" }, `${number(now)} → `), h("b", {}, number(then))]);
   const start = () => guardThrottle(dialog(gone === undefined ? `Start ${count(plan.length, "move")}?` : `Decommission broker ${gone}?`, "Start", [
-    h("p", {}, summary, " Clients go on working, and you can cancel the moves that have not ended."),
+    h("p", {}, summary, " Clients keep working, and you can cancel the moves that have not ended."),
     gone === undefined ? null : h("p", {}, `Broker ${gone} gets no new replicas from now on.`),
     throttleField(""),
   ], async (form) => {
@@ -79,9 +79,9 @@ function preview(plan, brokers, gone, started) {
 function planner(query, brokers) {
   const result = h("div"), chosen = query.balance?.split(",");
   const balance = [
-    h("fieldset", {}, h("legend", {}, "Over the brokers"), brokers().map((b) => tick(b.id, { name: "brokers", value: b.id, checked: chosen?.includes(`${b.id}`) ?? (b.up && !isCordoned(b)) }))),
+    h("fieldset", {}, h("legend", {}, "Brokers"), brokers().map((b) => tick(b.id, { name: "brokers", value: b.id, checked: chosen?.includes(`${b.id}`) ?? (b.up && !isCordoned(b)) }))),
     field("Topics", { name: "topics", placeholder: "all", value: query.topics ?? "" }),
-    field("Replicas", { name: "replicas", type: "number", min: 1, placeholder: "as now", value: query.replicas ?? "" }),
+    field("Replication factor", { name: "replicas", type: "number", min: 1, placeholder: "unchanged", value: query.replicas ?? "" }),
   ];
   const form = h("form", { class: "bar filters" },
     choice("Goal", "goal", [["", "Balance replicas and leaders"], ...brokers().map((b) => [`${b.id}`, `Decommission broker ${b.id}`])], query.decommission ?? ""),

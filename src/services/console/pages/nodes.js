@@ -3,7 +3,7 @@ import { configuration } from "./configuration.js";
 import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
 import { needs, needsToLook } from "./rights.js";
-import { ask, attempt, bytes, count, dialog, h, meter, note, number, redraw, Refused, refusal, search, table, tabs, url, v3 } from "./ui.js";
+import { ask, attempt, bytes, count, dialog, facts, h, meter, note, number, redraw, refusal, Refused, search, table, tabs, url, v3 } from "./ui.js";
 import { why } from "./why.js";
 
 const link = (id) => h("a", { href: `#/nodes/${id}`, "aria-label": `broker ${id}` }, h("b", {}, id));
@@ -24,8 +24,8 @@ export function brokerTable() {
     { name: "Broker", class: "fit", sort: (b) => b.id, cell: (b) => [link(b.id), b.id === active ? h("span", { class: "tag" }, "controller") : null] },
     { name: "State", sort: (b) => b.up, cell: (b) => [h("span", { class: TONES[b.state] ?? "bad" }, b.state), isCordoned(b) ? h("span", { class: "tag warn" }, "cordoned") : null] },
     { name: "Address", class: "wide", cell: (b) => [h("code", {}, `${b.host}:${b.port}`), b.rack ? h("span", { class: "tag" }, b.rack) : null] },
-    { name: "Leads", number: true, sort: (b) => b.leads, cell: (b) => current(b.leads) },
-    { name: "Replicas", number: true, sort: (b) => b.replicas, cell: (b) => number(b.replicas) },
+    { name: "Leaders", formerly: "Leads", number: true, sort: (b) => b.leads, cell: (b) => current(b.leads) },
+    { name: "Replicas", number: true, class: "wide", sort: (b) => b.replicas, cell: (b) => number(b.replicas) },
     { name: "Out of sync", number: true, sort: (b) => b.behind, cell: (b) => h("span", { class: b.behind ? "warn" : null }, current(b.behind)) },
     { name: "Fullest disk", class: "fit wide", cell: (b) => (worst(b) ? usage(worst(b)) : "–") },
   ], [], "No broker is registered.");
@@ -120,14 +120,13 @@ export function leaving(b) {
 const parts = [
   ["Logs", "logs", logs],
   ["History", "history", async (id, left) => history("node", id, left)],
-  ["Why", "why", async (id, left) => why("nodes", id, left)],
+  ["Diagnosis", "why", async (id, left) => why("nodes", id, left)],
   ["Configuration", "configuration", (id, left) => configuration(`brokers/${id}`, "DYNAMIC_BROKER_CONFIG", left)],
 ];
 
 export async function node([name, part], left) {
   const id = Number(name);
   const head = h("div"), directories = directoryTable();
-  const card = (value, text, bad) => h("div", { class: "card" }, h("b", { class: bad ? "bad" : null }, value), h("span", { class: "quiet" }, text));
   let b;
   await live(left, async () => {
     const { brokers, stale } = await ask("/api/overview");
@@ -138,12 +137,12 @@ export async function node([name, part], left) {
       b.replicas ? h("a", { class: "button danger", ...needs("Alter", "cluster"), href: `#/reassignments?decommission=${id}` }, "Decommission") : null,
       b.up || b.replicas ? null : h("button", { class: "danger", ...needs("Alter", "cluster"), onclick: () => unregister(id) }, "Unregister")),
     isCordoned(b) ? h("div", { class: "note warning" }, leaving(b)) : null,
-    h("div", { class: "cards" }, card(b.state, "state", !TONES[b.state]), card(number(stale ? null : b.leads), `partitions led, of ${number(b.preferred)} preferred`),
-      card(number(b.replicas), "replicas"), card(number(stale ? null : b.behind), "out of sync", b.behind)));
+    facts([["State", b.state, TONES[b.state] ?? "bad"], ["Leaders", number(stale ? null : b.leads)], ["Preferred leaders", number(b.preferred)],
+      ["Replicas", number(b.replicas)], ["Out of sync", number(stale ? null : b.behind), b.behind > 0 && "bad"]]));
     directories.update([b]);
   });
-  if (!b.up) return h("section", {}, head, h("h2", {}, "Why"), why("nodes", id, left));
+  if (!b.up) return h("section", {}, head, h("h2", {}, "Diagnosis"), why("nodes", id, left));
   const [title, , content] = parts.find((p) => p[1] === part) ?? parts[0];
-  return h("section", {}, head, h("h2", {}, "Log directories"), directories.box,
-    h("div", { class: "below" }, tabs(parts.map(([text, at]) => [text, `#/nodes/${id}/${at}`]), title)), await content(id, left).catch(refusal));
+  return h("section", {}, head, tabs(parts.map(([text, at]) => [text, `#/nodes/${id}/${at}`]), title),
+    content === logs && h("div", { class: "above" }, directories.box), await content(id, left).catch(refusal));
 }

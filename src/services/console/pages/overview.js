@@ -1,6 +1,6 @@
 // The first screen: is the cluster well, and if not, where to look.
 import { units } from "./charts.js";
-import { cause, lag } from "./groups.js";
+import { cause, lag, state } from "./groups.js";
 import { history } from "./history.js";
 import { incident } from "./incident.js";
 import { live, panel } from "./live.js";
@@ -66,9 +66,9 @@ function topTalkers(left) {
 function behind(left) {
   const list = table("Groups behind", [
     { name: "Group", class: "name", cell: (g) => h("a", { href: `#/groups/${url(g.name)}` }, g.name) },
-    { name: "State", cell: (g) => g.state },
+    { name: "State", cell: (g) => state(g.state) },
     { name: "Lag", number: true, cell: lag },
-    { name: "Waiting", number: true, class: "wide", cell: (g) => duration(g.lag_seconds) },
+    { name: "Time lag", number: true, class: "wide", cell: (g) => duration(g.lag_seconds) },
     { name: "Cause", cell: (g) => cause(g.cause, g.why) },
   ], [], "");
   const none = h("div", { class: "scroll empty" }, "No group is behind."), more = h("p", { class: "quiet" });

@@ -38,8 +38,8 @@ function fields(from) {
   return [
     field(title("Key", from?.key), { name: "key", class: "mono", value: text(from?.key), placeholder: kept(from?.key, "none") }),
     field(title("Value", from?.value), { name: "value", class: "mono", value: from?.value?.decoded ? indent(from.value.decoded) : text(from?.value), placeholder: kept(from?.value) }, "textarea"),
-    tick("A tombstone: no value; compaction then deletes the key", { name: "null", checked: from?.value === null }),
-    field("Headers, a line each", { name: "headers", class: "mono short", placeholder: "name=value", value: (from?.headers ?? []).map((x) => `${x.name}=${text(x.value)}`).join("\n") }, "textarea"),
+    tick("Tombstone: no value, so compaction deletes the key", { name: "null", checked: from?.value === null }),
+    field("Headers, one per line", { name: "headers", class: "mono short", placeholder: "name=value", value: (from?.headers ?? []).map((x) => `${x.name}=${text(x.value)}`).join("\n") }, "textarea"),
     field("Partition", { name: "partition", type: "number", min: 0, placeholder: "by the key" }),
   ];
 }

@@ -8,7 +8,7 @@ import { ask, attempt, choice, count, dialog, field, h, indent, note, redraw, re
 export const TYPES = { AVRO: "Avro", JSON: "JSON Schema", PROTOBUF: "Protobuf" };
 
 const LEVELS = {
-  BACKWARD: "a new version reads the data of the one before", FORWARD: "the version before reads the data of a new one", FULL: "both",
+  BACKWARD: "a new version can read data of the previous one", FORWARD: "the previous version can read data of a new one", FULL: "both",
   BACKWARD_TRANSITIVE: "backward, with all earlier versions", FORWARD_TRANSITIVE: "forward, with all earlier versions",
   FULL_TRANSITIVE: "both, with all earlier versions", NONE: "nothing is checked",
 };
@@ -31,14 +31,14 @@ export async function chooseLevel(subject) {
   const own = await ask(path).catch(absent({}));
   const options = Object.entries(LEVELS).map(([level, means]) => [level, `${level}: ${means}`]);
   // Deleting the configuration would take the subject's other settings with it.
-  if (subject && Object.keys(own).every((name) => name === "compatibilityLevel")) options.unshift(["", "as for all subjects"]);
+  if (subject && Object.keys(own).every((name) => name === "compatibilityLevel")) options.unshift(["", "the global level"]);
   dialog(subject ? `Compatibility of ${shown(subject)}` : "Compatibility of all subjects", "Set", [
     h("p", { class: "quiet" }, `It applies to versions that are registered from now on${subject ? "" : ", unless their subject has a level of its own"}.`),
     choice("Level", "level", options, own.compatibilityLevel ?? (options[0][0] && await levelOf(subject))),
   ], async (form) => {
     const compatibility = form.get("level");
     await (compatibility ? ask(path, "PUT", { compatibility }) : ask(path, "DELETE").catch(absent()));
-    changed(`The level is now ${compatibility || "that of all subjects"}`);
+    changed(`The level is now ${compatibility || "the global one"}`);
   });
 }
 
@@ -52,7 +52,7 @@ function reason(message) {
 function references(text) {
   return text.split("\n").filter((l) => l.trim()).map((l) => {
     const [, name, subject, version] = /^\s*(.+?)\s+=\s+(.+?)(?:\s+(\d+))?\s*$/.exec(l) ?? [];
-    if (!name) throw new Error(`"${l}" is no reference. Write its name, " = ", its subject, and perhaps a version.`);
+    if (!name) throw new Error(`"${l}" is not a reference. Write its name, " = ", its subject, and perhaps a version.`);
     return { name, subject, version: Number(version ?? -1) };
   });
 }
@@ -80,7 +80,7 @@ export function register(from) {
     !from && field("Subject", { name: "subject", required: true, pattern: ".*\\S.*", placeholder: "orders-value, for the values of the topic orders" }),
     choice("Format", "type", Object.entries(TYPES), from?.schemaType),
     field("Schema", { name: "schema", class: "mono tall", required: true, spellcheck: "false", value: from ? readable(from) : "" }, "textarea"),
-    field("References, a line each", { name: "references", class: "mono short", spellcheck: "false", placeholder: "com.acme.Money = money 1",
+    field("References, one per line", { name: "references", class: "mono short", spellcheck: "false", placeholder: "com.acme.Money = money 1",
       value: (from?.references ?? []).map((r) => `${r.name} = ${r.subject} ${r.version}`).join("\n") }, "textarea"),
     result,
   ], async (form) => {
@@ -118,7 +118,7 @@ export function remove(targets, gone) {
   dialog(`Delete ${what}?`, "Delete", [
     targets.length > 1 && h("pre", { tabindex: "0" }, targets.map((t) => shown(t.subject)).join("\n")),
     !targets.every((t) => t.deleted) && h("p", {}, "A deleted schema is no longer listed, but its id still works, so old records can be read."),
-    tick("Delete for good: records with these ids can never be decoded again", { name: "permanent", required: targets.every((t) => t.deleted) }),
+    tick("Delete permanently: records with these ids can never be decoded again", { name: "permanent", required: targets.every((t) => t.deleted) }),
   ], async (data, form) => {
     const refused = new Map();
     let deleted = 0;
@@ -184,6 +184,6 @@ export async function subjects(query, left) {
     remember({ deleted: (query.deleted = e.target.checked ? "1" : "") });
     draw();
   } });
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Schemas ", total), gone, level, h("button", { class: "main", ...needs("Write", "any-topic"), onclick: () => register() }, "Register")),
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Schemas ", total), gone, level, h("button", { class: "main", ...needs("Write", "any-topic"), onclick: () => register() }, "Register schema")),
     h("div", { class: "bar filters" }, words.input, deleted), list.box);
 }

@@ -1,7 +1,7 @@
 // Who may do what: ACLs, the question whether they allow something, users, and quotas.
 import { changed, live } from "./live.js";
 import { needs, needsToLook } from "./rights.js";
-import { ask, choice, dialog, field, h, number, redraw, refusal, remember, search, table, tabs, url, v3 } from "./ui.js";
+import { ask, choice, dialog, field, h, number, redraw, refusal, remember, search, sideBySide, table, tabs, url, v3 } from "./ui.js";
 import { clients } from "./why.js";
 
 const OPERATIONS = ["READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE"];
@@ -17,11 +17,12 @@ const sentence = (r) => `${r.principal} ${r.permission === "DENY" ? "may not" : 
 function add(topic) {
   dialog("Add an ACL", "Add", [
     field("Principal", { name: "principal", placeholder: "alice, User:alice, or * for all", required: true }),
-    choice("Permission", "permission", options(["ALLOW", "DENY"]), "ALLOW"),
-    choice("Operation", "operation", options([...OPERATIONS, "ALL"]), "READ"),
-    choice("Resource", "resource_type", options(RESOURCES), "TOPIC"),
-    field("Name", { name: "resource_name", placeholder: "orders, the prefix orders-*, or * for all", value: topic ?? "" }),
-    field("From the address", { name: "host", placeholder: "any" }),
+    sideBySide(
+      choice("Permission", "permission", options(["ALLOW", "DENY"]), "ALLOW"),
+      choice("Operation", "operation", options([...OPERATIONS, "ALL"]), "READ"),
+      choice("Resource", "resource_type", options(RESOURCES), "TOPIC"),
+      field("Name", { name: "resource_name", placeholder: "orders, orders-*, or * for all", value: topic ?? "" })),
+    field("Host", { name: "host", placeholder: "any" }),
   ], async (f) => {
     const name = f.get("resource_type") === "CLUSTER" ? "kafka-cluster" : f.get("resource_name"), who = f.get("principal");
     const prefixed = name.length > 1 && name.endsWith("*");
@@ -47,7 +48,7 @@ export async function acls(left, topic) {
     { name: "Permission", sort: (r) => r.permission, cell: (r) => h("span", { class: r.permission === "DENY" ? "tag bad" : "tag" }, word(r.permission)) },
     { name: "Operation", sort: (r) => r.operation, cell: (r) => word(r.operation) },
     { name: "Resource", class: "name", sort: resource, cell: (r) => [h("span", { class: "quiet" }, word(r.resource_type)), " ", r.resource_name, r.pattern_type === "PREFIXED" ? h("span", { class: "tag" }, "prefix") : null] },
-    { name: "From", sort: (r) => r.host, cell: (r) => (r.host === "*" ? "any" : r.host) },
+    { name: "Host", formerly: "From", sort: (r) => r.host, cell: (r) => (r.host === "*" ? "any" : r.host) },
     { class: "fit", cell: (r) => h("button", { class: "plain danger", ...needs("Alter", "cluster"), onclick: () => removeRule(r), "aria-label": `remove: ${sentence(r)}` }, "Remove") },
   ], [], () => (rules.length ? "No ACL matches." : "No ACLs. Only super.users have access, unless allow.everyone.if.no.acl.found is true."));
   const draw = () => list.update(rules.filter((r) => words.fits(sentence(r))));
@@ -69,17 +70,17 @@ export async function acls(left, topic) {
 async function check(_left, query) {
   const answer = h("div", { role: "status" });
   const form = h("form", { class: "bar" },
-    field("May", { name: "principal", placeholder: "alice", required: true, value: query.principal ?? "" }),
+    field("Principal", { name: "principal", placeholder: "alice", required: true, value: query.principal ?? "" }),
     choice("Operation", "operation", options(OPERATIONS), query.operation), choice("Resource", "resource_type", options(RESOURCES), query.resource_type),
     field("Name", { name: "resource_name", placeholder: "orders", value: query.resource_name ?? "" }),
-    field("From the address", { name: "host", placeholder: "any", value: query.host ?? "" }), h("button", { class: "main", ...needsToLook(["Describe", "cluster"], ["DescribeConfigs", "cluster"]) }, "Check"));
+    field("Host", { name: "host", placeholder: "any", value: query.host ?? "" }), h("button", { class: "main", ...needsToLook(["Describe", "cluster"], ["DescribeConfigs", "cluster"]) }, "Check"));
   const run = async () => {
     const question = Object.fromEntries(new FormData(form));
     remember(question);
     redraw(answer, await ask(`/api/acl/test?${new URLSearchParams(question)}`).then((a) => [
       h("div", { class: a.allowed ? "note good" : "note warning" }, h("b", {}, a.allowed ? "Yes" : "No"), `: ${a.why}.`),
       a.change ? [h("p", {}, "This command allows it:"), h("pre", {}, a.change)] : null,
-      !a.allowed && a.settings_hidden ? h("p", { class: "quiet" }, "The brokers do not show super.users and allow.everyone.if.no.acl.found, which may allow it all the same.") : null,
+      !a.allowed && a.settings_hidden ? h("p", { class: "quiet" }, "The brokers do not show super.users and allow.everyone.if.no.acl.found, which may still allow it.") : null,
     ], (e) => h("div", { class: "note error" }, e.message)));
   };
   form.oninput = () => redraw(answer);
@@ -111,18 +112,25 @@ function password(user) {
 }
 
 async function users(left) {
+  let all = [];
   const remove = (u) => dialog(`Delete ${u.user}?`, "Delete", [h("p", {}, `${u.user} can then no longer log in with a password of the cluster. Open connections, delegation tokens and the user's ACLs stay.`)], async () => {
     await ask(`/api/users/${url(u.user)}`, "DELETE");
     changed(`Deleted ${u.user}`);
   }, true);
   const list = table("Users", [
     { name: "User", class: "name", sort: (u) => u.user, cell: (u) => h("a", { href: `#/security/acls?${new URLSearchParams({ q: `User:${u.user}` })}` }, u.user) },
-    { name: "Logs in by", sort: (u) => u.mechanisms, cell: (u) => u.mechanisms },
+    { name: "Mechanisms", formerly: "Logs in by", sort: (u) => u.mechanisms, cell: (u) => u.mechanisms },
     { class: "fit", cell: (u) => h("button", { class: "plain", ...needs("Alter", "cluster"), onclick: () => password(u), "aria-label": `new password for ${u.user}` }, "New password") },
     { class: "fit", cell: (u) => h("button", { class: "plain danger", ...needs("Alter", "cluster"), onclick: () => remove(u), "aria-label": `delete ${u.user}` }, "Delete") },
-  ], [], "The cluster keeps no passwords. Users may still log in with certificates or in other ways.");
-  await live(left, async () => list.update(byUser(await ask("/api/users")).sort((a, b) => a.user.localeCompare(b.user))), 30000);
-  return [h("div", { class: "bar" }, h("span", { class: "grow" }), h("button", { class: "main", ...needs("Alter", "cluster"), onclick: () => password() }, "Add a user")), list.box];
+  ], [], () => (all.length ? "No user matches." : "The cluster keeps no passwords. Users may still log in with certificates or in other ways."));
+
+  const draw = () => list.update(all.filter((u) => words.fits(u.user)));
+  const words = search("Search the users", draw);
+  await live(left, async () => {
+    all = byUser(await ask("/api/users")).sort((a, b) => a.user.localeCompare(b.user));
+    draw();
+  }, 30000);
+  return [h("div", { class: "bar" }, words.input, h("span", { class: "grow" }), h("button", { class: "main", ...needs("Alter", "cluster"), onclick: () => password() }, "Add a user")), list.box];
 }
 
 // ---- quotas ----
@@ -135,7 +143,7 @@ const whose = (entity) => Object.entries(entity).map(([kind, name]) => (name ===
 
 function limit(old) {
   dialog(old ? `Quotas of ${whose(old.entity)}` : "Set quotas", "Set", [
-    old ? null : [choice("Of", "kind", Object.entries(KINDS), "user"), field("Name", { name: "name", placeholder: "all that have no quota of their own" })],
+    old ? null : [choice("Applies to", "kind", Object.entries(KINDS), "user"), field("Name", { name: "name", placeholder: "all that have no quota of their own" })],
     QUOTAS.map(([key, text]) => field(text, { name: key, placeholder: "no limit", type: "number", min: 0, step: "any", value: old?.quotas[key] ?? "" })),
   ], async (f) => {
     const others = QUOTAS.map(([key]) => [key, f.get(key) === "" ? null : Number(f.get(key))]).filter(([key, v]) => v !== (old?.quotas[key] ?? null));
@@ -148,7 +156,7 @@ function limit(old) {
 
 async function quotas(left) {
   const list = table("Quotas", [
-    { name: "Of", class: "name", sort: (q) => whose(q.entity), cell: (q) => whose(q.entity) },
+    { name: "Applies to", formerly: "Of", class: "name", sort: (q) => whose(q.entity), cell: (q) => whose(q.entity) },
     ...QUOTAS.map(([key, , name]) => ({ name, number: true, sort: (q) => q.quotas[key] ?? -1, cell: (q) => (key in q.quotas ? number(q.quotas[key]) : "–") })),
     { class: "fit", cell: (q) => h("button", { class: "plain", ...needs("AlterConfigs", "cluster"), onclick: () => limit(q), "aria-label": `change the quotas of ${whose(q.entity)}` }, "Change") },
   ], [], "No quotas: clients are not limited.");

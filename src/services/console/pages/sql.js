@@ -28,7 +28,7 @@ async function query(text, limit, signal, result = {}) {
     if (Array.isArray(line)) result.rows.push(line);
     else if (line.notice) result.notices = [...result.notices.slice(-9), line.notice];
     else Object.assign(result, line, line.columns && { rows: [] });
-    if ((held += length) > KEPT) full.abort(new Error("The page holds no more of this result. Select fewer columns or rows."));
+    if ((held += length) > KEPT) full.abort(new Error("The result is too large for the page. Select fewer columns or rows."));
   }, JSON.stringify({ sql: text, limit, time_zone: timeZone }));
 
   const lacksZone = result.error?.severity === "FATAL" && result.error.state === "22023" && timeZone !== "UTC";
@@ -139,7 +139,7 @@ function editing(asked, left, typed) {
       trouble?.name === "AbortError" ? report("warning", { message: `Cancelled.${rows.length ? "" : " If it writes and was just ending, it may have been committed."}` })
         : trouble && report("error", { message: trouble instanceof TypeError ? "The connection to the server was lost." : trouble.message }),
       more && report("warning", { message: `There are more rows. The table, the chart and the export have only the first ${number(rows.length)}.` }),
-      FORGOTTEN.test(end) && report("warning", { message: "This does not last: here each statement has a session of its own, and is committed at once." })].filter(Boolean);
+      FORGOTTEN.test(end) && report("warning", { message: "This does not last: here each statement runs in its own session, and is committed at once." })].filter(Boolean);
   }
 
   async function run() {

@@ -1,11 +1,13 @@
 // One subject, at one of its versions: the schema, what has changed, and who references whom.
 import { again } from "./app.js";
 import { difference } from "./diff.js";
+import { colourLine } from "./json_tree.js";
 import { live } from "./live.js";
 import { needs } from "./rights.js";
 import { TYPES, absent, chooseLevel, levelOf, link, named, readable, register, remove, shown } from "./schemas.js";
 import { ask, attempt, choice, count, h, note, redraw, refusal, remember, table, tabs, time, url } from "./ui.js";
 
+const COLOURED_MOST = 100000; // characters; each token takes an element
 const USERS_MOST = 200; // schemas that reference this one; each takes a request
 
 const versionOf = (subject, version) => ask(`/subjects/${named(subject)}/versions/${version}?deleted=true`);
@@ -25,7 +27,7 @@ function versionChoice(label, name, versions, now) {
 
 function text(s) {
   const copy = () => attempt(() => navigator.clipboard.writeText(readable(s)).then(() => note("Copied")));
-  const whole = (content) => h("pre", { class: "whole", tabindex: "0" }, content);
+  const whole = (content) => h("pre", { class: "whole", tabindex: "0" }, /^[[{]/.test(content) && content.length <= COLOURED_MOST ? colourLine(content) : content);
   // A page by plain HTTP has no clipboard.
   return [whole(readable(s)), navigator.clipboard && h("div", { class: "bar" }, h("button", { onclick: copy }, "Copy the schema")),
     contract(s).map(([name, part]) => [h("h2", {}, name), whole(part)])];
@@ -50,8 +52,8 @@ async function relatives(s) {
     { name: "Version", number: true, cell: (r) => r.version },
   ];
   return h("div", { class: "halves" },
-    h("div", {}, h("h2", {}, "It references"), table("It references", [{ name: "Name", class: "name mono", cell: (r) => r.name }, ...columns], s.references ?? [], "No other schema.").box),
-    h("div", {}, h("h2", {}, "It is referenced by"), table("It is referenced by", columns, users.flat(), "No other schema.").box,
+    h("div", {}, h("h2", {}, "Refers to"), table("Refers to", [{ name: "Name", class: "name mono", cell: (r) => r.name }, ...columns], s.references ?? [], "No other schema.").box),
+    h("div", {}, h("h2", {}, "Referenced by"), table("Referenced by", columns, users.flat(), "No other schema.").box,
       ids.length > USERS_MOST && h("p", { class: "quiet" }, `And by ${count(ids.length - USERS_MOST, "more schema")}.`)));
 }
 

@@ -2,7 +2,7 @@
 import { again } from "./app.js";
 import { configuration } from "./configuration.js";
 import { askContents, isOnlyCompacted, records, retention, schema, size, UNKNOWN } from "./contents.js";
-import { lag } from "./groups.js";
+import { lag, state } from "./groups.js";
 import { history } from "./history.js";
 import { changed, live } from "./live.js";
 import { messages } from "./messages.js";
@@ -13,7 +13,7 @@ import { acls } from "./security.js";
 import { linkToTopic } from "./sql.js";
 import { purge, validation } from "./topic_dialogs.js";
 import { INTERNAL, create, needsToClone, remove } from "./topics.js";
-import { ask, attempt, bytes, count, dialog, field, h, number, redraw, refusal, table, tabs, url, v3 } from "./ui.js";
+import { ask, attempt, bytes, count, dialog, facts, field, foldOnPhone, h, number, redraw, refusal, table, tabs, url, v3 } from "./ui.js";
 import { duration, why } from "./why.js";
 
 const waiting = (tier) => (tier?.waiting_size > 0 ? `${bytes(tier.waiting_size)}, for ${duration(tier.waiting_ms / 1000)}` : bytes(tier?.waiting_size ?? -1));
@@ -38,9 +38,9 @@ async function partitions(name, left, isWritable) {
     { name: "Partition", class: "fit", sort: (r) => r.partition, cell: (r) => h("a", { href: `#/topics/${url(name)}/messages?partition=${r.partition}` }, r.partition) },
     { name: "Leader", sort: (r) => r.leader, cell: (r) => (r.leader < 0 ? h("span", { class: "tag bad" }, "none") : h("a", { href: `#/nodes/${r.leader}` }, r.leader)) },
     { name: "Replicas", class: "ids", cell: (r) => r.replicas.join(", ") },
-    { name: "In sync", class: "ids", sort: (r) => late(r).length, cell: (r) => [r.in_sync.join(", "), late(r).length ? [" ", h("span", { class: "tag warn" }, `not ${late(r).join(", ")}`)] : null] },
-    { name: "First offset", number: true, cell: (r) => number(r.start) },
-    { name: "Next offset", number: true, sort: (r) => BigInt(r.end ?? -1), cell: (r) => number(r.end) },
+    { name: "In sync", class: "ids", sort: (r) => late(r).length, cell: (r) => [r.in_sync.join(", "), late(r).length ? [" ", h("span", { class: "tag warn" }, `out of sync: ${late(r).join(", ")}`)] : null] },
+    { name: "Start offset", number: true, cell: (r) => number(r.start) },
+    { name: "End offset", formerly: "Next offset", number: true, sort: (r) => BigInt(r.end ?? -1), cell: (r) => number(r.end) },
     { name: isTiered ? "On disk" : "Size", number: true, sort: (r) => r.size, cell: (r) => bytes(r.size) },
     ...(isTiered ? TIER_COLUMNS : []),
     { class: "fit", cell: (r) => h("button", { class: "plain", ...needs("Alter", "cluster"), onclick: () => moveOne(name, r), "aria-label": `move partition ${r.partition}` }, "Move") },
@@ -59,7 +59,7 @@ async function readers(name, left) {
   const more = h("p", { class: "quiet" });
   const list = table("Consumer groups", [
     { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => h("a", { href: `#/groups/${url(g.name)}` }, g.name) },
-    { name: "State", sort: (g) => g.state, cell: (g) => g.state },
+    { name: "State", sort: (g) => g.state, cell: (g) => state(g.state) },
     { name: "Partitions", number: true, sort: (g) => g.partitions, cell: (g) => number(g.partitions) },
     { name: "Lag", number: true, sort: (g) => g.lag, cell: lag },
   ], [], "No group has committed an offset of this topic.");
@@ -78,7 +78,7 @@ const parts = [
   ["Partitions", "partitions", (name, _, left, isWritable) => partitions(name, left, isWritable)],
   ["Consumer groups", "groups", (name, _, left) => readers(name, left)],
   ["History", "history", async (name, _, left) => history("topic", name, left)],
-  ["Why", "why", async (name, _, left) => why("topics", name, left)],
+  ["Diagnosis", "why", async (name, _, left) => why("topics", name, left)],
   ["Configuration", "configuration", (name, _, left) => configuration(`topics/${url(name)}`, "DYNAMIC_TOPIC_CONFIG", left)],
   ["ACLs", "acls", (name, _, left) => acls(left, name)],
 ];
@@ -93,12 +93,12 @@ function readOnly({ read_only: { state, link }, why: words }) {
  * @param {import("./contents.js").Contents} contents
  * @param {{size: number}[]} partitions
  */
-function facts(contents, partitions) {
+function summarize(contents, partitions) {
   const told = partitions.filter((p) => p.size >= 0), sum = told.length ? told.reduce((n, p) => n + p.size, 0) : -1;
-  return [
+  return facts([
     ["Records", records(contents)], ["Size of one replica", size(sum, told.length < partitions.length)],
     ["Retention", retention(contents)], ["Schema", schema(contents)],
-  ].map(([term, value]) => h("div", {}, h("dt", {}, term), h("dd", {}, value)));
+  ]);
 }
 
 export async function topic([name, part], query, left) {
@@ -115,13 +115,13 @@ export async function topic([name, part], query, left) {
     redraw(about, `${count(like.partitions, "partition")}, ${count(like.replicas, "replica")}`);
   }, 30000);
 
-  const summary = h("dl", { class: "card facts" }), actions = h("div", { class: "actions" });
+  const summary = h("div"), actions = h("div", { class: "actions" });
   const draw = (contents, partitions) => {
     const fixed = (internal && "This is an internal topic.") || (!isWritable && "This topic is read-only.");
     const kept = fixed || (isOnlyCompacted(contents) && "A topic can be purged only if its cleanup.policy includes delete.");
     const rights = (reason, operation) => (reason ? unavailable(reason) : needs(operation, "topic", name));
 
-    redraw(summary, facts(contents, partitions));
+    redraw(summary, summarize(contents, partitions));
     redraw(actions,
       h("a", { class: "button", ...needsToLook(["Read", "topic", name]), href: linkToTopic(name) }, "Query"),
       h("button", { ...rights(fixed, "AlterConfigs"), onclick: () => attempt(() => validation(name)) }, "Validation"),
@@ -137,7 +137,7 @@ export async function topic([name, part], query, left) {
 
   const offered = parts.filter((p) => isWritable || p[1] !== "write");
   const [title, , content] = offered.find((p) => p[1] === part || p[0].toLowerCase() === part) ?? offered[0];
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, name, " ", about), actions),
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, name, " ", about), foldOnPhone("Details", actions, summary), actions),
     internal && h("p", { class: "note" }, INTERNAL), role, summary,
     tabs(offered.map(([text, at]) => [text, `#/topics/${url(name)}/${at}`]), title),
     await content(name, query, left, isWritable).catch(refusal));

@@ -2,7 +2,7 @@
 import { again } from "./app.js";
 import { askContents } from "./contents.js";
 import { changed } from "./live.js";
-import { ask, choice, count, dialog, field, h, number, redraw, tick, url, v3 } from "./ui.js";
+import { ask, choice, confirmField, count, dialog, h, number, redraw, tick, url, v3 } from "./ui.js";
 
 /**
  * Deletes the records that are there when the dialog opens, and no later ones.
@@ -19,14 +19,14 @@ export async function purge(topic) {
   const silent = () => chosen().find((p) => p.start === null || p.end === null);
   const total = () => count(Number(chosen().reduce((n, p) => n + BigInt(p.end) - BigInt(p.start), 0n)), "record");
   scope.onchange = () => redraw(summary, silent() ? `Partition ${silent().partition} does not answer, so it cannot be purged.`
-    : `This deletes up to ${total()} for good. The topic, its settings, and records that arrive from now on stay.`);
+    : `This deletes up to ${total()} permanently. The topic, its settings, and records that arrive from now on stay.`);
   scope.onchange();
 
   dialog(`Purge ${topic}?`, "Purge", [
     scope, summary,
     behind.length > 0 && h("p", { class: "note warning" }, `These groups have unread records in the topic: ${behind.join(", ")}.`),
     (!readers || readers.left > 0 || readers.groups.some((g) => g.lag === null)) && h("p", { class: "note warning" }, "Not all groups could be checked for unread records."),
-    field(`Type ${topic} to go on`, { name: "sure", required: true, autocomplete: "off" }),
+    confirmField(topic),
   ], async (form) => {
     if (form.get("sure") !== topic) throw new Error("The confirmation does not match; nothing was deleted.");
     if (silent()) throw new Error("Choose a partition that answers; nothing was deleted.");
@@ -71,7 +71,7 @@ export async function validation(topic) {
   const warn = () => {
     const lacking = ["value", "key"].filter(lacksSchema);
     redraw(warnings, lacking.map((part) => h("p", { class: "note warning" }, `No schema was found under ${topic}-${part}. Until there is one, every record with a ${part} is invalid.`)),
-      lacking.length > 0 && tick("I mean it", { required: true }));
+      lacking.length > 0 && tick("I understand", { required: true }));
   };
   for (const select of form.querySelectorAll("select")) select.onchange = warn;
   warn();

@@ -3,9 +3,12 @@ import { retentionGuard } from "./configuration.js";
 import { askContents, records, retention, retentionMs, schema, size, UNKNOWN } from "./contents.js";
 import { changed, live } from "./live.js";
 import { guardDialog, needs, needsAll, setNeeds } from "./rights.js";
-import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, remember, search, table, tick, url, v3 } from "./ui.js";
+import { ask, attempt, bytes, choice, confirmField, count, dialog, field, h, note, number, parseSettings, redraw, remember, search, sideBySide, table, tick, url, v3 } from "./ui.js";
 
 export const INTERNAL = "This is an internal topic: the cluster keeps its own state in it, such as schemas, alerts or committed offsets.";
+
+const DEFAULT = "cluster default";
+const POLICIES = [["", DEFAULT], ["delete", "delete old records"], ["compact", "compact: keep the latest per key"], ["compact,delete", "compact and delete"]];
 
 /** The tag of a topic that refuses writes. */
 const readOnly = ({ state, link }) => h("span", { class: state === "stopped" ? "tag bad" : "tag" }, state === "stopped" ? "stopped mirror" : link ? "mirror" : state);
@@ -47,13 +50,19 @@ export async function create(like) {
   const box = dialog(like ? `Clone ${like.name}` : "Create a topic", "Create", [
     like ? h("p", { class: "quiet" }, "The new topic gets the same settings, but no records.") : null,
     field("Name", { name: "name", required: true, pattern: "[a-zA-Z0-9._\\-]+", maxlength: 249, title: "letters, digits, . _ and -", value: like ? `${like.name}-copy` : "" }),
-    field("Partitions", { name: "partitions", type: "number", min: 1, placeholder: "the cluster's default", value: like?.partitions ?? "" }),
-    field("Replicas", { name: "replicas", type: "number", min: 1, placeholder: "the cluster's default", value: like?.replicas ?? "" }),
-    field("Configuration, a line each", { name: "configs", class: "mono", placeholder: "retention.ms=3d", value: configs.map((c) => `${c.name}=${c.value}`).join("\n") }, "textarea"),
+    sideBySide(
+      field("Partitions", { name: "partitions", type: "number", min: 1, placeholder: DEFAULT, value: like?.partitions ?? "" }),
+      field("Replication factor", { name: "replicas", type: "number", min: 1, placeholder: DEFAULT, value: like?.replicas ?? "" }),
+      !like && [field("Retention", { name: "retention.ms", placeholder: "12h, 7d, or -1 for no limit" }), choice("Cleanup policy", "cleanup.policy", POLICIES)]),
+    field("Other settings, one per line", { name: "configs", class: "mono", placeholder: "min.insync.replicas=2", value: configs.map((c) => `${c.name}=${c.value}`).join("\n") }, "textarea"),
     guard.box,
   ], async (data) => {
-    const name = data.get("name"), lines = data.get("configs").split("\n").map((l) => l.trim()).filter(Boolean);
-    const resolved = await guard.check({ configs: lines.map((l) => ({ name: l.split("=")[0].trim(), value: l.slice(l.indexOf("=") + 1).trim() })) });
+    const name = data.get("name"), typed = parseSettings(data.get("configs"));
+    const chosen = ["retention.ms", "cleanup.policy"].map((key) => [key, data.get(key)?.trim()]).filter(([, value]) => value);
+    const twice = chosen.find(([key]) => typed.some(([other]) => other === key));
+    if (twice) throw new Error(`${twice[0]} is set twice. Remove it from the other settings.`);
+
+    const resolved = await guard.check({ configs: [...chosen, ...typed].map(([key, value]) => ({ name: key, value })) });
     if (!resolved) return false;
     await ask(await v3("topics"), "POST", {
       topic_name: name,
@@ -73,11 +82,11 @@ export function remove(names, gone, internal = false) {
   const what = names.length > 1 ? count(names.length, "topic") : names[0];
   const word = names.length > 1 ? "delete" : names[0];
   let rest = names;
-  dialog(`Delete ${what}?`, "Delete for good", [
+  dialog(`Delete ${what}?`, "Delete permanently", [
     internal && h("p", { class: "note error" }, INTERNAL, " Deleting it breaks what depends on it, for all users of the cluster."),
     h("p", {}, "All records are lost. If the cluster creates topics automatically, a producer may create an empty one again."),
     names.length > 1 ? h("pre", { tabindex: "0" }, names.join("\n")) : null,
-    field(`Type ${word} to go on`, { name: "sure", required: true, autocomplete: "off" }),
+    confirmField(word),
   ], async (data, form) => {
     if (data.get("sure") !== word) throw new Error("The confirmation does not match; nothing was deleted.");
     const refused = new Map();
@@ -99,7 +108,6 @@ export function remove(names, gone, internal = false) {
 }
 
 export async function topics(query, left) {
-  if (query.sort) remember({ sort: query.sort.replace("On disks", "Size") }); // in older links
   const chosen = new Set();
   let all = await ask("/api/topics"), isFresh = true, fit = [], rates = null, contents = new Map();
   const of = (t) => contents.get(t.name) ?? UNKNOWN;
@@ -126,7 +134,7 @@ export async function topics(query, left) {
     { name: "Replicas", number: true, class: "wide", sort: (t) => t.replicas, cell: (t) => number(t.replicas) },
     { name: "Records", number: true, sort: (t) => Number(of(t).records ?? -1), cell: (t) => records(of(t)) },
     { name: "Records/s", number: true, class: "wide", sort: (t) => rates?.get(t.name) ?? -1, cell: (t) => rate(rates?.get(t.name)) },
-    { name: "Size", number: true, sort: (t) => t.size, cell: (t) => size(t.size, t.size_is_partial) },
+    { name: "Size", formerly: "On disks", number: true, sort: (t) => t.size, cell: (t) => size(t.size, t.size_is_partial) },
     all.some((t) => "remote_size" in t) && { name: "In the store", number: true, sort: (t) => t.remote_size ?? -1, cell: (t) => bytes(t.remote_size ?? -1) },
     { name: "Retention", class: "wide", sort: (t) => retentionMs(of(t)), cell: (t) => retention(of(t)) },
     { name: "Schema", class: "ids wide", sort: (t) => of(t).schemas?.[0]?.type ?? "", cell: (t) => schema(of(t)) },
@@ -158,6 +166,6 @@ export async function topics(query, left) {
     rates = await meter.measure().catch(() => null); // the list is of use without them
     draw();
   }, meter.pause);
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Topics ", total), gone, h("button", { class: "main", ...needs("Create", "any-topic"), onclick: () => attempt(() => create()) }, "Create")),
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Topics ", total), gone, h("button", { class: "main", ...needs("Create", "any-topic"), onclick: () => attempt(() => create()) }, "Create topic")),
     h("div", { class: "bar filters" }, words.input, option("internal", "Show internal"), option("trouble", "Only with problems")), list.box);
 }

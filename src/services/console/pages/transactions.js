@@ -20,7 +20,7 @@ const heldBack = (part) => (part.end_offset === null ? null : Math.max(Number(Bi
 
 /** @param {Transaction} transaction */
 const abortOpen = ({ id, start_ms }) => dialog(`Abort the transaction of ${id}?`, "Abort", [
-  h("p", {}, "Its records are discarded in all partitions, and consumers go on with the records after them."),
+  h("p", {}, "Its records are discarded in all partitions, and consumers continue with the records after them."),
   h("p", { class: "note warning" }, "Its producer is fenced. If it is still running, it fails and must be restarted."),
 ], async () => {
   await ask(ABORT, "POST", { id, start_ms });
@@ -29,7 +29,7 @@ const abortOpen = ({ id, start_ms }) => dialog(`Abort the transaction of ${id}?`
 
 /** @param {Part} part */
 const abortHanging = ({ topic, partition, producer, start_offset }) => dialog(`Abort the hanging transaction in ${topic}:${partition}?`, "Abort", [
-  h("p", {}, `The records of producer ${producer} from offset ${number(start_offset)} on are discarded. Those of other producers stay, and consumers go on with them.`),
+  h("p", {}, `The records of producer ${producer} from offset ${number(start_offset)} on are discarded. Those of other producers stay, and consumers continue with them.`),
 ], async () => {
   await ask(ABORT, "POST", { topic, partition, start_offset });
   changed(`Aborted the transaction in ${topic}:${partition}`);

@@ -56,7 +56,7 @@ async function reason(answer) {
 export const parse = (text) => JSON.parse(text, (_, v, c) => (typeof v === "number" && !Number.isSafeInteger(v) && /^-?\d+$/.test(c?.source ?? "") ? c.source : v));
 
 /** With the first the web process leaves the login to the console. */
-const headers = { "X-Requested-With": "console", "Content-Type": "application/json" };
+export const headers = { "X-Requested-With": "console", "Content-Type": "application/json" };
 
 /** Asks the web process; gives the answer, or throws Refused with the reason. */
 export async function request(path, method = "GET", body = undefined, signal = undefined) {
@@ -226,8 +226,34 @@ export function refusal(e) {
 }
 
 export function tabs(all, now) {
-  return h("nav", { class: "tabs", "aria-label": "Parts" }, all.map(([name, href]) => h("a", { href, "aria-current": name === now && "page" }, name)));
+  const bar = h("nav", { class: "tabs", "aria-label": "Parts" }, all.map(([name, href]) => h("a", { href, "aria-current": name === now && "page" }, name)));
+
+  // On a phone the tabs scroll, and the chosen one must be in sight.
+  new ResizeObserver(() => (bar.scrollLeft = bar.querySelector("[aria-current]").offsetLeft - bar.clientWidth / 3)).observe(bar);
+  return bar;
 }
+
+/**
+ * A button that exists only on a phone, where the elements are hidden until it is pressed.
+ * @param {string} label
+ * @param {...HTMLElement} elements
+ * @returns {HTMLElement & {fold: () => void}}
+ */
+export function foldOnPhone(label, ...elements) {
+  const set = (isOpen) => {
+    button.ariaExpanded = String(isOpen);
+    for (const element of elements) element.classList.toggle("folded", !isOpen);
+  };
+  const button = h("button", { type: "button", class: "unfold", fold: () => set(false), onclick: () => set(button.ariaExpanded === "false") }, label);
+  set(false);
+  return button;
+}
+
+/**
+ * The main figures at the top of a page.
+ * @param {([term: string, value: unknown, tone?: string | false] | false)[]} all
+ */
+export const facts = (all) => h("dl", { class: "card facts" }, all.filter(Boolean).map(([term, value, tone]) => h("div", {}, h("dt", {}, term), h("dd", { class: tone }, value))));
 
 /** A bar that is filled to `part`, from 0 to 1. */
 export function meter(part, label, bad = false) {
@@ -255,7 +281,8 @@ const BEYOND = 40; // how many it draws beyond each edge of the window
 
 /**
  * A table of any length. columns: {name, number, class, sort: (row) => value, cell: (row) => node}; a column without a name may have a `head`.
- * empty: what it says without rows, or a function that gives it. The order that the reader chooses is kept in the address.
+ * empty: what it says without rows, or a function that gives it. The order that the reader chooses is kept in the address, by
+ * the column's name; older links may have its `formerly`.
  * show(rows) draws other rows. update(rows) is for newer figures of the same rows, and changes only what differs, as redraw does.
  */
 export function table(caption, columns, rows, empty) {
@@ -268,7 +295,7 @@ export function table(caption, columns, rows, empty) {
   const grid = h("table", {}, h("thead", {}, h("tr", { "aria-rowindex": 1 }, heads)), above, body, below);
   const box = h("div", { class: "scroll", tabindex: "0", role: "region", "aria-label": caption }, grid);
   const asked = recalled().get("sort") ?? "";
-  let list, order = columns.find((c) => c.sort && c.name && c.name === asked.replace(/^-/, "")), up = !asked.startsWith("-");
+  let list, order = columns.find((c) => c.sort && c.name && [c.name, c.formerly].includes(asked.replace(/^-/, ""))), up = !asked.startsWith("-");
 
   const line = (i) => h("tr", { "aria-rowindex": i + 2 }, columns.map((c) => h("td", { class: kind(c) }, c.cell(list[i]))));
   const gaps = new IntersectionObserver((seen) => seen.some((s) => s.isIntersecting) && place(), { rootMargin: `${(BEYOND / 2) * ROW}px` });
@@ -347,6 +374,22 @@ export function dialog(title, button, fields, act, danger = false) {
   return box;
 }
 
+/**
+ * Parses the lines of a text area. Throws an Error for one without "=".
+ * @param {string} text
+ * @returns {[name: string, value: string][]}
+ */
+export const parseSettings = (text) => text.split("\n").flatMap((line, i) => {
+  const at = line.indexOf("=");
+  if (at >= 0) return [[line.slice(0, at).trim(), line.slice(at + 1).trim()]];
+  if (line.trim()) throw new Error(`Line ${i + 1} of the settings needs the form key=value.`);
+  return [];
+});
+
+/** @type {(...fields: unknown[]) => HTMLElement} */
+export const sideBySide = (...fields) => h("div", { class: "side-by-side" }, fields);
+/** @type {(word: string) => HTMLElement} the field "sure" */
+export const confirmField = (word) => field(`Type ${word} to confirm`, { name: "sure", required: true, autocomplete: "off" });
 export const tick = (label, props) => h("label", { class: "row" }, h("input", { type: "checkbox", ...props }), label);
 export const field = (label, props, kind = "input") => h("label", {}, label, h(kind, props));
 export const choice = (label, name, options, now) => h("label", {}, label, h("select", { name }, options.map(([value, text]) => h("option", { value, selected: value === now }, text))));

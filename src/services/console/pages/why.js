@@ -1,6 +1,6 @@
 // Causes, as `ottla why` gives them: what is wrong now, and the events that led there.
 import { live, panel } from "./live.js";
-import { ask, h, number, redraw, search, table, time, url } from "./ui.js";
+import { ask, capital, h, number, redraw, search, table, time, url } from "./ui.js";
 
 /** Seconds in the unit that a person would choose. */
 export function duration(s) {
@@ -12,14 +12,18 @@ export function duration(s) {
 /** Advice, in which commands stand between backquotes. */
 export const mend = (text) => text && h("div", { class: "mend" }, text.split("`").map((part, i) => (i % 2 ? h("code", {}, part) : part)));
 
-const findings = (x) => x.findings.map((f) => h("div", { class: `note ${f.severity}` }, f.problem, mend(f.mend)));
+/** @param {import("./incident.js").Finding} f */
+const remedy = (f) => (f.command ? h("div", { class: "mend" }, h("code", {}, f.command), f.advice && ` – ${f.advice}`) : mend(f.advice ?? f.mend));
+
+/** A cause and its effects often have the same advice, which is given once. */
+const findings = (x) => x.findings.map((f, i, all) => h("div", { class: `note ${f.severity}` }, capital(f.problem, f.labels), f.mend !== all[i - 1]?.mend && remedy(f)));
 export const notes = (x) => x.notes.map((text) => h("p", { class: "quiet" }, text));
 
 /** update(events) fills it, the newest first. */
 export function eventTable(caption, empty) {
   const list = table(caption, [
-    { name: "Last", class: "fit", cell: (e) => time(e.last_ms) },
-    { name: "Times", number: true, class: "wide", cell: (e) => h("span", { title: `since ${new Date(e.first_ms).toLocaleString()}` }, number(e.count)) },
+    { name: "Last seen", class: "when", cell: (e) => time(e.last_ms) },
+    { name: "Count", number: true, class: "wide", cell: (e) => h("span", { title: `since ${new Date(e.first_ms).toLocaleString()}` }, number(e.count)) },
     { name: "What happened", class: "name", cell: (e) => [e.text, mend(e.mend)] },
   ], [], empty);
   return { box: list.box, update: (events) => list.update(events.toReversed()) };
@@ -27,7 +31,7 @@ export function eventTable(caption, empty) {
 
 /** The panel of a topic ("topics", name) or a broker ("nodes", id). */
 export function why(kind, name, left) {
-  const now = h("div"), missing = h("div"), events = eventTable("Events", "The brokers have noted nothing since they started.");
+  const now = h("div"), missing = h("div"), events = eventTable("Events", "No events since the brokers started.");
   return panel(left, [now, events.box, missing], async () => {
     const x = await ask(`/api/why/${url(kind, name)}`);
     redraw(now, x.findings.length ? findings(x) : h("div", { class: "note good" }, "All replicas are in sync."));
