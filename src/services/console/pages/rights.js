@@ -99,11 +99,15 @@ export function setNeeds(element, operation, kind, names) {
  */
 export function guardDialog(box, operation, kind, namesIn) {
   const form = box.querySelector("form"), button = form.querySelector(":scope > .bar > .main");
-  const check = () => setNeeds(button, operation, kind, namesIn(new FormData(form)));
-  let timer;
+  let names = namesIn(new FormData(form)), timer;
+  const check = () => setNeeds(button, operation, kind, names);
 
   button.parentElement.before(h("p", { class: "note warning obstacle", role: "status", hidden: true }));
   form.addEventListener("input", () => {
+    const typed = namesIn(new FormData(form));
+    if (JSON.stringify(typed) === JSON.stringify(names)) return;
+
+    names = typed;
     setNeeds(button, operation, kind, []);
     clearTimeout(timer);
     timer = setTimeout(check, TYPING_MS);

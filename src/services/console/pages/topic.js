@@ -8,11 +8,11 @@ import { changed, live } from "./live.js";
 import { messages } from "./messages.js";
 import { moveOne } from "./moves.js";
 import { produce } from "./produce.js";
-import { needs, needsToLook, unavailable } from "./rights.js";
+import { needs, needsAll, needsToLook, unavailable } from "./rights.js";
 import { acls } from "./security.js";
 import { linkToTopic } from "./sql.js";
 import { purge, validation } from "./topic_dialogs.js";
-import { INTERNAL, create, needsToClone, remove } from "./topics.js";
+import { INTERNAL, create, remove } from "./topics.js";
 import { ask, attempt, bytes, count, dialog, facts, field, foldOnPhone, h, number, redraw, refusal, table, tabs, url, v3 } from "./ui.js";
 import { duration, why } from "./why.js";
 
@@ -125,7 +125,7 @@ export async function topic([name, part], query, left) {
     redraw(actions,
       h("a", { class: "button", ...needsToLook(["Read", "topic", name]), href: linkToTopic(name) }, "Query"),
       h("button", { ...rights(fixed, "AlterConfigs"), onclick: () => attempt(() => validation(name)) }, "Validation"),
-      h("button", { ...needsToClone(name), onclick: () => attempt(() => create(like)) }, "Clone"),
+      h("button", { ...needsAll(["Create", "any-topic"], ["DescribeConfigs", "topic", name]), onclick: () => attempt(() => create(like)) }, "Clone"),
       h("button", { class: "danger", ...rights(kept, "Delete"), onclick: () => attempt(() => purge(name)) }, "Purge"),
       h("button", { class: "danger", ...needs("Delete", "topic", name), onclick: () => remove([name], () => (location.hash = "#/topics"), internal) }, "Delete"));
   };

@@ -2,7 +2,7 @@
 import { retentionGuard } from "./configuration.js";
 import { askContents, records, retention, retentionMs, schema, size, UNKNOWN } from "./contents.js";
 import { changed, live } from "./live.js";
-import { guardDialog, needs, needsAll, setNeeds } from "./rights.js";
+import { guardDialog, needs, setNeeds, unavailable } from "./rights.js";
 import { ask, attempt, bytes, choice, confirmField, count, dialog, field, h, note, number, parseSettings, redraw, remember, search, sideBySide, table, tick, url, v3 } from "./ui.js";
 
 export const INTERNAL = "This is an internal topic: the cluster keeps its own state in it, such as schemas, alerts or committed offsets.";
@@ -38,9 +38,6 @@ async function known(name) {
     await new Promise((done) => setTimeout(done, 100));
   }
 }
-
-/** @param {string} name */
-export const needsToClone = (name) => needsAll(["Create", "any-topic"], ["DescribeConfigs", "topic", name]);
 
 /** Asks for a new topic; like: one whose partitions and configuration are taken over. */
 export async function create(like) {
@@ -124,8 +121,11 @@ export async function topics(query, left) {
     remember({ [name]: (query[name] = e.target.checked ? "1" : "") });
     draw();
   } });
-  // Visible settings prove DescribeConfigs, which saves a request for each row.
-  const cloneNeeds = (t) => (contents.has(t.name) && retentionMs(of(t)) < 0 ? needsToClone(t.name) : needs("Create", "any-topic"));
+  // Hidden settings show the lack of DescribeConfigs, which saves a request for each row.
+  const cloneNeeds = (t) => {
+    const toCreate = needs("Create", "any-topic"), hidesSettings = contents.has(t.name) && retentionMs(of(t)) < 0;
+    return hidesSettings && !toCreate.title ? unavailable(`You need the DescribeConfigs permission on the topic ${t.name}.`) : toCreate;
+  };
   const state = (t) => (t.leaderless ? h("span", { class: "tag bad" }, "no leader") : t.behind ? h("span", { class: "tag warn" }, "under-replicated") : null);
   const list = table("Topics", [
     { head: every, class: "fit", cell: (t) => !t.internal && h("input", { type: "checkbox", "aria-label": `choose ${t.name}`, checked: chosen.has(t.name), onchange: (e) => choose([t], e.target.checked) }) },
