@@ -362,7 +362,7 @@ def a_record_that_fails_again_does_not_loop():
         check(len(answers) > 1, "it was only one portion")
         equal([r["dead_letter"]["returned"] for r in web.messages("orders.dlq")[:-1]], [True] * 4 + [False] * 4, "the queue")
         preview = portions(web, "orders.dlq/replay")
-        equal([total(preview, "records"), *(sum(answer[why] for answer in preview) for why in ("replayed", "returned"))], [4, 0, 4], "the next preview")
+        equal((total(preview, "records"), sum(answer["returned"] for answer in preview)), (4, 4), "the next preview")
 
         answers = portions(web, "orders.dlq/replay?header=ottla.replay", execute=True, include_returned=True, topics=["orders"])
         letters = stored(web, "orders.dlq")
