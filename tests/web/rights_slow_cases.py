@@ -38,6 +38,19 @@ def check_creation(admin: Web, web: Web) -> None:
     equal(admin.ask("/api/topics")[1], [], "the topics that these questions have created")
 
 
+def check_replay(admin: Web, web: Web) -> None:
+    for topic in ("orders", "dlq"):
+        create(admin, topic)
+    write(admin, "dlq", [(b"k", b"v", [("ottla.dlq.topic", b"orders")])])
+    for topic, operations in {"dlq": "READ", "orders": "READ WRITE", "__ottla_replays": "CREATE READ WRITE", "last": "READ"}.items():
+        for operation in operations.split():
+            grant(admin, operation, topic)
+    wait_for(lambda: may(web, "Read", "topic?name=last"), "all these rights")
+
+    answers = [web.ask("/api/topics/dlq/replay", "POST", {"execute": True, "topics": ["orders"]})[1] for _ in range(2)]
+    equal([(answer["replayed"], answer["not_recorded"]) for answer in answers], [(0, None), (1, None)], "two replays")
+
+
 @case(seconds=120, needs=())
 def ottla_tells_every_right() -> None:
     with Guarded(**AUTHORIZER).start() as broker, Web(broker.bootstrap) as admin, Web(broker.guarded, *SCRAM) as web:
@@ -62,11 +75,20 @@ def ottla_tells_every_right() -> None:
 
 
 @case(seconds=300, needs=("java",))
-def apache_kafka_tells_by_validating() -> None:
+def in_front_of_apache_kafka() -> None:
     with Guarded("kafka", **AUTHORIZER).start() as broker, Web(broker.bootstrap) as admin, Web(broker.guarded, *SCRAM) as web:
         web.login = BOB
         check_creation(admin, web)
         equal([may(web, "Write", what) for what in ("transactional-id?name=x", "topic?name=x")], [True, False], "untold, and told")
+        check_replay(admin, web)
+
+
+@case(seconds=120, needs=())
+def the_documented_rights_record_a_replay() -> None:
+    with Guarded(**AUTHORIZER).start() as broker, Web(broker.bootstrap) as admin, Web(broker.guarded, *SCRAM) as web:
+        web.login = BOB
+        check_replay(admin, web)
+        equal(why(broker, "client", "bob")["events"], [], "the refusals that the replay has caused")
 
 
 def furnish(admin: Web, source: Cluster, folder: str) -> None:
