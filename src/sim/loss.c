@@ -3,6 +3,7 @@
 #include "sim/loss.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/io/file.h"
@@ -11,7 +12,7 @@
 #include "sim/cluster.h"
 #include "sim/settings.h"
 
-enum { PATH = 700 };
+enum { PATH = 700, GAP_TRIES = 40 };
 
 static uint64_t below(struct random *random, uint64_t n) { return random_below(random, n); }
 
@@ -59,6 +60,11 @@ static bool choose(struct member *m, struct random *random, const char *end, cha
     return true;
 }
 
+static bool choose_partition(struct member *m, struct random *random, char path[PATH]) {
+    snprintf(path, PATH, "%s", member_dir((int)below(random, (uint64_t)m->cluster->dirs_n)));
+    return choose(m, random, "", path);
+}
+
 /* Usually not the last segment, because losing that one only makes the log shorter. */
 static bool choose_segment(struct member *m, struct random *random, char path[PATH]) {
     char other[PATH];
@@ -72,8 +78,8 @@ static bool choose_segment(struct member *m, struct random *random, char path[PA
  * were. */
 static bool lose_partition(struct member *m, struct random *random) {
     char path[PATH];
-    snprintf(path, sizeof path, "%s", member_dir((int)below(random, (uint64_t)m->cluster->dirs_n)));
-    if (!choose(m, random, "", path)) return false;
+    if (!choose_partition(m, random, path)) return false;
+
     uint64_t what = m->killed ? below(random, 4) : 0;
     if (what == 1) {
         sim_disk_go_back(m->disk, path, false);
@@ -84,7 +90,30 @@ static bool lose_partition(struct member *m, struct random *random) {
     return true;
 }
 
+static int by_path(const void *a, const void *b) { return strcmp(a, b); }
+
+/* Removes segments between two others, in several partitions. Such a log keeps its start and its end, so its
+ * leader sees nothing wrong. Few logs have three segments, hence the many tries. */
+static bool make_gaps(struct member *m, struct random *random) {
+    bool made = false;
+
+    for (int i = 0; i < GAP_TRIES; i++) {
+        char partition[PATH], segments[3][PATH];
+        bool chosen = choose_partition(m, random, partition);
+        for (int k = 0; chosen && k < 3; k++)
+            chosen = choose(m, random, ".log", memcpy(segments[k], partition, PATH));
+        if (!chosen) continue;
+
+        qsort(segments, 3, PATH, by_path);
+        if (!strcmp(segments[0], segments[1]) || !strcmp(segments[1], segments[2])) continue;
+        sim_disk_remove(m->disk, segments[1]);
+        made = true;
+    }
+    return made;
+}
+
 bool loss_do(struct member *m, struct random *random) {
     if (m->fault) return false;
+    if (m->killed && below(random, 2) && make_gaps(m, random)) return true;
     return (below(random, 3) == 0 && lose_directory(m, random)) || lose_partition(m, random);
 }
