@@ -76,7 +76,7 @@ DEPS_TARGETS := $(addprefix deps-,build sql deb rpm image packages bench check t
 .PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-share test-all test-apps test-cluster check bench bench-cluster sim soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
 all: build
 
-deps: $(DEPS_TARGETS)
+deps: deps-build deps-sql deps-check deps-test
 $(DEPS_TARGETS):
 ifneq ($(DEPS),0)
 	@tools/deps $(@:deps-%=%)
