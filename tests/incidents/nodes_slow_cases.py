@@ -70,13 +70,30 @@ def two_of_three_nodes_freeze() -> None:
     lose_two_of_three(Node.freeze)
 
 
+# ---- the start delay ----
+
+
+def state(web: Web, rule: str) -> list[str]:
+    return [alert["state"] for alert in web.ask("/api/alerts")[1]["alerts"] if alert["rule"] == rule]
+
+
+@case(seconds=300, needs=())
+def a_missed_probe_does_not_end_the_start_delay() -> None:
+    with Nodes(BOTH, "broker", "broker") as nodes:
+        Scene(nodes).ottla("alert", "set", "NodeDown", "for=1h")
+        Scene(nodes).ottla("alert", "set", "SingleVoter", "for=0s")
+        rules = json.loads(Scene(nodes).ottla("alert", "rules", "--json"))
+
+        with Web(nodes[1].bootstrap) as web:
+            wait_for(lambda: state(web, "SingleVoter") and web.ask("/api/alerts/rules")[1] == rules, "a probe and the rules", PATIENCE)
+            nodes[3].kill()
+            wait_for(lambda: state(web, "NodeDown"), "a missed probe", PATIENCE)
+            equal(state(web, "SingleVoter"), ["pending"], "an alert that only the delay holds back")
+
+
 @case(seconds=300, needs=())
 def a_node_dies_just_after_the_alerts_have_started() -> None:
     """The default delay ends with that failure. One that the operator has set does not."""
-
-    def state(web: Web, rule: str) -> list[str]:
-        return [alert["state"] for alert in web.ask("/api/alerts")[1]["alerts"] if alert["rule"] == rule]
-
     with Nodes(BOTH, BOTH) as nodes, Receiver() as receiver:
         to = nodes[1].bootstrap
         with Web(to, "-X", "ottla.alerts.start.delay.ms=60000") as fixed, Web(to, "-X", f"ottla.alerts.alertmanagers={receiver.url}") as usual:

@@ -22,22 +22,41 @@ static bool nodes_have_changed(const struct watch *w, const struct probe_result 
     return false;
 }
 
-/* Has a broker that answered the last probe gone away? */
-static bool has_lost_a_broker(struct watch *w, const struct probe_result *seen) {
-    vec_each (before, &w->nodes) {
-        const struct seen_node *now = probe_find_node(seen, before->id);
-        if (before->reply == REPLY_CAME && (!seen->reached || (now && node_is_away(now)))) return true;
+/* A broker that has answered during the start delay. */
+struct started_broker {
+    int32_t id;
+    int64_t down_ms; /* since when it has been down; INT64_MAX: it is not */
+};
+typedef VEC(struct started_broker) started_brokers;
+
+static void add_started(started_brokers *started, int32_t id) {
+    vec_each (broker, started)
+        if (broker->id == id) return;
+    vec_push(started, (struct started_broker){id, INT64_MAX});
+}
+
+/* The delay is for nodes that are still starting, not for one that has failed since. A busy broker may miss a
+ * probe while the others start, so the failure must last as long as NodeDown requires. */
+static void end_delay_on_failure(struct watch *w, started_brokers *started, const struct probe_result *seen,
+                                 int64_t now_ms) {
+    if (w->options.has_fixed_delay || now_ms >= w->judge.quiet_until_ms) return;
+
+    for (int i = 0; i < seen->nodes_n; i++)
+        if (seen->nodes[i].reply == REPLY_CAME) add_started(started, seen->nodes[i].id);
+
+    int64_t for_ms = w->judge.values[rule_find("NodeDown")].for_ms;
+    vec_each (broker, started) {
+        const struct seen_node *node = probe_find_node(seen, broker->id);
+        bool is_down = !seen->reached || (node && node_is_away(node));
+
+        broker->down_ms = is_down ? sooner(broker->down_ms, now_ms) : INT64_MAX;
+        if (is_down && now_ms - broker->down_ms >= for_ms) w->judge.quiet_until_ms = now_ms;
     }
-    return false;
 }
 
 /* Tells the other threads what they need of a probe. */
 static void publish_probe(struct watch *w, const struct prober *prober, const struct probe_result *seen,
                           int64_t began_ms) {
-    /* The delay is for nodes that are still starting, not for one that has failed since. */
-    if (!w->options.has_fixed_delay && has_lost_a_broker(w, seen))
-        w->judge.quiet_until_ms = sooner(w->judge.quiet_until_ms, began_ms);
-
     if (nodes_have_changed(w, seen)) {
         bool is_first = !w->cluster;
         w->unsettled = is_first ? 0 : UNSETTLED_SURVEYS;
@@ -69,6 +88,7 @@ void *watch_run_probes(void *arg) {
     struct watch *w = arg;
     struct prober *prober =
         prober_create(w->options.bootstrap, w->options.security, (int)w->options.timeout_ms);
+    started_brokers started = {0};
 
     mutex_lock(&w->lock);
     for (unsigned n = 1; !w->closing; n++) {
@@ -81,6 +101,7 @@ void *watch_run_probes(void *arg) {
         mutex_lock(&w->lock);
 
         publish_probe(w, prober, seen, began.mono_ms);
+        end_delay_on_failure(w, &started, seen, began.mono_ms);
         judge_probe(&w->judge, seen, began);
 
         int64_t due = next_probe_ms(w, began.mono_ms);
@@ -88,6 +109,7 @@ void *watch_run_probes(void *arg) {
     }
     mutex_unlock(&w->lock);
 
+    vec_free(&started);
     prober_free(prober);
     return NULL;
 }
