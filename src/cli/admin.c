@@ -38,8 +38,10 @@ int admin_begin(struct cli *c, struct admin *a) {
     a->timeout_ms = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);
     int status = c->failed ? c->failed : secure(c, a);
     if (status) return status;
+
+    const char *client_id = client_config_get(c->client_config, "client.id");
     struct client_options o = {.bootstrap = admin_bootstrap(c),
-                               .client_id = "ottla-cli",
+                               .client_id = client_id ? client_id : "ottla-cli",
                                .timeout_ms = a->timeout_ms,
                                .max_response = RESPONSE_MAX,
                                .security = a->security};

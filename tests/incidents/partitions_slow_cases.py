@@ -133,10 +133,10 @@ def a_follower_keeps_falling_behind() -> None:
 def a_producer_sends_invalid_records() -> None:
     with Scene() as scene:
         scene.ottla("topic", "create", "orders", "-c", "ottla.value.validation=id")
-        scene.ottla("produce", "orders", stdin=b"plain text\n", status=1)
+        scene.ottla("produce", "orders", "-X", "client.id=checkout", stdin=b"plain text\n", status=1)
 
-        said = scene.follow(scene.all_name("InvalidRecords", why=("topic", "orders"), saying="ottla-cli", topic="orders"))
-        check("INVALID_RECORD" in said, said)
+        said = scene.follow(scene.all_name("InvalidRecords", why=("topic", "orders"), saying="checkout", topic="orders"))
+        check("INVALID_RECORD" in said and "ottla-cli" not in said, said)
         scene.await_window("InvalidRecords")
 
 

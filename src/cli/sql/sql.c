@@ -74,7 +74,7 @@ static struct sql_session_options session_options(struct cli *c, const struct ad
 
     return (struct sql_session_options){
         .cluster = {.bootstrap = admin_bootstrap(c),
-                    .client_id = "ottla-cli",
+                    .client_id = client_options_of(admin->client)->client_id,
                     .timeout_ms = admin->timeout_ms,
                     .max_response = RESPONSE_MAX,
                     .security = admin->security},
