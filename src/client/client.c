@@ -441,6 +441,11 @@ static int16_t keep_coordinator(struct client *c, const struct find_coordinator_
     return r->error_code;
 }
 
+static void explain_no_coordinator(struct client *c, const char *name, int16_t code) {
+    snprintf(c->why, sizeof c->why, "no coordinator for %s: %s%s", name, kerr_name(code),
+             code == KERR_COORDINATOR_NOT_AVAILABLE ? "; see `ottla cluster health`" : "");
+}
+
 static int find_coordinator(struct client *c, const struct client_call *for_call, int64_t deadline) {
     if (c->coordinator >= 0 && c->coordinator_kind == for_call->target &&
         !strcmp(c->coordinator_for, for_call->name))
@@ -463,7 +468,7 @@ static int find_coordinator(struct client *c, const struct client_call *for_call
     if (!err) {
         int16_t code = keep_coordinator(c, &response, c->last_version);
         if (code) {
-            snprintf(c->why, sizeof c->why, "no coordinator for %s: %s", for_call->name, kerr_name(code));
+            explain_no_coordinator(c, for_call->name, code);
             err = client_retriable(code) ? OE_AGAIN : OE_INVALID;
             if (err == OE_INVALID) c->refusal = code;
         }
@@ -541,6 +546,8 @@ int client_do(struct client *c, const struct client_call *call) {
     int64_t deadline = clock_mono_ms() + (call->timeout_ms ? call->timeout_ms : c->options.timeout_ms);
     ASSERT(call->request && call->response && call->arena);
     c->refusal = 0;
+    bool found_no_coordinator = false; /* in the last attempt */
+
     for (int pause = PAUSE_FIRST_MS;; pause = pause * 2 < PAUSE_LAST_MS ? pause * 2 : PAUSE_LAST_MS) {
         struct client_connection *k;
         bool had_connection = client_connection_is_open(&c->first);
@@ -551,6 +558,13 @@ int client_do(struct client *c, const struct client_call *call) {
         /* A silent coordinator uses up a whole call, so the next one must not begin with it. */
         if (err && has_coordinator(call)) c->coordinator_kind = CLIENT_ANY;
         if (is_unreachable) return err;
+
+        /* The deadline has cut this lookup short, so the answer to the last one says more. */
+        if (found_no_coordinator && err == OE_TIMEOUT && c->coordinator < 0) {
+            explain_no_coordinator(c, call->name, KERR_COORDINATOR_NOT_AVAILABLE);
+            return OE_AGAIN;
+        }
+        found_no_coordinator = err == OE_AGAIN && has_coordinator(call) && c->coordinator < 0;
 
         int16_t code = !err && call->error ? call->error(call->response) : 0;
         if (!err && (!code || !client_retriable(code))) return 0;

@@ -78,9 +78,25 @@ def one_broker_has_the_replication_factor_of_three() -> None:
 
         with again_and_again(lambda: scene.nodes[1].ask("FindCoordinator", 3, key="g")):
             finding = scene.all_name("NoCoordinator", saying="is 3, but the cluster has only 1 broker", topic="__consumer_offsets")
+            said = scene.shell("ottla why group g --timeout-ms 6000", status=1)
+            check("no coordinator for g" in said and "ottla cluster health" in said, said)
+
             scene.restart(1, finding["detail"].split()[0] + "=1")
             scene.all_clear()
         equal(read_on(scene), 1, "the records that a group reads")
+
+
+@case(needs=(), seconds=300)
+def a_client_asks_before_all_brokers_have_joined() -> None:
+    with Nodes(BOTH, "broker", later=2, offsets_topic_replication_factor=2) as nodes:
+
+        def is_reported() -> bool:
+            return "NoCoordinator" in Scene(nodes).ottla("cluster", "health", status=None)
+
+        wait_for(lambda: nodes[1].ask("FindCoordinator", 3, key="g") and is_reported(), "NoCoordinator", PATIENCE)
+        nodes[2].start()
+        nodes.complete(PATIENCE)
+        check(not is_reported(), "NoCoordinator, although there are enough brokers now")
 
 
 def lose_777_records(scene: Scene, c: wire.Connection) -> None:

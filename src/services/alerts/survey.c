@@ -269,6 +269,10 @@ static void see_missing_topic(struct taking *w, const struct describe_causes_res
     if (e->resource.len <= 0 || e->resource.len > LABEL_MAX) return;
     if (hashmap_get(&w->s->topics, e->resource.s, (size_t)e->resource.len)) return; /* it exists by now */
 
+    /* A client may have asked while a new cluster was starting. Each refusal adds the replication factor to
+     * the event's amount. */
+    if (e->count <= 0 || e->amount / e->count <= out->brokers_n) return;
+
     for (int i = 0; i < out->missing_topics_n; i++)
         if (kstr_is(e->resource, out->missing_topics[i].name)) return;
     if (out->missing_topics_n < MISSING_TOPICS_MAX)

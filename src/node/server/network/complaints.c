@@ -107,6 +107,7 @@ void complain_of_replication_factor(const struct request *r, struct kstr topic, 
              (long long)replicas, brokers, brokers == 1 ? "" : "s");
 
     struct event e = event_of(r, EVENTS_REFUSAL, kerr_name(KERR_INVALID_REPLICATION_FACTOR));
+    e.amount = replicas; /* so that the alerts can tell when enough brokers have joined */
     e.text = kstr_of(text);
     e.resource_type = ACL_TOPIC;
     e.resource = topic;
