@@ -3,6 +3,7 @@
 import contextlib
 import json
 import pathlib
+import signal
 import struct
 
 from lib.broker import Broker, ottla_binary
@@ -141,7 +142,8 @@ def dead_letters_go_back_to_their_origin():
         write(web, "dlq", [(b"%d" % n, b"\xff", own + headers) for n, headers in enumerate(kinds + strays)])
         shown = [r["dead_letter"] for r in web.messages("dlq", limit=len(kinds), **{"from": "start"})[:-1]]
         added = [list(range(len(own), len(own + headers))) for headers in kinds]
-        equal(shown, [{"topic": "orders", "reason": "why", "returned": False, "added_headers": indexes} for indexes in added], "what a search shows")
+        common = {"topic": "orders", "reason": "why", "returned": False, "leader_epoch": 0}
+        equal(shown, [{**common, "added_headers": indexes} for indexes in added], "what a search shows")
 
         answers = portions(web, "dlq/replay", execute=True, label="first", keep_timestamps=True,
                            topics=["orders", "small", "gone", "dlq", "__consumer_offsets"])
@@ -213,6 +215,31 @@ def a_letter_that_validation_diverts_does_not_count_as_replayed():
 
 
 @story
+def a_letter_that_follows_a_truncation_is_not_skipped():
+    """A dead letter may keep the timestamp of its original, so a new one need not be newer."""
+    with Nodes(BOTH, "broker", "broker", unclean_leader_election_enable="true") as nodes, Web(nodes[1].bootstrap) as web:
+        for topic, replicas in (("dlq", "2:3"), ("a", "1"), ("__ottla_replays", "1")):
+            configs = ("-c", "retention.ms=-1", "-c", "min.insync.replicas=1")
+            run([ottla_binary(), "topic", "create", topic, "--assignment", replicas, *configs, "-b", web.bootstrap])
+
+        # Node 3 misses the second letter.
+        for stopping in (nodes[3], nodes[2]):
+            write(nodes[2], "dlq", letters(b"a"))
+            equal(replay(web)[0], 1, "before the truncation")
+            stopping.signal(signal.SIGTERM)
+            stopping.ended()
+
+        nodes[3].start()
+        wait_for(lambda: nodes[1].partitions("dlq")[0]["leaderId"] == 3, "the unclean election", 60)
+        write(nodes[3], "dlq", [(b"k", b"new", [("ottla.dlq.topic", b"a")])])
+        equal([int(r["offset"]) for r in web.messages("dlq")[:-1]], [1, 0], "the offsets after the truncation")
+        equal([replay(web), replay(web)], [(1, 1), (0, 2)], "after the truncation")
+
+        write(nodes[3], "dlq", letters(b"a"))
+        equal([replay(web, include_replayed=True), replay(web)], [(3, 0), (0, 3)], "neighbours of two leader epochs")
+
+
+@story
 def the_list_of_replays_has_gaps_and_forgets():
     with console() as web:
         for topic in ("dlq", "a", "b"):
@@ -222,7 +249,9 @@ def the_list_of_replays_has_gaps_and_forgets():
 
         # The record of an older letter at this offset, as after a truncation; and some that make no sense.
         topic_id = web.ask("/api/topics/dlq/partitions")[1][0]["topic_id"]
-        strays = {"/0/6000/1": f"{NOW - 1} 6000-6000", "": "1 0-9", "/x": "-", "/0/a": "", "/0/b": f"{NOW} 6000", "/0/c": f"{NOW} -6000 x"}
+        strays = {"/0/0/6000/1": f"{NOW - 1} 6000-6000", "": "1 0-9", "/x": "-", "/0/0/a": "", "/0": f"{NOW} 6000-6000"}
+        nonsense = ("6000", "-6000 x", "0-9999 except 6000", "7000-6000", f"0-{2**64}", "0-9999 " * 50_000 + "x", "-" * 100_000)
+        strays.update({f"/0/0/{n}": f"{NOW} {ranges}" for n, ranges in enumerate(nonsense)})
         write(web, "__ottla_replays", [((topic_id + key).encode(), value.encode(), []) for key, value in strays.items()])
         write(web, "dlq", letters(b"a"))
         equal(web.ask("/api/topics/dlq/purge", "POST", {"partitions": [{"partition": 0, "before": "6000"}]})[0], 204, "purge")

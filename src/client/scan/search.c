@@ -234,6 +234,11 @@ static bool is_wanted(const struct search_options *o, int32_t partition, const s
     return o->fits ? o->fits(o->ctx, partition, r) : filter_fits(&o->filter, partition, r);
 }
 
+static void on_batch(void *ctx, const uint8_t *batch) {
+    const struct search *s = ctx;
+    if (s->o.leader_epoch) *s->o.leader_epoch = batch_magic(batch) >= 2 ? batch_leader_epoch(batch) : -1;
+}
+
 static void on_record(void *ctx, const struct record *r) {
     struct search *s = ctx;
     struct cursor *c = s->now;
@@ -384,6 +389,7 @@ static int16_t read_some(struct search *s, struct cursor *c) {
                                           : c->end,
                             .bytes = r && r->bytes > 0 && r->bytes < FETCH_BYTES ? r->bytes : FETCH_BYTES,
                             .each = on_record,
+                            .each_batch = on_batch,
                             .ctx = s};
     s->now = c;
     s->fetch = &f;

@@ -37,6 +37,8 @@ struct search_options {
     /* In place of filter_fits, for an owner that decodes records first. May be NULL. */
     bool (*fits)(void *ctx, int32_t partition, const struct record *r);
     void *ctx;
+    /* May be NULL. While `format` runs, it holds the leader epoch of the record's batch, or -1. */
+    int32_t *leader_epoch;
 };
 
 enum search_state {

@@ -49,7 +49,7 @@ struct destination {
 
 /* A record that was read. */
 struct item {
-    int32_t partition;
+    int32_t partition, leader_epoch;
     struct record record;
     struct dead_letter letter;       /* in a replay */
     struct destination *destination; /* NULL: it is skipped */
@@ -184,8 +184,8 @@ static bool read_body(struct copy *copy) {
 
 /* A record's bytes last only for this call. They follow its struct, whose pointers unpack_records renews. */
 static void pack_record(void *ctx, struct strbuf *to, int32_t partition, const struct record *r) {
-    (void)ctx;
-    struct item item = {.partition = partition, .record = *r};
+    const struct message_query *query = ctx;
+    struct item item = {.partition = partition, .leader_epoch = query->leader_epoch, .record = *r};
 
     strbuf_add(to, &item, sizeof item);
     if (r->key) strbuf_add(to, r->key, (size_t)r->key_len);
@@ -324,11 +324,17 @@ static bool load_replayed(struct copy *copy) {
     return copy->confirmed != NULL;
 }
 
+static struct replayed_range range_of(const struct item *item) {
+    return (struct replayed_range){.partition = item->partition,
+                                   .leader_epoch = item->leader_epoch,
+                                   .first = item->record.offset,
+                                   .last = item->record.offset,
+                                   .newest_ms = item->record.timestamp};
+}
+
 static enum skip read_letter(const struct copy *copy, struct item *item) {
     if (!dead_letter_read(&item->record, &item->letter)) return SKIP_NO_ORIGIN;
-    if (!copy->includes_replayed &&
-        replayed_has(&copy->replayed, item->partition, item->record.offset, item->record.timestamp))
-        return SKIP_REPLAYED;
+    if (!copy->includes_replayed && replayed_has(&copy->replayed, range_of(item))) return SKIP_REPLAYED;
     if (item->letter.has_returned && !copy->includes_returned) return SKIP_RETURNED;
     return is_chosen(copy, item->letter.topic) ? NOT_SKIPPED : SKIP_OTHER_TOPIC;
 }
@@ -452,12 +458,9 @@ static void save_replayed(struct copy *copy) {
     for (struct destination *to = copy->destinations; to; to = to->next) find_stored(copy, to);
 
     int n = 0;
-    for (const struct item *item = copy->items; item < copy->items + copy->items_n; item++) {
-        const struct record *r = &item->record;
+    for (const struct item *item = copy->items; item < copy->items + copy->items_n; item++)
         if (item->destination && item->destination->is_stored[item->index])
-            copy->confirmed[n++] =
-                (struct replayed_range){item->partition, r->offset, r->offset, r->timestamp};
-    }
+            copy->confirmed[n++] = range_of(item);
     replayed_save(&copy->replayed, copy->confirmed, n, known_log_start, copy);
 }
 

@@ -200,7 +200,8 @@ static bool find_topic(struct message_query *query) {
 }
 
 bool message_query_read(struct message_query *query, struct web_request *q) {
-    *query = (struct message_query){.q = q, .options = {.fits = fits, .ctx = query}};
+    *query = (struct message_query){
+        .q = q, .options = {.fits = fits, .ctx = query, .leader_epoch = &query->leader_epoch}};
     strbuf_init(&query->key, KEY_MAX);
 
     return message_decoders_init(&query->decoders, q) && read_numbers(query) && read_period(query) &&

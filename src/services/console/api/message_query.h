@@ -29,7 +29,8 @@ struct message_query {
     struct message_decoders decoders;
     struct strbuf key; /* of key_base64 */
     int64_t now_ms;
-    bool is_crowded; /* a record was left out, because the budget had no room for `where` to parse it */
+    int32_t leader_epoch; /* of the record that is being formatted */
+    bool is_crowded;      /* a record was left out, because the budget had no room for `where` to parse it */
 };
 
 /* The topic is the route's first argument. The query must not move afterwards, and must be freed in any case.

@@ -95,7 +95,7 @@ static void end_line(struct json *j) {
     j->comma = false;
 }
 
-static void add_dead_letter(struct json *j, const struct record *r) {
+static void add_dead_letter(struct json *j, const struct record *r, int32_t leader_epoch) {
     struct dead_letter letter;
     if (!dead_letter_read(r, &letter)) return;
     /* A forged header must not make the console offer to write to an internal topic. */
@@ -106,6 +106,7 @@ static void add_dead_letter(struct json *j, const struct record *r) {
     json_str(j, "topic", letter.topic);
     json_str(j, "reason", letter.reason);
     json_bool(j, "returned", letter.has_returned);
+    json_int(j, "leader_epoch", leader_epoch);
 
     const uint8_t *at = r->headers;
     struct record_header h;
@@ -140,7 +141,7 @@ static void format_record(void *ctx, struct strbuf *to, int32_t partition, const
         json_close(j, '}');
     }
     json_close(j, ']');
-    add_dead_letter(j, r);
+    add_dead_letter(j, r, query->leader_epoch);
     end_line(j);
     *to = line.out;
 }

@@ -26,26 +26,39 @@ static const char *describe_failure(struct replayed *replayed, const char *why) 
 /* ---- reading ---- */
 
 /* Parses the number before the separator or the end of the text, and moves *at behind both. */
-static bool take_number(const char **at, const char *separator, int64_t max, int64_t *out) {
+static bool take_number(const char **at, const char *separator, int64_t min, int64_t max, int64_t *out) {
     struct kstr digits = {*at, (int32_t)strcspn(*at, separator)};
     *at += digits.len + (digits.s[digits.len] != 0);
-    return !number_parse(digits, 0, max, out);
+    return !number_parse(digits, min, max, out);
 }
 
 static bool is_of_topic(const struct replayed *replayed, const char *key) {
     return !strncmp(key, replayed->topic_id, UUID_TEXT - 1) && key[UUID_TEXT - 1] == '/';
 }
 
-/* What cannot be parsed is skipped, because a newer release may have written it. */
+/* A record that is not understood to its end marks no letter: a newer release may have written it. */
 static void parse_record(struct replayed *replayed, const struct store_record *record) {
     const char *key = record->key + UUID_TEXT, *at = record->value;
-    int64_t partition, newest_ms, first, last;
-    if (!take_number(&key, "/", INT32_MAX, &partition) || !take_number(&at, " ", INT64_MAX, &newest_ms))
+    int64_t partition, epoch, newest_ms;
+    if (!take_number(&key, "/", 0, INT32_MAX, &partition) || !take_number(&key, "/", -1, INT32_MAX, &epoch) ||
+        !take_number(&at, " ", 0, INT64_MAX, &newest_ms))
         return;
 
-    while (take_number(&at, "-", INT64_MAX, &first) && take_number(&at, " ", INT64_MAX, &last))
-        replayed->ranges[replayed->ranges_n++] = (struct replayed_range){
-            (int32_t)partition, first, last, newest_ms, .reach = last, .key = *at ? NULL : record->key};
+    int n = replayed->ranges_n;
+    while (*at) {
+        int64_t first, last;
+        if (!take_number(&at, "-", 0, INT64_MAX, &first) || !take_number(&at, " ", first, INT64_MAX, &last))
+            return;
+
+        replayed->ranges[n++] = (struct replayed_range){.partition = (int32_t)partition,
+                                                        .leader_epoch = (int32_t)epoch,
+                                                        .first = first,
+                                                        .last = last,
+                                                        .newest_ms = newest_ms,
+                                                        .reach = last,
+                                                        .key = *at ? NULL : record->key};
+    }
+    replayed->ranges_n = n;
 }
 
 /* Keeps the topic's records that no tombstone has deleted, and returns their number. */
@@ -109,8 +122,10 @@ void replayed_load(struct replayed *out, struct web_request *q, const struct uui
         out->unwritable = "you need the Create permission on " REPLAYS_TOPIC;
 }
 
-bool replayed_has(const struct replayed *replayed, int32_t partition, int64_t offset, int64_t timestamp_ms) {
+bool replayed_has(const struct replayed *replayed, struct replayed_range letter) {
     const struct replayed_range *ranges = replayed->ranges;
+    int32_t partition = letter.partition;
+    int64_t offset = letter.first;
 
     /* Finds the first range that begins after the letter. */
     int low = 0, high = replayed->ranges_n;
@@ -124,11 +139,17 @@ bool replayed_has(const struct replayed *replayed, int32_t partition, int64_t of
     }
 
     for (int i = low - 1; i >= 0 && ranges[i].partition == partition && ranges[i].reach >= offset; i--)
-        if (ranges[i].last >= offset && ranges[i].newest_ms >= timestamp_ms) return true;
+        if (ranges[i].last >= offset && ranges[i].leader_epoch == letter.leader_epoch &&
+            ranges[i].newest_ms >= letter.newest_ms)
+            return true;
     return false;
 }
 
 /* ---- writing ---- */
+
+static bool may_share_record(const struct replayed_range *a, const struct replayed_range *b) {
+    return a->partition == b->partition && a->leader_epoch == b->leader_epoch;
+}
 
 /* Sorts the ranges, joins neighbours, and returns how many are left. */
 static int join_ranges(struct replayed_range *ranges, int n) {
@@ -137,8 +158,7 @@ static int join_ranges(struct replayed_range *ranges, int n) {
 
     for (int i = 0; i < n; i++) {
         struct replayed_range *previous = kept ? &ranges[kept - 1] : NULL;
-        if (!previous || previous->partition != ranges[i].partition ||
-            previous->last + 1 != ranges[i].first) {
+        if (!previous || !may_share_record(previous, &ranges[i]) || previous->last + 1 != ranges[i].first) {
             ranges[kept++] = ranges[i];
             continue;
         }
@@ -157,13 +177,13 @@ static int format_record(struct replayed *replayed, const struct replayed_range 
     int taken = 0;
 
     strbuf_init(&offsets, INT32_MAX);
-    for (; taken < n && taken < RANGES_PER_RECORD && ranges[taken].partition == ranges->partition; taken++) {
+    for (; taken < n && taken < RANGES_PER_RECORD && may_share_record(ranges, &ranges[taken]); taken++) {
         strbuf_addf(&offsets, " %" PRId64 "-%" PRId64, ranges[taken].first, ranges[taken].last);
         if (ranges[taken].newest_ms > newest_ms) newest_ms = ranges[taken].newest_ms;
     }
 
-    out->key = arena_printf(arena, "%s/%d/%" PRId64 "/%" PRId64, replayed->topic_id, ranges->partition,
-                            ranges->first, clock_wall_ms());
+    out->key = arena_printf(arena, "%s/%d/%d/%" PRId64 "/%" PRId64, replayed->topic_id, ranges->partition,
+                            ranges->leader_epoch, ranges->first, clock_wall_ms());
     out->value = arena_printf(arena, "%" PRId64 "%s", newest_ms, strbuf_str(&offsets));
     bool is_whole = out->key && out->value && strbuf_ok(&offsets);
     strbuf_free(&offsets);
@@ -230,6 +250,7 @@ void api_replayed(struct web_request *q) {
 
         json_open(j, '{');
         json_int(j, "partition", range->partition);
+        json_int(j, "leader_epoch", range->leader_epoch);
         strbuf_addf(json_begin_value(j, "first"), "\"%" PRId64 "\"", range->first);
         strbuf_addf(json_begin_value(j, "last"), "\"%" PRId64 "\"", range->last);
         json_int(j, "newest_timestamp", range->newest_ms);

@@ -1,12 +1,13 @@
 /* Remembers which dead letters have been replayed, in a compacted topic. The offsets of a group would not do:
  * they expire, count as lag, and cannot have the gaps that a filter or a failure leaves.
  *
- *   key    TOPIC_ID/PARTITION/FIRST_OFFSET/TIME_OF_THE_REPLAY
+ *   key    TOPIC_ID/PARTITION/LEADER_EPOCH/FIRST_OFFSET/TIME_OF_THE_REPLAY
  *   value  "1769860800000 0-4 7-7": the newest timestamp of these letters, and their offsets
  *
  *   1. A record is never changed, so replays that run at the same time keep each other's records.
  *   2. An offset that is used again is not taken for replayed: a recreated topic has another id, and a letter
- *      that follows a truncation is recognized if its timestamp is newer.
+ *      that follows a truncation has another leader epoch. Timestamps alone would not do, because a dead
+ *      letter may keep that of its original. They decide only where epochs are missing or used again.
  *
  * It uses the user's login, blocks, and runs on the request's worker. Memory is from the request's arena. */
 #ifndef OTTLA_SERVICES_CONSOLE_API_REPLAYED_H
@@ -19,10 +20,11 @@
 
 struct replayed_range {
     int32_t partition;
-    int64_t first, last; /* offsets, both included */
-    int64_t newest_ms;   /* no letter in it has a later timestamp */
-    int64_t reach;       /* the highest `last` of the partition up to here, because ranges may overlap */
-    const char *key;     /* of its record, if it is that record's last range; otherwise NULL */
+    int32_t leader_epoch; /* of the letters' batches, or -1 */
+    int64_t first, last;  /* offsets, both included */
+    int64_t newest_ms;    /* no letter in it has a later timestamp */
+    int64_t reach;        /* the highest `last` of the partition up to here, because ranges may overlap */
+    const char *key;      /* of its record, if it is that record's last range; otherwise NULL */
 };
 
 /* Of one topic of dead letters. */
@@ -40,7 +42,8 @@ struct replayed {
 /* Sets no error answer: see `unreadable`. */
 void replayed_load(struct replayed *out, struct web_request *q, const struct uuid *topic_id);
 
-bool replayed_has(const struct replayed *replayed, int32_t partition, int64_t offset, int64_t timestamp_ms);
+/* letter: a range of one offset. */
+bool replayed_has(const struct replayed *replayed, struct replayed_range letter);
 
 /* Records letters that their target has confirmed; it sorts them. A failure sets `unwritable`, but no error
  * answer. log_start: gives a partition's first offset, or less; what lies before that is forgotten. */

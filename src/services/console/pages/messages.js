@@ -400,8 +400,9 @@ class MessagesScreen {
     const { ranges } = await ask(`/api/topics/${url(this.topic)}/replayed?after=${page.start}&before=${page.end}`).catch(() => ({ ranges: [] }));
     const spans = ranges.map((range) => ({ ...range, first: BigInt(range.first), last: BigInt(range.last) }));
     for (const record of letters.slice(0, SHOWN)) {
-      const { partition, timestamp } = record, offset = BigInt(record.offset);
-      record.dead_letter.replayed = spans.some((s) => s.partition === partition && s.first <= offset && offset <= s.last && timestamp <= s.newest_timestamp);
+      const { partition, timestamp, dead_letter: letter } = record, offset = BigInt(record.offset);
+      letter.replayed = spans.some((s) => s.partition === partition && s.leader_epoch === letter.leader_epoch
+        && s.first <= offset && offset <= s.last && timestamp <= s.newest_timestamp);
     }
     if (spans.length) this.#drawColumns();
   }
