@@ -57,6 +57,7 @@ static int worker_init(struct backup_worker *worker, struct backup *backup) {
 
     if (backup->cluster.bootstrap && client_create(&backup->cluster, &worker->admin.client))
         return backup_fail(backup, "%s", client_why(worker->admin.client));
+    if (worker->admin.client) client_set_probing(worker->admin.client, true);
     return 0;
 }
 

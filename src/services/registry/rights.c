@@ -85,8 +85,10 @@ bool rights_remembered(struct ask *k, const char *subject) {
 
 /* ---- asking ---- */
 
+/* It probes: a subject's topic need not exist, and the cluster need not have ACLs. */
 static bool call(struct ask *k, int16_t key, const void *request, void *response, struct arena *memory) {
     struct client *c = k->q->admin.client;
+    client_set_probing(c, true);
     return !client_do(c,
                       &(struct client_call){
                           .key = key, .request = request, .response = response, .arena = memory}) ||

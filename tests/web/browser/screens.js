@@ -47,7 +47,17 @@ const VIEWS = [
 // Other stories judge the looks of these.
 const ALL_VIEWS = [...VIEWS, ...["history", "why"].flatMap((tab) => [[`#/topics/orders/${tab}`, "orders"], [`#/nodes/1/${tab}`, "Broker 1"]]), ["#/security/refusals", "Security"]];
 
+const SERVICE_VIEWS = ["schemas", "connectors", "sql", "links", "alerts", "alerts/rules", "alerts/history", "audit"];
+
 tell({
+  /** Opens every view, and those that are named, so that the case can see what that has left in the cluster. */
+  async tour(page, ...named) {
+    for (const hash of [...ALL_VIEWS.map(([view]) => view), ...[...SERVICE_VIEWS, ...named].map((view) => `#/${view}`)]) {
+      await go(page, hash, /./);
+      await loaded(page);
+    }
+  },
+
   /** Every view, in both colours, on a phone and on a wall. */
   async looks(page) {
     for (const [hash, heading] of VIEWS) {

@@ -277,6 +277,8 @@ bool kc_may_use_topics(struct web_request *q, const struct connect_check *check)
     else
         find_source_needs(&needs, &check->layout);
 
+    /* The topics need not exist yet, and the cluster need not have ACLs. */
+    client_set_probing(q->admin.client, true);
     bool may = ask_about_cluster(q, ACL_CREATE, &needs.may_create_any) && add_denied_names(q, &needs) &&
                ask_about_topics(q, &needs);
     vec_free(&needs);

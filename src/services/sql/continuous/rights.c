@@ -26,8 +26,11 @@ int sql_cluster_has_authorizer(struct sql_cluster *cluster, bool *has, struct sq
     struct describe_acls_response response;
     struct sql_link *link = sql_link_take(cluster);
 
+    client_set_probing(link->admin.client, true);
     int err =
         admin_ask(&link->admin, API_DESCRIBE_ACLS, &request, &response) ? sql_link_fail(link, error) : 0;
+    client_set_probing(link->admin.client, false);
+
     *has = err || response.error_code != KERR_SECURITY_DISABLED;
     sql_link_return(cluster, link);
     return err;
