@@ -470,6 +470,21 @@ def slot_of_another_connector():
         equal(database.rows("select active_pid from pg_replication_slots"), holder, "the session that has the slot")
 
 
+@case(seconds=300, needs=())
+def another_creates_the_publication_at_the_same_moment():
+    with logical_postgres() as database, ConnectNode() as node, concurrent.futures.ThreadPoolExecutor() as pool:
+        database.rows(f"{ITEMS}; insert into items values (1)")
+
+        with pgwire.Connection(database.port) as other:
+            other.rows("begin; create publication one for all tables")
+            starting = pool.submit(start, node, database, "one")
+            wait_for(lambda: database.rows("select 1 from pg_locks where not granted"), "the connector to wait for the other", PATIENCE)
+            other.rows("commit")
+
+        starting.result()
+        check_replay(all_changes(node, database), database)
+
+
 @case(seconds=900, needs=())
 def server_goes_away():
     with logical_postgres() as database, ConnectNode() as node:

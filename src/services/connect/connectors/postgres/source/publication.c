@@ -3,7 +3,7 @@
 #include "base/log.h"
 #include "services/connect/connectors/postgres/source/catalog.h"
 
-enum { NAMES_SHOWN = 8, NAMES_TEXT = 8 << 10 };
+enum { NAMES_SHOWN = 8, NAMES_TEXT = 8 << 10, RACES_MAX = 5 };
 
 /* ---- tables in messages ---- */
 
@@ -146,6 +146,23 @@ static int ensure_publication(struct postgres *db, const struct cdc_settings *se
     return change_publication(db, settings, exists, problem);
 }
 
+/* Connectors share a publication by default, so another one may create it, or add a table, at the same
+ * moment. PostgreSQL then reports a duplicate, and the next attempt sees the other's change. */
+static int begin_with_publication(struct postgres *db, const struct cdc_settings *settings,
+                                  struct cdc_problem *problem) {
+    for (int races = 0;; races++) {
+        db->state[0] = 0;
+        int rc = postgres_run(db, "BEGIN; SET LOCAL lock_timeout = '5s'", &problem->error);
+        if (!rc) rc = ensure_publication(db, settings, problem);
+
+        bool is_duplicate = !strcmp(db->state, "42710") || !strcmp(db->state, "23505");
+        if (!rc || !is_duplicate || races == RACES_MAX) return rc;
+
+        rc = postgres_run(db, "ROLLBACK", &problem->error);
+        if (rc) return rc;
+    }
+}
+
 /* ---- checking ---- */
 
 /* Of a wanted table that is not published. */
@@ -201,8 +218,7 @@ int cdc_publication_prepare(struct postgres *db, const struct cdc_settings *sett
     struct cdc_list list = {0};
 
     problem->key = "publication.autocreate.mode";
-    int rc = postgres_run(db, "BEGIN; SET LOCAL lock_timeout = '5s'", error);
-    if (!rc) rc = ensure_publication(db, settings, problem);
+    int rc = begin_with_publication(db, settings, problem);
     if (!rc) rc = cdc_list_tables(db, settings, &list, error);
     if (!rc) {
         problem->key = "table.include.list";
