@@ -200,6 +200,28 @@ def a_promotion_does_not_believe_a_broker_that_is_cut_off_from_its_cluster():
         equal(b.values("t"), [b"old", b"new"], "the records")
 
 
+@case(200, needs=())
+def a_link_leaves_a_broker_that_is_cut_off_from_its_cluster():
+    with Cluster(*TWO_BROKERS, **QUICK_FENCING) as a, Cluster() as b:
+        asked = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": [{"partitionIndex": 0, "brokerIds": [2, 3]}]}
+        equal(wire.errors_in(a.ask("CreateTopics", 7, topics=[asked], timeoutMs=30000)), {0}, "creating the topic")
+        a.produce("t", [b"old"])
+        b.do("create", source=a[2].bootstrap)
+        b.await_end("t", 1)
+
+        # The target is down meanwhile, so it never sees broker 2 fail.
+        stop(b[1])
+        a[2].freeze()
+        a.absent.add(2)
+        a.produce("t", [b"new"])
+        a[1].kill()
+        a[2].signal(signal.SIGCONT)
+
+        b[1].start()
+        b.complete()
+        b.await_end("t", 2)
+
+
 # ---- rewinds ----
 
 

@@ -173,7 +173,8 @@ struct upstream {
 
     /* Metadata requests. */
     VEC(struct client_address) addresses;
-    int address_at;
+    int address_at, next_listed_at; /* the one that is asked; the next one that its last answer has listed */
+    int64_t chosen_ms;              /* since when that one is asked */
     struct channel *channel;
     struct channel_call call;
     struct metadata_request request;

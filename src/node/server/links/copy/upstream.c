@@ -2,7 +2,10 @@
  *
  * Metadata comes from any broker that the link knows; after a failure, or after bad news, the next one is
  * asked. It is read again soon after an error, when a session has been silent, and otherwise rarely. An
- * answer counts only if it has the link's cluster id. */
+ * answer counts only if it has the link's cluster id.
+ *
+ * Even without a failure the brokers take turns. One that is cut off from its cluster names itself as the
+ * leader for ever, and answers fetches without an error, so the link would stand still and see no lag. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -129,11 +132,18 @@ static bool is_same_address(const struct client_address *a, const struct client_
     return a->port == b->port && !strcmp(a->host, b->host);
 }
 
-static void add_address(struct upstream *u, const struct client_address *address) {
-    vec_each (known, &u->addresses)
-        if (is_same_address(known, address)) return;
-    if (u->addresses.n < BROKERS_MAX) vec_push(&u->addresses, *address);
+/* Returns its index, or -1 if there are too many. */
+static int add_address(struct upstream *u, const struct client_address *address) {
+    for (int i = 0; i < u->addresses.n; i++)
+        if (is_same_address(&u->addresses.at[i], address)) return i;
+    if (u->addresses.n == BROKERS_MAX) return -1;
+
+    vec_push(&u->addresses, *address);
+    return u->addresses.n - 1;
 }
+
+/* Orders the addresses by their turn: the one that is asked now comes last. */
+static int turn_of(const struct upstream *u, int at) { return at > u->address_at ? at : at + BROKERS_MAX; }
 
 static void add_addresses(struct upstream *u, const char *list) {
     while (*(list += strspn(list, ", "))) {
@@ -148,7 +158,9 @@ static void take_broker(struct upstream *u, const struct metadata_response_metad
     struct client_address address = {.port = broker->port};
     if (broker->host.len <= 0 || broker->host.len >= CLIENT_HOST_MAX) return;
     memcpy(address.host, broker->host.s, (size_t)broker->host.len);
-    add_address(u, &address);
+
+    int at = add_address(u, &address);
+    if (at >= 0 && turn_of(u, at) < turn_of(u, u->next_listed_at)) u->next_listed_at = at;
 
     struct session *s = upstream_session(u, broker->node_id);
     if (!s && u->sessions.n == BROKERS_MAX) return;
@@ -237,6 +249,7 @@ static void explain_to_idle_copies(struct upstream *u, const char *why) {
 }
 
 static void take_metadata(struct upstream *u, const struct metadata_response *r) {
+    u->next_listed_at = u->address_at;
     for (int32_t i = 0; i < r->brokers_n; i++) take_broker(u, &r->brokers[i]);
 
     for (int32_t i = 0; i < r->topics_n; i++) {
@@ -312,11 +325,14 @@ static void ask(struct upstream *u) {
     u->asked_ms = now;
     u->refresh_ms = now + REFRESH_MS;
 
-    if (u->failed) {
+    bool has_had_its_turn = now - u->chosen_ms >= REFRESH_MS && u->next_listed_at != u->address_at;
+    if (u->failed || has_had_its_turn) {
         close_channel(u);
-        u->address_at++;
+        u->address_at = u->failed ? u->address_at + 1 : u->next_listed_at;
+        u->chosen_ms = now;
         u->failed = false;
     }
+
     if (!fill_request(u)) {
         close_channel(u);
         return;
@@ -376,6 +392,7 @@ struct upstream *upstream_create(struct copier *copier) {
     u->timer.on_due = on_due;
     u->petition_timer.on_due = petitions_due;
     u->pause_ms = FIRST_PAUSE_MS;
+    u->chosen_ms = loop_now(copier->loop);
     pace_set(&u->pace, INT64_MAX);
     hashmap_init(&u->by_name, copier->node->seed);
     hashmap_init(&u->by_source_id, copier->node->seed);
