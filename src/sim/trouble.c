@@ -206,8 +206,20 @@ static void rot_while_down(struct trouble *t, struct member *m) {
         t->counts.flips += damage_bytes(&c->members[below(t, (uint64_t)c->members_n)], &t->random);
 }
 
+/* Most syncs are the journal's, so disk_fault seldom hits that of a segment. */
+static void fail_segment_sync(struct member *m) {
+    if (!sim_host_runs(m->host) || m->fault) return;
+    m->fault = SIM_EIO;
+    sim_disk_fail_segment_sync(m->disk);
+}
+
 /* Like any other error of its disk, this may end the node. It takes a moment when all is committed. */
 static void fail_writeback(struct trouble *t, struct member *m) {
+    if (m->cluster->members_n == 1) { /* it has no other copy, and leaves nothing to the background */
+        fail_segment_sync(m);
+        return;
+    }
+
     for (int tries = 0;; tries++) {
         if (tries == 40 || !may_forget(m) || m->fault) return;
         if (damage_writeback(m, &t->random)) break;

@@ -24,7 +24,7 @@ struct sim_disk {
     int64_t operations, syncs, fault_at, now_ms;
     enum sim_fault fault;
     bool faulted, dead, cut, unplugged;
-    bool lies, forgets, full;
+    bool lies, forgets, full, fails_segment_sync;
     int boot, mount, life;
     int files, files_max; /* open files since the last restart; files_max 0: no limit */
     int64_t opened, refuse_at;
@@ -38,7 +38,7 @@ struct sim_file {
     struct sim_disk *disk;
     struct node *node;
     int life; /* the disk's life when the file was opened */
-    bool writable;
+    bool writable, is_segment;
     int failed_writes; /* of the disk, that file_sync_fs need not report */
 };
 
@@ -188,6 +188,7 @@ static int sim_datasync(struct file *file) {
     int64_t full_syncs = f->disk->full_syncs;
     size_t size = n->size, from = n->dirty_from, to = n->dirty_to;
     takes(f->disk, true);
+    if (f->disk->fails_segment_sync && f->is_segment && from < to) sim_disk_fault_at(f->disk, 1, SIM_EIO);
     int err = sync_step(f->disk);
     if (n->failed) err = OE_IO;
     n->failed = false;
@@ -329,6 +330,7 @@ static int sim_open(struct fs *fs, const char *path, unsigned flags, struct file
     }
     if (n->is_dir) return OE_IO;
     *f = open_node(d, n, flags & FS_WRITE);
+    ((struct sim_file *)*f)->is_segment = strstr(last, ".log") && !strstr(path, "/__");
     return 0;
 }
 
@@ -498,7 +500,12 @@ void sim_disk_limit_files(struct sim_disk *d, int n) { d->files_max = n; }
 void sim_disk_fault_at(struct sim_disk *d, int64_t n, enum sim_fault fault) {
     d->fault_at = n;
     d->fault = fault;
-    d->faulted = false;
+    d->faulted = d->fails_segment_sync = false;
+}
+
+void sim_disk_fail_segment_sync(struct sim_disk *d) {
+    sim_disk_fault_at(d, 0, SIM_NONE);
+    d->fails_segment_sync = true;
 }
 
 void sim_disk_cut(struct sim_disk *d) {
@@ -529,6 +536,7 @@ void sim_disk_restart(struct sim_disk *d) {
     atomic_store(&d->fs.relief, NULL);
     d->locked = NULL;
     d->fault_at = 0;
+    d->fails_segment_sync = false;
 }
 
 void sim_disk_fill(struct sim_disk *d, bool full) { d->full = full; }

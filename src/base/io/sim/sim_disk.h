@@ -38,6 +38,8 @@ void sim_disk_destroy(struct sim_disk *d);
 struct fs *sim_disk_fs(struct sim_disk *d);
 /* The n-th changing operation from now (1: the next one) meets the fault; n = 0: none does. */
 void sim_disk_fault_at(struct sim_disk *d, int64_t n, enum sim_fault fault);
+/* Instead, the next sync of new bytes in a segment of a client's topic meets SIM_EIO. */
+void sim_disk_fail_segment_sync(struct sim_disk *d);
 /* Makes the disk full, or gives it space again. While it is full, operations that need space fail with
  * OE_NOSPC, and that counts as a fault that has happened. */
 void sim_disk_fill(struct sim_disk *d, bool full);
