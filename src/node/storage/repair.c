@@ -109,6 +109,9 @@ static enum repair_verdict take_batches(struct repair *r, const struct repair_co
          at += size) {
         const uint8_t *b = copy->bytes + at;
         int64_t first = batch_base_offset(b);
+
+        /* One of the range's own batches has a damaged offset. The next must not take its place. */
+        if (copy->bytes == r->own && batch_last_offset(b) < r->range.from) break;
         if (batch_last_offset(b) < r->next) continue;
 
         /* A message of an old format names only its last offset. The log may start within a batch. */

@@ -141,11 +141,17 @@ static int is_successor_misplaced(struct verifier *v, const struct candidate *c)
 
     int found = read_header(v, c->position + c->size, &successor);
     if (found <= 0) return found < 0 ? found : 1;
-    if (successor.first <= c->last + 1) return 0;
-    if (successor.last >= (v->limits.written_is_end ? v->limits.written : v->limits.end)) return 1;
+    if (successor.first <= c->last) return 0;
+
+    /* One that follows c directly is suspected only of having moved as far as c. */
+    bool adjoins = successor.first == c->last + 1;
+    int64_t unmoved_end = successor.last + 1 - (c->first - v->next);
+    int64_t end = v->limits.written_is_end ? v->limits.written : v->limits.end;
+    if (successor.last >= end && (!adjoins || unmoved_end == end)) return 1;
 
     found = read_successor(v, &successor, &third);
-    return found > 0 ? third.first <= successor.last : found;
+    if (found <= 0) return found;
+    return adjoins ? third.first == unmoved_end : third.first <= successor.last;
 }
 
 /* A gap before a batch is usual after compaction, but a damaged offset makes one, too. *resume: where to
@@ -156,7 +162,8 @@ static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_
     if (spans_written && !v->limits.written_in_gap) return 0; /* a batch had ended there */
 
     /* Where no gap is expected, a successor that is damaged too must not vouch for one. */
-    bool needs_witness = v->limits.contiguous && c->last + 1 != v->limits.written;
+    bool tail_may_be_torn = v->limits.after_power_cut && c->last + 1 == v->limits.written;
+    bool needs_witness = v->limits.contiguous && !tail_may_be_torn;
     int misplaced = needs_witness ? is_successor_misplaced(v, c) : 0;
     if (misplaced) return misplaced < 0 ? misplaced : 0;
 
@@ -168,12 +175,14 @@ static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_
         return !is_unbounded || !v->limits.contiguous;
     }
     if (found < 0 || successor.first > c->last) return found < 0 ? found : 1;
-    found = has_right_crc(v, &successor);
-    if (found <= 0) return found < 0 ? found : 1;
 
-    /* The two overlap. It is this one's fault if they would fit without the gap. Otherwise it may be
-     * either's. */
-    if (successor.first != v->next + (c->last - c->first) + 1) *resume = successor.position + successor.size;
+    /* The two overlap. It is this one's fault if they would fit without the gap, even if the successor has
+     * damage of its own. */
+    if (successor.first == v->next + (c->last - c->first) + 1) return 0;
+
+    found = has_right_crc(v, &successor);
+    if (found <= 0) return found < 0 ? found : !needs_witness;
+    *resume = successor.position + successor.size; /* it may be either's */
     return 0;
 }
 
@@ -279,7 +288,9 @@ static int has_credible_offset(struct verifier *v, const struct candidate *bad, 
     int found = read_successor(v, c, &successor);
     if (found < 0) return found;
     if (found && successor.first == c->last + 1) return 1;
-    if (before && limits->contiguous) return 0;
+
+    bool leaves_room = left_out > 0 || c->position - v->position < BATCH_HEADER; /* for the bad bytes */
+    if (limits->contiguous && (before || !leaves_room)) return 0;
 
     if (!found) {
         if (overshoots(v, c)) return 0;
@@ -296,7 +307,7 @@ static int has_credible_offset(struct verifier *v, const struct candidate *bad, 
     }
 
     /* Compaction explains the gap after it, but not that too few offsets are left for the bad bytes. */
-    return left_out >= before && (left_out > 0 || c->position - v->position < BATCH_HEADER);
+    return left_out >= before && leaves_room;
 }
 
 /* Is this a batch at which the segment goes on? Its offset is at most `highest`. */

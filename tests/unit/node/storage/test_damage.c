@@ -271,21 +271,44 @@ static void a_torn_tail_is_cut_and_put_aside(void **state) {
     copy_destroy(c);
 }
 
+struct bit {
+    int byte, bit;
+};
+
+static void repair_neighbours(struct copy *whole, enum stop how, int offset, struct bit a, struct bit b) {
+    struct copy *c = filled();
+    copy_stop(c, how);
+    flip(c, offset, a.byte, a.bit);
+    flip(c, offset + 1, b.byte, b.bit);
+    copy_start(c);
+
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    copy_repair(c, whole);
+
+    /* Beyond the recovery point, some of this looks like a torn write. */
+    bool is_cut = how == STOP_POWER_CUT && log_end_offset(c->l) == offset;
+    if (!is_cut) assert_same_segment(c, whole, offset - offset % SEGMENT);
+    copy_destroy(c);
+}
+
 /* No checksum covers an offset, and a wrong one would put records in the place of others. */
 static void a_damaged_neighbour_does_not_vouch_for_an_offset(void **state) {
-    for (int byte = 0; byte < 7; byte++) {
-        struct copy *c = filled(), *whole = filled();
-        copy_stop(c, STOP_POWER_CUT);
-        flip(c, 42, 7, 2); /* it says 46 */
-        flip(c, 43, byte, 0);
-        copy_start(c);
+    static const struct bit bits[] = {{0, 0},  {6, 0},  {7, 0},  {7, 1},  {7, 2},  {7, 3}, /* of the offset */
+                                      {10, 2}, {11, 0}, {16, 2}, {26, 1}, {60, 1}, {100, 0}};
+    static const int offsets[] = {2, 9, 17, 18, 20, 41, 42, 47, 48};
+    const struct bit *end = bits + sizeof bits / sizeof *bits;
+    struct copy *whole = filled();
 
-        assert_int_equal(log_verify_from(c->l, 0), 0);
-        copy_repair(c, whole);
-        assert_same_segment(c, whole, 40);
-        copy_destroy(c);
-        copy_destroy(whole);
-    }
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++)
+        for (size_t i = 0; i < sizeof offsets / sizeof *offsets; i++) {
+            /* Then nothing tells where the last batch must be: a limit in docs/reliability.md. */
+            if (how == STOP_POWER_CUT && offsets[i] == BATCHES - 2) continue;
+
+            for (const struct bit *a = bits; a < end; a++)
+                for (const struct bit *b = bits; b < end; b++)
+                    repair_neighbours(whole, how, offsets[i], *a, *b);
+        }
+    copy_destroy(whole);
 }
 
 /* After a power cut the batches are the only source of the epochs. */
