@@ -210,7 +210,7 @@ static bool is_stale(struct copy *c, int32_t leader_epoch) {
 }
 
 void copy_locate(struct copy *c, int32_t leader, int32_t leader_epoch) {
-    if (leader >= 0 && is_stale(c, leader_epoch)) {
+    if ((leader >= 0 || leader_epoch >= 0) && is_stale(c, leader_epoch)) {
         c->topic->upstream->failed = true;
         copy_explain(c, "the source names a leader of an earlier epoch");
         return;

@@ -122,6 +122,7 @@ struct copied_topic {
     int64_t former_bytes;     /* of the partitions that it has led. Changed with the copier's lock */
     int64_t lost;             /* offsets, of all its partitions. The same */
     int64_t doubted_since_ms; /* since when the source says that it is gone or another; 0: it does not */
+    int denials;              /* such answers since then */
     /* The controller is asked to stop it, and nothing is copied meanwhile. */
     enum mirror_reason stop_reason;
     int32_t stop_partition;

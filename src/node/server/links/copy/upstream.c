@@ -28,6 +28,7 @@ enum {
     CONNECT_MS = 5000,
     RESPONSE_MAX = 256 << 20, /* a batch comes whole, whatever the request's limit */
     BROKERS_MAX = 4096,
+    DENIALS_LEAST = 5,             /* before a mirror stops; one dead address can use up all of DOUBT_MS */
     METADATA_WITHOUT_CREATION = 4, /* the first version that can forbid the creation of topics */
 };
 
@@ -188,11 +189,15 @@ static void suspend_topic(struct copied_topic *t, const char *problem) {
 static void doubt_topic(struct copied_topic *t, enum mirror_reason reason) {
     struct upstream *u = t->upstream;
     int64_t now = loop_now(u->copier->loop);
-    if (!t->doubted_since_ms) t->doubted_since_ms = now;
+    if (!t->doubted_since_ms) {
+        t->doubted_since_ms = now;
+        t->denials = 0;
+    }
 
     u->failed = true; /* another broker may know better */
     suspend_topic(t, mirror_reason_text(reason));
-    if (now - t->doubted_since_ms >= DOUBT_MS) petition_stop(t, reason, -1, -1);
+    if (++t->denials >= DENIALS_LEAST && now - t->doubted_since_ms >= DOUBT_MS)
+        petition_stop(t, reason, -1, -1);
 }
 
 /* A source may get topic ids, by an upgrade, after the mirror was made. */
