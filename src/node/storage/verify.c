@@ -133,6 +133,32 @@ static int read_successor(struct verifier *v, const struct candidate *c, struct 
     return found > 0 && successor->legacy ? 0 : found;
 }
 
+static int64_t known_end(const struct verifier *v) {
+    return v->limits.written_is_end ? v->limits.written : v->limits.end;
+}
+
+/* Does all that follows c agree that it lies `gap` offsets too high, like the batch before it? */
+static int has_moved_along(struct verifier *v, const struct candidate *c, int64_t gap) {
+    struct candidate batch = *c, successor;
+    int64_t expected = c->last + 1 - gap;
+
+    /* It takes two witnesses, because one may have a damaged offset itself. */
+    for (int i = 0; i < 2; i++) {
+        int found = read_successor(v, &batch, &successor);
+        if (found < 0) return found;
+        if (!found) {
+            bool is_unbounded = i > 0 && known_end(v) == INT64_MAX;
+            if (expected != known_end(v) && !is_unbounded) return 0;
+            break;
+        }
+
+        if (successor.first != expected) return 0;
+        expected = successor.last + 1;
+        batch = successor;
+    }
+    return has_right_crc(v, c);
+}
+
 /* Is the header after c unreadable, or its offset too high for what follows? A second gap alone proves
  * nothing: Apache Kafka may have compacted the log before its policy was changed. */
 static int is_successor_misplaced(struct verifier *v, const struct candidate *c) {
@@ -142,16 +168,24 @@ static int is_successor_misplaced(struct verifier *v, const struct candidate *c)
     int found = read_header(v, c->position + c->size, &successor);
     if (found <= 0) return found < 0 ? found : 1;
     if (successor.first <= c->last) return 0;
-
-    /* One that follows c directly is suspected only of having moved as far as c. */
-    bool adjoins = successor.first == c->last + 1;
-    int64_t unmoved_end = successor.last + 1 - (c->first - v->next);
-    int64_t end = v->limits.written_is_end ? v->limits.written : v->limits.end;
-    if (successor.last >= end && (!adjoins || unmoved_end == end)) return 1;
+    if (successor.first == c->last + 1) return has_moved_along(v, &successor, c->first - v->next);
+    if (successor.last >= known_end(v)) return 1;
 
     found = read_successor(v, &successor, &third);
-    if (found <= 0) return found;
-    return adjoins ? third.first == unmoved_end : third.first <= successor.last;
+    return found > 0 ? third.first <= successor.last : found;
+}
+
+/* Does c end where the log is known to have been, before what may be a write that a crash has interrupted? */
+static int may_precede_torn_write(struct verifier *v, const struct candidate *c) {
+    uint32_t after = c->position + c->size;
+    if (c->last + 1 != v->limits.written) return 0;
+    if (v->limits.after_power_cut || v->limits.size - after < LEGACY_HEADER_V0) return 1;
+
+    /* A kill leaves the beginning of the next batch, or the zeros of a preallocated file. */
+    const uint8_t *bytes;
+    int64_t have = view(v, after, sizeof(int64_t), &bytes);
+    if (have < 0) return (int)have;
+    return batch_base_offset(bytes) == v->limits.written || batch_base_offset(bytes) == 0;
 }
 
 /* A gap before a batch is usual after compaction, but a damaged offset makes one, too. *resume: where to
@@ -162,8 +196,9 @@ static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_
     if (spans_written && !v->limits.written_in_gap) return 0; /* a batch had ended there */
 
     /* Where no gap is expected, a successor that is damaged too must not vouch for one. */
-    bool tail_may_be_torn = v->limits.after_power_cut && c->last + 1 == v->limits.written;
-    bool needs_witness = v->limits.contiguous && !tail_may_be_torn;
+    int is_tail = may_precede_torn_write(v, c);
+    if (is_tail < 0) return is_tail;
+    bool needs_witness = v->limits.contiguous && !is_tail;
     int misplaced = needs_witness ? is_successor_misplaced(v, c) : 0;
     if (misplaced) return misplaced < 0 ? misplaced : 0;
 

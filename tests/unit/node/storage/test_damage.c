@@ -18,6 +18,7 @@
 #include "kafka/record/control.h"
 #include "node/storage/aside.h"
 #include "node/storage/logdir.h"
+#include "node/storage/verify.h"
 
 enum { SEGMENT = 20, BATCHES = 50 }; /* so the segments begin at 0, 20 and 40 */
 #define ALL "0-49"
@@ -309,6 +310,34 @@ static void a_damaged_neighbour_does_not_vouch_for_an_offset(void **state) {
                     repair_neighbours(whole, how, offsets[i], *a, *b);
         }
     copy_destroy(whole);
+}
+
+/* Apache Kafka may have left a gap that the log does not know of. */
+static void a_kill_does_not_cost_the_batch_after_an_unknown_gap(void **state) {
+    struct copy *c = filled();
+    flip(c, 48, 7, 0); /* the last two become 49 and 50 */
+    flip(c, 49, 7, 0);
+    flip(c, 49, 7, 1);
+
+    struct file *file;
+    assert_int_equal(fs_open(sim_disk_fs(c->disk), copy_path(40, ".log"), 0, &file), 0);
+    struct verify_limits limits = {.base = 40,
+                                   .end = INT64_MAX,
+                                   .written = 50,
+                                   .written_is_end = true,
+                                   .in_order = true,
+                                   .contiguous = true};
+
+    for (limits.size = 9 * BATCH_BYTES; limits.size <= 10 * BATCH_BYTES; limits.size++) {
+        struct verifier v;
+        struct stretch s;
+        verifier_start(&v, file, &limits, 8 * BATCH_BYTES, 48);
+        assert_int_equal(verifier_next(&v, &s), VERIFY_BATCH);
+        assert_int_equal(s.from, 49);
+        verifier_end(&v);
+    }
+    file_unref(file);
+    copy_destroy(c);
 }
 
 /* After a power cut the batches are the only source of the epochs. */
@@ -949,6 +978,7 @@ int main(void) {
         cmocka_unit_test(a_removed_segment_is_fetched_again),
         cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
         cmocka_unit_test(a_damaged_neighbour_does_not_vouch_for_an_offset),
+        cmocka_unit_test(a_kill_does_not_cost_the_batch_after_an_unknown_gap),
         cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
         cmocka_unit_test(an_epoch_that_the_next_segment_contradicts_is_not_believed),
         cmocka_unit_test(a_damaged_epoch_does_not_make_a_record_of_zeros_look_torn),
