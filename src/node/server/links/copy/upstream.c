@@ -5,7 +5,7 @@
  * answer counts only if it has the link's cluster id.
  *
  * Even without a failure the brokers take turns. One that is cut off from its cluster names itself as the
- * leader for ever, and answers fetches without an error, so the link would stand still and see no lag. */
+ * leader forever, and answers fetches without an error, so the link would stand still and see no lag. */
 #include <stdio.h>
 #include <stdlib.h>
 
