@@ -26,7 +26,7 @@ enum oerr {
     /* No file descriptor is free: it says nothing about the disk, and the same call may succeed later
      * (base/io/descriptors.h). */
     OE_DESCRIPTORS = -19,
-    OE_UNVERIFIED = -20, /* old records must be verified before they are sent (node/storage/damage.h) */
+    OE_UNVERIFIED = -20, /* old records must be verified before they are sent (storage/repair/damage.h) */
 };
 
 /* A short text for a log line; never NULL. */

@@ -11,8 +11,8 @@
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/scrubber.h"
-#include "node/storage/damage.h"
-#include "node/storage/logdir.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/directory/logdir.h"
 #include "sim/cluster.h"
 #include "sim/settings.h"
 

@@ -11,7 +11,7 @@
 #include "kafka/features/version.h"
 #include "node/cluster/controller/controller.h"
 #include "node/cluster/log/node.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 extern char crash_context[256]; /* printed when a check fails */
 #define CHECK(x)                                                                                             \

@@ -22,7 +22,7 @@
 #include "base/io/sim/sim_disk.h"
 #include "base/io/thread.h"
 #include "kafka/record/control.h"
-#include "node/storage/journal.h"
+#include "node/storage/journal/journal.h"
 
 enum { LOGS = 2, STEPS = 130, PRODUCERS_USED = 3, EPOCH = 7 };
 

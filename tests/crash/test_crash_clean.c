@@ -18,8 +18,8 @@
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/control.h"
 #include "kafka/record/record.h"
-#include "node/storage/cleaner.h"
-#include "node/storage/journal.h"
+#include "node/storage/cleaner/cleaner.h"
+#include "node/storage/journal/journal.h"
 
 enum { STEPS = 90, MORE_STEPS = 25, PRODUCERS_USED = 3, KEYS = 8, OFFSETS = 2048, RETENTION = 2000 };
 

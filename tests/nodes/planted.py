@@ -16,15 +16,15 @@ PLANTED = {
     "acknowledged before it is on the disk": (
         "src/node/storage/flush.c", "return l->open && l->end - log_flushed_offset(l) >=", "return 0 && l->end - log_flushed_offset(l) >=", "H"),
     "the journal is not replayed": (
-        "src/node/storage/journal_replay.c", "    if (!err && exists && !whole) {", "    if (!d) {", "H"),
+        "src/node/storage/journal/journal_replay.c", "    if (!err && exists && !whole) {", "    if (!d) {", "H"),
     "the journal is trimmed before the segments are flushed": (
-        "src/node/storage/journal_trim.c", "        if (!err && !together) err = log_flush(l, now_ms);", "", "H"),
+        "src/node/storage/journal/journal_trim.c", "        if (!err && !together) err = log_flush(l, now_ms);", "", "H"),
     "an offset's commit is answered before it is on the disk": (
         "src/node/server/partitions/own_append.c", "*waits = !replica_has_committed(p, *next);", "*waits = false;", "H7"),
     "the names of new segments are not synced": (
         "src/node/storage/flush.c", "w->dir = o->dir_unsynced;", "w->dir = false;", "H"),
     "a batch that comes again is not known": (
-        "src/node/storage/producers.c", "    if (batch_producer_epoch(b) != e->epoch) return NULL;", "    if (b) return NULL;", "H8"),
+        "src/node/storage/producers/producers.c", "    if (batch_producer_epoch(b) != e->epoch) return NULL;", "    if (b) return NULL;", "H8"),
     "the metadata is not synced": (
         "src/node/cluster/log/drive.c", "int err = k->settled ? log_flush(k->log, kraft_wall_ms(k)) : 0;", "int err = 0;", ""),
     "a reader is not told what is aborted": (
@@ -35,11 +35,11 @@ PLANTED = {
         "src/node/server/partitions/fetch_read.c", "bound = f->read_committed ? p->last_stable : p->high_watermark;",
         "bound = p->high_watermark;", "H10"),
     "the cleaner drops the newest record of a key, too": (
-        "src/node/storage/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
+        "src/node/storage/cleaner/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
     "what a failed sync gave up is read from the cache": (
         "src/node/storage/recover.c", "    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);", "", "H"),
     "a disk that has failed is trusted after a restart": (
-        "src/node/storage/logdir.c", "    write_marks_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
+        "src/node/storage/directory/logdir.c", "    write_marks_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
 }
 
 # the same for clusters of three nodes; after the word there may be a second change
@@ -73,7 +73,7 @@ CLUSTER = {
     "a record that is accepted is given once more": (
         "src/node/coordinator/share/acknowledge.c", "[SHARE_ACCEPT] = RECORD_ACKNOWLEDGED", "[SHARE_ACCEPT] = RECORD_AVAILABLE", "S3"),
     "nobody misses files that were removed": (
-        "src/node/storage/write_marks.c", "!is_whole(l, before)", "0", ""),
+        "src/node/storage/directory/write_marks.c", "!is_whole(l, before)", "0", ""),
     "recovery cuts a log at its damage": (
         "src/node/storage/recover.c", "    err = read_epochs(&c);", "    c.written = 0;\n    c.in_order = false;\n    err = read_epochs(&c);", "C"),
     "a follower goes on with what has gaps": (
@@ -121,7 +121,7 @@ LINKS = {
     "a paused link is not resumed": (
         "src/node/server/links/resume.c", "if (!stopped) return verb_set_state(v, LINK_RUNNING);", "if (!stopped) return true;", "L5"),
     "a transaction stays open after a failover": (
-        "src/node/storage/eras.c", "while (producers_have_former_txn(&l->open->producers)) {", "while (0) {", "H10",
+        "src/node/storage/producers/eras.c", "while (producers_have_former_txn(&l->open->producers)) {", "while (0) {", "H10",
         "src/node/storage/append.c", "    if (producers_have_former_txn(&l->open->producers))", "    if (0)"),
     "a promotion aborts a committed transaction": (
         "src/node/server/links/transactions.c", "    if (producer->committing)\n", "    if (0)\n", "L2: the transaction"),
@@ -138,7 +138,7 @@ LINKS = {
 STORAGE = {
     "a disk that was mounted again is believed": (
         "src/base/io/sim/sim_disk.c", '"%d %d", d->boot, d->mount', '"%d", d->boot', "logdir_clean_epoch",
-        "src/node/storage/write_marks.c", "st.size < e->active_bytes", "0"),
+        "src/node/storage/directory/write_marks.c", "st.size < e->active_bytes", "0"),
 }
 
 EVERY = PLANTED | CLUSTER | STORAGE | TIERING | LINKS

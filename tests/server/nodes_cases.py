@@ -671,7 +671,7 @@ def who_is_killed_while_it_notes_its_epoch_has_lost_nothing():
         who, epoch = re.findall(r'"incarnationId": ?"([^"]+)".*?"brokerEpoch": ?(\d+)', dump)[-1]
         with open(os.path.join(first, ".ottla-boot"), encoding="ascii") as f:
             memory = f"/dev/shm/ottla-{f.read().split()[1]}"
-        with open(memory, "r+b") as f:  # src/node/storage/write_marks.c: struct header
+        with open(memory, "r+b") as f:  # src/node/storage/directory/write_marks.c: struct header
             f.seek(24)
             f.write(struct.pack("=q", int(epoch) - 1) + base64.urlsafe_b64decode(who + "=="))
         nodes[2].start()

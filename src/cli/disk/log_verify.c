@@ -261,7 +261,7 @@ static int verify_batches(struct verify *v, const char *path, enum log_kind kind
 /* ---- other files ---- */
 
 /* The size that the entries need, including the earlier batches that may follow each
- * (node/storage/producer_snapshot.c). */
+ * (node/storage/producers/producer_snapshot.c). */
 static int64_t producers_size(const uint8_t *p, size_t n) {
     int32_t entries = get_i32(p + 6);
     int64_t size = SNAPSHOT_HEADER + (int64_t)entries * SNAPSHOT_ENTRY;
@@ -394,7 +394,8 @@ static int verify_path(struct verify *v, const char *path, int depth, int64_t *l
     if (fs_stat(fs_real(), path, &st)) return cli_fail("%s: there is no such file", path);
     show(v);
     if (st.is_dir) return verify_dir(v, path, depth);
-    /* Bytes that were put aside (node/storage/aside.h) belong to no log, and may be torn or damaged. */
+    /* Bytes that were put aside (node/storage/repair/aside.h) belong to no log, and may be torn or
+     * damaged. */
     if (depth && kind == LOG_SEGMENT && !strncmp(strrchr(path, '/') + 1, ".ottla-", strlen(".ottla-")))
         return 0;
     if (kind == LOG_UNKNOWN) return cli_fail("%s: this is not the name of a log's file", path);

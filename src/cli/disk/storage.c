@@ -18,7 +18,7 @@
 #include "kafka/config/config.h"
 #include "node/cluster/log/directories.h"
 #include "node/cluster/log/format.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 #include <stdio.h>
 #include <stdlib.h>

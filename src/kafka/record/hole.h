@@ -1,6 +1,6 @@
-/* Records that were damaged in every replica are given up (node/storage/repair.h). An empty batch keeps their
- * offsets, so that consumers and followers pass them. Compaction leaves empty batches, too, but those keep
- * the producer and the largest timestamp of their records. */
+/* Records that were damaged in every replica are given up (node/storage/repair/repair.h). An empty batch
+ * keeps their offsets, so that consumers and followers pass them. Compaction leaves empty batches, too, but
+ * those keep the producer and the largest timestamp of their records. */
 #ifndef OTTLA_KAFKA_RECORD_HOLE_H
 #define OTTLA_KAFKA_RECORD_HOLE_H
 

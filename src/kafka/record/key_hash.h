@@ -1,6 +1,6 @@
-/* What a key index keeps of a key (node/storage/key_file.h). Files depend on it. Produce computes it for each
- * record, so it is inline, and one multiplication for a key of up to 16 bytes. It is not secret: keys that
- * are made to collide only make a search for them read more. */
+/* What a key index keeps of a key (node/storage/keys/key_file.h). Files depend on it. Produce computes it for
+ * each record, so it is inline, and one multiplication for a key of up to 16 bytes. It is not secret: keys
+ * that are made to collide only make a search for them read more. */
 #ifndef OTTLA_KAFKA_RECORD_KEY_HASH_H
 #define OTTLA_KAFKA_RECORD_KEY_HASH_H
 

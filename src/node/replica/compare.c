@@ -12,7 +12,7 @@
 #include "base/search.h"
 #include "kafka/link/state.h"
 #include "kafka/record/hole.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
 enum { WINDOW_BYTES = 64 << 10, ROUNDS_THAT_DOUBLE = 30 };

@@ -12,7 +12,7 @@
 #include "node/cluster/image/image.h"
 #include "node/replica/internal.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 struct deletion {
     struct deletion *next;

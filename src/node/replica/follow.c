@@ -19,10 +19,10 @@
 #include "node/replica/fetching.h"
 #include "node/replica/internal.h"
 #include "node/replica/role.h"
-#include "node/storage/aside.h"
-#include "node/storage/eras.h"
+#include "node/storage/repair/aside.h"
+#include "node/storage/producers/eras.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 #include "node/storage/rewinds.h"
 
 enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, RATE_MS = 1000 };
@@ -168,7 +168,8 @@ static int open_log(struct follow *f, int64_t now_ms) {
 }
 
 /* With the log's lock held. R-248. A log cannot always tell that its first segments were removed
- * (storage/segment_list.h). Its leader's start shows it, unless each replica deletes segments by itself. */
+ * (storage/directory/segment_list.h). Its leader's start shows it, unless each replica deletes segments by
+ * itself. */
 static bool may_lack_beginning(const struct log *log) {
     const struct log_config *config = log_config(log);
     bool expires = config->cleanup_delete && (config->retention_ms >= 0 || config->retention_bytes >= 0);

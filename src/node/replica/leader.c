@@ -19,7 +19,7 @@
 #include "node/cluster/image/image.h"
 #include "node/replica/internal.h"
 #include "node/replica/isr.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
 enum { NEVER = -1, REFUSED_MS = 50, EXPECTED_MS = 500, ISR_TEXT = 256, LAG_TEXT = 240 };

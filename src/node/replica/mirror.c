@@ -15,10 +15,10 @@
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
 #include "node/replica/role.h"
-#include "node/storage/aside.h"
-#include "node/storage/eras.h"
+#include "node/storage/repair/aside.h"
+#include "node/storage/producers/eras.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 /* No log gets there, and offsets below it can be added to without an overflow. */
 #define OFFSET_LIMIT (INT64_C(1) << 62)

@@ -103,9 +103,10 @@ int mirror_compare(struct replica *p, const uint8_t *bytes, size_t len, int64_t 
 int64_t mirror_divergence(const struct replica *p, int32_t epoch, int64_t end_offset);
 
 /* Removes the batch that holds `offset` and all later ones, also if they are committed, here and then on the
- * followers. The high watermark goes back. The removed bytes are put aside (storage/aside.h), with `why` in
- * the log line. A gap before that batch goes, too, so ask for the position afterwards. At or below the log
- * start, the log starts over at `offset`; a compacted one starts over in any case. Begins a new turn. */
+ * followers. The high watermark goes back. The removed bytes are put aside (storage/repair/aside.h), with
+ * `why` in the log line. A gap before that batch goes, too, so ask for the position afterwards. At or below
+ * the log start, the log starts over at `offset`; a compacted one starts over in any case. Begins a new
+ * turn. */
 int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why, int64_t now_ms);
 
 #endif

@@ -17,9 +17,9 @@
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
 #include "node/replica/role.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
 

@@ -17,7 +17,7 @@
 
 #include "base/io/worker.h"
 #include "base/metrics/counter.h"
-#include "node/storage/journal.h"
+#include "node/storage/journal/journal.h"
 
 struct leading;
 struct arena;

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
-#include "node/storage/eras.h"
+#include "node/storage/producers/eras.h"
 #include "node/storage/log.h"
 #include "node/storage/rewinds.h"
 

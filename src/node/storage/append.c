@@ -25,12 +25,12 @@
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
-#include "node/storage/damage.h"
-#include "node/storage/journal_internal.h"
-#include "node/storage/key_internal.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/journal/journal_internal.h"
+#include "node/storage/keys/key_internal.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir.h"
-#include "node/storage/shared_ids.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/producers/shared_ids.h"
 
 /* ---- the log's directory ---- */
 

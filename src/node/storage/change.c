@@ -11,11 +11,11 @@
 #include "base/err.h"
 #include "base/io/thread.h"
 #include "base/log.h"
-#include "node/storage/damage_internal.h"
-#include "node/storage/journal_internal.h"
-#include "node/storage/key_internal.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/journal/journal_internal.h"
+#include "node/storage/keys/key_internal.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 static int rename_deleted(struct log *l, int64_t base, const char *suffix) {
     char from[LOG_PATH], to[LOG_PATH + 16];

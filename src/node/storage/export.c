@@ -13,8 +13,8 @@
 #include "base/io/checked_file.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
-#include "node/storage/damage_internal.h"
-#include "node/storage/scrub_indexes.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/repair/scrub_indexes.h"
 #include "node/storage/tiered.h"
 
 enum { INDEXES_MAX = 1 << 30, SNAPSHOT_MAX = 1 << 30 };

@@ -16,9 +16,9 @@
 #include "base/err.h"
 #include "base/io/thread.h"
 #include "base/vec.h"
-#include "node/storage/journal_internal.h"
+#include "node/storage/journal/journal_internal.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum { SPREAD_MS = 60 * 1000 };
 

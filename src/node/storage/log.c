@@ -14,12 +14,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/search.h"
-#include "node/storage/damage_internal.h"
-#include "node/storage/eras.h"
-#include "node/storage/journal_internal.h"
-#include "node/storage/key_internal.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/producers/eras.h"
+#include "node/storage/journal/journal_internal.h"
+#include "node/storage/keys/key_internal.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum { HELD_MS = 5 }; /* the lock, before its holder is thought to wait for a disk */
 

@@ -24,10 +24,10 @@
 #include "base/vec.h"
 #include "node/storage/epochs.h"
 #include "node/storage/log.h"
-#include "node/storage/producers.h"
+#include "node/storage/producers/producers.h"
 #include "node/storage/segment_files.h"
-#include "node/storage/segment_list.h"
-#include "node/storage/write_marks.h"
+#include "node/storage/directory/segment_list.h"
+#include "node/storage/directory/write_marks.h"
 
 enum {
     LOG_PATH = 1400, /* bytes of any path; a log.dir may have LOG_DIR_PATH of them */

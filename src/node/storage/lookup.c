@@ -3,7 +3,7 @@
 
 #include "base/err.h"
 #include "kafka/record/record.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log_internal.h"
 
 enum { PLAIN_LIMIT = 256 << 20, FILES_AT_ONCE = 256 /* that are read for their last timestamp */ };

@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "kafka/record/batch.h"
-#include "node/storage/damage_internal.h"
+#include "node/storage/repair/damage_internal.h"
 
 enum { SUSPICIOUS_READS = 3, SUSPICIOUS_MS = 500, SUSPECT_AGAIN_MS = 60000 }; /* of the same old records */
 enum { PROBED_AT_ONCE = 1 << 20 }; /* bytes that count as cached if their first and last are */

@@ -61,8 +61,8 @@
 #include "base/vec.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/hole.h"
-#include "node/storage/damage_internal.h"
-#include "node/storage/logdir_internal.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/directory/logdir_internal.h"
 
 struct recovery {
     struct log *log;

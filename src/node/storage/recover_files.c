@@ -9,8 +9,8 @@
 #include "base/err.h"
 #include "base/vec.h"
 #include "kafka/record/batch.h"
-#include "node/storage/damage_internal.h"
-#include "node/storage/key_internal.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/keys/key_internal.h"
 
 /* ---- names ---- */
 

@@ -13,7 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
-#include "node/storage/damage_internal.h"
+#include "node/storage/repair/damage_internal.h"
 
 enum { SCAN_CHUNK = 256 << 10, FIND_CHUNK = 4096, ABORT_ENTRY = 34, ABORTS_LIMIT = 256 << 20 };
 enum { ANCHOR_TRIES = 8, ANCHOR_BATCHES = 4096 }; /* index entries; batches that one entry may stand for */

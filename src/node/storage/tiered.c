@@ -18,8 +18,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/search.h"
-#include "node/storage/damage_internal.h"
-#include "node/storage/logdir.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/directory/logdir.h"
 
 enum { DROP_SLICE = 16 }; /* segments that go while the log's lock is held */
 enum { NOTE_AT_END = 8, NOTE_AT_CRC = 16, NOTE_BYTES = 20, NOTE_PATH = LOG_PATH + sizeof REMOTE_FILE };

@@ -3,7 +3,7 @@
  * nothing: only a flush makes bytes durable. */
 #include "base/io/file_copy.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 /* Less than WORTH_BYTES is left to Linux: it would be a small write for the disk. */
 enum { WORTH_BYTES = 256 << 10, WAIT_MS = 300, AT_ONCE_BYTES = 16 << 20 };

@@ -20,7 +20,7 @@
 #ifndef OTTLA_NODE_CLUSTER_LOG_DIRECTORIES_H
 #define OTTLA_NODE_CLUSTER_LOG_DIRECTORIES_H
 
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 #include <stdbool.h>
 #include <stdint.h>

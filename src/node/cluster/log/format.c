@@ -17,7 +17,7 @@
 #include "node/cluster/image/image.h"
 #include "node/cluster/log/scram_argument.h"
 #include "node/cluster/log/snapshot_file.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 #include <stdio.h>
 #include <stdlib.h>

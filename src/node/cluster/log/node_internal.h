@@ -15,8 +15,8 @@
 #include "node/cluster/log/node.h"
 #include "node/cluster/log/snapshot_file.h"
 #include "node/cluster/raft/raft.h"
-#include "node/storage/damage.h"
-#include "node/storage/logdir.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/directory/logdir.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 

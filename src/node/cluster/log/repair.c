@@ -19,8 +19,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "node/storage/aside.h"
-#include "node/storage/repair.h"
+#include "node/storage/repair/aside.h"
+#include "node/storage/repair/repair.h"
 
 #define REACHED_FILE ".ottla-reached"
 

@@ -27,7 +27,7 @@
 #include "node/server/control/roll_call.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/node.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum {
     MEMORY = 4 << 20,

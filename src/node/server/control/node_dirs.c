@@ -27,7 +27,7 @@
 #include "node/server/control/control.h"
 #include "node/server/control/topic_settings.h"
 #include "node/server/node.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 #include "node/storage/open_files.h"
 
 /* A broker without any directory is useless, and would run forever if its metadata is on a disk of its own.

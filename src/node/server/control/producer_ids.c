@@ -19,7 +19,7 @@
 #include "node/server/control/to_controller.h"
 #include "node/server/network/request.h"
 #include "node/server/node.h"
-#include "node/storage/shared_ids.h"
+#include "node/storage/producers/shared_ids.h"
 
 enum {
     SHORT = 100, /* ids that are left when the next block is asked for */

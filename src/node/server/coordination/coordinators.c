@@ -41,7 +41,7 @@
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/own_append.h"
 #include "node/server/partitions/partitions.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
 enum { COORDINATOR_STACK = 2 << 20, STOP_RETRY_MS = 5, MAX_BATCH = 1 << 20, HELD_MS = 5 };

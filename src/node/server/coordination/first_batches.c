@@ -12,7 +12,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
 #include "node/storage/log.h"
-#include "node/storage/shared_ids.h"
+#include "node/storage/producers/shared_ids.h"
 
 void first_batches_init(struct first_batches *f, struct request *r, enum verification_kind kind,
                         struct kstr transactional_id, const uint8_t *batch) {

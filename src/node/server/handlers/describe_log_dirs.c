@@ -20,7 +20,7 @@
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 struct describe {
     struct job job;

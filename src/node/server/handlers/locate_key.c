@@ -21,7 +21,7 @@
 #include "node/server/partitions/key_indexer.h"
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/partitions.h"
-#include "node/storage/key_index.h"
+#include "node/storage/keys/key_index.h"
 #include "node/storage/log.h"
 
 enum {

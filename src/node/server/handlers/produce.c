@@ -42,7 +42,7 @@
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/redirect.h"
 #include "node/server/validation/screening.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
 enum {

@@ -17,7 +17,7 @@
 #include "node/server/partitions/damage_report.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/scrubber.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 struct scrub_logs {
     struct job job; /* first */

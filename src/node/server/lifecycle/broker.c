@@ -23,7 +23,7 @@
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/repairer.h"
 #include "node/server/tiering/tiering.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 static int await_controller(void *tiering, struct strbuf *problem) {
     return tiering_await_controller(tiering, problem);

@@ -66,7 +66,7 @@
 #include "node/server/observe/audit/audit_log.h"
 #include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum { WORKERS = 8, READERS = 8, SESSION_ITEMS = 1 << 20, SESSION_EVICTION_MS = 120000 };
 

@@ -45,7 +45,7 @@
 #include "node/server/observe/audit/audit_log.h"
 #include "node/server/tiering/tiering.h"
 #include "node/server/validation/validator.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 #include "node/storage/open_files.h"
 
 /* ---- freeing ---- */

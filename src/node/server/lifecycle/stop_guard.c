@@ -13,7 +13,7 @@
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum { PATIENCE_MS = 10000, CLOSE_MS = 60000, STACK = 512 << 10 };
 

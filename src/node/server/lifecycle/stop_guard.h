@@ -1,7 +1,7 @@
 /* A stop waits for all threads, but a hung disk blocks the threads that use it. If a stop takes long, the
  * guard takes over: it cleanly closes the directories on healthy disks, and ends the process. The other
  * directories are left as after a kill, which costs nothing as long as the machine runs
- * (node/storage/write_marks.h).
+ * (node/storage/directory/write_marks.h).
  *
  * The stop is made of parts. Each is done either by the thread that stops the node, in this order, or, once
  * the guard has taken over, by the guard. */

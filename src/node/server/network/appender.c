@@ -6,7 +6,7 @@
 #include "node/replica/replica.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
-#include "node/storage/journal.h"
+#include "node/storage/journal/journal.h"
 #include "node/storage/log.h"
 
 enum { WRITTEN_TOGETHER = 64 };

@@ -16,7 +16,7 @@
 #include "node/quota/pace.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
-#include "node/storage/cleaner.h"
+#include "node/storage/cleaner/cleaner.h"
 #include "node/storage/log.h"
 
 enum { RATE_MS = 1000 /* the pace may be another by then */, STACK = 512 << 10 };

@@ -1,6 +1,6 @@
 /* The threads that clean compacted logs; there are log.cleaner.threads of them (LogCleaner). Each takes the
- * dirtiest log (node/storage/cleaner.h), cleans it, and looks again; when no log is dirty it sleeps for
- * log.cleaner.backoff.ms. Changes of log.cleaner.* at run time apply from the next log on. */
+ * dirtiest log (node/storage/cleaner/cleaner.h), cleans it, and looks again; when no log is dirty it sleeps
+ * for log.cleaner.backoff.ms. Changes of log.cleaner.* at run time apply from the next log on. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_CLEANERS_H
 #define OTTLA_NODE_SERVER_PARTITIONS_CLEANERS_H
 

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "node/storage/repair.h"
+#include "node/storage/repair/repair.h"
 
 struct copies;
 struct image;

@@ -12,8 +12,8 @@
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/scrubber.h"
-#include "node/storage/aside.h"
-#include "node/storage/logdir.h"
+#include "node/storage/repair/aside.h"
+#include "node/storage/directory/logdir.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 

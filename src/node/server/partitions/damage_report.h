@@ -1,7 +1,7 @@
 /* What a node knows of damage to its logs, that of the metadata included: for ScrubLogs and the metrics.
  *
  * A damaged range counts until it is repaired, or the log start has passed it. A loss counts while its file
- * (node/storage/aside.h) and its topic exist, and the log start has not passed it. So an operator
+ * (node/storage/repair/aside.h) and its topic exist, and the log start has not passed it. So an operator
  * acknowledges a loss by deleting the file. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_DAMAGE_REPORT_H
 #define OTTLA_NODE_SERVER_PARTITIONS_DAMAGE_REPORT_H

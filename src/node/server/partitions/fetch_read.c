@@ -17,7 +17,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
 #include "node/server/partitions/fetch_session.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 
 enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
 

@@ -19,9 +19,9 @@
 #include "node/server/node.h"
 #include "node/server/partitions/key_indexer.h"
 #include "node/server/partitions/partitions.h"
-#include "node/storage/journal.h"
+#include "node/storage/journal/journal.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum {
     IDLE_LOG_MS = 10 * 60 * 1000,

@@ -12,7 +12,7 @@
 #include "kafka/record/compress.h"
 #include "node/replica/replica.h"
 #include "node/server/node.h"
-#include "node/storage/key_index.h"
+#include "node/storage/keys/key_index.h"
 #include "node/storage/log.h"
 
 enum {

@@ -1,5 +1,5 @@
-/* The thread that keeps the key indexes of this node's replicas up to date (node/storage/key_index.h). It
- * starts with the first index, and looks only at the replicas that have one. */
+/* The thread that keeps the key indexes of this node's replicas up to date (node/storage/keys/key_index.h).
+ * It starts with the first index, and looks only at the replicas that have one. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_KEY_INDEXER_H
 #define OTTLA_NODE_SERVER_PARTITIONS_KEY_INDEXER_H
 

@@ -38,8 +38,8 @@
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
-#include "node/storage/move.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/directory/move.h"
 
 enum {
     SLICE = 1 << 20,

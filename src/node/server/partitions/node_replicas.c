@@ -34,7 +34,7 @@
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 /* ---- directories and logs ---- */
 
@@ -62,10 +62,10 @@ static bool is_in(const struct node *n, const struct log *l, const struct uuid *
     return false;
 }
 
-/* A crash while a log changed places (node/storage/move.c) leaves it in two directories, and so does a disk
- * that failed then and is back. That which the metadata says counts, and the other is put aside. Metadata of
- * a version before directories had ids says nothing: then the longer one counts, since only one was written
- * to. Either may be NULL. */
+/* A crash while a log changed places (node/storage/directory/move.c) leaves it in two directories, and so
+ * does a disk that failed then and is back. That which the metadata says counts, and the other is put aside.
+ * Metadata of a version before directories had ids says nothing: then the longer one counts, since only one
+ * was written to. Either may be NULL. */
 static struct log *one_of(struct log *a, struct log *b, struct node *n, const struct uuid *directory) {
     if (!a || !b) return a ? a : b;
     bool longer = log_end_offset(b) > log_end_offset(a);

@@ -19,8 +19,8 @@
 #include "node/server/partitions/copies.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/replica_repair.h"
-#include "node/storage/damage.h"
-#include "node/storage/logdir.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/directory/logdir.h"
 
 enum {
     AGAIN_MS = 1000,

@@ -30,7 +30,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/partitions/copies.h"
-#include "node/storage/repair.h"
+#include "node/storage/repair/repair.h"
 #include "node/storage/tiered.h"
 
 enum {

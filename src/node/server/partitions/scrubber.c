@@ -14,7 +14,7 @@
 #include "node/server/control/control.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum {
     STEP_BYTES = 1 << 20,

@@ -1,11 +1,11 @@
-/* Runs the passes of node/storage/scrub.h for each directory of the node, that of the metadata included, and
- * sets their pace. A pass begins every half of ottla.scrub.interval.ms and is spread over a quarter of it, so
- * every byte is read within the interval. One that an operator asks for runs at
+/* Runs the passes of node/storage/repair/scrub.h for each directory of the node, that of the metadata
+ * included, and sets their pace. A pass begins every half of ottla.scrub.interval.ms and is spread over a
+ * quarter of it, so every byte is read within the interval. One that an operator asks for runs at
  * ottla.scrub.max.bytes.per.second. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_SCRUBBER_H
 #define OTTLA_NODE_SERVER_PARTITIONS_SCRUBBER_H
 
-#include "node/storage/scrub.h"
+#include "node/storage/repair/scrub.h"
 
 struct node;
 struct scrubber;

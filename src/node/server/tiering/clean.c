@@ -13,7 +13,7 @@
 #include "node/replica/remote/cache.h"
 #include "node/replica/replica.h"
 #include "node/server/tiering/internal.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 
 enum { SEGMENTS_AT_ONCE = 64 };
 

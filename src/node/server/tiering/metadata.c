@@ -24,7 +24,7 @@
 #include "node/server/network/error_map.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 
 enum {
     FETCH_BYTES = 1 << 20,

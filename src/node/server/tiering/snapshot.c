@@ -1,6 +1,6 @@
 /* Makes the producers' snapshot at a log's local start again, after a recovery has found it lost. Without it
  * the log would not know which transactions began in the remote part, and would show their aborted records.
- * So it is incomplete meanwhile (node/storage/damage.h), and no other job runs on it.
+ * So it is incomplete meanwhile (node/storage/repair/damage.h), and no other job runs on it.
  *
  * Each remote segment has the snapshot at its end. But every replica rolls its own segments, and that
  * snapshot may be damaged, too. So this goes back to one that is usable, and replays the batches since. */
@@ -13,9 +13,9 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/tiering/internal.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/epochs.h"
-#include "node/storage/producers.h"
+#include "node/storage/producers/producers.h"
 
 struct replay {
     struct tiering *tiering;

@@ -9,7 +9,7 @@
 #include "node/replica/replicas.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 
 enum { SAMPLES = 4 }; /* partitions of which a store must have at least one */
 

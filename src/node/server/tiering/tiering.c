@@ -21,7 +21,7 @@
 #include "node/server/coordination/peers.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 
 #define NEEDS_TIERING                                                                                        \
     "topic %s has remote.storage.enable=true, so this broker needs remote.log.storage.system.enable=true "   \

@@ -16,7 +16,7 @@
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/validation/validator.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
 enum {

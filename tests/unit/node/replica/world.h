@@ -27,8 +27,8 @@
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
 #include "node/replica/serve.h"
-#include "node/storage/damage.h"
-#include "node/storage/logdir.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/directory/logdir.h"
 
 #define HELPER __attribute__((unused)) static
 

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "node/server/partitions/mover.c"
-#include "node/storage/logdir_internal.h"
+#include "node/storage/directory/logdir_internal.h"
 
 /* A disk has thousands of partitions, most of them small, and each must wait for the controller at some
  * time. */

@@ -13,9 +13,9 @@
 #include "base/log.h"
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/batch.h"
-#include "node/storage/aside.h"
-#include "node/storage/logdir.h"
-#include "node/storage/repair.h"
+#include "node/storage/repair/aside.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/repair/repair.h"
 
 enum { TEXT = 400, FETCH_BYTES = 4096 };
 

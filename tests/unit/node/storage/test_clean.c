@@ -16,12 +16,12 @@
 #include "base/random.h"
 #include "kafka/record/control.h"
 #include "kafka/record/record.h"
-#include "node/storage/cleaner.h"
-#include "node/storage/damage.h"
+#include "node/storage/cleaner/cleaner.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir.h"
-#include "node/storage/move.h"
-#include "node/storage/offset_map.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/directory/move.h"
+#include "node/storage/cleaner/offset_map.h"
 
 enum { DAY = 86400000 };
 static const int64_t start = INT64_C(1700000000000);

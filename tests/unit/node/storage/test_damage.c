@@ -16,9 +16,9 @@
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
-#include "node/storage/aside.h"
-#include "node/storage/logdir.h"
-#include "node/storage/verify.h"
+#include "node/storage/repair/aside.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/repair/verify.h"
 
 enum { SEGMENT = 20, BATCHES = 50 }; /* so the segments begin at 0, 20 and 40 */
 #define ALL "0-49"

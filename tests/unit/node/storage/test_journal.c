@@ -17,9 +17,9 @@
 #include "base/io/sim/sim_disk.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
-#include "node/storage/damage.h"
-#include "node/storage/journal.h"
-#include "node/storage/logdir.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/journal/journal.h"
+#include "node/storage/directory/logdir.h"
 
 #define JOURNAL "/data/.ottla-journal-1" /* of the first generation */
 #define SEGMENT "/data/t-0/00000000000000000000.log"

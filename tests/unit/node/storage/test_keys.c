@@ -14,10 +14,10 @@
 #include "base/log.h"
 #include "kafka/record/key_hash.h"
 #include "kafka/record/record.h"
-#include "node/storage/cleaner.h"
-#include "node/storage/key_internal.h"
-#include "node/storage/logdir.h"
-#include "node/storage/move.h"
+#include "node/storage/cleaner/cleaner.h"
+#include "node/storage/keys/key_internal.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/directory/move.h"
 
 enum { DAY = 86400000, KIB = 1 << 10, MIB = 1 << 20, BATCH = 32 /* records */, SAMPLE = 97 };
 static const int64_t start = INT64_C(1700000000000);

@@ -17,11 +17,11 @@
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/control.h"
 #include "kafka/record/record.h"
-#include "node/storage/checkpoint.h"
-#include "node/storage/damage.h"
+#include "node/storage/directory/checkpoint.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/index.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir_internal.h"
+#include "node/storage/directory/logdir_internal.h"
 
 enum { NOW = 1700000000 };
 static const int64_t now = (int64_t)NOW * 1000;

@@ -11,7 +11,7 @@
 #include "appending.h"
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/compress.h"
-#include "node/storage/logdir_internal.h"
+#include "node/storage/directory/logdir_internal.h"
 
 enum { LOGS = 200, FEW = 20 /* operations, whatever the number of logs */ };
 static const int64_t now = INT64_C(1700000000000);

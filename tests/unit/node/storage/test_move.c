@@ -17,8 +17,8 @@
 #include "kafka/record/batch.h"
 #include "kafka/record/compress.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir.h"
-#include "node/storage/move.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/directory/move.h"
 
 static const int64_t start = INT64_C(1700000000000);
 

@@ -13,7 +13,7 @@
 #include "kafka/record/batch.h"
 #include "kafka/record/compress.h"
 #include "kafka/record/control.h"
-#include "node/storage/producers.h"
+#include "node/storage/producers/producers.h"
 
 enum { PRODUCER = 7, MANY = 10000 };
 

@@ -10,9 +10,9 @@
 #include "base/mem.h"
 #include "copies.h"
 #include "base/io/sim/sim_disk.h"
-#include "node/storage/damage.h"
-#include "node/storage/logdir.h"
-#include "node/storage/scrub.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/repair/scrub.h"
 
 enum { SEGMENT = 20, BATCHES = 70, MINUTE = 60000 };
 

@@ -8,7 +8,7 @@
 
 #include "base/io/sim/sim_disk.h"
 #include "copies.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 /* Its segments begin at 0, 5, 10, 15 and 20. */
 static struct copy *checkpointed(bool compacted) {

@@ -16,7 +16,7 @@
 #include "base/io/thread.h"
 #include "kafka/record/compress.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 #include "node/storage/open_files.h"
 
 enum { MOST_OPEN = 4 /* segments */ };

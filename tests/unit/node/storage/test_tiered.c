@@ -10,9 +10,9 @@
 #include "copies.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
-#include "node/storage/damage.h"
-#include "node/storage/logdir.h"
-#include "node/storage/move.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/directory/move.h"
 #include "node/storage/tiered.h"
 
 static const _Atomic bool never;

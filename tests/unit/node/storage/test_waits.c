@@ -16,7 +16,7 @@
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/compress.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/logdir_internal.h"
+#include "node/storage/directory/logdir_internal.h"
 
 static const int64_t now = INT64_C(1700000000000);
 

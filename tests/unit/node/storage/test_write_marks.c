@@ -13,8 +13,8 @@
 #include "base/err.h"
 #include "base/io/shmem.h"
 #include "kafka/record/batch.h"
-#include "node/storage/damage.h"
-#include "node/storage/logdir.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/directory/logdir.h"
 
 enum { EPOCH = 7, RECORDS = 40 };
 

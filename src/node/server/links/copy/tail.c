@@ -13,7 +13,7 @@
 #include "kafka/record/batch.h"
 #include "node/replica/replica.h"
 #include "node/server/links/copy/copying.h"
-#include "node/storage/damage.h"
+#include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
 enum { EVERY_MS = 1000, WAIT_MS = 100, FETCH_BY_NAME = 12, NO_SESSION = -1, MEMORY = 64 << 20 };

@@ -20,7 +20,7 @@
 #include "node/server/control/control.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 struct report {
     struct json checks, causes; /* an open object, an open list */

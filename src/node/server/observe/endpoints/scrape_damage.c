@@ -6,7 +6,7 @@
 #include "node/server/observe/endpoints/scrape.h"
 #include "node/server/partitions/damage_report.h"
 #include "node/server/partitions/scrubber.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum { NUMBER_TEXT = 24 };
 

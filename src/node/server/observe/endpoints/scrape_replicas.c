@@ -13,7 +13,7 @@
 #include "node/server/observe/endpoints/scrape.h"
 #include "node/server/partitions/cleaners.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum { REPLICAS_A_PIECE = 64 };
 

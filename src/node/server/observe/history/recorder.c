@@ -18,7 +18,7 @@
 #include "node/server/control/control.h"
 #include "node/server/node.h"
 #include "node/server/observe/history/sample.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 enum { STEP_MS = 10000, STEP_MS_LEAST = 100, STEP_MS_MOST = 600000, STACK = 256 << 10 };
 enum { RETRY_STEPS = 6 };    /* between two attempts to open the file */

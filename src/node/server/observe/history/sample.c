@@ -26,7 +26,7 @@
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 /* The counters of the node at one moment. */
 struct reading {

@@ -16,7 +16,7 @@
 #include "node/cluster/image/snapshot.h"
 #include "node/cluster/log/format.h"
 #include "node/cluster/raft/convert.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 #include <stdio.h>
 #include <stdlib.h>

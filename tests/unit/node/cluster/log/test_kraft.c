@@ -11,7 +11,7 @@
 #include "node/cluster/log/format.h"
 #include "node/cluster/log/node.h"
 #include "node/cluster/log/snapshot_file.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -12,7 +12,7 @@
 #include "kafka/features/version.h"
 #include "node/cluster/log/format.h"
 #include "node/cluster/log/node.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 #include <stdio.h>
 #include <stdlib.h>

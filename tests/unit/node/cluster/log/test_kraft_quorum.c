@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/log/snapshot_file.h"
-#include "node/storage/logdir.h"
+#include "node/storage/directory/logdir.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,0 +1,102 @@
+/* Puts a cleaned segment in the place of the ones from which it was made (LocalLog.replaceSegments). With the
+ * log's lock held, and in this order, so that after a crash at any point recover.c (and Kafka) finishes or
+ * drops it:
+ *
+ *   1. .cleaned → .swap     its files. Until the last one, there is a .cleaned left: all of it is dropped
+ *   2. old → .deleted       each old segment's files. From here on there is a .swap: it is finished
+ *   3. .swap → no suffix    the .log first: a start deletes whatever is in the range of a .log.swap
+ *
+ * Readers that hold an old file keep it; it is deleted after file.delete.delay.ms. The producers' snapshots
+ * at the old bases are removed, except the one at the new segment's base. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "node/storage/cleaner/clean_internal.h"
+#include "node/storage/repair/damage_internal.h"
+#include "node/storage/journal/journal_internal.h"
+#include "node/storage/keys/key_internal.h"
+#include "node/storage/directory/logdir.h"
+
+static const char *const kinds[] = {".log", ".index", ".timeindex", ".txnindex"};
+
+/* All files of the new segment get another suffix. */
+static int rename_all(struct log *l, const struct segment *s, const char *from, const char *to) {
+    char old[LOG_PATH], new[LOG_PATH], suffix[32];
+    int err = 0;
+    for (int i = 0; i < 4 && !err; i++) {
+        if (i == 3 && !s->has_aborts) break;
+        snprintf(suffix, sizeof suffix, "%s%s", kinds[i], from);
+        log_file_path(l, s->base, suffix, old);
+        snprintf(suffix, sizeof suffix, "%s%s", kinds[i], to);
+        log_file_path(l, s->base, suffix, new);
+        err = fs_rename(log_fs(l), old, new);
+    }
+    return err;
+}
+
+static int keep_time(struct log *l, const struct segment *s, int64_t mtime_ms) {
+    char path[LOG_PATH];
+    log_file_path(l, s->base, ".log.cleaned", path);
+    return fs_set_mtime(log_fs(l), path, mtime_ms);
+}
+
+/* The place of the sources among the segments; -1: some of them are gone. */
+static int find_sources(struct cleaning *c, int first, int count) {
+    struct log_open *o = c->log->open;
+    if (!o || c->log->cuts != c->cuts) return -1;
+    struct segment *s = log_floor(c->log, c->sources[first].base);
+    int at = s ? (int)(s - o->segments) : -1;
+    if (at < 0 || at + count >= o->count) return -1;
+    for (int i = 0; i < count; i++)
+        if (o->segments[at + i].base != c->sources[first + i].base) return -1;
+    return at;
+}
+
+static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_t mtime_ms) {
+    struct log *l = c->log;
+    struct log_open *o = l->open;
+    ASSERT(count > 0 && at + count < o->count && s->base == o->segments[at].base);
+    int err = journal_forget(l, s->base, o->segments[at + count].base); /* clean.c has flushed them */
+    if (!err) err = keep_time(l, s, mtime_ms);
+    if (!err) err = rename_all(l, s, ".cleaned", ".swap");
+    for (int i = 0; i < count && !err; i++)
+        err = log_set_aside(l, &o->segments[at + i], c->options->now_ms, i > 0);
+    if (!err) err = rename_all(l, s, ".swap", "");
+    if (err) return err;
+    for (int i = 0; i < count; i++) {
+        l->size -= o->segments[at + i].size;
+        segment_forget_verified(l, &o->segments[at + i], 0);
+        segment_close(&o->segments[at + i]);
+    }
+    l->size += s->size;
+    segment_close(s); /* opened again when it is read */
+    o->segments[at] = *s;
+    memmove(o->segments + at + 1, o->segments + at + count,
+            (size_t)(o->count - at - count) * sizeof *o->segments);
+    o->count -= count - 1;
+    o->bound_offset = -1;
+    o->dir_unsynced = true;
+    if (l->keys) key_index_revisit(l->keys, s->base);
+    write_marks_note(l);
+    log_check(l);
+    return 0;
+}
+
+int clean_swap(struct cleaning *c, int first, int count, struct segment *s) {
+    struct log *l = c->log;
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    log_lock(l);
+    ASSERT(l->cleaning);
+    int at = l->deleted || l->copied || logdir_is_offline(l->dir) ? -1 : find_sources(c, first, count);
+    int err = at < 0 ? OE_AGAIN : swap(c, at, count, s, c->sources[first + count - 1].mtime_ms);
+    log_unlock(l);
+    if (at < 0)
+        clean_segment_drop(c, s);
+    else if (err)
+        segment_close(s); /* its files are for the next start */
+    if (!err) err = fs_sync_dir(log_fs(l), dir);
+    return err == OE_NOTFOUND && l->deleted ? OE_AGAIN : err;
+}

@@ -1,0 +1,143 @@
+/* Private to the logdir*.c files: a log directory as they share it.
+ *   logdir.c             open and close, the set of logs
+ *   logdir_load.c        what is there when it is opened, and how far it may be believed
+ *   logdir_checkpoint.c  the first change of a run, recovery points, starts, high watermarks, clean points
+ *   logdir_work.c        flushes that are due, idle logs, recovery in the background
+ *   logdir_delete.c      logs that are deleted, put aside or replaced
+ *   strays.c             logs that an earlier run has put aside
+ *   logdir_watch.c       whether the files are still there
+ *   aside.c              bytes that were taken out of logs
+ *   reserve.c            some room for the time when the disk is full */
+#ifndef OTTLA_NODE_STORAGE_LOGDIR_INTERNAL_H
+#define OTTLA_NODE_STORAGE_LOGDIR_INTERNAL_H
+
+#include "base/hashmap.h"
+#include "base/io/thread.h"
+#include "base/random.h"
+#include "base/vec.h"
+#include "node/storage/journal/journal_internal.h"
+#include "node/storage/log_internal.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/directory/write_marks.h"
+
+#define CLEAN_MARKER ".kafka_cleanshutdown"
+#define LOCK_NAME ".lock"
+#define METADATA_LOG "__cluster_metadata-0"
+
+struct doomed {
+    char *path; /* of a directory, or the stem of a segment's files */
+    int64_t due_ms;
+    bool directory;
+};
+
+struct logdir {
+    struct mutex lock;
+    struct fs *fs;
+    char *path;
+    struct file *lock_file;
+    struct fs_stat lock_stat;
+    struct write_marks write_marks;
+    struct segment_list segment_list;
+    struct journal journal;
+    struct open_files *files, *own_files; /* own: NULL when the owner has handed some over */
+    const struct log_config *config;
+    void (*on_offline)(void *owner, struct logdir *d, int err);
+    void (*on_damage)(void *owner, struct logdir *d);
+    void *owner;
+    _Atomic int64_t damage_found, bytes_repaired;
+    VEC(struct aside_file) aside;
+    struct hashmap logs; /* by directory name */
+    struct heap flushes; /* of logs that want one, by time */
+    int64_t idle_seen;   /* when all logs were looked at for idle ones, wall clock */
+    size_t recover_at;   /* where in `logs` the next one to be verified is looked for */
+    bool recovered_some; /* since that was at the beginning */
+    /* Names of logs that are gone, but that the checkpoints on disk still list: those gone since the last
+     * checkpoints began, and earlier ones. */
+    struct hashmap gone, gone_before;
+    VEC(struct log *) strays;
+    VEC(struct doomed) doomed;
+    struct random random;
+    bool was_clean, whole;
+    int64_t marked_epoch; /* by the marker of a clean stop */
+    int64_t clean_epoch,
+        broker_epoch;   /* before this start; now, as the next marker will have it. -1: not known */
+    struct uuid asking; /* at the start: the incarnation whose registration was not answered; zero: none */
+    struct uuid asked, marked_asked; /* likewise now, and in the marker of a clean stop */
+    _Atomic bool offline, changing;
+    _Atomic bool ids_may_be_shared; /* shared_ids.h */
+    _Atomic bool left;              /* logdir_leave has begun */
+    _Atomic int64_t verify_until;   /* monotonic, of a stop; 0: it runs */
+    bool has_starts_sum;            /* there may be such a file */
+    _Atomic bool stale;             /* checkpoints are missing, damaged, or name logs that were not found */
+    _Atomic bool full;              /* reserve.c: only what helps against it is written */
+    bool reserved;
+    _Atomic bool marks_moved;          /* high watermarks, since they were written */
+    int64_t looked_ms;                 /* wall clock: logs that were used since are looked for */
+    _Atomic bool clean_points_changed; /* since they were written */
+    struct mutex first_change;         /* logdir_begin_changes, which may wait for the disk */
+    struct mutex clean_points;         /* one writer of the file at a time */
+    struct mutex syncing;              /* logdir_sync_since: one at a time */
+    _Atomic int64_t syncs_begun;       /* of the whole file system, in this run */
+    int64_t syncs_done;                /* with `syncing` */
+    /* logdir_delete.c */
+    struct hashmap taken; /* names of logs that were given up, until the disk has forgotten them */
+    struct cond name_freed;
+    VEC(char *) renamed;   /* of those the names that the next logdir_end_deletes frees */
+    _Atomic bool deleting; /* something was renamed since the last one */
+};
+
+/* With the directory's lock, or before anybody else knows it: NULL when there is none. */
+struct log *logdir_get(struct logdir *d, const char *name);
+/* Likewise; NULL: not a log's name. */
+struct log *logdir_add(struct logdir *d, const char *name, const struct log_config *config);
+
+/* The checkpoints on the disk may refer to a log with this name that is gone. With the directory's lock, or
+ * before anybody else knows it. */
+void logdir_add_gone(struct logdir *d, const char *name);
+void logdir_free_gone(struct hashmap *gone);
+
+/* logdir_find, and the log is held (logdir_release). */
+struct log *logdir_find_held(struct logdir *d, const char *name);
+
+/* All logs as they are now; their memory stays until they are unpinned. */
+struct pinned {
+    struct log **logs;
+    size_t count;
+};
+struct pinned logdir_pin_all(struct logdir *d);
+void logdir_unpin_all(struct pinned *p);
+
+/* For the retention of the next run. Call it when all logs are closed. */
+/* Has the checkpoint of the log starts changed since ottla wrote it, although no other broker has run
+ * here? */
+bool logdir_starts_are_damaged(struct logdir *d);
+int logdir_write_oldest_times(struct logdir *d, const struct pinned *p);
+
+/* Checkpoints, names and the marker of a clean stop, into a new d. */
+int logdir_load(struct logdir *d, const struct logdir_options *options);
+
+/* Are the files of a log that was used since then (wall clock) still there? Else the directory goes offline.
+ * Without its lock. */
+int logdir_look_for(struct logdir *d, struct log *l, int64_t since_ms);
+
+void logdir_add_stray(struct logdir *d, const char *name);
+void logdir_free_strays(struct logdir *d);
+
+/* Before the first file is written; from time to time, on a worker. */
+void reserve_open(struct logdir *d);
+void reserve_keep(struct logdir *d);
+
+/* Notes a file of the directory, if it is one that was put aside. Before anybody else knows the directory. */
+void aside_found(struct logdir *d, const char *name);
+/* Deletes those that are too old or too many. */
+void aside_trim(struct logdir *d, int64_t now_ms);
+void aside_free(struct logdir *d);
+
+void logdir_free_names(struct logdir *d);
+
+/* The files go when they are due. Takes the path. */
+void logdir_doom(struct logdir *d, char *path, int64_t due_ms, bool directory);
+/* Deletes what is due; returns when the next is. */
+int64_t logdir_delete_due(struct logdir *d, int64_t now_ms);
+
+#endif

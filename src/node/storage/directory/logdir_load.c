@@ -1,0 +1,271 @@
+/* What a log directory contains when it is opened, and how far that can be trusted (LogManager.loadLogs).
+ * A journal is replayed first. Nothing else is written, and of the logs only the names are read. The rest is
+ * read when they are used, or by logdir_recover_some. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "node/storage/directory/checkpoint.h"
+#include "node/storage/directory/logdir_internal.h"
+
+struct opening {
+    struct logdir *d;
+    int64_t now_ms;
+    struct write_marks_past past;
+    int less;         /* logs of which something is missing */
+    const char *name; /* of the first of them */
+};
+
+/* How far its files may be believed: see write_marks.h. */
+static enum log_trust find_trust(struct opening *o, struct log *l, uint64_t inode) {
+    enum log_left found = write_marks_enter(l, inode, o->d->was_clean, &o->past);
+    /* Kafka closes the metadata log after it has written the marker. */
+    if (o->d->was_clean || found == LEFT_UNCHANGED)
+        return strcmp(l->name, METADATA_LOG) ? TRUST_ALL : TRUST_WRITES;
+    if (found == LEFT_WHOLE) return TRUST_WRITES;
+    if (found == LEFT_SHORT && !o->less++) o->name = l->name;
+    if (found != LEFT_UNKNOWN) o->d->whole = false;
+    return TRUST_FLUSHED;
+}
+
+static void see_directory(void *to, const struct fs_entry *e) {
+    struct opening *o = to;
+    const char *name = e->name;
+    if (!e->is_dir) {
+        aside_found(o->d, name);
+        return;
+    }
+    if (name_has_suffix(name, "-delete")) {
+        int64_t due = o->now_ms + o->d->config->file_delete_delay_ms;
+        logdir_doom(o->d, xasprintf("%s/%s", o->d->path, name), due, true);
+        return;
+    }
+    if (name_has_suffix(name, "-stray")) {
+        logdir_add_stray(o->d, name);
+        return;
+    }
+    if (!strcmp(name, "remote-log-index-cache") || !strcmp(name, "lost+found")) return;
+    struct log *l = logdir_add(o->d, name, o->d->config);
+    if (!l) {
+        LOG_WARN("storage", "%s/%s is not a partition directory and is left alone", o->d->path, name);
+        return;
+    }
+    l->on_disk = true;
+    l->trust = (uint8_t)find_trust(o, l, e->inode);
+    l->unverified = l->trust != TRUST_ALL;
+    l->must_be_read = l->trust == TRUST_FLUSHED;
+}
+
+/* Kafka's checkpoint names a copy as the log that it will be. */
+static bool has_copy(const struct logdir *d, const char *name) {
+    size_t n = strlen(name);
+    hashmap_each (const struct log, l, &d->logs)
+        if (l->future && !strncmp(l->name, name, n) && l->name[n] == '.') return true;
+    return false;
+}
+
+static void see_recovery_point(void *to, const char *name, int64_t offset) {
+    struct logdir *d = to;
+    struct log *l = logdir_get(d, name);
+    if (l && offset >= 0) l->recovery_point = offset;
+    if (l && offset >= 0 && !l->end_known) l->end = offset;
+    /* A clean stop has flushed everything. 0 may only say that an earlier checkpoint was missing. */
+    if (l) l->end_known |= l->trust == TRUST_ALL && offset > 0;
+    if (l) return;
+    logdir_add_gone(d, name);
+    if (!d->was_clean || has_copy(d, name)) return;
+    /* Somebody has removed it, and others may rely on this broker for its records. */
+    LOG_WARN("storage", "%s/%s no longer exists: the controller treats this as a crash", d->path, name);
+    d->clean_epoch = -1;
+}
+static void see_start(void *to, const char *name, int64_t offset) {
+    struct log *l = logdir_get(to, name);
+    if (!l) logdir_add_gone(to, name);
+    if (!l || offset < 0) return;
+    l->start = offset;
+    l->start_inside = true;
+}
+static void see_high_watermark(void *to, const char *name, int64_t offset) {
+    struct log *l = logdir_get(to, name);
+    if (!l) logdir_add_gone(to, name);
+    if (l && offset >= 0) l->high_watermark = offset;
+}
+static void see_oldest_time(void *to, const char *name, int64_t time) {
+    struct log *l = logdir_get(to, name);
+    if (l && time >= 0) l->oldest = time;
+}
+static void see_clean_point(void *to, const char *name, int64_t offset) {
+    struct log *l = logdir_get(to, name);
+    if (l && offset >= 0) l->clean_point = offset;
+}
+
+/* Without its checkpoint a log is recovered from its beginning, which is right but slow. */
+static int read_checkpoint(struct logdir *d, const char *file,
+                           void (*each)(void *to, const char *name, int64_t offset)) {
+    int err = checkpoint_read(d->fs, d->path, file, each, d);
+    if (err != OE_CORRUPT) return err;
+    d->stale = true;
+    LOG_WARN("storage", "%s/%s is damaged; the missing entries are recovered from the logs", d->path, file);
+    return 0;
+}
+
+static int read_starts(struct logdir *d) {
+    if (!logdir_starts_are_damaged(d)) return read_checkpoint(d, LOG_STARTS, see_start);
+
+    d->stale = true;
+    LOG_ERROR("storage",
+              "%s/" LOG_STARTS
+              " is damaged: each log starts with its first segment, so deleted records may be read again",
+              d->path);
+    return 0;
+}
+
+/* A directory whose .ottla-boot names a boot was written by a version that does not mark restarted logs
+ * (log_begin_anew). What its checkpoints say may be about a deleted log of the same name: they are older than
+ * this one then. */
+static void forget_former_logs(struct logdir *d) {
+    struct fs_stat written, made;
+    char path[LOG_PATH + 32];
+    snprintf(path, sizeof path, "%s/" LOG_STARTS, d->path); /* the first of them */
+    if (fs_stat(d->fs, path, &written)) return;
+    hashmap_each (struct log, l, &d->logs) {
+        if (l->trust == TRUST_ALL || (!l->start && !l->recovery_point && !l->high_watermark)) continue;
+        snprintf(path, sizeof path, "%s/%s/partition.metadata", d->path, l->name);
+        if (fs_stat(d->fs, path, &made) || made.mtime_ms <= written.mtime_ms) continue;
+        l->start = l->end = l->written = l->recovery_point = l->high_watermark = 0;
+        l->start_inside = false;
+    }
+}
+
+/* Only if the last run has written them: its logs may have been truncated or replaced in a later one. */
+static void read_oldest_times(struct logdir *d) {
+    struct fs_stat times, points;
+    char path[LOG_PATH];
+    snprintf(path, sizeof path, "%s/" OLDEST_TIMES, d->path);
+    if (fs_stat(d->fs, path, &times)) return;
+    snprintf(path, sizeof path, "%s/" RECOVERY_POINTS, d->path);
+    if (fs_stat(d->fs, path, &points) || points.mtime_ms > times.mtime_ms) return;
+    checkpoint_read(d->fs, d->path, OLDEST_TIMES, see_oldest_time, d);
+}
+
+/* The epoch in the marker, a line of JSON; one that cannot be read says nothing. Likewise who was asking. */
+static int64_t read_clean_epoch(struct logdir *d, const char *marker) {
+    static const char key[] = "\"brokerEpoch\":", asking[] = "\"ottlaAsking\":\"";
+    uint8_t *text = NULL;
+    size_t n;
+    if (fs_read_all(d->fs, marker, 4096, &text, &n)) return -1;
+    const char *at = strstr((char *)text, key);
+    int64_t epoch = at ? strtoll(at + sizeof key - 1, NULL, 10) : -1;
+    const char *who = strstr((char *)text, asking);
+    char id[UUID_TEXT] = "";
+    if (!who || sscanf(who + sizeof asking - 1, "%22s", id) != 1 || uuid_parse(id, &d->marked_asked))
+        d->marked_asked = (struct uuid){0};
+    free(text);
+    return epoch;
+}
+
+static const char *describe(const struct logdir *d, const struct opening *o) {
+    return d->was_clean    ? "stopped cleanly"
+           : o->past.holds ? "the process had ended early"
+                           : "not stopped cleanly";
+}
+
+/* What was promised to others may be missing: they must not wait for it. */
+static void say_what_is_missing(struct logdir *d, const struct opening *o, int gone) {
+    if (gone) LOG_WARN("storage", "%s: %d partition directories are missing or were replaced", d->path, gone);
+    if (o->less)
+        LOG_WARN("storage",
+                 "%s: files of %d partitions are missing or shorter than they were, starting with %s",
+                 d->path, o->less, o->name);
+    if (!gone && !o->less) return;
+    LOG_WARN("storage", "%s: the controller treats this as a crash that lost records", d->path);
+    d->whole = false;
+    d->clean_epoch = -1;
+}
+
+/* They are missed once: the next checkpoint lists what is left. */
+static void look_for_segments(struct logdir *d) {
+    int lacking = segment_list_load(d);
+    if (!lacking) return;
+
+    LOG_WARN("storage", "%s: %d partitions lack segments: the controller treats this as a crash", d->path,
+             lacking);
+    d->whole = false;
+    d->clean_epoch = -1;
+    d->stale = true;
+}
+
+/* A write that the process before has completed may still have failed in the background. */
+static void distrust_failed_writes(struct logdir *d, struct write_marks_past *past, bool *writes_failed) {
+    bool failed = file_sync_fs(d->lock_file) != 0;
+    if (writes_failed) failed = *writes_failed |= failed;
+    if (!failed) return;
+
+    LOG_WARN("storage",
+             "%s: some writes to its disk have failed: the logs are recovered as after a power cut", d->path);
+    past->failed = true;
+    past->epoch = -1;
+}
+
+static int list_logs(struct logdir *d, struct opening *o) {
+    write_marks_create(d);
+    write_marks_set_unmarked(d, !d->was_clean);
+    d->whole = d->was_clean || (o->past.holds && !o->past.failed);
+    d->asking = o->past.asking;
+    /* A run that has changed nothing here and was killed has left the marker of the one before. */
+    if (!d->was_clean || o->past.epoch > d->clean_epoch) d->clean_epoch = o->past.epoch;
+    if (o->past.epoch < d->clean_epoch) d->asking = (struct uuid){0}; /* another program has had one since */
+    if (d->was_clean && d->clean_epoch == d->marked_epoch && uuid_is_zero(&d->asking))
+        d->asking = d->marked_asked;
+    int err = fs_list_entries(d->fs, d->path, see_directory, o);
+    int gone = write_marks_begin(d, &o->past);
+    if (!err && !d->was_clean) say_what_is_missing(d, o, gone);
+    return err;
+}
+
+int logdir_load(struct logdir *d, const struct logdir_options *options) {
+    struct opening o = {.d = d, .now_ms = options->now_ms};
+    struct fs_stat st;
+    char path[LOG_PATH];
+    snprintf(path, sizeof path, "%s/" CLEAN_MARKER, d->path);
+    write_marks_load(d, &o.past);
+    d->was_clean = !fs_stat(d->fs, path, &st) && !o.past.unmarked;
+    d->clean_epoch = d->marked_epoch = d->was_clean ? read_clean_epoch(d, path) : -1;
+    if (!d->was_clean && o.past.holds) distrust_failed_writes(d, &o.past, options->writes_failed);
+
+    /* A marker beside a journal was left by another broker, which has recovered the logs its own way. */
+    struct journal_ends ends = {0};
+    bool whole = d->was_clean || (o.past.holds && !o.past.failed);
+    int err = journal_replay(d, whole, options->writes_failed, &ends);
+    if (err)
+        write_marks_free_past(&o.past);
+    else
+        err = list_logs(d, &o);
+    journal_tell_ends(d, &ends);
+    if (err) return err;
+
+    if ((err = read_checkpoint(d, RECOVERY_POINTS, see_recovery_point))) return err;
+    if ((err = read_starts(d))) return err;
+    if ((err = read_checkpoint(d, HIGH_WATERMARKS, see_high_watermark))) return err;
+    if ((err = read_checkpoint(d, CLEAN_POINTS, see_clean_point))) return err;
+    if (d->was_clean) read_oldest_times(d);
+    snprintf(path, sizeof path, "%s/" RECOVERY_POINTS, d->path);
+    if (d->gone.count || fs_stat(d->fs, path, &st)) d->stale = true;
+    if (o.past.older) forget_former_logs(d);
+    look_for_segments(d);
+    d->asked = d->asking;
+    d->broker_epoch = d->clean_epoch; /* it may be stopped before it is registered again */
+    write_marks_set_epoch(d, d->clean_epoch, &d->asking);            /* or killed */
+    bool fresh = d->logs.count == 1 && logdir_find(d, METADATA_LOG); /* formatted, or nothing but that */
+    bool unknown = !d->was_clean && !o.past.holds;
+    if (!d->logs.count || (fresh && unknown)) return 0;
+    LOG_INFO("storage", "%s: %zu partitions, %s", d->path, d->logs.count, describe(d, &o));
+
+    /* The machine may have run on, so recovery would read bytes that are only in the page cache. It is told
+     * by the disk what has failed until now, and must not hear of that at a later sync. */
+    if (unknown && file_sync_fs(d->lock_file) && options->writes_failed) *options->writes_failed = true;
+    return 0;
+}

@@ -1,0 +1,3 @@
+sources += files(
+  'eras.c', 'producer_snapshot.c', 'producers.c', 'shared_ids.c',
+)

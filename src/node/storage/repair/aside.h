@@ -1,0 +1,37 @@
+/* Bytes that leave a log although they may have been acknowledged are put aside: into a file of the log
+ * directory, which `ottla log dump` reads. Kafka ignores such files.
+ *
+ *   .ottla-cut-<time>-<from>-<to>-<topic id>-<partition>-<topic>.log    cut off by recovery or a truncation
+ *   .ottla-lost-…                                                       damaged, and no replica had a copy
+ *
+ * <time> is in milliseconds since 1970; <from> and <to> are the first and the last offset. All are deleted
+ * after two weeks. Cut bytes also go, the oldest first, when a directory has more than 1 GiB or 10,000 files
+ * of them, and take at most a quarter of the free space.
+ *
+ * A file of lost bytes is also the record of the loss: it is reported as long as the file exists. */
+#ifndef OTTLA_NODE_STORAGE_ASIDE_H
+#define OTTLA_NODE_STORAGE_ASIDE_H
+
+#include <stdint.h>
+
+#include "base/uuid.h"
+#include "node/storage/repair/damage.h"
+
+/* Puts aside the records from this offset on, because the log is about to be truncated there. `why` is for
+ * the node's log. A failure is logged, and stops nothing. [locked], and the log is open. */
+void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
+
+/* Keeps the bytes of a range that is about to be given up, and reports the loss. 0 or an error. [locked] */
+int log_put_lost_aside(struct log *l, const struct damaged_range *range, int64_t now_ms);
+
+struct lost_records {
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t from, to; /* `to` is the first offset after them */
+    int64_t time_ms;  /* when they were given up; wall clock */
+    char *path;
+};
+/* Calls `each` for the losses whose files exist. Any thread; may wait for the disk. */
+void logdir_each_loss(struct logdir *d, void (*each)(void *to, const struct lost_records *lost), void *to);
+
+#endif

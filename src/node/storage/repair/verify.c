@@ -1,0 +1,492 @@
+/* See verify.h. The file is read through a window of a fixed size, and CRCs are computed piece by piece: a
+ * damaged length may claim a gigabyte. */
+#include "node/storage/repair/verify.h"
+
+#include <isa-l/crc.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/crc32c.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "kafka/record/batch.h"
+
+enum {
+    WINDOW = 128 << 10,    /* small enough to stay in the processor's cache between the read and the CRC */
+    DISK_WINDOW = 1 << 20, /* each request to a disk costs an interrupt and a wake-up */
+    BLOCK = 4096,          /* what a disk reads, or fails to */
+    SECTOR = 512,          /* what it writes whole, or not at all */
+    ROT_MOST = 32 << 20,   /* bytes of damage that are told from a torn write */
+    LEGACY_AT_CRC = 12,
+    LEGACY_AT_MAGIC = 16
+};
+
+static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
+
+void verifier_start(struct verifier *v, struct file *file, const struct verify_limits *limits,
+                    uint32_t position, int64_t next) {
+    ASSERT(position <= limits->size && next >= limits->base);
+    *v = (struct verifier){
+        .limits = *limits, .file = file_ref(file), .position = position, .next = next, .epoch_agreed = true};
+    v->window_cap = (uint32_t)least(WINDOW, limits->size - position);
+    v->window = xmalloc(v->window_cap + 1);
+}
+
+void verifier_read_blocks(struct verifier *v) {
+    ASSERT(!v->window_size);
+    free(v->window);
+    v->window_cap = (uint32_t)least(DISK_WINDOW, (v->limits.size / BLOCK + INT64_C(1)) * BLOCK);
+    v->window = aligned_alloc(BLOCK, v->window_cap);
+    if (!v->window) abort(); /* as xmalloc does */
+    v->in_blocks = true;
+}
+
+void verifier_end(struct verifier *v) {
+    file_unref(v->file);
+    free(v->window);
+    v->file = NULL;
+    v->window = NULL;
+}
+
+/* ---- the window ---- */
+
+/* Zeros stand in for the blocks that cannot be read. They are no batch. */
+static int64_t read_around_errors(struct verifier *v, uint32_t at, uint32_t n) {
+    memset(v->window, 0, n);
+    for (uint32_t done = 0, part; done < n; done += part) {
+        part = (uint32_t)least(BLOCK - (at + done) % BLOCK, n - done);
+        if (file_pread(v->file, v->window + done, part, at + done) < 0) memset(v->window + done, 0, part);
+    }
+    return n;
+}
+
+/* Points *bytes at the file's bytes from `at` on. Returns how many there are: at least `wanted`, which must
+ * lie within the segment's size. Or an error. */
+static int64_t view(struct verifier *v, uint32_t at, uint32_t wanted, const uint8_t **bytes) {
+    ASSERT(wanted > 0 && wanted <= v->limits.size - at && wanted <= v->window_cap);
+
+    if (at < v->window_at || at + wanted > v->window_at + v->window_size) {
+        uint32_t from = v->in_blocks ? at - at % BLOCK : at;
+        uint32_t n = (uint32_t)least(v->window_cap, v->limits.size - from);
+        v->window_size = 0;
+        int64_t got = file_pread(v->file, v->window, n, from);
+        if (got == OE_IO && v->tolerant) got = read_around_errors(v, from, n);
+        if (got < 0) return got;
+
+        memset(v->window + got, 0, n - (size_t)got); /* somebody has shortened the file */
+        v->window_at = from;
+        v->window_size = n;
+    }
+    *bytes = v->window + (at - v->window_at);
+    return v->window_at + v->window_size - at;
+}
+
+/* ---- one batch ---- */
+
+/* Bytes that look like a batch. */
+struct candidate {
+    uint32_t position, size;
+    int64_t first, last;
+    bool legacy; /* magic 0 or 1: it names only its last offset, and no epoch */
+    uint8_t head[VERIFY_HEAD];
+};
+
+/* These three return 1 for yes, 0 for no, or an error. */
+static int read_header(struct verifier *v, uint32_t position, struct candidate *c) {
+    uint32_t left = v->limits.size - position, n = (uint32_t)least(VERIFY_HEAD, left);
+    const uint8_t *bytes;
+    if (left < LEGACY_HEADER_V0) return 0;
+    int64_t have = view(v, position, n, &bytes);
+    if (have < 0) return (int)have;
+
+    int64_t size = batch_peek(bytes, n), first = batch_base_offset(bytes);
+    if (size <= 0 || size > left || first < v->limits.base || first - v->limits.base > INT32_MAX) return 0;
+
+    memcpy(c->head, bytes, n);
+    c->position = position;
+    c->size = (uint32_t)size;
+    c->legacy = batch_magic(bytes) < 2;
+    c->first = first;
+    c->last = batch_last_offset(bytes);
+    return c->last >= first && c->last - v->limits.base <= INT32_MAX;
+}
+
+static int has_right_crc(struct verifier *v, const struct candidate *c) {
+    uint32_t crc = 0, end = c->position + c->size;
+    uint32_t at = c->position + (c->legacy ? LEGACY_AT_MAGIC : BATCH_AT_ATTRIBUTES);
+    while (at < end) {
+        const uint8_t *bytes;
+        int64_t n = view(v, at, 1, &bytes);
+        if (n < 0) return (int)n;
+
+        n = least(n, end - at);
+        crc = c->legacy ? crc32_gzip_refl(crc, bytes, (uint64_t)n) : crc32c(crc, bytes, (size_t)n);
+        at += (uint32_t)n;
+    }
+    return crc == get_u32(c->head + (c->legacy ? LEGACY_AT_CRC : BATCH_AT_CRC));
+}
+
+static int read_successor(struct verifier *v, const struct candidate *c, struct candidate *successor) {
+    int found = read_header(v, c->position + c->size, successor);
+    return found > 0 && successor->legacy ? 0 : found;
+}
+
+static int64_t known_end(const struct verifier *v) {
+    return v->limits.written_is_end ? v->limits.written : v->limits.end;
+}
+
+/* Does all that follows c agree that it lies `gap` offsets too high, like the batch before it? */
+static int has_moved_along(struct verifier *v, const struct candidate *c, int64_t gap) {
+    struct candidate batch = *c, successor;
+    int64_t expected = c->last + 1 - gap;
+
+    /* It takes two witnesses, because one may have a damaged offset itself. */
+    for (int i = 0; i < 2; i++) {
+        int found = read_successor(v, &batch, &successor);
+        if (found < 0) return found;
+        if (!found) {
+            bool is_unbounded = i > 0 && known_end(v) == INT64_MAX;
+            if (expected != known_end(v) && !is_unbounded) return 0;
+            break;
+        }
+
+        if (successor.first != expected) return 0;
+        expected = successor.last + 1;
+        batch = successor;
+    }
+    return has_right_crc(v, c);
+}
+
+/* Is the header after c unreadable, or its offset too high for what follows? A second gap alone proves
+ * nothing: Apache Kafka may have compacted the log before its policy was changed. */
+static int is_successor_misplaced(struct verifier *v, const struct candidate *c) {
+    struct candidate successor, third;
+    if (c->position + c->size == v->limits.size) return 0;
+
+    int found = read_header(v, c->position + c->size, &successor);
+    if (found <= 0) return found < 0 ? found : 1;
+    if (successor.first <= c->last) return 0;
+    if (successor.first == c->last + 1) return has_moved_along(v, &successor, c->first - v->next);
+    if (successor.last >= known_end(v)) return 1;
+
+    found = read_successor(v, &successor, &third);
+    return found > 0 ? third.first <= successor.last : found;
+}
+
+/* Does c end where the log is known to have been, before what may be a write that a crash has interrupted? */
+static int may_precede_torn_write(struct verifier *v, const struct candidate *c) {
+    uint32_t after = c->position + c->size;
+    if (c->last + 1 != v->limits.written) return 0;
+    if (v->limits.after_power_cut || v->limits.size - after < LEGACY_HEADER_V0) return 1;
+
+    /* A kill leaves the beginning of the next batch, or the zeros of a preallocated file. */
+    const uint8_t *bytes;
+    int64_t have = view(v, after, sizeof(int64_t), &bytes);
+    if (have < 0) return (int)have;
+    return batch_base_offset(bytes) == v->limits.written || batch_base_offset(bytes) == 0;
+}
+
+/* A gap before a batch is usual after compaction, but a damaged offset makes one, too. *resume: where to
+ * search for the next whole batch, if this one does not fit. */
+static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_t *resume) {
+    struct candidate successor;
+    bool spans_written = v->next < v->limits.written && c->last >= v->limits.written;
+    if (spans_written && !v->limits.written_in_gap) return 0; /* a batch had ended there */
+
+    /* Where no gap is expected, a successor that is damaged too must not vouch for one. */
+    int is_tail = may_precede_torn_write(v, c);
+    if (is_tail < 0) return is_tail;
+    bool needs_witness = v->limits.contiguous && !is_tail;
+    int misplaced = needs_witness ? is_successor_misplaced(v, c) : 0;
+    if (misplaced) return misplaced < 0 ? misplaced : 0;
+
+    int found = read_successor(v, c, &successor);
+    if (!found) {
+        /* Beyond the recovery point, nothing tells where the last batch must end. */
+        bool is_unbounded =
+            v->limits.after_power_cut && v->limits.end == INT64_MAX && v->next >= v->limits.written;
+        return !is_unbounded || !v->limits.contiguous;
+    }
+    if (found < 0 || successor.first > c->last) return found < 0 ? found : 1;
+
+    /* The two overlap. It is this one's fault if they would fit without the gap, even if the successor has
+     * damage of its own. */
+    if (successor.first == v->next + (c->last - c->first) + 1) return 0;
+
+    found = has_right_crc(v, &successor);
+    if (found <= 0) return found < 0 ? found : !needs_witness;
+    *resume = successor.position + successor.size; /* it may be either's */
+    return 0;
+}
+
+/* A message of an old format names only its last offset, so a gap before it says nothing. */
+static int precedes_successor(struct verifier *v, const struct candidate *c) {
+    struct candidate successor;
+    int found = read_header(v, c->position + c->size, &successor);
+    if (found > 0 && successor.first >= v->next && successor.first <= c->last)
+        found = has_right_crc(v, &successor);
+    else if (found > 0)
+        found = 0;
+    return found < 0 ? found : !found;
+}
+
+static bool has_expected_epoch(const struct verifier *v, const struct candidate *c) {
+    if (c->legacy || c->first >= v->limits.epochs_end) return true;
+    int32_t expected = epochs_for_offset(v->limits.epochs, c->first);
+    return expected < 0 || batch_leader_epoch(c->head) == expected;
+}
+
+/* Where the list has no epoch, recovery takes them from the batches. One that is higher than
+ * those on both sides must not be taken: no leader would know it. */
+static int is_epoch_spike(struct verifier *v, const struct candidate *c) {
+    struct candidate successor;
+    int32_t own = batch_leader_epoch(c->head), before = epochs_for_offset(v->limits.epochs, c->first);
+    if (own <= before) return 0;
+
+    if (c->position + c->size == v->limits.size)
+        return v->limits.has_next_epoch && before <= v->limits.next_epoch && v->limits.next_epoch < own;
+
+    int found = read_successor(v, c, &successor);
+    if (found <= 0) return found;
+    int32_t after = batch_leader_epoch(successor.head);
+    return after >= 0 && before <= after && after < own ? has_right_crc(v, &successor) : 0;
+}
+
+/* The log's epochs come from a file without a checksum. So a batch is blamed only if its neighbours agree
+ * with them. */
+static int has_credible_epoch(struct verifier *v, const struct candidate *c) {
+    if (!v->limits.epochs) return 1;
+    bool is_listed = c->first < v->limits.epochs_end && epochs_for_offset(v->limits.epochs, c->first) >= 0;
+    if (!c->legacy && !is_listed) {
+        int spike = is_epoch_spike(v, c);
+        return spike < 0 ? spike : !spike;
+    }
+
+    struct candidate successor;
+    bool before = v->epoch_agreed;
+    v->epoch_agreed = has_expected_epoch(v, c);
+    if (v->epoch_agreed || !before) return 1;
+
+    int found = read_successor(v, c, &successor);
+    if (found < 0) return found;
+    return found && !has_expected_epoch(v, &successor);
+}
+
+static int is_whole(struct verifier *v, const struct candidate *c, uint32_t *resume) {
+    if (c->first < v->next || c->last >= v->limits.end) return 0;
+    int whole = has_right_crc(v, c);
+    if (whole > 0 && c->first > v->next)
+        whole = c->legacy ? precedes_successor(v, c) : fits_after_gap(v, c, resume);
+    return whole > 0 ? has_credible_epoch(v, c) : whole;
+}
+
+/* ---- after bad bytes ---- */
+
+static int64_t offsets_of(const struct candidate *c) { return c->last - c->first + 1; }
+
+/* How many offsets the bad bytes before c had, if they are one batch that still tells; otherwise 0. */
+static int64_t offsets_before(const struct candidate *bad, const struct candidate *c) {
+    if (!bad || bad->legacy || bad->position + bad->size != c->position) return 0;
+    return batch_count(bad->head) == offsets_of(bad) ? offsets_of(bad) : 0;
+}
+
+/* The successor does not begin where c ends. Would it fit between c and what follows, if it did? */
+static int is_successor_to_blame(struct verifier *v, const struct candidate *c,
+                                 const struct candidate *successor) {
+    struct candidate third;
+    int64_t end = c->last + 1 + offsets_of(successor);
+    if (successor->first < v->next) return 1;
+    if (successor->position + successor->size == v->limits.size)
+        return end == least(v->limits.end, v->limits.written);
+
+    int found = read_successor(v, successor, &third);
+    return found > 0 ? third.first == end : found;
+}
+
+/* Would the last batch end beyond an offset at which the log, or at least a batch, had ended? */
+static bool overshoots(const struct verifier *v, const struct candidate *c) {
+    const struct verify_limits *limits = &v->limits;
+    if (v->next >= limits->written || c->last < limits->written) return false;
+    return limits->written_is_end || (c->first < limits->written && !limits->written_in_gap);
+}
+
+/* No whole batch before c tells where it must begin, and its checksum does not cover that. A wrong offset
+ * would put its records in the place of others. */
+static int has_credible_offset(struct verifier *v, const struct candidate *bad, const struct candidate *c) {
+    const struct verify_limits *limits = &v->limits;
+    int64_t left_out = c->first - v->next, before = offsets_before(bad, c);
+    if (c->legacy || (before && left_out == before)) return 1;
+
+    struct candidate successor;
+    int found = read_successor(v, c, &successor);
+    if (found < 0) return found;
+    if (found && successor.first == c->last + 1) return 1;
+
+    bool leaves_room = left_out > 0 || c->position - v->position < BATCH_HEADER; /* for the bad bytes */
+    if (limits->contiguous && (before || !leaves_room)) return 0;
+
+    if (!found) {
+        if (overshoots(v, c)) return 0;
+        bool is_last = c->position + c->size == limits->size;
+        return !is_last || !limits->contiguous || limits->gaps ||
+               c->last + 1 >= least(limits->end, limits->written);
+    }
+
+    int blamed = is_successor_to_blame(v, c, &successor);
+    if (blamed) return blamed;
+    if (successor.first <= c->last || limits->contiguous) {
+        int right = has_right_crc(v, &successor);
+        return right < 0 ? right : !right;
+    }
+
+    /* Compaction explains the gap after it, but not that too few offsets are left for the bad bytes. */
+    return left_out >= before && leaves_room;
+}
+
+/* Is this a batch at which the segment goes on? Its offset is at most `highest`. */
+static int continues_at(struct verifier *v, const struct candidate *bad, uint32_t position, int64_t highest,
+                        struct candidate *c) {
+    int found = read_header(v, position, c);
+    if (found <= 0) return found;
+    if (c->first < v->next || c->first > highest || c->last >= v->limits.end) return 0;
+
+    int right = has_right_crc(v, c);
+    return right > 0 ? has_credible_offset(v, bad, c) : right;
+}
+
+/* Where to look for it. */
+struct search {
+    uint32_t from, to; /* positions */
+    int64_t highest;   /* offset */
+};
+
+/* Finds the next whole batch. `bad`: the header at the verifier's position, or NULL. */
+static int find_continuation(struct verifier *v, const struct candidate *bad, struct search search,
+                             struct candidate *c) {
+    int64_t highest = search.highest;
+
+    /* Mostly the length is right. Trying it first passes over records whose values are batches themselves. */
+    if (bad && bad->position + bad->size >= search.from && bad->position + bad->size < search.to) {
+        int found = continues_at(v, bad, bad->position + bad->size, highest, c);
+        if (found && (found < 0 || c->first - v->next <= bad->last - bad->first + 1)) return found;
+    }
+
+    for (uint32_t at = search.from; at < search.to; at++) {
+        int found = continues_at(v, bad, at, highest, c);
+        if (found) return found;
+    }
+    return 0;
+}
+
+/* The position of the first sector, or rest of one, that may never have been written; or of the end of the
+ * search; or an error. */
+static int64_t find_unwritten(struct verifier *v, const struct candidate *bad) {
+    /* A batch that is bad only by its epoch was written whole: zeros in it belong to its records. */
+    int is_written = bad && bad->first == v->next ? has_right_crc(v, bad) : 0;
+    if (is_written < 0) return is_written;
+    uint32_t from = is_written ? bad->position + bad->size : v->position;
+
+    static const uint8_t zeros[SECTOR];
+    uint8_t offset[sizeof(int64_t)];
+    uint32_t end = (uint32_t)least(v->limits.size, (int64_t)from + ROT_MOST);
+    put_i64(offset, is_written ? bad->last + 1 : v->next);
+
+    for (uint32_t at = from, n; at < end; at += n) {
+        const uint8_t *bytes;
+        n = (uint32_t)least(SECTOR - at % SECTOR, v->limits.size - at);
+        int64_t have = view(v, at, n, &bytes);
+        if (have < 0) return have;
+
+        bool meant = at == from && n <= sizeof offset && !memcmp(offset, zeros, n);
+        if (!meant && !memcmp(bytes, zeros, n)) return at;
+    }
+    return end;
+}
+
+/* Are the bytes from the verifier's position to the file's end one batch, though a damaged one? `head` is its
+ * header. Then c says where the next one would begin. */
+static int is_last_batch(struct verifier *v, const uint8_t *head, struct candidate *c) {
+    *c = (struct candidate){.position = v->position, .size = v->limits.size - v->position};
+    memcpy(c->head, head, BATCH_HEADER);
+    int right = has_right_crc(v, c);
+    if (right < 0 || (!right && batch_peek(head, BATCH_HEADER) != c->size)) return right;
+
+    int64_t offsets = batch_last_offset_delta(head) + INT64_C(1);
+    c->position = v->limits.size;
+    c->first = v->limits.end < INT64_MAX ? v->limits.end : v->next + offsets;
+    return c->first > v->next && (right || v->limits.end < INT64_MAX || offsets == batch_count(head));
+}
+
+/* A power cut has left bad bytes beyond what is known to be on the disk. A torn write shows as sectors of
+ * zeros, or as a file that ends within a batch. Other bytes were written whole, and damaged later: perhaps
+ * days ago, because the recovery point moves only when the log is flushed. */
+static int find_continuation_after_rot(struct verifier *v, const struct candidate *bad, uint32_t resume,
+                                       struct candidate *c) {
+    uint8_t head[BATCH_HEADER];
+    const uint8_t *bytes;
+    int64_t have = view(v, v->position, BATCH_HEADER, &bytes);
+    if (have < 0) return (int)have;
+    memcpy(head, bytes, sizeof head);
+
+    int64_t unwritten = find_unwritten(v, bad);
+    if (unwritten < 0) return (int)unwritten;
+    int found = find_continuation(v, bad, (struct search){resume, (uint32_t)unwritten + 1, INT64_MAX}, c);
+    if (found < 0) return found;
+    if (!found) return unwritten == v->limits.size ? is_last_batch(v, head, c) : 0;
+
+    /* If the file ends within the batch, what was found may be the value of one of its records. */
+    bool unfinished =
+        batch_base_offset(head) == v->next && batch_peek(head, BATCH_HEADER) > v->limits.size - v->position;
+    return !unfinished || c->first == batch_last_offset(head) + 1;
+}
+
+static int pass(struct verifier *v, struct stretch *s, uint32_t position, int64_t next,
+                enum verify_step step) {
+    *s = (struct stretch){
+        .position = v->position, .size = position - v->position, .from = v->next, .to = next};
+    v->position = position;
+    v->next = next;
+    return (int)step;
+}
+
+static int pass_bad_bytes(struct verifier *v, const struct candidate *bad, uint32_t resume,
+                          struct stretch *s) {
+    const struct verify_limits *limits = &v->limits;
+    struct candidate c;
+    v->epoch_agreed = true;
+
+    int found = 0;
+    struct search search = {resume, limits->size, limits->in_order ? INT64_MAX : limits->written};
+    if (limits->in_order || v->next < limits->written)
+        found = find_continuation(v, bad, search, &c);
+    else if (limits->after_power_cut && limits->size - v->position > BATCH_HEADER)
+        found = find_continuation_after_rot(v, bad, resume, &c);
+    if (found < 0) return found;
+    if (found) return pass(v, s, c.position, c.first, VERIFY_DAMAGE);
+
+    int64_t due = least(limits->end, limits->written);
+    if (v->next < due) return pass(v, s, limits->size, due, VERIFY_DAMAGE);
+    return pass(v, s, limits->size, v->next, VERIFY_TORN);
+}
+
+int verifier_next(struct verifier *v, struct stretch *s) {
+    struct candidate c;
+    if (v->position == v->limits.size) {
+        int64_t due = least(v->limits.end, v->limits.written);
+        return v->next < due && !v->limits.gaps ? pass(v, s, v->position, due, VERIFY_DAMAGE) : VERIFY_END;
+    }
+
+    uint32_t resume = v->position + 1;
+    int found = read_header(v, v->position, &c);
+    int whole = found > 0 ? is_whole(v, &c, &resume) : found;
+    if (whole < 0) return whole;
+    if (!whole) return pass_bad_bytes(v, found ? &c : NULL, resume, s);
+
+    pass(v, s, c.position + c.size, c.last + 1, VERIFY_BATCH);
+    s->from = c.first;
+    s->head_size = (uint32_t)least(c.size, VERIFY_HEAD);
+    s->head = memcpy(v->head, c.head, s->head_size);
+    return VERIFY_BATCH;
+}
