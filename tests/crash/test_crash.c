@@ -9,6 +9,8 @@
  *                    producers and aborted transactions that agree with it; and appending goes on
  *   the broker       after a kill it has lost nothing, and may say so; after all else it may not
  *
+ * An append that finds the disk full is undone, and the scenario continues.
+ *
  * Without a fault of the disk, a file descriptor is missing when the first, second, … file is to be opened:
  * a client's request may be refused, and everything goes on.
  *
@@ -49,6 +51,7 @@ struct world {
 };
 
 static int64_t journaled; /* acknowledgements, in all runs */
+static int64_t undone;    /* appends that found no room, likewise */
 static const char *const topics[LOGS] = {"a", "b"};
 static uint64_t below(struct world *w, uint64_t n) { return random_below(&w->random, n); }
 
@@ -413,6 +416,26 @@ static void end_world(struct world *w) {
     sim_disk_destroy(w->disk);
 }
 
+/* An append has found no room, and was undone: the logs are as if its batches had never come. */
+static int continue_with_room(struct world *w) {
+    CHECK(logdir_look(w->d) == 0 && !logdir_is_full(w->d));
+    for (int i = 0; i < LOGS; i++) {
+        struct model *m = &w->models[i];
+        struct log *l = the_log(w, i);
+        log_lock(l);
+        CHECK(log_open(l, w->now) == 0 && log_end_offset(l) >= m->written);
+        model_cut(m, log_end_offset(l));
+        m->written = log_set_high_watermark(l, log_end_offset(l));
+        learn_producers(w, i, l);
+        log_unlock(l);
+    }
+    verify(w, false);
+    undone++;
+
+    for (int s = 0; s < 12; s++) CHECK(step(w) == 0);
+    return 0;
+}
+
 /* Returns false if the scenario ended before the n-th operation. */
 static bool once(uint64_t seed, int64_t n, enum sim_fault fault) {
     struct world w;
@@ -423,6 +446,8 @@ static bool once(uint64_t seed, int64_t n, enum sim_fault fault) {
     int err = run(&w, STEPS);
     bool met = sim_disk_faulted(w.disk);
     CHECK(met || !err);
+    if (err == OE_NOSPC && w.d && logdir_is_full(w.d) && !logdir_is_offline(w.d))
+        err = continue_with_room(&w);
     if (err && fault < SIM_KILL && w.d) CHECK(logdir_is_offline(w.d));
     bool cut = fault >= SIM_POWER_CUT;
     if (!met) sim_disk_cut(w.disk), cut = true;
@@ -494,7 +519,7 @@ int main(int argc, char **argv) {
             for (int64_t n = 1; once(seed, n, kinds[k].fault); n++) runs++;
         printf("%s: %lld faults, all recovered; %lld acknowledgements by the journal\n", kinds[k].name,
                (long long)runs, (long long)journaled);
-        return runs > 0 && (journaled || seeds < 2) ? 0 : 1;
+        return runs > 0 && (journaled || seeds < 2) && (undone || kinds[k].fault != SIM_NOSPC) ? 0 : 1;
     }
     fprintf(stderr, "usage: test_crash kill|cut|unplug|eio|nospc|short|descriptors [first seed] [seeds] "
                     "[only operation]\n");

@@ -424,7 +424,10 @@ static bool once(uint64_t seed, int64_t n, enum sim_fault fault) {
     int err = run(&w, STEPS);
     bool met = sim_disk_faulted(w.disk);
     CHECK(met || !err);
-    if (err && fault < SIM_KILL && w.d) CHECK(logdir_is_offline(w.d));
+
+    /* For lack of room an append is undone, and a cleaning is put off. */
+    bool goes_on = fault == SIM_NOSPC && w.d && (logdir_is_full(w.d) || err == OE_AGAIN);
+    if (err && fault < SIM_KILL && w.d && !goes_on) CHECK(logdir_is_offline(w.d));
     bool cut = fault == SIM_POWER_CUT || !met;
     if (!met) sim_disk_cut(w.disk);
     reopen(&w, fault);

@@ -18,12 +18,26 @@
 #include "base/io/descriptors.h"
 #include "base/io/ephemeral_dir.h"
 #include "base/io/file_copy.h"
+#include "base/io/full_disk.h"
 #include "base/io/mount.h"
 #include "base/io/shmem.h"
 #include "base/io/sim/sim.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
+
+struct real_file {
+    struct file file;            /* first */
+    struct space_keeper *keeper; /* of its directory, if it is open for writing; may be NULL */
+};
+
+/* After a failed call on the file, or one that makes a name: is it to be repeated (base/io/full_disk.h)? */
+static bool got_room(struct file *f, int64_t bytes) {
+    return full_disk_retries(((struct real_file *)f)->keeper, bytes, false);
+}
+static bool got_room_for_name(const char *path, bool inode) {
+    return full_disk_retries(full_disk_keeper_of(path), 0, inode);
+}
 
 /* Translates errno for callers, and logs what is unexpected. */
 static int fs_error(const char *what, const char *path) {
@@ -80,7 +94,7 @@ static int real_pwritev(struct file *f, struct iovec *iov, int count, int64_t at
             continue;
         }
         ssize_t k = pwritev(f->fd, iov, count < IOV_MAX ? count : IOV_MAX, at);
-        if (k < 0 && (errno == EINTR || give_up_direct(f))) continue;
+        if (k < 0 && (errno == EINTR || give_up_direct(f) || got_room(f, (int64_t)iov->iov_len))) continue;
         if (k < 0) return fs_error("writing", "a file");
         if (!k) return OE_IO;
         at += k;
@@ -98,14 +112,20 @@ static int real_datasync(struct file *f) {
 }
 
 static int real_truncate(struct file *f, int64_t size) {
-    return ftruncate(f->fd, size) ? fs_error("truncating", "a file") : 0;
+    while (ftruncate(f->fd, size))
+        if (!got_room(f, 0)) return fs_error("truncating", "a file");
+    return 0;
 }
 
 static int real_allocate(struct file *f, int64_t size) {
-    int e = posix_fallocate(f->fd, 0, size);
-    if (!e) return 0;
-    errno = e;
-    return fs_error("allocating", "a file");
+    while ((errno = posix_fallocate(f->fd, 0, size))) {
+        int e = errno;
+        struct stat st;
+        int64_t has = fstat(f->fd, &st) ? 0 : st.st_size;
+        errno = e;
+        if (!got_room(f, size > has ? size - has : 0)) return fs_error("allocating", "a file");
+    }
+    return 0;
 }
 
 static int64_t real_size(struct file *f) {
@@ -163,8 +183,10 @@ static const struct file_ops direct_file_ops = {.pread = direct_pread,
                                                 .size = real_size,
                                                 .close = real_close};
 
-static struct file *real_file(int fd) {
-    struct file *f = xcalloc_lines(sizeof *f);
+static struct file *real_file(int fd, struct space_keeper *keeper) {
+    struct real_file *real = xcalloc_lines(sizeof *real);
+    struct file *f = &real->file;
+    real->keeper = keeper;
     f->ops = &real_file_ops;
     f->fd = fd;
     atomic_init(&f->refs, 1);
@@ -182,21 +204,30 @@ static int open_cached(const char *path, int how) {
 static int real_open(struct fs *fs, const char *path, unsigned flags, struct file **f) {
     int how = O_CLOEXEC | (flags & FS_WRITE ? O_RDWR : O_RDONLY) | (flags & FS_CREATE ? O_CREAT : 0) |
               (flags & FS_EXCL ? O_EXCL : 0) | (flags & FS_TRUNC ? O_TRUNC : 0);
-    int fd = this_thread.hurries ? open_cached(path, how) : open(path, how, 0644);
+    int fd;
+    do fd = this_thread.hurries ? open_cached(path, how) : open(path, how, 0644);
+    while (fd < 0 && got_room_for_name(path, true));
     if (fd < 0) return fs_error("opening", path);
-    *f = real_file(fd);
+
+    *f = real_file(fd, flags & FS_WRITE ? full_disk_keeper_of(path) : NULL);
     if (flags & FS_DIRECT && !fcntl(fd, F_SETFL, O_DIRECT)) (*f)->ops = &direct_file_ops;
     return 0;
 }
 
 static int real_rename(struct fs *fs, const char *from, const char *to) {
-    return rename(from, to) ? fs_error("renaming", from) : 0;
+    while (rename(from, to))
+        if (!got_room_for_name(to, false)) return fs_error("renaming", from);
+    return 0;
 }
 static int real_unlink(struct fs *fs, const char *path) {
-    return unlink(path) ? fs_error("deleting", path) : 0;
+    while (unlink(path)) /* a copy-on-write file system needs room even for this */
+        if (!got_room_for_name(path, false)) return fs_error("deleting", path);
+    return 0;
 }
 static int real_mkdir(struct fs *fs, const char *path) {
-    return mkdir(path, 0755) ? fs_error("making", path) : 0;
+    while (mkdir(path, 0755))
+        if (!got_room_for_name(path, true)) return fs_error("making", path);
+    return 0;
 }
 /* Of a link to a directory, removes only the link. */
 static int real_rmdir(struct fs *fs, const char *path) {
@@ -272,7 +303,7 @@ static int real_lock(struct fs *fs, const char *path, struct file **lock) {
         close(fd);
         return e;
     }
-    *lock = real_file(fd);
+    *lock = real_file(fd, NULL);
     return 0;
 }
 

@@ -13,9 +13,10 @@
  * So every batch that the offset index on disk names is in the log, and everything after its last entry is
  * found by reading the tail.
  *
- * Failures: a refused batch changes nothing. A failed write takes the directory offline; the queue is dropped
- * and the log end stays. Memory may then know more of producers than the log holds, which does no harm:
- * nothing is served any more, and the next start reads the log. */
+ * Failures: a refused batch changes nothing. A disk that is nearly full refuses batches (reserve.h); if it
+ * has no room for the queue all the same, the write is undone. Any other failed write takes the directory
+ * offline; the queue is dropped and the log end stays. Memory may then know more of producers than the log
+ * holds, which does no harm: nothing is served any more, and the next start reads the log. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,7 +31,11 @@
 #include "node/storage/keys/key_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/reserve.h"
 #include "node/storage/producers/shared_ids.h"
+
+/* Within this file: the disk had no room, and the log is as it was. Callers get OE_NOSPC. */
+enum { UNDONE = OE_AGAIN };
 
 /* ---- the log's directory ---- */
 
@@ -220,15 +225,12 @@ static int open_txn_index(struct log *l, const uint8_t *b, size_t n) {
  * here: later the producers know of it, and it cannot be refused any more. */
 static int make_room(struct log *l, const uint8_t *batch, size_t n, int64_t first, int64_t last,
                      int64_t now_ms) {
-    int err = 0;
-    if (roll_due(l, (uint32_t)n, batch_max_timestamp(batch), last, now_ms)) {
-        struct segment *s = log_active(l);
-        /* An empty segment whose base is too far below what comes is replaced. */
-        if (s->size || l->open->queued || first > s->base) err = log_roll_at(l, first, now_ms);
-    } else if (l->open->queued == QUEUE_MAX) {
-        err = log_write_queue(l, now_ms);
-    }
+    bool rolls = roll_due(l, (uint32_t)n, batch_max_timestamp(batch), last, now_ms);
+    int err = rolls || l->open->queued == QUEUE_MAX ? log_write_queue(l, now_ms) : 0;
+    if (err) return err == OE_NOSPC ? UNDONE : err;
 
+    /* An empty segment whose base is too far below what comes is replaced. */
+    if (rolls && (log_active(l)->size || first > log_active(l)->base)) err = log_roll_at(l, first, now_ms);
     if (!err) err = make_room_in_index(l);
     if (!err) err = open_txn_index(l, batch, n);
     return err;
@@ -326,17 +328,77 @@ static int persist_if_due(struct log *l, size_t bytes, int64_t batches) {
     return err == OE_DESCRIPTORS ? 0 : err;
 }
 
-static int write_queue(struct log *l) {
+/* Are all these bytes whole transaction markers? */
+static bool are_markers(const uint8_t *bytes, size_t n) {
+    for (size_t at = 0; at < n; at += (size_t)batch_size(bytes + at)) {
+        const uint8_t *batch = bytes + at;
+        int64_t size = batch_peek(batch, n - at);
+        if (size < BATCH_HEADER || (uint64_t)size > n - at) return false;
+        if (batch_magic(batch) < 2 || !batch_is_control(batch)) return false;
+    }
+    return true;
+}
+
+static enum write_kind kind_of_queue(const struct log *l) {
+    const struct log_open *o = l->open;
+    enum write_kind kind = log_write_kind(l, false);
+    for (int i = 0; i < o->queued; i++)
+        if (kind >= WRITE_STATE || !are_markers(o->queue[i].iov_base, o->queue[i].iov_len)) return kind;
+    return WRITE_STATE;
+}
+
+/* Takes back a write of the queue that has filled the disk, and what the queue has changed in memory. */
+static int undo_write(struct log *l, int64_t now_ms) {
+    struct log_open *o = l->open;
+    struct segment *s = log_active(l);
+    ASSERT(s->base <= l->end && l->end < o->next_offset); /* only bytes beyond the log end are cut */
+    log_drop_queue(l);
+    if (!s->size) s->first_timestamp = -1;
+
+    /* Without the sync, a power cut could mix these batches with the next ones. */
+    int err = file_truncate(s->files->data, s->size);
+    if (!err) err = file_datasync(s->files->data);
+    if (err) return err;
+
+    epochs_truncate_end(&o->epochs, l->end + 1); /* one that begins at the end stays */
+    err = log_persist(l, false);
+    if (!err) err = recover_producers(l, l->end, now_ms, false);
+    producers_high_watermark(&o->producers, l->high_watermark);
+    return err;
+}
+
+/* Step 1. UNDONE: there was no room. */
+static int write_batches(struct log *l, int64_t now_ms) {
+    struct log_open *o = l->open;
+    struct segment *s = log_active(l);
+    enum write_kind kind = kind_of_queue(l);
+
+    /* A follower's new segment that begins after a gap must not stay empty. */
+    bool can_undo = kind != WRITE_METADATA && s->base <= l->end;
+
+    /* file_pwritev may change its vector, and the queue is needed afterwards. */
+    struct iovec iov[QUEUE_MAX];
+    memcpy(iov, o->queue, (size_t)o->queued * sizeof *iov);
+    enum reserve_claim claim = full_disk_set_claim(can_undo ? write_kind_claim(kind) : CLAIM_ALL);
+    int err = file_pwritev(s->files->data, iov, o->queued, s->size);
+    full_disk_set_claim(claim);
+    if (err != OE_NOSPC || !can_undo) return err;
+
+    log_note_no_room(l, kind);
+    err = undo_write(l, now_ms);
+    if (err == OE_DESCRIPTORS || err == OE_NOMEM || err == OE_CORRUPT) return OE_IO; /* half undone */
+    return err ? err : UNDONE;
+}
+
+static int write_queue(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open;
     struct segment *s = log_active(l);
     ASSERT(l->on_disk && o->queued > 0);
     ASSERT(s->files->indexed && (uint64_t)s->size + o->queued_bytes <= INT32_MAX);
 
-    /* Steps 1 and 2. file_pwritev may change its vector, and the queue is needed afterwards. */
-    struct iovec iov[QUEUE_MAX];
-    memcpy(iov, o->queue, (size_t)o->queued * sizeof *iov);
+    /* Steps 1 and 2. */
     int err = segment_open(l, s, true);
-    if (!err) err = file_pwritev(s->files->data, iov, o->queued, s->size);
+    if (!err) err = write_batches(l, now_ms);
     if (!err && o->aborts.n) err = aborts_append(o->txn_index, o->aborts.at, o->aborts.n);
     if (err) return err;
     if (l->config->flush_messages == 1) journal_note_write(l, s);
@@ -362,11 +424,11 @@ int log_write_queue(struct log *l, int64_t now_ms) {
     if (!l->open || !l->open->queued) return 0;
 
     writeback_note(l, l->open->queued_bytes, now_ms);
-    int err = logdir_is_offline(l->dir) ? OE_OFFLINE : write_queue(l);
+    int err = logdir_is_offline(l->dir) ? OE_OFFLINE : write_queue(l, now_ms);
     if (err) {
         if (l->open->queued) log_drop_queue(l);
         if (l->keys) key_notes_clear(l->keys);
-        return log_failed(l, err, "appending");
+        return err == UNDONE ? OE_NOSPC : log_failed(l, err, "appending");
     }
 
     logdir_flush_at(l, log_flush_due(l));
@@ -389,7 +451,22 @@ static int reject_batch(struct log_append_result *r, enum append_fault fault, co
     return OE_INVALID;
 }
 
+static int reject_for_room(struct log_append_result *r) {
+    reject_batch(r, FAULT_IO, "the disk is full");
+    return OE_NOSPC;
+}
+
+/* Has the disk room for these batches? Transaction markers get in after other batches are refused. */
+static bool take_room(struct log *l, const struct log_append_args *args, bool as_follower) {
+    enum write_kind kind = log_write_kind(l, as_follower);
+    bool may_have_markers = kind < WRITE_STATE && args->origin != APPEND_CLIENT;
+    if (may_have_markers && are_markers(args->bytes, args->len)) kind = WRITE_STATE;
+    return log_take_room(l, kind, (int64_t)args->len);
+}
+
 static int io_fault(struct log *l, struct log_append_result *r, int err, const char *doing) {
+    if (err == UNDONE) return reject_for_room(r);
+
     r->fault = FAULT_IO;
     r->message =
         err == OE_DESCRIPTORS ? "the broker is out of file descriptors" : "the log directory has failed";
@@ -501,12 +578,23 @@ static int check_producer(struct log *l, const struct log_append_args *args, con
     return 0;
 }
 
+/* The producer's next batch may find room, and must not overtake this one. */
+static void expect_retry(struct log *l, const struct log_append_args *args) {
+    struct log_append_result ignored;
+    bool has_header = args->len >= BATCH_HEADER && batch_magic(args->bytes) == 2;
+    if (!has_header || args->origin != APPEND_CLIENT || batch_base_sequence(args->bytes)) return;
+    if (!log_open(l, args->now_ms)) log_foresee(l, args->bytes, args->len, args->now_ms, &ignored);
+}
+
 int log_append(struct log *l, const struct log_append_args *args, struct log_append_result *result) {
     ASSERT(args->origin == APPEND_CLIENT || args->origin == APPEND_COORDINATOR);
     *result = (struct log_append_result){
         .first_offset = -1, .last_offset = -1, .append_time = -1, .max_timestamp = -1};
 
-    if (logdir_is_full(l->dir)) return reject_batch(result, FAULT_IO, "the disk is full");
+    if (!take_room(l, args, false)) {
+        expect_retry(l, args);
+        return reject_for_room(result);
+    }
     int err = log_prepare(l, args->now_ms);
     if (err) return io_fault(l, result, err, "opening");
     if (log_is_incomplete(l))
@@ -631,6 +719,7 @@ int log_append_follower(struct log *l, const struct log_append_args *args, struc
     *result = (struct log_append_result){
         .first_offset = -1, .last_offset = -1, .append_time = -1, .max_timestamp = -1};
 
+    if (!take_room(l, args, true)) return reject_for_room(result);
     int err = log_prepare(l, args->now_ms);
     if (err) return io_fault(l, result, err, "opening");
     result->log_start = log_start_offset(l);

@@ -212,6 +212,10 @@ static void await_acks(struct produce *p, struct replica *replica, struct produc
 
 static void on_written(struct append_task *t, int err) {
     struct produce_slot *s = container_of(t, struct produce_slot, task);
+
+    /* The batch was dropped when a later one made the log write its queue, and that failed. */
+    if (!err && s->wait.in_replica.offset > log_end_offset(t->replica->log)) err = OE_IO;
+
     if (err)
         set_error(s->answer, kerr_of_storage(err));
     else

@@ -2,10 +2,12 @@
 #include "node/server/network/appender.h"
 
 #include "base/assert.h"
+#include "base/err.h"
 #include "base/io/loop.h"
 #include "node/replica/replica.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/journal/journal.h"
 #include "node/storage/log.h"
 
@@ -28,6 +30,9 @@ static void write_queued(const struct appender *a, struct replica *p, struct app
     if (!err && a->is_alone && !p->leading) log_sync_if_quick(p->log); /* followers would wait for the loop */
     if (!err) replica_advance(p);
 
+    /* Another broker has taken over while the write hung, and these records will be truncated. */
+    if (!err && p->leading && logdir_hangs(log_dir(p->log))) err = OE_NOT_LEADER;
+
     for (struct append_task *t = first; t != end; t = t->next)
         if (t->queued) t->written(t, err);
     if (err) return;
@@ -43,12 +48,17 @@ static struct append_task *append_to_one_replica(const struct appender *a, struc
     struct replica *p = first->replica;
     struct append_task *t = first;
     int queued = 0;
+    bool was_refused = false;
 
     log_lock(p->log);
     replica_open(p, loop_wall(a->net->loop)); /* a failure shows in log_append */
-    for (; t && t->replica == p && queued < WRITTEN_TOGETHER; t = t->next) {
+    for (; t && t->replica == p && queued < WRITTEN_TOGETHER && !was_refused; t = t->next) {
         t->queued = t->append(t);
         queued += t->queued;
+
+        /* The refusal may be a failed write of the earlier batches. Their owners must learn that before
+         * other batches get their offsets. */
+        was_refused = queued && !t->queued;
     }
     if (queued) write_queued(a, p, first, t);
     log_unlock(p->log);

@@ -4,6 +4,8 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/full_disk.h"
+#include "base/log.h"
 #include "node/storage/cleaner/clean_internal.h"
 #include "node/storage/directory/logdir.h"
 
@@ -132,6 +134,8 @@ int clean_segment_write(struct cleaning *c, struct clean_filter *f, int first, i
     ASSERT(count > 0 && first + count <= c->count);
     strbuf_init(&out, SIZE_MAX / 2);
     remove_files(c, s->base);
+
+    enum reserve_claim claim = full_disk_set_claim(CLAIM_NONE);
     int err = make_files(c, s);
     for (int i = first; i < first + count && !err; i++) {
         /* As the reference: messages without a horizon are judged by when the clean part was last changed. */
@@ -141,7 +145,12 @@ int clean_segment_write(struct cleaning *c, struct clean_filter *f, int first, i
     if (!err) err = write_out(c, s, &out);
     strbuf_free(&out);
     if (!err) err = finish(c, f, s);
+    full_disk_set_claim(claim);
     if (!err) return 0;
+
     clean_segment_drop(c, s);
-    return err;
+    if (err != OE_NOSPC) return err;
+    LOG_LIMITED(LOG_WARN, "cleaner", "%s: its disk has no room for a compacted segment; trying again later",
+                c->log->name);
+    return OE_AGAIN;
 }

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "node/storage/cleaner/clean_internal.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_watch.h"
 
 struct picking {
     int64_t now_ms;
@@ -65,7 +66,7 @@ int cleaner_pick(struct logdir *const *dirs, int n, int64_t now_ms, struct clean
                  double *max_ratio) {
     struct picking p = {.now_ms = now_ms};
     for (int i = 0; i < n; i++)
-        if (!logdir_is_offline(dirs[i])) logdir_each(dirs[i], each, &p);
+        if (!logdir_is_offline(dirs[i]) && !logdir_hangs(dirs[i])) logdir_each(dirs[i], each, &p);
     if (max_ratio) *max_ratio = p.max_ratio;
     *out = p.best;
     if (!out->log) return 0;

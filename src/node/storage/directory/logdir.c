@@ -50,7 +50,6 @@ bool logdir_verifies(const struct logdir *d) {
     int64_t until = atomic_load_explicit(&d->verify_until, memory_order_relaxed);
     return !until || clock_mono_ms() < until;
 }
-bool logdir_is_full(const struct logdir *d) { return atomic_load_explicit(&d->full, memory_order_relaxed); }
 bool logdir_was_clean(const struct logdir *d) { return d->was_clean; }
 bool logdir_is_whole(const struct logdir *d) { return d->whole; }
 int64_t logdir_clean_epoch(const struct logdir *d) { return d->clean_epoch; }
@@ -265,6 +264,7 @@ static struct logdir *new_logdir(const struct logdir_options *o) {
     d->on_offline = o->on_offline;
     d->on_damage = o->on_damage;
     d->owner = o->owner;
+    d->reserve = reserve_create(d);
     journal_init(&d->journal, d, o->journal_bytes);
     hashmap_init(&d->logs, 0x6c6f67646972);
     hashmap_init(&d->taken, 0x74616b656e);
@@ -313,6 +313,7 @@ static void free_all(struct logdir *d, bool stopped) {
     logdir_free_names(d);
     logdir_free_strays(d);
     aside_free(d);
+    reserve_free(d->reserve);
     for (int i = 0; i < d->doomed.n; i++) free(d->doomed.at[i].path);
     vec_free(&d->doomed);
     file_unref(d->lock_file);
@@ -437,6 +438,7 @@ int logdir_close(struct logdir *d, int64_t now_ms) {
         LOG_INFO("storage",
                  "%s: %d partitions are still to be verified after a crash: the next start will finish that",
                  d->path, left);
+    if (!err && logdir_is_full(d)) reserve_keep(d); /* the next start will need it */
     free_all(d, !err && !left);
     return err;
 }

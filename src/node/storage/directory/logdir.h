@@ -62,8 +62,7 @@ void logdir_abandon(struct logdir *d);
 
 const char *logdir_path(const struct logdir *d);
 bool logdir_is_offline(const struct logdir *d);
-/* There was no room on its disk at the start, and there is none yet: log_append refuses, and partitions in it
- * should not follow. */
+/* Its disk has too little room for clients' records, so log_append refuses them (reserve.h). */
 bool logdir_is_full(const struct logdir *d);
 /* Takes it offline by hand (a failed meta.properties, a test). */
 void logdir_fail(struct logdir *d, int err);

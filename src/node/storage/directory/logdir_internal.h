@@ -5,7 +5,7 @@
  *   logdir_work.c        flushes that are due, idle logs, recovery in the background
  *   logdir_delete.c      logs that are deleted, put aside or replaced
  *   strays.c             logs that an earlier run has put aside
- *   logdir_watch.c       whether the files are still there
+ *   logdir_watch.c       whether the disk answers, and the files are still there
  *   aside.c              bytes that were taken out of logs
  *   reserve.c            some room for the time when the disk is full */
 #ifndef OTTLA_NODE_STORAGE_LOGDIR_INTERNAL_H
@@ -22,6 +22,7 @@
 
 #define CLEAN_MARKER ".kafka_cleanshutdown"
 #define LOCK_NAME ".lock"
+#define RESERVE_NAME ".ottla-reserve"
 #define METADATA_LOG "__cluster_metadata-0"
 
 struct doomed {
@@ -69,8 +70,9 @@ struct logdir {
     _Atomic int64_t verify_until;   /* monotonic, of a stop; 0: it runs */
     bool has_starts_sum;            /* there may be such a file */
     _Atomic bool stale;             /* checkpoints are missing, damaged, or name logs that were not found */
-    _Atomic bool full;              /* reserve.c: only what helps against it is written */
-    bool reserved;
+    _Atomic bool hangs;             /* logdir_watch.h */
+    int64_t allocated_after;        /* logdir_watch.c: the metadata log's end at that time */
+    struct reserve *reserve;
     _Atomic bool marks_moved;          /* high watermarks, since they were written */
     int64_t looked_ms;                 /* wall clock: logs that were used since are looked for */
     _Atomic bool clean_points_changed; /* since they were written */
@@ -123,9 +125,14 @@ int logdir_look_for(struct logdir *d, struct log *l, int64_t since_ms);
 void logdir_add_stray(struct logdir *d, const char *name);
 void logdir_free_strays(struct logdir *d);
 
-/* Before the first file is written; from time to time, on a worker. */
+/* reserve_open: before the first file is written. reserve_keep refills the reserve and measures the disk:
+ * from time to time on a worker, and after the last write. */
+struct reserve *reserve_create(struct logdir *d);
 void reserve_open(struct logdir *d);
 void reserve_keep(struct logdir *d);
+void reserve_free(struct reserve *r);
+/* Has anybody tried to append since the last call? */
+bool reserve_was_written(struct logdir *d);
 
 /* Notes a file of the directory, if it is one that was put aside. Before anybody else knows the directory. */
 void aside_found(struct logdir *d, const char *name);

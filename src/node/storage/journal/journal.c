@@ -55,6 +55,8 @@ static void submit(struct journal *j, struct job *job, void (*work)(struct job *
 static void run_trim(struct job *job);
 
 static bool has_room(const struct journal *j, uint32_t len) {
+    if (logdir_is_full(j->dir)) return false; /* each group would take another block of the reserve */
+
     int64_t size = journal_group_size(&j->filling) + len;
     return size <= GROUP_LIMIT && j->used + size <= j->file_limit;
 }

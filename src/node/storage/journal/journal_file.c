@@ -23,6 +23,7 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/full_disk.h"
 #include "base/io/pages.h"
 #include "base/mem.h"
 #include "node/storage/log_internal.h"
@@ -148,8 +149,12 @@ static int grow_file(struct journal_file *f, int64_t end, int64_t group_size) {
 
     size_t n = end < GROWTH ? (size_t)end : GROWTH;
     uint8_t *zeros = zeroed_blocks(n);
+    enum reserve_claim claim = full_disk_set_claim(CLAIM_NONE);
     int err = file_pwrite(f->file, zeros, n, end);
+    full_disk_set_claim(claim);
     pages_free(zeros, n);
+    if (err == OE_NOSPC) return 0; /* the zeros only save time */
+
     f->size += (int64_t)n;
     return err;
 }

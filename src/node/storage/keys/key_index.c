@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/io/full_disk.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
@@ -328,7 +329,9 @@ bool key_index_step(struct log *l, const struct key_step *step) {
         forget(l, step);
     } else if (k) {
         k->memory = step->memory;
+        enum reserve_claim claim = full_disk_set_claim(CLAIM_NONE);
         if (is_usable(l) && step->now_ms >= k->retry_ms && !logdir_is_full(l->dir)) more = work(l, step);
+        full_disk_set_claim(claim);
         if (more < 0) {
             LOG_LIMITED(LOG_WARN, "storage", "%s: its key index cannot be written (%s); searches read more",
                         l->name, oerr_text(more));

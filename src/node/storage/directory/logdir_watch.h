@@ -1,0 +1,20 @@
+/* Whether the disk of a log directory answers. The owner probes it and judges. Any thread. */
+#ifndef OTTLA_NODE_STORAGE_LOGDIR_WATCH_H
+#define OTTLA_NODE_STORAGE_LOGDIR_WATCH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct logdir;
+
+/* Returns when the disk has answered, if only with an error. Takes no lock. */
+void logdir_probe(struct logdir *d);
+/* How many writes its device has completed, for any program; -1: not known. Does not wait for the disk. */
+int64_t logdir_writes_completed(const struct logdir *d);
+
+/* While a directory hangs, threads that also serve other directories must not lock its logs. Unlike a
+ * failure, that passes. */
+bool logdir_hangs(const struct logdir *d);
+void logdir_set_hangs(struct logdir *d, bool hangs);
+
+#endif

@@ -1,0 +1,43 @@
+/* How a log directory lives with a disk that fills up. It refuses the less important writes first, so that
+ * the writes that free space always succeed. Any thread. */
+#ifndef OTTLA_NODE_STORAGE_RESERVE_H
+#define OTTLA_NODE_STORAGE_RESERVE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/io/full_disk.h"
+
+struct file;
+struct log;
+struct logdir;
+
+/* What is appended to a log, in the order in which a disk that fills up refuses it. */
+enum write_kind {
+    WRITE_RECORDS, /* of clients */
+    /* A follower's. It gets more room than a leader, so that on equal disks it can copy all that the leader
+     * has accepted. */
+    WRITE_COPIES,
+    WRITE_STATE,    /* of coordinators and of tiered storage, and transaction markers */
+    WRITE_METADATA, /* never refused */
+};
+
+/* The kind of what the log's leader appends, or of what a follower does. */
+enum write_kind log_write_kind(const struct log *l, bool as_follower);
+/* How much of the reserve such a write may use. */
+enum reserve_claim write_kind_claim(enum write_kind kind);
+
+/* Would such a write be accepted now? Does not wait for the disk. */
+bool logdir_accepts(const struct logdir *d, enum write_kind kind);
+/* Counts bytes that are about to be appended, and says whether they may be. With the log's lock. */
+bool log_take_room(struct log *l, enum write_kind kind, int64_t bytes);
+/* An append that was accepted has failed for lack of space. With the log's lock. */
+void log_note_no_room(struct log *l, enum write_kind kind);
+/* Has the log refused an append since its disk became full? */
+bool log_lacks_room(const struct log *l);
+
+/* Extends the empty file of a new segment to `size` bytes, unless the disk has too little room for that. 0 or
+ * an error of the disk. */
+int log_preallocate(struct log *l, struct file *f, int64_t size);
+
+#endif
