@@ -132,7 +132,7 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
     *moved = 0;
     log_lock(f);
     int err = f->deleted ? OE_OFFLINE : log_open(f, now_ms);
-    int64_t from = f->end;
+    int64_t from = f->end, copy_start = f->start;
     uint32_t followed = f->followed;
     bool empty = !err && !f->open->count, resumed = f->resumed;
     int32_t epoch = !err && resumed ? log_epoch_for_offset(f, from - 1) : -1;
@@ -143,6 +143,7 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
     uint32_t truncations = l->truncations;
     /* A follower has cut it: what was copied may be of another history. */
     bool restarts = truncations != followed || (!err && resumed && !agrees(l, from, epoch));
+    if (!err && copy_start > l->start) restarts = true; /* an earlier version began it after a gap */
     if (restarts) from = l->start;
     if (!err)
         err = log_read_verified(l, from < l->start ? l->start : from, max_bytes, l->end, true, NULL, &s);
@@ -156,8 +157,10 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
     if (!err) err = read_slice(&s, &bytes);
     log_lock(f);
     if (!err && f->deleted) err = OE_OFFLINE;
-    int64_t at = s.len ? s.offset : from < start ? start : from;
-    /* It begins where the first batch does, or again after a gap that retention made. */
+    /* The copy begins at the log start, even if compaction has left a gap there, or with the batch that holds
+     * the start. It begins again if retention has passed its end. */
+    int64_t at = from < start ? start : from;
+    if (s.len && s.offset < at) at = s.offset;
     if (!err && (restarts || (empty ? at != f->end : at < f->end || from < start)))
         err = restart_copy(f, at, &prologue, now_ms);
     if (!err) f->followed = truncations;
