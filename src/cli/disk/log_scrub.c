@@ -185,7 +185,7 @@ static struct round ask_again(struct scrubbing *s) {
         round.found = add_saturating(round.found, work.found);
         round.running += work.running || node->now->reply != DAMAGE_TOLD;
         for (int32_t i = 0; i < node->now->answer.ranges_n; i++)
-            round.awaits_repair |= node->now->answer.ranges[i].state != DAMAGE_LOST;
+            round.awaits_repair |= !damage_is_loss(node->now->answer.ranges[i].state);
     }
     return round;
 }
@@ -333,7 +333,7 @@ static void write_range(struct json *j, const struct scrub_logs_response_range *
         json_int(j, "first_offset", range->from_offset);
         json_int(j, "last_offset", range->to_offset - 1);
     }
-    if (range->state == DAMAGE_LOST) json_str(j, "file", range->file);
+    if (damage_is_loss(range->state)) json_str(j, "file", range->file);
     json_close(j, '}');
 }
 

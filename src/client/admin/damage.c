@@ -6,7 +6,7 @@
 
 enum { PATIENCE_MS = 3000, CONTROLLERS_MAX = 64, ANSWER_MAX = 256 << 20 };
 
-const char *const damage_state_names[DAMAGE_STATES] = {"damaged", "incomplete", "lost", "unknown"};
+const char *const damage_state_names[DAMAGE_STATES] = {"damaged", "incomplete", "lost", "unknown", "dropped"};
 
 /* ---- asking ---- */
 
@@ -75,7 +75,7 @@ const struct scrub_logs_response_range *damage_unrepaired(const struct cluster_d
         const struct scrub_logs_response *answer = &d->nodes[i].answer;
         for (int32_t k = 0; d->nodes[i].id == node && k < answer->ranges_n; k++) {
             const struct scrub_logs_response_range *range = &answer->ranges[k];
-            if (range->state != DAMAGE_LOST && range->partition == partition &&
+            if (!damage_is_loss(range->state) && range->partition == partition &&
                 kstr_equal(range->topic, topic))
                 return range;
         }
@@ -96,7 +96,8 @@ static const char *describe_range(struct admin *a, const struct scrub_logs_respo
     static const char *const states[DAMAGE_STATES] = {
         [DAMAGE_WAITING] = "damaged, and cannot be read there until a repair",
         [DAMAGE_INCOMPLETE] = "damaged, and that replica is not served until a repair",
-        [DAMAGE_LOST] = "lost, because no replica had a whole copy"};
+        [DAMAGE_LOST] = "lost, because no replica had a whole copy",
+        [DAMAGE_DROPPED] = "lost, although committed, because a replica that lacked them was elected"};
     long long first = range->from_offset, last = range->to_offset - 1;
 
     if (range->state == DAMAGE_UNKNOWN) return "the log is being checked for damage, or repaired";
@@ -114,6 +115,12 @@ const char *damage_sentence(struct admin *a, const struct node_damage *node,
 }
 
 const char *damage_next_step(struct admin *a, const struct scrub_logs_response_range *range) {
+    if (range->state == DAMAGE_DROPPED)
+        return or_empty(
+            arena_printf(&a->arena,
+                         "`ottla log dump` reads the records from this file on that node; produce "
+                         "them again, and then delete it to acknowledge the loss: %s",
+                         admin_cstr(a, range->file)));
     if (range->state == DAMAGE_LOST)
         return or_empty(
             arena_printf(&a->arena,

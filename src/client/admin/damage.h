@@ -41,7 +41,7 @@ int damage_ask(struct admin *a, const int32_t *brokers, int32_t n, bool controll
 const struct scrub_logs_response_range *damage_unrepaired(const struct cluster_damage *d, int32_t node,
                                                           struct kstr topic, int32_t partition);
 
-extern const char *const damage_state_names[DAMAGE_STATES]; /* "damaged", "incomplete", "lost", "unknown" */
+extern const char *const damage_state_names[DAMAGE_STATES]; /* "damaged", "incomplete", "lost", … */
 /* "broker 2", "controller 3" */
 const char *damage_node_name(struct admin *a, const struct node_damage *node);
 /* "orders:0 on broker 2: offsets 10 to 19 are damaged, and …" */

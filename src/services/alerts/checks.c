@@ -230,8 +230,11 @@ static void find_ranges(struct look *l, bool lost, const char *cause) {
         const char *mend = NULL;
         if (d->next_step)
             mend = look_text(l, "ottla log scrub --status --node %d  # %s", d->node, d->next_step);
-        look_found(l, &s, summary, d->is_withheld ? "that replica is not served until a repair" : cause,
-                   mend);
+
+        const char *detail = cause;
+        if (d->is_withheld) detail = "that replica is not served until a repair";
+        if (d->is_dropped) detail = "they were committed, but the elected leader lacks them; a file has them";
+        look_found(l, &s, summary, detail, mend);
     }
 }
 

@@ -200,6 +200,7 @@ struct seen_damage {
     int32_t partition;
     int64_t first, last;   /* offsets; last < first: the log is being checked or recovered */
     bool lost;             /* else they wait for a repair */
+    bool is_dropped;       /* lost by an election, not by damage */
     bool is_withheld;      /* the whole replica is not served until then */
     bool on_controller;    /* the node is no broker */
     const char *next_step; /* may be NULL */

@@ -52,7 +52,7 @@ static const char *see_damage(const struct surveyor *s, struct admin *a, struct 
         if (range->topic.len <= 0 || range->topic.len > LABEL_MAX) continue;
 
         /* An alert is also shown to users who may describe only its topic, and not the node's files. */
-        bool is_lost = range->state == DAMAGE_LOST;
+        bool is_lost = damage_is_loss(range->state);
         all[out->damage_n++] =
             (struct seen_damage){.node = node->id,
                                  .topic = admin_cstr(a, range->topic),
@@ -60,6 +60,7 @@ static const char *see_damage(const struct surveyor *s, struct admin *a, struct 
                                  .first = range->from_offset,
                                  .last = (has_offsets ? range->to_offset : range->from_offset) - 1,
                                  .lost = is_lost,
+                                 .is_dropped = range->state == DAMAGE_DROPPED,
                                  .is_withheld = range->state == DAMAGE_INCOMPLETE,
                                  .on_controller = node->via != node->id,
                                  .next_step = s->is_single || !is_lost ? damage_next_step(a, range) : NULL};

@@ -104,7 +104,7 @@ static void add_loss(void *gathering, const struct lost_records *lost) {
     struct reported_range range = {.partition = lost->partition,
                                    .from = lost->from,
                                    .to = lost->to,
-                                   .state = DAMAGE_LOST,
+                                   .state = lost->dropped ? DAMAGE_DROPPED : DAMAGE_LOST,
                                    .file = lost->path};
 
     if (uuid_equal(&lost->topic_id, &metadata_id)) {

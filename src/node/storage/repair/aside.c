@@ -17,6 +17,7 @@
 
 #define CUT_PREFIX ".ottla-cut-"
 #define LOST_PREFIX ".ottla-lost-"
+#define DROPPED_PREFIX ".ottla-dropped-"
 
 enum {
     CUT_BYTES = 1 << 30,
@@ -30,8 +31,17 @@ enum {
 struct aside_file {
     struct lost_records records; /* or those that were cut */
     int64_t size;
-    bool lost;
+    bool lost; /* or dropped: it is reported, and no limit but the time applies */
 };
+
+static const char *prefix_of(const struct aside_file *f) {
+    if (f->records.dropped) return DROPPED_PREFIX;
+    return f->lost ? LOST_PREFIX : CUT_PREFIX;
+}
+
+static bool has_prefix(const char *name, const char *prefix) {
+    return !strncmp(name, prefix, strlen(prefix));
+}
 
 /* ---- the directory's list ---- */
 
@@ -42,14 +52,15 @@ static void list_add(struct logdir *d, const struct aside_file *f) {
 }
 
 void aside_found(struct logdir *d, const char *name) {
-    struct aside_file f = {.lost = !strncmp(name, LOST_PREFIX, strlen(LOST_PREFIX))};
+    bool dropped = has_prefix(name, DROPPED_PREFIX);
+    struct aside_file f = {.records.dropped = dropped, .lost = dropped || has_prefix(name, LOST_PREFIX)};
     struct lost_records *r = &f.records;
     char id[UUID_TEXT];
-    if (!f.lost && strncmp(name, CUT_PREFIX, strlen(CUT_PREFIX))) return;
+    if (!has_prefix(name, prefix_of(&f))) return;
 
-    int fields = sscanf(name + strlen(f.lost ? LOST_PREFIX : CUT_PREFIX),
-                        "%18" SCNd64 "-%18" SCNd64 "-%18" SCNd64 "-%22s-%9" SCNd32, &r->time_ms, &r->from,
-                        &r->to, id, &r->partition);
+    int fields =
+        sscanf(name + strlen(prefix_of(&f)), "%18" SCNd64 "-%18" SCNd64 "-%18" SCNd64 "-%22s-%9" SCNd32,
+               &r->time_ms, &r->from, &r->to, id, &r->partition);
     if (fields != 5 || uuid_parse(id, &r->topic_id)) return;
 
     struct fs_stat st;
@@ -139,9 +150,8 @@ static int copy_bytes(const struct aside_bytes *from, struct file *to, int64_t m
 static char *aside_path(const struct log *l, const struct aside_file *f) {
     const struct lost_records *r = &f->records;
     char id[UUID_TEXT];
-    return xasprintf("%s/%s%" PRId64 "-%" PRId64 "-%" PRId64 "-%s-%d-%.*s.log", l->dir->path,
-                     f->lost ? LOST_PREFIX : CUT_PREFIX, r->time_ms, r->from, r->to - 1,
-                     uuid_format(&r->topic_id, id), r->partition,
+    return xasprintf("%s/%s%" PRId64 "-%" PRId64 "-%" PRId64 "-%s-%d-%.*s.log", l->dir->path, prefix_of(f),
+                     r->time_ms, r->from, r->to - 1, uuid_format(&r->topic_id, id), r->partition,
                      l->topic_len < TOPIC_CHARACTERS ? l->topic_len : TOPIC_CHARACTERS, l->name);
 }
 
@@ -178,7 +188,7 @@ static bool is_known_loss(struct log *l, int64_t from, int64_t to) {
     bool known = false;
     mutex_lock(&d->lock);
     for (const struct aside_file *f = d->aside.at; f != d->aside.at + d->aside.n; f++)
-        known |= f->lost && uuid_equal(&f->records.topic_id, &l->topic_id) &&
+        known |= f->lost && !f->records.dropped && uuid_equal(&f->records.topic_id, &l->topic_id) &&
                  f->records.partition == l->partition && f->records.from == from && f->records.to == to;
     mutex_unlock(&d->lock);
     return known;
@@ -242,27 +252,39 @@ int aside_keep_stray(struct log *l, const struct aside_bytes *bytes, int64_t off
     return end_file(l, &f, file, err);
 }
 
-void aside_keep_cut(struct log *l, const struct aside_cut *cut, int64_t now_ms, const char *why) {
-    struct segment *s = cut->first, *last = cut->last;
-    uint32_t position = cut->position;
-    int64_t from = cut->from, all = -(int64_t)position, most = room_for_cut(l->dir);
-    for (const struct segment *t = s; t <= last; t++) all += t->size;
-    if (s == last && !segment_open(l, s, false) &&
-        !size_without_zeros(&(struct aside_bytes){s->files->data, position, all}))
-        return;
+static int64_t size_of_cut(const struct aside_cut *cut) {
+    int64_t size = -(int64_t)cut->position;
+    for (const struct segment *s = cut->first; s <= cut->last; s++) size += s->size;
+    return size;
+}
 
-    struct aside_file f = {.records = {.from = from, .to = cut->to, .time_ms = now_ms}};
+/* Writes at most `most` bytes of the cut to a new file. The caller frees *path, also after an error. */
+static int save_cut(struct log *l, const struct aside_cut *cut, int64_t most, struct aside_file *f,
+                    char **path) {
     struct file *file = NULL;
-    int err = begin_file(l, &f, &file);
-    for (; !err && s <= last && f.size < most; s++, position = 0) {
+    uint32_t position = cut->position;
+    int err = begin_file(l, f, &file);
+    for (struct segment *s = cut->first; !err && s <= cut->last && f->size < most; s++, position = 0) {
         err = segment_open(l, s, false);
         if (!err)
             err = copy_bytes(&(struct aside_bytes){s->files->data, position, s->size - position}, file, most,
-                             &f.size);
+                             &f->size);
     }
 
-    char *path = xstrdup(f.records.path);
-    err = end_file(l, &f, file, err);
+    *path = xstrdup(f->records.path);
+    return end_file(l, f, file, err);
+}
+
+void aside_keep_cut(struct log *l, const struct aside_cut *cut, int64_t now_ms, const char *why) {
+    struct segment *s = cut->first;
+    int64_t from = cut->from, all = size_of_cut(cut);
+    if (s == cut->last && !segment_open(l, s, false) &&
+        !size_without_zeros(&(struct aside_bytes){s->files->data, cut->position, all}))
+        return;
+
+    struct aside_file f = {.records = {.from = from, .to = cut->to, .time_ms = now_ms}};
+    char *path;
+    int err = save_cut(l, cut, room_for_cut(l->dir), &f, &path);
     if (err)
         LOG_WARN("storage",
                  "%s: %lld bytes from offset %lld on are cut off (%s), and cannot be put aside: %s", l->name,
@@ -274,13 +296,50 @@ void aside_keep_cut(struct log *l, const struct aside_cut *cut, int64_t now_ms, 
     free(path);
 }
 
-void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why) {
+/* Everything from this offset on. The log has a segment. */
+static struct aside_cut find_tail(struct log *l, int64_t offset) {
     struct batch_place place = {.position = 0};
-    ASSERT(log_is_locked(l) && l->open);
-    if (offset >= l->end || !l->open->count) return;
-
     struct segment *s = log_floor(l, offset);
     if (!s) s = l->open->segments;
     if (!segment_translate(l, s, offset, &place)) place.position = s->size;
-    aside_keep_cut(l, &(struct aside_cut){s, log_active(l), place.position, offset, l->end}, now_ms, why);
+    return (struct aside_cut){s, log_active(l), place.position, offset, l->end};
+}
+
+void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why) {
+    ASSERT(log_is_locked(l) && l->open);
+    if (offset >= l->end || !l->open->count) return;
+
+    struct aside_cut cut = find_tail(l, offset);
+    aside_keep_cut(l, &cut, now_ms, why);
+}
+
+/* The other logs need room, too: as much again must stay free, up to CUT_BYTES. */
+static bool has_room_for(const struct logdir *d, int64_t size) {
+    int64_t total, usable;
+    return disk_space(d->path, &total, &usable) || usable - size >= (size < CUT_BYTES ? size : CUT_BYTES);
+}
+
+int log_put_committed_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why) {
+    ASSERT(log_is_locked(l) && l->open && offset < l->high_watermark);
+    if (!l->open->count) return 0;
+
+    struct aside_cut cut = find_tail(l, offset);
+    int64_t from = offset > l->start ? offset : l->start, to = l->high_watermark, size = size_of_cut(&cut);
+    struct aside_file f = {.records = {.from = from, .to = to, .time_ms = now_ms, .dropped = true},
+                           .lost = true};
+    char *path = NULL;
+    int err = has_room_for(l->dir, size) ? save_cut(l, &cut, INT64_MAX, &f, &path) : OE_NOSPC;
+
+    if (err)
+        LOG_LIMITED(
+            LOG_ERROR, "storage",
+            "%s: the committed offsets %lld to %lld must be cut off (%s), but their %lld bytes cannot "
+            "be put aside: %s. The replica does not follow until they can",
+            l->name, (long long)from, (long long)to - 1, why, (long long)size, oerr_text(err));
+    else
+        LOG_ERROR("storage",
+                  "%s: the committed offsets %lld to %lld are cut off (%s); they are put aside in %s",
+                  l->name, (long long)from, (long long)to - 1, why, path);
+    free(path);
+    return err;
 }

@@ -3,15 +3,17 @@
  *
  *   .ottla-cut-<time>-<from>-<to>-<topic id>-<partition>-<topic>.log    cut off by recovery or a truncation
  *   .ottla-lost-…                                                       damaged, and no replica had a copy
+ *   .ottla-dropped-…                                                    committed, but the leader lacks them
  *
  * <time> is in milliseconds since 1970; <from> and <to> are the first and the last offset. All are deleted
  * after two weeks. Cut bytes also go, the oldest first, when a directory has more than 1 GiB or 10,000 files
  * of them, and take at most a quarter of the free space.
  *
- * A file of lost bytes is also the record of the loss: it is reported as long as the file exists. */
+ * A file of lost or dropped bytes is also the record of the loss: it is reported as long as the file exists. */
 #ifndef OTTLA_NODE_STORAGE_ASIDE_H
 #define OTTLA_NODE_STORAGE_ASIDE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/uuid.h"
@@ -21,6 +23,11 @@
  * the node's log. A failure is logged, and stops nothing. [locked], and the log is open. */
 void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
 
+/* The same for a truncation below the high watermark, without any limit, and reports the loss of the committed
+ * records. After an error, which is logged, the log must not be truncated. OE_NOSPC: the disk lacks the room.
+ * [locked], and the log is open. */
+int log_put_committed_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
+
 /* Keeps the bytes of a range that is about to be given up, and reports the loss. 0 or an error. [locked] */
 int log_put_lost_aside(struct log *l, const struct damaged_range *range, int64_t now_ms);
 
@@ -29,6 +36,7 @@ struct lost_records {
     int32_t partition;
     int64_t from, to; /* `to` is the first offset after them */
     int64_t time_ms;  /* when they were given up; wall clock */
+    bool dropped;     /* they are intact in the file: a follower has cut them to match its leader */
     char *path;
 };
 /* Calls `each` for the losses whose files exist. Any thread; may wait for the disk. */

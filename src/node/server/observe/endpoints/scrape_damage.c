@@ -26,8 +26,7 @@ static void add_ranges(struct scrape *s, enum metric_id id, const struct damage_
 
     for (int32_t i = 0; i < report->count; i++) {
         const struct reported_range *range = &report->ranges[i];
-        if (range->from == range->to || (range->state == DAMAGE_LOST) != (id == METRIC_LOST_RECORDS))
-            continue;
+        if (range->from == range->to || damage_is_loss(range->state) != (id == METRIC_LOST_RECORDS)) continue;
         if (previous && is_same(previous, range)) continue;
         previous = range;
 
