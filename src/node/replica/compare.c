@@ -5,17 +5,22 @@
  *
  * A follower begins that far below its high watermark and goes on to its end. It cuts only what the leader
  * contradicts or does not have, so it never gives up a committed record. After a cut it compares again, from
- * twice as far back, until a whole round agrees. */
+ * twice as far back, until a whole round agrees.
+ *
+ * That is for mirrors. Other followers compare only JOIN_BYTES at their end, because a broker that returns
+ * does so for all its partitions, and their batches differ in the epoch if they differ at all. */
 #include "node/replica/compare.h"
 
 #include "base/err.h"
 #include "base/search.h"
 #include "kafka/link/state.h"
 #include "kafka/record/hole.h"
+#include "node/replica/replica.h"
+#include "node/replica/role.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
-enum { WINDOW_BYTES = 64 << 10, ROUNDS_THAT_DOUBLE = 30 };
+enum { WINDOW_BYTES = 64 << 10, JOIN_BYTES = 1 << 10, ROUNDS_THAT_DOUBLE = 30 };
 
 int64_t compare_epochs(const struct log *log, int32_t epoch, int64_t end) {
     int32_t own_epoch = -1;
@@ -31,14 +36,13 @@ int32_t compare_last_epoch(const struct log *log) {
     return log_epoch_for_offset(log, log_end_offset(log) - 1);
 }
 
-int64_t compare_begin(const struct log *log, int64_t offset, int round) {
+static int64_t window_start(const struct log *log, int64_t offset, int64_t bytes, int round) {
     int64_t start = log_local_start_offset(log), end = log_end_offset(log);
     if (start == end) return end;
 
     /* The window is counted in offsets, by their average size. */
     int64_t bytes_each = log_size(log) / (end - start) + 1;
-    int64_t window = (WINDOW_BYTES / bytes_each + 1)
-                     << (round < ROUNDS_THAT_DOUBLE ? round : ROUNDS_THAT_DOUBLE);
+    int64_t window = (bytes / bytes_each + 1) << (round < ROUNDS_THAT_DOUBLE ? round : ROUNDS_THAT_DOUBLE);
 
     /* Damaged batches show nothing, so the window lies before them. */
     int n;
@@ -47,6 +51,10 @@ int64_t compare_begin(const struct log *log, int64_t offset, int round) {
         if (ranges[n].from < offset && ranges[n].to > offset - window) offset = ranges[n].from;
 
     return offset - window > start ? offset - window : start;
+}
+
+int64_t compare_begin(const struct log *log, int64_t offset, int round) {
+    return window_start(log, offset, WINDOW_BYTES, round);
 }
 
 /* ---- batches ---- */
@@ -170,46 +178,91 @@ enum history compare_history(struct log *log, const uint8_t *bytes, size_t len) 
 /* ---- a follower's comparison with its leader ---- */
 
 /* A replica that has a record of the present era got it from a leader with which it had compared its log. */
-static bool must_compare(const struct log *log, int32_t epoch, bool mirror) {
-    if (!mirror && !era_of(epoch)) return false;
-    if (!log_is_open(log) || log_local_start_offset(log) == log_end_offset(log)) return false;
-    return mirror || era_of(compare_last_epoch(log)) < era_of(epoch);
+bool compare_has_mirrored_tail(const struct replica *p, int32_t epoch) {
+    return replica_is_mirror(p) || (era_of(epoch) && era_of(compare_last_epoch(p->log)) < era_of(epoch));
 }
 
-bool comparison_update(struct comparison *c, const struct log *log, int32_t epoch, bool mirror) {
+bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch) {
+    const struct log *log = p->log;
     if (c->epoch != epoch) *c = (struct comparison){.epoch = epoch};
     if (c->done) return false;
     if (c->running && c->offset >= log_local_start_offset(log) && c->offset < log_end_offset(log))
         return true;
 
-    c->running = must_compare(log, epoch, mirror);
+    bool has_records = log_is_open(log) && log_local_start_offset(log) < log_end_offset(log);
+    if (has_records && c->kind == COMPARES_ALL && p->gaps_in_doubt) {
+        comparison_begin_all(c, log);
+        return true;
+    }
+
+    bool mirrored = has_records && compare_has_mirrored_tail(p, epoch);
+    c->running = mirrored || (has_records && !p->in_isr);
     c->done = !c->running;
-    if (c->running) c->offset = c->agreed = compare_begin(log, log_high_watermark(log), c->round);
-    return c->running;
+    if (!c->running) return false;
+
+    c->kind = mirrored ? COMPARES_MIRROR : COMPARES_TO_JOIN;
+    c->offset = c->agreed = mirrored ? compare_begin(log, log_high_watermark(log), c->round)
+                                     : window_start(log, log_end_offset(log), JOIN_BYTES, c->round);
+    return true;
 }
 
-int comparison_take(struct comparison *c, struct log *log, const uint8_t *bytes, size_t len,
+void comparison_begin_all(struct comparison *c, const struct log *log) {
+    int64_t start = log_local_start_offset(log);
+    *c = (struct comparison){
+        .epoch = c->epoch, .kind = COMPARES_ALL, .running = true, .offset = start, .agreed = start};
+}
+
+/* Has the log a record from offset `next` on that these batches lack? They are whole, and follow that offset
+ * in the leader's log. In doubt it has. */
+static bool has_more_records(struct log *log, int64_t next, const uint8_t *bytes, size_t len) {
+    int64_t size;
+
+    for (; (size = batch_peek(bytes, len)) > 0 && (size_t)size <= len; bytes += size, len -= (size_t)size) {
+        while (next <= batch_last_offset(bytes)) {
+            uint8_t own[BATCH_HEADER];
+            int err = read_header(log, next, false, own);
+            if (err) return err != OE_NOTFOUND;
+            if (batch_base_offset(own) > batch_last_offset(bytes)) break;
+
+            bool is_there = batch_magic(bytes) == 2 && batch_base_offset(own) == batch_base_offset(bytes);
+            if (batch_count(own) > (is_there ? batch_count(bytes) : 0)) return true;
+            next = batch_last_offset(own) + 1;
+        }
+    }
+    return false;
+}
+
+/* Where to cut if the leader has confirmed nothing from c->agreed on. Its cleaner may have removed those
+ * batches, but they may as well be of another history. Either way they are not needed. Only a mirror can have
+ * another history among its committed records without a batch that shows it. */
+static int64_t unconfirmed_from(const struct comparison *c, const struct replica *p) {
+    if (c->kind == COMPARES_MIRROR) return c->agreed;
+    if (p->in_isr || p->eligible) return log_end_offset(p->log);
+    return c->agreed > log_high_watermark(p->log) ? c->agreed : log_high_watermark(p->log);
+}
+
+int comparison_take(struct comparison *c, const struct replica *p, const uint8_t *bytes, size_t len,
                     int64_t leader_start, int64_t *cut) {
+    struct log *log = p->log;
     struct mirror_match match;
     *cut = -1;
     int err = compare_batches(log, bytes, len, &match);
     if (err || match.damaged) return err ? err : OE_MALFORMED;
 
+    if (c->kind == COMPARES_ALL && has_more_records(log, c->offset, bytes, len)) c->leader_lacks = true;
     if (leader_start > c->agreed) c->agreed = leader_start;
     if (match.agreed > c->agreed) c->agreed = match.agreed;
     if (match.next > c->offset) c->offset = match.next;
 
-    /* What the leader has not confirmed by the end of a round goes. Its cleaner may have removed those
-     * batches, but they may as well be of another history. Either way they are not needed. */
-    int64_t end = log_end_offset(log);
+    int64_t end = log_end_offset(log), unconfirmed = unconfirmed_from(c, p);
     if (c->round && match.lost >= 0)
         *cut = match.lost; /* the logs may part within the leader's hole */
     else if (match.differs >= 0)
-        *cut = match.differs < c->agreed ? match.differs : c->agreed;
-    else if (c->agreed >= end)
+        *cut = match.differs < unconfirmed ? match.differs : unconfirmed;
+    else if (c->agreed >= end || (c->offset >= end && unconfirmed >= end))
         comparison_end(c);
     else if (c->offset >= end)
-        *cut = c->agreed;
+        *cut = unconfirmed;
     return 0;
 }
 

@@ -1,8 +1,10 @@
-/* Finds where a log differs from another copy of its partition: by epochs (R-220), and by batches (R-404).
+/* Finds where a log differs from another copy of its partition: by epochs (R-220), and by batches (R-227, R-404).
  *
  * Epochs suffice where each has had one writer that never took a record back. A mirror's epochs are its
  * source's, and a source that loses its tail may go on in the same epoch. Then two replicas of the mirror can
- * hold other records at the same offsets and in the same epoch, and only the batches show it.
+ * hold other records at the same offsets and in the same epoch, and only the batches show it. The same is true
+ * of any partition whose leader has lost some of its epochs, so a follower compares before it joins the ISR
+ * (R-227).
  *
  * With the log's lock held, and the log open. */
 #ifndef OTTLA_NODE_REPLICA_COMPARE_H
@@ -15,6 +17,7 @@
 #include "node/replica/mirror.h"
 
 struct log;
+struct replica;
 
 /* A follower that only compares says so in its fetch, in the place of its log start. The fetch does not count
  * as its progress. */
@@ -44,21 +47,33 @@ enum history compare_history(struct log *log, const uint8_t *bytes, size_t len);
 
 /* ---- a follower's comparison with its leader ---- */
 
-struct comparison {
-    int32_t epoch; /* of the leader; in another one it starts over */
-    bool running, done;
-    int round;      /* how often it has cut the log */
-    int64_t offset; /* where the next fetch begins */
-    int64_t agreed; /* below this, the leader has confirmed what was compared */
+enum comparison_kind {
+    COMPARES_TO_JOIN, /* the last batches */
+    COMPARES_MIRROR,  /* from below the high watermark on */
+    COMPARES_ALL      /* does the leader still have every record of this log? */
 };
 
-/* Begins a round if the follower has not compared its log in this epoch, and must. `mirror`: the partition is
- * one. Returns c->running. The log need not be open if the comparison is done. */
-bool comparison_update(struct comparison *c, const struct log *log, int32_t epoch, bool mirror);
+struct comparison {
+    int32_t epoch; /* of the leader; in another one it starts over */
+    enum comparison_kind kind;
+    bool running, done;
+    bool leader_lacks; /* COMPARES_ALL: the leader has removed a record that this log has */
+    int round;         /* how often it has cut the log */
+    int64_t offset;    /* where the next fetch begins */
+    int64_t agreed;    /* below this, the leader has confirmed what was compared */
+};
+
+/* Begins a round if the follower has not compared its log in this epoch, and must. Returns c->running. The
+ * log need not be open if the comparison is done. */
+bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch);
+/* Begins a comparison of the kind COMPARES_ALL. The log is not empty. */
+void comparison_begin_all(struct comparison *c, const struct log *log);
 /* Takes the leader's batches; leader_start is the first offset that it can send. Sets *cut to where the log
  * must be cut, or to -1. Errors as compare_batches. */
-int comparison_take(struct comparison *c, struct log *log, const uint8_t *bytes, size_t len,
+int comparison_take(struct comparison *c, const struct replica *p, const uint8_t *bytes, size_t len,
                     int64_t leader_start, int64_t *cut);
+/* May the log end with records that it has got as a mirror? The leader is in this epoch. */
+bool compare_has_mirrored_tail(const struct replica *p, int32_t epoch);
 /* The log has been cut: what is left is compared again, further back. */
 void comparison_restart(struct comparison *c);
 void comparison_end(struct comparison *c);

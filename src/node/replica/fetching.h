@@ -49,6 +49,7 @@ struct follow {
     int64_t offset, log_start;    /* where the next fetch begins */
     int32_t last_epoch;           /* epoch of the record before offset; -1: there is none */
     struct comparison comparison; /* while it runs, the fetches are for that */
+    struct purge_evidence evidence;
     int32_t backoff_ms;
     struct timer timer;
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */
@@ -80,6 +81,7 @@ struct link {
     struct hashmap gone;
     int32_t session_id, session_epoch; /* for the next request; epoch 0: it names all partitions */
     uint32_t session;                  /* counts them */
+    uint32_t losses;                   /* how often its connection has ended */
     int in_flight;
     bool waits; /* after an error, until its timer is due */
     /* */

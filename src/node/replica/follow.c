@@ -1,9 +1,10 @@
-/* One partition that is followed. Rules R-220 to R-224, R-235, R-244, R-404, R-405, R-407.
+/* One partition that is followed. Rules R-220 to R-228, R-235, R-244, R-404, R-405, R-407.
  *
  * The log may end with records that the leader does not have, if this node was the leader before or followed
  * another one. They are found by epochs: a fetch names the epoch of the last record, and the answer says
  * where the leader's log diverges from ours. The high watermark decides nothing, except for a log without any
- * epochs. A mirror's epochs do not show everything, so its follower first compares batches (compare.h).
+ * epochs. Epochs do not show everything, so a follower that is not in the ISR first compares batches, and so
+ * does every follower of a mirror (compare.h). One that has missed a tombstone starts over (purges.h).
  *
  * Everything that reads or writes the log does so with its lock held, and only while the replica still
  * follows in the epoch of the order (still_follows); if it does not, another order is on its way. */
@@ -129,7 +130,7 @@ static void find_position(struct follow *f) {
     f->log_start = log_start_offset(log);
     f->last_epoch = log_latest_epoch(log);
     ASSERT(f->log_start <= f->offset);
-    if (!comparison_update(&f->comparison, log, f->epoch, replica_is_mirror(f->replica))) return;
+    if (!comparison_update(&f->comparison, f->replica, f->epoch)) return;
 
     f->offset = f->comparison.offset;
     f->log_start = FOLLOWER_COMPARES;
@@ -144,6 +145,24 @@ static void mark_failed(struct follow *f, const char *doing, int err) {
                 f->link->leader, doing, oerr_text(err));
 }
 
+/* Is the replica in the ISR or the ELR? Then it may hold the only copy of committed records. With the log's
+ * lock held. */
+static bool is_counted_on(const struct follow *f) { return f->replica->in_isr || f->replica->eligible; }
+
+/* With the log's lock held, the log open, and no flush running. R-226 */
+static int fetch_anew(struct follow *f, const char *why) {
+    struct log *log = f->replica->log;
+    int64_t now_ms = loop_wall(f->fetcher->loop);
+    ASSERT(still_follows(f) && !is_counted_on(f));
+
+    LOG_WARN("replica", "%s: %s: rebuilding the log from broker %d", log_name(log), why, f->link->leader);
+    log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
+    comparison_end(&f->comparison);
+    int err = log_truncate_fully(log, 0, now_ms);
+    if (!err) purges_begin_fetching(&f->evidence, f->replica, f->link->losses);
+    return err;
+}
+
 /* With the log's lock held. R-221 */
 static int open_log(struct follow *f, int64_t now_ms) {
     struct log *log = f->replica->log;
@@ -155,6 +174,10 @@ static int open_log(struct follow *f, int64_t now_ms) {
         log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
         err = log_truncate_fully(log, 0, now_ms);
     }
+
+    /* Only the leader from which the log was copied could have removed the doubt. */
+    if (!err && f->replica->gaps_in_doubt && !f->evidence.first_copy && !is_counted_on(f))
+        err = fetch_anew(f, "its copy may lack tombstones or transaction markers");
 
     /* Without epochs the leader cannot find a divergence, so only what is committed stays. */
     if (!err && log_latest_epoch(log) < 0 && log_end_offset(log) > log_high_watermark(log)) {
@@ -186,13 +209,14 @@ void follow_begin(struct follow *f) {
     }
 
     log_lock(p->log);
-    bool may_cut = log_latest_epoch(p->log) < 0 || replica_is_mirror(p); /* in open_log */
-    if (may_cut) log_await_flush(p->log);
+    bool may_cut = log_latest_epoch(p->log) < 0 || replica_is_mirror(p) || p->gaps_in_doubt;
+    if (may_cut) log_await_flush(p->log); /* for open_log */
     bool follows = still_follows(f), flushes = false;
     int err = follows ? open_log(f, loop_wall(f->fetcher->loop)) : 0;
     if (follows && !err && f->checks_start)
         f->checks_start = may_lack_beginning(p->log) || role_missed_rewind(p);
     if (follows && !err && !f->checks_start) {
+        purges_begin_fetching(&f->evidence, p, f->link->losses);
         find_position(f);
         /* The previous process may have ended between writing and flushing, and the first fetch says that
          * all of it is here. */
@@ -218,9 +242,29 @@ void follow_begin(struct follow *f) {
 
 /* ---- truncation ---- */
 
-/* May the leader's batches begin and end elsewhere than ours, even below the offset where the logs part? */
-static bool may_have_other_batches(const struct follow *f) {
-    return f->comparison.running || replica_is_mirror(f->replica);
+/* May the leader have taken committed records back on purpose? Its batches may then begin and end elsewhere
+ * than ours, even below the offset where the logs part. */
+static bool follows_rewinds(const struct follow *f) {
+    return (f->comparison.running && f->comparison.kind == COMPARES_MIRROR) || replica_is_mirror(f->replica);
+}
+
+/* Would a cut at this offset remove a batch below the high watermark? With the log's lock held. */
+static bool cuts_committed(const struct follow *f, int64_t to) {
+    struct log *log = f->replica->log;
+    int64_t high_watermark = log_high_watermark(log);
+    if (to >= high_watermark || log_local_start_offset(log) >= high_watermark) return false;
+    return to < compare_cut_offset(log, high_watermark) && !compare_has_mirrored_tail(f->replica, f->epoch);
+}
+
+/* With the log's lock held. A producer with acks=1 was told that the records from this offset on are safe, so
+ * they are saved. R-228: committed ones are not cut unless that succeeds. OE_INVALID: try again later. */
+static int save_tail(struct follow *f, int64_t from, bool committed, const char *why) {
+    struct log *log = f->replica->log;
+    int64_t now_ms = loop_wall(f->fetcher->loop);
+    if (committed) return log_put_committed_aside(log, from, now_ms, why) ? OE_INVALID : 0;
+
+    log_put_aside(log, from, now_ms, why);
+    return 0;
 }
 
 /* With the log's lock held. R-405. It may have been away while its leader started over. After a crash its
@@ -238,15 +282,17 @@ static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, cons
     int err = log_open(log, now_ms);
     if (err) return err;
 
-    bool cuts = to < log_end_offset(log), realigns = cuts && may_have_other_batches(f);
-    if (realigns) to = compare_cut_offset(log, to);
+    bool cuts = to < log_end_offset(log), realigns = cuts && follows_rewinds(f);
+    bool loses_keys = cuts && !realigns && !is_counted_on(f) && log_cut_may_lose_keys(log, to);
+    if (realigns || (cuts && f->comparison.running)) to = compare_cut_offset(log, to);
+
+    err = save_tail(f, to, cuts_committed(f, to), why);
+    if (err) return err;
     if (cuts)
         LOG_INFO("replica", "%s: truncated from offset %lld to %lld: %s", log_name(log),
                  (long long)log_end_offset(log), (long long)to, why);
 
-    /* A producer with acks=1 was told that they are safe. After an unclean election, so was any other. */
-    log_put_aside(log, to, now_ms, why);
-
+    if (loses_keys) return fetch_anew(f, "the records that it cuts may have replaced older ones");
     if (realigns && cut_may_lose_keys(f, to)) to = log_start_offset(log);
 
     /* Below the cut, the log may still differ within an epoch. */
@@ -313,7 +359,7 @@ static void adopt_leader_offsets(struct follow *f, int64_t high_watermark, int64
 }
 
 static void set_lag(struct follow *f, int64_t high_watermark) {
-    int64_t lag = high_watermark - f->offset;
+    int64_t lag = high_watermark - log_end_offset(f->replica->log);
     atomic_store_explicit(&f->replica->lag, lag > 0 ? lag : 0, memory_order_relaxed);
 }
 
@@ -349,6 +395,20 @@ static void enter_era(struct follow *f, int64_t high_watermark) {
     if (has_all && !replica_is_mirror(f->replica)) log_enter_era(log, f->epoch);
 }
 
+/* With the log's lock held. R-226. The leader has committed records that this replica lacks, so it has left
+ * the ISR. But nothing is discarded before the metadata says so, too. */
+static int handle_missed_purge(struct follow *f, const char *why) {
+    struct log *log = f->replica->log;
+    log_await_flush(log); /* */
+    if (!still_follows(f)) return OE_INVALID;
+    if (!is_counted_on(f)) return fetch_anew(f, why);
+
+    LOG_LIMITED(LOG_WARN, "replica",
+                "%s: may have missed tombstones, and waits until the metadata has it out of the ISR and ELR",
+                log_name(log));
+    return OE_INVALID;
+}
+
 /* With the log's lock held. */
 static int apply_to_log(struct follow *f, const struct fetch_response_partition_data *r) {
     if (r->diverging_epoch.epoch >= 0) return truncate_at_divergence(f, r);
@@ -356,24 +416,58 @@ static int apply_to_log(struct follow *f, const struct fetch_response_partition_
     if (starts_too_late(f, r->log_start_offset))
         return log_truncate_fully(f->replica->log, r->log_start_offset, loop_wall(f->fetcher->loop));
 
-    int err = r->records.len > 0 ? append_records(f, &r->records) : 0;
-    if (err) return err;
+    if (r->records.len > 0) {
+        int err = replica_open(f->replica, loop_wall(f->fetcher->loop));
+        if (err) return err;
+        if (purges_judge(&f->evidence, f->replica, r, f->link->losses) == GAPS_HARMFUL)
+            return handle_missed_purge(f, "the leader may have removed tombstones or markers that it lacks");
+        err = append_records(f, &r->records);
+        if (err) return err;
+    }
+
     adopt_leader_offsets(f, r->high_watermark, r->log_start_offset);
     if (era_of(f->epoch)) enter_era(f, r->high_watermark);
+
+    /* The next fetch could take it into the ISR. */
+    struct log *log = f->replica->log;
+    if (f->replica->gaps_in_doubt && log_end_offset(log) >= r->high_watermark)
+        comparison_begin_all(&f->comparison, log);
     return 0;
 }
 
-/* With the log's lock held. R-404 */
+/* With the log's lock held. R-226: the leader's log has been read again, as far as that was possible. */
+static int settle_doubt(struct follow *f, bool read_all) {
+    if (read_all && !f->comparison.leader_lacks) {
+        f->replica->gaps_in_doubt = false;
+        return 0;
+    }
+
+    comparison_restart(&f->comparison); /* in case it has to wait */
+    return handle_missed_purge(f, "the leader has cleaned the log during a copy that may have outlasted "
+                                  "delete.retention.ms (if this repeats, raise that or the throttle)");
+}
+
+/* With the log's lock held. */
 static int compare_with_leader(struct follow *f, const struct fetch_response_partition_data *r) {
     if (r->diverging_epoch.epoch >= 0) return truncate_at_divergence(f, r);
 
     int64_t cut = -1;
     size_t len = r->records.len > 0 ? (size_t)r->records.len : 0;
     int err = replica_open(f->replica, loop_wall(f->fetcher->loop));
-    if (!err)
-        err = comparison_take(&f->comparison, f->replica->log, r->records.p, len, r->log_start_offset, &cut);
+    struct comparison *c = &f->comparison;
+    if (!err) err = comparison_take(c, f->replica, r->records.p, len, r->log_start_offset, &cut);
     if (err) return err == OE_MALFORMED ? OE_INVALID : err;
-    return cut < 0 ? 0 : truncate_log(f, cut, r->log_start_offset, "the leader has other records there");
+    if (c->leader_lacks) return settle_doubt(f, false);
+    if (cut >= 0) return truncate_log(f, cut, r->log_start_offset, "the leader has other records there");
+
+    /* Apache Kafka takes a comparison for an ordinary fetch. It sends nothing at its log end, so what lies
+     * above its high watermark is left to the epochs. And it tells each high watermark only once. */
+    if (r->high_watermark >= 0) {
+        if (c->offset >= r->high_watermark) comparison_end(c);
+        if (!c->running) adopt_leader_offsets(f, r->high_watermark, r->log_start_offset);
+        if (!c->running) set_lag(f, r->high_watermark);
+    }
+    return c->kind == COMPARES_ALL && !c->running ? settle_doubt(f, true) : 0;
 }
 
 static void handle_compared(struct follow *f, const struct fetch_response_partition_data *r) {
@@ -444,9 +538,15 @@ static void handle_fetched(struct follow *f, const struct fetch_response_partiti
 }
 
 void follow_take(struct follow *f, const struct fetch_response_partition_data *r) {
-    /* Only Apache Kafka answers a comparison so. It never leads a mirror, and is left to the epochs. */
-    if (r->error_code == KERR_OFFSET_OUT_OF_RANGE || r->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+    /* Only Apache Kafka answers a comparison so. The rest is left to the epochs, and to an ordinary fetch. */
+    bool is_outside =
+        r->error_code == KERR_OFFSET_OUT_OF_RANGE || r->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+    if (is_outside && f->comparison.running) {
         comparison_end(&f->comparison);
+        f->evidence.first_copy = false; /* a doubt that is left makes it start over */
+        follow_begin(f);
+        return;
+    }
 
     bool leader_knows_it =
         r->error_code != KERR_UNKNOWN_TOPIC_ID && r->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION;
@@ -526,6 +626,13 @@ static int check_start(struct follow *f, int64_t now_ms) {
         LOG_WARN("replica", "%s: may have missed a rewind of the mirror: rebuilding the log from broker %d",
                  log_name(log), f->link->leader);
 
+    if (!missed_rewind && cuts_committed(f, f->leader_end))
+        err = save_tail(f, f->leader_end, true, "the leader's log ends there");
+    if (err) {
+        f->checks_start = true;
+        return err;
+    }
+
     log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
     err = log_truncate_fully(log, 0, now_ms);
     if (!err && missed_rewind) log_note_rewind(log, p->last_rewind);
@@ -551,7 +658,9 @@ void follow_reset(struct follow *f) {
     if (still_follows(f)) err = f->checks_start ? check_start(f, now_ms) : fit_to_leader(f, now_ms);
     log_unlock(log);
 
-    if (err)
+    if (err == OE_INVALID)
+        follow_back_off(f);
+    else if (err)
         mark_failed(f, "truncating", err);
     else
         follow_begin(f);

@@ -158,6 +158,7 @@ static struct leading *new_leading(struct replica *p, const struct partition *no
             brokers_have_dir(f->broker, &now->directories[i]) ? -1 : atomic_load(&f->broker->epoch);
 
         f->in_isr = id_list_has(now->isr, now->isr_n, id);
+        f->in_elr = id_list_has(now->elr, now->elr_n, id);
         if (f->leaving && !f->in_isr) report_isr_exit(p, f, l->end, now_ms);
         f->joining = f->leaving = false;
         p->isr_n += f->in_isr;
@@ -330,6 +331,11 @@ void leading_await_low(struct replica *p, struct commit_waiter *w) {
 bool leading_has_in_sync(const struct replica *p, int32_t id) {
     const struct follower *f = find_follower(p->leading, id);
     return f && f->in_isr;
+}
+
+bool leading_counts_on(const struct replica *p, int32_t id) {
+    const struct follower *f = find_follower(p->leading, id);
+    return f && (f->in_isr || f->in_elr);
 }
 
 /* ---- consumers ---- */

@@ -39,6 +39,7 @@ struct follower {
     bool lags;                     /* it was found to lag, and has not fetched since */
     bool missing, awaited;         /* counted among its broker's */
     bool in_isr, joining, leaving; /* in the committed ISR; in the requested one */
+    bool in_elr;
 };
 
 struct leading {
@@ -105,6 +106,8 @@ void leading_heard(struct replica *p, const struct follower_fetch *f);
 bool leading_remembers(const struct replica *p, const struct follower_fetch *f);
 /* Is it in the ISR? Throttles do not hold back replicas in sync. */
 bool leading_has_in_sync(const struct replica *p, int32_t id);
+/* Is it in the ISR or the ELR? Then the high watermark has never passed it. */
+bool leading_counts_on(const struct replica *p, int32_t id);
 
 /* The replica from which a consumer that fetches from this offset should read instead: among the followers in
  * sync that have the offset and are near, as the caller decides, the one that is furthest. -1: there is none,

@@ -479,12 +479,17 @@ void link_send(struct link *l) {
 
 /* ---- life ---- */
 
-static void on_lost(void *link) { ((struct link *)link)->announced = false; }
+static void on_lost(void *link) {
+    struct link *l = link;
+    l->announced = false;
+    l->losses++;
+}
 
 static void close_channel(struct link *l) {
     struct channel *c = l->channel;
     l->channel = NULL; /* so that what was in flight, and ends now, is not sent again */
     l->waits = l->announced = false;
+    l->losses++;
     loop_timer_cancel(l->fetcher->loop, &l->timer);
     channel_destroy(c);
 }

@@ -84,6 +84,7 @@ int replica_open(struct replica *p, int64_t now_ms) {
     /* An epoch without records is lost when an idle log is closed, whichever caller opens it again. */
     bool in_epoch = err || !p->leads || log_latest_epoch(p->log) >= p->leader_epoch || replica_is_mirror(p);
     if (err || (known && p->begun && in_epoch)) return err;
+    if (!p->opened) p->purges.end = log_end_offset(p->log); /* nobody knows what earlier processes purged */
     p->opened = p->begun = true;
     if (!p->leads) return 0;
     if (!p->leading && !known) log_set_high_watermark(p->log, log_end_offset(p->log));

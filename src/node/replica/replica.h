@@ -17,6 +17,7 @@
 
 #include "base/io/worker.h"
 #include "base/metrics/counter.h"
+#include "node/replica/purges.h"
 #include "node/storage/journal/journal.h"
 
 struct leading;
@@ -67,6 +68,9 @@ struct replica {
     uint32_t mirror_turn;      /* mirror.h */
     int64_t last_rewind;       /* role_learn_rewind */
     char *refusal;             /* why it is read-only; NULL: it is not */
+    struct purges purges;
+    bool gaps_in_doubt;    /* purges.h: it must not join the ISR before it has read the leader's log again */
+    bool in_isr, eligible; /* this replica is in the ISR, or in the ELR */
     bool leads;
     bool deleted;                         /* the topic is gone, or the replica has moved to other nodes */
     bool moved_away;                      /* deleted: the second */

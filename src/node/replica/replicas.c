@@ -122,10 +122,8 @@ static void set_leader(struct replica *p, int32_t leader, int32_t epoch) {
 /* first_role: the replica has just been made. */
 static enum follower_standing find_standing(const struct replica *p, const struct partition *now,
                                             bool first_role) {
-    int32_t id = p->all->node_id;
-    bool in_isr = id_list_has(now->isr, now->isr_n, id);
-    if (in_isr && first_role && now->leader_epoch == 0 && !replica_is_mirror(p)) return STANDING_NEW;
-    return in_isr || id_list_has(now->elr, now->elr_n, id) ? STANDING_COUNTED_ON : STANDING_OUT_OF_SYNC;
+    if (p->in_isr && first_role && now->leader_epoch == 0 && !replica_is_mirror(p)) return STANDING_NEW;
+    return p->in_isr || p->eligible ? STANDING_COUNTED_ON : STANDING_OUT_OF_SYNC;
 }
 
 static void take_role(struct replicas *rs, struct replica *p, const struct partition *now) {
@@ -135,6 +133,8 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
     int32_t era_before = era_of(p->leader_epoch);
     bool first_role = p->partition_epoch < 0;
     bool other_role = role_update(p, p->topic->mirror);
+    p->in_isr = id_list_has(now->isr, now->isr_n, rs->node_id);
+    p->eligible = id_list_has(now->elr, now->elr_n, rs->node_id);
     enum follower_standing standing = find_standing(p, now, first_role);
     if (is_news(p, now, leads)) {
         again = p->leader_epoch == now->leader_epoch && leads == p->leads;
@@ -338,6 +338,9 @@ static void reconfigure(struct replicas *rs, struct replica_topic *t, const stru
     struct removed *gone = xcalloc(1, sizeof *gone);
     bool unused = true;
     *gone = (struct removed){.old_config = t->config, .next = t->configs};
+    if (now->cleanup_compact != t->config->cleanup_compact ||
+        now->delete_retention_ms != t->config->delete_retention_ms)
+        atomic_fetch_add(&t->cleanup_changes, 1);
     t->config = now;
     for (int32_t i = 0; i < t->count; i++)
         if (t->replicas[i]) unused &= log_set_config(t->replicas[i]->log, t->config);

@@ -56,8 +56,9 @@ struct replica_topic {
     int32_t name_len, count;
     /* The configuration of its logs; network loops may use it until the end of their burst. */
     struct log_config *_Atomic config;
-    struct mirror_config *mirror; /* control thread: the newest value of `ottla.link`; NULL: none */
-    struct removed *configs;      /* former configurations that a recovery may still use */
+    _Atomic uint32_t cleanup_changes; /* how often cleanup.policy or delete.retention.ms has changed */
+    struct mirror_config *mirror;     /* control thread: the newest value of `ottla.link`; NULL: none */
+    struct removed *configs;          /* former configurations that a recovery may still use */
     struct replica *
         /* by index; NULL if this node has no such replica. When it grows, a new array replaces it */
         *replicas;

@@ -14,8 +14,11 @@
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "node/quota/pace.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
+#include "node/server/partitions/partitions.h"
 #include "node/storage/cleaner/cleaner.h"
 #include "node/storage/log.h"
 
@@ -27,6 +30,7 @@ struct cleaner {
     struct thread thread;
     int index;
     bool ended;
+    struct replica *replica; /* whose log it is cleaning, with a reference; NULL: the log has none */
     /* of its last cleaning */
     struct clean_stats stats;
     int64_t took_ms, delay_ms;
@@ -80,6 +84,25 @@ static void keep_pace(void *owner, int64_t bytes) {
 
 /* ---- one log ---- */
 
+/* Returns a reference, or NULL. */
+static struct replica *find_replica(const struct node *n, const struct log *log) {
+    size_t len;
+    const char *topic = log_topic(log, &len);
+    struct replica *p = replicas_get(n->partitions->replicas, topic, len, log_partition(log));
+    if (!p || p->log == log) return p;
+
+    replica_unref(p);
+    return NULL;
+}
+
+/* A log may get its replica during the cleaning, which would then not hear of the purges. */
+static int64_t keep_from(void *owner) {
+    const struct cleaner *k = owner;
+    return k->replica ? purges_hold_from(k->replica) : 0;
+}
+
+static void note_purge(void *owner, int64_t end) { purges_note(((struct cleaner *)owner)->replica, end); }
+
 static struct clean_options options(struct cleaner *k) {
     struct config *config = node_config(k->owner->node);
     int64_t threads = config_int(config, CFG_LOG_CLEANER_THREADS);
@@ -92,6 +115,8 @@ static struct clean_options options(struct cleaner *k) {
         .seed = clock_entropy(),
         .stop = is_over,
         .moved = keep_pace,
+        .keep_from = keep_from,
+        .purged = note_purge,
         .owner = k,
     };
     config_unref(config);
@@ -118,7 +143,9 @@ static void clean(struct cleaner *k, struct clean_pick *p, int *err) {
     char name[300];
     snprintf(name, sizeof name, "%s", log_name(p->log));
     int64_t delay = p->max_delay_ms, begun = clock_mono_ms();
+    k->replica = find_replica(k->owner->node, p->log);
     *err = cleaner_clean(p, &o, &s);
+    if (k->replica) replica_unref(k->replica);
     int64_t took = clock_mono_ms() - begun;
     record_cleaning(k, &s, took, delay, *err);
     if (*err == OE_AGAIN)

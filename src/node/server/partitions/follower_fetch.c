@@ -124,8 +124,10 @@ static bool has_news(const struct follower_request *q, const struct followed *f)
            a->high_watermark != f->said_mark || a->log_start != f->said_start;
 }
 
+/* purges: room for the leader's purges, which lives as long as the answer. */
 static void answer_partition(struct follower_request *q, struct followed *f,
-                             struct fetch_response_partition_data *o) {
+                             struct fetch_response_partition_data *o,
+                             struct fetch_response_aborted_transaction *purges) {
     struct serve_answer *a = &f->found;
     fetch_response_partition_data_init(o);
     o->partition_index = f->key.partition;
@@ -135,7 +137,13 @@ static void answer_partition(struct follower_request *q, struct followed *f,
     o->log_start_offset = a->log_start;
     o->diverging_epoch.epoch = a->diverging_epoch;
     o->diverging_epoch.end_offset = a->diverging_end;
+
     o->aborted_transactions_n = -1;
+    if (a->tells_purges && a->slice.len) {
+        purges_tell(&a->purges, purges);
+        o->aborted_transactions = purges;
+        o->aborted_transactions_n = 1;
+    }
 
     o->records = (struct krecords){0};
     if (a->slice.file)
@@ -158,7 +166,8 @@ static bool fill_response(struct follower_request *q, struct fetch_response *out
 
     struct fetch_response_partition_data *answers = request_array(q->request, n, sizeof *answers);
     out->responses = request_array(q->request, n, sizeof *out->responses);
-    if (!answers || !out->responses) return false;
+    struct fetch_response_aborted_transaction *purges = request_array(q->request, n, sizeof *purges);
+    if (!answers || !out->responses || !purges) return false;
 
     /* Consecutive partitions of one topic share an entry. */
     const struct uuid *last = NULL;
@@ -173,7 +182,7 @@ static bool fill_response(struct follower_request *q, struct fetch_response *out
         }
         last = &f->key.topic;
 
-        answer_partition(q, f, answers++);
+        answer_partition(q, f, answers++, purges++);
         out->responses[out->responses_n - 1].partitions_n++;
     }
     return true;

@@ -174,6 +174,16 @@ static int find_last_records(struct cleaning *c, struct last_record **out, size_
     return err;
 }
 
+static int64_t find_keep_from(const struct cleaning *c) {
+    const struct clean_options *o = c->options;
+    if (!o->keep_from) return INT64_MAX;
+
+    log_lock(c->log);
+    int64_t offset = o->keep_from(o->owner);
+    log_unlock(c->log);
+    return offset;
+}
+
 static int clean_group(struct cleaning *c, struct clean_txns *txns, int first, int count) {
     struct last_record *last;
     struct segment new;
@@ -183,12 +193,13 @@ static int clean_group(struct cleaning *c, struct clean_txns *txns, int first, i
                              .round_end = c->first_uncleanable,
                              .now_ms = c->options->now_ms,
                              .delete_retention_ms = c->config.delete_retention_ms,
+                             .keep_from = find_keep_from(c),
                              .codec = c->codec,
                              .stats = c->stats};
     int err = find_last_records(c, &last, &f.last_count);
     f.last = last;
     if (!err) err = clean_segment_write(c, &f, first, count, &new);
-    if (!err) err = clean_swap(c, first, count, &new);
+    if (!err) err = clean_swap(c, first, count, &new, f.purged_end);
     vec_free(&f.aborts);
     free(last);
     c->stats->segments_before += count;

@@ -54,6 +54,13 @@ static bool is_last_of_producer(const struct clean_filter *f, const uint8_t *b) 
     return batch_is_control(b) && batch_producer_epoch(b) == f->last[at].epoch;
 }
 
+/* A tombstone or a marker has outlived its horizon. False: it stays all the same. */
+static bool try_purge(struct clean_filter *f, int64_t offset) {
+    if (offset >= f->keep_from) return false;
+    f->purged_end = offset + 1;
+    return true;
+}
+
 static int judge(struct clean_filter *f, const uint8_t *b, size_t n, struct verdict *v) {
     bool control = batch_magic(b) >= 2 && batch_is_control(b), discard;
     if (control) {
@@ -62,7 +69,8 @@ static int judge(struct clean_filter *f, const uint8_t *b, size_t n, struct verd
         int err = clean_txns_control(f->txns, b, n, &discard, &kept, &has_kept);
         if (err) return err;
         if (has_kept) keep_abort(f, &kept);
-        v->drop_records = discard && batch_has_horizon(b) && batch_base_timestamp(b) <= f->now_ms;
+        bool expired = discard && batch_has_horizon(b) && batch_base_timestamp(b) <= f->now_ms;
+        v->drop_records = expired && try_purge(f, batch_last_offset(b));
     } else {
         v->drop_records = discard = clean_txns_data(f->txns, b);
     }
@@ -81,8 +89,10 @@ static bool record_stays(struct clean_filter *f, const uint8_t *b, const struct 
     }
     if (r->offset < offset_map_get(f->map, r->key, (size_t)r->key_len)) return false;
     if (r->value) return true;
-    if (batch_magic(b) < 2) return f->keep_old_tombstones;
-    return !batch_has_horizon(b) || f->now_ms < batch_base_timestamp(b);
+
+    bool expired = !f->keep_old_tombstones;
+    if (batch_magic(b) >= 2) expired = batch_has_horizon(b) && batch_base_timestamp(b) <= f->now_ms;
+    return !expired || !try_purge(f, r->offset);
 }
 
 static int choose(struct clean_filter *f, struct record_iter *it, const uint8_t *b, const struct verdict *v,

@@ -64,7 +64,7 @@ int clean_segment_write(struct cleaning *c, struct clean_filter *f, int first, i
 /* Closes it and deletes its .cleaned files. */
 void clean_segment_drop(struct cleaning *c, struct segment *s);
 
-/* swap.c: the new segment takes the place of the sources. */
-int clean_swap(struct cleaning *c, int first, int count, struct segment *s);
+/* swap.c: the new segment takes the place of the sources. purged_end: as in struct clean_filter. */
+int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int64_t purged_end);
 
 #endif

@@ -84,7 +84,7 @@ static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_
     return 0;
 }
 
-int clean_swap(struct cleaning *c, int first, int count, struct segment *s) {
+int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int64_t purged_end) {
     struct log *l = c->log;
     char dir[LOG_PATH];
     log_path(l, dir);
@@ -92,6 +92,7 @@ int clean_swap(struct cleaning *c, int first, int count, struct segment *s) {
     ASSERT(l->cleaning);
     int at = l->deleted || l->copied || logdir_is_offline(l->dir) ? -1 : find_sources(c, first, count);
     int err = at < 0 ? OE_AGAIN : swap(c, at, count, s, c->sources[first + count - 1].mtime_ms);
+    if (at >= 0 && purged_end && c->options->purged) c->options->purged(c->options->owner, purged_end);
     log_unlock(l);
     if (at < 0)
         clean_segment_drop(c, s);

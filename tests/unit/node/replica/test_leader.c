@@ -255,6 +255,7 @@ static void who_lacks_older_epochs_does_not_join(void **state) { /* R-232 */
     follow_leader(w, 1);
     follow_leader(w, 3);
     assert_int_equal(mark_at(w, 2), 0);
+    fetch_by(w, 3, NULL); /* it compares */
     fetch_by(w, 3, NULL);
     assert_null(wished_by(w, 2)); /* it is above the high watermark, but lacks two committed records */
     fetch_by(w, 3, NULL);

@@ -64,6 +64,7 @@ struct world {
     int64_t broker_epochs[NODES];
     const char *cause; /* of the last event that a leader has told, */
     int32_t about;     /* and its broker */
+    bool hides_purges; /* leaders do not tell them, like Apache Kafka */
     int32_t records;   /* how many records were written, to number them */
 };
 
@@ -390,6 +391,11 @@ HELPER void take_served(struct world *w, struct follow *f, const struct serve_an
     r.log_start_offset = a->log_start;
     r.diverging_epoch.epoch = a->diverging_epoch;
     r.diverging_epoch.end_offset = a->diverging_end;
+    struct fetch_response_aborted_transaction purges;
+    purges_tell(&a->purges, &purges);
+    r.aborted_transactions = &purges;
+    r.aborted_transactions_n = a->tells_purges && !w->hides_purges;
+
     uint8_t *bytes = a->slice.len ? xmalloc(a->slice.len) : NULL;
     if (bytes)
         assert_int_equal(file_pread(a->slice.file, bytes, a->slice.len, a->slice.position), a->slice.len);

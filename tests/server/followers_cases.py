@@ -1,0 +1,354 @@
+"""Replicas that were away, are slow or hold another history, in a cluster of real nodes: they end up equal to their leader."""
+
+import glob
+import json
+import os
+import pathlib
+import signal
+import urllib.request
+
+from lib import wire
+from lib.broker import free_port, ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
+from lib.nodes import Nodes
+from lib.records import batch, headers_of, records_of
+
+TRANSACTIONAL, CONTROL = 0x10, 0x20
+COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0, "delete.retention.ms": 0}
+DAY_MS = 86400000
+REBUILDS = "rebuilding the log"
+
+
+def cluster(**more):
+    """The controller is apart, so that any broker can be away. Tests write transaction markers themselves."""
+    settings = {
+        "broker_heartbeat_interval_ms": 200,
+        "log_cleaner_backoff_ms": 50,
+        "auto_leader_rebalance_enable": "false",
+        "transaction_partition_verification_enable": "false",
+    }
+    return Nodes("broker", "broker", "broker", "controller", **settings, **more)
+
+
+def ottla(node, *words, status=0):
+    return run([ottla_binary(), *words, "-b", node.bootstrap], status=status)
+
+
+def create(nodes, replicas, configs):
+    topic = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": [{"brokerIds": replicas}]}
+    topic["configs"] = [{"name": name, "value": str(value)} for name, value in configs.items()]
+    equal(wire.errors_in(nodes[1].ask("CreateTopics", 7, topics=[topic], timeoutMs=10000)), {0}, "the creation")
+    nodes.in_sync(nodes[1], "t", len(replicas))
+
+
+def configure(node, name, value, kind=2, resource="t"):
+    changed = {"resourceType": kind, "resourceName": resource, "configs": [{"name": name, "value": str(value)}]}
+    equal(wire.errors_in(node.ask("IncrementalAlterConfigs", 1, resources=[changed])), {0}, f"setting {name}")
+
+
+def stop(node):
+    node.signal(signal.SIGTERM)
+    check(node.ended() in (0, 143), f"the status of broker {node.id}")
+
+
+def await_leader(node):
+    wait_for(lambda: node.leads("t", [0]), f"broker {node.id} to lead", 60)
+
+
+def await_isr(node, ids):
+    def isr():
+        partitions = node.partitions("t")
+        return partitions and set(partitions[0]["isrNodes"])
+
+    wait_for(lambda: isr() == set(ids), f"the ISR {ids}", 60)
+
+
+def elect(node, unclean=False):
+    def is_elected():
+        node.ask("ElectLeaders", 2, electionType=int(unclean), topicPartitions=[{"topic": "t", "partitions": [0]}], timeoutMs=5000)
+        return node.leads("t", [0])
+
+    wait_for(is_elected, f"broker {node.id} to be elected", 60, pause=0.2)
+
+
+def write(node, pairs, **header):
+    """One batch of (key, value). Returns its first offset."""
+    records = batch([(key, value, ()) for key, value in pairs], **header)
+    data = [{"name": "t", "partitionData": [{"index": 0, "records": records}]}]
+    named = "test" if header.get("attributes") == TRANSACTIONAL else None
+    answer = node.ask("Produce", 9, acks=-1, transactionalId=named, timeoutMs=10000, topicData=data)
+    equal(wire.errors_in(answer), {0}, "produce")
+    return answer["responses"][0]["partitionResponses"][0]["baseOffset"]
+
+
+def abort(node, producer):
+    marker = {"producerId": producer, "transactionResult": False, "topics": [{"name": "t", "partitionIndexes": [0]}]}
+    equal(wire.errors_in(node.ask("WriteTxnMarkers", 1, markers=[marker])), {0}, "the marker")
+
+
+def offset_at(node, timestamp, isolation=0):
+    asked = [{"name": "t", "partitions": [{"partitionIndex": 0, "timestamp": timestamp}]}]
+    return node.ask("ListOffsets", 5, replicaId=-1, isolationLevel=isolation, topics=asked)["topics"][0]["partitions"][0]["offset"]
+
+
+def read(node):
+    """(offset, key, value) of all that the leader serves. A marker has the key "marker"."""
+    found, offset, end = [], offset_at(node, -2), offset_at(node, -1)
+    while offset < end:
+        asked = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": offset, "partitionMaxBytes": 1 << 20}]}]
+        answer = node.ask("Fetch", 12, replicaId=-1, maxWaitMs=500, minBytes=1, topics=asked)
+        for fields, raw in headers_of(answer["responses"][0]["partitions"][0]["records"] or b""):
+            found += [(at, "marker" if fields["attributes"] & CONTROL else key, value) for at, key, value, _ in records_of(raw)]
+            offset = fields["baseOffset"] + fields["lastOffsetDelta"] + 1
+    return found
+
+
+def keys(node):
+    return {key for _, key, _ in read(node)}
+
+
+def clean_until(node, condition, what):
+    """Each write closes a segment, so that the cleaner has a reason to run again."""
+
+    def is_done():
+        write(node, [(b"filler", b"x")])
+        return condition()
+
+    wait_for(is_done, what, 60, pause=0.1)
+
+
+# ---- tombstones and markers ----
+
+
+def away_during_a_purge(nodes, retention_ms=0, restarts_leader=False):
+    """Broker 3 has a key and an open transaction when it stops. Both end, and no trace of that is left when it returns."""
+    create(nodes, [3, 1, 2], {**COMPACTED, "delete.retention.ms": retention_ms})
+    write(nodes[3], [(b"kept", b"1"), (b"deleted", b"1")])
+    write(nodes[3], [(b"aborted", b"1")], attributes=TRANSACTIONAL, producerId=7, producerEpoch=0, baseSequence=0)
+    stop(nodes[3])
+    await_leader(nodes[1])
+
+    configure(nodes[1], "delete.retention.ms", 0)
+    write(nodes[1], [(b"deleted", None)])
+    abort(nodes[1], 7)
+    write(nodes[1], [(b"filler", b"x")], producerId=7, producerEpoch=0, baseSequence=1)  # a producer's last batch would stay
+    clean_until(nodes[1], lambda: keys(nodes[1]) == {b"kept", b"filler"}, "the tombstone and the marker to go")
+    configure(nodes[1], "delete.retention.ms", retention_ms)
+    if restarts_leader:
+        stop(nodes[2])
+        stop(nodes[1])
+        nodes[1].start()
+        await_leader(nodes[1])
+        nodes[2].start()
+
+    nodes[3].start()
+    await_isr(nodes[1], [1, 2, 3])
+    elect(nodes[3])
+    write(nodes[3], [(b"filler", b"x")])
+    equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the returned replica serves")
+    equal(offset_at(nodes[3], -1, isolation=1), offset_at(nodes[3], -1), "its last stable offset")
+    equal(offset_at(nodes[3], -2), 0, "its log start")
+
+
+@case(needs=(), seconds=120)
+def a_replica_that_was_away_misses_no_tombstone_or_marker():
+    with cluster() as nodes:
+        away_during_a_purge(nodes)
+
+
+@case(needs=(), seconds=120)
+def neither_a_raised_retention_nor_a_restart_hides_a_purge():
+    with cluster() as nodes:
+        away_during_a_purge(nodes, retention_ms=DAY_MS, restarts_leader=True)
+
+
+@case(needs=("java",), seconds=240)
+def no_tombstone_is_missed_under_apache_kafka():
+    with cluster(kafka=1) as nodes:
+        away_during_a_purge(nodes)
+
+
+@case(needs=(), seconds=120)
+def a_short_absence_costs_no_new_copy():
+    with cluster() as nodes:
+        create(nodes, [1, 2, 3], COMPACTED)
+        write(nodes[1], [(b"kept", b"1"), (b"deleted earlier", None), (b"deleted", b"1")])
+        clean_until(nodes[1], lambda: b"deleted earlier" not in keys(nodes[1]), "an earlier tombstone to go")
+        configure(nodes[1], "delete.retention.ms", DAY_MS)
+        stop(nodes[3])
+
+        replaced = write(nodes[1], [(b"filler", b"x")])
+        write(nodes[1], [(b"deleted", None)])
+        clean_until(nodes[1], lambda: replaced not in [at for at, _, _ in read(nodes[1])], "a gap after the replica's end")
+        nodes[3].start()
+        await_isr(nodes[1], [1, 2, 3])
+        check(not nodes[3].says(REBUILDS), "the log was fetched anew")
+
+
+def slow_first_copy(nodes):
+    """A throttle holds broker 3 in the middle of its first copy, while a key that it has is deleted."""
+    create(nodes, [1, 2], {**COMPACTED, "follower.replication.throttled.replicas": "0:3"})
+    write(nodes[1], [(b"deleted", b"." * 50000)])
+    clean_until(nodes[1], lambda: len(glob.glob(f"{nodes[1].data}/t-0/*.log")) > 1, "a second segment")
+    configure(nodes[3], "follower.replication.throttled.rate", 1, kind=4, resource="3")
+    moved = [{"name": "t", "partitions": [{"partitionIndex": 0, "replicas": [3, 1, 2]}]}]
+    nodes[1].ask("AlterPartitionReassignments", 0, topics=moved, timeoutMs=10000)
+    wait_for(lambda: any(os.path.getsize(path) for path in glob.glob(f"{nodes[3].data}/t-0/*.log")), "the first records")
+    write(nodes[1], [(b"deleted", None)])
+
+
+def finish_first_copy(nodes):
+    configure(nodes[3], "follower.replication.throttled.rate", 1 << 30, kind=4, resource="3")
+    await_isr(nodes[1], [1, 2, 3])
+    elect(nodes[3])
+    clean_until(nodes[3], lambda: keys(nodes[3]) == {b"filler"}, "the new replica to be without the deleted key")
+
+
+@case(needs=(), seconds=120)
+def the_leader_keeps_tombstones_for_a_slow_first_copy():
+    with cluster() as nodes:
+        slow_first_copy(nodes)
+        clean_until(nodes[1], lambda: not any(b"deleted" in raw for raw in stored(nodes[2])), "broker 2 to purge the tombstone")
+        finish_first_copy(nodes)
+        check(not nodes[3].says(REBUILDS), "the log was fetched anew")
+
+
+@case(needs=("java",), seconds=240)
+def a_slow_first_copy_from_apache_kafka_is_read_again():
+    with cluster(kafka=1) as nodes:
+        slow_first_copy(nodes)
+        clean_until(nodes[1], lambda: b"deleted" not in keys(nodes[1]), "the tombstone to go")
+        finish_first_copy(nodes)
+        check(nodes[3].says("may have outlasted delete.retention.ms"), "the reason is not in the log")
+
+
+def stored(node):
+    """The bytes of its segments. One that is being replaced is waited for."""
+
+    def try_to_read():
+        try:
+            return [path.read_bytes() for path in sorted(pathlib.Path(node.data, "t-0").glob("*.log"))]
+        except FileNotFoundError:
+            return None
+
+    return wait_for(try_to_read, f"the segments of broker {node.id}")
+
+
+@case(needs=(), seconds=120)
+def a_compacted_log_keeps_its_start():
+    """In a new replica, in another directory, and after a restart."""
+    with cluster(later=3) as nodes:
+        other = os.path.join(nodes[3].folder, "other")
+        settings = pathlib.Path(nodes[3].properties)
+        settings.write_text(settings.read_text().replace(f"log.dirs={nodes[3].data}", f"log.dirs={nodes[3].data},{other}"))
+        cluster_id = nodes[1].ask("Metadata", 9, topics=[])["clusterId"]
+        run([ottla_binary(), "storage", "format", "--cluster-id", cluster_id, "--config", str(settings), "--ignore-formatted"])
+        nodes[3].start()
+        nodes.complete()
+
+        create(nodes, [1], COMPACTED)
+        clean_until(nodes[1], lambda: read(nodes[1])[0][0] > 2, "a gap at the log start")
+        moved = [{"name": "t", "partitions": [{"partitionIndex": 0, "replicas": [3]}]}]
+        nodes[1].ask("AlterPartitionReassignments", 0, topics=moved, timeoutMs=10000)
+        await_leader(nodes[3])
+        equal(offset_at(nodes[3], -2), 0, "the log start of a new replica")
+
+        target = nodes[3].data if os.path.isdir(f"{other}/t-0") else other
+        nodes[3].ask("AlterReplicaLogDirs", 2, dirs=[{"path": target, "topics": [{"name": "t", "partitions": [0]}]}])
+        wait_for(lambda: nodes[3].says("t-0 has moved"), "the move", 60)
+        equal(offset_at(nodes[3], -2), 0, "the log start after the move")
+
+        stop(nodes[3])
+        nodes[3].start()
+        await_leader(nodes[3])
+        equal(offset_at(nodes[3], -2), 0, "the log start after a restart")
+
+
+# ---- other histories ----
+
+
+def replace_value(node, old, new):
+    """Leaves a batch that is intact, in the same epoch, and has other records. The node is stopped."""
+    (path,) = [path for path in pathlib.Path(node.data, "t-0").glob("*.log") if old in path.read_bytes()]
+    rewritten = b""
+    for fields, raw in headers_of(path.read_bytes()):
+        if old in raw:
+            kept = {name: fields[name] for name in ("baseOffset", "partitionLeaderEpoch")}
+            records = [(key, new if value == old else value, ()) for _, key, value, _ in records_of(raw)]
+            raw = batch(records, now=fields["baseTimestamp"], **kept)
+        rewritten += raw
+    path.write_bytes(rewritten)
+
+
+@case(needs=(), seconds=120)
+def a_follower_compares_before_it_joins():
+    with cluster() as nodes:
+        create(nodes, [1, 2, 3], {})
+        for n in range(40):
+            write(nodes[1], [(b"k", b"<%d>" % n + b"." * 100)])
+        stop(nodes[3])
+        for n in range(10, 40):
+            replace_value(nodes[3], b"<%d>" % n + b"." * 100, b"[%d]" % n + b"." * 100)
+        write(nodes[1], [(b"k", b"later")])
+
+        nodes[3].start()
+        await_isr(nodes[1], [1, 2, 3])
+        wait_for(lambda: stored(nodes[3]) == stored(nodes[1]), "broker 3 to have the leader's bytes", 30)
+
+
+@case(needs=("java",), seconds=240)
+def a_follower_compares_with_apache_kafka():
+    with cluster(kafka=1) as nodes:
+        create(nodes, [1, 2, 3], {})
+        for n in range(40):
+            write(nodes[1], [(b"k", b"<%d>" % n + b"." * 100)])
+        for number in (2, 3):
+            stop(nodes[number])
+        for n in range(10, 40):
+            replace_value(nodes[3], b"<%d>" % n + b"." * 100, b"[%d]" % n + b"." * 100)
+
+        for number in (2, 3):
+            nodes[number].start()
+        await_isr(nodes[1], [1, 2, 3])
+        wait_for(lambda: stored(nodes[3]) == stored(nodes[1]), "broker 3 to have the leader's bytes", 30)
+        check(not nodes[2].says("truncated"), "an equal replica was cut")
+
+
+@case(needs=(), seconds=120)
+def committed_records_that_are_cut_are_saved_and_reported():
+    port = free_port()
+    listeners = tuple(f"HTTP://127.0.0.1:{port if number == 2 else free_port()}" for number in range(1, 5))
+    with cluster(ottla_http_listeners=listeners) as nodes:
+        create(nodes, [2, 1], {})
+        write(nodes[2], [(b"k", b"on both")])
+        stop(nodes[1])
+        for n in range(3):
+            write(nodes[2], [(b"k", b"committed %d" % n)])
+        stop(nodes[2])
+        nodes[1].start()
+        nodes.complete()
+        elect(nodes[1], unclean=True)
+        write(nodes[1], [(b"k", b"in their place")])
+
+        nodes[2].start()
+        await_isr(nodes[1], [1, 2])
+        (file,) = glob.glob(f"{nodes[2].data}/.ottla-dropped-*")
+        equal([value for _, _, value, _ in records_of(pathlib.Path(file).read_bytes())], [b"committed %d" % n for n in range(3)], file)
+
+        stop(nodes[2])
+        nodes[2].start()
+        await_isr(nodes[1], [1, 2])
+        health = ottla(nodes[1], "cluster", "health", status=1)
+        check("offsets 1-3 of t:0 are lost on broker 2" in health and file in health, health)
+        report = json.loads(ottla(nodes[1], "log", "scrub", "--status", "--json", status=1))
+        equal([(r["state"], r["file"]) for node in report for r in node["ranges"]], [("dropped", file)], "the ranges")
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=20) as answer:
+            sample = 'ottla_log_lost_records{topic="t",partition="0",first_offset="1",last_offset="3"} 3'
+            check(sample in answer.read().decode(), "the metric is missing")
+
+        os.remove(file)
+        ottla(nodes[1], "log", "scrub", "--status")
+
+
+if __name__ == "__main__":
+    main()
