@@ -100,7 +100,8 @@ static enum copy_answer read_answer(struct copies *c, const struct fetch_respons
     default: return COPY_UNKNOWN;
     }
     if (data->records.len <= 0) return COPY_NONE;
-    *copy = (struct repair_copy){data->records.p, (size_t)data->records.len, data->high_watermark};
+    *copy = (struct repair_copy){
+        .bytes = data->records.p, .len = (size_t)data->records.len, .high_watermark = data->high_watermark};
     return COPY_GIVEN;
 }
 

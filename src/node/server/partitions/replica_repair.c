@@ -157,6 +157,7 @@ static bool take_from_peers(struct attempt *a) {
         }
 
         copy.len = usable;
+        copy.in_sync = !a->unmatched && id_list_has(a->partition->isr, a->partition->isr_n, id);
         enum repair_verdict verdict = repair_offer(a->repair, &copy);
         if (verdict == REPAIR_USEFUL) {
             snprintf(a->source, sizeof a->source, "broker %d", id);

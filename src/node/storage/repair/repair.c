@@ -1,10 +1,17 @@
 /* See repair.h.
  *
  * Whose batch is a copy? Two batches with the same offset and leader epoch are the same (R-201), and the log
- * still has the epochs of its damaged records. Where it has lost those, too, it takes only what both replicas
- * know to be committed. If a crash has taken the entry of an epoch that began within the damage, recovery has
- * let it begin at the first readable batch. Another replica's batch of that epoch corrects the entry. A
- * mirror's epochs do not tell that much, so there the caller must know whom it may ask (R-408).
+ * still has the epochs of its damaged records. But that list can be wrong there: a crash may have taken an
+ * entry, and recovery could not read the batches to restore it. So a batch of another epoch is a copy, too,
+ * if its epoch fits between those around it, and:
+ *
+ *   the list has no epoch there          | both replicas know the batch to be committed
+ *   the other replica is in sync         | the same
+ *   it is the epoch that follows the     | the other replica knows the batch to be committed: one leader has
+ *   range                                | then written both
+ *
+ * The list is then corrected. A mirror's epochs do not tell that much, so there the caller must know whom it
+ * may ask (R-408).
  *
  * How the batches get into the segment:
  *
@@ -44,15 +51,21 @@ struct lost_range {
     int64_t from, to;
 };
 
+/* The offsets [from, to) have this leader epoch. */
+struct epoch_span {
+    int64_t from, to;
+    int32_t epoch;
+};
+
 struct repair {
     struct log *log;
     struct damaged_range range;
     struct segment_view view;
     int64_t start, high_watermark; /* of the log */
     bool compacted;
-    int32_t epoch_after; /* of the offset after the range */
-    int64_t epoch_start; /* where a copy has shown that epoch to begin; -1: where the log says */
-    uint8_t *own;        /* the range's bytes as they are read now; NULL: there are none, or too many */
+    int32_t epoch_before, epoch_after;  /* of the offsets next to the range; -1: the list has none */
+    VEC(struct epoch_span) corrections; /* of the log's list of epochs; the view's has them already */
+    uint8_t *own; /* the range's bytes as they are read now; NULL: there are none, or too many */
 
     struct strbuf batches;
     int64_t first, next;   /* offsets: of the first of them; after what is dealt with */
@@ -71,6 +84,38 @@ bool repair_is_full(const struct repair *r) {
     return r->next >= r->range.to || r->batches.len >= PIECE_BYTES || far;
 }
 
+/* ---- the list of epochs ---- */
+
+/* Later offsets keep their epochs, unless those are lower. */
+static void set_epoch(struct epochs *epochs, const struct epoch_span *span) {
+    ASSERT(span->from < span->to && epochs_for_offset(epochs, span->from - 1) <= span->epoch);
+    struct epochs later;
+    epochs_copy(&later, epochs, span->to, INT64_MAX);
+
+    epochs_truncate_end(epochs, span->from);
+    epochs_assign(epochs, span->epoch, span->from);
+    vec_each (e, &later)
+        if (e->epoch > span->epoch)
+            epochs_assign(epochs, e->epoch, e->offset > span->to ? e->offset : span->to);
+    epochs_free(&later);
+}
+
+/* Could the next batch have this epoch, given those before it and after the range? */
+static bool epoch_fits(const struct repair *r, int32_t epoch) {
+    bool too_low = epoch < r->epoch_before || epoch < epochs_for_offset(&r->view.epochs, r->next - 1);
+    return epoch >= 0 && !too_low && (r->epoch_after < 0 || epoch <= r->epoch_after);
+}
+
+/* The next batch ends before `to`, and has this epoch. A gap before it belongs to that epoch, too. */
+static void adopt_epoch(struct repair *r, int32_t epoch, int64_t to) {
+    /* A list that begins after the range would seem to cover the batches in between. */
+    if (r->epoch_after < 0) return;
+
+    struct epoch_span span = {r->next, to, epoch};
+    set_epoch(&r->view.epochs, &span);
+    vec_push(&r->corrections, span);
+}
+
 /* ---- gathering ---- */
 
 static void add_batch(struct repair *r, const uint8_t *b, size_t size) {
@@ -87,16 +132,40 @@ static size_t whole_batch(const uint8_t *b, size_t n) {
     return whole && batch_base_offset(b) >= 0 && batch_base_offset(b) < INT64_MAX / 2 ? (size_t)size : 0;
 }
 
-/* Is this whole batch a copy of the log's own, somewhere in the range? */
-static enum repair_verdict judge_batch(const struct repair *r, const uint8_t *b, int64_t high_watermark) {
+/* The batch's epoch is not the one that the log has for it. Is it the list that is wrong? */
+static bool overrules_list(const struct repair *r, const uint8_t *b, const struct repair_copy *copy) {
+    int64_t last = batch_last_offset(b);
+    int32_t its = batch_leader_epoch(b), own = epochs_for_offset(&r->view.epochs, batch_base_offset(b));
+    if (!epoch_fits(r, its) || last >= copy->high_watermark) return false;
+
+    /* No checksum covers an epoch, so the batch's successor must not contradict it. */
+    const uint8_t *successor = b + batch_peek(b, BATCH_HEADER);
+    size_t left = copy->len - (size_t)(successor - copy->bytes);
+    if (whole_batch(successor, left) && batch_leader_epoch(successor) < its) return false;
+
+    if (last < r->high_watermark && (own < 0 || copy->in_sync)) return true;
+    return its == r->epoch_after && own == epochs_for_offset(&r->view.epochs, r->range.to - 1);
+}
+
+/* The batch of an old format, or of a producer that wrote no epoch, has the one that the log has for it. */
+static bool has_listed_epoch(const struct repair *r, const uint8_t *b) {
+    return batch_magic(b) < 2 ||
+           batch_leader_epoch(b) == epochs_for_offset(&r->view.epochs, batch_base_offset(b));
+}
+
+/* Is this whole batch of the copy the same as the log's own, somewhere in the range? */
+static enum repair_verdict judge_batch(const struct repair *r, const uint8_t *b,
+                                       const struct repair_copy *copy) {
     int64_t first = batch_base_offset(b), last = batch_last_offset(b);
     int32_t own = epochs_for_offset(&r->view.epochs, first);
-    int32_t its = batch_magic(b) == 2 ? batch_leader_epoch(b) : own;
+    bool committed = last < copy->high_watermark;
 
-    if (own < 0 && (last >= high_watermark || last >= r->high_watermark)) return REPAIR_OTHER_HISTORY;
-    /* What the other has committed is never given up: the log's list of epochs may be what is wrong. */
-    if (own >= 0 && its != own)
-        return its > own || last < high_watermark ? REPAIR_OTHER_HISTORY : REPAIR_USELESS;
+    if (has_listed_epoch(r, b)) {
+        if (own < 0 && (!committed || last >= r->high_watermark)) return REPAIR_OTHER_HISTORY;
+    } else if (!overrules_list(r, b, copy)) {
+        /* What the other has committed is never given up: the list may still be what is wrong. */
+        return batch_leader_epoch(b) > own || committed ? REPAIR_OTHER_HISTORY : REPAIR_USELESS;
+    }
     bool inside = first >= r->range.from && last >= first && last < r->range.to;
     return inside && !batch_is_hole(b) ? REPAIR_USEFUL : REPAIR_USELESS;
 }
@@ -121,34 +190,16 @@ static enum repair_verdict take_batches(struct repair *r, const struct repair_co
             if (gaps) r->next = r->range.to;
             break;
         }
-        verdict = judge_batch(r, b, copy->high_watermark);
+        verdict = judge_batch(r, b, copy);
         if (verdict != REPAIR_USEFUL) break;
+        if (!has_listed_epoch(r, b)) adopt_epoch(r, batch_leader_epoch(b), batch_last_offset(b) + 1);
         add_batch(r, b, size);
         r->has_records = true;
     }
     return r->next > before ? REPAIR_USEFUL : verdict;
 }
 
-/* Does the copy begin with a committed batch of the epoch that the log has only after the range? One leader
- * has then written both, so the batch is the log's own. No checksum covers an epoch, so its successor must
- * not contradict it. */
-static bool begins_later_epoch(const struct repair *r, const struct repair_copy *copy) {
-    const uint8_t *b = copy->bytes;
-    size_t size = whole_batch(b, copy->len);
-    if (!size || batch_magic(b) < 2 || batch_base_offset(b) != r->next) return false;
-    if (batch_leader_epoch(b) != r->epoch_after || batch_last_offset(b) >= copy->high_watermark) return false;
-    if (whole_batch(b + size, copy->len - size) && batch_leader_epoch(b + size) < r->epoch_after)
-        return false;
-
-    int32_t own = epochs_for_offset(&r->view.epochs, r->next);
-    return own >= 0 && own < r->epoch_after && own == epochs_for_offset(&r->view.epochs, r->range.to - 1);
-}
-
 enum repair_verdict repair_offer(struct repair *r, const struct repair_copy *copy) {
-    if (begins_later_epoch(r, copy)) {
-        r->epoch_start = r->next;
-        epochs_assign(&r->view.epochs, r->epoch_after, r->next);
-    }
     return take_batches(r, copy, r->compacted);
 }
 
@@ -167,8 +218,13 @@ size_t repair_recognize(const struct repair *r, const struct repair_copy *copy) 
 
 int64_t repair_first_offered(const struct repair *r, const struct repair_copy *copy) {
     if (!whole_batch(copy->bytes, copy->len)) return -1;
-    return judge_batch(r, copy->bytes, copy->high_watermark) == REPAIR_USEFUL ? batch_base_offset(copy->bytes)
-                                                                              : -1;
+    return judge_batch(r, copy->bytes, copy) == REPAIR_USEFUL ? batch_base_offset(copy->bytes) : -1;
+}
+
+/* Takes what fits of bytes that are this log's own. */
+static bool take_own(struct repair *r, const uint8_t *bytes, size_t len) {
+    struct repair_copy own = {.bytes = bytes, .len = len, .high_watermark = INT64_MAX};
+    return take_batches(r, &own, false) == REPAIR_USEFUL;
 }
 
 /* ---- giving up ---- */
@@ -176,11 +232,15 @@ int64_t repair_first_offered(const struct repair *r, const struct repair_copy *c
 /* If only a batch's leader epoch is wrong, its records are not: the checksum covers them. */
 static bool salvage_epoch(struct repair *r) {
     size_t size = r->own && !r->batches.len ? whole_batch(r->own, r->range.size) : 0;
+    if (!size || batch_magic(r->own) != 2) return false;
+
+    /* Before the list's first entry the true epoch is lost. That of the next batch keeps them in order. */
     int32_t epoch = epochs_for_offset(&r->view.epochs, r->next);
-    if (!size || batch_magic(r->own) != 2 || epoch < 0) return false;
+    if (epoch < 0) epoch = r->epoch_after;
+    if (epoch < 0) return false;
 
     batch_set_leader_epoch(r->own, epoch);
-    return take_batches(r, &(struct repair_copy){r->own, r->range.size, INT64_MAX}, false) == REPAIR_USEFUL;
+    return take_own(r, r->own, r->range.size);
 }
 
 /* Tries every value of every byte from the checksum on. For so few bytes, a match is no accident. */
@@ -209,7 +269,7 @@ static bool salvage_marker(struct repair *r) {
 
     memcpy(b + BATCH_AT_CRC, r->own + BATCH_AT_CRC, size - BATCH_AT_CRC);
     if (!correct_one_byte(b, size) || !batch_is_control(b)) return false;
-    return take_batches(r, &(struct repair_copy){b, size, INT64_MAX}, false) == REPAIR_USEFUL;
+    return take_own(r, b, size);
 }
 
 /* Keeps the offsets up to `to` in the log, so that readers and followers pass them. */
@@ -288,10 +348,24 @@ static int look_at_range(struct repair *r, int n) {
     r->range = l->damage->ranges[n];
     r->start = l->start;
     r->high_watermark = l->high_watermark;
+    r->epoch_before = epochs_for_offset(&l->open->epochs, r->range.from - 1);
+    r->epoch_after = epochs_for_offset(&l->open->epochs, r->range.to);
     r->compacted = l->config->cleanup_compact || l->has_gaps || r->range.from < l->clean_point;
     struct segment *s = log_floor(l, r->range.segment);
     err = segment_view_open(l, s, FS_READ, &r->view);
     return err ? log_failed(l, err, "repairing") : 0;
+}
+
+/* How many of the range's first bytes the verifier accepts now. Any others would be found damaged again as
+ * soon as they were written, and the repair would never end. */
+static uint32_t verify_again(const struct repair *r) {
+    struct verifier v;
+    struct stretch found;
+    uint32_t whole = 0;
+    verifier_start(&v, r->view.file, &r->view.limits, r->range.position, r->range.from);
+    while (whole < r->range.size && verifier_next(&v, &found) == VERIFY_BATCH) whole += found.size;
+    verifier_end(&v);
+    return whole < r->range.size ? whole : r->range.size;
 }
 
 static void try_own_bytes(struct repair *r) {
@@ -300,19 +374,17 @@ static void try_own_bytes(struct repair *r) {
 
     r->own = xcalloc(1, size);
     if (file_pread(r->view.file, r->own, size, r->range.position) == size)
-        take_batches(r, &(struct repair_copy){r->own, size, INT64_MAX}, false);
+        take_own(r, r->own, verify_again(r));
 }
 
 struct repair *repair_begin(struct log *l, int n) {
     struct repair *r = xcalloc(1, sizeof *r);
     r->log = l;
     r->max_timestamp = NO_TIMESTAMP;
-    r->epoch_start = -1;
     strbuf_init(&r->batches, INT32_MAX);
 
     log_lock(l);
     int err = look_at_range(r, n);
-    if (!err) r->epoch_after = epochs_for_offset(&l->open->epochs, r->range.to);
     log_unlock(l);
     if (err) {
         repair_end(r);
@@ -331,6 +403,7 @@ void repair_end(struct repair *r) {
     strbuf_free(&r->batches);
     free(r->own);
     vec_free(&r->lost);
+    vec_free(&r->corrections);
     free(r);
 }
 
@@ -521,14 +594,18 @@ static bool fits_in_place(const struct repair *r) {
 }
 
 /* Before the batches are written, which would contradict the old list. */
-static int correct_epoch_start(const struct repair *r) {
+static int correct_epochs(struct repair *r) {
     struct log *l = r->log;
-    if (l->open->epochs.writing) return OE_AGAIN;
+    struct epochs *epochs = &l->open->epochs;
+    bool changed = epochs_for_offset(epochs, r->range.to) != r->epoch_after ||
+                   epochs_for_offset(epochs, r->corrections.at->from - 1) > r->corrections.at->epoch;
+    if (epochs->writing || changed) return OE_AGAIN;
 
     char dir[LOG_PATH];
     log_path(l, dir);
-    epochs_move_back(&l->open->epochs, r->epoch_after, r->epoch_start);
-    return epochs_write(&l->open->epochs, log_fs(l), dir);
+    vec_each (span, &r->corrections) set_epoch(epochs, span);
+    epochs_truncate_start(epochs, log_start_offset(l));
+    return epochs_write(epochs, log_fs(l), dir);
 }
 
 /* A replay of the journal would not fit the repaired segment, which must do without it from now on. */
@@ -544,7 +621,7 @@ static int write_piece(struct repair *r, int64_t now_ms) {
     int index = find_range(r);
     if (index < 0) return OE_AGAIN;
     int err = logdir_begin_changes(l->dir);
-    if (!err && r->epoch_start >= 0) err = correct_epoch_start(r);
+    if (!err && r->corrections.n) err = correct_epochs(r);
 
     /* A producer may still wait for records that are given up, and must not be told that they are there. */
     if (!err && repair_loses_uncommitted(r)) err = damage_make_incomplete(l, r->range.segment);

@@ -212,7 +212,8 @@ const char *copy_read(struct copy *c) {
 static bool take_from(struct repair *r, struct copy *from) {
     uint8_t bytes[FETCH_BYTES];
     int n = from ? fetch(from, repair_next(r), bytes) : 0;
-    return n > 0 && repair_offer(r, &(struct repair_copy){bytes, (size_t)n, INT64_MAX}) == REPAIR_USEFUL;
+    return n > 0 && repair_offer(r, &(struct repair_copy){bytes, (size_t)n, INT64_MAX, from->in_sync}) ==
+                        REPAIR_USEFUL;
 }
 
 static enum txn_report ask_coordinator(void *copy, int64_t producer_id, int16_t epoch) {

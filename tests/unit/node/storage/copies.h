@@ -18,6 +18,7 @@ struct copy {
     struct log *l;
     struct log_config config;
     struct codec *codec;
+    bool in_sync;                     /* as the source of a repair (struct repair_copy) */
     enum txn_report coordinator_says; /* about producer 7; the others' transactions are open */
 };
 enum stop { STOP_CLEAN, STOP_KILL, STOP_POWER_CUT };

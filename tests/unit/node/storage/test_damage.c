@@ -911,6 +911,67 @@ static void an_epoch_that_began_within_the_damage_is_corrected(void **state) {
     copy_destroy(whole);
 }
 
+/* A follower has lost its list of epochs, and hears from its leader that all is committed. */
+static void start_without_epochs(struct copy *c) {
+    sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", 0, 3);
+    copy_start(c);
+    log_lock(c->l);
+    log_set_high_watermark(c->l, log_end_offset(c->l));
+    log_unlock(c->l);
+    copy_read(c);
+}
+
+static void assert_stays_repaired(struct copy *c) {
+    copy_stop(c, STOP_POWER_CUT);
+    copy_start(c);
+    assert_string_equal(copy_read(c), ALL);
+    assert_string_equal(copy_losses(c), "");
+    assert_false(log_needs_repair(c->l));
+}
+
+static void the_epoch_of_the_first_batch_is_repaired_once(void **state) {
+    struct copy *whole = filled();
+    for (int alone = 0; alone < 2; alone++)
+        for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+            struct copy *c = filled();
+            copy_stop(c, how);
+            flip(c, 0, 15, 4);
+            start_without_epochs(c);
+
+            copy_repair(c, alone ? NULL : whole);
+            assert_stays_repaired(c);
+            assert_same_segment(c, whole, 0);
+            assert_int_equal(log_epoch_for_offset(c->l, 0), 3);
+            copy_destroy(c);
+        }
+    copy_destroy(whole);
+}
+
+static struct copy *with_short_epochs(void) {
+    struct copy *c = copy_create(SEGMENT);
+    copy_append(c, 3, 25);
+    copy_append(c, 5, 2);
+    copy_append(c, 6, 1);
+    copy_append(c, 8, BATCHES - 28);
+    return c;
+}
+
+static void epochs_that_lay_within_the_damage_come_from_a_replica_in_sync(void **state) {
+    struct copy *c = with_short_epochs(), *whole = with_short_epochs();
+    copy_stop(c, STOP_KILL);
+    for (int offset = 24; offset < 29; offset++) flip(c, offset, 100, 0);
+    start_without_epochs(c);
+
+    whole->in_sync = true;
+    copy_repair(c, whole);
+    assert_stays_repaired(c);
+    assert_same_segment(c, whole, 20);
+    for (int offset = 0; offset < BATCHES; offset++)
+        assert_int_equal(log_epoch_for_offset(c->l, offset), log_epoch_for_offset(whole->l, offset));
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
 /* ---- failed writes ---- */
 
 /* Linux forgets the error when the closed file leaves its cache. */
@@ -1006,6 +1067,8 @@ int main(void) {
         cmocka_unit_test(copies_that_are_damaged_at_different_places_repair_each_other),
         cmocka_unit_test(records_of_another_leader_are_no_copy),
         cmocka_unit_test(an_epoch_that_began_within_the_damage_is_corrected),
+        cmocka_unit_test(the_epoch_of_the_first_batch_is_repaired_once),
+        cmocka_unit_test(epochs_that_lay_within_the_damage_come_from_a_replica_in_sync),
         cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),
         cmocka_unit_test(after_a_kill_failed_writes_are_not_trusted),
         cmocka_unit_test(what_a_truncation_cuts_is_kept_for_two_weeks),
