@@ -23,6 +23,7 @@ WITHOUT_RIGHTS = {
     "MirrorCommits": ({"link": "l"}, {CLUSTER_AUTHORIZATION_FAILED}),
     "WakeFetch": ({"idleWaitMs": 1000}, {CLUSTER_AUTHORIZATION_FAILED}),
     "ScrubLogs": ({"start": False}, {CLUSTER_AUTHORIZATION_FAILED}),
+    "InspectReplica": ({"topic": "t", "acceptLoss": True}, {CLUSTER_AUTHORIZATION_FAILED}),
     "MeasureLags": ({"positions": [{"offset": 1}]}, {CLUSTER_AUTHORIZATION_FAILED}),
     "DescribeCauses": ({"chapters": -1, "groupId": "g", "positions": [{"topic": "t"}]}, {TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED}),
 }
@@ -48,7 +49,7 @@ def only_ottlas_tools_are_told():
 
 @case(needs=())
 def none_is_served_without_rights():
-    equal(set(WITHOUT_RIGHTS), set(wire.OWN), "APIs with an entry")
+    equal(set(WITHOUT_RIGHTS), {n for n, api in wire.OWN.items() if "broker" in api.listeners}, "APIs with an entry")
     with Broker("ottla", extra=AUTHORIZER) as broker:
         broker.start()
         with wire.Connection(broker.bootstrap) as c:

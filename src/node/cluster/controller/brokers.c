@@ -158,12 +158,12 @@ void controller_register_broker(struct controller *c, const struct controller_co
          * stopped. */
         bool clean = old && old->epoch == request->previous_broker_epoch;
         const struct broker now = {.id = request->broker_id, .dirs = rec.log_dirs, .dirs_n = rec.log_dirs_n};
-        if (image_feature(i, ELR_VERSION) == 0)
-            elections_add(c, request->broker_id, NO_LEADER, NO_LEADER, records);
-        else if (clean)
+        if (!clean)
+            elections_add(c, NO_LEADER, NO_LEADER, request->broker_id, records);
+        else if (image_feature(i, ELR_VERSION) > 0)
             elections_add_restarted(c, &now, records);
         else
-            elections_add(c, NO_LEADER, NO_LEADER, request->broker_id, records);
+            elections_add(c, request->broker_id, NO_LEADER, NO_LEADER, records);
         rec.broker_epoch = x->next_offset + records->n; /* */
     }
     /* A broker in this process sends no heartbeats, whichever controller has registered it before. */

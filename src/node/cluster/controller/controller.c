@@ -43,6 +43,8 @@ struct controller *controller_new(const struct controller_config *config) {
     own->token_secret = NULL; /* the index has it */
     random_seed(&c->random, config->seed);
     token_index_init(&c->tokens, config->token_secret, config->seed);
+    hashmap_init(&c->recoveries.by_partition, config->seed);
+    controller_set_voters(c, config->voters, config->voters_n);
     return c;
 }
 
@@ -54,6 +56,7 @@ void controller_free(struct controller *c) {
     free((char *)(uintptr_t)c->config.cluster_id);
     free((void *)(uintptr_t)c->config.voters);
     vec_free(&c->sessions);
+    vec_free(&c->voters);
     free(c);
 }
 
@@ -79,6 +82,11 @@ void controller_set_image(struct controller *c, struct image *image) {
     c->rules.topic = NULL;
     image_unref(old);
     controller_check(c);
+}
+
+void controller_set_voters(struct controller *c, const int32_t *ids, int32_t n) {
+    c->voters.n = 0;
+    for (int32_t i = 0; i < n; i++) vec_push(&c->voters, ids[i]);
 }
 
 const struct image *controller_image(const struct controller *c) { return c->image; }
@@ -204,6 +212,7 @@ void controller_resign(struct controller *c) {
     sweep_end(&c->balance);
     sweep_end(&c->unclean);
     sweep_end(&c->leaderless);
+    recoveries_clear(&c->recoveries);
 }
 
 /* ---- periodic tasks ---- */
@@ -224,6 +233,7 @@ int64_t controller_due_ms(const struct controller *c) {
         due = c->balance_ms;
     if (isr_index_members(&c->isrs, NO_LEADER) > 0 && c->unclean_ms < due) due = c->unclean_ms;
     if (c->leaderless_ms < due) due = c->leaderless_ms;
+    if (c->recoveries.by_partition.count > 0 && c->recoveries.due_ms < due) due = c->recoveries.due_ms;
     if (c->image->tokens.count > 0 && c->expiry_ms < due) due = c->expiry_ms;
     if (writes_no_ops(c) && c->idle_ms < due) due = c->idle_ms;
     return due;
@@ -245,6 +255,10 @@ void controller_tick(struct controller *c, const struct controller_context *x, s
         int32_t elected = elections_add_leaderless(c, records);
         c->leaderless_ms = c->leaderless.refs.n > 0 ? x->mono_ms + AGAIN_MS : INT64_MAX;
         if (elected > 0) return;
+    }
+    if (c->recoveries.by_partition.count > 0 && x->mono_ms >= c->recoveries.due_ms) {
+        recoveries_tick(c, x, records);
+        if (records->n > 0) return;
     }
     if (c->config.balance_check_ms > 0 && x->mono_ms >= c->balance_ms) {
         int32_t elected = elections_add_preferred(c, records);

@@ -16,8 +16,9 @@
  *
  * The controller decides on the newest image, committed or not, one command after another, so no decision
  * contradicts another (R-101). It leads from controller_claim to controller_resign; at other times no command
- * may be called. Apart from the image it knows when each broker was last heard from and how much of the
- * metadata it has. This is soft state: it is never in the log, and starts over with each claim.
+ * may be called. Apart from the image it knows when each broker was last heard from, how much of the metadata
+ * it has, and what its logs of partitions without a leader hold. This is soft state: it is never in the log,
+ * and starts over with each claim.
  *
  * Requests and responses are the generated structs of spec/api. Response memory comes from context.arena;
  * the response may borrow strings of the request. Duplicate topic names and other checks that the reference
@@ -58,6 +59,8 @@ struct allocate_producer_ids_request;
 struct allocate_producer_ids_response;
 struct assign_replicas_to_dirs_request;
 struct assign_replicas_to_dirs_response;
+struct report_replicas_request;
+struct report_replicas_response;
 struct alter_partition_request;
 struct alter_partition_response;
 struct broker_heartbeat_request;
@@ -141,7 +144,7 @@ struct controller_config {
 struct controller_context {
     struct arena *arena; /* of the request: memory for the response */
     int64_t now_ms;
-    /* The next five are only used by claim, tick, lost, heartbeats, registrations and configurations. */
+    /* The next five are only used by claim, tick, lost, brokers' requests, elections and configurations. */
     int64_t mono_ms;       /* monotonic time */
     int64_t next_offset;   /* the offset of the next record */
     int64_t committed;     /* offset of the last record that is committed and published here */
@@ -183,6 +186,8 @@ void controller_follow(struct controller *c, struct image *image);
 void controller_resign(struct controller *c);
 /* The state after an append. Takes its own reference. The cost depends on what has changed. */
 void controller_set_image(struct controller *c, struct image *image);
+/* The ids of the quorum's voters, which it copies; at first those of its configuration. */
+void controller_set_voters(struct controller *c, const int32_t *ids, int32_t n);
 /* NULL: it does not lead. */
 const struct image *controller_image(const struct controller *c);
 
@@ -218,6 +223,9 @@ void controller_update_features(struct controller *c, const struct controller_co
 void controller_elect_leaders(struct controller *c, const struct controller_context *x,
                               const struct elect_leaders_request *request,
                               struct elect_leaders_response *response, struct record_list *records);
+/* Would this request fare better in a moment, because running replicas have yet to report their logs? */
+bool controller_expects_reports(struct controller *c, const struct controller_context *x,
+                                const struct elect_leaders_request *request);
 void controller_alter_partition_reassignments(struct controller *c, const struct controller_context *x,
                                               const struct alter_partition_reassignments_request *request,
                                               struct alter_partition_reassignments_response *response,
@@ -263,7 +271,7 @@ void controller_alter_partition(struct controller *c, const struct controller_co
 
 /* Time has passed. Fences lost brokers, some for each call, and silent ones, one for each call. A thousand
  * partitions for each call return to their preferred leaders, or get a leader by an unclean election if their
- * topic allows it. Delegation tokens whose time is over are removed. */
+ * topic or their replicas' reports allow it. Delegation tokens whose time is over are removed. */
 void controller_tick(struct controller *c, const struct controller_context *x, struct record_list *records);
 /* A heartbeat has arrived, and may wait for its turn. The session counts from now. */
 void controller_heard(struct controller *c, int32_t broker, int64_t epoch, int64_t now_ms);
@@ -322,6 +330,10 @@ void controller_assign_replicas_to_dirs(struct controller *c, const struct contr
                                         const struct assign_replicas_to_dirs_request *request,
                                         struct assign_replicas_to_dirs_response *response,
                                         struct record_list *records);
+/* What a broker's logs of partitions without a leader hold. Elects those for which that is enough. */
+void controller_report_replicas(struct controller *c, const struct controller_context *x,
+                                const struct report_replicas_request *request,
+                                struct report_replicas_response *response, struct record_list *records);
 /* After an unclean election the broker has recovered the logs that it leads: RECOVERING becomes RECOVERED
  * (KIP-704). In the reference the leader's next AlterPartition reports that, which a partition with one
  * replica never sends. Errors as above. */

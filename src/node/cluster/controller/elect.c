@@ -63,9 +63,11 @@ void elections_add(struct controller *c, int32_t remove, int32_t add, int32_t un
     int64_t list = remove != NO_LEADER ? remove : unclean;
     if (add != NO_LEADER) list = leaderless_on(add);
 
+    /* A broker that is fenced or stops remains eligible; one that has crashed does not. */
+    bool only_in_sync =
+        remove != NO_LEADER || (unclean != NO_LEADER && image_feature(c->image, ELR_VERSION) == 0);
     for (struct refs r = refs_of(c, list); refs_next(&r);) {
-        /* A broker that is fenced or stops remains eligible; one that has crashed does not. */
-        if (remove != NO_LEADER && !is_in_sync(r.p, remove)) continue;
+        if (only_in_sync && !is_in_sync(r.p, (int32_t)list)) continue;
         change_for_broker(c, r.t, r.index, remove, add, unclean, records);
     }
 }
@@ -122,6 +124,10 @@ void election_add(struct controller *c, const struct topic *t, int32_t index, in
                   struct record_list *records) {
     ASSERT(remove != NO_LEADER);
     change_for_broker(c, t, index, remove, NO_LEADER, NO_LEADER, records);
+}
+
+void election_retry(struct controller *c, const struct topic *t, int32_t index, struct record_list *records) {
+    change_for_broker(c, t, index, NO_LEADER, NO_LEADER, NO_LEADER, records);
 }
 
 void elections_add_offline(struct controller *c, int32_t broker, const struct uuid *dirs, int32_t n,
@@ -216,7 +222,7 @@ void eligible_keep(struct controller *c, const struct topic *t, int32_t index, i
     if (p->isr_n > 0 && p->isr_n >= enough) return;
 
     if (min_isr <= 1 && elr.n > 1) {
-        bool last = p->last_known_elr_n == 1 && broker_ids_have(elr, p->last_known_elr[0]);
+        bool last = p->last_known_elr_n > 0 && broker_ids_have(elr, p->last_known_elr[0]);
         elr = broker_ids_one(&records->arena, last ? p->last_known_elr[0] : elr.v[0]);
     }
 
@@ -256,6 +262,7 @@ enum { PREFERRED = 0, UNCLEAN = 1 }; /* ElectionType */
 
 struct work {
     struct controller *c;
+    const struct controller_context *x;
     struct arena *arena;
     struct elect_leaders_response *response;
     struct record_list *records;
@@ -279,6 +286,7 @@ static struct api_error elect_partition(struct work *w, struct kstr name, int32_
     }
 
     if (p->leader != NO_LEADER) return api_error_of(KERR_ELECTION_NOT_NEEDED);
+    if (recovery_asks_replicas(w->c, p)) return recovery_force(w->c, w->x, t, index, w->records);
     if (run_election(w->c, t, index, ELECTION_UNCLEAN, w->records)) return API_OK;
     return api_error_of(KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
 }
@@ -352,10 +360,34 @@ static void fail_all(struct work *w, const struct elect_leaders_request *request
     }
 }
 
+static bool expects_report(struct controller *c, const struct controller_context *x, const struct topic *t,
+                           int32_t index) {
+    const struct partition *p = t ? topic_partition(t, index) : NULL;
+    return p && p->leader == NO_LEADER && recovery_asks_replicas(c, p) &&
+           recovery_expects_report(c, x, t, index);
+}
+
+bool controller_expects_reports(struct controller *c, const struct controller_context *x,
+                                const struct elect_leaders_request *request) {
+    if (request->election_type != UNCLEAN) return false;
+
+    if (request->topic_partitions_n < 0)
+        for (struct refs r = refs_of(c, NO_LEADER); refs_next(&r);)
+            if (expects_report(c, x, r.t, r.index)) return true;
+
+    for (int32_t i = 0; i < request->topic_partitions_n; i++) {
+        const struct elect_leaders_request_topic_partitions *named = &request->topic_partitions[i];
+        const struct topic *t = image_topic_by_name(c->image, named->topic.s, (size_t)named->topic.len);
+        for (int32_t k = 0; k < named->partitions_n; k++)
+            if (expects_report(c, x, t, named->partitions[k])) return true;
+    }
+    return false;
+}
+
 void controller_elect_leaders(struct controller *c, const struct controller_context *x,
                               const struct elect_leaders_request *request,
                               struct elect_leaders_response *response, struct record_list *records) {
-    struct work w = {c, x->arena, response, records, request->election_type};
+    struct work w = {c, x, x->arena, response, records, request->election_type};
     elect_leaders_response_init(response);
     if (request->topic_partitions_n == 0) return;
     if (w.type != PREFERRED && w.type != UNCLEAN) {

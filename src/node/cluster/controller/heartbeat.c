@@ -226,6 +226,7 @@ void controller_heartbeat(struct controller *c, const struct controller_context 
 
     renew_session(c, s, x->mono_ms);
     s->cut = s->lost = false;
+    s->has_no_disk = no_disk;
     s->alive = next != SHUTDOWN_NOW;
     s->metadata = request->current_metadata_offset;
     if (next != CONTROLLED_SHUTDOWN)

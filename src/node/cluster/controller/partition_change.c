@@ -3,14 +3,14 @@
  * A broker that leaves the in-sync set stays eligible (KIP-966) while that set is smaller than
  * min.insync.replicas. A leader must be in the in-sync set or, if that is empty, eligible; and it must be
  * acceptable: active, with its directory online. If no replica is left, there is no leader, and the last one
- * is remembered. It may return, even after a crash, as the only choice, which counts as unclean. The rules
- * are R-120 to R-127 and R-140 to R-143 of docs/replication.md; comments mark where we are stricter than the
- * reference.
+ * is remembered. Where the replicas can be asked what they hold, recovery.c chooses the next one. Otherwise
+ * the last leader may return, even after a crash. Both count as unclean. The rules are R-120 to R-127 and
+ * R-140 to R-143 of docs/replication.md; comments mark where we are stricter than the reference.
  *
  * Invariants, which check_decision asserts. They follow from the decision alone, whatever the image holds:
  *   1. A leader that the record names is acceptable, and in the in-sync set.
- *   2. An election is unclean only if the caller allows that, or if the last leader returns. The leader is
- *      then alone in the in-sync set and recovering, and nobody is eligible.
+ *   2. An election is unclean only if the caller allows that or names the leader, or if the last leader
+ *      returns. The leader is then alone in the in-sync set and recovering, and nobody is eligible.
  *   3. Replicas are eligible only while too few are in sync. None of them is in sync, leads, or has just
  *      returned from a crash. */
 #include "node/cluster/controller/partition_change.h"
@@ -79,13 +79,19 @@ bool unclean_election_allowed(struct controller *c, const struct topic *t) {
     return c->rules.unclean;
 }
 
+int32_t topic_min_isr(struct controller *c, const struct topic *t) {
+    load_topic_rules(c, t);
+    return c->rules.min_isr;
+}
+
 void partition_change_init(struct partition_change *x, struct controller *c, const struct topic *t,
                            int32_t index, struct record_list *records) {
     const struct partition *p = topic_partition(t, index);
     ASSERT(p && c->isrs.image == c->image);
     load_topic_rules(c, t);
 
-    *x = (struct partition_change){.image = c->image,
+    *x = (struct partition_change){.controller = c,
+                                   .image = c->image,
                                    .topic = t,
                                    .p = p,
                                    .index = index,
@@ -100,6 +106,7 @@ void partition_change_init(struct partition_change *x, struct controller *c, con
                                    .replicas = broker_ids_of(p->replicas, p->replicas_n),
                                    .adding = broker_ids_of(p->adding, p->adding_n),
                                    .removing = broker_ids_of(p->removing, p->removing_n),
+                                   .recovered = NO_LEADER,
                                    .moved = NO_LEADER,
                                    .arena = &records->arena};
 }
@@ -136,8 +143,24 @@ static bool is_acceptable(const struct partition_change *x, int32_t id) {
     return directory_online(x->image, x->p, id);
 }
 
+static bool asks_replicas(const struct partition_change *x) {
+    return recovery_asks_replicas(x->controller, x->p);
+}
+
+/* R-166. Without ELR, the last member of the ISR stays there even after a crash. The partition is then marked
+ * as recovering while it has no leader, which every version of the metadata can say, and which other
+ * controllers ignore. */
+static void mark_crashed_isr(struct partition_change *x) {
+    if (!x->elr_on && x->unclean != NO_LEADER && x->isr.n == 0 && asks_replicas(x)) x->recovery = RECOVERING;
+}
+
+static bool has_crashed_isr(const struct partition_change *x) {
+    return x->p->leader == NO_LEADER && x->p->leader_recovery_state == RECOVERING && asks_replicas(x);
+}
+
 static bool may_lead(const struct partition_change *x, int32_t id) {
-    bool candidate = broker_ids_have(x->isr, id) || (x->isr.n == 0 && broker_ids_have(x->elr, id));
+    bool candidate =
+        x->isr.n > 0 ? broker_ids_have(x->isr, id) && !has_crashed_isr(x) : broker_ids_have(x->elr, id);
     return candidate && is_acceptable(x, id);
 }
 
@@ -155,10 +178,11 @@ static int32_t elect_clean(const struct partition_change *x) {
 /* A replica that may lack committed records, or NO_LEADER. */
 static int32_t elect_unclean(const struct partition_change *x) {
     const struct partition *p = x->p;
+    if (asks_replicas(x)) return NO_LEADER; /* not before they have reported */
 
     /* if nobody is in sync or eligible, the last leader may return, whatever the topic allows. */
     bool none_left = x->elr_on && x->elr.n == 0 && x->isr.n == 0;
-    if (none_left && p->last_known_elr_n == 1 && is_acceptable(x, p->last_known_elr[0]))
+    if (none_left && p->last_known_elr_n > 0 && is_acceptable(x, p->last_known_elr[0]))
         return p->last_known_elr[0];
 
     if (x->election != ELECTION_UNCLEAN) return NO_LEADER; /* */
@@ -191,8 +215,8 @@ static void compute_elr(struct partition_change *x) {
 
 /* Sets the leader in the record if it changes. True: by an unclean election. */
 static bool set_leader(struct partition_change *x, struct partition_change_record *rec) {
-    int32_t leader = elect_clean(x);
-    bool unclean = false;
+    bool unclean = x->recovered != NO_LEADER;
+    int32_t leader = unclean ? x->recovered : elect_clean(x);
     if (leader == NO_LEADER) {
         leader = elect_unclean(x);
         unclean = leader != NO_LEADER;
@@ -213,18 +237,6 @@ static bool set_leader(struct partition_change *x, struct partition_change_recor
         if (x->p->leader_recovery_state != RECOVERING) rec->leader_recovery_state = RECOVERING;
     }
     return unclean;
-}
-
-/* The last leader is remembered when the partition loses it, and forgotten when there is one again. */
-static void set_last_leader(const struct partition_change *x, struct partition_change_record *rec) {
-    if (!x->elr_on) return;
-    if (rec->leader == NO_LEADER && x->p->leader != NO_LEADER && x->p->last_known_elr_n == 0) {
-        rec->last_known_elr = broker_ids_one(x->arena, x->p->leader).v;
-        rec->last_known_elr_n = 1;
-    } else if (rec->leader >= 0 && x->p->last_known_elr_n > 0) {
-        rec->last_known_elr = NULL;
-        rec->last_known_elr_n = 0;
-    }
 }
 
 /* ---- who the replicas are ---- */
@@ -328,6 +340,46 @@ static struct broker_ids isr_after(const struct partition *p, const struct parti
     return rec->isr_n < 0 ? broker_ids_of(p->isr, p->isr_n) : broker_ids_of(rec->isr, rec->isr_n);
 }
 
+/* R-162. Did the replica have all committed records when it left the ISR and the ELR, and does it still have
+ * what a crash has left of them? The caller knows that nothing was committed since. */
+static bool is_last_known(const struct partition_change *x, const struct partition_change_record *rec,
+                          int32_t id, bool has_leader) {
+    const struct partition *p = x->p;
+    if (broker_ids_have(isr_after(p, rec), id) || broker_ids_have(x->elr, id)) return false;
+
+    /* It has started over in a new directory, or is about to. */
+    if (has_leader && id == x->moved && !directory_online(x->image, p, id)) return false;
+
+    if (id_list_has(p->last_known_elr, p->last_known_elr_n, id)) return true;
+    bool was_eligible = id_list_has(p->isr, p->isr_n, id) || id_list_has(p->elr, p->elr_n, id);
+    return was_eligible && (id == x->unclean || x->recovered != NO_LEADER);
+}
+
+/* The last known ELR. While the partition has no leader, it begins with the last one, which is all that the
+ * reference keeps there (R-124). Where elections ask the replicas, those that have crashed follow (R-162). */
+static void set_last_known(const struct partition_change *x, struct partition_change_record *rec) {
+    const struct partition *p = x->p;
+    bool has_leader = (rec->leader == LEADER_STAYS ? p->leader : rec->leader) != NO_LEADER;
+    if (!x->elr_on) return;
+
+    struct broker_ids known = {0};
+    if (!has_leader || isr_after(p, rec).n < x->min_isr) known = alloc_ids(x->arena, x->replicas.n + 1);
+    if (!has_leader && p->leader != NO_LEADER) known.v[known.n++] = p->leader;
+    if (!has_leader && p->leader == NO_LEADER && p->last_known_elr_n > 0)
+        known.v[known.n++] = p->last_known_elr[0];
+
+    /* After a forced election the history is the new leader's, and no other replica is known to have it. */
+    bool keeps_crashed = known.v && x->outcome != RECOVERY_FORCED && asks_replicas(x);
+    for (int32_t i = 0; keeps_crashed && i < x->replicas.n; i++) {
+        int32_t id = x->replicas.v[i];
+        if (!broker_ids_have(known, id) && is_last_known(x, rec, id, has_leader)) known.v[known.n++] = id;
+    }
+
+    if (same_ids(known, p->last_known_elr, p->last_known_elr_n)) return;
+    rec->last_known_elr = known.v;
+    rec->last_known_elr_n = known.n;
+}
+
 /* a replica that leaves the assignment needs a new leader epoch, even if the leader stays. */
 static bool drops_replica(const struct partition_change *x) {
     return !all_in(broker_ids_of(x->p->replicas, x->p->replicas_n), x->replicas);
@@ -349,8 +401,8 @@ static void check_decision(const struct partition_change *x, const struct partit
            (is_acceptable(x, rec->leader) && broker_ids_have(isr_after(p, rec), rec->leader)));
 
     if (unclean) {
-        bool was_last_leader = p->last_known_elr_n == 1 && rec->leader == p->last_known_elr[0];
-        ASSERT(x->election == ELECTION_UNCLEAN || was_last_leader);
+        bool was_last_leader = p->last_known_elr_n > 0 && rec->leader == p->last_known_elr[0];
+        ASSERT(x->election == ELECTION_UNCLEAN || was_last_leader || rec->leader == x->recovered);
         ASSERT(rec->isr_n == 1 && x->elr.n == 0);
         ASSERT(rec->leader_recovery_state == RECOVERING || p->leader_recovery_state == RECOVERING);
     }
@@ -371,8 +423,9 @@ bool partition_change_add(struct partition_change *x, struct record_list *record
     rec->partition_id = x->index;
 
     /* Each step needs the result of the one before: the replicas, the eligible ones, the leader, the ISR. */
-    complete_reassignment(x);
+    if (x->recovered == NO_LEADER) complete_reassignment(x); /* it might remove that replica */
     compute_elr(x);
+    mark_crashed_isr(x);
     bool unclean = set_leader(x, rec);
     set_isr(x, rec, unclean);
 
@@ -381,12 +434,13 @@ bool partition_change_add(struct partition_change *x, struct record_list *record
     check_decision(x, rec, unclean);
     if (rec->leader == LEADER_STAYS && shrinks_isr_before_3_6(x, rec)) rec->leader = p->leader;
 
-    set_last_leader(x, rec);
+    set_last_known(x, rec);
     set_assignment(x, rec);
     if (!unclean && x->recovery != p->leader_recovery_state) rec->leader_recovery_state = x->recovery;
     if (is_empty_record(rec)) return false;
 
-    if (unclean && x->replicas.n > 1) /* an only replica has all that there is */
+    /* An only replica has all that there is, and recovery.c logs its own elections. */
+    if (unclean && x->replicas.n > 1 && x->recovered == NO_LEADER)
         LOG_LIMITED(LOG_WARN, "control", "%s-%d: unclean election of broker %d; records may be lost",
                     x->topic->name, x->index, rec->leader);
     record_add_partition_change(records, mv_partition_version(x->image->metadata_version), rec);

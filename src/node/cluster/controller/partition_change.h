@@ -15,12 +15,21 @@ enum { LEADER_STAYS = -2 };             /* of the record: NO_LEADER_CHANGE */
  * replica as a last resort; the first replica even if another one leads. */
 enum election { ELECTION_ONLINE, ELECTION_UNCLEAN, ELECTION_PREFERRED };
 
+/* What the replicas' reports say of the leader that they have led to (recovery.h). */
+enum recovery_outcome {
+    RECOVERY_NONE,   /* there is no such leader */
+    RECOVERY_PROVEN, /* it has every acknowledged record */
+    RECOVERY_BEST,   /* no replica has more of them */
+    RECOVERY_FORCED  /* it is the best one at hand, and the topic or an operator wants no waiting */
+};
+
 struct broker_ids { /* of the image, or in an arena of the change; read only */
     int32_t *v;
     int32_t n;
 };
 
 struct partition_change {
+    const struct controller *controller;
     const struct image *image;
     const struct topic *topic;
     const struct partition *p;
@@ -30,6 +39,8 @@ struct partition_change {
     int32_t min_isr;
     bool elr_on;
     enum election election;
+    int32_t recovered; /* the leader that the replicas' reports have led to, or NO_LEADER */
+    enum recovery_outcome outcome;
     int8_t recovery;                                        /* as the leader reports */
     struct broker_ids isr, elr, replicas, adding, removing; /* the new values; elr follows from them */
     int32_t moved; /* a replica that is in another directory, or NO_LEADER */
@@ -54,6 +65,8 @@ void partition_change_init(struct partition_change *x, struct controller *c, con
 bool partition_change_loses(const struct partition_change *x, int32_t id); /* is it in x->lost? */
 /* Adds the record; false: there is no difference. */
 bool partition_change_add(struct partition_change *x, struct record_list *records);
+/* The effective min.insync.replicas of a topic. */
+int32_t topic_min_isr(struct controller *c, const struct topic *t);
 /* The effective unclean.leader.election.enable of a topic. */
 bool unclean_election_allowed(struct controller *c, const struct topic *t);
 

@@ -8,6 +8,7 @@
 #include "kafka/wire/kerr.h"
 #include "node/cluster/controller/controller.h"
 #include "node/cluster/controller/isr_index.h"
+#include "node/cluster/controller/recovery.h"
 #include "node/cluster/controller/token_index.h"
 
 /* What the controller knows of a broker that is not in the log (BrokerHeartbeatManager,
@@ -23,6 +24,7 @@ struct session {
     bool own;           /* it runs in this process: alive as long as we are */
     bool cut;           /* its connection has ended, or it never had one */
     bool lost;          /* its process has ended, and it is not fenced yet */
+    bool has_no_disk;   /* its last heartbeat named all its directories as offline */
 };
 
 /* Processes of brokers that have ended shortly after each other. Times are monotonic. */
@@ -50,7 +52,9 @@ struct controller {
     int64_t balance_ms, unclean_ms, leaderless_ms, expiry_ms, idle_ms; /* when it is time for these */
     struct ended_brokers ended;
     struct sweep balance, unclean, leaderless;
-    struct { /* of the topic that was asked for last in this image */
+    struct recoveries recoveries;
+    VEC(int32_t) voters; /* of the quorum */
+    struct {             /* of the topic that was asked for last in this image */
         const struct topic *topic;
         int32_t min_isr;
         bool unclean;
@@ -168,6 +172,8 @@ void elections_add_restarted(struct controller *c, const struct broker *b, struc
 /* The same for one partition, when a broker can no longer lead it. */
 void election_add(struct controller *c, const struct topic *t, int32_t index, int32_t remove,
                   struct record_list *records);
+/* Holds whatever election a partition without a leader allows. */
+void election_retry(struct controller *c, const struct topic *t, int32_t index, struct record_list *records);
 /* For partitions that the broker has in one of these directories. */
 void elections_add_offline(struct controller *c, int32_t broker, const struct uuid *dirs, int32_t n,
                            struct record_list *records);

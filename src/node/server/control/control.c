@@ -23,6 +23,7 @@
 #include "node/server/control/ask_quorum.h"
 #include "node/server/control/broker_life.h"
 #include "node/server/control/config_hooks.h"
+#include "node/server/control/held_elections.h"
 #include "node/server/control/quorum.h"
 #include "node/server/control/registration.h"
 #include "node/server/control/roll_call.h"
@@ -73,10 +74,19 @@ static void own_written(struct kraft_write *w, int err) {
     free(w);
 }
 
+static void update_voters(struct control *c) {
+    const struct voters *voters = raft_history_last(raft_history(kraft_core(c->kraft)));
+    int32_t ids[VOTERS_MAX];
+    for (int32_t i = 0; i < voters->n; i++) ids[i] = voters->v[i].id;
+    controller_set_voters(c->controller, ids, voters->n);
+}
+
 /* The controller decides on all that is appended. Leadership may have been lost, and on_role not called yet.
  */
 static void refresh(struct control *c) {
-    if (control_decides(c)) controller_set_image(c->controller, kraft_latest(c->kraft));
+    if (!control_decides(c)) return;
+    controller_set_image(c->controller, kraft_latest(c->kraft));
+    update_voters(c);
 }
 
 static bool is_too_far_ahead(const struct control *c) {
@@ -155,6 +165,8 @@ void control_decide(struct control *c, struct decision *d) {
     if (d->key == API_BROKER_REGISTRATION && control_decides(c) &&
         controller_doubts_former(c->controller, &d->context, d->in))
         suspects_ask_former(c->suspects, d);
+    else if (d->key == API_ELECT_LEADERS)
+        held_elections_decide(c->held_elections, d);
     else
         control_decide_now(c, d);
 }
@@ -202,6 +214,7 @@ static void claim(struct control *c) {
     struct controller_context x = {0};
     record_list_init(&records);
     set_context(c, &x);
+    update_voters(c);
     controller_claim(c->controller, &x, kraft_latest(c->kraft), kraft_in_transaction(c->kraft),
                      kraft_bootstrap(c->kraft), &records);
     c->active = true;
@@ -389,6 +402,7 @@ struct control *control_create(struct node *node) {
     cond_init(&c->ended);
     hashmap_init(&c->creating, node->seed);
     c->to = to_controller_create(node);
+    c->held_elections = held_elections_create(c);
     return c;
 }
 
@@ -512,6 +526,7 @@ void control_stop(struct control *c) {
     kraft_flush(c->kraft);
     c->active = false;
     kraft_quit(c->kraft); /* a majority may have gone before what it was asked for was committed */
+    held_elections_release(c->held_elections);
     to_controller_end(c->to);
 }
 
@@ -560,6 +575,7 @@ void control_destroy(struct control *c) {
     to_controller_destroy(c->to);
     if (c->controller) controller_free(c->controller);
     suspects_free(c->suspects);
+    held_elections_destroy(c->held_elections);
     hashmap_free(&c->creating);
     cond_destroy(&c->ended);
     mutex_destroy(&c->lock);

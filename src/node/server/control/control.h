@@ -22,6 +22,7 @@
 #include "node/server/observe/audit/changes.h"
 
 struct broker_life;
+struct held_elections;
 struct node;
 struct quorum;
 struct registration;
@@ -46,7 +47,8 @@ struct control {
     struct registration *registration; /* as a controller */
     struct broker_life *life;          /* as a broker */
     struct suspects *suspects;         /* NULL when `controller` is */
-    struct hashmap creating;           /* control/auto_create: names for which the controller was asked */
+    struct held_elections *held_elections;
+    struct hashmap creating; /* control/auto_create: names for which the controller was asked */
     /* For /metrics; written by the control thread. */
     struct channel_traffic quorum_traffic;
     struct counter unclean_elections;
@@ -108,7 +110,8 @@ struct decision {
 };
 
 void control_decide(struct control *c, struct decision *d);
-/* The same, once it is known whether the former process of a broker that registers still answers. */
+/* The same, without first waiting for anything: for the former process of a broker that registers, or for the
+ * replicas' reports before an unclean election. */
 void control_decide_now(struct control *c, struct decision *d);
 /* Would the question be decided now? `active` may be behind: it is what the other threads have been told. */
 bool control_decides(const struct control *c);

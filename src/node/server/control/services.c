@@ -45,6 +45,7 @@ SERVICE(heartbeat)
 SERVICE(register_controller)
 SERVICE(allocate_producer_ids)
 SERVICE(assign_replicas_to_dirs)
+SERVICE(report_replicas)
 
 static void list_reassignments(struct control *c, const struct controller_context *x, int16_t version,
                                const void *in, void *out, struct record_list *records) {
@@ -123,6 +124,7 @@ service_command *service_find(int16_t key) {
     case API_CONTROLLER_REGISTRATION: return register_controller;
     case API_ALLOCATE_PRODUCER_IDS: return allocate_producer_ids;
     case API_ASSIGN_REPLICAS_TO_DIRS: return assign_replicas_to_dirs;
+    case API_REPORT_REPLICAS: return report_replicas;
     case API_ALTER_MIRRORS: return alter_mirrors;
     default: return NULL;
     }

@@ -22,6 +22,7 @@
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/repairer.h"
+#include "node/server/partitions/reporter.h"
 #include "node/server/tiering/tiering.h"
 #include "node/storage/directory/logdir.h"
 
@@ -51,6 +52,7 @@ void node_start_broker_parts(struct node *n) {
     n->partitions->key_indexer = key_indexer_create(n);
     n->partitions->housekeeping = housekeeping_start(n);
     n->partitions->cleaners = cleaners_start(n);
+    n->partitions->reporter = reporter_create(n);
     n->coordinators = coordinators_start(n, n->image);
     if (n->tiering) tiering_start(n->tiering, n->partitions->replicas);
     copier_load(n->copier, n->image);

@@ -24,6 +24,7 @@
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/node_replicas.h"
 #include "node/server/partitions/partitions.h"
+#include "node/server/partitions/reporter.h"
 #include "node/server/share_fetch/shares.h"
 #include "node/server/links/copy/copier.h"
 #include "node/server/tiering/tiering.h"
@@ -92,6 +93,7 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     node_set_image(n, delta->after); /* from here on, requests see the change */
 
     if (partitions->replicas) replicas_leave(partitions->replicas, delta);
+    if (partitions->reporter) reporter_apply(partitions->reporter, delta);
     if (n->coordinators) coordinators_apply(n->coordinators, delta);
     if (n->shares) shares_apply(n->shares, delta);
     validator_apply(n->validator, delta);

@@ -39,6 +39,7 @@
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/repairer.h"
+#include "node/server/partitions/reporter.h"
 #include "node/server/partitions/scrubber.h"
 #include "node/server/share_fetch/shares.h"
 #include "node/server/links/copy/copier.h"
@@ -116,6 +117,7 @@ static void free_node(struct node *n) {
     for (int i = 0; i < n->endpoints_n; i++) free((char *)(uintptr_t)n->endpoints[i].host);
     free(n->endpoints);
     assignments_destroy(n->partitions->assignments);
+    reporter_destroy(n->partitions->reporter);
     free(n->dirs->logdirs);
     free(n->dirs->directory_ids);
     free(n->dirs->watch);

@@ -17,6 +17,7 @@ struct mover;
 struct remote_reader;
 struct repairer;
 struct replicas;
+struct reporter;
 struct scrubber;
 
 struct partitions {
@@ -30,6 +31,7 @@ struct partitions {
     struct mover *mover;
     struct remote_reader *remote; /* NULL: tiered storage is off */
     struct repairer *repairer;
+    struct reporter *reporter;
     struct scrubber *scrubber; /* a controller has this one, too: for its metadata */
     bool rack_aware;           /* replica.selector.class sends consumers to a replica in their rack */
     int32_t fetch_max_bytes;

@@ -1,0 +1,199 @@
+"""Elections that ask the replicas (R-160 to R-167), in clusters of real nodes. A power cut is played by kill -9, and by
+removing the shared memory from which a node would learn that its machine has kept running."""
+
+import os
+import pathlib
+import shutil
+import signal
+
+from lib import wire
+from lib.broker import ottla_binary
+from lib.case import case, equal, main, run, wait_for
+from lib.nodes import BOTH, Nodes
+from lib.records import batch, headers_of, records_of
+
+PATIENCE = 90
+VALUES = [b"value %d" % n for n in range(30)]
+FAST = {"broker_session_timeout_ms": 6000, "broker_heartbeat_interval_ms": 200}
+FLUSHED = {"log_flush_interval_messages": 1, "min_insync_replicas": 2, **FAST}
+
+
+def create(nodes, replicas, **configs):
+    """The topic t, with one partition."""
+    placed = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": [{"brokerIds": list(replicas)}],
+              "configs": [{"name": key.replace("_", "."), "value": str(value)} for key, value in configs.items()]}
+    first = nodes[replicas[0]]
+    equal(wire.errors_in(first.ask("CreateTopics", 7, topics=[placed], timeoutMs=10000)), {0}, "the creation")
+    nodes.in_sync(first, "t", len(replicas))
+
+
+def leader_of(node):
+    """As that node knows it; None if there is none."""
+    partitions = node.partitions("t")
+    return partitions[0]["leaderId"] if partitions and partitions[0]["leaderId"] >= 0 else None
+
+
+def write(nodes, via, values):
+    """One batch for each value. Returns the offset of the last one."""
+
+    def acknowledged(value):
+        leader = leader_of(via)
+        data = [{"name": "t", "partitionData": [{"index": 0, "records": batch([value])}]}]
+        answer = leader and nodes[leader].ask("Produce", 9, acks=-1, timeoutMs=10000, topicData=data)
+        return answer and wire.errors_in(answer) == {0} and answer["responses"][0]["partitionResponses"][0]
+
+    return [wait_for(lambda v=value: acknowledged(v), "a write", PATIENCE) for value in values][-1]["baseOffset"]
+
+
+def read(nodes, via):
+    """The values that the leader serves, after one more write has shown that it has settled; without that one."""
+    end = write(nodes, via, [b"probe"])
+
+    def fetched():
+        leader = leader_of(via)
+        asked = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": 0, "partitionMaxBytes": 1 << 20}]}]
+        answer = leader and nodes[leader].ask("Fetch", 12, replicaId=-1, topics=asked)
+        data = answer and answer["responses"] and answer["responses"][0]["partitions"][0]["records"]
+        records = [record for _, raw in headers_of(data or b"") for record in records_of(raw)]
+        return records and records[-1][0] >= end and records
+
+    return [value for _, _, value, _ in wait_for(fetched, "the records", PATIENCE) if value != b"probe"]
+
+
+def stop(node):
+    node.signal(signal.SIGTERM)
+    equal(node.ended(), 0, f"the status of node {node.id}")
+
+
+def cut_power(*nodes):
+    for node in nodes:
+        node.freeze()  # so that none outlives another
+    for node in nodes:
+        node.kill()
+        os.unlink(f"/dev/shm/ottla-{pathlib.Path(node.data, '.ottla-boot').read_text(encoding='ascii').split()[1]}")
+
+
+def boot_in_order(nodes, *numbers):
+    """The last one starts when the others have registered, but before the controller would miss it."""
+    for number in numbers[:-1]:
+        nodes[number].start()
+    for number in numbers[:-1]:
+        wait_for(lambda n=number: n in (nodes[n].brokers() or ()), f"broker {number} to serve", PATIENCE)
+    nodes[numbers[-1]].start()
+    nodes.complete(PATIENCE)
+
+
+def ottla(node, *words, status=0):
+    return run([ottla_binary(), *words, "-b", node.bootstrap], status=status)
+
+
+# ---- a power cut of all machines ----
+
+
+def last_to_boot_has_lost(damage, **options):
+    with Nodes(BOTH, BOTH, BOTH, **{**FLUSHED, "broker_session_timeout_ms": 60000}, **options) as nodes:
+        create(nodes, (1, 2, 3))
+        write(nodes, nodes[1], VALUES)
+        cut_power(*nodes.all)
+        damage(nodes[3])
+
+        boot_in_order(nodes, 1, 2, 3)
+        equal(read(nodes, nodes[1]), VALUES, "the records")
+        nodes.in_sync(nodes[1], "t", 3)
+
+
+def remove_folder(node):
+    shutil.rmtree(pathlib.Path(node.data, "t-0"))
+
+
+def flip_bit_in_last_record(node):
+    """In the journal, which alone had it on disk. The node takes that for a write that the power cut has torn."""
+    segment = next(pathlib.Path(node.data, "t-0").glob("*.log"))
+    last = list(headers_of(segment.read_bytes()))[-1][1]
+    os.truncate(segment, segment.stat().st_size - len(last))
+
+    journal, = [path for path in pathlib.Path(node.data).glob(".ottla-journal-*") if VALUES[-1] in path.read_bytes()]
+    with open(journal, "r+b") as f:
+        f.seek(journal.read_bytes().index(VALUES[-1]))
+        f.write(bytes([VALUES[-1][0] ^ 1]))
+
+
+@case(seconds=240, needs=())
+def the_last_to_boot_has_lost_a_folder():
+    last_to_boot_has_lost(remove_folder)
+
+
+@case(seconds=240, needs=())
+def the_last_to_boot_has_lost_the_end_of_its_journal():
+    last_to_boot_has_lost(flip_bit_in_last_record)
+
+
+@case(seconds=240, needs=())
+def the_same_in_a_cluster_without_eligible_replicas():
+    last_to_boot_has_lost(flip_bit_in_last_record, release="3.9")
+
+
+@case(seconds=240, needs=())
+def one_machine_stays_down():
+    with Nodes(BOTH, BOTH, BOTH, **FLUSHED) as nodes:
+        create(nodes, (3, 1, 2))
+        write(nodes, nodes[1], VALUES)
+        cut_power(*nodes.all)
+
+        nodes[1].start()
+        nodes[2].start()
+        equal(read(nodes, nodes[1]), VALUES, "the records")
+
+
+@case(seconds=240, needs=())
+def a_new_controller_hears_from_the_replicas_again():
+    """Brokers 4 and 5 have reported to the first controller, which waits for broker 6."""
+    with Nodes("controller", "controller", "controller", "broker", "broker", "broker", min_insync_replicas=3, **FAST) as nodes:
+        create(nodes, (4, 5, 6))
+        write(nodes, nodes[4], VALUES)
+        cut_power(nodes[4], nodes[5], nodes[6])
+        remove_folder(nodes[6])
+        nodes[4].start()
+        nodes[5].start()
+        nodes.complete(PATIENCE)
+
+        quorum = [{"topicName": "__cluster_metadata", "partitions": [{"partitionIndex": 0}]}]
+        stop(nodes[nodes[4].ask("DescribeQuorum", 0, topics=quorum)["topics"][0]["partitions"][0]["leaderId"]])
+        nodes[6].start()
+        equal(read(nodes, nodes[4]), VALUES, "the records")
+
+
+# ---- unclean elections ----
+
+
+def only_the_leader_has_all(nodes):
+    """Broker 2 is empty, broker 3 has 20 records, and broker 4, which had all, is down. The first two are stopped."""
+    create(nodes, (4, 2, 3), min_insync_replicas=1)
+    stop(nodes[2])
+    write(nodes, nodes[4], VALUES[:20])
+    stop(nodes[3])
+    write(nodes, nodes[4], VALUES[20:])
+    stop(nodes[4])
+
+
+@case(seconds=240, needs=())
+def a_topic_that_allows_unclean_elections_gets_the_best_replica():
+    with Nodes(BOTH, "broker", "broker", "broker", **FAST) as nodes:
+        only_the_leader_has_all(nodes)
+        boot_in_order(nodes, 2, 3)
+        ottla(nodes[1], "topic", "alter", "t", "-c", "unclean.leader.election.enable=true")
+        equal(read(nodes, nodes[1]), VALUES[:20], "the records")
+
+
+@case(seconds=240, needs=())
+def so_does_a_client_that_asks_for_one():
+    with Nodes(BOTH, "broker", "broker", "broker", **FAST) as nodes:
+        only_the_leader_has_all(nodes)
+        boot_in_order(nodes, 2, 3)
+        answer = nodes[1].ask("ElectLeaders", 2, electionType=1, topicPartitions=[{"topic": "t", "partitions": [0]}], timeoutMs=10000)
+        equal(wire.errors_in(answer), {0}, "the election")
+        equal(read(nodes, nodes[1]), VALUES[:20], "the records")
+
+
+if __name__ == "__main__":
+    main()
