@@ -11,6 +11,7 @@ from typing import Any
 from lib import certificates, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import check, equal, main, run, wait_for
+from lib.disks import Disk
 from lib.incidents import PATIENCE, Finding, Scene, again_and_again, incident
 from lib.nodes import BOTH, Nodes
 from lib.why import HOUR_MS, produce
@@ -59,6 +60,33 @@ def a_disk_is_nearly_full() -> None:
         lower_retention(scene, finding)
         scene.all_clear()
         equal(scene.ottla("consume", "orders", "-e"), "kept\n", "the records of another topic")
+
+
+@incident("DiskFull")
+def a_disk_is_full() -> None:
+    with scene_on_a_small_disk() as (scene, c):
+        write_clicks(c, 1)
+        wait_for(lambda: produce(c, "clicks", [bytes(512 << 10)], age_ms=HOUR_MS), "the disk to fill", PATIENCE, pause=0)
+
+        lower_retention(scene, scene.all_name("DiskFull", why=("node", "1"), node=1))
+        scene.all_clear()
+        write_clicks(c, 1)
+
+
+@incident("DiskHanging")
+def a_disk_hangs() -> None:
+    """The alerts need a topic on a disk that works."""
+    with Disk() as slow, tempfile.TemporaryDirectory(prefix="ottla-disk-") as folder:
+        directory = f"{slow.at}/data"
+        settings = {"log.dirs": f"{folder}/data,{directory}", "cordoned.log.dirs": directory}
+        with Scene(settings=settings) as scene, slow.thawed_at_the_end():
+            scene.all_clear()
+            slow.freeze(True)
+            finding = scene.all_name("DiskHanging", why=("node", "1"), node=1, directory=directory)
+            check(f"{directory}: hangs" in scene.follow(finding), "the advice does not name the disk")
+
+            slow.freeze(False)
+            scene.all_clear()
 
 
 @incident("DiskFilling")

@@ -324,30 +324,5 @@ def disk(path, megabytes):
         subprocess.run(["umount", "--lazy", path], check=True)
 
 
-@case(needs=())
-def a_full_disk_can_be_started_again():
-    """A node whose disk is full can be started to reduce the retention, with the space that it has reserved
-    for this."""
-    quick = {"log_retention_check_interval_ms": "100", "log_segment_delete_delay_ms": "0", "log_initial_task_delay_ms": "0"}
-    with Node("data", **quick) as node, disk(node.data, 48):
-        node.start()
-        node.fill()
-        wait_for(lambda: os.path.exists(node.dir("data/.ottla-reserve")), "the reserve")
-        with open(node.dir("data/t-0/filler"), "wb", buffering=0) as f, contextlib.suppress(OSError):
-            while f.write(bytes(1 << 20)):
-                pass
-        with contextlib.suppress(ConnectionError, wire.Closed):  # a checkpoint may have ended it already
-            check(not node.write(bytes(10000)), "written without room")
-        equal(node.process.wait(20), 1, "its end")
-        for start in ("first", "second"):  # to lower log.retention.hours takes another start
-            node.kill()
-            node.start()
-            node.wait_for_ends([1] * SPREAD, "what can be read")
-            check(not node.write(), f"the {start} start gives the reserve to producers")
-        node.call("DeleteTopics", 5, timeoutMs=9000, topicNames=["t"])
-        wait_for(lambda: "has room again" in node.log_tail(), "room")
-        node.fill()
-
-
 if __name__ == "__main__":
     main()

@@ -6,8 +6,8 @@ from directories_cases import disk
 from lib import wire
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
+from lib.disks import Disk
 from lib.records import batch
-from slow_disk_cases import Disk
 
 KAFKA_STORAGE_ERROR = 56
 

@@ -4,7 +4,6 @@ import contextlib
 import os
 import shutil
 import subprocess
-import tempfile
 import threading
 import urllib.request
 from unittest import mock
@@ -12,56 +11,12 @@ from unittest import mock
 from lib import wire
 from lib.broker import Broker, free_port
 from lib.case import Skip, case, check, equal, main, wait_for
+from lib.disks import Disk
 from lib.records import batch
 
 MB = 1 << 20
 NEWER = 20  # batches
 STUCK = 12  # clients at once: more than Apache Kafka has threads for requests
-
-
-def run(*command):
-    return subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()
-
-
-class Disk:
-    """A file system that can be frozen: then each write to it hangs in the kernel."""
-
-    def __enter__(self):
-        self.folder, self.frozen, self.device = tempfile.mkdtemp(prefix="ottla-disk-"), False, None
-        self.image, self.at = os.path.join(self.folder, "image"), os.path.join(self.folder, "disk")
-        os.mkdir(self.at)
-        try:
-            run("truncate", "-s", "64M", self.image)
-            self.device = run("losetup", "--find", "--show", self.image)
-            run("mkfs.ext4", "-q", self.device)
-            run("mount", self.device, self.at)
-        except (OSError, subprocess.CalledProcessError) as e:
-            self.__exit__()
-            raise Skip(f"no file system can be mounted here: {e}") from e
-        return self
-
-    @contextlib.contextmanager
-    def thawed_at_the_end(self):
-        try:
-            yield
-        finally:
-            self.freeze(False)
-
-    def freeze(self, on):
-        if on != self.frozen and os.path.ismount(self.at):
-            run("fsfreeze", "--freeze" if on else "--unfreeze", self.at)
-            self.frozen = on
-
-    def __exit__(self, *_):
-        self.freeze(False)
-        if os.path.ismount(self.at):
-            run("umount", self.at)
-        if self.device:
-            run("losetup", "--detach", self.device)
-        with contextlib.suppress(OSError):
-            os.unlink(self.image)
-        os.rmdir(self.at)
-        os.rmdir(self.folder)
 
 
 def two_disks(disk):

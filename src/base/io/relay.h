@@ -28,7 +28,7 @@
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 
-enum { RELAY_MS = 10, RELAY_MOST = 32 };
+enum { RELAY_MS = 10, RELAY_MOST = 1024 };
 
 struct relay_watch;
 

@@ -54,7 +54,8 @@ static void print_usage(struct admin *a, const struct usage *u) {
 
     print_escaped("%s: ", admin_cstr(a, d->log_dir));
     if (d->error_code) {
-        printf("offline (%s)\n", kerr_name(d->error_code));
+        bool hangs = d->error_code == KERR_REQUEST_TIMED_OUT;
+        printf("%s (%s)\n", hangs ? "hangs" : "offline", kerr_name(d->error_code));
         return;
     }
 

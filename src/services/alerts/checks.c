@@ -168,8 +168,27 @@ static void each_directory(struct look *l, void (*check)(struct look *l, const s
     }
 }
 
+/* Apache Kafka does not answer at all while a disk hangs. */
+static bool is_hanging(const struct seen_directory *d) {
+    return d->failure && !strcmp(d->failure, "REQUEST_TIMED_OUT");
+}
+
+static bool is_full(const struct seen_directory *d) { return !d->failure && d->total > 0 && d->free == 0; }
+
+static void judge_hang(struct look *l, const struct seen_directory *d, const struct subject *s) {
+    if (!is_hanging(d)) return;
+    look_found(l, s, look_text(l, "log directory %s of broker %d hangs", d->path, d->node),
+               "its disk does not answer, and only partitions with a replica elsewhere are served", NULL);
+}
+
+static void judge_fullness(struct look *l, const struct seen_directory *d, const struct subject *s) {
+    if (!is_full(d)) return;
+    look_found(l, s, look_text(l, "log directory %s of broker %d is full", d->path, d->node),
+               "its disk has too few bytes or inodes left, so it refuses new records", NULL);
+}
+
 static void judge_failure(struct look *l, const struct seen_directory *d, const struct subject *s) {
-    if (!d->failure) return;
+    if (!d->failure || is_hanging(d)) return;
     look_found(
         l, s, look_text(l, "log directory %s of broker %d has failed", d->path, d->node),
         look_text(l, "its disk is full, broken or gone (%s), and its replicas are offline", d->failure),
@@ -177,11 +196,11 @@ static void judge_failure(struct look *l, const struct seen_directory *d, const 
 }
 
 static void judge_room(struct look *l, const struct seen_directory *d, const struct subject *s) {
-    if (d->failure || d->total <= 0) return;
+    if (d->failure || d->total <= 0 || is_full(d)) return;
     double percent = 100 * (double)d->free / (double)d->total;
     if (percent >= (double)l->values->threshold) return;
     look_found(l, s, look_text(l, "broker %d has %.0f %% of its disk left", d->node, percent),
-               look_text(l, "%s of %s are free in %s; a log directory goes offline when it is full",
+               look_text(l, "%s of %s are free in %s; a full log directory takes no records",
                          look_bytes(l, (double)d->free), look_bytes(l, (double)d->total), d->path),
                NULL);
 }
@@ -204,6 +223,8 @@ static void judge_trend(struct look *l, const struct seen_directory *d, const st
 }
 
 void check_directory_failed(struct look *l) { each_directory(l, judge_failure); }
+void check_disk_hanging(struct look *l) { each_directory(l, judge_hang); }
+void check_disk_full(struct look *l) { each_directory(l, judge_fullness); }
 void check_disk_low(struct look *l) { each_directory(l, judge_room); }
 void check_disk_filling(struct look *l) { each_directory(l, judge_trend); }
 

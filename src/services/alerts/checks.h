@@ -27,7 +27,8 @@ rule_check check_throttle_left, check_single_replica, check_no_spare;
 /* in checks.c: */
 rule_check check_unclean, check_silent, check_invalid, check_flapping, check_unbalanced;
 rule_check check_wrong_address, check_unchecked, check_no_coordinator, check_queries;
-rule_check check_directory_failed, check_disk_low, check_disk_filling, check_damaged, check_lost;
+rule_check check_directory_failed, check_disk_hanging, check_disk_full, check_disk_low, check_disk_filling,
+    check_damaged, check_lost;
 /* in checks_groups.c: */
 rule_check check_behind, check_lag_growing, check_stuck;
 rule_check check_gone, check_lost_records, check_crashing, check_churn, check_open_transaction;

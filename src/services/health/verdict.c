@@ -15,6 +15,8 @@ static const struct {
     {"ClusterSplit", "NodeAlone", TIE_ALWAYS},
     {"NoController", "", TIE_NODE_OR_BLAME},
     {"LogDirectoryFailed", "", TIE_BLAMED_NODE},
+    {"DiskHanging", "", TIE_BLAMED_NODE},
+    {"DiskFull", "", TIE_BLAMED_NODE},
     {"RecordsDamaged", "", TIE_BLAMED_NODE},
     {"NodeDown", "", TIE_BLAMED_NODE},
     {"UnderReplicated", "UnderMinIsr", TIE_BLAMED_NODE},

@@ -7,14 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/ephemeral_dir.h"
 #include "base/io/file.h"
-#include "base/io/loop.h"
 #include "base/io/process.h"
-#include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/random.h"
@@ -205,63 +202,6 @@ int node_dirs_open(struct node *n, struct directories *found, struct strbuf *err
     if (err) strbuf_addf(error, "%s", why ? why : oerr_text(err));
     free(why);
     return err;
-}
-
-/* ---- while it runs ---- */
-
-enum { LOOK_MS = 2000 };
-
-/* Each directory by itself: the disk of another one may hang. */
-struct look {
-    struct logdir *dir;
-    struct loop *loop;
-    struct workers *workers; /* NULL: no more */
-    struct timer timer;
-    struct job job;
-};
-struct dirs_watch {
-    int n;
-    struct look looks[];
-};
-
-static void check_directory(struct job *j) { logdir_look((container_of(j, struct look, job))->dir); }
-
-static void look_soon(struct look *l) { loop_timer_set(l->loop, &l->timer, clock_mono_ms() + LOOK_MS); }
-
-static void on_looked(struct mail *m) {
-    struct look *l = container_of(m, struct look, job.mail);
-    if (l->workers) look_soon(l);
-}
-
-static void on_timer(struct timer *t) {
-    struct look *l = container_of(t, struct look, timer);
-    workers_submit(l->workers, &l->job);
-}
-
-static void add_look(struct node *n, struct logdir *d) {
-    struct look *l = &n->dirs->watch->looks[n->dirs->watch->n++];
-    *l = (struct look){.dir = d, .loop = n->control->loop, .workers = n->workers, .timer.on_due = on_timer};
-    l->job = (struct job){.work = check_directory, .reply_to = l->loop, .mail.deliver = on_looked, .lane = d};
-    look_soon(l);
-}
-
-void node_dirs_watch(struct node *n) {
-    struct logdir *metadata = kraft_logdir(n->control->kraft); /* it may be none of them */
-    n->dirs->watch =
-        xcalloc(1, sizeof *n->dirs->watch + ((size_t)n->dirs->logdirs_n + 1) * sizeof(struct look));
-    bool among = false;
-    for (int i = 0; i < n->dirs->logdirs_n; i++) {
-        add_look(n, n->dirs->logdirs[i]);
-        among |= n->dirs->logdirs[i] == metadata;
-    }
-    if (!among) add_look(n, metadata);
-}
-
-void node_dirs_unwatch(struct node *n) {
-    for (struct look *l = n->dirs->watch->looks; l < n->dirs->watch->looks + n->dirs->watch->n; l++) {
-        l->workers = NULL;
-        loop_timer_cancel(l->loop, &l->timer);
-    }
 }
 
 /* ---- by name ---- */

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 struct directories;
-struct dirs_watch;
+struct disk_watch;
 struct log_config;
 struct logdir;
 struct node;
@@ -20,7 +20,7 @@ struct node_dirs {
     int logdirs_n;
     struct uuid *directory_ids;          /* one a logdir */
     struct log_config *default_settings; /* of logs before their topic is known */
-    struct dirs_watch *watch;            /* of all of them */
+    struct disk_watch *watch;            /* node/server/partitions/disk_watch.h */
     bool writes_failed;                  /* before this process started (struct logdir_options) */
     bool has_new_dir;                    /* logs that were lost with another directory may start over */
 };
@@ -30,10 +30,6 @@ struct node_dirs {
  * was the node's first start. Call directories_free(found) in either case. On the thread that starts the
  * node. */
 int node_dirs_open(struct node *n, struct directories *found, struct strbuf *error);
-/* From now on checks the directories every few seconds, because somebody may delete their content. Call it
- * before the control thread starts; end it when that thread has ended. */
-void node_dirs_watch(struct node *n);
-void node_dirs_unwatch(struct node *n);
 /* Any thread: the directory that is configured with this path, or to which the path leads; NULL: none. */
 struct logdir *node_dirs_find(const struct node *n, struct kstr path);
 /* Any thread: does cordoned.log.dirs name it? */

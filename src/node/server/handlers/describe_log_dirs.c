@@ -1,6 +1,9 @@
 /* DescribeLogDirs: each log directory with its partitions and their sizes, and the size of its disk.
  * KafkaApis.handleDescribeLogDirsRequest, ReplicaManager.describeLogDirs. It runs on a worker, because a log
- * that was not used since the start has to be opened to know its size. */
+ * that was not used since the start has to be opened to know its size.
+ *
+ * Two answers are ottla's own: a directory whose disk hangs has REQUEST_TIMED_OUT, and one that refuses
+ * records for lack of bytes or inodes has no usable bytes. */
 #include "node/server/handlers/handlers.h"
 
 #include <stdlib.h>
@@ -21,6 +24,9 @@
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_watch.h"
+
+enum { HELD_MS = 100 };
 
 struct describe {
     struct job job;
@@ -81,6 +87,13 @@ static void release_futures(struct describe *d) {
     hashmap_free(&d->futures);
 }
 
+/* False: the log's disk hangs. */
+static bool lock_unless_hanging(struct log *log) {
+    while (!logdir_hangs(log_dir(log)))
+        if (log_lock_within(log, HELD_MS)) return true;
+    return false;
+}
+
 static void fill_partitions(struct describe *d, const struct logdir *dir,
                             struct describe_log_dirs_response_describe_log_dirs_result *o) {
     const struct replica_topic *last = NULL;
@@ -101,18 +114,20 @@ static void fill_partitions(struct describe *d, const struct logdir *dir,
             t->partitions = partitions;
             last = p->topic;
         }
-        log_lock(p->log);
-        int64_t size = replica_open(p, clock_wall_ms()) ? 0 : log_size(p->log), end = log_end_offset(p->log);
-        log_unlock(p->log);
+        int64_t size = 0, end = 0;
+        if (lock_unless_hanging(p->log)) {
+            size = replica_open(p, clock_wall_ms()) ? 0 : log_size(p->log);
+            end = log_end_offset(p->log);
+            log_unlock(p->log);
+        }
         struct describe_log_dirs_response_describe_log_dirs_partition one = {.partition_index = p->index,
                                                                              .partition_size = size};
-        if (future) {
-            log_lock(future);
+        if (future && lock_unless_hanging(future)) {
             one.partition_size = log_size(future);
             one.offset_lag = end - log_end_offset(future);
             log_unlock(future);
-            one.is_future_key = true;
         }
+        one.is_future_key = future != NULL;
         *partitions++ = one;
         o->topics[o->topics_n - 1].partitions_n++;
     }
@@ -129,7 +144,8 @@ static void work(struct job *j) { /* a worker */
     for (int i = 0; d->out.results && i < n->dirs->logdirs_n; i++) {
         struct describe_log_dirs_response_describe_log_dirs_result *o = &d->out.results[d->out.results_n++];
         const char *path = logdir_path(n->dirs->logdirs[i]);
-        char *absolute = realpath(path, NULL);
+        bool hangs = logdir_hangs(n->dirs->logdirs[i]);
+        char *absolute = hangs ? NULL : realpath(path, NULL);
         describe_log_dirs_response_describe_log_dirs_result_init(o);
         const char *copy =
             arena_strndup(&d->request->arena, absolute ? absolute : path, strlen(absolute ? absolute : path));
@@ -139,7 +155,12 @@ static void work(struct job *j) { /* a worker */
             o->error_code = KERR_KAFKA_STORAGE_ERROR;
             continue;
         }
+        if (hangs) {
+            o->error_code = KERR_REQUEST_TIMED_OUT;
+            continue;
+        }
         disk_space(path, &o->total_bytes, &o->usable_bytes);
+        if (logdir_is_full(n->dirs->logdirs[i])) o->usable_bytes = 0;
         o->is_cordoned = d->metadata_version >= MV_4_3_IV0 && log_dir_is_cordoned(n, n->dirs->logdirs[i]);
         hashmap_init(&d->futures, n->seed);
         logdir_each(n->dirs->logdirs[i], see_future, d);
@@ -168,7 +189,10 @@ void handle_describe_log_dirs(struct request *r, const struct describe_log_dirs_
     d->request = r;
     d->in = in;
     d->metadata_version = request_image(r)->metadata_version;
-    d->job = (struct job){.work = done, .lane = r->node->dirs};
+
+    /* A question about the directories alone must not wait behind those that open logs on a hanging disk. */
+    d->job =
+        (struct job){.work = done, .lane = in->topics_n ? (void *)r->node->dirs : r->node->dirs->logdirs};
     r->state = d;
     workers_submit(r->node->workers, &d->job);
 }

@@ -55,6 +55,7 @@
 #include "node/server/observe/events/event_log.h"
 #include "node/server/observe/history/recorder.h"
 #include "node/server/observe/telemetry/client_metrics.h"
+#include "node/server/partitions/disk_watch.h"
 #include "node/server/partitions/fetch_session.h"
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/node_replicas.h"
@@ -186,7 +187,7 @@ struct node *node_start(struct config *config, struct strbuf *error) {
     }
 
     acceptors_start(n->network->acceptors, API_CONTROLLER);
-    node_dirs_watch(n);
+    n->dirs->watch = disk_watch_start(n);
     n->partitions->scrubber = scrubber_start(n);
     n->network->stores = stores_watch_start(n);
 

@@ -14,8 +14,9 @@
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_watch.h"
 
-enum { PATIENCE_MS = 10000, CLOSE_MS = 60000, STACK = 512 << 10 };
+enum { PATIENCE_MS = 10000, CLOSE_MS = 60000, CHECK_MS = 500, STACK = 512 << 10 };
 
 enum state { WAITS, RUNS, DONE };
 
@@ -30,7 +31,7 @@ struct stop_guard {
     struct thread thread;
     struct mutex lock;
     struct cond changed;
-    bool over, acts;
+    bool handed_over, over, acts;
     int closing; /* directories */
     bool left;   /* one of them is not closed cleanly */
     enum state *parts;
@@ -66,11 +67,11 @@ static void *close_one(void *arg) {
     struct stop_guard *g = c->guard;
     struct logdir *d = g->node->dirs->logdirs[c->dir];
     int part = STOP_DIRECTORY_0 + c->dir;
-    bool clean = true;
+    bool hangs = logdir_hangs(d), clean = !hangs;
     mutex_lock(&g->lock);
-    if (d == g->metadata) end_control(g);
-    await_end(g, part);
-    if (g->parts[part] == WAITS) {
+    if (!hangs && d == g->metadata) end_control(g);
+    if (!hangs) await_end(g, part);
+    if (!hangs && g->parts[part] == WAITS) {
         mutex_unlock(&g->lock);
         clean = node_may_close(g->node, d) && logdir_leave(d, clock_wall_ms());
         mutex_lock(&g->lock);
@@ -103,8 +104,13 @@ static _Noreturn void end_process(struct stop_guard *g) {
 
 static void *watch(void *arg) {
     struct stop_guard *g = arg;
-    int64_t until = clock_mono_ns() + PATIENCE_MS * INT64_C(1000000);
     mutex_lock(&g->lock);
+
+    /* The handover may take long, but it never ends while the control thread waits for its disk. */
+    while (!g->handed_over && !logdir_hangs(g->metadata))
+        cond_wait_until(&g->changed, &g->lock, clock_mono_ns() + CHECK_MS * INT64_C(1000000));
+
+    int64_t until = clock_mono_ns() + PATIENCE_MS * INT64_C(1000000);
     while (!g->over && cond_wait_until(&g->changed, &g->lock, until)) continue;
     if (!g->over) {
         g->acts = true;
@@ -136,6 +142,14 @@ static void set(struct stop_guard *g, int part, enum state state) {
     mutex_lock(&g->lock);
     while (g->acts && state == RUNS) cond_wait(&g->changed, &g->lock); /* until the process ends */
     g->parts[part] = state;
+    cond_broadcast(&g->changed);
+    mutex_unlock(&g->lock);
+}
+
+void stop_guard_handed_over(struct stop_guard *g) {
+    if (!g) return;
+    mutex_lock(&g->lock);
+    g->handed_over = true;
     cond_broadcast(&g->changed);
     mutex_unlock(&g->lock);
 }

@@ -25,6 +25,8 @@ bool node_may_close(const struct node *n, const struct logdir *d);
 
 /* NULL in a simulation, where a stop has no time limit. The other functions do nothing then. */
 struct stop_guard *stop_guard_begin(struct node *n);
+/* Other nodes have taken over. The time limit begins now, or earlier if the metadata's disk hangs. */
+void stop_guard_handed_over(struct stop_guard *g);
 /* Does not return once the guard has taken over. */
 void stop_guard_take(struct stop_guard *g, int part);
 void stop_guard_done(struct stop_guard *g, int part);

@@ -26,6 +26,7 @@
 #include "node/server/control/node_dirs.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/node.h"
+#include "node/server/partitions/handover.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
 
@@ -75,6 +76,9 @@ static void check_partition(struct assignments *a, const struct topic *t, int32_
     struct replica *r = replicas_find_by_id(a->node->partitions->replicas, &t->id, index, &why);
     const struct uuid *dir = r && !r->moving ? directory_of(a->node, r->log) : NULL;
     if (dir && r->steps_aside) dir = &directory_lost;
+
+    bool has_made_way = uuid_equal(&p->directories[place], &directory_lost);
+    if (r && handover_is_needed(a->node, r, p, has_made_way)) dir = &directory_lost;
     if (dir && !uuid_is_zero(dir) && !uuid_equal(dir, &p->directories[place]))
         add_assignment(a, t, index, dir);
 }

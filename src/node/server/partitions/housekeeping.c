@@ -22,6 +22,8 @@
 #include "node/storage/journal/journal.h"
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/reserve.h"
+#include "node/storage/repair/damage.h"
 
 enum {
     IDLE_LOG_MS = 10 * 60 * 1000,
@@ -60,11 +62,23 @@ struct housekeeping {
 
 /* ---- the work, on a worker ---- */
 
+/* DeleteRecords leaves the active segment, even if all its records are deleted. On a full disk no write will
+ * roll it. */
+static void roll_if_all_deleted(struct replica *p, int64_t now) {
+    struct log *log = p->log;
+    log_lock(log);
+    bool all_deleted = log_is_open(log) && log_size(log) && log_start_offset(log) == log_end_offset(log);
+    if (all_deleted && !p->deleted && !log_needs_repair(log)) log_roll(log, now);
+    log_unlock(log);
+}
+
 static void retention(const struct dir_scheduler *k, int64_t now) {
     size_t count;
     struct replica **all = replicas_all(k->all->node->partitions->replicas, &count);
     for (size_t i = 0; i < count; i++) {
-        if (log_dir(all[i]->log) == k->dir) log_retain(all[i]->log, now);
+        bool is_here = log_dir(all[i]->log) == k->dir;
+        if (is_here && logdir_is_full(k->dir)) roll_if_all_deleted(all[i], now);
+        if (is_here) log_retain(all[i]->log, now);
         key_indexer_adopt(k->all->node->partitions->key_indexer, all[i]);
         replica_unref(all[i]);
     }
@@ -113,7 +127,7 @@ static void work(struct job *j) {
     struct housekeeping *h = k->all;
     int64_t now = clock_wall_ms();
     k->next_tick = INT64_MAX;
-    if (now >= k->next_retention) {
+    if (now >= k->next_retention || logdir_is_full(k->dir)) {
         retention(k, now);
         if (k == h->schedulers) give_memory_back(h);
         k->next_retention = now + h->retention_every;
@@ -131,7 +145,9 @@ static void work(struct job *j) {
     if (recover) k->recovering = logdir_recover_some(k->dir, now, clock_mono_ms() + RECOVER_MS);
     if (checkpoint) logdir_trim_journal(k->dir, now); /* which moves recovery points */
     if (checkpoint) logdir_checkpoint(k->dir);
-    if (marks) logdir_checkpoint_marks(k->dir);
+
+    /* Another program may take the blocks of each file that is replaced, and so drain the reserve. */
+    if (marks && logdir_accepts(k->dir, WRITE_COPIES)) logdir_checkpoint_marks(k->dir);
     k->next_tick = logdir_tick(k->dir, now, now - IDLE_LOG_MS);
 }
 
@@ -233,6 +249,11 @@ void housekeeping_due(struct housekeeping *h, int64_t at) {
         sooner |= at < atomic_load(&k->armed);
     }
     if (sooner && !atomic_exchange(&h->due_posted, true)) loop_post(h->node->control->loop, &h->due_mail);
+}
+
+void housekeeping_free_space(struct housekeeping *h) {
+    for (struct dir_scheduler *k = h->schedulers; k < h->schedulers + h->schedulers_n; k++)
+        if (logdir_is_full(k->dir) && !k->running) run(k);
 }
 
 void housekeeping_wake(struct housekeeping *h) {

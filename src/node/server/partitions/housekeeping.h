@@ -15,6 +15,8 @@ struct housekeeping *housekeeping_start(struct node *n);
 /* Any thread: something was deleted or has to be looked at again. A round begins, which looks at every log.
  * Writes use housekeeping_due instead. */
 void housekeeping_wake(struct housekeeping *h);
+/* Control thread: applies retention now in the directories that are full. */
+void housekeeping_free_space(struct housekeeping *h);
 /* Any thread: a log must be flushed at `at` (wall clock), perhaps earlier than all others that wait
  * (flush.ms). */
 void housekeeping_due(struct housekeeping *h, int64_t at);

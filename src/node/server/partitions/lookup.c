@@ -10,6 +10,8 @@
 #include "node/replica/replicas.h"
 #include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
+#include "node/storage/directory/logdir_watch.h"
+#include "node/storage/log.h"
 
 bool lookup_is_ours(struct node *n, const struct uuid *id, struct kstr topic, int32_t partition) {
     struct image *image = node_image(n);
@@ -36,7 +38,12 @@ static int16_t error_of(struct node *n, enum replica_missing why, const struct u
     return KERR_UNKNOWN_SERVER_ERROR;
 }
 
-static struct replica *unless_recovering(struct replica *p, int16_t *error) {
+/* The log's lock may be held for long: by a write that hangs, or by a recovery. */
+static struct replica *unless_blocked(struct replica *p, int16_t *error) {
+    if (p && logdir_hangs(log_dir(p->log))) {
+        *error = KERR_KAFKA_STORAGE_ERROR;
+        return NULL;
+    }
     if (!p || !replica_recovers(p)) return p;
     *error = KERR_NOT_LEADER_OR_FOLLOWER;
     return NULL;
@@ -47,14 +54,14 @@ struct replica *lookup_by_name(struct node *n, struct kstr topic, int32_t partit
     struct replica *p = replicas_find(n->partitions->replicas, topic.len > 0 ? topic.s : "",
                                       topic.len > 0 ? (size_t)topic.len : 0, partition, &why);
     *error = error_of(n, why, NULL, topic, partition);
-    return unless_recovering(p, error);
+    return unless_blocked(p, error);
 }
 
 struct replica *lookup_by_id(struct node *n, const struct uuid *id, int32_t partition, int16_t *error) {
     enum replica_missing why;
     struct replica *p = replicas_find_by_id(n->partitions->replicas, id, partition, &why);
     *error = error_of(n, why, id, KSTR_NULL, partition);
-    return unless_recovering(p, error);
+    return unless_blocked(p, error);
 }
 
 struct replica *lookup_to_count(struct node *n, const struct uuid *id, struct kstr topic, int32_t partition) {

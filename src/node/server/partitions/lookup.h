@@ -15,8 +15,8 @@ struct replica;
 /* Both: NOT_LEADER_OR_FOLLOWER while a worker recovers the log after a power cut; clients ask again. (The
  * reference does not listen before it has recovered all logs; here the other partitions are served
  * meanwhile.) By name: UNKNOWN_TOPIC_OR_PARTITION; NOT_LEADER_OR_FOLLOWER if only other nodes have it;
- * KAFKA_STORAGE_ERROR if its log directory is missing. The caller checks whether this node leads it, with the
- * log's lock held. */
+ * KAFKA_STORAGE_ERROR if its log directory is missing or hangs. The caller checks whether this node leads it,
+ * with the log's lock held. */
 struct replica *lookup_by_name(struct node *n, struct kstr topic, int32_t partition, int16_t *error);
 /* By id: UNKNOWN_TOPIC_ID instead of the first. */
 struct replica *lookup_by_id(struct node *n, const struct uuid *id, int32_t partition, int16_t *error);

@@ -35,23 +35,30 @@
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_watch.h"
 
 /* ---- directories and logs ---- */
 
+/* A new log goes to a directory only if there is none with a lower number. */
+static int reluctance(struct node *n, const struct logdir *d) {
+    if (logdir_hangs(d) || logdir_is_full(d)) return 2;
+    return log_dir_is_cordoned(n, d);
+}
+
 static struct logdir *choose_directory(struct node *n, const struct uuid *directory) {
     struct logdir *least = NULL;
-    bool least_cordoned = false; /* such a one only when there is no other */
+    int least_reluctance = 0;
     for (int i = 0; i < n->dirs->logdirs_n; i++) {
         struct logdir *d = n->dirs->logdirs[i];
         if (!d) continue;
         if (uuid_equal(&n->dirs->directory_ids[i], directory)) return d;
         if (logdir_is_offline(d)) continue;
-        bool cordoned = log_dir_is_cordoned(n, d);
-        if (least && (cordoned > least_cordoned ||
-                      (cordoned == least_cordoned && logdir_count(d) >= logdir_count(least))))
+        int own = reluctance(n, d);
+        if (least &&
+            (own > least_reluctance || (own == least_reluctance && logdir_count(d) >= logdir_count(least))))
             continue;
         least = d;
-        least_cordoned = cordoned;
+        least_reluctance = own;
     }
     return least;
 }

@@ -15,6 +15,7 @@
 #include "node/server/node.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/partitions.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log.h"
 
 enum { SCRATCH_LIMIT = 16 << 20 };
@@ -76,6 +77,8 @@ static int16_t append_locked(struct replica *p, struct own_append *a, int64_t *n
 }
 
 int16_t own_append(struct node *n, struct replica *p, struct own_append *a, int64_t *next, bool *waits) {
+    if (logdir_hangs(log_dir(p->log))) return KERR_KAFKA_STORAGE_ERROR;
+
     log_lock(p->log);
     int16_t code = append_locked(p, a, next, waits);
     int64_t due = code ? INT64_MAX : log_flush_due(p->log);

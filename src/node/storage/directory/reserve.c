@@ -39,6 +39,7 @@ enum { FEW_INODES = 100000 }; /* no program takes more between two looks */
 enum { INODES_OF_NEW_LOG = 12 };
 enum { BLOCK = 4096, SLICE_MAX = 256 << 10 };
 enum { SLACK = 64 << 10, SLACK_INODES = 2 }; /* a refill leaves these to the file system and to renames */
+enum { SEGMENT_SHARE = 8, SEGMENT_MIN = 1 << 20 };
 enum { SHARDS = 64 };
 
 /* Bytes that were appended since the free space was measured. Each network loop has its own. */
@@ -49,10 +50,11 @@ struct counter_shard {
 
 struct reserve {
     struct logdir *dir;
-    struct space_keeper *keeper; /* NULL: there is only a margin */
-    _Atomic int least;           /* enum write_kind: the first one that is accepted */
-    _Atomic int64_t allowance;   /* bytes that a shard may count before the free space is measured again */
-    _Atomic bool lacks_inodes;   /* for the files of another log */
+    struct space_keeper *keeper;   /* NULL: there is only a margin */
+    _Atomic int least;             /* enum write_kind: the first one that is accepted */
+    _Atomic int64_t allowance;     /* bytes that a shard may count before the free space is measured again */
+    _Atomic int64_t segment_limit; /* bytes */
+    _Atomic bool lacks_inodes;     /* for the files of another log */
 
     struct mutex files_lock; /* of the next four; held while the disk works */
     int64_t bytes, wanted_bytes;
@@ -148,8 +150,15 @@ static enum write_kind least_kind(const struct disk_usage *u, int percent) {
 
 /* Shares out half of what lies above the margin: indexes take room too, and so may other directories. */
 static void apply_usage(struct reserve *r, const struct disk_usage *u) {
+    r->segment_limit = u->total / SEGMENT_SHARE > SEGMENT_MIN ? u->total / SEGMENT_SHARE : SEGMENT_MIN;
     r->allowance = (u->usable - margin_bytes(u)) / 2 / SHARDS;
     refuse_below(r, least_kind(u, 100));
+}
+
+int64_t log_segment_limit(const struct log *l) {
+    const struct logdir *d = l->dir;
+    int64_t limit = atomic_load_explicit(&d->reserve->segment_limit, memory_order_relaxed);
+    return min_i64(l->config->segment_bytes, limit);
 }
 
 static struct counter_shard *own_shard(struct reserve *r) {
@@ -161,7 +170,7 @@ static void count_bytes(struct reserve *r, const struct log *l, int64_t bytes) {
     int64_t sum = atomic_load_explicit(counted, memory_order_relaxed) + bytes;
 
     /* A log that is new, or rolls, also takes inodes and whole blocks. */
-    bool adds_files = !l->open || !l->open->count || log_active(l)->size + bytes > l->config->segment_bytes;
+    bool adds_files = !l->open || !l->open->count || log_active(l)->size + bytes > log_segment_limit(l);
     if (adds_files || sum > atomic_load_explicit(&r->allowance, memory_order_relaxed)) {
         struct disk_usage usage = measure(r);
         usage.usable -= bytes + (l->open ? l->open->queued_bytes : 0);

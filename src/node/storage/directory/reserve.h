@@ -36,6 +36,10 @@ void log_note_no_room(struct log *l, enum write_kind kind);
 /* Has the log refused an append since its disk became full? */
 bool log_lacks_room(const struct log *l);
 
+/* The size at which the log rolls: segment.bytes, or less on a small disk. Only whole segments are deleted,
+ * so one that fills the disk would leave retention and DeleteRecords nothing to free. */
+int64_t log_segment_limit(const struct log *l);
+
 /* Extends the empty file of a new segment to `size` bytes, unless the disk has too little room for that. 0 or
  * an error of the disk. */
 int log_preallocate(struct log *l, struct file *f, int64_t size);

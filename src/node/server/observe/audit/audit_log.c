@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/file.h"
+#include "base/io/full_disk.h"
 #include "base/io/worker.h"
 #include "base/json/json.h"
 #include "base/log.h"
@@ -139,7 +140,9 @@ static bool write_round(struct audit_log *log, struct rolling_file *file) {
 }
 
 static void write_waiting(struct audit_log *log, struct rolling_file *file) {
+    enum reserve_claim claim = full_disk_set_claim(CLAIM_HALF); /* after that, entries wait in memory */
     if (write_round(log, file)) write_round(log, file);
+    full_disk_set_claim(claim);
 }
 
 void audit_log_flush(struct audit_log *log) {

@@ -14,6 +14,7 @@
 #include "node/server/partitions/cleaners.h"
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_watch.h"
 
 enum { REPLICAS_A_PIECE = 64 };
 
@@ -208,14 +209,18 @@ static void add_cleaner(struct scrape *s) {
 static void add_space(struct scrape *s, enum metric_id id) {
     metric_head(&s->out, id);
     for (int i = 0; i < s->node->dirs->logdirs_n; i++) {
-        const struct metric_label labels[] = {
-            {"logDirectory", kstr_of(logdir_path(s->node->dirs->logdirs[i]))}, {0}};
+        const struct logdir *d = s->node->dirs->logdirs[i];
+        const struct metric_label labels[] = {{"logDirectory", kstr_of(logdir_path(d))}, {0}};
         int64_t total = 0, usable = 0;
         if (id == METRIC_DIRECTORY_OFFLINE)
-            metric_int(&s->out, id, labels, logdir_is_offline(s->node->dirs->logdirs[i]));
+            metric_int(&s->out, id, labels, logdir_is_offline(d));
         else if (id == METRIC_DIRECTORY_CORDONED)
-            metric_int(&s->out, id, labels, log_dir_is_cordoned(s->node, s->node->dirs->logdirs[i]));
-        else if (!disk_space(logdir_path(s->node->dirs->logdirs[i]), &total, &usable))
+            metric_int(&s->out, id, labels, log_dir_is_cordoned(s->node, d));
+        else if (id == METRIC_DIRECTORY_FULL)
+            metric_int(&s->out, id, labels, logdir_is_full(d));
+        else if (id == METRIC_DIRECTORY_HANGS)
+            metric_int(&s->out, id, labels, logdir_hangs(d));
+        else if (!logdir_hangs(d) && !disk_space(logdir_path(d), &total, &usable))
             metric_int(&s->out, id, labels, id == METRIC_DIRECTORY_TOTAL ? total : usable);
     }
 }
@@ -230,6 +235,8 @@ bool scrape_directories(struct scrape *s) {
     metric_one(&s->out, METRIC_DIRECTORIES_CORDONED, cordoned);
     add_space(s, METRIC_DIRECTORY_OFFLINE);
     add_space(s, METRIC_DIRECTORY_CORDONED);
+    add_space(s, METRIC_DIRECTORY_FULL);
+    add_space(s, METRIC_DIRECTORY_HANGS);
     add_space(s, METRIC_DIRECTORY_TOTAL);
     add_space(s, METRIC_DIRECTORY_USABLE);
     add_cleaner(s);

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/file.h"
+#include "base/io/full_disk.h"
 #include "base/io/space.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -66,8 +67,10 @@ static int open_file(struct recorder *r) { /* with open_lock */
     char *path = path_of(r);
     snprintf(owner, sizeof owner, "%s %d", r->node->cluster_id, r->node->id);
     bool is_full = !has_file(r) && !disk_space(directory_of(r), &total, &usable) && usable < ROOM;
+    enum reserve_claim claim = full_disk_set_claim(CLAIM_NONE);
     int err = is_full ? OE_NOSPC
                       : rings_open(fs_real(), path, owner, r->step_ms, clock_entropy(), &r->rings, &fresh);
+    full_disk_set_claim(claim);
     if (err && err != r->err) LOG_WARN("server", "no history is kept for now: %s: %s", path, oerr_text(err));
     if (!err && fresh)
         LOG_WARN("server",
@@ -110,6 +113,7 @@ static void *record(void *arg) {
     struct sampler *sampler = NULL;
     struct row *row = xmalloc(sizeof *row);
     int last_err = 0;
+    full_disk_set_claim(CLAIM_NONE); /* on a full disk the history has a gap */
     for (;;) {
         if (!sampler && !get_recording(r, &to)) sampler = sampler_create(r->node, to.rings);
         if (!await_step(r)) break;

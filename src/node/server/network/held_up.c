@@ -1,0 +1,39 @@
+/* See held_up.h. */
+#include "node/server/network/held_up.h"
+
+#include "base/io/socket.h"
+#include "base/log.h"
+#include "node/server/network/connection.h"
+#include "node/server/network/net.h"
+
+enum { SILENT_MS = 1000 };
+
+static bool waits_for_records(const struct connection *c) {
+    if (c->out.reading) return true;
+    if (!c->first || !c->first->handler) return false;
+
+    int16_t key = c->first->handler->key;
+    return key == API_PRODUCE || key == API_FETCH || key == API_SHARE_FETCH || key == API_LIST_OFFSETS;
+}
+
+/* A connection that is entered while the loop runs has a thread that waits (base/io/relay.h). Other requests
+ * may wait for a worker, but only if they came before the hang was found. */
+static bool is_held_up(const struct connection *c, int64_t found_ms) {
+    if (c->listener != API_BROKER || c->closing) return false;
+    return c->busy || (c->active_ms <= found_ms && waits_for_records(c));
+}
+
+void net_close_held_up(struct net *n, int64_t found_ms) {
+    int64_t silent_since = loop_now(n->loop) - SILENT_MS;
+
+    for (struct connection *c = n->oldest, *next; c && c->active_ms <= silent_since; c = next) {
+        next = c->newer;
+        if (!is_held_up(c, found_ms)) continue;
+
+        /* An entered connection is closed only when its thread is back, and the client must not wait. */
+        LOG_LIMITED(LOG_INFO, "server", "closing %s:%d: its request may be waiting for a disk that hangs",
+                    c->peer.host, c->peer.port);
+        socket_break(c->stream.fd);
+        connection_close(c, NULL);
+    }
+}

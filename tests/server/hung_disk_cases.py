@@ -1,0 +1,148 @@
+"""A disk that hangs for long: other brokers take over its partitions, the other disks keep serving, and health names it."""
+
+import contextlib
+import os
+import signal
+from collections.abc import Iterator
+from typing import Any
+
+from lib import wire
+from lib.broker import free_port
+from lib.case import case, check, equal, main, wait_for
+from lib.disks import PATIENCE, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, values
+from lib.nodes import BOTH, Nodes
+from lib.records import batch
+from server.full_disk_cases import connect, state
+from server.slow_disk_cases import MARKER, partitions_below, waits_for_a_disk
+
+# No follower leaves an ISR for lagging, and no leader moves back, while a case runs.
+SETTINGS = {"replica.lag.time.max.ms": 3600000, "auto.leader.rebalance.enable": "false"}
+
+
+@contextlib.contextmanager
+def cluster(disk: Disk, size: int, metadata_on_disk: bool = False, **more: Any) -> Iterator[Nodes]:
+    """Node 1 has a second log directory on that disk."""
+    nodes = Nodes(*[BOTH] * size, **SETTINGS)
+    folders = [f"{nodes[1].folder}/own", f"{disk.at}/data"]
+    nodes[1].format({"log.dirs": ",".join(folders), "metadata.log.dir": folders[metadata_on_disk], **SETTINGS, **more})
+    with nodes, disk.thawed_at_the_end():
+        yield nodes
+
+
+def create_on_each_disk(nodes: Nodes, disk: Disk, name: str, replicas: list[int]) -> tuple[str, str]:
+    """Two topics with a record each: the one that node 1 has on that disk, and the other."""
+    topics = [f"{name}-a", f"{name}-b"]
+    with connect(nodes[replicas[0]]) as c:
+        for topic in topics:
+            create(c, topic, [replicas])
+            await_produce(c, topic, b"before")
+
+    topics.sort(key=lambda topic: not partitions_below(nodes[1].bootstrap, disk.at, topic))
+    equal([partitions_below(nodes[1].bootstrap, disk.at, topic) for topic in topics], [{0}, set()], "partitions on that disk")
+    return topics[0], topics[1]
+
+
+def send_record(c: wire.Connection, topic: str, acks: int = -1) -> None:
+    c.send("Produce", 9, **produce_fields(topic, batch([b"stuck"]), acks=acks))
+
+
+def is_closed_or_refused(c: wire.Connection) -> bool:
+    try:
+        return error_of(c.receive()) == STORAGE_ERROR
+    except (wire.Closed, ConnectionError):
+        return True
+
+
+@case(seconds=400, needs=())
+def its_partitions_move_and_come_back() -> None:
+    with Disk() as disk, cluster(disk, 3) as nodes, connect(nodes[1]) as stuck, connect(nodes[2]) as two:
+        led, led_elsewhere = create_on_each_disk(nodes, disk, "led", [1, 2, 3])
+        followed, followed_elsewhere = create_on_each_disk(nodes, disk, "followed", [2, 1, 3])
+
+        disk.freeze(True)
+        send_record(stuck, led, acks=1)
+        await_produce(two, followed, b"after")
+        await_produce(two, led, b"after")
+        check(is_closed_or_refused(stuck), "the write that hangs is acknowledged")
+        for topic in led, followed:
+            wait_for(lambda topic=topic: state(nodes, topic) == (2, {2, 3}), f"broker 1 to leave {topic}", PATIENCE)
+
+        # Each acknowledgement needs all three replicas, so the fetchers and sessions of the other disk work.
+        with connect(nodes[1]) as one:
+            equal(produce(one, led), STORAGE_ERROR, "the answer of the former leader")
+            equal(produce(one, led_elsewhere), 0, "the other disk, on the same connection")
+        equal(produce(two, followed_elsewhere), 0, "a partition that the other disk follows")
+        equal([state(nodes, led_elsewhere), state(nodes, followed_elsewhere)], [(1, {1, 2, 3}), (2, {1, 2, 3})], "the other disk")
+        check(f"{disk.at}/data of broker 1 hangs" in health(nodes[2].bootstrap, status=1), "health does not name the disk")
+
+        disk.freeze(False)
+        for topic in led, followed:
+            wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", PATIENCE)
+        two.call("ElectLeaders", 2, electionType=0, topicPartitions=[{"topic": led, "partitions": [0]}], timeoutMs=30000)
+        with connect(nodes[1]) as one:
+            await_produce(one, led, b"back")
+            equal(values(one, led), [b"before", b"after", b"back"], "the records on the disk that hung")
+
+
+@case(seconds=400, needs=())
+def it_holds_the_only_replica() -> None:
+    """A hundred clients wait for it."""
+    port = free_port()
+    with Disk() as disk, cluster(disk, 1, **{"ottla.http.listeners": f"HTTP://127.0.0.1:{port}"}) as nodes, contextlib.ExitStack() as stack:
+        hanging, other = create_on_each_disk(nodes, disk, "t", [1])
+        clients = [stack.enter_context(connect(nodes[1])) for _ in range(100)]
+        disk.freeze(True)
+        for c in clients:
+            send_record(c, hanging)
+        check(all(is_closed_or_refused(c) for c in clients), "a write that hangs is acknowledged")
+
+        with connect(nodes[1]) as c:
+            equal([produce(c, hanging), produce(c, other)], [STORAGE_ERROR, 0], "the answers on one connection")
+            equal(nodes[1].partitions(hanging)[0]["leaderId"], 1, "the leader")
+            equal(metric(port, "ottla_log_directory_hanging"), 1, "the metric")
+
+            disk.freeze(False)
+            await_produce(c, hanging, b"after")
+            equal(set(values(c, hanging)), {b"before", b"stuck", b"after"}, "the records")
+
+
+@case(seconds=400, needs=())
+def a_short_freeze_moves_nothing() -> None:
+    """It is short beside a session, however slow this machine is."""
+    with Disk() as disk, cluster(disk, 2, **{"broker.session.timeout.ms": 600000}) as nodes, connect(nodes[1]) as c:
+        topic, _ = create_on_each_disk(nodes, disk, "t", [1, 2])
+        for _ in range(3):
+            disk.freeze(True)
+            wait_for(lambda: waits_for_a_disk(nodes[1].process.pid), "a probe that hangs", PATIENCE)
+            send_record(c, topic)
+            disk.freeze(False)
+            equal(error_of(c.receive()), 0, "the write that has waited")
+        equal(nodes[2].partitions(topic)[0]["leaderEpoch"], 0, "the leader epoch")
+
+
+@case(seconds=400, needs=())
+def it_holds_the_metadata_log() -> None:
+    """The broker is fenced, so all its partitions move. A stop still closes the other directory."""
+    with Disk() as disk, cluster(disk, 3, metadata_on_disk=True) as nodes, connect(nodes[2]) as two:
+        topics = ["a", "b", "c"]  # the third goes to the directory that holds the metadata log
+        with connect(nodes[1]) as one:
+            for topic in topics:
+                create(one, topic, [[1, 2, 3]])
+                await_produce(one, topic, b"before")
+
+        disk.freeze(True)
+        for topic in topics:
+            await_produce(two, topic, b"after")
+        check("broker 1 is down" in health(nodes[2].bootstrap, status=None), "health does not name the broker")
+
+        nodes[1].signal(signal.SIGTERM)
+        wait_for(lambda: os.path.exists(f"{nodes[1].folder}/own/{MARKER}"), "the other directory to be closed", PATIENCE)
+        disk.freeze(False)
+        nodes[1].ended()
+        nodes[1].start()
+        for topic in topics:
+            wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", PATIENCE)
+
+
+if __name__ == "__main__":
+    main()
