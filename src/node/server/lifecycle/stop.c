@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
+#include "base/io/full_disk.h"
 #include "base/io/relay.h"
 #include "base/io/worker.h"
 #include "client/security.h"
@@ -32,6 +33,7 @@
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/assignments.h"
 #include "node/server/partitions/cleaners.h"
+#include "node/server/partitions/disk_watch.h"
 #include "node/server/partitions/fetch_session.h"
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/housekeeping.h"
@@ -120,7 +122,7 @@ static void free_node(struct node *n) {
     reporter_destroy(n->partitions->reporter);
     free(n->dirs->logdirs);
     free(n->dirs->directory_ids);
-    free(n->dirs->watch);
+    disk_watch_free(n->dirs->watch);
     format_free(n->format);
     free(n->dirs->default_settings);
 
@@ -169,8 +171,10 @@ static void wait_for_redirects(struct node *n) {
 }
 
 void node_stop(struct node *n) {
-    control_leave(n->control);
+    full_disk_expect_stop();
     struct stop_guard *g = stop_guard_begin(n);
+    control_leave(n->control);
+    stop_guard_handed_over(g);
     wait_for_redirects(n);
 
     shares_stop(n->shares);
@@ -190,7 +194,7 @@ void node_stop(struct node *n) {
 
     copier_stop(n->copier);
     tiering_stop(n->tiering);
-    node_dirs_unwatch(n);
+    disk_watch_stop(n->dirs->watch);
     scrubber_stop(n->partitions->scrubber);
     repairer_stop(n->partitions->repairer);
     stores_watch_stop(n->network->stores);
