@@ -1,6 +1,7 @@
 """Elections that ask the replicas (R-160 to R-167), in clusters of real nodes. A power cut is played by kill -9, and by
 removing the shared memory from which a node would learn that its machine has kept running."""
 
+import json
 import os
 import pathlib
 import shutil
@@ -8,7 +9,7 @@ import signal
 
 from lib import wire
 from lib.broker import ottla_binary
-from lib.case import case, equal, main, run, wait_for
+from lib.case import case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.records import batch, headers_of, records_of
 
@@ -93,7 +94,12 @@ def ottla(node, *words, status=0):
 def last_to_boot_has_lost(damage, **options):
     with Nodes(BOTH, BOTH, BOTH, **{**FLUSHED, "broker_session_timeout_ms": 60000}, **options) as nodes:
         create(nodes, (1, 2, 3))
-        write(nodes, nodes[1], VALUES)
+        write(nodes, nodes[1], VALUES[:-1])
+        stop(nodes[3])  # so that its journal cannot rebuild the whole log
+        nodes[3].start()
+        nodes.complete(PATIENCE)
+        nodes.in_sync(nodes[1], "t", 3)
+        write(nodes, nodes[1], VALUES[-1:])
         cut_power(*nodes.all)
         damage(nodes[3])
 
@@ -193,6 +199,60 @@ def so_does_a_client_that_asks_for_one():
         answer = nodes[1].ask("ElectLeaders", 2, electionType=1, topicPartitions=[{"topic": "t", "partitions": [0]}], timeoutMs=10000)
         equal(wire.errors_in(answer), {0}, "the election")
         equal(read(nodes, nodes[1]), VALUES[:20], "the records")
+
+
+@case(seconds=240, needs=())
+def the_command_shows_the_replicas_takes_the_best_and_tells_the_loss():
+    with Nodes(BOTH, "broker", "broker", "broker", **FAST) as nodes:
+        only_the_leader_has_all(nodes)
+        boot_in_order(nodes, 2, 3)
+
+        said = ottla(nodes[1], "cluster", "elect", "--unclean", "--dry-run", "t:0")
+        rows = [line.split()[:5] for line in said.splitlines()[2:5]]
+        equal(rows, [["4", "down", "yes", "-", "-"], ["2", "intact", "no", "0", "0"], ["3", "intact", "no", "0", "20"]], said)
+        check("broker 3 would lead" in said and "lost: whatever broker 4 has from offset 20 on" in said, said)
+        equal(leader_of(nodes[1]), None, "the leader after a dry run")
+
+        told = json.loads(ottla(nodes[1], "cluster", "elect", "--unclean", "t:0", "--json"))
+        partition, = told["partitions"]
+        equal((told["elected"], partition["leader"], partition["accepted_loss"]), (1, 3, False), "the outcome")
+        equal([(r["broker"], r["end"], r["unknown_loss"]) for r in partition["replicas"]], [(4, None, True), (2, 0, False), (3, 20, False)], "the replicas")
+        equal(read(nodes, nodes[1]), VALUES[:20], "the records")
+        equal(json.loads(ottla(nodes[1], "cluster", "elect", "--unclean", "t:0", "--json")), {"elected": 0, "partitions": []}, "once more")
+
+
+def replicas_of(node):
+    return node.partitions("t")[0]["replicaNodes"]
+
+
+@case(seconds=300, needs=("java",))
+def the_command_gets_the_best_replica_from_a_controller_of_apache_kafka():
+    with Nodes(BOTH, "broker", "broker", "broker", kafka=1, broker_heartbeat_interval_ms=500) as nodes:
+        only_the_leader_has_all(nodes)
+        boot_in_order(nodes, 2, 3)
+
+        said = ottla(nodes[1], "cluster", "elect", "--unclean", "t:0")
+        check("broker 3 leads" in said, said)
+        equal(read(nodes, nodes[3]), VALUES[:20], "the records")
+        wait_for(lambda: replicas_of(nodes[3]) == [4, 2, 3], "the replicas to have their order again")
+
+
+@case(seconds=300, needs=("java",))
+def the_command_compares_a_replica_on_apache_kafka_by_its_offsets():
+    with Nodes(BOTH, "broker", "broker", "broker", kafka=3, **FAST) as nodes:
+        create(nodes, (4, 2, 3), min_insync_replicas=1)
+        stop(nodes[2])
+        write(nodes, nodes[4], VALUES)
+        nodes[3].freeze()
+        wait_for(lambda: nodes[1].partitions("t")[0]["isrNodes"] == [4], "broker 3 to be fenced", PATIENCE)
+        stop(nodes[4])
+        nodes[3].signal(signal.SIGCONT)
+        nodes[2].start()
+        nodes.complete(PATIENCE)
+
+        said = ottla(nodes[1], "cluster", "elect", "--unclean", "t:0")
+        check("broker 3 leads, and new records begin at offset 30" in said and "compared by their offsets alone" in said, said)
+        equal(read(nodes, nodes[1]), VALUES, "the records")
 
 
 if __name__ == "__main__":

@@ -107,7 +107,9 @@ static const struct cli_option voter_options[] = {
 static const struct cli_option unregister_options[] = {
     {0, "force", NULL, "even if it has replicas: the records that only they have are given up"}, {0}};
 static const struct cli_option elect_options[] = {
-    {0, "unclean", NULL, "elect any replica, even if that loses records"}, {0}};
+    {0, "unclean", NULL, "elect the best replica at hand, even if that loses records"},
+    {0, "dry-run", NULL, "with --unclean: only show what each replica holds, and what would be lost"},
+    {0}};
 static const struct cli_option decommission_options[] = {
     {0, "throttle", "BYTES", "the limit in bytes per second for each broker (k, m, g)"},
     {0, "dry-run", NULL, "print what would move, in the format of ottla reassign apply"},

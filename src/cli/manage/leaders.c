@@ -94,11 +94,15 @@ int cluster_elect(struct cli *c) {
     int64_t elected = -1;
     bool unclean = cli_has(c, "unclean");
     if (unclean && c->args_n == 0) return cli_wrong_usage("--unclean may lose records: name the partitions");
+    if (!unclean && cli_has(c, "dry-run")) return cli_wrong_usage("--dry-run needs --unclean");
+
     int status = admin_begin(c, &a);
     struct move_to *v = arena_calloc(&a.arena, (size_t)c->args_n + 1, sizeof *v);
     if (!status && !v) status = cli_fail("too many partitions");
     for (int i = 0; i < c->args_n && !status; i++) status = move_parse(&a, c->args[i], false, &v[i]);
-    if (!status) status = brokers_elect(&a, unclean, v, c->args_n, &elected);
+
+    if (!status && unclean) status = cluster_elect_unclean(c, &a, v, c->args_n);
+    if (!status && !unclean) status = brokers_elect(&a, v, c->args_n, &elected);
     if (elected >= 0) show_elected(c, elected);
     admin_end(&a);
     return status;

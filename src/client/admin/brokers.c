@@ -13,7 +13,7 @@
 #include "kafka/wire/kerr.h"
 
 enum { PATIENCE_MS = 2000 }; /* for a broker that may be down */
-enum { PREFERRED = 0, UNCLEAN = 1 };
+enum { PREFERRED = 0 };      /* ElectionType */
 
 int broker_try_logs(struct admin *a, int32_t id, broker_logs_wanted *topics, int32_t n, int timeout_ms,
                     struct describe_log_dirs_response *r) {
@@ -86,11 +86,11 @@ static int count_elected(struct admin *a, const struct elect_leaders_response *r
     return status;
 }
 
-int brokers_elect(struct admin *a, bool unclean, struct move_to *v, int32_t n, int64_t *elected) {
+int brokers_elect(struct admin *a, struct move_to *v, int32_t n, int64_t *elected) {
     struct elect_leaders_request q;
     struct elect_leaders_response r = {0};
     elect_leaders_request_init(&q);
-    q.election_type = unclean ? UNCLEAN : PREFERRED;
+    q.election_type = PREFERRED;
     q.timeout_ms = a->timeout_ms;
     q.topic_partitions_n = n ? n : -1;
     q.topic_partitions = arena_calloc(&a->arena, (size_t)n + 1, sizeof *q.topic_partitions);

@@ -21,9 +21,9 @@ bool broker_cordon(struct admin *a, int32_t id);
  * has replicas, which would be missing forever, unless it is forced. 0 or ADMIN_FAILED. */
 int broker_unregister(struct admin *a, int32_t id, bool force);
 
-/* Elects the preferred leaders of n partitions (KIP-460); n 0: of all. unclean: any replica, even one that
- * lacks records. Sets *elected if the controller has held the elections. 0, or ADMIN_FAILED after a line for
- * each election that failed; one that was not needed has not failed. */
-int brokers_elect(struct admin *a, bool unclean, struct move_to *v, int32_t n, int64_t *elected);
+/* Elects the preferred leaders of n partitions (KIP-460); n 0: of all. Sets *elected if the controller has
+ * held the elections. 0, or ADMIN_FAILED after a line for each election that failed; one that was not needed
+ * has not failed. */
+int brokers_elect(struct admin *a, struct move_to *v, int32_t n, int64_t *elected);
 
 #endif

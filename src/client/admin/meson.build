@@ -5,4 +5,4 @@ sources += files(
   'reset.c', 'retention.c', 'send.c', 'shares.c', 'sort.c', 'spread.c', 'stalled.c', 'times.c', 'units.c', 'users.c',
   'words.c',
 )
-sources += files('held_back.c', 'links.c', 'read_only.c', 'tiers.c', 'transaction_survey.c', 'transactions.c')
+sources += files('held_back.c', 'links.c', 'read_only.c', 'replica_logs.c', 'tiers.c', 'transaction_survey.c', 'transactions.c')

@@ -229,5 +229,5 @@ int step_finish(struct admin *a, const struct step *step, const struct snapshot 
     }
 
     int64_t elected;
-    return n ? brokers_elect(a, false, elections, n, &elected) : 0;
+    return n ? brokers_elect(a, elections, n, &elected) : 0;
 }

@@ -38,7 +38,7 @@ static const char *last_resort(struct look *l, const struct seen_outage *outage,
                *elect = look_text(l, "ottla cluster elect --unclean %s", word);
 
     if (l->survey->is_headless) return NULL;
-    if (outage->has_stand_in) return elect;
+    if (outage->has_stand_in || outage->lost_on.n) return elect;
     if (outage->replicas != 1 || !takers.n || node_set_has(&outage->awaited, takers.ids[0])) return NULL;
 
     /* The first move adds an empty replica that can be elected, and the second one drops the lost one. */
@@ -63,6 +63,13 @@ static struct diagnosis diagnose_outage(struct look *l, const struct seen_topic 
             l, "; if that is impossible, give up %s: %s",
             outage->replicas == 1 ? "all records of the partition" : "what the other replicas lack", resort);
 
+    if (outage->lost_on.n && !stopped.n)
+        return (struct diagnosis){look_text(l, "records of %s are lost: files of its log are gone on %s",
+                                            partition, look_nodes(l, "broker", &outage->lost_on)),
+                                  look_text(l,
+                                            "# put the files back while the broker is stopped; if that is "
+                                            "impossible, accept the loss: %s",
+                                            resort ? resort : "start the controllers first")};
     if (outage->awaits_repair)
         return (struct diagnosis){
             look_text(l, "it waits until damaged records are repaired or given up: %s", partition),

@@ -122,6 +122,7 @@ struct seen_outage {
     bool has_silent_leader;  /* which no controller can replace */
     bool has_stand_in;       /* a replica that an unclean election could choose */
     bool awaits_repair;
+    struct node_set lost_on; /* the brokers that say that files of their log are gone */
 };
 
 struct seen_topic {

@@ -2,10 +2,12 @@
 #include <stdlib.h>
 
 #include "api/describe_topic_partitions.h"
+#include "api/inspect_replica.h"
 #include "client/admin/configs.h"
 #include "client/admin/moves.h"
 #include "client/admin/stalled.h"
 #include "kafka/wire/kerr.h"
+#include "kafka/wire/log_summary.h"
 #include "services/alerts/survey.h"
 
 enum { PATIENCE_MS = 2000, TOPICS_A_REQUEST = 500, OUTAGES_ASKED = 200 };
@@ -19,7 +21,7 @@ struct step {
     struct admin *a;
     const struct metadata_response *meta; /* its topics are in the order of out's */
     struct survey *out;
-    int outages_asked;
+    int outages_asked, replicas_asked;
 };
 
 static bool is_served(const struct survey *out, const partition *p, int32_t id) {
@@ -76,6 +78,21 @@ static void ask_awaited(struct step *w, const char *name, const partition *p, st
     if (!awaited->n) node_set_add_all(awaited, told->last_known_elr, told->last_known_elr_n);
 }
 
+/* The metadata cannot tell a log whose files are gone from a disk that has failed, but its broker can. */
+static void ask_lost(struct step *w, const char *name, const partition *p, struct node_set *lost_on) {
+    struct inspect_replica_request q = {.topic = kstr_of(name), .partition_index = p->partition_index};
+    struct inspect_replica_response r;
+
+    for (int32_t i = 0; i < p->replica_nodes_n && w->replicas_asked < OUTAGES_ASKED; i++) {
+        const struct seen_broker *b = survey_broker(w->out, p->replica_nodes[i]);
+        if (!b || !b->up) continue;
+
+        w->replicas_asked++;
+        if (survey_ask(w->s, w->a, b->id, API_INSPECT_REPLICA, 0, &q, &r) && r.state == SUMMARY_LOST)
+            node_set_add(lost_on, b->id);
+    }
+}
+
 static void see_outage(struct step *w, struct seen_topic *t, const partition *p) {
     const struct survey *out = w->out;
     struct seen_outage *outage = &t->outage;
@@ -87,6 +104,7 @@ static void see_outage(struct step *w, struct seen_topic *t, const partition *p)
     else
         ask_awaited(w, t->name, p, &outage->awaited);
     node_set_add_all(&t->offline_lack, outage->awaited.ids, outage->awaited.n);
+    if (!outage->has_silent_leader) ask_lost(w, t->name, p, &outage->lost_on);
 
     for (int32_t i = 0; i < p->replica_nodes_n; i++)
         outage->has_stand_in |= is_served(out, p, p->replica_nodes[i]);

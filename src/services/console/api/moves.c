@@ -250,5 +250,5 @@ void api_cancel_move(struct web_request *q) {
 
 void api_elect(struct web_request *q) {
     int64_t elected;
-    if (!brokers_elect(&q->admin, false, NULL, 0, &elected)) answer_count(q, "elected", elected);
+    if (!brokers_elect(&q->admin, NULL, 0, &elected)) answer_count(q, "elected", elected);
 }
