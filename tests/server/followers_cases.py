@@ -1,5 +1,6 @@
 """Replicas that were away, are slow or hold another history, in a cluster of real nodes: they end up equal to their leader."""
 
+import contextlib
 import glob
 import json
 import os
@@ -19,7 +20,8 @@ DAY_MS = 86400000
 REBUILDS = "rebuilding the log"
 
 
-def cluster(**more):
+@contextlib.contextmanager
+def cluster(kafka=None, later=None, **more):
     """The controller is apart, so that any broker can be away. Tests write transaction markers themselves."""
     settings = {
         "broker_heartbeat_interval_ms": 200,
@@ -27,7 +29,11 @@ def cluster(**more):
         "auto_leader_rebalance_enable": "false",
         "transaction_partition_verification_enable": "false",
     }
-    return Nodes("broker", "broker", "broker", "controller", **settings, **more)
+    with Nodes("broker", "broker", "broker", "controller", later=later or kafka, kafka=kafka, **settings, **more) as nodes:
+        if kafka:
+            nodes[kafka].start()  # it serves only once the controller runs
+            nodes.complete()
+        yield nodes
 
 
 def ottla(node, *words, status=0):
@@ -348,6 +354,72 @@ def committed_records_that_are_cut_are_saved_and_reported():
 
         os.remove(file)
         ottla(nodes[1], "log", "scrub", "--status")
+
+
+# ---- the scrub's comparison ----
+
+
+def compared(node, status):
+    """For each broker: how many replicas are equal, and the first offsets of those that differ."""
+    report = json.loads(ottla(node, "log", "scrub", "--json", status=status))
+    brokers = {n["node"]: n["comparison"] for n in report if "comparison" in n}
+    return {number: (c["equal"], [d["first_offset"] for d in c["different"]]) for number, c in brokers.items()}
+
+
+def hide_a_difference(nodes):
+    """Offset 1 of broker 3 gets another value, too far back for the comparison before it joins."""
+    stop(nodes[3])
+    replace_value(nodes[3], b"right", b"wrong")
+    nodes[3].start()
+    await_isr(nodes[1], [1, 2, 3])
+
+
+def fill_32_offsets(nodes, configs):
+    create(nodes, [1, 2, 3], configs)
+    for n in range(32):
+        write(nodes[1], [(b"k%d" % n, b"right" if n == 1 else b"." * 500)])
+
+
+@case(needs=(), seconds=120)
+def a_scrub_reports_replicas_that_differ():
+    with cluster() as nodes:
+        fill_32_offsets(nodes, {})
+        equal(compared(nodes[1], 0), {1: (1, []), 2: (1, []), 3: (1, [])}, "equal replicas")
+
+        hide_a_difference(nodes)
+        before = stored(nodes[3])
+        equal(compared(nodes[1], 1), {1: (1, []), 2: (1, []), 3: (0, [1])}, "a difference")
+        said = ottla(nodes[1], "log", "scrub", status=1)
+        check("t:0 on broker 3 differs from other replicas, first within offsets 1 to 1" in said, said)
+        equal(stored(nodes[3]), before, "the replica that differs")
+
+        # The advice works.
+        stop(nodes[3])
+        said = ottla(nodes[1], "log", "scrub", status=1)
+        check("those of broker 3 were not compared" in said, said)
+        os.rename(f"{nodes[3].data}/t-0", f"{nodes[3].folder}/t-0")
+        nodes[3].start()
+        await_isr(nodes[1], [1, 2, 3])
+        equal(compared(nodes[1], 0), {1: (1, []), 2: (1, []), 3: (1, [])}, "after a new copy")
+
+
+@case(needs=(), seconds=120)
+def a_scrub_compares_compacted_logs_by_what_readers_get():
+    """Broker 3 never cleans, so it has replaced values, aborted records, tombstones and markers that the others lack."""
+    with cluster(log_cleaner_enable=("true", "true", "false", "true")) as nodes:
+        fill_32_offsets(nodes, COMPACTED)
+        write(nodes[1], [(b"k2", b"aborted")], attributes=TRANSACTIONAL, producerId=7, producerEpoch=0, baseSequence=0)
+        abort(nodes[1], 7)
+        write(nodes[1], [(b"k3", b"replaced"), (b"k4", None)], producerId=7, producerEpoch=0, baseSequence=1)
+        clean_until(nodes[1], lambda: not keys(nodes[1]) & {b"k4", "marker"}, "the tombstone and the marker to go")
+        write(nodes[1], [(b"k5", b"open")], attributes=TRANSACTIONAL, producerId=8, producerEpoch=0, baseSequence=0)
+        equal(compared(nodes[1], 0), {1: (1, []), 2: (1, []), 3: (1, [])}, "replicas that are compacted differently")
+
+        hide_a_difference(nodes)
+        equal([len(different) for _, different in compared(nodes[1], 1).values()], [0, 0, 1], "the differences")
+
+        configure(nodes[1], "cleanup.policy", "delete")
+        equal([len(different) for _, different in compared(nodes[1], 1).values()], [0, 0, 1], "the differences of a formerly compacted log")
 
 
 if __name__ == "__main__":

@@ -23,6 +23,7 @@ WITHOUT_RIGHTS = {
     "MirrorCommits": ({"link": "l"}, {CLUSTER_AUTHORIZATION_FAILED}),
     "WakeFetch": ({"idleWaitMs": 1000}, {CLUSTER_AUTHORIZATION_FAILED}),
     "ScrubLogs": ({"start": False}, {CLUSTER_AUTHORIZATION_FAILED}),
+    "DigestLogs": ({"partitions": None}, {CLUSTER_AUTHORIZATION_FAILED}),
     "InspectReplica": ({"topic": "t", "acceptLoss": True}, {CLUSTER_AUTHORIZATION_FAILED}),
     "MeasureLags": ({"positions": [{"offset": 1}]}, {CLUSTER_AUTHORIZATION_FAILED}),
     "DescribeCauses": ({"chapters": -1, "groupId": "g", "positions": [{"topic": "t"}]}, {TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED}),

@@ -45,13 +45,16 @@ static const struct cli_example scrub_examples[] = {
     {"ottla log scrub --status", "what is known to be damaged or lost"},
     {0},
 };
-static const char scrub_details[] = "Running nodes read all their logs from the disk, and repair damage from "
-                                    "other replicas. Each directory is\n"
-                                    "read at ottla.scrub.max.bytes.per.second, and the pass goes on if this "
-                                    "command is stopped. It needs Alter\n"
-                                    "on the cluster; --status needs Describe. It exits with 1 if a node or a "
-                                    "directory is left out, or if any\n"
-                                    "records remain damaged or lost.";
+static const char scrub_details[] =
+    "Running nodes read all their logs from the disk, and repair damage from "
+    "other replicas. Each directory is\n"
+    "read at ottla.scrub.max.bytes.per.second, and the pass goes on if this "
+    "command is stopped. It needs Alter\n"
+    "on the cluster; --status needs Describe. After the passes it compares the replicas "
+    "of each partition, unless --node is\n"
+    "given. It exits with 1 if a node, a directory or a replica is left out, "
+    "if replicas differ, or if any\n"
+    "records remain damaged or lost.";
 static const char dump_details[] =
     "FILE may be .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot, a checkpoint file, "
     "meta.properties,\n"

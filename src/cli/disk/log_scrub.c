@@ -1,8 +1,9 @@
 /* ottla log scrub: has the nodes read their logs now, follows their passes, and reports what they have found.
  *
- *     list the nodes → start → ask until no pass runs → ask a little longer while damage remains → report
+ *     list the nodes → start → ask until no pass runs → ask a little longer while damage remains →
+ *     compare the replicas (scrub_compare.h) → report
  *
- * --no-wait ends after the start, and --status only asks once. */
+ * --no-wait ends after the start, and --status only asks once. Neither compares, and nor does --node. */
 #include <stdio.h>
 
 #include "api/describe_cluster.h"
@@ -10,6 +11,7 @@
 #include "base/io/date.h"
 #include "cli/admin.h"
 #include "cli/disk/log.h"
+#include "cli/disk/scrub_compare.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/admin/damage.h"
@@ -47,6 +49,7 @@ struct scrubbing {
     enum mode mode;
     struct scrubbed_node *nodes;
     int32_t count;
+    struct cluster_comparison comparison; /* empty: there was none */
 };
 
 static int64_t add_saturating(int64_t sum, int64_t n) {
@@ -227,6 +230,22 @@ static void follow_passes(struct scrubbing *s) {
     ask_again(s);
 }
 
+/* Nodes that have not answered are not waited for again. */
+static int compare_brokers(struct scrubbing *s) {
+    struct cluster_comparison *c = &s->comparison;
+    c->brokers = arena_calloc(&s->admin->arena, (size_t)s->count, sizeof *c->brokers);
+    if (!c->brokers) return cli_fail("too many brokers");
+
+    for (const struct scrubbed_node *node = s->nodes; node != s->nodes + s->count; node++)
+        if (node->now->via == node->now->id)
+            c->brokers[c->brokers_n++] = (struct compared_broker){
+                node->now->id, node->now->reply == DAMAGE_SILENT ? "it gives no answer" : NULL};
+    if (c->brokers_n > 1) return compare_replicas(s->admin, c);
+
+    c->brokers_n = 0;
+    return 0;
+}
+
 /* ---- the report ---- */
 
 /* Has every directory that works finished the pass that was started? A restart ends it early. */
@@ -356,6 +375,7 @@ static void write_node(struct json *j, const struct scrubbing *s, const struct s
     for (int32_t i = 0; i < answer->ranges_n; i++) write_range(j, &answer->ranges[i]);
     json_close(j, ']');
     json_int(j, "ranges_left_out", answer->ranges_left_out);
+    write_comparison(j, &s->comparison, node->now->id);
     json_close(j, '}');
 }
 
@@ -369,11 +389,12 @@ static int report(const struct scrubbing *s, bool as_json) {
         json_print(&j);
     } else {
         for (int32_t i = 0; i < s->count; i++) print_node(s, &s->nodes[i]);
+        print_comparison(s->admin, &s->comparison);
     }
 
     for (int32_t i = 0; i < s->count; i++)
         if (!is_well(s, &s->nodes[i])) return CLI_FAILED;
-    return CLI_DONE;
+    return replicas_all_agree(&s->comparison) ? CLI_DONE : CLI_FAILED;
 }
 
 int log_scrub(struct cli *c) {
@@ -392,7 +413,9 @@ int log_scrub(struct cli *c) {
         arena_init(&s.round.arena, a.arena.limit);
         if (s.mode != STATUS_ONLY) start_passes(&s);
         if (s.mode == FOLLOW) follow_passes(&s);
-        status = report(&s, c->json);
+        if (s.mode == FOLLOW && only < 0) status = compare_brokers(&s);
+        if (!status) status = report(&s, c->json);
+        if (s.mode == FOLLOW && only >= 0 && !c->json) puts("replicas are compared only without --node");
         arena_free(&s.round.arena);
     }
     admin_end(&a);

@@ -14,6 +14,6 @@ sources += files(
   'share_acknowledge.c', 'share_fetch.c', 'share_group_heartbeat.c', 'share_group_state.c', 'streams_group_heartbeat.c',
   'sync_group.c', 'txn_offset_commit.c', 'wake_fetch.c', 'write_txn_markers.c',
 )
-sources += files('describe_tiers.c', 'inspect_replica.c')
+sources += files('describe_tiers.c', 'digest_logs.c', 'inspect_replica.c')
 sources += files('feed_mirror.c')
 sources += files('alter_link.c', 'describe_links.c', 'mirror_commits.c')

@@ -1,4 +1,4 @@
 sources += files(
   'clean.c', 'clean_batch.c', 'clean_map.c', 'clean_range.c', 'clean_segment.c', 'clean_txns.c', 'cleaner.c',
-  'offset_map.c', 'swap.c',
+  'digest.c', 'offset_map.c', 'swap.c',
 )

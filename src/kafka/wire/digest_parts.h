@@ -1,0 +1,20 @@
+/* DigestLogs divides the offsets [from, to) into parts of equal width, with a digest each. The node and the
+ * client must agree on them. 0 ≤ from < to. */
+#ifndef OTTLA_KAFKA_WIRE_DIGEST_PARTS_H
+#define OTTLA_KAFKA_WIRE_DIGEST_PARTS_H
+
+#include <stdint.h>
+
+enum { DIGEST_PARTS = 32 };
+
+static inline int64_t digest_part_width(int64_t from, int64_t to) {
+    return (to - from - 1) / DIGEST_PARTS + 1;
+}
+
+/* The first offset of a part; `to` for the parts after the last offset, and for DIGEST_PARTS. */
+static inline int64_t digest_part_start(int64_t from, int64_t to, int part) {
+    int64_t width = digest_part_width(from, to);
+    return part > (to - from - 1) / width ? to : from + part * width;
+}
+
+#endif
