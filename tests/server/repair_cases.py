@@ -2,6 +2,7 @@
 replaced. tests/cli/scrub_cases.py has what people are told, and single nodes."""
 
 import pathlib
+import re
 import shutil
 import signal
 
@@ -191,6 +192,49 @@ def apache_kafka_has_the_only_whole_copy():
 
 
 # ---- the metadata log ----
+
+
+def ottla(node, *words, status=0):
+    return run([ottla_binary(), *words, "-b", node.bootstrap], status=status)
+
+
+def damage_while_repairs_are_off(nodes, replicas):
+    """Damages broker 1, and waits until it has declined to repair that. Returns the bytes that were written."""
+    whole = fill(nodes, replicas)
+    ottla(nodes[1], "config", "set", "broker", "default", "ottla.repair.enable=maybe", status=1)
+    ottla(nodes[1], "config", "set", "broker", "default", "ottla.repair.enable=false")
+    wait_for(lambda: re.search(r"ottla.repair.enable\W+false", ottla(nodes[1], "config", "describe", "broker", "1")), "the setting")
+
+    flip_bit(nodes[1], 10, IN_RECORDS)
+    damaged = stored(nodes[1])
+    ottla(nodes[1], "log", "scrub", "--node", "1", "--no-wait")
+    wait_for(lambda: nodes[1].says("not repaired, because ottla.repair.enable is false"), "the line in the log")
+    check("100 to 109" in ottla(nodes[1], "log", "scrub", "--node", "1", status=1), "log scrub names the range")
+    check("100-109" in ottla(nodes[1], "cluster", "health", status=1), "cluster health names the range")
+    equal(stored(nodes[1]) == damaged, True, "the segment is as it was")
+    return whole
+
+
+@case(seconds=120, needs=())
+def damage_is_only_reported_while_repairs_are_off():
+    with cluster(ONE_SEGMENT) as nodes:
+        whole = damage_while_repairs_are_off(nodes, (1, 2, 3))
+        read_all(nodes)
+        check(stored(nodes[1]) != whole, "the damage is still there")
+
+        ottla(nodes[1], "config", "unset", "broker", "default", "ottla.repair.enable")
+        wait_until_stored(nodes, whole)
+
+
+@case(seconds=120, needs=())
+def the_only_copy_is_not_given_up_while_repairs_are_off():
+    with Nodes(BOTH) as nodes:
+        damage_while_repairs_are_off(nodes, (1,))
+        equal(fetch(nodes, 100), b"", "the damaged batch")
+        equal(list(pathlib.Path(nodes[1].data).glob(".ottla-lost-*")), [], "what is given up")
+
+        ottla(nodes[1], "config", "set", "broker", "1", "ottla.repair.enable=true")
+        wait_for(lambda: list(pathlib.Path(nodes[1].data).glob(".ottla-lost-*")), "the loss")
 
 
 def damage_metadata(node, text):

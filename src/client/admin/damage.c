@@ -130,6 +130,9 @@ const char *damage_next_step(struct admin *a, const struct scrub_logs_response_r
     if (range->from_offset == range->to_offset) return "if this lasts, see that node's log";
     if (kstr_is(range->topic, "__cluster_metadata"))
         return "the next snapshot repairs it; if this lasts, see that node's log";
-    return "the repair waits for the other replicas: start their brokers. If one is gone for good, run "
-           "`ottla cluster unregister --force ID`; the records that no other has are then given up";
+    return "unless ottla.repair.enable is false, the repair waits for the other replicas: start their "
+           "brokers. "
+           "If one is gone for good, run `ottla cluster unregister --force ID`; the records that no other "
+           "has "
+           "are then given up";
 }

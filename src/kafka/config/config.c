@@ -21,6 +21,7 @@
 #include "kafka/config/properties.h"
 #include "kafka/config/providers.h"
 #include "kafka/config/connect.h"
+#include "kafka/config/repair.h"
 #include "kafka/config/rest.h"
 #include "kafka/config/sql.h"
 #include "kafka/config/text.h"
@@ -52,7 +53,7 @@ enum { KEY_INDEX_RETENTION_MS = 7 * 24 * 60 * 60 * 1000 };
 static const char *const own_keys[] = {
     "ottla.audit.max.bytes",     "ottla.history.enable",          "ottla.history.step.ms",
     "ottla.initial.controllers", "ottla.links.allowed.locations", "ottla.metrics.aliases",
-    CONFIG_REMOTE_URL,           CONFIG_REMOTE_ENDPOINT};
+    CONFIG_REMOTE_URL,           CONFIG_REMOTE_ENDPOINT,          CONFIG_REPAIR_ENABLE};
 
 static struct config *config_new(bool no_file) {
     struct config *c = xcalloc(1, sizeof *c);

@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/strbuf.h"
+#include "kafka/config/repair.h"
 #include "kafka/config/text.h"
 #include "kafka/config/topic_config.h"
 
@@ -83,15 +84,14 @@ static enum config_type broker_type(const char *name) {
 
     const char *names[4];
     int32_t n = broker_names(name, names);
-    int id = config_find(name);
-    for (int32_t i = 0; id < 0 && i < n; i++) id = config_find(names[i]);
-    return id < 0 ? CONFIG_TYPE_UNKNOWN : config_def((enum cfg_id)id)->type;
+    const struct config_def *def = config_broker_def(name);
+    for (int32_t i = 0; !def && i < n; i++) def = config_broker_def(names[i]);
+    return def ? def->type : CONFIG_TYPE_UNKNOWN;
 }
 
 static struct config_row *add_broker_row(struct maker *m, const char *name, const char *value) {
     struct config_row *row = add_row(m, name, broker_type(name));
-    int id = config_find(name);
-    const struct config_def *def = id < 0 ? NULL : config_def((enum cfg_id)id);
+    const struct config_def *def = config_broker_def(name);
     row->read_only = !def || def->mode == CONFIG_MODE_READ_ONLY;
     row->value = row->sensitive ? NULL : value;
     if (def && !def->dynamic_only) row->doc = def->doc;

@@ -12,6 +12,7 @@
 #include "kafka/config/internal.h"
 #include "kafka/config/jvm_options.h"
 #include "kafka/config/providers.h"
+#include "kafka/config/repair.h"
 #include "kafka/config/text.h"
 
 /* Keys that may change at run time only with a listener's prefix. */
@@ -23,13 +24,8 @@ static const enum cfg_id listener_only[] = {CFG_SSL_KEYSTORE_TYPE,       CFG_SSL
 
 typedef bool refusal(const char *name);
 
-static const struct config_def *find(const char *name) {
-    int id = config_find(name);
-    return id < 0 ? NULL : config_def((enum cfg_id)id);
-}
-
 static bool is_read_only(const char *name) {
-    const struct config_def *def = find(name);
+    const struct config_def *def = config_broker_def(name);
     return def && def->mode == CONFIG_MODE_READ_ONLY;
 }
 
@@ -40,7 +36,7 @@ static bool is_listener_only(const char *name) {
 }
 
 static bool is_per_broker(const char *name) {
-    const struct config_def *def = find(name);
+    const struct config_def *def = config_broker_def(name);
     if (def) return def->mode == CONFIG_MODE_BROKER;
     const char *base = config_listener_base(name);
     return base && strcmp(base, "max.connections") && strcmp(base, "max.connection.creation.rate") &&
@@ -80,7 +76,7 @@ static int check_source(const struct config_outside *outside, struct config_pair
 /* Can the value be read and is it allowed, as far as the key alone tells? Unknown and static keys pass. */
 static int check_value(struct config_pair p, struct strbuf *error) {
     const char *base = config_listener_base(p.name);
-    const struct config_def *def = find(base ? base : p.name);
+    const struct config_def *def = config_broker_def(base ? base : p.name);
     struct arena scratch;
     struct config_value v;
     if (!def || def->mode == CONFIG_MODE_READ_ONLY) return 0;

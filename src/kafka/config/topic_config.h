@@ -57,6 +57,7 @@ struct log_config {
     bool cleanup_delete, cleanup_compact;
     bool preallocate, unclean_leader_election;
     bool remote_storage, remote_copy_disable, remote_delete_on_disable;
+    bool repairs_paused; /* the broker's ottla.repair.enable is false: damage is only reported */
     int64_t producer_id_expiration_ms; /* the broker's: topics have none */
     struct validation_config validation;
 };

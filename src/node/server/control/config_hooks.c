@@ -8,6 +8,7 @@
 #include "kafka/config/config.h"
 #include "kafka/config/describe.h"
 #include "kafka/config/group_config.h"
+#include "kafka/config/repair.h"
 #include "kafka/config/topic_config.h"
 #include "kafka/wire/kerr.h"
 #include "node/server/control/dynamic_config.h"
@@ -29,7 +30,7 @@ static const struct config_def *def_of(enum config_resource type, const char *na
     case CONFIG_GROUP: return (id = group_config_find(name)) < 0 ? NULL : group_config_def((enum gcfg_id)id);
     case CONFIG_CLIENT_METRICS:
         return (id = client_metrics_find(name)) < 0 ? NULL : client_metrics_def((enum mcfg_id)id);
-    case CONFIG_BROKER: return (id = config_find(name)) < 0 ? NULL : config_def((enum cfg_id)id);
+    case CONFIG_BROKER: return config_broker_def(name);
     case CONFIG_BROKER_LOGGER: return NULL;
     }
     return NULL;

@@ -20,10 +20,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/err.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kafka/config/repair.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/links.h"
 #include "node/replica/compare.h"
@@ -258,10 +260,31 @@ static bool give_up_some(struct attempt *a) {
     return !a->obstacle[0];
 }
 
+/* With the log's lock. */
+static void explain_pause(const struct log *log) {
+    int count;
+    const struct damaged_range *ranges = log_damaged_ranges(log, &count);
+    if (count)
+        LOG_WARN("replica",
+                 "%s: the damage from offset %lld on is not repaired, because " CONFIG_REPAIR_ENABLE
+                 " is false",
+                 log_name(log), (long long)ranges[0].from);
+}
+
+/* The operator may switch repairs off at any time, also while one gathers its batches. */
+static bool is_paused(const struct attempt *a) {
+    struct log *log = a->replica->log;
+    log_lock(log);
+    bool paused = log_config(log)->repairs_paused;
+    if (paused && a->round->explains) explain_pause(log);
+    log_unlock(log);
+    return paused;
+}
+
 /* True: the log's n-th range has become smaller, or is gone. */
 static bool repair_range(struct attempt *a, int n, bool *exists) {
     struct log *log = a->replica->log;
-    a->repair = repair_begin(log, n);
+    a->repair = is_paused(a) ? NULL : repair_begin(log, n);
     *exists = a->repair != NULL;
     if (!a->repair) return false;
 
@@ -278,10 +301,11 @@ static bool repair_range(struct attempt *a, int n, bool *exists) {
     if (a->obstacle[0] && a->round->explains)
         LOG_WARN("replica", "%s: offsets %lld to %lld cannot be repaired yet: %s", log_name(log),
                  (long long)repair_next(a->repair), (long long)repair_to(a->repair) - 1, a->obstacle);
-    int err = repair_apply(a->repair, clock_wall_ms(), a->source);
+    bool paused = is_paused(a);
+    int err = paused ? OE_AGAIN : repair_apply(a->repair, clock_wall_ms(), a->source);
 
     /* The high watermark stands still while the log is incomplete. */
-    if (repair_loses_uncommitted(a->repair)) {
+    if (!paused && repair_loses_uncommitted(a->repair)) {
         log_lock(log);
         replica_fail_commits(a->replica);
         log_unlock(log);

@@ -76,7 +76,7 @@ static int64_t last_damaged(const struct log *log, int64_t to) {
 static int64_t find_due(struct log *log, const struct log_config *config, int64_t copied_to, bool *more) {
     int64_t now = clock_wall_ms(), to = log_local_start_offset(log);
     int64_t excess = config->local_retention_bytes >= 0 ? log_size(log) - config->local_retention_bytes : -1;
-    int64_t damaged = last_damaged(log, copied_to);
+    int64_t damaged = config->repairs_paused ? -1 : last_damaged(log, copied_to);
     struct local_segment s;
     int count = 0;
 

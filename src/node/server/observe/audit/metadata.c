@@ -5,6 +5,7 @@
 #include "api/keys.h"
 #include "base/io/date.h"
 #include "kafka/config/def.h"
+#include "kafka/config/repair.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/reader.h"
 
@@ -116,8 +117,8 @@ static void add_partition_change(struct reading *r, const struct partition_chang
 static bool is_secret_key(int8_t type, const char *name) {
     if (type != CONFIG_BROKER) return false;
 
-    int id = config_find(name);
-    return id < 0 || config_sensitive(config_def((enum cfg_id)id));
+    const struct config_def *def = config_broker_def(name);
+    return !def || config_sensitive(def);
 }
 
 static struct kstr shown_value(const char *value, bool is_secret) {
