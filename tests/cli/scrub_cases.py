@@ -188,7 +188,8 @@ def damage_waits_for_the_only_whole_copy():
         nodes[1].ask("CreateTopics", 7, topics=[placed], timeoutMs=10000)
         nodes.in_sync(nodes[1], "t", 3)
         alert(to, "set", "RecordsDamaged", "for=0s")
-        equal([line.split(":")[0] for line in ottla(to, "log", "scrub").splitlines()], ["broker 1", "broker 2", "broker 3", "controller 4"], "nodes")
+        subjects = [line.split(":")[0] for line in ottla(to, "log", "scrub").splitlines()]
+        equal(subjects, ["broker 1", "broker 2", "broker 3", "controller 4", "replicas"], "the lines")
         has(ottla(to, "log", "scrub", "--node", "4"), "controller 4: ", "no new damage found")
         has(complaint(to, "log", "scrub", "--node", "5"), "there is no node 5")
 

@@ -5,12 +5,13 @@ import glob
 import json
 import os
 import pathlib
+import shutil
 import signal
 import urllib.request
 
 from lib import wire
 from lib.broker import free_port, ottla_binary
-from lib.case import case, check, equal, main, run, wait_for
+from lib.case import Skip, case, check, equal, main, run, wait_for
 from lib.nodes import Nodes
 from lib.records import batch, headers_of, records_of
 
@@ -354,6 +355,28 @@ def committed_records_that_are_cut_are_saved_and_reported():
 
         os.remove(file)
         ottla(nodes[1], "log", "scrub", "--status")
+
+
+@case(needs=(), seconds=300)
+def more_than_a_gibibyte_of_committed_records_is_saved():
+    with cluster(log_segment_bytes=1 << 28) as nodes:
+        if shutil.disk_usage(nodes.folder).free < 8 << 30:
+            raise Skip("it needs 8 GiB of free space")
+        create(nodes, [2, 1], {})
+        stop(nodes[1])
+        data = [{"name": "t", "partitionData": [{"index": 0, "records": batch([bytes(1000000)])}]}]
+        with wire.Connection(nodes[2].bootstrap, seconds=60) as connection:
+            for _ in range(1100):
+                equal(wire.errors_in(connection.call("Produce", 9, acks=-1, timeoutMs=60000, topicData=data)), {0}, "produce")
+        size = sum(os.path.getsize(path) for path in glob.glob(f"{nodes[2].data}/t-0/*.log"))
+        stop(nodes[2])
+
+        nodes[1].start()
+        nodes.complete()
+        elect(nodes[1], unclean=True)
+        nodes[2].start()
+        await_isr(nodes[1], [1, 2])
+        equal(sum(os.path.getsize(path) for path in glob.glob(f"{nodes[2].data}/.ottla-dropped-*")), size, "the bytes that are saved")
 
 
 # ---- the scrub's comparison ----

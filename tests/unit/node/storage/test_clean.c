@@ -17,6 +17,7 @@
 #include "kafka/record/control.h"
 #include "kafka/record/record.h"
 #include "node/storage/cleaner/cleaner.h"
+#include "node/storage/cleaner/digest.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
@@ -842,6 +843,41 @@ static void times_can_be_looked_up(void **state) {
 /* ---- at random, against a model ---- */
 
 enum { KEYS = 12 };
+/* By key, of the offsets below `to`, with memory for that many keys. */
+static struct log_digest digest_of(struct env *e, int64_t to, int64_t keys) {
+    struct digesting *d = digest_begin(e->l, &(struct digest_request){0, to, true, keys * OFFSET_MAP_ENTRY});
+    struct log_digest digest;
+    int64_t bytes = 0;
+    int more;
+    while ((more = digest_step(d, &bytes, &digest)) > 0) continue;
+    assert_int_equal(more, 0);
+    digest_end(d);
+    return digest;
+}
+
+static void a_digest_says_when_later_records_may_have_changed_it(void **state) {
+    struct env *e = *state;
+    put(e, "a=1 b=1");
+    struct log_digest before = digest_of(e, 2, 100);
+    assert_false(before.overtaken);
+
+    put(e, "a=2");
+    roll(e);
+    assert_int_equal(clean(e), 0);
+    struct log_digest after = digest_of(e, 2, 100);
+    assert_memory_not_equal(after.parts, before.parts, sizeof after.parts);
+    assert_true(after.overtaken);
+}
+
+/* No cleaning changes the digest by key, and it does not depend on the memory for keys. */
+static void clean_and_compare_digests(struct env *e) {
+    int64_t end = log_end_offset(e->l);
+    struct log_digest before = digest_of(e, end, 1000);
+    clean(e);
+    struct log_digest after = digest_of(e, end, 8);
+    assert_memory_equal(after.parts, before.parts, sizeof after.parts);
+}
+
 static void random_histories(void **state) {
     for (uint64_t seed = 1; seed <= 60; seed++) {
         void *s;
@@ -870,7 +906,7 @@ static void random_histories(void **state) {
             for (int i = 0; i < n && !abort; i++) newest[k[i]] = value + i, tombstone[k[i]] = gone;
             value += n;
             pass(e, (int64_t)random_below(&r, DAY / 20));
-            if (random_below(&r, 5) == 0) clean(e);
+            if (random_below(&r, 5) == 0) clean_and_compare_digests(e);
             if (random_below(&r, 20) == 0) restart(e, random_below(&r, 2));
         }
         roll(e);
@@ -964,6 +1000,7 @@ int main(void) {
         T(the_clean_point_of_a_stray_goes),
         T(a_reader_keeps_the_old_file),
         T(times_can_be_looked_up),
+        T(a_digest_says_when_later_records_may_have_changed_it),
         cmocka_unit_test(random_histories),
         cmocka_unit_test(offset_maps),
     };

@@ -1,0 +1,251 @@
+/* No replica misses a tombstone, and none fetches its log anew without a reason: R-226. Each batch has a
+ * segment of its own, so a fetch brings one batch. */
+#include "world.h"
+
+#include "node/storage/cleaner/cleaner.h"
+#include "node/storage/log_internal.h"
+
+enum { RETENTION_MS = 1000 };
+
+static const int32_t all[] = {1, 2, 3};
+
+/* Nodes 1 and 2 are in sync, and 1 leads. */
+static void begin(struct world *w) {
+    for (int32_t id = 1; id <= NODES; id++) {
+        struct log_config *config = &w->peers[id - 1].config;
+        config->cleanup_compact = true;
+        config->cleanup_delete = false;
+        config->min_cleanable_dirty_ratio = 0;
+        config->delete_retention_ms = RETENTION_MS;
+        config->segment_bytes = 100;
+    }
+    create_partition(w, 3);
+    change_partition(w, -2, all, 2);
+    w->now_ms += LAG_MS + 1; /* the high watermark no longer waits for node 3 */
+    follow_leader(w, 2);
+    follow_leader(w, 3);
+}
+
+static void fetch_all(struct world *w, int32_t id) {
+    for (int i = 0; i < 30; i++) fetch_by(w, id, NULL);
+}
+
+/* Writes a record with a key of one letter on node 1, and node 2 fetches it. value NULL: a tombstone. */
+static void put(struct world *w, const char *key, const char *value) {
+    struct replica *p = replica_at(w, 1);
+    struct batch_options o = BATCH_OPTIONS_NONE;
+    struct batch_builder b;
+    struct arena a;
+    struct log_append_result r;
+    struct log_append_args args = {
+        .leader_epoch = p->leader_epoch, .origin = APPEND_CLIENT, .now_ms = WALL_MS, .arena = &a};
+    arena_init(&a, 1 << 20);
+    batch_builder_init(&b, &o, 1 << 16);
+    assert_int_equal(batch_builder_add(&b, WALL_MS, key, 1, value, value ? strlen(value) : 0), 0);
+    assert_int_equal(batch_builder_finish(&b, NULL, &args.bytes, &args.len), 0);
+
+    log_lock(p->log);
+    assert_int_equal(replica_open(p, WALL_MS), 0);
+    assert_int_equal(log_append(p->log, &args, &r), 0);
+    assert_int_equal(log_write_queue(p->log, WALL_MS), 0);
+    replica_advance(p);
+    log_unlock(p->log);
+    batch_builder_free(&b);
+    arena_free(&a);
+    fetch_all(w, 2);
+}
+
+static void note_purge(void *replica, int64_t end) { purges_note(replica, end); }
+
+/* Closes a segment, and cleans the log of node 1 at that time after WALL_MS. No follower holds it back. */
+static void clean(struct world *w, int64_t after_ms) {
+    struct clean_pick pick;
+    struct clean_stats stats;
+    struct clean_options options = {.now_ms = WALL_MS + after_ms,
+                                    .map_bytes = 1 << 16,
+                                    .load_factor = 0.9,
+                                    .io_bytes = 4096,
+                                    .purged = note_purge,
+                                    .owner = replica_at(w, 1)};
+    put(w, "f", "filler");
+    put(w, "f", "filler");
+    assert_true(cleaner_pick(&w->peers[0].dir, 1, options.now_ms, &pick, NULL));
+    assert_int_equal(cleaner_clean(&pick, &options, &stats), 0);
+}
+
+static void purge(struct world *w, const char *key) {
+    put(w, key, NULL);
+    clean(w, 0);
+    clean(w, RETENTION_MS);
+}
+
+static bool has_offset(struct world *w, int32_t id, int64_t offset) {
+    struct log *log = replica_at(w, id)->log;
+    uint8_t *batch;
+    size_t len;
+    log_lock(log);
+    assert_int_equal(log_read_batch(log, offset, &batch, &len), 0);
+    log_unlock(log);
+
+    bool found = batch_base_offset(batch) == offset && batch_count(batch);
+    free(batch);
+    return found;
+}
+
+static uint32_t truncations(struct world *w, int32_t id) { return replica_at(w, id)->log->truncations; }
+
+/* Node 3 has the key "a" at offset 0, and nothing else. */
+static void begin_first_copy(struct world *w) {
+    begin(w);
+    put(w, "a", "1");
+    put(w, "b", "1");
+    fetch_by(w, 3, NULL);
+    assert_int_equal(end_at(w, 3), 1);
+}
+
+static void assert_caught_up(struct world *w, int32_t leader, bool has_first, uint32_t start_overs) {
+    fetch_all(w, 3);
+    assert_int_equal(end_at(w, 3), end_at(w, leader));
+    assert_int_equal(has_offset(w, 3, 0), has_first);
+    assert_int_equal(truncations(w, 3), start_overs);
+    assert_non_null(wished_by(w, leader));
+}
+
+static void a_purge_during_a_first_copy_starts_it_over(void **state) {
+    struct world *w = *state;
+    begin_first_copy(w);
+    purge(w, "a");
+    assert_caught_up(w, 1, false, 1);
+}
+
+static void earlier_purges_do_not(void **state) {
+    struct world *w = *state;
+    begin(w);
+    put(w, "a", "1");
+    put(w, "b", "1");
+    purge(w, "b");
+    assert_caught_up(w, 1, true, 0);
+}
+
+static void the_leader_holds_tombstones_while_a_follower_fetches(void **state) {
+    struct world *w = *state;
+    begin_first_copy(w);
+    fetch_by(w, 3, NULL);
+    assert_int_equal(purges_hold_from(replica_at(w, 1)), 1);
+
+    register_broker(w, 3, true);
+    assert_int_equal(purges_hold_from(replica_at(w, 1)), INT64_MAX);
+}
+
+/* It was cut off from the controller, too. */
+static void nothing_is_discarded_by_one_that_may_be_in_sync(void **state) {
+    struct world *w = *state;
+    begin_first_copy(w);
+    purge(w, "a");
+    replica_at(w, 3)->in_isr = true;
+    fetch_all(w, 3);
+    assert_true(has_offset(w, 3, 0));
+    assert_true(end_at(w, 3) <= 2);
+
+    replica_at(w, 3)->in_isr = false;
+    assert_caught_up(w, 1, false, 1);
+}
+
+/* Node 2 has never purged anything itself. */
+static void a_new_leader_answers_for_what_it_has_copied(void **state) {
+    struct world *w = *state;
+    begin_first_copy(w);
+    purge(w, "a");
+
+    struct log *log = replica_at(w, 2)->log;
+    log_lock(log);
+    assert_int_equal(log_truncate_fully(log, 0, WALL_MS), 0);
+    log_unlock(log);
+    change_partition(w, -2, all, 1);
+    follow_leader(w, 2);
+    fetch_all(w, 2);
+
+    change_partition(w, 2, all, 2);
+    follow_leader(w, 3);
+    assert_caught_up(w, 2, false, 1);
+}
+
+static void a_quick_copy_needs_no_word_of_the_leader(void **state) {
+    struct world *w = *state;
+    w->hides_purges = true;
+    begin_first_copy(w);
+    put(w, "a", "2");
+    clean(w, 0); /* a second reading would miss offset 0 */
+    assert_caught_up(w, 1, true, 0);
+}
+
+static void a_slow_copy_is_kept_if_the_leader_still_has_it(void **state) {
+    struct world *w = *state;
+    w->hides_purges = true;
+    begin_first_copy(w);
+    w->now_ms += RETENTION_MS;
+    clean(w, 0);
+    clean(w, 0);
+    assert_caught_up(w, 1, true, 0);
+    assert_false(replica_at(w, 3)->gaps_in_doubt);
+}
+
+static void a_slow_copy_starts_over_if_not(void **state) {
+    struct world *w = *state;
+    w->hides_purges = true;
+    begin_first_copy(w);
+    w->now_ms += RETENTION_MS;
+    purge(w, "a");
+    while (!truncations(w, 3)) {
+        assert_null(wished(w));
+        assert_true(fetch_by(w, 3, NULL));
+    }
+    assert_caught_up(w, 1, false, 1);
+}
+
+static void a_changed_retention_voids_the_time(void **state) {
+    struct world *w = *state;
+    struct peer *follower = &w->peers[2];
+    w->hides_purges = true;
+    begin_first_copy(w);
+    follower->config.delete_retention_ms = 0;
+    replicas_reconfigure(follower->rs, w->image, "t", false);
+    purge(w, "a");
+    follower->config.delete_retention_ms = RETENTION_MS;
+    replicas_reconfigure(follower->rs, w->image, "t", false);
+    assert_caught_up(w, 1, false, 1);
+}
+
+/* An unclean election takes back the record that had replaced offset 0 on node 1. */
+static void a_cut_of_cleaned_records_starts_over(void **state) {
+    struct world *w = *state;
+    begin_first_copy(w);
+    put(w, "a", "2");
+    clean(w, 0);
+    assert_false(has_offset(w, 1, 0));
+
+    change_partition(w, 3, &all[2], 1);
+    follow_leader(w, 3);
+    follow_leader(w, 1);
+    fetch_all(w, 1);
+    assert_int_equal(end_at(w, 1), 1);
+    assert_true(has_offset(w, 1, 0));
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(a_purge_during_a_first_copy_starts_it_over),
+        TEST(earlier_purges_do_not),
+        TEST(the_leader_holds_tombstones_while_a_follower_fetches),
+        TEST(nothing_is_discarded_by_one_that_may_be_in_sync),
+        TEST(a_new_leader_answers_for_what_it_has_copied),
+        TEST(a_quick_copy_needs_no_word_of_the_leader),
+        TEST(a_slow_copy_is_kept_if_the_leader_still_has_it),
+        TEST(a_slow_copy_starts_over_if_not),
+        TEST(a_changed_retention_voids_the_time),
+        TEST(a_cut_of_cleaned_records_starts_over),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
