@@ -143,6 +143,11 @@ void check_replaced(struct check *c, int32_t id) {
     c->high_watermarks[id] = -1;
 }
 
+void check_damaged(struct check *c, const struct host *h) {
+    if (h->end > c->damaged_ends[h->id]) c->damaged_ends[h->id] = h->end;
+    c->epochs[h->id] = 0;
+}
+
 /* ---- R-5 ---- */
 
 static void extend(struct check *c, const struct host *h, int64_t end) {
@@ -176,6 +181,7 @@ static void on_a_majority(struct check *c, const struct host *h, int64_t end, co
         ASSERT(voters->v[i].id <= n);
         const struct host *v = all[voters->v[i].id - 1];
         bool lost = !raft_key_matches(voter_key(&voters->v[i]), voter_key(&v->config.self));
+        lost |= end <= c->damaged_ends[v->id];
         have += lost || is_durable(v, end, host_record(h, end - 1)); /* lost: what it had was counted */
     }
     if (have < voters->n / 2 + 1)

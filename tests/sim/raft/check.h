@@ -33,6 +33,7 @@ struct check {
     int32_t votes_n;
     int32_t epochs[16];          /* the epoch that each node has persisted */
     int64_t high_watermarks[16]; /* that each node has reported since its start */
+    int64_t damaged_ends[16];    /* where each node's log ended before it was damaged; or 0 */
     bool found;
     char why[256];
 };
@@ -48,6 +49,8 @@ void check_persisted(struct check *c, const struct host *h);                    
 void check_fetch(struct check *c, const struct host *h, struct raft_end at);                      /* */
 void check_started(struct check *c, const struct host *h);
 void check_replaced(struct check *c, int32_t id); /* a new disk: the node may have forgotten everything */
+/* Call before the host's disk is damaged. Its votes still bind it. */
+void check_damaged(struct check *c, const struct host *h);
 /* all: every host, indexed by id from 1. */
 void check_committed(struct check *c, const struct host *h, int64_t end, const struct host *const *all,
                      int32_t n);

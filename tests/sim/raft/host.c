@@ -218,6 +218,7 @@ static void install(struct host *h) {
 
 static void persist(struct host *h, const struct raft_election *e) {
     h->saved = *e;
+    h->config.doubt = *raft_doubt(h->raft);
     if (h->bug == BUG_FORGET_VOTE) h->saved.voted = RAFT_NO_NODE;
     if (h->hooks.persisted) h->hooks.persisted(h->hooks.ctx, h);
 }
@@ -427,6 +428,31 @@ void host_crash(struct host *h, int64_t keep, bool old) {
         while (keep < h->end && keep > h->flushed && !host_record(h, keep)->first) keep--;
         h->end = keep;
     }
+    sync_disk(h);
+}
+
+void host_damage(struct host *h, int64_t keep, bool forgets) {
+    struct raft_history history;
+    struct raft_doubt *doubt = &h->config.doubt;
+    struct raft_end end = {h->end, view_last_epoch(h)};
+    ASSERT(!h->raft);
+    load_history(h, &history);
+    struct raft_voter_ids voters = raft_voter_ids_of(&history);
+    if (voters.end >= doubt->voters.end) doubt->voters = voters;
+    raft_history_free(&history);
+
+    if (raft_end_compare(end, doubt->reached) > 0) doubt->reached = end;
+    if (doubt->kind != RAFT_DOUBT_ALL) doubt->kind = forgets ? RAFT_DOUBT_ALL : RAFT_DOUBT_LOG;
+    if (forgets) {
+        doubt->reached = (struct raft_end){1, 0};
+        h->saved = (struct raft_election){0, RAFT_NO_NODE, RAFT_NO_NODE, {{0}}};
+    }
+    if (h->bug == BUG_NO_DOUBT) *doubt = (struct raft_doubt){.kind = RAFT_DOUBT_NONE};
+
+    if (keep < 0) h->start = keep = h->images_n = 0;
+    if (h->images_n > 0 && keep < newest(h)->id.offset) keep = newest(h)->id.offset;
+    while (keep < h->end && keep > h->start && !host_record(h, keep)->first) keep--;
+    h->end = keep;
     sync_disk(h);
 }
 

@@ -37,6 +37,7 @@ enum bug {
     BUG_NO_EPOCH_CHECK,   /* requests count as if they had our own epoch */
     BUG_ACK_BEFORE_FLUSH, /* written records count as durable */
     BUG_COUNT_ABSENT,     /* the leader counts voters that have not fetched */
+    BUG_NO_DOUBT,         /* a node takes part in elections after damage */
     BUGS,
 };
 
@@ -87,6 +88,9 @@ void host_start(struct host *h, int64_t now_ms);
 /* Cuts the power. Unflushed records from `keep` on are lost (keep ≥ flushed). old: the disk is as it was at
  * the last flush. */
 void host_crash(struct host *h, int64_t keep, bool old);
+/* The node is down, and its disk loses the records from `keep` on; keep −1: the snapshots, too. With
+ * `forgets` it also loses epoch and vote, and how far its log had come. */
+void host_damage(struct host *h, int64_t keep, bool forgets);
 /* Gives the core an event, and carries out all actions that follow. Requested flushes must be done by
  * host_flush. */
 void host_step(struct host *h, const struct raft_event *e, int64_t now_ms);

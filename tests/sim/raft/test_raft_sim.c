@@ -21,6 +21,7 @@ static uint64_t number(const char *name, uint64_t otherwise) {
 static void worlds_hold_the_rules(void **state) {
     uint64_t first = number("FIRST", 1), n = number("SEEDS", GOOD_WORLDS);
     int64_t committed = 0, installs = 0, changes = 0, truncations = 0, upgrades = 0, disks = 0;
+    int64_t damages = 0;
     for (uint64_t seed = first; seed < first + n; seed++) {
         struct world_options o = world_options_of(seed);
         struct world_result r;
@@ -33,10 +34,11 @@ static void worlds_hold_the_rules(void **state) {
         truncations += r.truncations;
         upgrades += r.upgrades;
         disks += r.disks;
+        damages += r.damages;
     }
     if (n < GOOD_WORLDS) return;
     assert_true(committed > 100 * (int64_t)n); /* otherwise the worlds have tested nothing */
-    assert_true(installs > 0 && changes > 0 && truncations > 0 && upgrades > 0 && disks > 0);
+    assert_true(installs > 0 && changes > 0 && truncations > 0 && upgrades > 0 && disks > 0 && damages > 0);
 }
 
 static void a_seed_is_replayed(void **state) {
@@ -82,6 +84,9 @@ static void finds_an_acknowledgement_before_the_flush(void **state) {
     finds(BUG_ACK_BEFORE_FLUSH, 1, RULES("R-5:"));
 }
 static void finds_an_absent_voter_counted(void **state) { finds(BUG_COUNT_ABSENT, 1, RULES("R-5:")); }
+static void finds_a_damaged_voter_that_votes(void **state) {
+    finds(BUG_NO_DOUBT, 1, RULES("R-1:", "R-2:", "R-3:", "R-7:"));
+}
 
 int main(void) {
     const struct CMUnitTest tests[] = {
@@ -94,6 +99,7 @@ int main(void) {
         cmocka_unit_test(finds_a_skipped_epoch_check),
         cmocka_unit_test(finds_an_acknowledgement_before_the_flush),
         cmocka_unit_test(finds_an_absent_voter_counted),
+        cmocka_unit_test(finds_a_damaged_voter_that_votes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

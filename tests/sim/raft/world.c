@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { RANKS = 8, STEPS_MAX = 2000000 };
+enum { RANKS = 8, STEPS_MAX = 2000000, TRAVEL_MOST_MS = 800 };
 
 enum happening_kind {
     HAPPENS_REQUEST,
@@ -54,6 +54,7 @@ struct place {
     int64_t base_ms;  /* its clock when the world's time was 0 */
     int32_t rate;     /* speed of its clock, per mille */
     int64_t woken_ms; /* when the next WAKE comes */
+    int64_t down_ms;  /* it does not start before then */
     bool flushing, doomed;
 };
 
@@ -150,7 +151,8 @@ static struct happening *twin(const struct happening *e) {
 /* ---- network ---- */
 
 static void travel(struct world *w, struct happening *e, int32_t from, int32_t to) {
-    int64_t ms = chance(w, w->o.rivals ? 300 : 30) && !w->calm ? between(w, 10, 800) : between(w, 1, 10);
+    int64_t ms =
+        chance(w, w->o.rivals ? 300 : 30) && !w->calm ? between(w, 10, TRAVEL_MOST_MS) : between(w, 1, 10);
     if (!w->calm && (w->cut[from][to] || chance(w, w->loss))) {
         drop(e);
         return;
@@ -193,7 +195,7 @@ static void on_send(void *ctx, struct host *h, const struct raft_action *a) {
     struct world *w = ctx;
     int32_t to = id_of(&a->peer);
     trace(w, h, a);
-    if (a->request.api == RAFT_FETCH) check_fetch(&w->check, h, a->request.last);
+    if (a->request.api == RAFT_FETCH && a->request.from.id >= 0) check_fetch(&w->check, h, a->request.last);
     if (a->request.api == RAFT_API_VERSIONS) {
         respond_versions(w, h, a);
         return;
@@ -352,6 +354,10 @@ static void step(struct world *w, struct place *p, const struct raft_event *e) {
 
 static void start(struct world *w, struct place *p) {
     if (p->host.raft) return;
+    if (w->now_ms < p->down_ms) {
+        schedule(w, happening(HAPPENS_START, p->host.id), p->down_ms);
+        return;
+    }
     check_started(&w->check, &p->host);
     if (w->o.verbose)
         printf("%7lld %d START epoch %d leader %d voted %d log %lld..%lld\n", (long long)w->now_ms,
@@ -408,10 +414,17 @@ static bool misses_one(struct world *w, const struct voters *voters) {
     return misses;
 }
 
+static bool is_another_damaged(const struct world *w, const struct place *than) {
+    for (const struct place *p = w->places; p < w->places + w->o.nodes; p++)
+        if (p != than && p->host.config.doubt.kind != RAFT_DOUBT_NONE) return true;
+    return false;
+}
+
 static void change_voters(struct world *w, struct place *p) {
     int32_t id = (int32_t)between(w, 1, w->o.nodes + 1);
     const struct raft_config *c = &place_of(w, id)->host.config;
     const struct voters *now = raft_history_last(raft_history(p->host.raft));
+    if (is_another_damaged(w, NULL)) return;    /* too few might be left to repair it */
     if (w->joins && misses_one(w, now)) return; /* it will replace itself, and needs the others for that */
     bool add = !voters_find(now, id);
     if (!add && now->n <= 2 && chance(w, 700)) return;
@@ -451,9 +464,27 @@ static bool bears_a_loss(struct world *w) {
     return same && first->n >= 3 && !misses_one(w, first);
 }
 
+/* Damages one node at a time, also again while it heals. */
+static void damage(struct world *w, struct place *p) {
+    struct host *h = &p->host;
+    bool voters_change = w->o.dynamic || w->result->upgrades > 0;
+    if (is_another_damaged(w, p) || (voters_change && !bears_a_loss(w))) return;
+    crash(w, p);
+    p->down_ms = w->now_ms + TRAVEL_MOST_MS; /* a new process gets no request that was sent to the old one */
+
+    int64_t keep = chance(w, 400) ? -1 : between(w, h->start, h->end + 1);
+    bool forgets = chance(w, 400);
+    check_damaged(&w->check, h);
+    host_damage(h, keep, forgets);
+    w->result->damages++;
+    if (w->o.verbose)
+        printf("%7lld %d DAMAGE, keeps %lld%s\n", (long long)w->now_ms, h->id, (long long)h->end,
+               forgets ? ", forgets its vote" : "");
+}
+
 /* Replaces a disk by an empty one: the node is now another replica, which joins by itself. */
 static void replace_disk(struct world *w, struct place *p) {
-    if (!w->joins || !bears_a_loss(w)) return;
+    if (!w->joins || !bears_a_loss(w) || is_another_damaged(w, NULL)) return;
     crash(w, p);
     struct raft_config c = p->host.config;
     struct host_hooks hooks = p->host.hooks;
@@ -484,7 +515,10 @@ static void fault(struct world *w) {
     struct place *p = place_of(w, (int32_t)between(w, 1, w->o.nodes + 1));
     bool up = p->host.raft && p->paused_ms <= w->now_ms;
     schedule(w, happening(HAPPENS_FAULT, 0), w->now_ms + between(w, 20, 1200));
-    switch (random_below(&w->random, 12)) {
+    switch (random_below(&w->random, 13)) {
+    case 12:
+        if (up) damage(w, p);
+        break;
     case 11: replace_disk(w, p); break;
     case 10: /* a clean stop; settle() sees its end */
         if (up)
@@ -581,6 +615,7 @@ static void check_calm(struct world *w) {
         if (w->check.high_watermarks[h->id] < w->appended_calm)
             check_fail(&w->check, "liveness: node %d stays behind at %lld", h->id,
                        (long long)w->check.high_watermarks[h->id]);
+        if (raft_abstains(h->raft)) check_fail(&w->check, "liveness: node %d still abstains", h->id);
         if (raft_election(h->raft)->leader != leader->host.id)
             check_fail(&w->check, "liveness: node %d does not follow %d", h->id, leader->host.id);
     }

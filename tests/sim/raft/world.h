@@ -1,7 +1,8 @@
 /* Three to five nodes of a quorum in one thread. The network delays, loses, repeats and reorders messages,
  * and is sometimes partitioned. Power cuts happen between any two actions, and take what was not flushed.
- * Clocks run fast or slow, or stand still. Clients append records, and change the voters. All of it follows
- * from the seed. check.h has the rules that must never be broken. */
+ * One node at a time loses part of its log, or its vote. Clocks run fast or slow, or stand still. Clients
+ * append records, and change the voters. All of it follows from the seed. check.h has the rules that must
+ * never be broken. */
 #ifndef OTTLA_TESTS_SIM_RAFT_WORLD_H
 #define OTTLA_TESTS_SIM_RAFT_WORLD_H
 
@@ -24,7 +25,7 @@ struct world_result {
     bool found; /* a rule was broken: */
     char why[256];
     int64_t at_ms;
-    int32_t elections, crashes, truncations, installs, changes, upgrades, disks;
+    int32_t elections, crashes, truncations, installs, changes, upgrades, disks, damages;
     int64_t committed;
 };
 

@@ -192,6 +192,7 @@ static void note_status(struct kraft *k) {
     struct kraft_status s = {.state = state,
                              .active = kraft_is_active(k),
                              .voter = raft_is_voter(k->raft),
+                             .abstains = raft_abstains(k->raft),
                              .epoch = e->epoch,
                              .leader = kraft_leader(k),
                              .voted = state == RAFT_LEADER ? k->o.node_id : e->voted,
@@ -220,6 +221,7 @@ void kraft_apply(struct kraft *k) {
         if (k->o.failed) k->o.failed(k->o.ctx, k->failed, k->why ? k->why : oerr_text(k->failed));
         end_writes(k, OE_OFFLINE);
     }
+    kraft_remind_of_doubt(k);
     note_status(k);
     k->applying = false;
 }

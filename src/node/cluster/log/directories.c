@@ -224,6 +224,13 @@ bool directories_are_new(const struct directories *d) {
     return !path;
 }
 
+bool directories_have_partitions(const struct directories *d) {
+    char *path;
+    bool found = !find_partition(d, &path) && path;
+    free(path);
+    return found;
+}
+
 struct log_files {
     struct fs *fs;
     const char *dir;

@@ -54,6 +54,8 @@ void directories_free(struct directories *d);
 /* Is this the first start here? The metadata's directory is not formatted, and no directory has anything of a
  * node. A first start that was cut short may have formatted the others. */
 bool directories_are_new(const struct directories *d);
+/* Does one of them have the log of a partition? */
+bool directories_have_partitions(const struct directories *d);
 /* May this node use them? 0, or OE_INVALID with *why as above. */
 int directories_check(const struct directories *d, char **why);
 

@@ -14,11 +14,10 @@
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
-#include "node/cluster/raft/quorum_state.h"
 
 #include <stdlib.h>
 
-enum { STATE_LIMIT = 64 << 10, CONTROL_MEMORY = 256 << 10, APPEND_LIMIT = 1 << 30, ANSWER_MAX = 8 << 20 };
+enum { CONTROL_MEMORY = 256 << 10, APPEND_LIMIT = 1 << 30, ANSWER_MAX = 8 << 20 };
 enum { STALL_MS = 20, STALL_COUNTED_MS = 200 };
 
 /* ---- the log as the core sees it ---- */
@@ -30,6 +29,8 @@ static int32_t view_last_epoch(void *ctx) { return ((struct kraft *)ctx)->last_e
 static struct raft_end view_epoch_end(void *ctx, int32_t epoch) {
     struct kraft *k = ctx;
     struct raft_end end = {-1, -1};
+    if (kraft_find_epoch_end(k, epoch, &end)) return end;
+
     log_lock(k->log);
     int err = log_open(k->log, kraft_wall_ms(k));
     if (!err) log_epoch_end(k->log, epoch, &end.epoch, &end.offset);
@@ -58,7 +59,12 @@ static int64_t view_size(void *ctx, struct raft_end id) {
     char *path = kraft_snapshot_path(k, (struct snapshot_id){id.offset, id.epoch});
     int err = fs_stat(k->o.fs, path, &st);
     free(path);
-    return err ? -1 : st.size;
+    if (!err && st.size > 0) return st.size;
+
+    /* If somebody has removed or emptied the newest one, no follower could catch up. */
+    struct raft_end newest;
+    k->renews |= view_newest(k, &newest) && raft_end_compare(id, newest) == 0;
+    return -1;
 }
 
 struct raft_log kraft_log_view(struct kraft *k) {
@@ -70,36 +76,6 @@ struct raft_log kraft_log_view(struct kraft *k) {
                              .oldest_snapshot = view_oldest,
                              .newest_snapshot = view_newest,
                              .snapshot_size = view_size};
-}
-
-/* ---- quorum-state ---- */
-
-static bool is_saved(const struct kraft *k, const struct raft_election *e, int16_t version) {
-    return k->saved_version == version && k->saved.epoch == e->epoch && k->saved.leader == e->leader &&
-           k->saved.voted == e->voted && uuid_equal(&k->saved.voted_directory, &e->voted_directory);
-}
-
-int kraft_save_state(struct kraft *k, const struct raft_election *e) {
-    struct strbuf b;
-    int32_t ids[VOTERS_MAX];
-    const struct raft_history *h = raft_history(k->raft);
-    const struct voters *voters = raft_history_last(h);
-    int16_t version = raft_history_version(h) >= 1 ? 1 : 0;
-    if (is_saved(k, e, version)) return 0;
-    char *path = xasprintf("%s/quorum-state", k->dir);
-    strbuf_init(&b, STATE_LIMIT);
-    for (int32_t i = 0; i < voters->n; i++) ids[i] = voters->v[i].id;
-    quorum_state_format(e, version, ids, voters->n, &b);
-    int err = strbuf_ok(&b) ? fs_write_atomic(k->o.fs, path, b.s, b.len) : OE_LIMIT;
-    /* This may happen before the log's first flush, which would make the directory's name durable. */
-    if (!err && !k->named) err = fs_sync_dir(k->o.fs, k->o.dir);
-    k->named |= !err;
-    if (err) kraft_fail(k, err, "%s cannot be written: %s", path, oerr_text(err));
-    k->saved = *e;
-    k->saved_version = err ? -1 : version;
-    strbuf_free(&b);
-    free(path);
-    return err;
 }
 
 /* ---- writing ---- */
@@ -119,10 +95,9 @@ int kraft_write_batches(struct kraft *k, const void *bytes, size_t len, enum app
     log_lock(k->log);
     int err = log_append_follower(k->log, &args, &result);
     if (!err) err = log_write_queue(k->log, now);
-    if (!err) {
-        k->end = log_end_offset(k->log);
-        k->last_epoch = log_latest_epoch(k->log);
-    }
+    for (size_t at = 0; !err && at < len; at += (size_t)batch_peek(args.bytes + at, len - at))
+        kraft_advance_end(k, args.bytes + at);
+    ASSERT(err || k->end == log_end_offset(k->log));
     log_unlock(k->log);
     if (err == OE_INVALID) err = OE_IO;
     if (err)
@@ -193,14 +168,12 @@ static int truncate_log(struct kraft *k, int64_t to, struct following *f) {
                           (long long)image_end(k->image));
     LOG_INFO("kraft", "%s is truncated from %lld to %lld: the leader has other records there", k->dir,
              (long long)k->end, (long long)to);
+    kraft_lower_end(k, to);
+    int err = kraft_retract_log(k, (struct raft_end){k->end, k->last_epoch});
+    if (err) return err;
+
     log_lock(k->log);
-    int err = log_truncate_to(k->log, to, kraft_wall_ms(k));
-    if (!err) {
-        k->end = log_end_offset(k->log);
-        int32_t epoch = log_latest_epoch(k->log);
-        struct raft_end id;
-        k->last_epoch = epoch >= 0 ? epoch : view_newest(k, &id) ? id.epoch : 0;
-    }
+    err = log_truncate_to(k->log, to, kraft_wall_ms(k));
     log_unlock(k->log);
     k->flush_wanted = -1; /* earlier requests to flush are obsolete */
     f->event = (struct raft_event){.kind = RAFT_ON_TICK};
@@ -281,12 +254,13 @@ static void answer(struct kraft *k, const struct raft_action *a, struct followin
 
 /* ---- actions ---- */
 
-static void committed(struct kraft *k, int64_t end) {
+static int committed(struct kraft *k, int64_t end) {
     ASSERT(end <= k->end);
     if (end > k->committed) k->committed = end;
     log_lock(k->log);
     log_set_high_watermark(k->log, end);
     log_unlock(k->log);
+    return kraft_note_committed(k);
 }
 
 static int carry_out(struct kraft *k, const struct raft_action *a, struct following *f) {
@@ -303,7 +277,7 @@ static int carry_out(struct kraft *k, const struct raft_action *a, struct follow
         k->o.send(k->o.ctx, a->ticket, &a->peer, &a->request);
         return 0;
     case RAFT_DO_ANSWER: answer(k, a, f); return 0;
-    case RAFT_DO_COMMITTED: committed(k, a->end); return 0;
+    case RAFT_DO_COMMITTED: return committed(k, a->end);
     case RAFT_DO_LEADER: kraft_forget_pending(k); return 0;
     case RAFT_DO_PIECE: return kraft_take_piece(k, a);
     case RAFT_DO_INSTALL: return install(k, a->id, f);
@@ -316,6 +290,7 @@ static int carry_out(struct kraft *k, const struct raft_action *a, struct follow
 static void flush(struct kraft *k, struct following *f) {
     int err = k->settled ? log_flush(k->log, kraft_wall_ms(k)) : 0;
     if (err) kraft_fail(k, err, "%s cannot be flushed: %s", k->dir, oerr_text(err));
+    if (!err && k->settled) kraft_promise_log(k);
     k->flush_wanted = -1;
     k->flush_asked = false;
     f->event = (struct raft_event){.kind = RAFT_ON_FLUSHED, .end = k->end};
@@ -381,18 +356,16 @@ void kraft_flush(struct kraft *k) {
 
 /* How many bytes may be appended: whole, undamaged batches that continue the log without a gap. */
 static size_t usable(const struct kraft *k, const struct raft_response *p) {
-    int64_t next = k->end;
-    int32_t epoch = k->last_epoch;
+    struct raft_end end = {k->end, k->last_epoch};
     size_t at = 0;
     while (at < p->len) {
         const uint8_t *b = p->bytes + at;
         int64_t size = batch_peek(b, p->len - at);
         if (size <= 0 || (uint64_t)size > p->len - at) break;
-        if (batch_check(b, (size_t)size) || batch_magic(b) != 2 || batch_base_offset(b) != next ||
-            batch_leader_epoch(b) < epoch || batch_leader_epoch(b) > kraft_epoch(k))
+        if (batch_check(b, (size_t)size) || !kraft_batch_continues(b, (size_t)size, end) ||
+            batch_leader_epoch(b) > kraft_epoch(k))
             break;
-        next = batch_last_offset(b) + 1;
-        epoch = batch_leader_epoch(b);
+        end = (struct raft_end){batch_last_offset(b) + 1, batch_leader_epoch(b)};
         at += (size_t)size;
     }
     return at;

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/log/promises.h"
 #include "node/cluster/log/scram_argument.h"
 #include "node/cluster/log/snapshot_file.h"
 #include "node/storage/directory/logdir.h"
@@ -335,6 +336,14 @@ static int check_unused(struct plan *p, const char *dir) {
     return err == OE_NOTFOUND ? 0 : err;
 }
 
+/* `rm -r *` leaves this file, whose name begins with a dot. It would make a new node miss its old log. */
+static int forget_promises(struct plan *p, const char *dir) {
+    char *path = xasprintf("%s/" PROMISES_FILE, dir);
+    int err = fs_unlink(p->o->fs, path);
+    free(path);
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
 static int stage_dir(struct plan *p, const char *dir) {
     const struct format_options *o = p->o;
     bool metadata = o->metadata_dir && strcmp(dir, o->metadata_dir) == 0, dynamic = p->voters->n > 0;
@@ -350,6 +359,7 @@ static int stage_dir(struct plan *p, const char *dir) {
     int err = make_path(o->fs, dir, &s->before);
     if (!err) err = check_unused(p, dir);
     if (err == OE_AGAIN) return fail_format(p, err, xasprintf("%s is in use by another process", dir));
+    if (!err) err = forget_promises(p, dir);
     if (!err) err = snapshot_write(o->fs, dir, "bootstrap.checkpoint", 0, &c, o->now_ms, false);
     if (!err && metadata && dynamic) err = write_voters(p, dir);
     return err ? fail_format(p, err, xasprintf("%s cannot be formatted: %s", dir, oerr_text(err))) : 0;

@@ -41,15 +41,15 @@ static int empty_log(struct kraft *k, struct snapshot_id id) {
     log_unlock(k->log);
     if (!err) err = log_flush(k->log, kraft_wall_ms(k));
     if (err) return err;
-    k->start = k->end = id.offset;
-    k->last_epoch = id.epoch;
+    k->start = id.offset;
+    kraft_reset_end(k, id);
     k->flush_wanted = -1; /* earlier requests to flush are obsolete */
     k->bytes_since_snapshot = 0;
     k->last_snapshot_ms = kraft_mono_ms(k);
     int32_t older = k->snapshots.n;
     vec_push(&k->snapshots, id);
     kraft_drop_snapshots(k, older);
-    return 0;
+    return kraft_promise_log(k);
 }
 
 static int32_t changes_of(struct snapshot_id id, const struct snapshot_read *s, struct raft_change c[2]) {
@@ -66,7 +66,8 @@ static int32_t changes_of(struct snapshot_id id, const struct snapshot_read *s, 
 
 static int put_in_place(struct kraft *k, const char *part, struct snapshot_id id) {
     char *path = kraft_snapshot_path(k, id);
-    int err = fs_rename(k->o.fs, part, path);
+    int err = kraft_retract_log(k, (struct raft_end){id.offset, id.epoch});
+    if (!err) err = fs_rename(k->o.fs, part, path);
     if (!err) err = fs_sync_dir(k->o.fs, k->dir);
     if (!err) err = empty_log(k, id);
     free(path);

@@ -1,21 +1,20 @@
 /* From disk to an image: the newest good snapshot, then the log after it (MetadataLoader, KafkaRaftLog of
  * the reference).
  *
- *   snapshots      | log                             | done
+ *   snapshots      | log                             | usable
  *   ---------------+---------------------------------+---------------------------------------------------
- *   none           | begins at 0                     | replayed from there
- *   none           | begins later                    | OE_CORRUPT: what came before is gone
- *   newest good    | ends at or beyond its end, in   | snapshot, then the log from there
+ *   none           | begins at 0                     | the log, up to damage or a batch out of order
+ *   newest good    | ends at or beyond its end, in   | the snapshot, and likewise the log from there
  *                  | its epoch or a later one        |
- *   newest good    | ends before it, or in an        | emptied, begins at the snapshot's end: a crash cut it,
- *                  | earlier epoch                   | or came before it was emptied for this snapshot
- *   newest good    | begins beyond it                | OE_CORRUPT: there is a gap
- *   newest damaged | any                             | put aside; the one before it is tried, if the log
- *                  |                                 | reaches back to it
+ *   newest good    | ends before it, or in an        | the snapshot: a crash cut the log, or came before it
+ *                  | earlier epoch                   | was emptied for this snapshot
+ *   good or none   | begins beyond it                | the snapshot, if any: there is a gap
+ *   newest damaged | any                             | put aside; the one before it is tried
  *
- * Only part of the log is known to be committed: the directory's checkpoint of high watermarks says how much
- * was when it was written, and a committed record stays committed forever (R-3). That part is replayed now,
- * the rest when the quorum has committed it. Voters and kraft.version are those of the whole log (R-80). */
+ * vouch.c decides whether the node can start with that part. Voters and kraft.version are those of all of it
+ * (R-80). But only some of it is known to be committed: the directory's checkpoint of high watermarks says
+ * how much was when it was written, and a committed record stays committed forever (R-3). That is replayed at
+ * the start, the rest when the quorum has committed it. */
 #include "node/cluster/log/node_internal.h"
 
 #include "base/assert.h"
@@ -24,9 +23,12 @@
 #include "base/mem.h"
 #include "kafka/features/version.h"
 #include "kafka/record/batch.h"
+#include "node/storage/directory/checkpoint.h"
+#include "node/storage/repair/loss.h"
 #include "records/control.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum { READ_BYTES = 1 << 20, READ_MAX = 8 << 20 };
 
@@ -96,6 +98,15 @@ static int load_newest(struct kraft *k, struct image **image, char **why) {
 
 /* ---- log ---- */
 
+/* `next`: the offset that the batch must have, or for the first one of a read: contain. */
+static bool is_in_place(const struct kraft *k, const uint8_t *batch, int64_t next, bool is_first) {
+    int64_t base = batch_base_offset(batch);
+    if (is_first ? base > next || batch_last_offset(batch) < next : base != next) return false;
+
+    int32_t epoch = base < k->end ? kraft_epoch_at(k, base) : -1;
+    return epoch < 0 || epoch == batch_leader_epoch(batch);
+}
+
 int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, uint8_t **bytes,
                size_t *len) {
     struct log_slice s = {0};
@@ -114,26 +125,30 @@ int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, 
     *bytes = xmalloc(n);
     int64_t got = file_pread(s.file, *bytes, n, s.position), size = 1;
     file_unref(s.file);
-    while (got > 0 && size > 0) { /* the last batch may be incomplete */
+    for (int64_t next = offset; got > 0 && size > 0;) { /* the last batch may be incomplete */
         size = batch_peek(*bytes + whole, (size_t)got - whole);
         if (size <= 0 || (uint64_t)size > (size_t)got - whole) break;
         if (batch_check(*bytes + whole, (size_t)size)) break; /* the receiver would refuse this batch */
+        if (!is_in_place(k, *bytes + whole, next, whole == 0)) break;
+        next = batch_last_offset(*bytes + whole) + 1;
         whole += (size_t)size;
     }
     *len = whole;
-    if (got >= 0 && !whole) {
+
+    /* Nodes ask for whole batches. So one that begins below the offset may have moved there. */
+    if (got >= 0 && (!whole || batch_base_offset(*bytes) < offset)) {
         log_lock(k->log);
         log_suspect(k->log, offset);
         log_unlock(k->log);
     }
+    k->renews |= got >= 0 && !whole && !k->opening; /* storage cannot see all damage to an epoch */
     return got < 0 ? (int)got : whole ? 0 : OE_CORRUPT;
 }
 
 struct log_replay {
     struct image_delta *delta;
-    struct raft_history *history; /* gets the control records; NULL: they are skipped */
-    int64_t from, end;            /* the range of records to replay */
-    int64_t next, timestamp, bytes;
+    int64_t from, end; /* the range of records to replay */
+    int64_t next, timestamp;
     int32_t epoch;
 };
 
@@ -172,20 +187,6 @@ int kraft_change_of(int64_t offset, enum control_type type, const uint8_t *value
     return err ? err : 1;
 }
 
-static int replay_control(void *ctx, int64_t offset, enum control_type type, const uint8_t *value,
-                          size_t len) {
-    struct log_replay *r = ctx;
-    struct raft_change c;
-    int found = offset < r->from ? 0 : kraft_change_of(offset, type, value, len, &c);
-    if (found <= 0) return found;
-    if (c.voters)
-        raft_history_add_voters(r->history, offset, c.voters);
-    else
-        raft_history_add_version(r->history, offset, c.version);
-    free((struct voters *)(uintptr_t)c.voters);
-    return 0;
-}
-
 static void replay_end(void *ctx, int64_t next_offset, int32_t epoch, int64_t timestamp) {
     struct log_replay *r = ctx;
     r->next = next_offset;
@@ -194,21 +195,18 @@ static void replay_end(void *ctx, int64_t next_offset, int32_t epoch, int64_t ti
     r->timestamp = timestamp;
 }
 
-/* Replays the log from r->from to r->end. With a history it reads on to `end`, which must lie between
- * batches. */
+/* Replays the log from r->from to r->end. It reads up to `end`, which must lie between batches. */
 static int walk_log(struct kraft *k, struct log_replay *r, int64_t end, char **why) {
-    struct batch_visitor v = {r, r->end > r->from ? replay_record : NULL, r->history ? replay_control : NULL,
-                              replay_end};
+    struct batch_visitor v = {r, replay_record, NULL, replay_end};
     int err = 0;
     r->next = r->from;
-    while (r->next < (r->history ? end : r->end) && !err) {
+    while (r->next < r->end && !err) {
         uint8_t *bytes;
         size_t n, used = 0;
         int64_t before = r->next;
         err = kraft_read(k, r->next, end, READ_BYTES, &bytes, &n);
         if (!err) err = batches_walk(bytes, n, k->codec, &v, &used);
         if (!err && r->next <= before) err = OE_CORRUPT;
-        r->bytes += (int64_t)used;
         free(bytes);
     }
     if (err)
@@ -251,33 +249,112 @@ int kraft_replay(struct kraft *k, int64_t end, struct image_delta **out, char **
     return err;
 }
 
-/* ---- both ---- */
+/* ---- the usable part ---- */
 
-static int open_log(struct kraft *k, struct snapshot_id snapshot, char **why) {
+/* Does the log end in an epoch before the snapshot's? Either sign of that alone may be damage. With the log's
+ * lock. */
+static bool ends_in_earlier_epoch(struct kraft *k, struct snapshot_id snapshot) {
+    int64_t end = log_end_offset(k->log);
+    if (log_start_offset(k->log) == end || log_latest_epoch(k->log) >= snapshot.epoch) return false;
+
+    uint8_t *last;
+    size_t size;
+    if (log_read_batch(k->log, end - 1, &last, &size)) return false;
+    bool is_earlier = batch_leader_epoch(last) < snapshot.epoch;
+    free(last);
+    return is_earlier;
+}
+
+static void see_recovery_point(void *to, const char *name, int64_t offset) {
+    struct kraft *k = to;
+    if (!strcmp(name, METADATA_TOPIC "-0") && offset > k->found_end) k->found_end = offset;
+}
+
+/* *end: up to where the log may continue the snapshot. */
+static int open_log(struct kraft *k, struct snapshot_id snapshot, int64_t *end, char **why) {
     log_lock(k->log);
     int err = log_open(k->log, kraft_wall_ms(k));
-    int64_t start = err ? 0 : log_start_offset(k->log), end = err ? 0 : log_end_offset(k->log);
-    bool older = !err && start < end && log_latest_epoch(k->log) < snapshot.epoch;
-    /* If an operator has deleted a damaged log, the checkpoints still say where that one began. */
-    bool none =
-        !err && !log_size(k->log) && start > snapshot.offset && (start < end || !log_segment_count(k->log));
-    if (!err && (end < snapshot.offset || older || none)) {
-        LOG_WARN("kraft", "%s does not continue the newest snapshot: the log starts over at offset %lld",
-                 k->dir, (long long)snapshot.offset);
-        err = log_truncate_fully(k->log, snapshot.offset, kraft_wall_ms(k));
-        start = end = snapshot.offset;
+    if (!err) {
+        bool is_replaced = ends_in_earlier_epoch(k, snapshot);
+        k->start = log_start_offset(k->log);
+        *end = log_end_offset(k->log);
+        k->starts_over = is_replaced || *end < snapshot.offset || k->start > snapshot.offset;
+        k->found_end = is_replaced ? 0 : log_reached_offset(k->log);
+        k->lacks_files = log_may_lack_records(k->log) && !log_is_incomplete(k->log);
+        k->committed = log_high_watermark(k->log);
     }
-    k->start = start;
-    k->end = end;
-    k->last_epoch = start == end ? snapshot.epoch : log_latest_epoch(k->log);
-    k->committed = err ? 0 : log_high_watermark(k->log);
     log_unlock(k->log);
     if (err) return kraft_why(why, err, "%s cannot be opened: %s", k->dir, oerr_text(err));
-    if (start > snapshot.offset)
-        return kraft_why(why, OE_CORRUPT,
-                         "%s begins at offset %lld, but no intact snapshot reaches that offset", k->dir,
-                         (long long)start);
+
+    /* Without a manifest, storage knows nothing of a log whose folder is gone. */
+    if (*end == 0) checkpoint_read(k->o.fs, k->o.dir, RECOVERY_POINTS, see_recovery_point, k);
+    if (k->starts_over) *end = snapshot.offset;
     return 0;
+}
+
+static int add_to_history(void *ctx, int64_t offset, enum control_type type, const uint8_t *value,
+                          size_t len) {
+    struct raft_history *history = ctx;
+    struct raft_change c;
+    int found = kraft_change_of(offset, type, value, len, &c);
+    if (found <= 0) return found;
+
+    if (c.voters)
+        raft_history_add_voters(history, offset, c.voters);
+    else
+        raft_history_add_version(history, offset, c.version);
+    free((struct voters *)(uintptr_t)c.voters);
+    return 0;
+}
+
+/* Moves k->end past these whole batches. OE_CORRUPT: the one at k->end is out of order. */
+static int take_batches(struct kraft *k, const uint8_t *bytes, size_t n) {
+    struct batch_visitor v = {.ctx = &k->history, .control = add_to_history};
+    for (size_t at = 0, size, used; at < n; at += size) {
+        const uint8_t *batch = bytes + at;
+        size = (size_t)batch_peek(batch, n - at);
+        if (!kraft_batch_continues(batch, size, (struct raft_end){k->end, k->last_epoch})) {
+            /* If two batches disagree on their epoch, either may be the damaged one. */
+            if (batch_base_offset(batch) == k->end) kraft_distrust_last_epoch(k);
+            return OE_CORRUPT;
+        }
+
+        int err = batches_walk(batch, size, k->codec, &v, &used);
+        if (err) return err;
+        kraft_advance_end(k, batch);
+        k->bytes_since_snapshot += (int64_t)size;
+    }
+    return 0;
+}
+
+/* Moves k->end up to `end`, or to the first batch that is damaged or out of order. */
+static int scan_log(struct kraft *k, int64_t end, char **why) {
+    int err = 0;
+    while (k->end < end && !err) {
+        uint8_t *bytes;
+        size_t n;
+        err = kraft_read(k, k->end, end, READ_BYTES, &bytes, &n);
+        if (!err) err = n > 0 ? take_batches(k, bytes, n) : OE_CORRUPT;
+        free(bytes);
+    }
+    if (!err || err == OE_CORRUPT) return 0;
+    return kraft_why(why, err, "%s cannot be read at offset %lld: %s", k->dir, (long long)k->end,
+                     oerr_text(err));
+}
+
+int kraft_load(struct kraft *k, char **why) {
+    struct snapshot_id from = {0, 0};
+    k->last_snapshot_ms = kraft_mono_ms(k); /* the interval begins with the process, as in the reference */
+    int err = load_newest(k, &k->image, why);
+    if (err) return err;
+    if (k->image) from = k->snapshots.at[k->snapshots.n - 1];
+    if (!k->image) k->image = image_empty();
+
+    int64_t end = 0;
+    kraft_reset_end(k, from);
+    err = open_log(k, from, &end, why);
+    if (!err && !k->starts_over) err = kraft_find_damage(k, &end, why);
+    return err ? err : scan_log(k, end, why);
 }
 
 /* Deletes snapshots below the log start, which a crash may have left. The bootstrap snapshot (0-0) is deleted
@@ -288,25 +365,19 @@ static void drop_covered(struct kraft *k) {
     kraft_drop_snapshots(k, n);
 }
 
-int kraft_load(struct kraft *k, char **why) {
-    struct snapshot_id from = {0, 0};
-    k->last_snapshot_ms = kraft_mono_ms(k); /* the interval begins with the process, as in the reference */
-    int err = load_newest(k, &k->image, why);
-    if (err) return err;
-    if (k->image) from = k->snapshots.at[k->snapshots.n - 1];
-    if (!k->image) k->image = image_empty();
-    if ((err = open_log(k, from, why)) || (err = kraft_find_damage(k, from.offset, why))) return err;
+int kraft_load_committed(struct kraft *k, char **why) {
     drop_covered(k);
-    if (k->committed < from.offset) k->committed = from.offset;
+    if (k->committed > k->end) k->committed = k->end;
+    if (k->committed < image_end(k->image)) k->committed = image_end(k->image);
     k->replayed = k->committed;
-    struct log_replay r = {.history = &k->history, .end = k->committed};
-    if (k->end > from.offset) err = replay_part(k, &r, k->end, why);
-    if (!err && r.delta) {
+
+    struct image_delta *delta = NULL;
+    int err = k->committed > image_end(k->image) ? kraft_replay(k, k->committed, &delta, why) : 0;
+    if (!err && delta) {
         image_unref(k->image);
-        k->image = image_ref(r.delta->after);
+        k->image = image_ref(delta->after);
     }
-    delta_free(r.delta);
-    k->bytes_since_snapshot = r.bytes;
+    delta_free(delta);
     k->latest = image_ref(k->image);
     return err;
 }
@@ -322,12 +393,21 @@ int kraft_load_bootstrap(struct kraft *k, char **why) {
     struct snapshot_read s;
     char *path = xasprintf("%s/bootstrap.checkpoint", k->o.dir);
     int err = snapshot_read(k->o.fs, path, k->codec, keep_record, &k->bootstrap, &s);
+
+    /* The first leader has written these records to the log, from which this node gets them. */
+    if (err == OE_CORRUPT && (k->end > 0 || k->has_loss)) {
+        LOG_WARN("kraft", "%s is damaged, and is ignored: the cluster has begun already", path);
+        record_list_free(&k->bootstrap);
+        record_list_init(&k->bootstrap);
+        err = OE_NOTFOUND;
+    }
     if (err == OE_NOTFOUND) {
         struct feature_level_record mv = {KSTR(METADATA_VERSION), MV_LATEST};
         record_add_feature_level(&k->bootstrap, 0, &mv);
         err = 0;
     }
-    if (err) kraft_why(why, err, "%s: %s", path, oerr_text(err));
+    if (err)
+        kraft_why(why, err, "%s: %s. Copy it from another controller, or format again", path, oerr_text(err));
     free(path);
     return err;
 }

@@ -1,6 +1,6 @@
 /* See node.h. This file has the node's life, its readers, and the calls for the owner's loop.
  *
- * Start: load.c; determine the voters; the core. An only voter then leads at once, and writes the epoch's
+ * Start: load.c; vouch.c; the log is cut; the core. An only voter then leads at once, and writes the epoch's
  * first records and its owner's appends before it settles. The new epoch in quorum-state and the log become
  * durable afterwards, once for all of these. Until then nothing was answered, and a quorum of one has given
  * its vote to no other node. So a power cut may take the file, the log's end or both, and the next start uses
@@ -16,7 +16,6 @@
 #include "base/mem.h"
 #include "base/vec.h"
 #include "kafka/wire/kerr.h"
-#include "node/cluster/raft/quorum_state.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -148,7 +147,8 @@ static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
 int64_t kraft_due_ms(const struct kraft *k) {
     if (k->failed) return INT64_MAX;
     if (k->flush_wanted >= 0) return k->core_ms;
-    return least(raft_due_ms(k->raft), least(kraft_snapshot_due_ms(k), kraft_repair_due_ms(k)));
+    int64_t own = least(k->remind_ms, least(kraft_snapshot_due_ms(k), kraft_repair_due_ms(k)));
+    return least(raft_due_ms(k->raft), own);
 }
 
 void kraft_tick(struct kraft *k) {
@@ -177,42 +177,30 @@ bool kraft_stopped(const struct kraft *k) { return k->failed || raft_stopped(k->
 
 /* ---- the quorum ---- */
 
-static int read_state(struct kraft *k, struct raft_election *e, char **why) {
-    uint8_t *text = NULL;
-    size_t n;
-    char *path = xasprintf("%s/quorum-state", k->dir);
-    *e = (struct raft_election){.leader = RAFT_NO_NODE, .voted = RAFT_NO_NODE};
-    int err = fs_read_all(k->o.fs, path, STATE_LIMIT, &text, &n);
-    if (err == OE_NOTFOUND)
-        err = 0;
-    else if (!err)
-        err = quorum_state_parse((char *)text, e);
-    if (err) kraft_why(why, err, "%s: %s", path, oerr_text(err));
-    free(text);
-    free(path);
-    return err;
-}
-
-static struct raft_key self_key(const struct kraft *k) {
+struct raft_key kraft_self(const struct kraft *k) {
     return (struct raft_key){k->o.node_id, k->o.directory_id};
 }
 
 static bool is_only_voter(const struct kraft *k) {
     const struct voters *v = raft_history_last(&k->history);
-    return v->n == 1 && voters_find_key(v, self_key(k));
+    return v->n == 1 && voters_find_key(v, kraft_self(k));
 }
 
-/* Determines the voters, from the log or the configuration, and checks that this node may take part. */
+static int parse_voters(struct kraft *k, char **why) {
+    if (!k->o.voters || !*k->o.voters || !voters_parse(k->o.voters, k->history.configured)) return 0;
+    return kraft_why(why, OE_INVALID, "controller.quorum.voters=%s is not a list of id@host:port",
+                     k->o.voters);
+}
+
+/* Checks that this node may take part, with the voters of the log or the configuration. */
 static int check_voters(struct kraft *k, char **why) {
     int16_t version = raft_history_version(&k->history);
     if (version > KRAFT_VERSION_MAX)
         return kraft_why(why, OE_UNSUPPORTED, "kraft.version %d of %s is not supported", version, k->dir);
-    if (k->o.voters && *k->o.voters && voters_parse(k->o.voters, k->history.configured))
-        return kraft_why(why, OE_INVALID, "controller.quorum.voters=%s is not a list of id@host:port",
-                         k->o.voters);
     const struct voters *voters = raft_history_last(&k->history);
     const struct voter *self = voters_find(voters, k->o.node_id);
-    if (voters->n == 0 && k->o.bootstrap_n == 0)
+    bool awaits_leader = k->promises.doubt >= RAFT_DOUBT_LOG; /* which sends it BeginQuorumEpoch */
+    if (voters->n == 0 && k->o.bootstrap_n == 0 && !awaits_leader)
         return kraft_why(why, OE_INVALID,
                          "there are no voters: set controller.quorum.voters, or format with --standalone");
     if (version == 0 && voters->n > 0 && k->o.controller && !self)
@@ -223,7 +211,7 @@ static int check_voters(struct kraft *k, char **why) {
     if (self && is_only_voter(k) && !k->o.controller)
         return kraft_why(why, OE_UNSUPPORTED,
                          "node %d is the only voter, but process.roles has no controller", self->id);
-    if (!is_only_voter(k) && !k->o.send)
+    if (!k->starts_alone && !k->o.send)
         return kraft_why(why, OE_UNSUPPORTED, "the quorum has %d voters, but there is no network", voters->n);
     return 0;
 }
@@ -231,7 +219,7 @@ static int check_voters(struct kraft *k, char **why) {
 static int32_t some_ms(int32_t ms) { return ms > 0 ? ms : 1; } /* the configuration allows 0 */
 
 static void configure(const struct kraft *k, struct raft_config *c) {
-    const struct voter *known = voters_find_key(raft_history_last(&k->history), self_key(k));
+    const struct voter *known = voters_find_key(raft_history_last(&k->history), kraft_self(k));
     raft_config_init(c);
     c->self = (struct voter){.id = k->o.node_id,
                              .directory = k->o.directory_id,
@@ -251,26 +239,20 @@ static void configure(const struct kraft *k, struct raft_config *c) {
     c->retry_backoff_ms = k->o.retry_backoff_ms;
     c->fetch_max_bytes = k->o.fetch_max_bytes;
     c->snapshot_max_bytes = k->o.snapshot_max_bytes;
-    c->reached = k->reached;
+    c->doubt = kraft_first_doubt(k);
     c->seed = k->o.seed;
 }
 
-/* Starts the core from the log and quorum-state. */
+/* Starts the core. */
 static int join_quorum(struct kraft *k, char **why) {
-    struct raft_election saved;
     struct raft_config c;
-    bool alone = is_only_voter(k);
-    int err = read_state(k, &saved, why);
-    if (!err && !alone && (err = log_flush(k->log, kraft_wall_ms(k))))
-        kraft_why(why, err, "%s cannot be written: %s", k->dir, oerr_text(err));
-    if (err) return err;
-    configure(k, &c);
     struct raft_log view = kraft_log_view(k);
-    k->settled = !alone;
+    configure(k, &c);
     k->core_ms = kraft_mono_ms(k);
-    k->raft = raft_new(&c, &saved, &k->history, k->committed > 0 ? k->committed : RAFT_NO_OFFSET, &view,
-                       k->core_ms);
-    if (!alone) return 0;
+    k->raft = raft_new(&c, &k->promises.election, &k->history,
+                       k->committed > 0 ? k->committed : RAFT_NO_OFFSET, &view, k->core_ms);
+    if (!k->starts_alone) return kraft_settle(k, why);
+
     kraft_step(k, &(struct raft_event){.kind = RAFT_ON_TICK});
     kraft_apply(k);
     if (k->failed) return kraft_why(why, k->failed, "%s", k->why ? k->why : k->dir);
@@ -282,9 +264,9 @@ int kraft_settle(struct kraft *k, char **why) {
     ASSERT(!k->failed);
     if (k->settled) return 0;
     k->settled = true;
-    int err = kraft_save_state(k, raft_election(k->raft));
-    if (!err && (err = log_flush(k->log, kraft_wall_ms(k))))
-        kraft_fail(k, err, "%s cannot be written: %s", k->dir, oerr_text(err));
+    int err = log_flush(k->log, kraft_wall_ms(k));
+    if (err) kraft_fail(k, err, "%s cannot be written: %s", k->dir, oerr_text(err));
+    if (!err) err = kraft_remember_start(k);
     return err ? kraft_why(why, err, "%s", k->why ? k->why : k->dir) : 0;
 }
 
@@ -360,6 +342,8 @@ static void free_node(struct kraft *k) {
     free((char *)k->o.voters);
     free((char *)k->o.listener);
     free((struct raft_peer *)k->o.bootstrap);
+    vec_free(&k->epochs);
+    promises_close(&k->promises_file);
     free(k->dir);
     free(k->why);
     free(k);
@@ -391,15 +375,20 @@ int kraft_open(const struct kraft_options *o, struct kraft **out, char **why) {
     k->dir = xasprintf("%s/" METADATA_TOPIC "-0", o->dir);
     k->codec = codec_create();
     k->flush_wanted = k->saved_version = -1;
+    k->remind_ms = INT64_MAX;
     mutex_init(&k->status_lock);
     record_list_init(&k->bootstrap);
     raft_history_init(&k->history, NULL);
     k->opening = true;
     int err = find_log(k, why);
     if (!err) err = kraft_load(k, why);
-    if (!err && o->controller && k->image->metadata_version == 0) err = kraft_load_bootstrap(k, why);
+    if (!err) err = parse_voters(k, why);
+    if (!err) err = kraft_vouch(k, why);
     if (!err) err = check_voters(k, why);
-    if (!err) err = kraft_cut_damage(k, is_only_voter(k), why);
+    if (!err) err = kraft_keep_doubt(k, why);
+    if (!err) err = kraft_cut_log(k, why);
+    if (!err) err = kraft_load_committed(k, why);
+    if (!err && o->controller && k->image->metadata_version == 0) err = kraft_load_bootstrap(k, why);
     if (!err) err = join_quorum(k, why);
     if (!err && !o->settle_later) err = kraft_settle(k, why);
     if (err) {

@@ -46,6 +46,7 @@ struct kraft_options {
     const char *dir; /* metadata.log.dir, or the first of log.dirs */
     int32_t node_id;
     struct uuid directory_id; /* the directory's id, from its meta.properties */
+    bool has_partitions;      /* the node has logs of partitions, so it has had metadata */
 
     /* process.roles has controller: the node is a voter or may become one; otherwise an observer */
     bool controller;
@@ -105,8 +106,8 @@ void kraft_options_init(struct kraft_options *o);
 /* Opens or creates the log, recovers it, and loads the newest snapshot and the records after it that are
  * known to be committed. If this node is the only voter, it becomes the leader of a new epoch and is active;
  * otherwise it begins with its first kraft_tick. On failure *why (if not NULL) is a line for the operator, to
- * be free()d: OE_CORRUPT, OE_UNSUPPORTED (an unknown record or feature level), OE_INVALID (no voters), OE_IO
- * … */
+ * be free()d: OE_CORRUPT (the only voter has lost metadata), OE_UNSUPPORTED (an unknown record or feature
+ * level), OE_INVALID (no voters), OE_IO … */
 int kraft_open(const struct kraft_options *o, struct kraft **out, char **why);
 /* With settle_later, call once. Makes durable, in one go, what kraft_open and kraft_append of an only voter
  * have written; from then on appends wait for the disk. A crash before this call may undo all of it, so
@@ -161,6 +162,7 @@ const struct raft *kraft_core(const struct kraft *k);
 struct kraft_status {
     enum raft_state state;
     bool active, voter;
+    bool abstains;                /* it cannot vouch for its log, and does not vote */
     int32_t epoch, leader, voted; /* -1: none. A leader or candidate has voted for itself */
     int64_t end, high_watermark;  /* of the log */
     int32_t end_epoch;            /* of its last record */

@@ -4,6 +4,10 @@
  *   drive.c     carries out the Raft core's actions on log, quorum-state and peers
  *   apply.c     turns committed records into the image; appends for an active controller
  *   load.c      from disk to an image; reading the log
+ *   order.c     the offsets and epochs of the log's batches
+ *   vouch.c     what a starting node can vouch for
+ *   remember.c  writes quorum-state and the node's promises
+ *   repair.c    damage to the log
  *   install.c   receives a snapshot from the leader in pieces
  *   retain.c    writes snapshots, and deletes what they replace */
 #ifndef OTTLA_NODE_CLUSTER_LOG_NODE_INTERNAL_H
@@ -13,6 +17,7 @@
 #include "base/io/thread.h"
 #include "base/vec.h"
 #include "node/cluster/log/node.h"
+#include "node/cluster/log/promises.h"
 #include "node/cluster/log/snapshot_file.h"
 #include "node/cluster/raft/raft.h"
 #include "node/storage/repair/damage.h"
@@ -26,6 +31,11 @@ struct pending_append {
     struct image_delta *delta; /* finished; NULL: an empty append, which only waits */
     struct kraft_write *write;
     int64_t end, at_ns; /* at_ns: when it was appended; monotonic */
+};
+
+struct epoch_begin {
+    int64_t offset;
+    int32_t epoch;
 };
 
 struct kraft {
@@ -45,12 +55,12 @@ struct kraft {
      * the snapshot at which it begins, or 0. */
     int64_t start, end;
     int32_t last_epoch;
-    bool settled;         /* quorum-state and log are durable */
-    int64_t flush_wanted; /* flush up to this offset; −1: no request */
-    bool flush_asked;     /* flush_soon was called */
-    struct raft_election saved;
-    int16_t saved_version; /* version of quorum-state on disk; −1: unknown */
-    struct file *piece;    /* a snapshot that is being received, or NULL */
+    VEC(struct epoch_begin) epochs; /* order.c */
+    bool settled;                   /* quorum-state and log are durable */
+    int64_t flush_wanted;           /* flush up to this offset; −1: no request */
+    bool flush_asked;               /* flush_soon was called */
+    int16_t saved_version;          /* version of quorum-state on disk; −1: unknown */
+    struct file *piece;             /* a snapshot that is being received, or NULL */
 
     /* retain.c */
     bool writes_snapshot;        /* a worker does */
@@ -58,11 +68,22 @@ struct kraft {
     struct snapshot_id verified; /* the last one that was found whole, for other nodes */
     int64_t verified_until_ms;
 
+    /* What kraft_load has found. Until kraft_cut_log, `end` is only that of the log's usable part. */
+    int64_t found_end; /* the log is known to have reached this offset */
+    bool starts_over;  /* it does not continue the snapshot */
+    bool lacks_files;  /* storage misses some */
+
+    /* vouch.c, remember.c */
+    struct promises promises; /* as last written */
+    struct promises_file promises_file;
+    bool starts_alone; /* as the only voter */
+    bool has_loss;     /* at the start, the log lacked records that it had had */
+    bool is_accepted;  /* an operator allows that */
+    int64_t remind_ms; /* when to say again that the node abstains; monotonic, or INT64_MAX */
+
     /* repair.c */
-    struct damaged_range damage; /* while loading: the first one after the snapshot; to 0: none */
-    struct raft_end reached;     /* of struct raft_config */
-    bool renews;                 /* a snapshot is damaged */
-    int64_t repair_ms;           /* no attempt before then; monotonic */
+    bool renews;       /* a snapshot is damaged */
+    int64_t repair_ms; /* no attempt before then; monotonic */
 
     /* Committed state. image ≤ replayed ≤ committed. Between the first two there is an open metadata
      * transaction, which is replayed from its beginning when it continues. */
@@ -99,6 +120,7 @@ struct kraft {
 static inline int64_t image_end(const struct image *i) { return i->offset + 1; }
 
 /* node.c */
+struct raft_key kraft_self(const struct kraft *k);
 int64_t kraft_mono_ms(const struct kraft *k);
 int64_t kraft_wall_ms(const struct kraft *k);
 /* Sets *why (if not NULL) to a formatted line; returns err. */
@@ -112,7 +134,44 @@ int kraft_step(struct kraft *k, const struct raft_event *e);
 struct raft_log kraft_log_view(struct kraft *k);
 /* Appends whole batches that begin at the log end; not durable yet. The node fails if it cannot. */
 int kraft_write_batches(struct kraft *k, const void *bytes, size_t len, enum append_origin origin);
+
+/* remember.c. All return 0, or the error that has failed the node. */
 int kraft_save_state(struct kraft *k, const struct raft_election *e);
+/* Call once, when the log is durable and before anything is sent: writes everything. */
+int kraft_remember_start(struct kraft *k);
+/* The whole log is durable, and may be acknowledged after this. */
+int kraft_promise_log(struct kraft *k);
+/* The log is about to end there. */
+int kraft_retract_log(struct kraft *k, struct raft_end end);
+/* k->committed has moved. Does not wait for the disk. */
+int kraft_note_committed(struct kraft *k);
+
+/* vouch.c. After kraft_load: decides on epoch, vote and doubt, which are in k->promises then, or refuses to
+ * start. May lower k->end and k->committed, and writes nothing. */
+int kraft_vouch(struct kraft *k, char **why);
+struct raft_doubt kraft_first_doubt(const struct kraft *k);
+/* Makes the doubt durable, if there is one. */
+int kraft_keep_doubt(struct kraft *k, char **why);
+/* Deletes the files that belong to a doubt. */
+int kraft_clear_doubt(struct kraft *k);
+/* While the node abstains, tells the operator now and then what to do. Sets k->remind_ms. */
+void kraft_remind_of_doubt(struct kraft *k);
+
+/* order.c. Can this whole batch follow a log with that end? */
+bool kraft_batch_continues(const uint8_t *batch, size_t size, struct raft_end end);
+/* Only these three change k->end and k->last_epoch: to a snapshot's, past one more batch, and back. */
+void kraft_reset_end(struct kraft *k, struct snapshot_id id);
+void kraft_advance_end(struct kraft *k, const uint8_t *batch);
+void kraft_lower_end(struct kraft *k, int64_t end);
+/* Forgets the epochs before the log start. */
+void kraft_trim_epochs(struct kraft *k);
+/* The epoch of a record; −1: it lies before the snapshot that was loaded. */
+int32_t kraft_epoch_at(const struct kraft *k, int64_t offset);
+/* As raft_log.epoch_end. False: the epoch lies before that snapshot. */
+bool kraft_find_epoch_end(const struct kraft *k, int32_t epoch, struct raft_end *end);
+/* While loading: takes the last epoch off the usable part, unless it has more records than its first batch
+ * can hold. A second batch confirms an epoch. */
+void kraft_distrust_last_epoch(struct kraft *k);
 
 /* apply.c. Tells the owner everything that the last steps have changed: the image, ended writes, the leader.
  */
@@ -122,9 +181,10 @@ void kraft_forget_pending(struct kraft *k);
 /* The node is closing: ends all writes with OE_CLOSED. */
 void kraft_end_writes(struct kraft *k);
 
-/* load.c. Loads the newest snapshot, the history, and the records that are known to be committed. Afterwards
- * the log is open and reaches at least to the snapshot's end. */
+/* load.c. Loads the newest snapshot, opens the log, and finds the history and the end of its usable part. */
 int kraft_load(struct kraft *k, char **why);
+/* After kraft_cut_log: replays the records that are known to be committed. */
+int kraft_load_committed(struct kraft *k, char **why);
 int kraft_load_bootstrap(struct kraft *k, char **why);
 /* Loads one snapshot file: *image gets the image, *s the voters and kraft.version. */
 int kraft_load_snapshot(struct kraft *k, const char *path, struct snapshot_id id, struct image **image,
@@ -146,10 +206,10 @@ int kraft_take_piece(struct kraft *k, const struct raft_action *a);
  * kraft.version and voters (free() them); n: how many. */
 int kraft_install(struct kraft *k, struct raft_end *id, struct raft_change changes[2], int32_t *n);
 
-/* repair.c. At a start: verifies the log from this offset on, and makes k->end the first damaged offset. */
-int kraft_find_damage(struct kraft *k, int64_t from, char **why);
-/* When the voters are known: cuts the log there, or refuses to start. */
-int kraft_cut_damage(struct kraft *k, bool alone, char **why);
+/* repair.c. At a start: verifies the log from k->end on, and lowers *end to the first damaged offset. */
+int kraft_find_damage(struct kraft *k, int64_t *end, char **why);
+/* After kraft_keep_doubt: truncates the log to its usable part. */
+int kraft_cut_log(struct kraft *k, char **why);
 /* When kraft_repair is due, in monotonic ms; INT64_MAX: nothing is damaged. */
 int64_t kraft_repair_due_ms(const struct kraft *k);
 void kraft_repair(struct kraft *k);

@@ -1,122 +1,62 @@
-/* Damage to the metadata log (R-93, R-94). No record of it may be passed over, and none has to be fetched for
+/* Damage to the metadata log (R-94). No record of it may be passed over, and none has to be fetched for
  * a repair: a running node has the image, and a starting one follows the leader.
  *
- *   when       | the damage lies                | done
- *   -----------+--------------------------------+------------------------------------------------------------
- *   running    | anywhere, or in a snapshot     | a new snapshot replaces the others and the log below it
- *   at a start | below the newest snapshot      | the same
- *              | after it, and there are other  | the log is cut there. .ottla-reached says how far it had
- *              | voters                         | come: until it is there again, the node does not stand for
- *              |                                | election, and votes as if it had everything
- *              | at its end, on the only voter  | the same cut, and the records are reported as lost
- *              | before whole records, likewise | the node does not start */
+ *   when       | the damage lies            | done
+ *   -----------+----------------------------+---------------------------------------------------------
+ *   running    | anywhere, or in a snapshot | a new snapshot replaces the others and the log below it
+ *   at a start | below the newest snapshot  | the same
+ *              | after it                   | the log is cut there, if vouch.c lets the node start */
 #include "node/cluster/log/node_internal.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "node/storage/repair/aside.h"
 #include "node/storage/repair/repair.h"
 
-#define REACHED_FILE ".ottla-reached"
-
-enum { AGAIN_MS = 1000, REACHED_LIMIT = 64 };
+enum { AGAIN_MS = 1000 };
 
 /* ---- at a start ---- */
 
-int kraft_find_damage(struct kraft *k, int64_t from, char **why) {
-    int err = log_verify_from(k->log, from), count;
+int kraft_find_damage(struct kraft *k, int64_t *end, char **why) {
+    int err = log_verify_from(k->log, k->end), count;
     if (err) return kraft_why(why, err, "%s cannot be read: %s", k->dir, oerr_text(err));
 
     log_lock(k->log);
     const struct damaged_range *ranges = log_damaged_ranges(k->log, &count);
     for (int i = count - 1; i >= 0; i--)
-        if (ranges[i].to > from && ranges[i].from < ranges[i].to) k->damage = ranges[i];
+        if (ranges[i].to > k->end && ranges[i].from < ranges[i].to) *end = ranges[i].from;
     log_unlock(k->log);
-
-    if (k->damage.to) k->end = k->damage.from > from ? k->damage.from : from;
-    if (k->committed > k->end) k->committed = k->end;
     return 0;
-}
-
-static char *reached_path(const struct kraft *k) { return xasprintf("%s/" REACHED_FILE, k->dir); }
-
-static int read_reached(struct kraft *k) {
-    uint8_t *text;
-    size_t n;
-    char *path = reached_path(k);
-    int err = fs_read_all(k->o.fs, path, REACHED_LIMIT, &text, &n);
-    free(path);
-    if (err) return err == OE_NOTFOUND ? 0 : err;
-
-    int fields = sscanf((char *)text, "%9" SCNd32 " %18" SCNd64, &k->reached.epoch, &k->reached.offset);
-    free(text);
-    return fields == 2 ? 0 : OE_CORRUPT;
-}
-
-static int save_reached(struct kraft *k, struct raft_end end) {
-    char text[REACHED_LIMIT];
-    if (raft_end_compare(end, k->reached) <= 0) return 0;
-    k->reached = end;
-
-    char *path = reached_path(k);
-    int n = snprintf(text, sizeof text, "%d %" PRId64 "\n", end.epoch, end.offset);
-    int err = fs_write_atomic(k->o.fs, path, text, (size_t)n);
-    free(path);
-    return err;
 }
 
 /* With the log's lock. */
-static int cut_at_damage(struct kraft *k, bool alone, char **why) {
-    int64_t now = kraft_wall_ms(k), end = log_end_offset(k->log);
-    int32_t epoch = log_latest_epoch(k->log);
-    if (alone && k->damage.to < end)
-        return kraft_why(
-            why, OE_CORRUPT,
-            "%s is damaged at offsets %lld to %lld, and no other controller has a copy. Restore it "
-            "from a backup. Or lose all later changes of the metadata: truncate its segment %020lld.log "
-            "to %u bytes, and every later one to 0",
-            k->dir, (long long)k->damage.from, (long long)k->damage.to - 1, (long long)k->damage.segment,
-            k->damage.position);
+static int truncate_to_usable(struct kraft *k) {
+    int64_t now = kraft_wall_ms(k);
+    bool is_short = k->found_end > k->end;
+    if (!k->starts_over && !is_short) return 0;
 
-    int err = alone ? log_put_lost_aside(k->log, &k->damage, now)
-                    : save_reached(k, (struct raft_end){end, epoch < 0 ? 0 : epoch});
-    if (!err && !alone) log_put_aside(k->log, k->end, now, "the metadata is fetched again from the leader");
-    if (!err) err = log_truncate_to(k->log, k->end, now);
-    if (err) return kraft_why(why, err, "%s cannot be cut at its damage: %s", k->dir, oerr_text(err));
+    /* Records that others may count on are cut only under a durable doubt, or by an operator's decision. */
+    ASSERT(!is_short || k->has_loss);
+    ASSERT(!is_short || !k->o.controller || k->promises.doubt >= RAFT_DOUBT_LOG || k->is_accepted);
+    if (is_short) {
+        LOG_WARN("kraft", "%s is damaged or incomplete from offset %lld on", k->dir, (long long)k->end);
+        log_put_aside(k->log, k->end, now, "they cannot be replayed");
+    }
+    if (k->end > image_end(k->image)) return log_truncate_to(k->log, k->end, now);
 
-    epoch = log_latest_epoch(k->log);
-    k->last_epoch = epoch >= 0 && k->end > k->start ? epoch : k->image->epoch > 0 ? k->image->epoch : 0;
-    return 0;
+    LOG_WARN("kraft", "%s does not continue the newest snapshot: the log starts over at offset %lld", k->dir,
+             (long long)k->end);
+    k->start = k->end;
+    return log_truncate_fully(k->log, k->end, now);
 }
 
-int kraft_cut_damage(struct kraft *k, bool alone, char **why) {
-    int err = read_reached(k);
-    if (err) return kraft_why(why, err, "%s/" REACHED_FILE " cannot be read: %s", k->dir, oerr_text(err));
-    if (k->damage.to) {
-        log_lock(k->log);
-        err = cut_at_damage(k, alone, why);
-        log_unlock(k->log);
-    }
-    if (err || !k->reached.offset) return err;
-
-    char *path = reached_path(k);
-    if (alone || raft_end_compare((struct raft_end){k->end, k->last_epoch}, k->reached) >= 0) {
-        k->reached = (struct raft_end){0, 0};
-        if (!log_flush(k->log, kraft_wall_ms(k))) fs_unlink(k->o.fs, path);
-    } else if (k->o.controller) {
-        LOG_WARN(
-            "kraft",
-            "this controller cannot lead until it has fetched the metadata up to offset %lld again. If every "
-            "controller has lost those records, delete %s on a majority of them, and restart those",
-            (long long)k->reached.offset, path);
-    }
-    free(path);
-    return 0;
+int kraft_cut_log(struct kraft *k, char **why) {
+    log_lock(k->log);
+    int err = truncate_to_usable(k);
+    ASSERT(err || log_end_offset(k->log) == k->end);
+    log_unlock(k->log);
+    return err ? kraft_why(why, err, "%s cannot be cut at its damage: %s", k->dir, oerr_text(err)) : 0;
 }
 
 /* ---- while it runs ---- */

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/err.h"
+#include "base/io/full_disk.h"
 #include "base/io/worker.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -101,6 +102,7 @@ static int move_start(struct kraft *k, int64_t start) {
         while (err > 0);
     if (err >= 0) k->start = log_start_offset(k->log);
     log_unlock(k->log);
+    kraft_trim_epochs(k);
     return err < 0 ? err : 0;
 }
 
@@ -151,7 +153,9 @@ static void write_file(struct job *job) { /* any thread */
     snapshot_name(j->id, name);
 
     struct snapshot_content c = {NULL, j->image->timestamp_ms, j->kraft_version, j->voters, j->image};
+    enum reserve_claim claim = full_disk_set_claim(CLAIM_NONE); /* it can wait; the log needs the reserve */
     j->err = snapshot_write(j->kraft->o.fs, j->kraft->dir, name, j->id.epoch, &c, j->now_ms, true);
+    full_disk_set_claim(claim);
 }
 
 /* Returns its error. */

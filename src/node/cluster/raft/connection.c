@@ -40,7 +40,7 @@ bool raft_any_in_flight(struct raft *r) {
         if (r->now_ms >= c->over_ms)
             drop(r, c);
         else
-            any |= c->state == CONNECTION_WAITING;
+            any |= c->state == CONNECTION_WAITING && !c->is_aside;
         if (any && i < r->connections.n) raft_wake_at(r, r->connections.at[i].over_ms);
     }
     return any;
@@ -62,6 +62,7 @@ bool raft_send(struct raft *r, const struct raft_peer *to, const struct raft_req
     c->state = CONNECTION_WAITING;
     c->ticket = ++r->last_ticket;
     c->api = q->api;
+    c->is_aside = false;
     c->over_ms = r->now_ms + r->o.request_timeout_ms;
     struct raft_action *a = raft_do(r, RAFT_DO_SEND);
     a->ticket = c->ticket;

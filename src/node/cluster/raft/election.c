@@ -39,8 +39,8 @@ static bool would_vote(const struct raft *r, const struct raft_request *q, bool 
 }
 
 static bool grants(const struct raft *r, const struct raft_request *q) {
-    bool new_enough = raft_end_compare(q->last, raft_log_end(r)) >= 0 && /* */
-                      raft_end_compare(q->last, r->o.reached) >= 0;      /* */
+    bool new_enough = raft_end_compare(q->last, raft_log_end(r)) >= 0; /* */
+    if (!raft_doubt_allows_vote(r, q)) return false;
     if (r->o.self.id < 0 || (q->from.id == r->o.self.id && !q->pre_vote)) return false;
     switch (r->state) {
     case RAFT_UNATTACHED:
@@ -62,8 +62,12 @@ void raft_on_vote(struct raft *r, uint64_t ticket, const struct raft_request *q)
     int16_t error = is_illegal_vote(q) ? KERR_INVALID_REQUEST : refuse_voter_request(r, q);
     if (!error && q->epoch > r->election.epoch) raft_become_unattached(r, q->epoch, RAFT_NO_NODE); /* */
     if (!error && !is_for_us(r, q->to)) error = KERR_INVALID_VOTER_KEY;
+    if (!error) raft_doubt_hear_request(r, q);
     bool granted = !error && grants(r, q);
-    if (granted && !q->pre_vote && r->election.voted == RAFT_NO_NODE) raft_add_vote(r, q->from);
+    if (granted && !q->pre_vote && r->election.voted == RAFT_NO_NODE) {
+        if (q->last.offset == 0) raft_end_doubt(r); /* it helps to found the cluster */
+        raft_add_vote(r, q->from);
+    }
     ASSERT(!granted || q->pre_vote || r->election.voted == q->from.id);
     struct raft_response p = raft_response_of(r, RAFT_VOTE, error);
     p.granted = granted;

@@ -76,6 +76,7 @@ static bool make_wait(struct raft *r, uint64_t ticket, const struct raft_request
 
 void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q) {
     struct raft_response p = leader_response(r, check_fetch(r, q));
+    if (p.error != KERR_INVALID_REQUEST) raft_doubt_hear_request(r, q);
     if (!p.error && look_up(r, q->last, &p)) {
         raft_fetched(r, q->from, q->last.offset);
         p.high_watermark = r->high_watermark; /* it may have moved since the request came */

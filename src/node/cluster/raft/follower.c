@@ -19,6 +19,12 @@ static void adopt_high_watermark(struct raft *r, int64_t leaders) {
     raft_do(r, RAFT_DO_COMMITTED)->end = offset;
 }
 
+/* Until a fetch names this node, the leader may go on counting records that it had before it lost them. */
+static void follow_high_watermark(struct raft *r, int64_t leaders) {
+    r->has_caught_up = r->fetch_is_named && leaders >= 0 && leaders <= r->end;
+    adopt_high_watermark(r, leaders);
+}
+
 /* Nothing below this offset may be truncated: it is committed, or in a snapshot. */
 static int64_t floor_of(const struct raft *r) {
     int64_t start = r->log->start(r->log->ctx);
@@ -84,7 +90,7 @@ bool raft_on_fetch_response(struct raft *r, int32_t from, const struct raft_resp
     } else if (p->len > 0) {
         append(r, p);
     } else {
-        adopt_high_watermark(r, p->high_watermark);
+        follow_high_watermark(r, p->high_watermark);
     }
     raft_reset_fetch_time(r);
     return true;
@@ -106,7 +112,7 @@ void raft_follower_appended(struct raft *r, const struct raft_event *e) {
     r->busy = false;
     r->end = e->end;
     take_changes(r, e);
-    adopt_high_watermark(r, r->leader_high_watermark);
+    follow_high_watermark(r, r->leader_high_watermark);
     if (!raft_is_counted(r))
         r->flushed = r->end; /* observers do not flush: nobody counts on their log */
     else if (grew)

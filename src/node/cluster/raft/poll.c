@@ -15,10 +15,15 @@ void raft_wake_at(struct raft *r, int64_t ms) {
 
 /* ---- fetching ---- */
 
+/* */
+static struct raft_key fetcher_key(const struct raft *r) {
+    return raft_knows_epoch(r) ? raft_self(r) : (struct raft_key){.id = RAFT_NO_NODE};
+}
+
 static struct raft_request fetch_request(const struct raft *r) {
     return (struct raft_request){.api = RAFT_FETCH,
                                  .epoch = r->election.epoch,
-                                 .from = raft_self(r),
+                                 .from = fetcher_key(r),
                                  .to = {.id = RAFT_NO_NODE},
                                  .last = raft_log_end(r),
                                  .high_watermark = r->high_watermark,
@@ -32,7 +37,9 @@ static bool may_fetch(const struct raft *r) { return !raft_is_counted(r) || r->f
 static void send_fetch(struct raft *r, const struct raft_peer *to) {
     if (!may_fetch(r)) return;
     struct raft_request q = fetch_request(r);
-    if (raft_send(r, to, &q)) r->fetch_offset = r->end;
+    if (!raft_send(r, to, &q)) return;
+    r->fetch_offset = r->end;
+    r->fetch_is_named = q.from.id >= 0;
 }
 
 static void fetch_from_any(struct raft *r) {
@@ -55,7 +62,7 @@ static void fetch_from_leader(struct raft *r, const struct raft_peer *to) {
     }
     struct raft_request q = {.api = RAFT_FETCH_SNAPSHOT,
                              .epoch = r->election.epoch,
-                             .from = raft_self(r),
+                             .from = fetcher_key(r),
                              .to = {.id = RAFT_NO_NODE},
                              .snapshot = r->snapshot,
                              .position = r->snapshot_bytes,
@@ -127,6 +134,7 @@ static bool poll_follower(struct raft *r) {
     bool sent = false, asks = voter ? must_update_voter(r)
                                     : r->o.may_vote && r->o.auto_join && r->o.self.id >= 0 &&
                                           raft_history_version(&r->history) >= 1;
+    asks &= raft_knows_epoch(r); /* UpdateVoter counts for check-quorum */
     if (update && asks) sent = voter ? update_voter(r) : join(r);
     if (update && (sent || !asks)) r->update_ms = r->now_ms + r->o.fetch_timeout_ms;
     if (!sent) fetch_from_best(r);
@@ -138,7 +146,13 @@ static bool poll_follower(struct raft *r) {
 /* ---- elections ---- */
 
 static bool poll_unattached(struct raft *r) {
-    if (raft_may_stand(r) && r->now_ms >= r->election_ms) {
+    /* What a node with a doubt hears may change whether it can stand. */
+    if (!raft_may_stand(r))
+        r->election_ms = RAFT_NEVER;
+    else if (r->election_ms == RAFT_NEVER)
+        r->election_ms = raft_random_election_ms(r);
+
+    if (r->now_ms >= r->election_ms) {
         raft_become_prospective(r);
         return true;
     }
@@ -243,6 +257,7 @@ static bool poll_leader(struct raft *r) {
 }
 
 static bool poll_state(struct raft *r) {
+    raft_poll_doubt(r);
     switch (r->state) {
     case RAFT_UNATTACHED: return !r->stopping && poll_unattached(r);
     case RAFT_PROSPECTIVE:

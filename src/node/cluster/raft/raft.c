@@ -44,7 +44,7 @@ bool raft_is_voter(const struct raft *r) {
 bool raft_may_stand(const struct raft *r) {
     const struct voters_entry *e = raft_history_entry(&r->history);
     if (!r->o.may_vote) return false; /* without the controller role it cannot lead */
-    if (r->o.reached.offset && raft_end_compare(raft_log_end(r), r->o.reached) < 0) return false; /* */
+    if (!raft_doubt_allows_standing(r)) return false;
     if (raft_is_voter(r)) return true;
     if (!e || r->o.self.id < 0 || r->history.voters.n < 2 || e->offset < r->committed) return false;
     return voters_find_key(r->history.voters.at[r->history.voters.n - 2].voters, raft_self(r)) !=
@@ -153,6 +153,7 @@ static void first_state(struct raft *r, const struct raft_election *saved) {
     int32_t log_epoch = r->log->last_epoch(r->log->ctx);
     const struct voters *voters = raft_history_last(&r->history);
     const struct voter *leader = saved->leader >= 0 ? voters_find(voters, saved->leader) : NULL;
+    bool alone = raft_is_only_voter(r) && raft_may_stand(r);
     r->election = *saved;
     r->state = RAFT_UNATTACHED;
     r->fresh = true;
@@ -160,7 +161,7 @@ static void first_state(struct raft *r, const struct raft_election *saved) {
     if (saved->epoch < log_epoch) {
         r->election = (struct raft_election){log_epoch, RAFT_NO_NODE, RAFT_NO_NODE, {{0}}};
         raft_persist(r);
-    } else if (raft_is_only_voter(r)) {
+    } else if (alone) {
         r->election.leader = RAFT_NO_NODE; /* because it begins a new epoch at once */
     } else if (saved->leader >= 0 && saved->leader == r->o.self.id) {
         r->state = RAFT_RESIGNED;
@@ -173,7 +174,7 @@ static void first_state(struct raft *r, const struct raft_election *saved) {
         r->fetch_ms = r->update_ms = r->now_ms + r->o.fetch_timeout_ms;
     }
     bool stood = saved->leader < 0 && saved->voted >= 0 && saved->voted == r->o.self.id;
-    if (raft_is_only_voter(r) || (stood && raft_may_stand(r))) r->election_ms = r->now_ms; /* */
+    if (alone || (stood && raft_may_stand(r))) r->election_ms = r->now_ms; /* */
     if (r->state == RAFT_RESIGNED) r->election_ms = raft_random_election_ms(r);
 }
 
@@ -205,6 +206,8 @@ struct raft *raft_new(const struct raft_config *c, const struct raft_election *s
     r->high_watermark = r->committed = committed;
     r->due_ms = now_ms;
     r->requested_version = -1;
+    r->roll_call_epoch = -1;
+    r->roll_call_ms = now_ms + 2 * ((int64_t)c->fetch_timeout_ms + c->election_timeout_ms);
     random_seed(&r->random, c->seed);
     arena_init(&r->arena, ACTION_MEMORY);
     first_state(r, saved);
@@ -223,6 +226,7 @@ void raft_free(struct raft *r) {
     raft_forget_observers(r);
     free(r->volatile_voters);
     vec_free(&r->waiters);
+    vec_free(&r->witnesses);
     vec_free(&r->connections);
     free(r);
 }
@@ -261,7 +265,11 @@ static bool handle_response(struct raft *r, int32_t from, enum raft_api api, con
 static void on_response(struct raft *r, const struct raft_event *e) {
     const struct connection *c = raft_expected(r, e->ticket);
     if (!c) return; /* */
-    bool well = handle_response(r, c->id, c->api, e->response);
+    int32_t from = c->id;
+    enum raft_api api = c->api;
+    bool well = handle_response(r, from, api, e->response);
+    if (api == RAFT_FETCH) raft_doubt_hear_response(r, from, e->response);
+
     /* A node of another cluster will stay in it, so ask it as rarely as a node that does not answer. */
     bool other = e->response->top_error == KERR_INCONSISTENT_CLUSTER_ID;
     raft_responded(r, e->ticket, well ? 0 : other ? r->o.request_timeout_ms : r->o.retry_backoff_ms);

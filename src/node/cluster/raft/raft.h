@@ -18,9 +18,9 @@
  *      lost. Each REQUEST is answered by one ANSWER, at once or later, even if the asking node has gone.
  *   6. A TICK comes at raft_due_ms at the latest. Time must not go back.
  *
- * After a crash the driver may have forgotten all unfinished work: the only state is the log, its snapshots
- * and quorum-state. One owner, one thread. Source of behaviour: KafkaRaftClient, QuorumState, LeaderState,
- * FollowerState of the reference. */
+ * After a crash the driver may have forgotten all unfinished work: the only state is the log, its snapshots,
+ * quorum-state and the doubt. One owner, one thread. Source of behaviour: KafkaRaftClient, QuorumState,
+ * LeaderState, FollowerState of the reference. */
 #ifndef OTTLA_NODE_CLUSTER_RAFT_RAFT_H
 #define OTTLA_NODE_CLUSTER_RAFT_RAFT_H
 
@@ -45,6 +45,29 @@ struct raft_election {
     struct uuid voted_directory;
 };
 
+/* What a node cannot vouch for. While it has a doubt, it abstains; doubt.c has the rules. */
+enum raft_doubt_kind {
+    RAFT_DOUBT_NONE,
+    RAFT_DOUBT_NEW, /* it began on an empty disk, which may have replaced a lost one */
+    RAFT_DOUBT_LOG, /* its log may lack records that it has acknowledged */
+    RAFT_DOUBT_ALL, /* the same, and it has forgotten its epoch and its vote */
+};
+
+/* The last voters record that a log has had. */
+struct raft_voter_ids {
+    int64_t end; /* the offset after it; 0: there was none */
+    int32_t n;   /* 0: its voters are not known */
+    int32_t ids[VOTERS_MAX];
+};
+struct raft_voter_ids raft_voter_ids_of(const struct raft_history *h);
+
+struct raft_doubt {
+    enum raft_doubt_kind kind;
+    struct raft_end reached; /* the log had come at least this far */
+    struct raft_voter_ids voters;
+    bool is_accepted; /* an operator has decided to go on with what is left */
+};
+
 struct raft_config {
     struct voter self;    /* id −1: an observer without one; directory, endpoints, kraft.version range */
     const char *listener; /* the listener of controllers, for endpoints */
@@ -55,8 +78,7 @@ struct raft_config {
     bool auto_join; /* controller.quorum.auto.join.enable */
     int32_t election_timeout_ms, fetch_timeout_ms, backoff_max_ms, request_timeout_ms, retry_backoff_ms;
     int32_t fetch_max_bytes, snapshot_max_bytes;
-    /* How far the log had come before damage took a part of it; zero: it has lost nothing. */
-    struct raft_end reached;
+    struct raft_doubt doubt;
     uint64_t seed;
 };
 /* The reference's defaults (QuorumConfig). The caller must still set the node's own identity. */
@@ -122,7 +144,7 @@ struct raft_event {
 /* ---- actions ---- */
 
 enum raft_action_kind {
-    RAFT_DO_PERSIST,       /* write quorum-state durably: election, kraft.version, voters */
+    RAFT_DO_PERSIST,       /* make durable: election, kraft.version, voters, raft_doubt */
     RAFT_DO_WRITE_CONTROL, /* append one control batch at offset `end` of this epoch */
     RAFT_DO_APPEND,        /* a follower: append these batches at offset `end` */
     RAFT_DO_TRUNCATE,      /* truncate the log to `end` */
@@ -197,6 +219,10 @@ bool raft_is_current(const struct raft *r);
 /* The leader's owner may append records in raft_election()->epoch. */
 bool raft_can_append(const struct raft *r);
 bool raft_is_voter(const struct raft *r);
+/* Borrowed. A doubt only ever ends, and a PERSIST follows that. */
+const struct raft_doubt *raft_doubt(const struct raft *r);
+/* Has it a doubt that keeps it out of elections? That of a new node does so only in an existing cluster. */
+bool raft_abstains(const struct raft *r);
 bool raft_stopped(const struct raft *r);
 /* The newest voters and kraft.version, committed or not. */
 const struct raft_history *raft_history(const struct raft *r);

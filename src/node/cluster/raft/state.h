@@ -4,6 +4,7 @@
  *   transition.c from state to state; what each transition persists and answers
  *   poll.c         what happens with time: elections, fetches, resignation; when the next tick is due
  *   election.c     Vote, BeginQuorumEpoch, EndQuorumEpoch: requests and responses
+ *   doubt.c        a node that cannot vouch for its log or its vote
  *   leader.c       replicas, high watermark, check-quorum
  *   observers.c    the replicas that do not vote, and when their fetches are answered
  *   fetch.c        the leader's side of Fetch and FetchSnapshot
@@ -66,6 +67,15 @@ struct connection {
     uint64_t ticket;
     enum raft_api api;
     int64_t over_ms; /* when the request counts as lost, or the pause is over */
+    bool is_aside;   /* fetches do not wait for this request */
+};
+
+/* What a node with a doubt has heard from another voter since its start. */
+struct witness {
+    int32_t id;
+    bool has_answered;   /* and so has told its epoch */
+    int32_t asked_in;    /* the epoch of its last Vote or Fetch request; −1: none */
+    struct raft_end end; /* of its log, according to that request */
 };
 
 enum pending_kind { PENDING_NONE, PENDING_ADD, PENDING_REMOVE };
@@ -106,6 +116,11 @@ struct raft {
 
     int64_t election_ms; /* end of the election timeout: Unattached, Prospective, Candidate, Resigned */
 
+    /* With a doubt */
+    VEC(struct witness) witnesses;
+    int32_t roll_call_epoch; /* in which it has heard from all other voters; −1: it has not */
+    int64_t roll_call_ms;    /* if the loss is accepted: it waits for them only until then */
+
     /* Prospective, Candidate */
     struct ballot ballots[VOTERS_MAX];
     int32_t ballots_n;
@@ -119,6 +134,8 @@ struct raft {
     int64_t snapshot_bytes;
     int64_t leader_high_watermark; /* to be adopted once the records that came with it are appended */
     int64_t fetch_offset;          /* of the request that is under way */
+    bool fetch_is_named;           /* likewise: the leader knows who has sent it */
+    bool has_caught_up;            /* with the high watermark in the answer to such a request */
 
     /* Leader */
     int64_t epoch_start;
@@ -205,6 +222,18 @@ bool raft_on_end_epoch_response(struct raft *r, int32_t from, const struct raft_
 int raft_on_common_response(struct raft *r, const struct raft_response *p);
 /* 0, or the error for a request to the leader that names this epoch. */
 int16_t raft_refuse_leader_request(const struct raft *r, int32_t epoch);
+
+/* doubt.c. Without a doubt, the first three are true and the others do nothing. */
+bool raft_doubt_allows_vote(const struct raft *r, const struct raft_request *q);
+bool raft_doubt_allows_standing(const struct raft *r);
+/* Is its epoch at least the one that it had before any damage? */
+bool raft_knows_epoch(const struct raft *r);
+/* Notes a Vote or Fetch request, or the response to a Fetch that has been handled. */
+void raft_doubt_hear_request(struct raft *r, const struct raft_request *q);
+void raft_doubt_hear_response(struct raft *r, int32_t from, const struct raft_response *p);
+void raft_poll_doubt(struct raft *r);
+/* The caller must persist afterwards. */
+void raft_end_doubt(struct raft *r);
 
 /* leader.c */
 void raft_lead(struct raft *r);

@@ -126,6 +126,7 @@ void raft_become_leader(struct raft *r) {
     r->leader_at = r->o.self.at;
     r->high_watermark = RAFT_NO_OFFSET; /* */
     r->epoch_start = r->end;
+    raft_end_doubt(r);
     raft_persist(r);
     raft_forget_connections(r);
     announce(r, r->o.self.id);
@@ -148,7 +149,7 @@ static void raft_become_follower(struct raft *r, int32_t epoch, int32_t leader,
     r->leader_at = copy;
     r->fetch_ms = r->now_ms + r->o.fetch_timeout_ms;
     r->update_ms = r->now_ms + r->o.fetch_timeout_ms;
-    r->has_fetched = r->has_updated = false;
+    r->has_fetched = r->has_updated = r->has_caught_up = false;
     raft_persist(r);
     announce(r, leader);
     raft_forget_connections(r);

@@ -97,7 +97,10 @@ static void look_at_partitions(struct report *r, struct node *n,
 static void look_at_own_vote(struct report *r, struct node *n) {
     struct kraft_status quorum;
     kraft_look(n->control->kraft, &quorum);
-    add(r, "voter", quorum.voter, "this controller is not a voter yet");
+    const char *cause = quorum.abstains
+                            ? "this controller does not vote until it has fetched the metadata again"
+                            : "this controller is not a voter yet";
+    add(r, "voter", quorum.voter && !quorum.abstains, cause);
 }
 
 /* Only the quorum's leader knows which voters fetch. The metadata shows it for those that are brokers,

@@ -312,6 +312,14 @@ static void end(struct world *w, struct member *m) {
 
 void kworld_stop(struct world *w, int32_t id) { end(w, member_of(w, id)); }
 
+void kworld_kill(struct world *w, int32_t id) {
+    struct member *m = member_of(w, id);
+    sim_disk_fault_at(m->disk, 1, SIM_KILL);
+    fs_mkdir(m->o.fs, "/killed"); /* meets the fault */
+    end(w, m);
+    sim_disk_restart(m->disk);
+}
+
 void kworld_crash(struct world *w, int32_t id, int64_t again_ms) {
     struct member *m = member_of(w, id);
     sim_disk_cut(m->disk);

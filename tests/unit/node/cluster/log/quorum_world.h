@@ -58,6 +58,8 @@ void kworld_free(struct world *w);
 void kworld_start(struct world *w, int32_t id);
 /* Cuts a member's power. It restarts after so many ms, or never (−1). */
 void kworld_crash(struct world *w, int32_t id, int64_t again_ms);
+/* Ends a member's process, while its machine runs on. It does not restart. */
+void kworld_kill(struct world *w, int32_t id);
 /* Stops a member cleanly, but without waiting for EndQuorumEpoch. */
 void kworld_stop(struct world *w, int32_t id);
 /* Blocks all messages between two groups of members; each member's bit says in which group it is. */

@@ -269,8 +269,8 @@ static void a_wrong_start_says_why(void **state) {
     open_at(w, 1000);
     append_topics(w, 0, 3, 1000);
     close_at(w, 1000);
-    damage(w, "quorum-state", 0);
-    fails_to_open(w, OE_MALFORMED);
+    damage(w, "00000000000000000000.log", -1);
+    fails_to_open(w, OE_CORRUPT);
 }
 
 /* Formatting refuses reserved directory ids, because no node would start with them. */

@@ -1,0 +1,128 @@
+"""A voter with a damaged metadata log, among real nodes: no topic vanishes. tests/unit/node/cluster/log/test_kraft_damage.c
+goes through every file."""
+
+import pathlib
+import shutil
+
+from lib.case import case, check, equal, main, wait_for
+from lib.nodes import BOTH, Nodes
+
+IN_EPOCH, IN_RECORDS = 15, 70  # bytes of a batch; the checksum covers only the second
+TOPICS = ["early", "late"]
+
+
+def folder_of(node):
+    return pathlib.Path(node.data, "__cluster_metadata-0")
+
+
+def lose_folder(node):
+    shutil.rmtree(folder_of(node))
+
+
+def change_last_batch(node, byte, change):
+    (path,) = folder_of(node).glob("*.log")
+    data, last, end = bytearray(path.read_bytes()), 0, 0
+    while end < len(data):
+        last, end = end, end + 12 + int.from_bytes(data[end + 8 : end + 12], "big")
+    data[last + byte] = change(data[last + byte])
+    path.write_bytes(data)
+
+
+def lower_last_epoch(node):
+    """Clears the highest bit that is set, so that any other log seems newer."""
+    change_last_batch(node, IN_EPOCH, lambda epoch: epoch ^ (1 << (epoch.bit_length() - 1)))
+
+
+def raise_last_epoch(node):
+    change_last_batch(node, IN_EPOCH, lambda epoch: epoch ^ 64)
+
+
+def cut_power(node):
+    """The marks by which a start knows that the machine has run on are in memory."""
+    node.kill()
+    marks = pathlib.Path(node.data, ".ottla-boot").read_text(encoding="ascii").split()[1]
+    pathlib.Path(f"/dev/shm/ottla-{marks}").unlink(missing_ok=True)
+
+
+def create(nodes, topic, at):
+    wait_for(lambda: nodes.create(at[0], topic, 1, len(at)) in (0, 36), f"the creation of {topic}")
+    for node in at:
+        wait_for(lambda n=node: n.partitions(topic), f"node {node.id} to know {topic}")
+
+
+def no_old_log_wins(damage, victim, **options):
+    """Only nodes 1 and 2 have the late topic. Node 1 comes back last."""
+    with Nodes(BOTH, BOTH, BOTH, broker_session_timeout_ms=3000, broker_heartbeat_interval_ms=200, **options) as nodes:
+        if nodes.joins:
+            wait_for(lambda: len(voters(nodes[1])) == 3, "three voters")
+        create(nodes, "early", nodes.all)
+        cut_power(nodes[3])
+        create(nodes, "late", nodes.all[:2])
+        nodes[1].freeze()  # so that it does not see the other one end
+        cut_power(nodes[2])
+        cut_power(nodes[1])
+
+        damage(nodes[victim])
+        nodes[2].start()
+        nodes[3].start()
+        wait_for(lambda: nodes[victim].says_since_start("still does not vote") or nodes[2].brokers(), "an election, or none", 90)
+        check(not nodes[2].brokers(), f"a leader was elected, and node 3 knows of the late topic: {nodes[3].partitions('late')}")
+
+        nodes[1].start()
+        nodes.complete(90)
+        wait_for(lambda: nodes[victim].says_since_start("votes again"), "the damaged node to have caught up")
+        nodes[1].kill()
+        create(nodes, "after", nodes.all[1:])
+        for node in nodes.all[1:]:
+            equal([topic for topic in TOPICS if node.partitions(topic)], TOPICS, f"the topics of node {node.id}")
+        for node in nodes.all:
+            equal(list(pathlib.Path(node.data).glob("*-stray")), [], f"what node {node.id} has put aside")
+
+
+def voters(node):
+    answer = node.ask("DescribeQuorum", 1, topics=[{"topicName": "__cluster_metadata", "partitions": [{"partitionIndex": 0}]}])
+    return answer["topics"][0]["partitions"][0]["currentVoters"] if answer and answer["topics"] else []
+
+
+@case(seconds=240, needs=())
+def a_voter_without_its_folder_elects_no_old_log():
+    no_old_log_wins(lose_folder, 2)
+
+
+@case(seconds=240, needs=())
+def a_dynamic_voter_without_its_folder_elects_no_old_log():
+    no_old_log_wins(lose_folder, 2, joins=True)
+
+
+@case(seconds=240, needs=())
+def a_voter_whose_last_epoch_is_too_low_elects_no_old_log():
+    no_old_log_wins(lower_last_epoch, 2)
+
+
+@case(seconds=240, needs=())
+def an_old_log_whose_last_epoch_is_too_high_does_not_win():
+    no_old_log_wins(raise_last_epoch, 3)
+
+
+@case(seconds=120, needs=())
+def the_only_voter_gives_up_metadata_only_when_told():
+    with Nodes(BOTH) as nodes:
+        (node,) = nodes.all
+        create(nodes, "early", nodes.all)
+        create(nodes, "late", nodes.all)
+        node.kill()
+        change_last_batch(node, IN_RECORDS, lambda byte: byte ^ 1)
+
+        consent = pathlib.Path(node.data, "accept-metadata-loss")
+        node.start()
+        wait_for(lambda: not node.alive() or node.brokers(), "the start")
+        equal(node.process.poll(), 1, "the status")
+        check(node.says_since_start(f"touch {consent}"), "it does not say what to do")
+
+        consent.touch()
+        node.start()
+        wait_for(lambda: node.partitions("early"), "the topic before the damage")
+        check(not consent.exists(), "the consent would cover another loss")
+
+
+main()
