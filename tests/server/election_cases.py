@@ -216,7 +216,8 @@ def the_command_shows_the_replicas_takes_the_best_and_tells_the_loss():
         told = json.loads(ottla(nodes[1], "cluster", "elect", "--unclean", "t:0", "--json"))
         partition, = told["partitions"]
         equal((told["elected"], partition["leader"], partition["accepted_loss"]), (1, 3, False), "the outcome")
-        equal([(r["broker"], r["end"], r["unknown_loss"]) for r in partition["replicas"]], [(4, None, True), (2, 0, False), (3, 20, False)], "the replicas")
+        held = [(r["broker"], r["end"], r["unknown_loss"]) for r in partition["replicas"]]
+        equal(held, [(4, None, True), (2, 0, False), (3, 20, False)], "the replicas")
         equal(read(nodes, nodes[1]), VALUES[:20], "the records")
         equal(json.loads(ottla(nodes[1], "cluster", "elect", "--unclean", "t:0", "--json")), {"elected": 0, "partitions": []}, "once more")
 

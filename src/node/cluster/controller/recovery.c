@@ -1,6 +1,6 @@
-/* See recovery.h. kafka/wire/log_summary.c says which log is the best; this file says when to stop waiting for
- * a better one. A replica is *eligible* here if it is in the ISR, the ELR or the last known ELR. The first
- * row that applies counts:
+/* See recovery.h. kafka/wire/log_summary.c says which log is the best; this file says when to stop waiting
+ * for a better one. A replica is *eligible* here if it is in the ISR, the ELR or the last known ELR. The
+ * first row that applies counts:
  *
  *   state of the reports                                            | the best intact replica is elected
  *   ----------------------------------------------------------------+------------------------------------

@@ -1,5 +1,5 @@
-/* Which nodes take part in elections that ask the replicas (R-160). Apache Kafka and older versions of ottla do
- * not. Any thread. */
+/* Which nodes take part in elections that ask the replicas (R-160). Apache Kafka and older versions of ottla
+ * do not. Any thread. */
 #ifndef OTTLA_NODE_CLUSTER_IMAGE_REPORTS_H
 #define OTTLA_NODE_CLUSTER_IMAGE_REPORTS_H
 

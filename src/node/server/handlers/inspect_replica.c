@@ -117,7 +117,7 @@ void handle_inspect_replica(struct request *r, const struct inspect_replica_requ
     struct replica *p = replicas_find(r->node->partitions->replicas, in->topic.s, (size_t)in->topic.len,
                                       in->partition_index, &why);
     if (!p && why != NO_LOG_HERE) s->out.error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    bool is_usable = p && !log_is_offline(p->log), recovers = is_usable && replica_recovers(p);
+    bool is_usable = !replica_is_unavailable(p), recovers = is_usable && replica_recovers(p);
     if (recovers) s->summary.state = SUMMARY_RECOVERING;
     if (!is_usable || recovers) {
         finish(r);

@@ -2,6 +2,7 @@
 #include "node/server/partitions/replica_summary.h"
 
 #include "node/replica/role.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/log.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
@@ -25,6 +26,10 @@ static void add_epochs(struct log_summary *s, const struct log *log) {
 static enum summary_state state_of(const struct log *log) {
     if (!log_may_lack_records(log)) return SUMMARY_INTACT;
     return log_is_incomplete(log) && !log_lacks_files(log) ? SUMMARY_DAMAGED : SUMMARY_LOST;
+}
+
+bool replica_is_unavailable(const struct replica *p) {
+    return !p || log_is_offline(p->log) || logdir_hangs(log_dir(p->log));
 }
 
 struct log_summary replica_summary(const struct replica *p) {

@@ -115,14 +115,14 @@ static void begin_opening(struct reporter *r, struct leaderless *l, struct repli
 /* What may have changed since it was sent. An intact log stays as it is while nobody leads. */
 static bool needs_look(const struct leaderless *l, const struct replica *p, int32_t leader_epoch) {
     if (l->sent_epoch != leader_epoch || l->sent.state != SUMMARY_INTACT) return true;
-    return !p || log_needs_repair(p->log) || log_is_offline(p->log);
+    return replica_is_unavailable(p) || log_needs_repair(p->log);
 }
 
 /* SUMMARY_RECOVERING: it cannot be told yet. p may be NULL. */
 static struct log_summary summarize(struct reporter *r, struct leaderless *l, struct replica *p,
                                     int32_t leader_epoch) {
     struct log_summary s = {.state = SUMMARY_RECOVERING};
-    if (!p || log_is_offline(p->log)) return (struct log_summary){.state = SUMMARY_UNAVAILABLE};
+    if (replica_is_unavailable(p)) return (struct log_summary){.state = SUMMARY_UNAVAILABLE};
     if (l->opening) return s;
 
     /* Until the replica has taken its role in this epoch, a fetch may still change the log. */
