@@ -5,18 +5,18 @@
  * nothing else may disappear. On a single node it deletes nothing, because after a power cut it may have to
  * read them again.
  *
- * With tiered storage or a link it often goes back to a mark that it has left, so that it reads from the
- * store, or from the cluster that was the mirror. Then it deletes only below that mark. */
+ * With tiered storage, a victim or a link it often goes back to a mark that it has left, so that it reads from
+ * the store, from harmed files, or from the former mirror. Then it deletes only below that mark. */
 #include "api/delete_records.h"
 #include "api/fetch.h"
-#include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "kafka/record/record.h"
 #include "kafka/wire/kerr.h"
 #include "sim/client.h"
+#include "sim/committed.h"
 
-enum { ANSWER_MS = 6000, PAUSE_MS = 300, LIMIT = 64 << 20, END_MS = 180000, ABORTED_MAX = 64 };
+enum { ANSWER_MS = 6000, PAUSE_MS = 300, LIMIT = 64 << 20, END_MS = 180000 };
 
 struct mark {
     int64_t offset;
@@ -29,33 +29,18 @@ struct auditor {
     int64_t offset[TRANSACTIONS_PARTITIONS]; /* the next one to read */
     int32_t due[TRANSACTIONS_PARTITIONS];    /* the number that must come next */
     struct mark marks[TRANSACTIONS_PARTITIONS];
+    int32_t reading; /* the partition whose answer is being counted */
 };
-
-static bool is_aborted(const struct fetch_response_partition_data *r, int64_t producer, int64_t offset,
-                       const bool ended[]) {
-    for (int32_t i = 0; i < r->aborted_transactions_n; i++)
-        if (r->aborted_transactions[i].producer_id == producer &&
-            r->aborted_transactions[i].first_offset <= offset && !ended[i])
-            return true;
-    return false;
-}
-
-/* The abort marker of a producer ends the oldest of its aborted transactions. */
-static void end_abort(const struct fetch_response_partition_data *r, int64_t producer, int64_t offset,
-                      bool ended[]) {
-    for (int32_t i = 0; i < r->aborted_transactions_n; i++)
-        if (r->aborted_transactions[i].producer_id == producer && !ended[i] &&
-            r->aborted_transactions[i].first_offset <= offset) {
-            ended[i] = true;
-            return;
-        }
-}
 
 static int32_t next_kept(const struct auditor *a, int32_t number) {
     return a->c->roams ? linked_next_kept(a->c->cluster->linked, number) : number;
 }
 
-static void count(struct auditor *a, int32_t partition, const uint8_t *batch, size_t n) {
+static void count(void *auditor, const uint8_t *batch, size_t n) {
+    struct auditor *a = auditor;
+    int32_t partition = a->reading;
+    if (a->c->roams && !batch_is_transactional(batch)) return; /* a probe */
+
     struct record_iter it;
     struct record r;
     int32_t *due = &a->due[partition];
@@ -72,23 +57,6 @@ static void count(struct auditor *a, int32_t partition, const uint8_t *batch, si
     record_iter_end(&it);
 }
 
-static void audit_records(struct auditor *a, int32_t partition,
-                          const struct fetch_response_partition_data *r) {
-    bool ended[ABORTED_MAX] = {0};
-    const uint8_t *p = r->records.p;
-    ASSERT(r->aborted_transactions_n <= ABORTED_MAX);
-    for (int64_t n = r->records.len, size;
-         n >= BATCH_HEADER && (size = batch_peek(p, (size_t)n)) > 0 && size <= n; p += size, n -= size) {
-        int64_t last = batch_last_offset(p), producer = batch_producer_id(p);
-        if (last < a->offset[partition]) continue;
-        bool aborted = is_aborted(r, producer, last, ended);
-        if (batch_is_control(p) && aborted) end_abort(r, producer, last, ended);
-        bool is_probe = a->c->roams && !batch_is_transactional(p);
-        if (!batch_is_control(p) && !aborted && !is_probe) count(a, partition, p, (size_t)size);
-        a->offset[partition] = last + 1;
-    }
-}
-
 /* A single node has lost power, and perhaps records that were read but never acknowledged. */
 static bool lost_power(const struct auditor *a) {
     const struct history *h = &a->c->cluster->history;
@@ -102,13 +70,16 @@ static void read_some(struct auditor *a, int32_t partition, struct arena *memory
 
     const struct fetch_response_partition_data *r =
         sim_client_fetch_committed(a->c, k, partition, a->offset[partition], memory);
+    a->reading = partition;
     if (!r)
         sim_client_forget(a->c, partition);
     else if (!lost_power(a))
-        audit_records(a, partition, r);
+        a->offset[partition] = committed_each(r, a->offset[partition], count, a);
 }
 
-static bool goes_back(const struct auditor *a) { return a->c->cluster->tiered.store || a->c->roams; }
+static bool goes_back(const struct auditor *a) {
+    return a->c->cluster->tiered.store || a->c->cluster->victim || a->c->roams;
+}
 
 static void go_back(struct auditor *a, int32_t partition) {
     a->offset[partition] = a->marks[partition].offset;
@@ -145,6 +116,7 @@ static void delete_some(struct auditor *a, int32_t partition, struct arena *memo
         response.topics_n != 1 || response.topics[0].partitions_n != 1)
         return;
     int16_t code = sim_client_code(a->c, API_DELETE_RECORDS, response.topics[0].partitions[0].error_code);
+    if (!code) watch_deleted(&a->c->site->watch, partition, part.offset);
     LOG_INFO("sim", "deletes " CLUSTER_TRANSACTIONS "-%d up to %lld: %s", partition, (long long)part.offset,
              kerr_name(code));
 }

@@ -28,6 +28,7 @@ enum {
     NO_ID_MS = 200,
     HELD_MS = 50
 };
+enum { CONSUMER_ID = -1, DEBUGGING_ID = -2 }; /* replica ids in requests */
 
 static void disconnect(struct sim_client *c) {
     for (int i = 0; i < c->site->members_n; i++) client_connection_close(&c->connections[i]);
@@ -298,14 +299,14 @@ int16_t sim_client_produce(struct sim_client *c, struct client_connection *k, in
     return code;
 }
 
-int16_t sim_client_list_offset(struct sim_client *c, struct client_connection *k, int32_t partition,
-                               int64_t timestamp, int64_t *offset) {
+static int16_t list_offset(struct sim_client *c, struct client_connection *k, int32_t replica_id,
+                           int32_t partition, int64_t timestamp, int64_t *offset) {
     struct list_offsets_request_list_offsets_partition part = {
         .partition_index = partition, .current_leader_epoch = c->epochs[partition], .timestamp = timestamp};
     struct list_offsets_request_list_offsets_topic topic = {
         .name = kstr_of(c->topic), .partitions = &part, .partitions_n = 1};
     struct list_offsets_request request = {
-        .replica_id = -1, .topics = &topic, .topics_n = 1, .timeout_ms = ANSWER_MS / 2};
+        .replica_id = replica_id, .topics = &topic, .topics_n = 1, .timeout_ms = ANSWER_MS / 2};
     struct list_offsets_response response;
     struct arena a;
     int16_t code = SIM_NO_ANSWER;
@@ -318,6 +319,16 @@ int16_t sim_client_list_offset(struct sim_client *c, struct client_connection *k
     }
     arena_free(&a);
     return code;
+}
+
+int16_t sim_client_list_offset(struct sim_client *c, struct client_connection *k, int32_t partition,
+                               int64_t timestamp, int64_t *offset) {
+    return list_offset(c, k, CONSUMER_ID, partition, timestamp, offset);
+}
+
+int16_t sim_client_list_offset_of_replica(struct sim_client *c, struct client_connection *k,
+                                          int32_t partition, int64_t timestamp, int64_t *offset) {
+    return list_offset(c, k, DEBUGGING_ID, partition, timestamp, offset);
 }
 
 const struct fetch_response_partition_data *sim_client_fetch_committed(struct sim_client *c,

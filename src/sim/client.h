@@ -57,6 +57,9 @@ int16_t sim_client_produce(struct sim_client *c, struct client_connection *k, in
                            uint8_t *batch, size_t size, int64_t *offset);
 int16_t sim_client_list_offset(struct sim_client *c, struct client_connection *k, int32_t partition,
                                int64_t timestamp, int64_t *offset);
+/* The same from any replica, up to its log end. */
+int16_t sim_client_list_offset_of_replica(struct sim_client *c, struct client_connection *k,
+                                          int32_t partition, int64_t timestamp, int64_t *offset);
 /* Reads a few committed records of the client's topic, without waiting for any. NULL: an error, no answer, or
  * k is NULL. */
 const struct fetch_response_partition_data *sim_client_fetch_committed(struct sim_client *c,
@@ -105,7 +108,9 @@ void sim_security_admin(struct sim_client *c); /* gives and takes rights, change
 void sim_admin(struct sim_client *c);          /* creates, deletes and lists topics */
 void sim_retainer(struct sim_client *c);       /* checks the retention of tiered topics of its own */
 void sim_table_writer(struct sim_client *c);   /* writes the compacted topic of a link */
-void sim_director(struct sim_client *c);       /* promotes, fails over and reverses a link */
+void sim_ledger(struct sim_client *c); /* writes and checks the compacted topic of a cluster with a victim */
+void sim_examiner(struct sim_client *c); /* asks for the starts and ends of logs, and for times */
+void sim_director(struct sim_client *c); /* promotes, fails over and reverses a link */
 /* Reads every record once. A missing one breaks a promise. */
 void sim_read_whole(struct sim_client *c);
 /* Creates the topic. */

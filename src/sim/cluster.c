@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_disk.h"
@@ -46,6 +47,7 @@ void cluster_init(struct cluster *c, struct sim *s, const struct cluster_options
         random_seed(&r, seeds[i] + 2);
         m->directory = uuid_random(&r);
     }
+    if (o->has_victim) c->victim = &c->members[sim_draw(s) % (uint64_t)c->members_n];
     if (o->secured) secured_init(c);
     if (o->tiered) c->tiered.store = sim_store_create(c);
     for (int i = 0; i < c->members_n; i++) {
@@ -80,16 +82,27 @@ const struct image *cluster_image(struct cluster *c) {
     return newest && newest->offset >= c->watch.newest ? newest : NULL;
 }
 
-/* Is every node running, in the process that the controller has registered? */
+/* Is the node running, in the process that the controller has registered? */
+static bool serves(const struct member *m, const struct image *i) {
+    const struct broker *b = image_broker(i, m->id);
+    return sim_host_runs(m->host) && m->node && m->node_from == m->starts && b && !b->fenced &&
+           b->epoch == m->node->broker_epoch;
+}
+
 static bool all_serve(const struct cluster *c, const struct image *i) {
-    for (int k = 0; k < c->brokers_n; k++) {
-        const struct member *m = &c->members[k];
-        const struct broker *b = image_broker(i, m->id);
-        if (!sim_host_runs(m->host) || !m->node || m->node_from != m->starts || !b || b->fenced ||
-            b->epoch != m->node->broker_epoch)
-            return false;
-    }
+    for (int k = 0; k < c->brokers_n; k++)
+        if (!serves(&c->members[k], i)) return false;
     return true;
+}
+
+const struct partition *cluster_partition(struct cluster *c, const char *topic, int32_t index) {
+    const struct image *i = cluster_image(c);
+    return i ? image_partition(i, topic, strlen(topic), index) : NULL;
+}
+
+bool cluster_has_in_isr(struct cluster *c, const char *topic, int32_t index, int member) {
+    const struct partition *p = cluster_partition(c, topic, index);
+    return p && id_list_has(p->isr, p->isr_n, member + 1) && serves(&c->members[member], cluster_image(c));
 }
 
 /* Is it true of every partition that has records? */
@@ -168,7 +181,7 @@ static void *run(void *arg) {
         n = config ? node_start(config, &error) : NULL;
     }
     if (!n) {
-        if (!member_disk_failed(m))
+        if (!member_disk_failed(m) && !m->may_refuse)
             history_broken(&m->cluster->history, "%s does not start: %s", m->name, strbuf_str(&error));
         sim_exit(EXIT_NO_START);
     }
@@ -186,6 +199,7 @@ void member_start(struct member *m) {
     ASSERT(!sim_host_runs(m->host));
     sim_host_power_on(m->host);
     m->stop = false;
+    m->abstains = true;
     m->starts++;
     tiered_forget(m);
     sim_host_start(m->host, "main", run, m);

@@ -28,13 +28,14 @@ enum {
 };
 #define CLUSTER_TOPIC "records"
 #define CLUSTER_TRANSACTIONS "transactions"
-#define CLUSTER_TABLE "table" /* only with a link */
+#define CLUSTER_TABLE "table" /* only with a link or a victim */
 #define COMMITTERS_GROUP "group-0"
 #define TRANSACTORS_GROUP "the-counters"
 #define MEMBER_DATA "/data" /* the first log directory */
 
 struct image;
 struct node;
+struct partition;
 struct sim;
 struct sim_host;
 
@@ -57,6 +58,8 @@ struct member {
     bool few_descriptors; /* its host has a low limit on descriptors */
     bool spare;           /* the others have all its data, so it may lose some before it starts */
     bool killed;          /* its process was killed, but its machine did not lose power */
+    bool may_refuse;      /* to start, because its meta.properties is harmed */
+    bool abstains;        /* from elections of the quorum, when it was last watched */
     int64_t ahead_ms;     /* the sum of the jumps of its wall clock */
     char name[CLUSTER_NAME];
     char overrides[MEMBER_OVERRIDES][128];
@@ -79,6 +82,7 @@ struct cluster {
     struct classic_group classic;
     struct secured secured;
     struct tiered tiered;
+    struct member *victim; /* of sim/episodes.h, or NULL */
     struct linked *linked; /* with the other cluster, or NULL */
     int64_t most_ahead_ms; /* the highest ahead_ms that a member has had */
     bool ready;            /* its topic exists */
@@ -95,6 +99,7 @@ struct cluster_options {
     bool flushes, dynamic_voters;
     bool secured; /* everybody speaks TLS */
     bool tiered;  /* at most one cluster of a simulation */
+    bool has_victim;
     struct linked *linked;
 };
 
@@ -107,6 +112,10 @@ void member_start(struct member *m);
 void member_stop(struct member *m);
 /* The newest metadata, until the task waits. NULL: no running node has it now. */
 const struct image *cluster_image(struct cluster *c);
+/* The partition in that metadata, for as long; NULL: it is not there. */
+const struct partition *cluster_partition(struct cluster *c, const char *topic, int32_t index);
+/* Does that metadata have the member in the partition's ISR, registered as its present process? */
+bool cluster_has_in_isr(struct cluster *c, const char *topic, int32_t index, int member);
 /* According to the newest metadata, does every partition with records have all its replicas in sync? */
 bool cluster_in_sync(const struct cluster *c);
 /* According to the newest metadata, are other replicas in sync with each of this member's partitions, and is

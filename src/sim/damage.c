@@ -16,7 +16,7 @@
 #include "sim/cluster.h"
 #include "sim/settings.h"
 
-enum { PATH = 160, OFFSET_BYTES = 8, ZEROS_MOST = 4096 };
+enum { PATH = 160, OFFSET_BYTES = 8, ZEROS_MOST = 4096, FINDINGS_MOST = 4 * DAMAGE_SPOTS };
 
 /* ---- choosing a batch ---- */
 
@@ -183,12 +183,17 @@ bool damage_writeback(struct member *m, struct random *r) {
     return true;
 }
 
+void damage_note_harm(struct member *m) {
+    struct damage *d = &m->cluster->damage;
+    d->spots[d->spots_n++] = (struct damage_spot){.at = m, .topic = -1, .running = sim_host_runs(m->host)};
+}
+
 /* ---- what the checks ask ---- */
 
 bool damage_found(struct cluster *c, const struct member *m, int32_t partition) {
     bool excused = false;
     for (const struct damage_spot *s = c->damage.spots; s < c->damage.spots + c->damage.spots_n; s++)
-        excused |= s->at == m && s->running && s->partition == partition;
+        excused |= s->at == m && s->running && (s->topic < 0 || s->partition == partition);
     c->damage.found += excused;
     return excused;
 }
@@ -196,7 +201,8 @@ bool damage_found(struct cluster *c, const struct member *m, int32_t partition) 
 bool damage_remains(const struct member *m, int topic, int32_t partition) {
     const struct damage *d = &m->cluster->damage;
     for (const struct damage_spot *s = d->spots; s < d->spots + d->spots_n; s++)
-        if (s->at == m && !s->repaired && (topic < 0 || (s->topic == topic && s->partition == partition)))
+        if (s->at == m && !s->repaired &&
+            (topic < 0 || s->topic < 0 || (s->topic == topic && s->partition == partition)))
             return true;
     return false;
 }
@@ -229,9 +235,21 @@ static bool is_scrubbed_and_whole(struct scrubber *scrubber) {
     return !busy;
 }
 
+/* D3 */
+static void check_findings(struct member *m, struct scrubber *scrubber) {
+    for (int i = 0; i < scrubber_directories(scrubber); i++) {
+        struct scrub_status status;
+        struct logdir *dir = scrubber_status(scrubber, i, &status);
+        if (logdir_damage_found(dir) > FINDINGS_MOST)
+            history_broken(&m->cluster->history, "D3: %s has found damage in %s %lld times since its start",
+                           m->name, logdir_path(dir), (long long)logdir_damage_found(dir));
+    }
+}
+
 void damage_watch_scrub(struct member *m, int *spots) {
     struct damage *d = &m->cluster->damage;
     struct scrubber *scrubber = m->node->partitions->scrubber;
+    check_findings(m, scrubber);
     if (m->scrubs && !*spots && (!m->node->is_broker || m->node->partitions->open)) {
         m->scrubs = false;
         *spots = d->spots_n;

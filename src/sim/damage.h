@@ -5,6 +5,7 @@
  *
  *  D1. A node sends no damaged batch that was damaged before its process started.
  *  D2. When the faults have ended, a pass of the scrubber leaves no damage.
+ *  D3. Every repair ends: a node does not find the same damage again and again.
  *
  * A running node trusts what it has written or verified. So only the records of a batch are damaged there,
  * which any reader notices by the checksum; otherwise any byte is. */
@@ -22,7 +23,7 @@ enum { DAMAGE_SPOTS = 64 };
 
 struct damage_spot {
     const struct member *at;
-    int topic; /* in watch_topics; WATCH_TOPICS: the metadata log */
+    int topic; /* in watch_topics; WATCH_TOPICS: the metadata log; -1: any file may be damaged */
     int32_t partition;
     int64_t from, to; /* offsets */
     bool running;     /* it was made under a running process */
@@ -40,6 +41,9 @@ struct damage {
  * no other node is about to lose the records. */
 bool damage_bytes(struct member *m, struct random *r);
 bool damage_writeback(struct member *m, struct random *r);
+
+/* Some file of the member has been harmed (sim/harm.h). */
+void damage_note_harm(struct member *m);
 
 /* A client has got a batch of CLUSTER_TOPIC with a wrong checksum from this member. False: that breaks D1. */
 bool damage_found(struct cluster *c, const struct member *m, int32_t partition);

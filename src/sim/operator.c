@@ -14,6 +14,7 @@
 #include "api/elect_leaders.h"
 #include "api/incremental_alter_configs.h"
 #include "api/remove_raft_voter.h"
+#include "base/id_list.h"
 #include "base/log.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
@@ -66,18 +67,15 @@ static int32_t some_nodes(struct operator_client *o, int32_t least, int32_t node
     return below(o, 4) ? 3 : least + (int32_t)below(o, (uint64_t)n + 1 - (uint64_t)least);
 }
 
-/* cancel: cancels the reassignment that is under way. */
-static void reassign(struct operator_client *o, bool cancel) {
-    int32_t nodes[CLUSTER_MEMBERS];
-    struct alter_partition_reassignments_request_reassignable_partition part = {0};
-    struct alter_partition_reassignments_request_reassignable_topic topic = {.partitions = &part,
-                                                                             .partitions_n = 1};
+/* count -1: cancels the reassignment that is under way. */
+static void reassign(struct operator_client *o, struct kstr name, int32_t partition, int32_t *nodes,
+                     int32_t count) {
+    struct alter_partition_reassignments_request_reassignable_partition part = {
+        .partition_index = partition, .replicas = nodes, .replicas_n = count};
+    struct alter_partition_reassignments_request_reassignable_topic topic = {
+        .name = name, .partitions = &part, .partitions_n = 1};
     struct alter_partition_reassignments_request request;
     struct alter_partition_reassignments_response response;
-    topic.name = some_partition(o, &part.partition_index);
-    part.replicas = nodes;
-    part.replicas_n =
-        cancel ? -1 : some_nodes(o, kstr_is(topic.name, CLUSTER_TOPIC) ? 3 : 2, nodes); /* damage.h */
     alter_partition_reassignments_request_init(&request);
     request.topics = &topic;
     request.topics_n = 1;
@@ -85,12 +83,22 @@ static void reassign(struct operator_client *o, bool cancel) {
     if (!code) code = response.error_code;
     if (!code && response.responses_n == 1) code = response.responses[0].partitions[0].error_code;
     const char *how = outcome(o, API_ALTER_PARTITION_REASSIGNMENTS, code);
-    LOG_INFO("sim", "%s %s-%d: %s", cancel ? "cancels the move of" : "moves", topic.name.s,
-             part.partition_index, how);
+    LOG_INFO("sim", "%s %s-%d: %s", count < 0 ? "cancels the move of" : "moves", name.s, partition, how);
 }
 
-static void move(struct operator_client *o) { reassign(o, false); }
-static void cancel(struct operator_client *o) { reassign(o, true); }
+/* Where files are harmed, one damaged replica must leave two (damage.h, episodes.h). */
+static void move(struct operator_client *o) {
+    int32_t nodes[CLUSTER_MEMBERS], partition;
+    struct kstr name = some_partition(o, &partition);
+    int32_t least = kstr_is(name, CLUSTER_TOPIC) || o->c->cluster->victim ? 3 : 2;
+    reassign(o, name, partition, nodes, some_nodes(o, least, nodes));
+}
+
+static void cancel(struct operator_client *o) {
+    int32_t partition;
+    struct kstr name = some_partition(o, &partition);
+    reassign(o, name, partition, NULL, -1);
+}
 
 static void elect(struct operator_client *o) {
     struct elect_leaders_request request;
@@ -100,6 +108,26 @@ static void elect(struct operator_client *o) {
     int16_t code = call(o, API_ELECT_LEADERS, -1, &request, &response);
     const char *how = outcome(o, API_ELECT_LEADERS, code ? code : response.error_code);
     LOG_INFO("sim", "elects preferred leaders: %s", how);
+}
+
+/* Makes the victim the preferred replica of the partition, if it has one that is not being moved. */
+static void prefer_victim(struct operator_client *o, const char *topic, int32_t index) {
+    const struct partition *p = cluster_partition(o->c->cluster, topic, index);
+    int32_t nodes[CLUSTER_MEMBERS], victim = o->c->cluster->victim->id;
+    if (!p || p->adding_n || p->removing_n || p->replicas[0] == victim) return;
+    if (!id_list_has(p->replicas, p->replicas_n, victim)) return;
+
+    for (int32_t i = 0; i < p->replicas_n; i++)
+        nodes[i] = p->replicas[i] == victim ? p->replicas[0] : p->replicas[i];
+    nodes[0] = victim;
+    reassign(o, kstr_of(topic), index, nodes, p->replicas_n);
+}
+
+static void let_victim_lead(struct operator_client *o) {
+    for (int t = 0; t < WATCH_TOPICS; t++)
+        for (int32_t p = 0; p < HISTORY_PARTITIONS; p++)
+            if (!below(o, 4)) prefer_victim(o, watch_topics[t], p);
+    elect(o);
 }
 
 /* ---- topics ---- */
@@ -255,7 +283,10 @@ static void do_something(struct operator_client *o) {
     static void (*const works[])(struct operator_client * o) = {
         move, move, move, move, move, cancel, cancel, elect, delete, grow, configure, configure, configure};
     const struct cluster *c = o->c->cluster;
-    if (c->dynamic_voters && !below(o, 4))
+    if (c->victim && below(o, 2))
+        let_victim_lead(o);
+    else if (c->dynamic_voters && !c->victim &&
+             !below(o, 4)) /* with fewer voters, the victim could be needed */
         change_voters(o);
     else if (c->dirs_n > 1 && !below(o, 4))
         change_directory(o);

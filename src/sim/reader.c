@@ -24,6 +24,7 @@ struct asked {
     bool whole;
     int32_t epoch; /* the leader epoch in the request; INT32_MAX: none */
     bool remote;   /* the node has the offset only in the store */
+    bool strict;   /* no replica may have a gap, even outside the ISR */
     /* The response: */
     int64_t next, high_watermark;
     int16_t code;
@@ -37,6 +38,9 @@ static void read_batch(struct history *h, struct asked *q, const uint8_t *batch,
         if (r.offset < q->next) continue;
         if (r.offset > q->next && q->remote)
             history_broken(h, "T3: a fetch at offset %lld of partition %d skips from %lld to %lld",
+                           (long long)q->offset, q->partition, (long long)q->next, (long long)r.offset);
+        if (r.offset > q->next && q->strict)
+            history_broken(h, "H5: a fetch at offset %lld of partition %d skips from %lld to %lld",
                            (long long)q->offset, q->partition, (long long)q->next, (long long)r.offset);
         history_read(h, &(struct history_seen){.partition = q->partition,
                                                .offset = r.offset,
@@ -89,6 +93,7 @@ static bool fetch_once(struct sim_client *c, struct asked *q, int16_t at_most, s
     if (!k) return false;
     const struct member *from = &c->site->members[member];
     q->remote = tiered_is_remote(from, q->partition, q->offset);
+    q->strict = c->cluster->victim != NULL;
     fetch_request_fetch_partition_init(&part);
     part.partition = q->partition;
     part.fetch_offset = q->offset;

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sim/client.h"
+#include "sim/episodes.h"
 #include "sim/store.h"
 #include "sim/trouble.h"
 
@@ -78,7 +79,8 @@ static void start_clients(struct run *r, struct cluster *c) {
     }
 
     start_client(r, c, "creator", 0, sim_creator);
-    for (int i = 0; i < PRODUCERS; i++) start_client(r, c, "producer", i, sim_producer);
+    for (int i = 0; i < (c->victim ? PRODUCERS / 2 : PRODUCERS); i++)
+        start_client(r, c, "producer", i, sim_producer);
     start_client(r, c, "reader", 0, sim_reader);
     start_client(r, c, "reader", 1, sim_reader);
     start_client(r, c, "committer", 0, sim_committer);
@@ -93,6 +95,8 @@ static void start_clients(struct run *r, struct cluster *c) {
     start_client(r, c, "auditor", 0, sim_auditor);
     if (c->members_n > 1) start_client(r, c, "operator", 0, sim_operator);
     if (c->secured.asks_for_login) start_client(r, c, "security", 0, sim_security_admin);
+    if (c->victim) start_client(r, c, "ledger", 0, sim_ledger);
+    if (c->victim) start_client(r, c, "examiner", 0, sim_examiner);
     if (c->tiered.store) start_client(r, c, "retainer", 0, sim_retainer);
 }
 
@@ -171,7 +175,12 @@ static void check_linked(struct run *r, struct linked *l) {
 
 static void *conduct(void *arg) {
     struct run *r = arg;
-    trouble_until(&r->trouble, clock_mono_ms() + (int64_t)r->options->seconds * 1000);
+    int64_t until = clock_mono_ms() + (int64_t)r->options->seconds * 1000;
+    if (r->options->files)
+        episodes_until(&r->trouble, until);
+    else
+        trouble_until(&r->trouble, until);
+
     if (r->options->links)
         check_linked(r, &r->linked);
     else
@@ -214,7 +223,8 @@ static void build(struct run *r) {
         struct cluster *c = &r->clusters[i];
         char name[CLUSTER_NAME];
         snprintf(name, sizeof name, "k%d", i + 1);
-        struct cluster_options o = {.name = name, .partitions = 2, .tiered = r->options->tiering};
+        struct cluster_options o = {
+            .name = name, .partitions = 2, .tiered = r->options->tiering, .has_victim = r->options->files};
         choose_world(r, &o);
         if (r->options->links) choose_linked_world(r, c, &o);
         cluster_init(c, r->sim, &o);
@@ -257,7 +267,10 @@ static const char *describe_copies(const struct run *r, char text[COPIES_TEXT]) 
             "%d promotions, %d failovers, %d reversals, %d lost tails, %d stopped mirrors, %d broken lines; ",
             r->linked.promotions, r->linked.failovers, r->linked.reversals, r->linked.lost_tails,
             r->linked.stops, r->trouble.counts.broken_lines);
-    if (tiered->store)
+    if (r->options->files)
+        snprintf(text, COPIES_TEXT, "%d harmed files, %d long absences, %lld compacted replicas read; ",
+                 r->trouble.counts.harms, r->trouble.counts.absences, (long long)r->clusters->history.scans);
+    else if (tiered->store)
         snprintf(text, COPIES_TEXT, "%d segments copied, %lld remote reads, %d faults of the store; ",
                  sim_store_segments(tiered->store)->n, (long long)tiered->remote_reads,
                  r->trouble.counts.store_faults);

@@ -14,6 +14,7 @@ struct sim_run_options {
     int clusters; /* independent of each other */
     bool tiering; /* one cluster, with tiered storage */
     bool links;   /* two clusters of at least three nodes, with a link */
+    bool files;   /* one cluster of at least three nodes, with the faults of sim/episodes.h */
     bool calm;    /* without faults */
     bool trace;   /* log everything to stderr */
     bool lie;     /* the disks lie about syncs, so the run must break a promise */

@@ -14,6 +14,7 @@
 #include "kafka/config/config.h"
 #include "node/cluster/log/format.h"
 #include "sim/cluster.h"
+#include "sim/episodes.h"
 #include "sim/store.h"
 
 enum { VOTERS_TEXT = 400 };
@@ -126,7 +127,8 @@ void member_configure(struct member *m, struct random *r) {
     override(m, "log.retention.check.interval.ms=5000");
     override(m, "log.initial.task.delay.ms=2000");
     override(m, "log.flush.offset.checkpoint.interval.ms=3000");
-    override(m, "log.cleaner.backoff.ms=%d", m->cluster->linked ? 1000 : 3000);
+    override(m, "log.cleaner.backoff.ms=%d", m->cluster->linked || m->cluster->victim ? 1000 : 3000);
+    if (m->cluster->victim) override(m, "log.cleaner.delete.retention.ms=%d", EPISODES_DELETE_RETENTION_MS);
     override(m, "log.cleaner.min.cleanable.ratio=0.1");
     override(m, "log.cleaner.dedupe.buffer.size=2097152");
     override(m, "offsets.topic.num.partitions=3");

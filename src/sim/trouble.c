@@ -36,7 +36,7 @@ static struct member *some_member(struct trouble *t) {
     return &c->members[below(t, (uint64_t)c->members_n)];
 }
 
-static void good_network(struct trouble *t) {
+void trouble_mend_network(struct trouble *t) {
     sim_net_heal(t->sim);
     sim_net_set(t->sim, &(struct sim_net_settings){
                             .delay_ns = GOOD_DELAY_NS, .loss_per_1000 = 1, .odd_per_1000 = 50});
@@ -146,7 +146,7 @@ static void slow_network(struct trouble *t, struct member *m) {
     t->counts.slow++;
 }
 
-static void mend_network(struct trouble *t, struct member *m) { good_network(t); }
+static void mend_network(struct trouble *t, struct member *m) { trouble_mend_network(t); }
 
 static void disk_fault(struct trouble *t, struct member *m) {
     static const enum sim_fault faults[] = {SIM_KILL,  SIM_POWER_CUT,   SIM_KILL,   SIM_POWER_CUT, SIM_EIO,
@@ -436,7 +436,7 @@ static void await_repairs(struct trouble *t, struct member *m) {
 
 /* Clears all faults, and restarts what has failed. */
 static void mend(struct trouble *t) {
-    good_network(t);
+    trouble_mend_network(t);
     if (t->clusters->tiered.store) sim_store_mend(t->clusters->tiered.store, true);
     for (int i = 0; i < t->clusters_n; i++)
         for (int k = 0; k < t->clusters[i].members_n; k++) {
@@ -461,7 +461,7 @@ static void mend(struct trouble *t) {
 
 void trouble_until(struct trouble *t, int64_t ms) {
     struct linked *linked = t->clusters->linked;
-    good_network(t);
+    trouble_mend_network(t);
     round_of(t, true);
     while (clock_mono_ms() < ms) {
         clock_sleep_ms(ROUND_MS);

@@ -8,7 +8,8 @@
 
 struct trouble_counts {
     int kills, cuts, stops, pauses, jumps, resets, blocks, slow, disk_kills, disk_cuts, disk_errors, starts,
-        slow_disks, full_disks, few_descriptors, flips, failed_writes, lost, store_faults, broken_lines;
+        slow_disks, full_disks, few_descriptors, flips, failed_writes, lost, store_faults, broken_lines,
+        harms, absences;
 };
 
 struct trouble {
@@ -25,6 +26,8 @@ struct trouble {
     bool calm;             /* no faults: only keeps the nodes running */
 };
 
+/* Lifts all blocks, and makes the network as good as it gets. */
+void trouble_mend_network(struct trouble *t);
 /* Causes faults until this time (clock_mono_ms), then clears all of them and restarts every node. */
 void trouble_until(struct trouble *t, int64_t ms);
 

@@ -147,6 +147,7 @@ void watch_quorum(struct member *m) {
     struct kraft_status s;
     int32_t id = m->id, *epoch = &w->epoch_of[id - 1];
     kraft_look(m->node->control->kraft, &s);
+    m->abstains = !s.leader;
     if (!s.leader) return; /* a node that has just started has no status yet */
     if (s.epoch < *epoch)
         history_broken(h, "C5: node %d goes back in the quorum, from epoch %d to %d", id, *epoch, s.epoch);
@@ -160,6 +161,11 @@ void watch_quorum(struct member *m) {
     if (!agrees(&e->votes[id - 1], s.voted))
         history_broken(h, "C5: node %d has voted for %d and for %d in epoch %d", id, e->votes[id - 1],
                        s.voted, s.epoch);
+}
+
+void watch_forget_voter(struct watch *w, int32_t id) {
+    w->epoch_of[id - 1] = 0;
+    vec_each (e, &w->epochs) e->votes[id - 1] = 0;
 }
 
 /* ---- C3: batches ---- */
@@ -192,6 +198,11 @@ static void check_records(const struct look *l, int t, int32_t index, const uint
 void watch_deletion(struct watch *w, int32_t index, int64_t offset) {
     struct watch_partition *p = &w->partitions[WATCH_TRANSACTIONS][index];
     if (offset > p->deletable) p->deletable = offset;
+}
+
+void watch_deleted(struct watch *w, int32_t index, int64_t offset) {
+    struct watch_partition *p = &w->partitions[WATCH_TRANSACTIONS][index];
+    if (offset > p->deleted) p->deleted = offset;
 }
 
 /* A deletion that timed out may have reached only the replicas that a repair asks. The hole keeps its
@@ -289,7 +300,8 @@ static void check_log(const struct look *l, int t, int32_t index, struct log *lo
 
     /* A mirror that starts over at its source's start does not wait for its followers. */
     bool has_jumped = l->c->linked && p->end <= p->deletable;
-    if (must_have_all(l, t, index) && end < p->end && !has_jumped)
+    bool is_excused = has_jumped || (l->m == l->c->victim && damage_remains(l->m, t, index));
+    if (must_have_all(l, t, index) && end < p->end && !is_excused)
         history_broken(l->h, "C4: node %d is in the ISR of %s-%d and ends at %lld; committed is up to %lld",
                        l->n->id, watch_topics[t], index, (long long)end, (long long)p->end);
     if (mark > p->end) p->end = mark;

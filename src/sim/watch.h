@@ -43,6 +43,7 @@ struct watch_partition {
     struct watch_hashes batches; /* hashes of batches (or records) by first offset; 0: none, or unknown */
     int64_t end;                 /* the highest high watermark so far */
     int64_t deletable;           /* somebody has asked to delete the records below it */
+    int64_t deleted;             /* and that was acknowledged */
     VEC(struct watch_leader) leaders; /* of the epochs that were reported */
     int32_t era;                      /* the newest that a committed batch has (kafka/link/state.h) */
     int64_t era_start;                /* the first such batch */
@@ -80,11 +81,15 @@ void watch_look(struct member *m, struct watch_place *at);
 /* Checks C5. Call it often, because a node that has forgotten a vote may soon have the current epoch
  * again. */
 void watch_quorum(struct member *m);
+/* The node has lost all that it knew of the quorum. */
+void watch_forget_voter(struct watch *w, int32_t id);
 /* Ends a suspension, and forgets the batches of the clients' topics. All replicas are compared again. */
 void watch_begin_anew(struct watch *w);
 /* Was another batch committed at its offset? t: one of the clients' topics. */
 bool watch_contradicts(const struct watch *w, int t, int32_t index, const uint8_t *batch, size_t size);
 /* A client is about to delete the records of a partition of CLUSTER_TRANSACTIONS below this offset. */
 void watch_deletion(struct watch *w, int32_t index, int64_t offset);
+/* The same has been acknowledged. */
+void watch_deleted(struct watch *w, int32_t index, int64_t offset);
 
 #endif

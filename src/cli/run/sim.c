@@ -87,6 +87,7 @@ static int run_seeds(struct cli *c) {
     s->options.clusters = (int)cli_number(c, "clusters", 1, 5, 1);
     s->options.tiering = cli_has(c, "tiering");
     s->options.links = cli_has(c, "links");
+    s->options.files = cli_has(c, "files");
     s->options.calm = cli_has(c, "calm");
     s->options.trace = cli_has(c, "trace");
     s->options.lie = cli_has(c, "lie");
@@ -98,6 +99,10 @@ static int run_seeds(struct cli *c) {
         status = cli_wrong_usage("give only one of --tiering, --links and --clusters");
     if (!status && s->options.links && s->options.nodes && s->options.nodes < 3)
         status = cli_wrong_usage("--links needs at least three nodes in each cluster");
+    if (!status && s->options.files && (s->options.links || s->options.clusters > 1))
+        status = cli_wrong_usage("--files works on one cluster, without --links");
+    if (!status && s->options.files && s->options.nodes && s->options.nodes < 3)
+        status = cli_wrong_usage("--files needs at least three nodes");
     while (!status && (s->left || s->running)) {
         if (s->left && s->running < s->jobs)
             status = start_one(s);
@@ -119,6 +124,7 @@ static const struct cli_option options[] = {
     {0, "clusters", "N", "independent clusters per seed (1)"},
     {0, "tiering", NULL, "with tiered storage, and a store that fails"},
     {0, "links", NULL, "two clusters with a link, which is promoted, failed over and reversed"},
+    {0, "files", NULL, "damage, remove or roll back any file of one node, or keep that node away"},
     {'j', "jobs", "N", "seeds to run in parallel (1)"},
     {0, "trace", NULL, "every line of every node, to standard error"},
     {0, "calm", NULL, "inject no faults"},

@@ -38,7 +38,7 @@ struct sim_file {
     struct sim_disk *disk;
     struct node *node;
     int life; /* the disk's life when the file was opened */
-    bool writable, is_segment;
+    bool writable, is_segment, is_direct;
     int failed_writes; /* of the disk, that file_sync_fs need not report */
 };
 
@@ -141,6 +141,12 @@ static bool sim_is_cached(struct file *file, int64_t at, size_t n) {
     return !is_cold(((struct sim_file *)file)->disk);
 }
 
+/* What is dirty is written first, so it reads as it is. */
+static void read_past_cache(const struct node *node, uint8_t *to, size_t n, size_t at) {
+    for (size_t i = at; i < at + n && i < node->durable_size; i++)
+        if (i < node->dirty_from || i >= node->dirty_to) to[i - at] = node->durable[i];
+}
+
 static int64_t sim_pread(struct file *file, void *to, size_t n, int64_t at) {
     struct sim_file *f = (struct sim_file *)file;
     if (stale(f)) return OE_IO;
@@ -149,6 +155,7 @@ static int64_t sim_pread(struct file *file, void *to, size_t n, int64_t at) {
     if ((uint64_t)at >= f->node->size) return 0;
     if (n > f->node->size - (size_t)at) n = f->node->size - (size_t)at;
     memcpy(to, f->node->now + at, n);
+    if (f->is_direct && f->node->rotten) read_past_cache(f->node, to, n, (size_t)at);
     return (int64_t)n;
 }
 
@@ -226,6 +233,8 @@ static int64_t sim_size(struct file *file) {
 
 /* After a failed sync, restores what the disk has; beyond the disk's content there are zeros. */
 static void drop_cached(struct node *n) {
+    if (n->rotten) read_past_cache(n, n->now, n->size, 0);
+    n->rotten = false;
     if (!n->lost) return;
     for (size_t i = 0; i < n->size; i++) {
         if (i == n->dirty_from && n->dirty_from < n->dirty_to) i = n->dirty_to;
@@ -330,6 +339,7 @@ static int sim_open(struct fs *fs, const char *path, unsigned flags, struct file
     }
     if (n->is_dir) return OE_IO;
     *f = open_node(d, n, flags & FS_WRITE);
+    ((struct sim_file *)*f)->is_direct = flags & FS_DIRECT;
     ((struct sim_file *)*f)->is_segment = strstr(last, ".log") && !strstr(path, "/__");
     return 0;
 }
@@ -515,6 +525,7 @@ void sim_disk_cut(struct sim_disk *d) {
 
 void sim_disk_restart(struct sim_disk *d) {
     if (d->cut || d->unplugged) {
+        sim_disk_drop_cache(d);
         for (struct node *n = d->nodes; n; n = n->next) {
             if (n->is_dir)
                 node_cut_names(n, &d->random);
@@ -553,6 +564,43 @@ void sim_disk_flip(struct sim_disk *d, const char *path, size_t byte, int bit) {
     ASSERT(f && byte < f->size && bit < 8);
     f->now[byte] ^= (uint8_t)(1 << bit);
     if (byte < f->durable_size) f->durable[byte] ^= (uint8_t)(1 << bit);
+}
+
+void sim_disk_overwrite(struct sim_disk *d, const char *path, size_t at, const void *bytes, size_t n,
+                        bool under_cache) {
+    struct node *f = lookup(d, path);
+    ASSERT(f && at + n <= f->size);
+    if (!under_cache) memcpy(f->now + at, bytes, n);
+    if (at < f->durable_size)
+        memcpy(f->durable + at, bytes, n < f->durable_size - at ? n : f->durable_size - at);
+    f->rotten |= under_cache;
+}
+
+void sim_disk_drop_cache(struct sim_disk *d) {
+    for (struct node *n = d->nodes; n; n = n->next)
+        if (n->rotten) drop_cached(n);
+}
+
+void sim_disk_set_content(struct sim_disk *d, const char *path, const void *bytes, size_t n) {
+    char last[NAME];
+    struct node *dir = parent_of(d, path, last), *f = lookup(d, path);
+    if (!dir) return;
+    if (!f) {
+        f = new_node(d, false);
+        node_change(dir, NULL, last, f);
+        node_sync_names(dir);
+    }
+
+    node_resize(f, n);
+    if (n) memmove(f->now, bytes, n);
+    node_dirty(f, 0, n);
+    node_sync_bytes(f);
+}
+
+const uint8_t *sim_disk_remembered(struct sim_disk *d, const char *path, size_t *n) {
+    char last[NAME];
+    const struct node *dir = parent_of(d, path, last), *f = dir ? node_past_child(dir, last) : NULL;
+    return f && !f->is_dir ? node_past_bytes(f, n) : NULL;
 }
 
 bool sim_disk_fail_writeback(struct sim_disk *d, const char *path) {

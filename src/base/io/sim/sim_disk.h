@@ -54,6 +54,14 @@ int64_t sim_disk_opened(const struct sim_disk *d);
 const uint8_t *sim_disk_bytes(struct sim_disk *d, const char *path, size_t *n);
 /* Flips one bit of the file, in the page cache and on the disk. */
 void sim_disk_flip(struct sim_disk *d, const char *path, size_t byte, int bit);
+/* Changes bytes of the file. under_cache: only on the disk, so that only reads with FS_DIRECT get them, until
+ * file_forget, sim_disk_drop_cache or a power cut. */
+void sim_disk_overwrite(struct sim_disk *d, const char *path, size_t at, const void *bytes, size_t n,
+                        bool under_cache);
+void sim_disk_drop_cache(struct sim_disk *d);
+/* Gives the file this content, durably, and creates it if its directory exists. The bytes may be its own first
+ * ones. */
+void sim_disk_set_content(struct sim_disk *d, const char *path, const void *bytes, size_t n);
 /* The background write of the file's unsynced bytes fails, as on Linux: they stay in the page cache, and are
  * never written. The file's next sync fails. But when the file is closed it leaves the cache, and then only
  * file_sync_fs knows. False: it has no such bytes. */
@@ -64,6 +72,8 @@ void sim_disk_remove(struct sim_disk *d, const char *path);
  * on a disk that is mounted again, or over what is there. No process may run. */
 void sim_disk_remember(struct sim_disk *d, const char *path);
 void sim_disk_go_back(struct sim_disk *d, const char *path, bool mounted_again);
+/* The bytes that a file of this name had when its directory was remembered; NULL: there was none. */
+const uint8_t *sim_disk_remembered(struct sim_disk *d, const char *path, size_t *n);
 /* Has the fault happened? */
 bool sim_disk_faulted(const struct sim_disk *d);
 /* Changing operations so far. */

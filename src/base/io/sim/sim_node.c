@@ -181,6 +181,16 @@ void node_go_back(struct node *n) {
     }
 }
 
+struct node *node_past_child(const struct node *dir, const char *name) {
+    int i = dir->past ? node_names_find(&dir->past->names, name) : -1;
+    return i < 0 ? NULL : dir->past->names.at[i].node;
+}
+
+const uint8_t *node_past_bytes(const struct node *n, size_t *size) {
+    *size = n->past->size;
+    return n->past->bytes;
+}
+
 void node_free(struct node *n) {
     forget(n);
     node_drop_changes(n);

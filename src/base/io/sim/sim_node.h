@@ -38,6 +38,7 @@ struct node {
     uint64_t writes;
     bool lost;   /* a sync or a background write has failed, and dropped what it should have written */
     bool failed; /* a background write has, and no sync of the file has reported that yet */
+    bool rotten; /* the disk has other bytes than the page cache (sim_disk_overwrite) */
     int open;    /* files */
     struct names names, durable_names;
     VEC(struct change) changes;
@@ -65,6 +66,9 @@ void node_cut_names(struct node *n, struct random *random);
 /* The first saves what is durable now of a directory and everything in it, the second restores that. */
 void node_remember(struct node *n);
 void node_go_back(struct node *n);
+/* The child of this name as it was remembered, or NULL; and the bytes of such a file. */
+struct node *node_past_child(const struct node *dir, const char *name);
+const uint8_t *node_past_bytes(const struct node *n, size_t *size);
 void node_free(struct node *n);
 
 #endif

@@ -1,0 +1,30 @@
+/* `--files`: one node of a cluster, the *victim*, has its files harmed (sim/harm.h), or is away until tombstones
+ * and markers have expired. That happens in episodes, one after the other:
+ *
+ *   1. The victim runs on, or it is stopped, is killed or loses power; alone, or with all others.
+ *   2. One of its files or folders is harmed. The nodes start in any order.
+ *   3. Sometimes a second fault comes while it heals.
+ *   4. The clients work for a while, and the operator makes the victim lead. Then it is scrubbed.
+ *
+ * No other node loses anything, so every promise of history.h, watch.h and damage.h holds throughout. And:
+ *
+ *  F1. The victim heals unaided: it is in sync, votes, and has no damage. It may end by itself when its files
+ *      are harmed while it runs, but starts again. Only for a harmed meta.properties it needs its operator.
+ *  F2. A leader's log starts at or after every acknowledged deletion, and no later than was asked for. It ends
+ *      at or after every acknowledged record.
+ *  F3. A lookup by time has the same answer on all replicas.
+ *  F4. Each replica in sync has the last committed value of each key of a compacted topic, no deleted key, and no
+ *      aborted value. No transaction that has ended holds its last stable offset back. */
+#ifndef OTTLA_SIM_EPISODES_H
+#define OTTLA_SIM_EPISODES_H
+
+#include <stdint.h>
+
+struct trouble;
+
+enum { EPISODES_DELETE_RETENTION_MS = 2000 };
+
+/* Begins episodes until this time (clock_mono_ms), and lets the last one end. Call it in a task. */
+void episodes_until(struct trouble *t, int64_t ms);
+
+#endif

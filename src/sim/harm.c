@@ -1,0 +1,224 @@
+#include "sim/harm.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/io/file.h"
+#include "base/io/sim/sim_disk.h"
+#include "base/io/sim/sim_host.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/random.h"
+#include "base/vec.h"
+#include "sim/cluster.h"
+#include "sim/settings.h"
+
+enum { KIND = 64, BLOCK = 4096 };
+#define DIGITS "0123456789"
+
+/* ---- choosing ---- */
+
+struct entry {
+    char path[HARM_PATH], kind[KIND];
+    bool is_dir;
+};
+
+struct entries {
+    VEC_OF(struct entry);
+};
+
+struct walk {
+    struct fs *fs;
+    const char *dir;
+    struct entries *found;
+};
+
+/* Names that differ only from their first digit to their extension are of one kind. The metadata log's files
+ * are kinds of their own. */
+static void name_kind(struct entry *e, const char *name) {
+    const char *place = strstr(e->path, "/__cluster_metadata-") ? "metadata " : "";
+    int before = (int)strcspn(name, DIGITS);
+    const char *extension = strrchr(name + before, '.');
+    if (e->is_dir)
+        snprintf(e->kind, sizeof e->kind, "%sfolder", place);
+    else
+        snprintf(e->kind, sizeof e->kind, "%s%.*s%s", place, before, name, extension ? extension : "");
+}
+
+static void add_entry(void *walk, const char *name, bool is_dir) {
+    const struct walk *w = walk;
+    struct entry e = {.is_dir = is_dir};
+    snprintf(e.path, sizeof e.path, "%s/%s", w->dir, name);
+    name_kind(&e, name);
+
+    /* Nothing reads these again. */
+    if (is_dir && (strstr(name, "-delete") || strstr(name, "-stray"))) return;
+    vec_push(w->found, e);
+    if (is_dir) fs_list(w->fs, e.path, add_entry, &(struct walk){w->fs, e.path, w->found});
+}
+
+static void list_entries(struct member *m, bool whole, struct entries *found) {
+    for (int i = 0; i < m->cluster->dirs_n; i++) {
+        struct entry root = {.kind = "log directory", .is_dir = true};
+        snprintf(root.path, sizeof root.path, "%s", member_dir(i));
+        int err = fs_list(sim_disk_fs(m->disk), root.path, add_entry,
+                          &(struct walk){sim_disk_fs(m->disk), root.path, found});
+        if (!err && whole) vec_push(found, root);
+    }
+}
+
+static bool is_first_of_kind(const struct entries *all, const struct entry *e) {
+    const struct entry *first = all->at;
+    while (strcmp(first->kind, e->kind) != 0) first++;
+    return first == e;
+}
+
+/* Sometimes each file has the same chance instead of each kind, because most bytes are in segments. */
+static const struct entry *choose_entry(const struct entries *all, struct random *random) {
+    if (!random_below(random, 4)) return &all->at[random_below(random, (uint64_t)all->n)];
+
+    const struct entry *kind = NULL, *chosen = NULL;
+    uint64_t kinds = 0, seen = 0;
+    for (const struct entry *e = all->at; e < all->at + all->n; e++)
+        if (is_first_of_kind(all, e) && !random_below(random, ++kinds)) kind = e;
+    for (const struct entry *e = kind; e < all->at + all->n; e++)
+        if (!strcmp(e->kind, kind->kind) && !random_below(random, ++seen)) chosen = e;
+    return chosen;
+}
+
+/* ---- harming ---- */
+
+struct target {
+    struct member *m;
+    struct random *random;
+    const char *path;
+    const uint8_t *bytes; /* of a file */
+    size_t size;
+    size_t used;      /* bytes before the zeros that end a preallocated file */
+    bool under_cache; /* only the disk changes */
+    size_t at;        /* out: where the harm begins */
+};
+
+static size_t some_byte(const struct target *t) { return random_below(t->random, t->used); }
+
+static bool flip_bit(struct target *t) {
+    if (!t->used) return false;
+
+    /* Headers are small, and decide most. */
+    t->at = random_below(t->random, 4) ? some_byte(t) : some_byte(t) % 32;
+    uint8_t byte = t->bytes[t->at] ^ (uint8_t)(1 << random_below(t->random, 8));
+    sim_disk_overwrite(t->m->disk, t->path, t->at, &byte, 1, t->under_cache);
+    return true;
+}
+
+static bool zero_block(struct target *t) {
+    static const uint8_t zeros[BLOCK];
+    if (!t->used) return false;
+
+    t->at = some_byte(t) / BLOCK * BLOCK;
+    size_t n = t->size - t->at < BLOCK ? t->size - t->at : BLOCK;
+    sim_disk_overwrite(t->m->disk, t->path, t->at, zeros, n, t->under_cache);
+    return true;
+}
+
+static bool shorten(struct target *t) {
+    if (!t->used) return false;
+    t->at = some_byte(t);
+    sim_disk_set_content(t->m->disk, t->path, t->bytes, t->at);
+    return true;
+}
+
+static void remove_entry(void *walk, const char *name, bool is_dir) {
+    const struct target *t = walk;
+    char path[HARM_PATH];
+    snprintf(path, sizeof path, "%s/%s", t->path, name);
+    sim_disk_remove(t->m->disk, path);
+}
+
+static bool empty_folder(struct target *t) {
+    return !fs_list(sim_disk_fs(t->m->disk), t->path, remove_entry, t);
+}
+
+static bool empty_file(struct target *t) {
+    if (t->size) sim_disk_set_content(t->m->disk, t->path, NULL, 0);
+    return t->size > 0;
+}
+
+static bool remove_it(struct target *t) {
+    sim_disk_remove(t->m->disk, t->path);
+    return true;
+}
+
+static bool put_older_file_back(struct target *t) {
+    size_t size;
+    const uint8_t *old = sim_disk_remembered(t->m->disk, t->path, &size);
+    if (!old || t->under_cache || (size == t->size && (!size || !memcmp(old, t->bytes, size)))) return false;
+    sim_disk_set_content(t->m->disk, t->path, old, size);
+    return true;
+}
+
+static bool put_older_folder_back(struct target *t) {
+    if (sim_host_runs(t->m->host)) return false;
+    sim_disk_go_back(t->m->disk, t->path, false);
+    return true;
+}
+
+static const struct {
+    const char *what;
+    bool (*to_file)(struct target *t), (*to_folder)(struct target *t); /* false: it does not apply */
+} harms[] = {{"a bit is flipped", flip_bit, NULL},
+             {"a block is zeroed", zero_block, NULL},
+             {"it is shortened", shorten, NULL},
+             {"it is emptied", empty_file, empty_folder},
+             {"it is removed", remove_it, remove_it},
+             {"an older version is put back", put_older_file_back, put_older_folder_back}};
+
+static bool ends_with(const char *s, const char *end) {
+    return strlen(s) >= strlen(end) && !strcmp(s + strlen(s) - strlen(end), end);
+}
+
+static void harm_entry(struct member *m, struct random *random, const struct entry *e, struct harm *harm) {
+    struct target t = {.m = m, .random = random, .path = e->path};
+    t.under_cache = sim_host_runs(m->host) && ends_with(e->path, ".log");
+    t.bytes = sim_disk_bytes(m->disk, e->path, &t.size);
+    for (t.used = t.size; t.used > BLOCK && !t.bytes[t.used - 1];) t.used--;
+
+    *harm = (struct harm){.identity_size = t.size};
+    memcpy(harm->path, e->path, sizeof harm->path);
+    if (ends_with(e->path, "/meta.properties") && t.size)
+        harm->identity = memcpy(xmalloc(t.size), t.bytes, t.size);
+
+    /* Anything can be removed, so this ends. */
+    for (;;) {
+        size_t k = random_below(random, sizeof harms / sizeof *harms);
+        bool (*apply)(struct target *) = e->is_dir ? harms[k].to_folder : harms[k].to_file;
+        if (!apply || !apply(&t)) continue;
+        LOG_INFO("sim", "%s: harm to %s: %s, at byte %zu of %zu", m->name, e->path, harms[k].what, t.at,
+                 t.size);
+        return;
+    }
+}
+
+bool harm_do(struct member *m, struct random *random, bool whole, struct harm *harm) {
+    struct entries all = {0};
+    list_entries(m, whole, &all);
+    bool done = all.n > 0;
+    if (done) harm_entry(m, random, choose_entry(&all, random), harm);
+    vec_free(&all);
+    return done;
+}
+
+void harm_restore_identity(struct member *m, struct harm *harm) {
+    if (harm->identity) sim_disk_set_content(m->disk, harm->path, harm->identity, harm->identity_size);
+    harm_forget(harm);
+}
+
+void harm_forget(struct harm *harm) {
+    free(harm->identity);
+    harm->identity = NULL;
+}
+
+void harm_remember(struct member *m) {
+    for (int i = 0; i < m->cluster->dirs_n; i++) sim_disk_remember(m->disk, member_dir(i));
+}

@@ -1,0 +1,34 @@
+/* Harms one file or folder of a node, whatever it is for. The kinds of files come from the node's directories,
+ * so one that a later version adds is covered unasked. Each kind has the same chance, however few files it has.
+ *
+ * A flipped bit or a zeroed block in a segment of a running node reaches only the disk, as when
+ * that rots: the page cache keeps the right bytes until it is dropped. Every other harm shows at once. */
+#ifndef OTTLA_SIM_HARM_H
+#define OTTLA_SIM_HARM_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct member;
+struct random;
+
+enum { HARM_PATH = 400 };
+
+struct harm {
+    char path[HARM_PATH];
+    /* What a meta.properties had before: a node may refuse to start without it. NULL for other files. */
+    uint8_t *identity;
+    size_t identity_size;
+};
+
+/* whole: a whole log directory may be chosen. False: nothing was changed. Call it in a task of another host. */
+bool harm_do(struct member *m, struct random *random, bool whole, struct harm *harm);
+/* Puts a meta.properties back, as the operator would. Does nothing after any other harm. */
+void harm_restore_identity(struct member *m, struct harm *harm);
+/* Frees what the harm holds. */
+void harm_forget(struct harm *harm);
+/* Keeps what the member's disk has now, as the older version that a later harm may put back. */
+void harm_remember(struct member *m);
+
+#endif
