@@ -105,6 +105,21 @@ def an_old_log_whose_last_epoch_is_too_high_does_not_win():
 
 
 @case(seconds=120, needs=())
+def a_voter_gets_its_identity_and_its_vote_back():
+    with Nodes(BOTH, BOTH, BOTH, joins=True) as nodes:
+        wait_for(lambda: len(voters(nodes[1])) == 3, "three voters")
+        nodes[2].kill()
+        for path in (pathlib.Path(nodes[2].data, "meta.properties"), folder_of(nodes[2]) / "quorum-state"):
+            path.write_bytes(b"")
+
+        nodes[2].start()
+        wait_for(lambda: not nodes[2].alive() or nodes[2].brokers(), "the start")
+        check(nodes[2].alive(), "it has ended")
+        nodes[1].kill()
+        create(nodes, "after", nodes.all[1:])
+
+
+@case(seconds=120, needs=())
 def the_only_voter_gives_up_metadata_only_when_told():
     with Nodes(BOTH) as nodes:
         (node,) = nodes.all

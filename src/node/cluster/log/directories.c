@@ -10,6 +10,7 @@
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/log/promises.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -169,6 +170,52 @@ static int find_metadata(struct directories *d, char **why) {
     return 0;
 }
 
+/* ---- a damaged meta.properties ---- */
+
+static int count_differences(const char *a, const char *b) {
+    size_t a_n = strlen(a), b_n = strlen(b);
+    int n = abs((int)a_n - (int)b_n);
+    for (size_t i = 0; i < a_n && i < b_n; i++) n += a[i] != b[i];
+    return n;
+}
+
+/* An operator who replaces an id changes more than one character of it. */
+static bool looks_damaged(const struct meta_properties *found, const struct meta_properties *was) {
+    if (found->node_id != was->node_id || uuid_is_zero(&found->directory_id)) return true;
+
+    char a[UUID_TEXT], b[UUID_TEXT];
+    int in_directory =
+        count_differences(uuid_format(&found->directory_id, a), uuid_format(&was->directory_id, b));
+    return in_directory + count_differences(found->cluster_id, was->cluster_id) == 1;
+}
+
+/* With another cluster id the quorum would refuse this node, and with another directory id it would be no
+ * voter. A node that formats its directories by itself has no quorum to return to. */
+static void recall_identity(const struct directories *d, struct directory *x) {
+    bool is_gone = x->err == OE_NOTFOUND && !d->config->standalone;
+    if (!x->has_metadata_log || (x->err && x->err != OE_MALFORMED && !is_gone)) return;
+
+    struct meta_properties was;
+    if (promises_read_identity(d->fs, x->path, &was) || was.node_id != d->config->id) return;
+    if (!x->err && !looks_damaged(&x->identity, &was)) return;
+
+    x->identity = was;
+    x->err = 0;
+    x->is_recalled = true;
+}
+
+int directories_repair(const struct directories *d, char **why) {
+    const struct directory *x = &d->all[d->metadata];
+    if (!x->is_recalled) return 0;
+
+    LOG_WARN("kraft", "%s/meta.properties is damaged or missing, and is written again", x->path);
+    int err = meta_properties_write(d->fs, x->path, &x->identity);
+    if (err) *why = xasprintf("%s/meta.properties cannot be written: %s", x->path, oerr_text(err));
+    return err;
+}
+
+/* ---- all of them ---- */
+
 static void forget(struct directory *x) {
     free(x->path);
     free(x->rest);
@@ -189,7 +236,9 @@ int directories_look(struct directories *d, struct fs *fs, const struct config_n
         else
             forget(own);
     }
-    return find_metadata(d, why);
+    err = find_metadata(d, why);
+    if (!err) recall_identity(d, &d->all[d->metadata]);
+    return err;
 }
 
 void directories_free(struct directories *d) {

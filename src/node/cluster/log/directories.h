@@ -12,6 +12,8 @@
  * An unreadable directory is no reason to refuse, unless it has the metadata: the node starts with the
  * others.
  *
+ * If the meta.properties beside the metadata log is damaged or gone, the node's promises say what it held.
+ *
  * Kafka reads server.properties as ISO-8859-1, which mangles non-ASCII names. Where there is no
  * directory with the configured name, the one that Kafka has made is taken.
  *
@@ -34,6 +36,7 @@ struct directory {
      * read */
     int err;
     struct meta_properties identity; /* when err is 0 */
+    bool is_recalled;                /* its meta.properties is damaged: `identity` is what that had said */
     bool has_metadata_log, is_new;   /* is_new: it has never held logs of a broker */
     uint64_t device, inode;          /* of the directory, or of the nearest one above it that exists … */
     char *rest;                      /* … and the path from there */
@@ -58,5 +61,7 @@ bool directories_are_new(const struct directories *d);
 bool directories_have_partitions(const struct directories *d);
 /* May this node use them? 0, or OE_INVALID with *why as above. */
 int directories_check(const struct directories *d, char **why);
+/* After that: writes a meta.properties again that was damaged. 0, or an I/O error with *why as above. */
+int directories_repair(const struct directories *d, char **why);
 
 #endif

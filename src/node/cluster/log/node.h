@@ -46,6 +46,7 @@ struct kraft_options {
     const char *dir; /* metadata.log.dir, or the first of log.dirs */
     int32_t node_id;
     struct uuid directory_id; /* the directory's id, from its meta.properties */
+    const char *cluster_id;   /* likewise; may be NULL. Only kraft_open reads it */
     bool has_partitions;      /* the node has logs of partitions, so it has had metadata */
 
     /* process.roles has controller: the node is a voter or may become one; otherwise an observer */

@@ -3,10 +3,10 @@
  * same slot until one of them is durable, so a power cut never tears both.
  *
  * A slot, big-endian:
- *    0 CRC-32C of the rest      4 version (1), doubt, alone, voters  8 sequence          16 directory id
- *   32 epoch, leader, voted    44 voted directory                 60 end: offset, epoch
- *   72 reached: offset, epoch  84 committed                       92 voters: end
- *  100 the ids of VOTERS_MAX voters */
+ *     0 CRC-32C of the rest       4 version (1), doubt, alone, number of voters: a byte each
+ *     8 sequence                 16 directory id           32 epoch, leader, voted     44 voted directory
+ *    60 end: offset, epoch       72 reached: likewise      84 committed                92 voters.end
+ *   100 node id                 104 cluster id            232 the ids of VOTERS_MAX voters */
 #include "node/cluster/log/promises.h"
 
 #include "base/bytes.h"
@@ -18,7 +18,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { VERSION = 1, SLOT_BYTES = 100 + 4 * VOTERS_MAX, BLOCK = 4096, FILE_BYTES = BLOCK + SLOT_BYTES };
+enum { VERSION = 1, SLOT_BYTES = 232 + 4 * VOTERS_MAX, BLOCK = 4096, FILE_BYTES = BLOCK + SLOT_BYTES };
+
+enum { CLUSTER_ID_BYTES = 128 };
+_Static_assert(sizeof((struct meta_properties *)0)->cluster_id == CLUSTER_ID_BYTES, "the layout of a slot");
 
 static uint32_t checksum(const uint8_t *slot) { return crc32c(0, slot + 4, SLOT_BYTES - 4); }
 
@@ -28,7 +31,9 @@ static void encode(const struct promises_file *f, const struct promises *p, uint
     slot[6] = p->alone;
     slot[7] = (uint8_t)p->voters.n;
     put_u64(slot + 8, f->sequence);
-    memcpy(slot + 16, f->directory_id.b, sizeof f->directory_id.b);
+    memcpy(slot + 16, f->identity.directory_id.b, sizeof f->identity.directory_id.b);
+    put_i32(slot + 100, f->identity.node_id);
+    memcpy(slot + 104, f->identity.cluster_id, CLUSTER_ID_BYTES);
 
     put_i32(slot + 32, p->election.epoch);
     put_i32(slot + 36, p->election.leader);
@@ -41,7 +46,7 @@ static void encode(const struct promises_file *f, const struct promises *p, uint
     put_i32(slot + 80, p->reached.epoch);
     put_i64(slot + 84, p->committed);
     put_i64(slot + 92, p->voters.end);
-    for (int i = 0; i < VOTERS_MAX; i++) put_i32(slot + 100 + 4 * i, p->voters.ids[i]);
+    for (int i = 0; i < VOTERS_MAX; i++) put_i32(slot + 232 + 4 * i, p->voters.ids[i]);
     put_u32(slot, checksum(slot));
 }
 
@@ -54,7 +59,7 @@ static void decode(const uint8_t *slot, struct promises *p) {
                            .doubt = (enum raft_doubt_kind)slot[5],
                            .reached = {get_i64(slot + 72), get_i32(slot + 80)}};
     memcpy(p->election.voted_directory.b, slot + 44, sizeof p->election.voted_directory.b);
-    for (int i = 0; i < VOTERS_MAX; i++) p->voters.ids[i] = get_i32(slot + 100 + 4 * i);
+    for (int i = 0; i < VOTERS_MAX; i++) p->voters.ids[i] = get_i32(slot + 232 + 4 * i);
 }
 
 static bool is_valid(const uint8_t *slot) {
@@ -69,29 +74,50 @@ static const uint8_t *newest_slot(const uint8_t *bytes) {
     return is_valid(first) && get_u64(first + 8) > get_u64(second + 8) ? first : second;
 }
 
-int promises_open(struct promises_file *f, struct fs *fs, const char *dir, const struct uuid *directory_id,
-                  struct promises *p) {
+/* *slot: the newest one in `bytes`. Returns how many bytes the file has, or an error. */
+static int64_t read_file(struct fs *fs, const char *path, uint8_t bytes[FILE_BYTES], const uint8_t **slot) {
+    struct file *file;
+    int err = fs_open(fs, path, FS_READ, &file);
+    if (err) return err;
+
+    memset(bytes, 0, FILE_BYTES);
+    int64_t got = file_pread(file, bytes, FILE_BYTES, 0);
+    file_unref(file);
+    *slot = got < 0 ? NULL : newest_slot(bytes);
+    return *slot ? got : OE_CORRUPT;
+}
+
+int promises_open(struct promises_file *f, struct fs *fs, const char *dir,
+                  const struct meta_properties *identity, struct promises *p) {
     *f = (struct promises_file){.fs = fs,
                                 .dir = xstrdup(dir),
                                 .path = xasprintf("%s/" PROMISES_FILE, dir),
-                                .directory_id = *directory_id,
+                                .identity = *identity,
                                 .slot = -1};
-    struct file *file;
-    int err = fs_open(fs, f->path, FS_READ, &file);
-    if (err) return err;
-
-    uint8_t bytes[FILE_BYTES] = {0};
-    int64_t got = file_pread(file, bytes, sizeof bytes, 0);
-    file_unref(file);
-
-    const uint8_t *slot = got < 0 ? NULL : newest_slot(bytes);
-    if (!slot) return OE_CORRUPT;
-    if (memcmp(slot + 16, directory_id->b, sizeof directory_id->b) != 0) return OE_NOTFOUND;
+    uint8_t bytes[FILE_BYTES];
+    const uint8_t *slot = NULL;
+    int64_t size = read_file(fs, f->path, bytes, &slot);
+    if (size < 0) return (int)size;
+    if (memcmp(slot + 16, identity->directory_id.b, sizeof identity->directory_id.b) != 0) return OE_NOTFOUND;
 
     decode(slot, p);
     f->sequence = get_u64(slot + 8);
-    if (got == FILE_BYTES) f->slot = slot == bytes ? 1 : 0;
+    if (size == FILE_BYTES) f->slot = slot == bytes ? 1 : 0;
     return 0;
+}
+
+int promises_read_identity(struct fs *fs, const char *dir, struct meta_properties *identity) {
+    uint8_t bytes[FILE_BYTES];
+    const uint8_t *slot = NULL;
+    char *path = xasprintf("%s/" PROMISES_FILE, dir);
+    int64_t size = read_file(fs, path, bytes, &slot);
+    free(path);
+    if (size < 0) return (int)size;
+
+    *identity = (struct meta_properties){.version = 1, .node_id = get_i32(slot + 100)};
+    memcpy(identity->directory_id.b, slot + 16, sizeof identity->directory_id.b);
+    memcpy(identity->cluster_id, slot + 104, CLUSTER_ID_BYTES - 1);
+    return identity->cluster_id[0] ? 0 : OE_NOTFOUND;
 }
 
 static int create_file(struct promises_file *f, const struct promises *p, bool durable) {

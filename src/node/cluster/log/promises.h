@@ -6,15 +6,13 @@
 #ifndef OTTLA_NODE_CLUSTER_LOG_PROMISES_H
 #define OTTLA_NODE_CLUSTER_LOG_PROMISES_H
 
-#include "base/uuid.h"
 #include "node/cluster/raft/raft.h"
+#include "node/storage/directory/logdir.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #define PROMISES_FILE ".ottla-quorum"
-
-struct fs;
 
 struct promises {
     struct raft_election election;
@@ -29,7 +27,7 @@ struct promises {
 struct promises_file {
     struct fs *fs;
     char *dir, *path;
-    struct uuid directory_id;
+    struct meta_properties identity;
     uint64_t sequence; /* of the newest slot */
     int slot;          /* the one that the next write takes; −1: the file must be created */
     bool is_durable;   /* its name and its other slot are */
@@ -38,10 +36,13 @@ struct promises_file {
 /* Reads the file in the log directory `dir`. OE_NOTFOUND: there is none, or it was written under another
  * directory id. OE_CORRUPT: it is damaged. After these two it can be written. Call promises_close in any
  * case. */
-int promises_open(struct promises_file *f, struct fs *fs, const char *dir, const struct uuid *directory_id,
-                  struct promises *p);
+int promises_open(struct promises_file *f, struct fs *fs, const char *dir,
+                  const struct meta_properties *identity, struct promises *p);
 /* Without `durable`, a power cut may go back as far as the last durable write. 0 or an I/O error. */
 int promises_write(struct promises_file *f, const struct promises *p, bool durable);
 void promises_close(struct promises_file *f);
+
+/* What meta.properties said when the file was last written. 0, OE_NOTFOUND, OE_CORRUPT … Any thread. */
+int promises_read_identity(struct fs *fs, const char *dir, struct meta_properties *identity);
 
 #endif

@@ -91,8 +91,11 @@ static struct raft_end read_mark(const struct kraft *k) {
 }
 
 static int gather(struct kraft *k, struct evidence *e, char **why) {
+    struct meta_properties identity = {.node_id = k->o.node_id, .directory_id = k->o.directory_id};
+    snprintf(identity.cluster_id, sizeof identity.cluster_id, "%s", k->o.cluster_id ? k->o.cluster_id : "");
+
     k->promises = (struct promises){.election = no_election};
-    int err = promises_open(&k->promises_file, k->o.fs, k->o.dir, &k->o.directory_id, &k->promises);
+    int err = promises_open(&k->promises_file, k->o.fs, k->o.dir, &identity, &k->promises);
     if (err && err != OE_NOTFOUND && err != OE_CORRUPT)
         return kraft_why(why, err, "%s cannot be read: %s", k->promises_file.path, oerr_text(err));
     e->promises_err = err;

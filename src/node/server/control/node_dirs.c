@@ -198,6 +198,7 @@ int node_dirs_open(struct node *n, struct directories *found, struct strbuf *err
         snprintf(n->cluster_id, sizeof n->cluster_id, "%s", found->all[found->metadata].identity.cluster_id);
     if (!err) err = open_all(n, found, &why);
     if (!err) find_older(n);
+    if (!err) err = directories_repair(found, &why);
     if (!err) err = give_ids(n, found, &why);
     if (err) strbuf_addf(error, "%s", why ? why : oerr_text(err));
     free(why);

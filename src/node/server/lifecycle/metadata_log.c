@@ -74,6 +74,7 @@ int node_open_metadata_log(struct node *n, const struct directories *dirs, struc
     o.dir = dirs->all[dirs->metadata].path;
     o.directory_id = dirs->all[dirs->metadata].identity.directory_id;
     o.logdir = dirs->metadata < n->dirs->logdirs_n ? n->dirs->logdirs[dirs->metadata] : NULL;
+    o.cluster_id = n->cluster_id;
     o.has_partitions = directories_have_partitions(dirs);
     o.fs = fs_real();
     o.bootstrap = peers;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "node/cluster/log/directories.h"
+#include "node/cluster/log/promises.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -230,6 +231,57 @@ static void a_damaged_one_stops_the_start_only_with_the_metadata(void **state) {
     assert_says(w, "b has the metadata, but its meta.properties cannot be read");
 }
 
+static struct meta_properties identity_after_a_start(struct world *w) {
+    struct meta_properties m;
+    char *why = NULL;
+    w->dirs[0] = "a";
+    w->c.log_dirs.n = 1;
+    assert_int_equal(directories_look(&w->d, fs_real(), &w->c, &why), 0);
+    assert_int_equal(directories_check(&w->d, &why), 0);
+    assert_int_equal(directories_repair(&w->d, &why), 0);
+    directories_free(&w->d);
+    assert_int_equal(meta_properties_read(fs_real(), "a", &m), 0);
+    return m;
+}
+
+static void assert_is_restored(struct world *w, const struct meta_properties *was) {
+    struct meta_properties m = identity_after_a_start(w);
+    assert_string_equal(m.cluster_id, was->cluster_id);
+    assert_true(m.node_id == was->node_id && uuid_equal(&m.directory_id, &was->directory_id));
+}
+
+static void the_identity_of_the_metadata_log_survives_damage_but_can_be_changed(void **state) {
+    struct world *w = *state;
+    format("a", 'a');
+    begin_metadata("a");
+    struct meta_properties was = identity_after_a_start(w);
+    struct promises_file file;
+    struct promises promises = {0};
+    assert_int_equal(promises_open(&file, fs_real(), "a", &was, &promises), OE_NOTFOUND);
+    assert_int_equal(promises_write(&file, &promises, false), 0);
+    promises_close(&file);
+
+    uint8_t *text;
+    size_t n;
+    assert_int_equal(fs_read_all(fs_real(), "a/meta.properties", 4096, &text, &n), 0);
+    for (size_t at = 0; at < n; at++) {
+        assert_int_equal(fs_replace(fs_real(), "a/meta.properties", text, at), 0);
+        assert_is_restored(w, &was);
+
+        text[at] ^= (uint8_t)(1 << at % 8);
+        assert_int_equal(fs_replace(fs_real(), "a/meta.properties", text, n), 0);
+        assert_is_restored(w, &was);
+        text[at] ^= (uint8_t)(1 << at % 8);
+    }
+    free(text);
+    assert_int_equal(unlink("a/meta.properties"), 0);
+    assert_is_restored(w, &was);
+
+    put("a", "meta.properties",
+        "version=1\nnode.id=1\ncluster.id=other\ndirectory.id=akU3OEVBNTcwNTJENDM2Qk\n");
+    assert_string_equal(identity_after_a_start(w).cluster_id, "other");
+}
+
 /* The names that Java makes of "grün" and "gr\u00fcn" in a file, in a locale with UTF-8 and without one. */
 static void a_name_beyond_ascii_is_what_kafka_made_of_it(void **state) {
     struct world *w = *state;
@@ -256,6 +308,7 @@ int main(void) {
         T(no_cluster_begins_beside_a_directory_that_cannot_be_read),
         T(who_is_not_of_this_node_is_refused),
         T(a_name_beyond_ascii_is_what_kafka_made_of_it),
+        T(the_identity_of_the_metadata_log_survives_damage_but_can_be_changed),
         T(a_damaged_one_stops_the_start_only_with_the_metadata),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
