@@ -23,6 +23,7 @@
 #   make sim                 the coordinators in a simulated world (tests/sim), SEEDS=1000 lives from SEED=1 in each, and whole nodes
 #                            (ottla sim), 10,000 lives of clusters: over an hour on two cores; WORLD=consumer: only that one (nodes:
 #                            whole nodes; quorum: elections and the metadata log); SEEDS=1: replays one seed exactly, with its trace
+#   make sweep               three nodes with damaged files, power cuts and long absences, for MINUTES (10): tests/sweeps
 #   make soak                one node under everything at once for MINUTES (30), and what must hold then
 #   make fuzz                fuzz each target for SECONDS=60; TARGETS="tests/fuzz/fuzz_messages.c": only these
 #   make reference           writes the pages of all settings and metrics again, after a change in spec/
@@ -73,7 +74,7 @@ endif
 
 DEPS_TARGETS := $(addprefix deps-,build sql deb rpm image packages bench check test)
 
-.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-share test-all test-apps test-cluster check bench bench-cluster sim soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
+.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-share test-all test-apps test-cluster check bench bench-cluster sim sweep soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
 all: build
 
 deps: deps-build deps-sql deps-check deps-test
@@ -160,6 +161,9 @@ endif
 ifneq ($(filter all nodes,$(WORLD)),)
 	@$(B)/ottla sim --seed $(SEED) --seeds $(NODES_SEEDS) -j $$(nproc) $(if $(filter 1,$(SEEDS)),--trace,--quiet)
 endif
+
+sweep: program
+	@OTTLA=$(abspath $(B))/ottla tests/sweeps/run damage --minutes $(or $(MINUTES),10)
 
 soak: build
 	@tests/soak/run $(if $(MINUTES),--minutes $(MINUTES)) $(SOAK)

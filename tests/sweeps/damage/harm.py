@@ -1,0 +1,203 @@
+"""Finds the kinds of files in a node's directories by walking them, and damages some. It knows no list of files."""
+
+import collections
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+
+from lib import records
+from sweeps.damage.cluster import copy_tree
+
+METADATA = "__cluster_metadata"
+OF_FILES = ["flip", "flip", "flip", "zero", "shorten", "empty", "remove", "older"]
+OF_FOLDERS = ["empty", "remove", "older"]
+# The fields of a batch that its CRC does not cover, by position and size. The low bytes have the values that look plausible.
+UNCOVERED = {"base offset": (7, 1), "base offset, high": (0, 7), "length": (8, 4), "epoch": (15, 1), "epoch, high": (12, 3), "magic": (16, 1)}
+FIELDS = [*UNCOVERED, "base offset", "epoch", "any", "any", "any"]
+
+
+def pattern_of(path):
+    """The name without its numbers and ids. Files that wait for their deletion are one kind."""
+    if path.suffix == ".deleted":
+        return "*.deleted"
+    return re.sub(r"\d+", "N", re.sub(r"(?<=-)(?=[\w-]*[A-Z])[\w-]{22}$", "ID", path.name))
+
+
+def topic_of(folder):
+    return re.sub(r"-\d+(\..*)?$", "", folder.name)
+
+
+def survey(node):
+    """{place: {kind: paths}}. A place is a topic, or "top" for the log directories themselves and the files in them."""
+    places = collections.defaultdict(lambda: collections.defaultdict(list))
+    for directory in node.directories:
+        places["top"]["top/"].append(directory)
+        for entry in sorted(directory.glob("*")):
+            if not entry.is_dir():
+                places["top"][f"top/{pattern_of(entry)}"].append(entry)
+                continue
+
+            topic = topic_of(entry)
+            prefix = "metadata" if topic == METADATA else "log"
+            places[topic][f"{prefix}/"].append(entry)
+            paths = sorted(entry.glob("*"))
+            newest = {pattern_of(path): path for path in paths if pattern_of(path).startswith("N")}
+            for path in paths:
+                age = ":newest" if path in newest.values() else ""
+                places[topic][f"{prefix}/{pattern_of(path)}{age}"].append(path)
+    return places
+
+
+# ---- one file ----
+
+
+def overwrite(path, position, data):
+    with open(path, "r+b") as file:
+        file.seek(position)
+        file.write(data)
+
+
+def batch_positions(data):
+    positions, position = [], 0
+    for fields, raw in records.headers_of(data):
+        if fields["magic"] != 2 or fields["length"] <= 0:
+            break
+        positions.append(position)
+        position += len(raw)
+    return positions
+
+
+def flip_bit(path, data, dice, place, random):
+    position = random.choice([random.randrange(len(data)), random.randrange(max(len(data) - 24, 0), len(data))])
+    batches = batch_positions(data) if path.suffix in (".log", ".checkpoint") else []
+    field = dice.pick("field", FIELDS, place) if batches else "any"
+    if field != "any":
+        first, size = UNCOVERED[field]
+        position = random.choice([batches[0], batches[-1], random.choice(batches)]) + first + random.randrange(size)
+
+    bit = random.choice([0, 1, 2, random.randrange(8)])  # a low bit turns a digit into another digit
+    overwrite(path, position, bytes([data[position] ^ 1 << bit]))
+    return f"bit {bit} of byte {position} of {len(data)} flips" + ("" if field == "any" else f" ({field})")
+
+
+def zero_block(path, data, random):
+    size = random.choice([16, 512, 4096])
+    position = random.randrange(len(data)) // size * size
+    overwrite(path, position, bytes(min(size, path.stat().st_size - position)))
+    return f"{size} bytes from {position} of {len(data)} are zeroed"
+
+
+def shorten(path, data, random):
+    """Also to where nothing looks torn: the end of a batch, of a line, or of an index entry."""
+    ends = batch_positions(data) or [line.end() for line in re.finditer(b"\n", data[:-1])] or range(0, len(data), 24)
+    size = random.choice([random.randrange(len(data)), random.choice(ends), ends[-1]])
+    os.truncate(path, size)
+    return f"is shortened from {len(data)} to {size} bytes"
+
+
+def harm_file(path, harm, older, dice, place):
+    """Returns what it did, or None if that harm would change nothing."""
+    random, whole = dice.stream(f"harm {place}"), path.read_bytes()
+    data = whole.rstrip(b"\0")  # room that was allocated ahead is of no interest
+    if harm == "remove":
+        path.unlink()
+        return "is removed"
+    if harm == "older" and older.is_file() and older.read_bytes() != whole:
+        path.write_bytes(older.read_bytes())
+        return "is an older version"
+    if harm == "older" or not data:
+        return None
+
+    if harm == "flip":
+        return flip_bit(path, data, dice, place, random)
+    if harm == "zero":
+        return zero_block(path, data, random)
+    if harm == "shorten":
+        return shorten(path, data, random)
+    os.truncate(path, 0)
+    return "is emptied"
+
+
+def harm_folder(path, harm, older):
+    if harm == "older" and not older.is_dir():
+        return None
+
+    # At once, because a running node may be making files in it.
+    gone = path.parents[1] / "removed"
+    if harm == "empty":
+        gone.mkdir()
+        for entry in list(path.iterdir()):
+            with contextlib.suppress(FileNotFoundError):
+                entry.rename(gone / entry.name)
+    else:
+        path.rename(gone)
+    shutil.rmtree(gone)
+
+    if harm == "older":
+        copy_tree(older, path)
+    return {"empty": "is emptied", "remove": "is removed", "older": "is an older version"}[harm]
+
+
+def hide_write(path, before, read_back):
+    """Makes a write look like rot: the file keeps its time, and the page cache has the bad bytes only if somebody reads them."""
+    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+    with open(path, "rb") as file:
+        os.fdatasync(file.fileno())
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        if read_back:
+            file.read()
+
+
+# ---- one node ----
+
+
+class Harm:
+    """Damages the files of one node. older: earlier copies of its `disks`. places and kinds: of what was damaged."""
+
+    def __init__(self, trial, node, older):
+        self.trial, self.dice, self.node, self.older = trial, trial.dice, node, older
+        self.places, self.kinds = set(), set()
+
+    def strike(self, name="first"):
+        """One file; or one kind of file in each partition; or another kind in each. Each partition has two intact replicas still,
+        and one case tries what would otherwise take ten."""
+        places = survey(self.node)
+        breadth = self.dice.pick("breadth", ["one", "kind", "kind", "each", "each"])
+        if breadth == "each":
+            for place in sorted(places.keys() - {"top", METADATA}):
+                self.strike_place(name, place, places[place], self.dice.pick("kind", sorted(places[place]), f"{name} {place}"))
+            return
+
+        kind = self.dice.pick("kind", sorted({kind for kinds in places.values() for kind in kinds}), None if name == "first" else name)
+        having = sorted(place for place in places if kind in places[place])
+        for place in [self.dice.pick("place", having)] if breadth == "one" else having:
+            self.strike_place(name, place, places[place], kind)
+
+    def strike_place(self, name, place, kinds, kind):
+        """If a harm changes nothing, as with an empty file, it draws again."""
+        if place not in self.dice.fixed.get("place", place).split(","):
+            return
+
+        for attempt in range(6):
+            draw = f"{name} {place} {attempt}"
+            paths = {str(path.relative_to(self.node.disks)): path for path in kinds[kind]}
+            relative = self.dice.pick("file", sorted(paths), draw)
+            harm = self.dice.pick("harm", OF_FOLDERS if kind.endswith("/") else OF_FILES, draw)
+            with contextlib.suppress(FileNotFoundError):  # a running node has deleted it
+                if text := self.apply(paths[relative], harm, pathlib.Path(self.dice.stream(draw).choice(self.older), relative), draw):
+                    self.trial.step(f"{self.node}: {relative} {text}")
+                    self.places.add(place)
+                    self.kinds.add(kind)
+                    return
+
+    def apply(self, path, harm, older, draw):
+        if path.is_dir():
+            return harm_folder(path, harm, older)
+
+        before = path.stat()
+        text = harm_file(path, harm, older, self.dice, draw)
+        if text and harm in ("flip", "zero"):
+            hide_write(path, before, read_back=self.dice.stream(f"read {draw}").random() < 0.5)
+        return text
