@@ -202,6 +202,8 @@ int tls_handshake(struct tls *t) {
     if (error == SSL_ERROR_WANT_RETRY_VERIFY) return OE_NOTFOUND;
     if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ) return OE_CLOSED;
     int err = flush(t, false);
+    /* A client may have sent its requests and left before the session tickets could reach it. */
+    if (err == OE_CLOSED && !error && SSL_is_server(t->ssl)) err = 0;
     if (err || error) return err ? err : OE_AGAIN;
     SSL_set_default_read_buffer_len(t->ssl, READ_AHEAD);
     SSL_set_msg_callback(t->ssl, on_message);
@@ -235,11 +237,14 @@ void tls_end(struct tls *t) {
 
 /* ---- data ---- */
 
-/* Answers to messages of TLS itself leave after the bytes that were there before. False: the peer has gone,
- * or sends too many, or does not take the answers. */
+/* Answers to messages of TLS itself leave after the bytes that were there before. False: the peer sends too
+ * many, or does not take the answers. If it has gone, what it has sent can still be read. */
 static bool answers_leave(struct tls *t, size_t before) {
     if (t->messages > MESSAGES_MOST) return false;
-    return t->out_n <= before || (flush(t, false) != OE_CLOSED && t->out_n <= UNTAKEN_MOST);
+    if (t->out_n <= before) return true;
+
+    flush(t, false);
+    return t->out_n <= UNTAKEN_MOST;
 }
 
 ssize_t tls_recv(struct tls *t, void *to, size_t n) {

@@ -12,6 +12,12 @@
  * What has come waits in `in` (server/network/inbuf). Whatever the socket does not accept waits in `out`
  * (server/network/outbox); nothing is read in the meantime.
  *
+ * The client's end. Every request that has arrived is run, in its order and at the pace of its quota, even if
+ * the client has closed or reset the connection: with acks=0 it will not send it again. The system hands out
+ * such bytes after a reset, too. A close looks like a half-close until an answer is sent, so answers are sent
+ * until that fails; then the client is `unreachable`, and they are dropped. is_finished says when the
+ * connection closes. Source: Selector.maybeReadFromClosingChannel.
+ *
  * A connection to a listener with TLS or SASL is a newcomer for its first NEWCOMER_REQUESTS requests, enough
  * for a login and the first Metadata. Newcomers yield to the other connections of the loop, so a crowd that
  * comes back at once does not delay the clients that are already there.
@@ -41,6 +47,7 @@
 #include "node/server/network/arrivals.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/dispatch.h"
+#include "node/server/network/fetch_wait.h"
 #include "node/server/network/handshake.h"
 #include "node/server/network/inbuf.h"
 #include "node/server/network/login.h"
@@ -52,6 +59,8 @@
 
 enum { MAX_IN_FLIGHT = 256, REQUESTS_AT_ONCE = 256, NEWCOMER_REQUESTS = 6 };
 enum { LENGTH_BYTES = 4 }; /* in front of each frame */
+/* A fetch may ask to wait for days. Once its client has stopped sending, it waits at most this long. */
+enum { LAST_FETCH_MS = 2000 };
 
 #define UNWATCHED UINT32_MAX /* as interest */
 
@@ -61,8 +70,9 @@ static uint32_t wanted_events(const struct connection *c) {
     if (c->retry_listed) return 0; /* it waits for memory */
 
     /* With more to run or to decrypt, it waits for writability, which triggers the next call at once. */
-    if (c->has_more || stream_has_more(&c->stream)) return LOOP_WRITE;
-    return LOOP_READ;
+    if (c->has_more) return LOOP_WRITE;
+    if (c->input_ended) return 0;
+    return stream_has_more(&c->stream) ? LOOP_WRITE : LOOP_READ;
 }
 
 /* May close the connection. */
@@ -145,7 +155,7 @@ void connection_turn_over(struct connection *c) {
 }
 
 bool connection_is_stalled(const struct connection *c) {
-    size_t held = c->in && !c->first ? c->in->counted : 0;
+    size_t held = c->in && !c->first && !c->throttled ? c->in->counted : 0;
     if (c->retry_listed || c->has_turn || c->busy) return false;
     return held + outbox_held(&c->out) > SMALL_FRAME;
 }
@@ -172,6 +182,88 @@ static bool may_take_memory(struct connection *c, size_t size) {
 static void wait_for_memory(struct connection *c) {
     if (!c->retry_listed) net_retry_later(c->net, c);
     update_interest(c);
+}
+
+/* ---- the client's end ---- */
+
+static int32_t max_frame_bytes(const struct connection *c) {
+    return c->login ? login_max_bytes(c) : c->net->node->network->max_request_bytes;
+}
+
+/* What has been read and has not begun to run. */
+struct backlog {
+    size_t requests; /* whole ones */
+    size_t rest;     /* bytes after them */
+    bool is_garbage; /* the rest cannot be the beginning of a request */
+};
+
+/* most: how many requests are counted. */
+static struct backlog find_backlog(const struct connection *c, size_t most) {
+    struct backlog found = {.rest = c->in ? c->in->to - c->in->from : 0};
+
+    while (found.requests < most && found.rest >= LENGTH_BYTES) {
+        int32_t size = get_i32(c->in->bytes + c->in->to - found.rest);
+        found.is_garbage = size < 0 || size > max_frame_bytes(c);
+        if (found.is_garbage || found.rest - LENGTH_BYTES < (size_t)size) break;
+
+        found.requests++;
+        found.rest -= LENGTH_BYTES + (size_t)size;
+    }
+    return found;
+}
+
+static bool has_begun_last_request(const struct connection *c) {
+    return c->input_ended && !find_backlog(c, 1).requests;
+}
+
+/* No request will begin any more, and no answer is left that the client could receive. */
+static bool is_finished(const struct connection *c) {
+    return has_begun_last_request(c) && (c->unreachable || (!c->first && !c->out.first));
+}
+
+bool connection_is_idle(const struct connection *c) {
+    if (c->busy) return false;
+
+    bool waits_for_us = c->first || c->throttled || c->retry_listed;
+    return !waits_for_us || has_begun_last_request(c);
+}
+
+static void end_input(struct connection *c) {
+    c->input_ended = true;
+    fetch_wait_limit(c, loop_now(c->net->loop) + LAST_FETCH_MS);
+}
+
+static void stop_answering(struct connection *c) {
+    c->unreachable = true;
+    outbox_free(&c->out);
+    fetch_wait_limit(c, loop_now(c->net->loop));
+}
+
+/* If the failure is ours, such as a file that cannot be read, the client waits and must be told. */
+static void handle_failed_send(struct connection *c) {
+    if (socket_peer_ended(c->stream.fd))
+        stop_answering(c);
+    else
+        c->closing = true;
+}
+
+/* The connection is about to close. */
+static void log_dropped_requests(struct connection *c) {
+    struct backlog dropped = find_backlog(c, SIZE_MAX);
+    if (dropped.is_garbage && !dropped.requests) return; /* no client's; reject_frame reports it */
+
+    uint8_t byte;
+    bool has_unread = !c->handshake && !c->input_ended && stream_recv(&c->stream, &byte, 1) > 0;
+
+    /* Each kind has its own limit in the log, so that one does not hide the other. */
+    if (dropped.requests || has_unread)
+        LOG_LIMITED(LOG_INFO, "server",
+                    "%s:%d: dropped %zu whole requests%s, because its connection is closed", c->peer.host,
+                    c->peer.port, dropped.requests, has_unread ? " and bytes that were not read yet" : "");
+    else if (dropped.rest)
+        LOG_LIMITED(LOG_INFO, "server",
+                    "%s:%d: dropped an incomplete request, of which %zu bytes had arrived", c->peer.host,
+                    c->peer.port, dropped.rest);
 }
 
 /* ---- answering ---- */
@@ -209,7 +301,7 @@ static void send_answers(struct connection *c) {
     if (n->measures && c->first) measure_held_up(c->first);
 
     if (!writer_len(&b->out)) return;
-    if (outbox_put(&c->out, &b->out)) c->closing = true;
+    if (!c->unreachable && outbox_put(&c->out, &b->out)) handle_failed_send(c);
     burst_out_reset(b);
 }
 
@@ -237,10 +329,6 @@ static bool may_begin(const struct connection *c, const struct handler *h) {
 static void interrupt_first(struct connection *c) {
     struct request *r = c->first;
     if (r && !r->done && r->interrupt) r->interrupt(r);
-}
-
-static int32_t max_frame_bytes(const struct connection *c) {
-    return c->login ? login_max_bytes(c) : c->net->node->network->max_request_bytes;
 }
 
 /* What cannot be a request ends its connection. */
@@ -450,6 +538,8 @@ void connection_leave(struct connection *c) {
         connection_close(c, NULL);
     else if (c->again || (c->first && c->first->done))
         connection_answer(c);
+    else if (is_finished(c))
+        connection_close(c, NULL);
     else if (is_ready_to_move(c))
         depart(c);
     else
@@ -484,7 +574,7 @@ static bool is_muted(const struct connection *c) {
 /* Sends what the socket accepts now. Once everything is sent, the requests that waited are run. */
 static void resume_sending(struct connection *c) {
     connection_enter(c);
-    if (outbox_send(&c->out)) c->closing = true;
+    if (outbox_send(&c->out)) handle_failed_send(c);
     c->again |= !c->out.first;
     connection_leave(c);
 }
@@ -493,29 +583,41 @@ void connection_go_on(struct connection *c) {
     if (!c->busy) update_interest(c);
 }
 
-static void receive_requests(struct connection *c, bool hung_up) {
+/* most: bytes. */
+static void receive_requests(struct connection *c, size_t most) {
     struct net *n = c->net;
-
-    size_t most = may_receive(c);
-    if (!most) {
-        if (hung_up)
-            connection_close(c, NULL);
-        else
-            wait_for_memory(c);
-        return;
-    }
 
     mark_active(c);
     if (!c->in) c->read_ns = 0;
     ssize_t got = inbuf_receive(&c->in, n, &c->stream, most);
-    if (got < 0) {
-        connection_close(c, NULL);
+    if (got == OE_NOMEM) {
+        connection_close(c, "no memory for its request");
         return;
     }
-    c->turn_bytes += (size_t)got;
+    if (got < 0)
+        end_input(c);
+    else
+        c->turn_bytes += (size_t)got;
 
     run_burst(c);
     net_burst_end(n);
+}
+
+/* Nothing may be read now: no more events until that changes. May close the connection. */
+static void pause_reading(struct connection *c) {
+    if (!c->input_ended && stream_peer_gone(&c->stream)) end_input(c);
+    if (is_finished(c)) {
+        connection_close(c, NULL);
+        return;
+    }
+
+    if (c->unreachable) { /* epoll reports a hang-up whatever the interest is */
+        unwatch(c);
+    } else {
+        c->interest = 0;
+        loop_change(c->net->loop, &c->io, 0);
+    }
+    interrupt_first(c);
 }
 
 /* It is about to move, and its produce requests are not answered yet. */
@@ -527,34 +629,33 @@ static void on_events(struct loop_fd *f, uint32_t events) {
     struct connection *c = container_of(f, struct connection, io);
     struct net *n = c->net;
 
-    /* Nothing can be done now, and epoll would report the events again and again. A hang-up must wait, too: a
-     * client that expects no answer may have gone, and its later requests still count. */
-    if (c->busy || (c->alone && c->alone->silent) || waits_for_writes(c)) {
+    /* Nothing can be done now, and epoll would report the events again and again. */
+    if (c->busy || waits_for_writes(c)) {
         unwatch(c);
         return;
     }
 
-    /* Requests that came before a hang-up still run: a client that expects no answer will not repeat them. */
-    bool hung_up = events & LOOP_HANGUP;
-    bool has_input = (events & LOOP_READ) || c->has_more || stream_has_more(&c->stream);
-    if (hung_up && (!has_input || is_muted(c))) {
-        connection_close(c, NULL);
-        return;
-    }
+    /* What is left to send or to run comes before new bytes. A hang-up ends the waiting for the socket. */
+    bool has_work = c->out.first || c->has_more;
+    if (events & LOOP_HANGUP) stop_answering(c);
+    if (has_work) {
+        if (!(events & (LOOP_WRITE | LOOP_HANGUP))) return;
 
-    if ((events & LOOP_WRITE) && (c->out.first || c->has_more)) {
         mark_active(c);
         resume_sending(c);
         net_burst_end(n);
-    } else if (!is_muted(c)) {
-        receive_requests(c, hung_up);
-    } else if (stream_peer_gone(&c->stream)) {
-        connection_close(c, NULL);
-    } else { /* no more events until it is unmuted */
-        c->interest = 0;
-        loop_change(n->loop, &c->io, 0);
-        interrupt_first(c);
+        return;
     }
+
+    bool wants_input = !c->input_ended && !c->retry_listed && !is_muted(c);
+    size_t most = wants_input ? may_receive(c) : 0;
+    if (most) {
+        receive_requests(c, most);
+        return;
+    }
+
+    if (wants_input) net_retry_later(n, c); /* memory is short */
+    pause_reading(c);
 }
 
 /* ---- life ---- */
@@ -568,6 +669,7 @@ void connection_open(struct net *n, struct acceptor *from, int fd, const struct 
     c->acceptor = from;
     c->listener = acceptor_kind(from);
     c->broker_epoch = c->committed_producer = -1;
+    c->fetches_end_ms = INT64_MAX;
     c->peer = *peer;
     c->last = &c->first;
     outbox_init(&c->out, c);
@@ -631,6 +733,7 @@ void connection_close(struct connection *c, const char *why) {
     if (c->busy) return; /* the thread that entered closes it */
 
     if (why) LOG_LIMITED(LOG_INFO, "server", "closing %s:%d: %s", c->peer.host, c->peer.port, why);
+    log_dropped_requests(c);
     if (n->measures) counter_add(&n->measures->connections_closed, 1);
 
     if (!c->handshake || !handshake_abandon(c)) {

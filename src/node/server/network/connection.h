@@ -17,6 +17,7 @@ struct inbuf;
 struct share_link;
 struct acceptor;
 struct fetch_session;
+struct fetch_wait;
 struct follower_session;
 struct handshake;
 struct identity;
@@ -43,6 +44,11 @@ struct connection {
     bool closing;      /* the thread that entered closes it */
     bool busy;         /* entered: see connection_enter */
     bool again;        /* since then another thread had an answer for it, or memory */
+    bool input_ended;  /* the client has stopped sending, and all its bytes have been read */
+    bool unreachable;  /* the client receives nothing any more: answers are dropped */
+    /* network/fetch_wait: the fetch that waits now, or NULL; and when every wait ends (monotonic ms) */
+    struct fetch_wait *fetch_wait;
+    int64_t fetches_end_ms;
     /* no later request begins before this one is answered; see request_run_alone */
     struct request *alone;
     /* a whole request in `in` waits until the earlier ones are done */
@@ -93,8 +99,8 @@ struct connection {
 void connection_open(struct net *n, struct acceptor *from, int fd, const struct socket_peer *peer);
 /* Its handshake is over: requests may come. */
 void connection_ready(struct connection *c);
-/* Closes the connection now; waiting requests are cancelled, or continue without it. `why` NULL: the peer has
- * closed it, and nothing is logged. */
+/* Closes the connection now; waiting requests are cancelled, or continue without it. `why` is logged, unless
+ * it is NULL. So are requests that have arrived and not begun. */
 void connection_close(struct connection *c, const char *why);
 /* The same, after the answer to this last request. */
 void connection_finish(struct connection *c, struct request *last, const void *answer);
@@ -103,6 +109,8 @@ void connection_finish(struct connection *c, struct request *last, const void *a
 bool connection_move(struct connection *c, struct net *to);
 /* Continues it after net_retry_later. */
 void connection_retry(struct connection *c);
+/* Would it be right to close it, if it has not been active for connections.max.idle.ms? */
+bool connection_is_idle(const struct connection *c);
 /* Does it hold more memory than a small request, and wait for its peer? */
 bool connection_is_stalled(const struct connection *c);
 /* TURN_MS have passed: the turn continues or ends, or the connection is closed. */

@@ -39,6 +39,7 @@ struct fetch_wait {
     struct net *net;
     void (*check)(struct request *r, bool expired);
     struct timer timer;
+    int64_t until; /* of the timer; monotonic ms */
     struct mail mail;
     _Atomic int state;
     bool expired;    /* its time is over */
@@ -138,14 +139,22 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
     if (n) loop_return(w->net->loop, left);
     w->registered = n > 0;
 
-    loop_timer_set(w->net->loop, &w->timer, until);
+    if (r->conn) r->conn->fetch_wait = w;
+    fetch_wait_until(w, until);
     net_settled(w->net, &w->mail);
     return w;
 }
 
 void fetch_wait_until(struct fetch_wait *w, int64_t until) {
+    const struct connection *c = w->request->conn;
+    w->until = c && c->fetches_end_ms < until ? c->fetches_end_ms : until;
     w->expired = false;
-    loop_timer_set(w->net->loop, &w->timer, until);
+    loop_timer_set(w->net->loop, &w->timer, w->until);
+}
+
+void fetch_wait_limit(struct connection *c, int64_t until) {
+    if (until < c->fetches_end_ms) c->fetches_end_ms = until;
+    if (c->fetch_wait && until < c->fetch_wait->until) fetch_wait_until(c->fetch_wait, until);
 }
 
 static void unregister(struct fetch_wait *w) {
@@ -172,6 +181,7 @@ void fetch_wait_end(struct fetch_wait *w) {
 
     loop_timer_cancel(w->net->loop, &w->timer);
     count_waiting(w, -1);
+    if (w->request->conn) w->request->conn->fetch_wait = NULL;
     w->request = NULL;
 
     /* The loop must not be left while a connection is being closed, so a worker takes the locks. */

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct connection;
 struct fetch_wait;
 struct replica;
 struct request;
@@ -25,6 +26,8 @@ struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas
 void fetch_wait_signal(struct fetch_wait *w);
 /* Moves its time limit. If the former one has passed, it goes on waiting. */
 void fetch_wait_until(struct fetch_wait *w, int64_t until);
+/* The client may be gone: no fetch of the connection waits beyond `until` (monotonic ms), now or later. */
+void fetch_wait_limit(struct connection *c, int64_t until);
 /* Ends the waiting and frees it. */
 void fetch_wait_end(struct fetch_wait *w);
 

@@ -134,7 +134,7 @@ static void on_idle_timer(struct timer *t) {
                 n->node->network->connections_max_idle_ms > 0 ? n->node->network->connections_max_idle_ms : 1,
             now = loop_now(n->loop);
     for (struct connection *c; (c = n->oldest) && c->active_ms + limit <= now;) {
-        if (!c->first && !c->busy) {
+        if (connection_is_idle(c)) {
             if (n->measures) counter_add(&n->measures->connections_idle, 1);
             connection_close(c, "idle for connections.max.idle.ms");
             continue;

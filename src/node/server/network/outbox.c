@@ -70,6 +70,7 @@ static void pop(struct outbox *o) {
 
 void outbox_free(struct outbox *o) {
     if (o->reading) o->reading->outbox = NULL;
+    o->reading = NULL;
     while (o->first) pop(o);
 }
 
