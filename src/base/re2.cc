@@ -26,6 +26,7 @@ static const char *describe(RE2::ErrorCode code) {
     case RE2::ErrorBadPerlOp: return "invalid or unsupported Perl syntax";
     case RE2::ErrorBadUTF8: return "invalid UTF-8";
     case RE2::ErrorBadNamedCapture: return "invalid named capture";
+    case RE2::ErrorPatternTooLarge: return "expression too large";
     default: return "internal error";
     }
 }
@@ -75,19 +76,31 @@ static bool translate(const std::string &p, std::string *out) {
     return true;
 }
 
-struct re2_pattern *re2_compile(const char *pattern, size_t len, const char **error) {
-    RE2::Options options;
+static struct re2_pattern *compile(const re2::StringPiece &pattern, RE2::Options options, const char **error) {
     options.set_log_errors(false);
+    struct re2_pattern *r = new struct re2_pattern(pattern, options);
+    if (r->compiled.ok()) return r;
+    *error = describe(r->compiled.error_code());
+    delete r;
+    return nullptr;
+}
+
+struct re2_pattern *re2_compile(const char *pattern, size_t len, const char **error) {
     std::string translated;
     if (!translate(std::string(pattern, len), &translated)) {
         *error = "duplicate capture group name";
         return nullptr;
     }
-    struct re2_pattern *r = new struct re2_pattern(translated, options);
-    if (r->compiled.ok()) return r;
-    *error = describe(r->compiled.error_code());
-    delete r;
-    return nullptr;
+    return compile(translated, RE2::Options(), error);
+}
+
+struct re2_pattern *re2_compile_generated(const char *pattern, size_t len, bool is_ascii, const char **error) {
+    RE2::Options options;
+    if (is_ascii) {
+        options.set_encoding(RE2::Options::EncodingLatin1);
+        options.set_max_mem(64 << 20); /* for the states of its automaton; taken as they are needed */
+    }
+    return compile(re2::StringPiece(pattern, len), options, error);
 }
 
 bool re2_matches(const struct re2_pattern *r, const char *text, size_t len) {

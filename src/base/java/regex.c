@@ -17,71 +17,12 @@ enum { MOST_STEPS = 1000000, MOST_DEPTH = 10000, MOST_KIB = 4096 };
 
 struct regex {
     pcre2_code *code;
-    struct java_pattern java; /* its groups; empty for RE2 */
+    struct java_pattern java; /* its groups */
 };
-
-/* ---- RE2's syntax: PCRE2's, without what RE2 lacks ---- */
-
-/* After "(?". */
-static const char *const foreign_groups[] = {"R", "&", "P>", "P=", "+", "|", "C", "(", "0",
-                                             "1", "2", "3",  "4",  "5", "6", "7", "8", "9"};
-static const char *const around_groups[] = {"=", "!", "<=", "<!", ">"};
-
-static bool starts_with_one(const char *s, size_t n, const char *const *words, size_t words_n) {
-    for (size_t i = 0; i < words_n; i++) {
-        size_t len = strlen(words[i]);
-        if (n >= len && !memcmp(s, words[i], len)) return true;
-    }
-    return false;
-}
-#define ONE_OF(s, n, words) starts_with_one(s, n, words, sizeof(words) / sizeof *(words))
-
-/* Quantifiers that give nothing back: a++, a*+, a?+, a{2}+. */
-static bool is_possessive(const char *s, size_t at, size_t n) {
-    return at + 1 < n && strchr("+*?}", s[at]) && s[at + 1] == '+';
-}
-
-/* Where the escape at s[at] = '\\' ends: \p{…} and its like, or one character. */
-static size_t escape_end(const char *s, size_t at, size_t n) {
-    if (at + 2 >= n || s[at + 2] != '{' || !strchr("pPxNko", s[at + 1])) return at + 1;
-    const char *close = memchr(s + at, '}', n - at);
-    return close ? (size_t)(close - s) : at + 1;
-}
-
-static const char *why_not_re2(const char *s, size_t n) {
-    bool in_class = false;
-    for (size_t i = 0; i < n; i++) {
-        if (s[i] == '\\' && i + 1 < n && s[i + 1] == 'Q') { /* literal up to \E */
-            const char *end = memmem(s + i, n - i, "\\E", 2);
-            if (!end) return NULL;
-            i = (size_t)(end - s) + 1;
-        } else if (s[i] == '\\') {
-            if (i + 1 < n && !in_class && strchr("123456789gkGKRXZ", s[i + 1])) return "an unknown escape";
-            i = escape_end(s, i, n);
-        } else if (in_class) {
-            in_class = s[i] != ']';
-        } else if (s[i] == '[') {
-            in_class = true;
-            if (i + 1 < n && s[i + 1] == '^') i++;
-            if (i + 1 < n && s[i + 1] == ']') i++; /* stands for itself */
-        } else if (s[i] == '(' && i + 1 < n && s[i + 1] == '*') {
-            return "a quantifier without anything before it";
-        } else if (s[i] == '(' && i + 2 < n && s[i + 1] == '?') {
-            if (ONE_OF(s + i + 2, n - i - 2, foreign_groups) ||
-                (s[i + 2] == '-' && i + 3 < n && s[i + 3] >= '0' && s[i + 3] <= '9'))
-                return "an unknown group";
-            if (ONE_OF(s + i + 2, n - i - 2, around_groups)) return "looking around";
-        } else if (is_possessive(s, i, n)) {
-            return "a possessive quantifier";
-        }
-    }
-    return NULL;
-}
 
 /* ---- compiling and matching ---- */
 
-int regex_compile(enum regex_syntax syntax, const char *pattern, size_t n, struct regex **out,
-                  char why[REGEX_WHY]) {
+int regex_compile(const char *pattern, size_t n, struct regex **out, char why[REGEX_WHY]) {
     char unused[REGEX_WHY];
     if (!why) why = unused;
     *out = NULL;
@@ -89,15 +30,7 @@ int regex_compile(enum regex_syntax syntax, const char *pattern, size_t n, struc
     if (n > REGEX_LONGEST) return OE_LIMIT;
 
     struct regex *r = xcalloc(1, sizeof *r);
-    const char *refusal;
-    if (syntax == REGEX_JAVA) {
-        refusal = java_pattern_translate(pattern, n, &r->java);
-        pattern = strbuf_str(&r->java.pcre);
-        n = r->java.pcre.len;
-    } else {
-        refusal = why_not_re2(pattern, n);
-    }
-
+    const char *refusal = java_pattern_translate(pattern, n, &r->java);
     if (refusal) {
         snprintf(why, REGEX_WHY, "%s", refusal);
     } else {
@@ -106,7 +39,8 @@ int regex_compile(enum regex_syntax syntax, const char *pattern, size_t n, struc
         /* In PCRE2 10.42, these two optimizations lose some matches with lookaheads and atomic groups. */
         uint32_t options =
             PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | PCRE2_NO_START_OPTIMIZE | PCRE2_NO_AUTO_POSSESS;
-        r->code = pcre2_compile((PCRE2_SPTR)pattern, n, options, &error, &at, NULL);
+        r->code = pcre2_compile((PCRE2_SPTR)strbuf_str(&r->java.pcre), r->java.pcre.len, options, &error, &at,
+                                NULL);
         if (!r->code) pcre2_get_error_message(error, (PCRE2_UCHAR *)why, REGEX_WHY);
     }
     strbuf_free(&r->java.pcre);

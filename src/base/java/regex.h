@@ -1,6 +1,6 @@
-/* Regular expressions that users write, over PCRE2: a pattern is one of Java's (java.util.regex) or of RE2's,
- * and matches a whole text. Java's are translated (base/java/java_pattern.h): a pattern means what it means
- * in Java, or it is refused. Of RE2's, those are refused that use what only PCRE2 has.
+/* Regular expressions that users write, over PCRE2: a pattern is one of Java's (java.util.regex), and matches
+ * a whole text. It is translated (base/java/java_pattern.h): it means what it means in Java, or it is
+ * refused.
  *
  * Patterns and texts are UTF-8. A compiled pattern does not change: any thread may use it. */
 #ifndef OTTLA_BASE_JAVA_REGEX_H
@@ -12,14 +12,12 @@
 struct regex;
 struct strbuf;
 
-enum regex_syntax { REGEX_JAVA, REGEX_RE2 };
 enum { REGEX_WHY = 160 };
 
 /* 0 and *out (regex_free); OE_INVALID with the reason in `why` (may be NULL); or OE_LIMIT: longer than
  * REGEX_LONGEST bytes. */
 enum { REGEX_LONGEST = 16 << 10 };
-int regex_compile(enum regex_syntax syntax, const char *pattern, size_t n, struct regex **out,
-                  char why[REGEX_WHY]);
+int regex_compile(const char *pattern, size_t n, struct regex **out, char why[REGEX_WHY]);
 void regex_free(struct regex *r); /* NULL: nothing */
 
 /* 0: it matches; OE_NOTFOUND: it does not; OE_LIMIT: the answer is not known, because the text is not UTF-8
@@ -28,7 +26,7 @@ int regex_match(const struct regex *r, const char *s, size_t n);
 /* For callers to whom "not known" is as good as "no". */
 bool regex_matches(const struct regex *r, const char *s, size_t n);
 
-/* ---- only for Java's patterns ---- */
+/* ---- groups and replacements ---- */
 
 /* The number of capturing groups. */
 int regex_groups(const struct regex *r);

@@ -217,7 +217,7 @@ bool console_subscribe(struct tool_run *r, struct console_topics *t, rd_kafka_t 
     char why[REGEX_WHY];
     *t = (struct console_topics){.rk = rk, .found = rdk()->topic_partition_list_new(1)};
     if (include) {
-        if (regex_compile(REGEX_JAVA, include, strlen(include), &t->include, why))
+        if (regex_compile(include, strlen(include), &t->include, why))
             return tool_fail(r, "%s is an invalid regex: %s", include, why);
         refresh_topics(t);
         return true;

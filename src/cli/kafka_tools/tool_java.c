@@ -46,7 +46,7 @@ struct regex *tool_topic_pattern(struct tool_run *r, const char *text) {
     while (to > from && (to[-1] == '"' || to[-1] == '\'')) *--to = 0;
 
     char why[REGEX_WHY];
-    if (regex_compile(REGEX_JAVA, from, strlen(from), &compiled, why)) {
+    if (regex_compile(from, strlen(from), &compiled, why)) {
         fprintf(stderr, "%s: %s\n", from, why); /* Kafka's sentence does not say why */
         tool_fail(r, "%s is an invalid regex.", from);
     }

@@ -82,7 +82,7 @@ static int read_selection(struct cli *c, struct session *session) {
 
     char why[REGEX_WHY] = "it is too long";
     const char *topics = cli_get(c, "topics");
-    if (topics && regex_compile(REGEX_JAVA, topics, strlen(topics), &session->topics, why))
+    if (topics && regex_compile(topics, strlen(topics), &session->topics, why))
         return cli_wrong_usage("--topics: '%s' is not a regular expression: %s", topics, why);
     session->selection.topics = session->topics;
     return 0;

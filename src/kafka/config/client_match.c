@@ -35,7 +35,7 @@ static int add(struct client_match *m, struct arena *a, const char *item) {
     if (i < 0) return OE_INVALID;
     const char *text = text_trim(a, text_copy_n(a, equals + 1, length - (size_t)(equals + 1 - item)));
     struct regex *r;
-    if (regex_compile(REGEX_JAVA, text, strlen(text), &r, NULL)) return OE_INVALID;
+    if (regex_compile(text, strlen(text), &r, NULL)) return OE_INVALID;
     regex_free(m->patterns[i]);
     m->patterns[i] = r;
     return 0;

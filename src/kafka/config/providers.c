@@ -165,7 +165,7 @@ static int set_allowed(struct providers *all, struct provider *p, const char *pa
 
 static int set_pattern(struct providers *all, struct provider *p, const char *pattern) {
     char why[REGEX_WHY];
-    if (!pattern || !regex_compile(REGEX_JAVA, pattern, strlen(pattern), &p->pattern, why)) return 0;
+    if (!pattern || !regex_compile(pattern, strlen(pattern), &p->pattern, why)) return 0;
     strbuf_addf(all->error,
                 "Invalid value %s for configuration config.providers.%s.param.allowlist.pattern: "
                 "%s",

@@ -43,7 +43,7 @@ static char *take(const char **at, char end) {
 
 /* Frees the pattern. */
 static bool compile(char *pattern, struct regex **out, char why[REGEX_WHY]) {
-    bool good = pattern && !regex_compile(REGEX_JAVA, pattern, strlen(pattern), out, why);
+    bool good = pattern && !regex_compile(pattern, strlen(pattern), out, why);
     free(pattern);
     return good;
 }

@@ -145,7 +145,7 @@ static int parse_rule(const char **at, struct rule *r, struct strbuf *error) {
     }
     if (**at == 'L' || **at == 'U') r->letters = *(*at)++;
 
-    int err = regex_compile(REGEX_JAVA, pattern, strlen(pattern), &r->pattern, why);
+    int err = regex_compile(pattern, strlen(pattern), &r->pattern, why);
     free(pattern);
     if (err) return refuse(rule, why, error);
 

@@ -44,7 +44,7 @@ static void compare_line(char *line, struct tally *tally) {
     const char *kind = next_field(&line), *pattern = next_field(&line), *with = next_field(&line);
     bool valid = strcmp(kind, "invalid") != 0;
     struct regex *r;
-    regex_compile(REGEX_JAVA, pattern, strlen(pattern), &r, NULL);
+    regex_compile(pattern, strlen(pattern), &r, NULL);
     bool can_replace = r && !regex_check_replacement(r, with);
 
     tally->valid += valid;
@@ -90,7 +90,7 @@ static void patterns_mean_what_they_mean_in_java(void **path) {
 
 static void a_word_boundary_at_a_combining_mark_is_not_guessed(void **state) {
     struct regex *r;
-    assert_int_equal(regex_compile(REGEX_JAVA, "a\\b.", 4, &r, NULL), 0);
+    assert_int_equal(regex_compile("a\\b.", 4, &r, NULL), 0);
     assert_int_equal(regex_match(r, "a-", 2), 0);
     assert_int_equal(regex_match(r, "a\xcc\x88", 3), OE_LIMIT);
     regex_free(r);

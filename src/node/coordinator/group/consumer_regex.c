@@ -5,7 +5,6 @@
  * GroupMetadataManager.maybeUpdateRegularExpressions, handleRegularExpressionsResult. */
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/re2.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/consumer_step.h"
@@ -15,15 +14,16 @@
 #include "records/group.h"
 
 enum { LOOK_UP_MIN_INTERVAL_MS = 10000 };
+enum { QUOTED_MAX = 800 }; /* bytes of an expression in a message, which must have room for the reason */
 
 static void check(struct consumer_step *st, struct kstr regex) {
-    const char *error;
-    struct re2_pattern *r = re2_compile(regex.s, (size_t)regex.len, &error);
-    if (!r)
-        consumer_fail(st, KERR_INVALID_REGULAR_EXPRESSION,
-                      "SubscribedTopicRegex `%.*s` is not a valid regular expression: %s.", KSTR_ARG(regex),
-                      error);
-    re2_free(r);
+    const char *error = topic_regex_check(regex);
+    if (!error) return;
+
+    bool is_long = regex.len > QUOTED_MAX;
+    consumer_fail(st, KERR_INVALID_REGULAR_EXPRESSION,
+                  "SubscribedTopicRegex `%.*s%s` is not a valid regular expression: %s.",
+                  is_long ? QUOTED_MAX : regex.len, regex.s, is_long ? "..." : "", error);
 }
 
 /* What the group has when the step is done; in scratch. */

@@ -4,10 +4,21 @@
 #include "node/coordinator/group/topic_regex.h"
 
 #include "base/arena.h"
+#include "base/java/re2j.h"
 #include "base/log.h"
 #include "base/re2.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/image/topic_name.h"
 #include "node/coordinator/group/own.h"
+
+static const struct re2j_use for_topics = {
+    .longest = TOPIC_NAME_MAX,
+    .is_ascii = true,
+    .most_elements = 100000,
+    .too_large = "it has more than 100000 elements when its counts are multiplied out",
+};
+
+const char *topic_regex_check(struct kstr regex) { return re2j_check(regex, &for_topics); }
 
 /* Worker. An expression was checked when it was given; one that an older release took is left out. */
 static void match(const struct regex_job *j, struct regex_match *m, const struct topic *const *topics,
@@ -15,7 +26,7 @@ static void match(const struct regex_job *j, struct regex_match *m, const struct
     struct kstr pattern = m->is.regex;
     const char *error;
     struct names found = {.list = arena_calloc(a, n, sizeof *found.list)};
-    struct re2_pattern *r = re2_compile(pattern.s, (size_t)pattern.len, &error);
+    struct re2_pattern *r = re2j_compile(pattern, &for_topics, &error);
     if (!r)
         LOG_WARN("group", "%.*s: the regular expression %.*s is ignored: %s", KSTR_ARG(j->j.group),
                  KSTR_ARG(pattern), error);

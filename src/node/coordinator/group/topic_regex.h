@@ -5,6 +5,9 @@
 
 #include "node/coordinator/group/consumer.h"
 
+/* NULL, or why a member cannot subscribe to it: a static text. Quick enough for the coordinator's thread. */
+const char *topic_regex_check(struct kstr regex);
+
 struct regex_match {
     struct resolved is;          /* regex is set; topics when the job has run */
     const struct topic **topics; /* the same, of the job's image; each has its topic_hash */

@@ -3,18 +3,28 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/list_transactions.h"
-#include "base/java/regex.h"
+#include "base/java/re2j.h"
+#include "base/log.h"
+#include "base/re2.h"
 #include "node/coordinator/txn/shard.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/network/access.h"
+#include "node/server/network/net.h"
 
 struct list {
     struct txn_list asked;
-    struct regex *pattern; /* NULL: none */
+    struct re2_pattern *pattern; /* NULL: none */
+};
+
+/* Smaller than a subscription, because the coordinator's own thread matches it. */
+static const struct re2j_use for_ids = {
+    .longest = INT16_MAX,
+    .most_elements = 20000,
+    .too_large = "it has more than 20000 elements when its counts are multiplied out",
 };
 
 static bool matches(void *arg, struct kstr id) { /* coordinator's thread */
-    return regex_matches(((const struct list *)arg)->pattern, id.s, (size_t)id.len);
+    return re2_matches(((const struct list *)arg)->pattern, id.s, (size_t)id.len);
 }
 
 static void hide(struct request *r, struct list_transactions_response *out) {
@@ -29,7 +39,7 @@ static void hide(struct request *r, struct list_transactions_response *out) {
 static void finish(struct request *r) {
     struct list *l = ((struct coord_call *)r->state)->context;
     struct list_transactions_response *out = coord_call_response(r);
-    regex_free(l->pattern);
+    re2_free(l->pattern);
     if (out && access_on(r->node) && r->conn) hide(r, out); /* if its client has gone, nobody reads it */
     if (out) request_finish(r, out);
 }
@@ -39,7 +49,13 @@ void handle_list_transactions(struct request *r, const struct list_transactions_
     struct kstr pattern = in->transactional_id_pattern;
     l->asked.request = in;
     if (pattern.len > 0) {
-        if (regex_compile(REGEX_RE2, pattern.s, (size_t)pattern.len, &l->pattern, NULL)) {
+        const char *error;
+        uint32_t left = loop_leave(r->net->loop); /* a large pattern takes long */
+        l->pattern = re2j_compile(pattern, &for_ids, &error);
+        loop_return(r->net->loop, left);
+        if (!l->pattern) { /* the response has no field for the reason */
+            LOG_LIMITED(LOG_INFO, "txn", "ListTransactions from %s: the pattern is refused: %s",
+                        request_host(r), error);
             request_reject(r, KERR_INVALID_REGULAR_EXPRESSION, NULL);
             return;
         }
@@ -48,7 +64,7 @@ void handle_list_transactions(struct request *r, const struct list_transactions_
     }
     struct coord_call *call = coord_call_begin(r, COORDINATOR_TXN, 1);
     if (!call) {
-        regex_free(l->pattern);
+        re2_free(l->pattern);
         request_fail(r, "out of memory");
         return;
     }

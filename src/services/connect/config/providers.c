@@ -44,7 +44,7 @@ static int check_pattern(const char *key, const char *pattern, struct strbuf *er
     struct regex *regex;
     char why[REGEX_WHY] = "it is too long";
 
-    if (regex_compile(REGEX_JAVA, pattern, strlen(pattern), &regex, why)) {
+    if (regex_compile(pattern, strlen(pattern), &regex, why)) {
         strbuf_addf(error, "%s: %s", key, why);
         return OE_INVALID;
     }

@@ -160,7 +160,7 @@ static bool matches_any(struct config_list patterns, const char *topic) {
 
     for (int32_t i = 0; i < patterns.n && !matches; i++) {
         struct regex *regex;
-        if (regex_compile(REGEX_JAVA, patterns.items[i], strlen(patterns.items[i]), &regex, NULL)) continue;
+        if (regex_compile(patterns.items[i], strlen(patterns.items[i]), &regex, NULL)) continue;
         matches = regex_matches(regex, topic, strlen(topic));
         regex_free(regex);
     }

@@ -146,7 +146,7 @@ static struct regex *compile(struct connect_check *check, const struct connect_s
                              const char *name, const char *pattern) {
     struct regex *regex;
     char why[REGEX_WHY] = "it is too long";
-    if (!regex_compile(REGEX_JAVA, pattern, strlen(pattern), &regex, why)) return regex;
+    if (!regex_compile(pattern, strlen(pattern), &regex, why)) return regex;
 
     refuse_value(check, section, name, text_format(&check->arena, "Invalid regex: %s", why));
     return NULL;

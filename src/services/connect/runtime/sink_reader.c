@@ -55,7 +55,7 @@ static int read_subscription(struct connect_run *run, struct member_options *opt
 
     const char *pattern = connect_config_text(common, "topics.regex");
     char why[REGEX_WHY] = "it is too long";
-    if (!n && regex_compile(REGEX_JAVA, pattern, strlen(pattern), &options->pattern, why))
+    if (!n && regex_compile(pattern, strlen(pattern), &options->pattern, why))
         return connect_fail(error, OE_INVALID, "topics.regex: %s", why);
     return 0;
 }

@@ -28,7 +28,7 @@ static int compile_pattern(const struct connect_config *config, struct regex **o
     const char *pattern = connect_config_text(config, "pattern");
     char why[REGEX_WHY] = "it is too long";
 
-    if (!regex_compile(REGEX_JAVA, pattern, strlen(pattern), out, why)) return 0;
+    if (!regex_compile(pattern, strlen(pattern), out, why)) return 0;
     return connect_fail(error, OE_INVALID, "This is no valid pattern: %s.", why);
 }
 

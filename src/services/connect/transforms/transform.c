@@ -124,7 +124,7 @@ int transform_read_route(struct transform *transform, const struct connect_confi
     const char *pattern = connect_config_text(config, regex_key);
     char why[REGEX_WHY] = "it is too long";
 
-    if (regex_compile(REGEX_JAVA, pattern, strlen(pattern), &transform->regex, why))
+    if (regex_compile(pattern, strlen(pattern), &transform->regex, why))
         return transform_refuse(transform, regex_key, "This is no valid pattern: %s.", why);
 
     transform->replacement = connect_config_text(config, replacement_key);

@@ -107,7 +107,7 @@ static void subscribe_to(struct web_request *q, struct instance *in, const struc
         refuse_mixture(q);
     } else if (in->reads == reads && in->wish == wish) {
         q->status = 204;
-    } else if (is_pattern && regex_compile(REGEX_JAVA, names->s, (size_t)names->len, &pattern, why)) {
+    } else if (is_pattern && regex_compile(names->s, (size_t)names->len, &pattern, why)) {
         web_refuse(q, 422, 0, "topic_pattern is not a regular expression: %s", why);
     } else if (instance_subscribe(in, &q->admin, names, is_pattern ? 0 : n, pattern)) {
         in->wish = wish;

@@ -44,7 +44,7 @@ static int add_pattern(struct cdc_patterns *patterns, struct kstr table, struct 
 
     struct regex *regex = NULL;
     char why[REGEX_WHY] = "it is too long";
-    int rc = strbuf_ok(&text) ? regex_compile(REGEX_JAVA, text.s, text.len, &regex, why) : OE_LIMIT;
+    int rc = strbuf_ok(&text) ? regex_compile(text.s, text.len, &regex, why) : OE_LIMIT;
     strbuf_free(&text);
     if (rc)
         return connect_fail(error, OE_INVALID, "'%.*s' is not a regular expression: %s", pattern.len,
