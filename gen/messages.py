@@ -27,6 +27,17 @@ SHORT = {
 }  # read_i32, put_f64
 GET = {"bool": "{p}[{o}] != 0", "int8": "(int8_t){p}[{o}]", "float64": "get_f64({p} + {o})"}
 PUT = {"bool": "{p}[{o}] = {v};", "int8": "{p}[{o}] = (uint8_t){v};"}
+# A string of a request that outgrows its length field when it is repaired (src/kafka/wire/text.h) fails the
+# request. These are shortened instead: Kafka accepts them, because it only logs or checks them.
+NEVER_WRITTEN_AGAIN = {
+    "ApiVersionsRequest.clientSoftwareName",
+    "ApiVersionsRequest.clientSoftwareVersion",
+    "FetchRequest.rackId",
+    "JoinGroupRequest.reason",
+    "LeaveGroupRequest.reason",
+    "OffsetCommitRequest.committedMetadata",
+    "TxnOffsetCommitRequest.committedMetadata",
+}
 KEYWORDS = set(
     "auto bool break case char const continue default do double else enum extern float for goto if inline int"
     " long register return short signed sizeof static struct switch typedef union unsigned void while".split()
@@ -338,7 +349,15 @@ def read_fields(fields):
         ]
     if f.of:
         return [f"{f.struct}_read(&x->{f.name}, r, version, a);"]
-    return [f"x->{f.name} = read_{f.type}(r, {f.flexible_c}, {f.nullable_c});"]
+    return [f"x->{f.name} = {read_sized(f, f.nullable_c)};"]
+
+
+def read_sized(f: CField, nullable: str) -> str:
+    """The C expression that reads a value with a length in front: a string, bytes or records."""
+    if f.type != "string":
+        return f"read_{f.type}(r, {f.flexible_c}, {nullable})"
+    refuses = f.message.kind == "request" and f"{f.message.name}.{f.field.name}" not in NEVER_WRITTEN_AGAIN
+    return f"{'read_text' if refuses else 'read_text_shortened'}(r, a, {f.flexible_c}, {nullable})"
 
 
 def read_array(f):
@@ -348,7 +367,7 @@ def read_array(f):
     element = (
         f"{f.struct}_read(&x->{f.name}[i], r, version, a)"
         if f.of
-        else f"x->{f.name}[i] = read_{f.type}(r, {f.flexible_c}, false)"
+        else f"x->{f.name}[i] = {read_sized(f, 'false')}"
     )
     return out + [
         f"x->{f.name} = read_array(r, a, x->{f.name}_n, sizeof *x->{f.name});",
@@ -441,7 +460,9 @@ def write_fields(fields):
     if f.of:
         return [f"{f.struct}_write(&x->{f.name}, w, version);"]
     value = f"&x->{f.name}" if f.type == "records" else f"x->{f.name}"
-    return [f"write_{f.type}(w, {value}, {f.flexible_c}, {f.nullable_c});"]
+    is_message = f.type == "string" and f.name.endswith("error_message")
+    function = "write_text_shortened" if is_message else f"write_{f.type}"
+    return [f"{function}(w, {value}, {f.flexible_c}, {f.nullable_c});"]
 
 
 def write_array(f):
@@ -629,6 +650,7 @@ def write_shape(output, name, messages):
 
 def source(stem, messages):
     out = [f"/* From spec/{stem} by gen/messages.py. */", f'#include "{stem}.h"', ""]
+    out += ['#include "kafka/wire/text.h"', ""]
     for m in messages:
         structs = [*m.structs, m]
         out += [] if shared(m) else init_functions(m)

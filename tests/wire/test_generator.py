@@ -95,7 +95,7 @@ class Generated(unittest.TestCase):
         self.assertIn("struct ship_request_person *owner; /* 4+, nullable, default null, tag 0 */", self.h)
 
     def test_versions_are_compared_only_where_they_differ(self):
-        self.assertIn("x->ship_id = read_string(r, flexible, version >= 2);", self.c)
+        self.assertIn("x->ship_id = read_text(r, a, flexible, version >= 2);", self.c)
         self.assertIn(
             "    if (version >= 2) {\n        p = read_run(r, 6);\n        x->speed = get_i32(p);\n"
             "        x->course = get_i16(p + 4);\n    } else {\n"

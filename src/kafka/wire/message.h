@@ -5,9 +5,9 @@
  *   void X_init(struct X *x)
  *        sets the schema's defaults.
  *   int X_decode(struct X *x, struct reader *r, int16_t version, struct arena *a)
- *        0, OE_SHORT, OE_MALFORMED, OE_LIMIT (arena), OE_UNSUPPORTED (version). Strings and bytes borrow from
- *        r's buffer, arrays from the arena. What the version does not have gets its default; unknown tagged
- *        fields are skipped. Bytes after the message stay in r. After an error x must not be used.
+ *        0, an error of reader.h or text.h, or OE_UNSUPPORTED (version); then x must not be used. Strings and
+ *        bytes borrow from r's buffer, arrays and repaired strings from the arena. What the version does not
+ *        have gets its default; unknown tagged fields are skipped. Bytes after the message stay in r.
  *   int X_encode(const struct X *x, struct writer *w, int16_t version)
  *        0 or w's error; OE_UNSUPPORTED. What the version does not have is not written.
  *   size_t X_size(const struct X *x, int16_t version)

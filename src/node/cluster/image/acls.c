@@ -108,7 +108,9 @@ static int32_t collect_matches(const struct image *i, const struct acl_filter *f
 }
 
 const struct acl **acls_find(const struct image *i, const struct acl_filter *f, struct arena *a, int32_t *n) {
-    if (is_exact(f)) {
+    /* ACLs that differed only in bytes that are not UTF-8 have the same rule, and the index has one. */
+    bool all_are_indexed = i->acls_by_rule.count == i->acls.count;
+    if (is_exact(f) && all_are_indexed) {
         struct kbytes key = acl_key(f, a);
         const struct acl **found = arena_calloc(a, 1, sizeof *found);
         if (!key.p || !found) return NULL;

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "kafka/features/version.h"
+#include "kafka/wire/text.h"
 #include "node/cluster/image/family.h"
 #include "node/cluster/image/token.h"
 
@@ -86,7 +87,7 @@ int scram_replay(struct replay *r, const struct user_scram_credential_record *s)
 
 int scram_replay_remove(struct replay *r, const struct remove_user_scram_credential_record *s) {
     const struct scram_credential *c = image_scram(r->image, s->mechanism, s->name.s, (size_t)s->name.len);
-    if (!c) return OE_CORRUPT;
+    if (!c) return text_may_be_repaired(s->name) ? 0 : OE_CORRUPT; /* removed under another spelling */
     pmap_del(&r->image->scram, c->key, c->key_len);
     return 0;
 }

@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "kafka/wire/kerr.h"
-#include "kafka/wire/reader.h"
+#include "kafka/wire/text.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/consumer.h"
 #include "node/coordinator/group/own.h"
@@ -102,13 +102,19 @@ int modern_replay(struct group_shard *s, int64_t offset, int16_t record_type, st
                   struct kbytes value) {
     const struct row *row = row_of(record_type);
     ASSERT(row);
-    struct kstr id = read_string(key, false, false), second = KSTR_NULL;
-    if (row->second != SECOND_NONE) second = read_string(key, false, false);
+    struct kstr id = read_text_shortened(key, &s->decoding, false, false), second = KSTR_NULL;
+    if (row->second != SECOND_NONE) second = read_text_shortened(key, &s->decoding, false, false);
     if (key->err) return OE_CORRUPT;
     struct reader r = reader_of(value.p, value.len < 0 ? 0 : (size_t)value.len);
     if (value.len >= 0) {
         struct group *g = group_find_or_add(s, id);
         struct modern *m = become(s, g, offset, modern_kind_of(row->kind));
+        if (!m && text_may_be_repaired(id)) {
+            LOG_LIMITED(LOG_WARN, "group",
+                        "%.*s: a %s group is ignored: its name was not UTF-8, and now equals another group's",
+                        KSTR_ARG(id), group_kind_names[row->kind]);
+            return 0;
+        }
         if (!m) {
             LOG_ERROR("group", "%.*s: a record of a %s group, but the group is of another kind", KSTR_ARG(id),
                       group_kind_names[row->kind]);

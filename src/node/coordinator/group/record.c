@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "kafka/wire/reader.h"
+#include "kafka/wire/text.h"
 #include "node/coordinator/group/consumer.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/own.h"
@@ -181,8 +181,16 @@ static int load_group(struct group_shard *s, int64_t offset, struct kstr id,
     g->type = GROUP_KIND_CLASSIC;
     c->generation = v->generation;
     for (int32_t i = 0; i < v->members_n; i++) {
-        if (!members_are_distinct(c, &v->members[i])) return OE_CORRUPT;
-        classic_add(s, c, load_member(v, &v->members[i]), v->protocol_type, NULL);
+        const struct group_metadata_value_member_metadata *m = &v->members[i];
+        if (members_are_distinct(c, m)) {
+            classic_add(s, c, load_member(v, m), v->protocol_type, NULL);
+        } else if (text_may_be_repaired(m->member_id) || text_may_be_repaired(m->group_instance_id)) {
+            LOG_LIMITED(LOG_WARN, "group",
+                        "%.*s: member %.*s is ignored: its id was not UTF-8, and now equals another member's",
+                        KSTR_ARG(id), KSTR_ARG(m->member_id));
+        } else {
+            return OE_CORRUPT;
+        }
     }
     kstr_set(&c->protocol_type, v->protocol_type.len > 0 ? v->protocol_type : KSTR_NULL);
     kstr_set(&c->protocol, v->protocol);

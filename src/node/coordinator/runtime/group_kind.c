@@ -190,6 +190,7 @@ static void check(void *shard) { group_shard_check(shard); }
 
 const struct coord_kind coord_group_kind = {
     .topic = "__consumer_offsets",
+    .family = "group",
     .things = "groups",
     .create = create,
     .destroy = destroy,

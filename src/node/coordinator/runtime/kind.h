@@ -27,6 +27,7 @@ struct coord_place {
 
 struct coord_kind {
     const char *topic;  /* "__consumer_offsets" */
+    const char *family; /* the file in spec/records that has its records: "group" */
     const char *things; /* what `count` counts, for the log: "groups" */
     /* What happens when appended records are not committed in time. The request is answered with an error in
      * any case. A patient shard learns of its records (`written`) only when they are committed; an impatient

@@ -44,6 +44,7 @@ static int replay_batch(struct coord_partition *p, struct codec *codec, const ui
     while (!err && (more = record_iter_next(&it, &r)) > 0) {
         err = p->coord->kind->replay(p->shard, r.offset, producer_id, bytes_of(r.key, r.key_len),
                                      bytes_of(r.value, r.value_len), now);
+        if (r.value_len >= 0) old_keys_note(&p->old_keys, p->coord->kind->family, bytes_of(r.key, r.key_len));
         p->loaded_records++;
         if (err) LOG_ERROR("coord", "the record at offset %lld cannot be decoded", (long long)r.offset);
     }

@@ -152,5 +152,6 @@ void coord_partition_close(struct coord_partition *p) {
         loop_post(c->loop, held);
     }
     c->kind->destroy(p->shard);
+    old_keys_free(&p->old_keys);
     free(p);
 }

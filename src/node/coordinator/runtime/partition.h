@@ -8,6 +8,7 @@
 #include "base/io/worker.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/coordinator/runtime/measures.h"
+#include "node/coordinator/runtime/old_keys.h"
 
 enum coord_state {
     COORD_LOADING, /* a worker reads the log; requests: COORDINATOR_LOAD_IN_PROGRESS */
@@ -34,6 +35,7 @@ struct coord_partition {
     _Atomic bool resigned; /* while it loads: ends the load early, after which the partition is given up */
     int32_t again; /* resigned, and elected again in this epoch, so the log may differ now; -1: not so */
     void *shard;
+    struct old_keys old_keys;   /* found by the load */
     int64_t written, committed; /* offsets after the last record */
     int64_t unsettled;          /* the log's end at the end of the load, until that is committed; then -1 */
     /* Reads that wait for that, and until when (monotonic ms) they do. */

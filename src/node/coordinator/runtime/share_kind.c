@@ -66,6 +66,7 @@ static int64_t count(const void *shard) { return share_state_count(shard); }
 
 const struct coord_kind coord_share_kind = {
     .topic = "__share_group_state",
+    .family = "share",
     .things = "share partitions",
     .create = create,
     .destroy = destroy,

@@ -73,6 +73,7 @@ static int64_t count(const void *shard) { return txn_shard_count(shard); }
 
 const struct coord_kind coord_txn_kind = {
     .topic = "__transaction_state",
+    .family = "txn",
     .things = "transactional ids",
     .patient = true,
     .create = create,

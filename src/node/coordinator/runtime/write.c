@@ -115,12 +115,17 @@ static int16_t append_some(struct coord_partition *p, uint64_t guard, const stru
     return KERR_NONE;
 }
 
-static int16_t append(struct coord_partition *p, uint64_t guard, const struct shard_result *r) {
+static int16_t append(struct coord_partition *p, uint64_t guard, const struct shard_result *step) {
+    struct shard_result r = *step;
+    struct shard_record *extended = old_keys_add_tombstones(&p->old_keys, step, &r.records_n);
+    if (extended) r.records = extended;
+
     int16_t error = KERR_NONE;
-    for (int32_t at = 0, end; !error && at < r->records_n; at = end) {
-        end = batch_end(p, r, at);
-        error = append_some(p, guard, r, at, end);
+    for (int32_t at = 0, end; !error && at < r.records_n; at = end) {
+        end = batch_end(p, &r, at);
+        error = append_some(p, guard, &r, at, end);
     }
+    free(extended);
     return error;
 }
 

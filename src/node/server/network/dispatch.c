@@ -16,8 +16,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/api.h"
-#include "kafka/wire/reader.h"
-#include "kafka/wire/writer.h"
+#include "kafka/wire/text.h"
 #include "node/server/network/arrivals.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
@@ -53,9 +52,14 @@ static void read_header_tags(struct reader *in, struct request *r) {
 
 /* The rest of the header: client id, and tagged fields when it is flexible. */
 static int read_header(struct reader *in, struct request *r) {
-    r->client_id = read_string(in, false, true);
+    r->client_id = read_text_shortened(in, &r->arena, false, true);
     if (r->version >= r->handler->flexible) read_header_tags(in, r);
     return in->err;
+}
+
+static const char *describe_decode_error(int err) {
+    if (err == OE_INVALID) return "a string that exceeds 32767 bytes once its invalid UTF-8 is replaced";
+    return "a request that does not decode";
 }
 
 static size_t arena_limit(const struct node *node, size_t frame_bytes) {
@@ -150,7 +154,7 @@ void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
         r->state = r; /* any state tells the handler so */
     } else if (read_header(&in, r) || h->decode(body, &in, version, &r->arena)) {
         net_request_free(c->net, r);
-        reject_frame(c, "a request that does not decode", key, version);
+        reject_frame(c, describe_decode_error(in.err), key, version);
         return;
     }
 

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "kafka/config/listeners.h"
+#include "kafka/wire/text.h"
 #include "node/server/node.h"
 
 struct principal request_principal(const struct request *r) {
@@ -15,16 +16,23 @@ struct principal request_principal(const struct request *r) {
     return (struct principal){KSTR("User"), {who->name, who->len}, who->by_token};
 }
 
+/* The name is repaired like the names in ACLs and quotas, or a rule that denies it would not match. */
 struct identity *identity_new(const char *name, size_t len, bool by_token) {
-    struct identity *i = xmalloc(sizeof *i + len + 1);
-    *i = (struct identity){.refs = 1, .by_token = by_token, .len = (int32_t)len};
-    memcpy(i->name, name, len);
-    i->name[len] = 0;
+    struct kstr given = {name, (int32_t)len};
+    size_t size = text_repair(given, NULL, SIZE_MAX);
+
+    struct identity *i = xmalloc(sizeof *i + size + 1);
+    *i = (struct identity){.refs = 1, .by_token = by_token, .len = (int32_t)size};
+    text_repair(given, i->name, size);
+    i->name[size] = 0;
     return i;
 }
 
 bool identity_is(const struct identity *i, const char *name, size_t len) {
-    return (size_t)i->len == len && !memcmp(i->name, name, len);
+    struct identity *other = identity_new(name, len, false);
+    bool same = i->len == other->len && !memcmp(i->name, other->name, (size_t)i->len);
+    identity_unref(other);
+    return same;
 }
 
 void identity_unref(struct identity *i) {
