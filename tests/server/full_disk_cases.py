@@ -8,7 +8,7 @@ from typing import Any
 
 from lib import wire
 from lib.broker import Broker, free_port
-from lib.case import case, check, equal, main, wait_for
+from lib.case import case, check, equal, frozen, main, wait_for
 from lib.disks import PATIENCE, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, values
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
@@ -192,6 +192,21 @@ def another_program_fills_a_tmpfs() -> None:
 def another_program_fills_ext4() -> None:
     with Disk(96) as disk:
         another_program_fills(disk)
+
+
+@case(seconds=300, needs=())
+def a_write_fails_in_the_middle_of_a_burst() -> None:
+    """There are more batches than a log queues, so the last of them makes it write the others."""
+    with Disk(32, tmpfs=True) as disk, node_on(disk) as node, connect(node) as c:
+        sent = [b"%0100d" % i for i in range(70)]
+        with frozen(node.process):
+            disk.fill()
+            for value in sent:
+                c.send("Produce", 9, **produce_fields("t", batch([value]), acks=1))
+
+        taken = [value for value in sent if not error_of(c.receive())]
+        check(len(taken) < len(sent), "all have found room")
+        equal(values(c, "t"), [b"first", *taken], "the records")
 
 
 def restart_while_full(disk: Disk, node: Broker, fill: Any) -> None:

@@ -70,19 +70,20 @@ static int64_t min_i64(int64_t a, int64_t b) { return a < b ? a : b; }
 
 /* ---- kinds of writes ---- */
 
-static bool is_of_topic(const struct log *l, const char *topic) {
-    return l->topic_len == strlen(topic) && !memcmp(l->name, topic, l->topic_len);
+static bool holds_state(const struct log *l) {
+    static const char *const topics[] = {"__consumer_offsets", "__transaction_state", "__share_group_state",
+                                         REMOTE_METADATA_TOPIC, "__ottla_alerts"};
+    for (size_t i = 0; i < sizeof topics / sizeof *topics; i++)
+        if (l->topic_len == strlen(topics[i]) && !memcmp(l->name, topics[i], l->topic_len)) return true;
+    return false;
 }
 
 enum write_kind log_write_kind(const struct log *l, bool as_follower) {
     if (l->future) return WRITE_RECORDS;
 
-    if (l->name[0] == '_') {
-        if (!strcmp(l->name, METADATA_LOG)) return WRITE_METADATA;
-        if (is_of_topic(l, "__consumer_offsets") || is_of_topic(l, "__transaction_state") ||
-            is_of_topic(l, "__share_group_state") || is_of_topic(l, REMOTE_METADATA_TOPIC))
-            return WRITE_STATE;
-    }
+    bool may_be_internal = l->name[0] == '_';
+    if (may_be_internal && !strcmp(l->name, METADATA_LOG)) return WRITE_METADATA;
+    if (may_be_internal && holds_state(l)) return WRITE_STATE;
     return as_follower ? WRITE_COPIES : WRITE_RECORDS;
 }
 

@@ -18,7 +18,7 @@ enum write_kind {
     /* A follower's. It gets more room than a leader, so that on equal disks it can copy all that the leader
      * has accepted. */
     WRITE_COPIES,
-    WRITE_STATE,    /* of coordinators and of tiered storage, and transaction markers */
+    WRITE_STATE,    /* of coordinators, tiered storage and alerts; transaction markers */
     WRITE_METADATA, /* never refused */
 };
 
