@@ -325,9 +325,16 @@ void file_fetch(struct file *f, int64_t at, size_t n) {
         got = file_pread(f, part, n < sizeof part ? n : sizeof part, at);
 }
 
+static struct {
+    struct fs fs;
+    struct space_keepers keepers;
+} real = {.fs = {.ops = &real_fs_ops, .shmem = &shmem_real}};
+
 struct fs *fs_real(void) {
-    static struct fs real = {.ops = &real_fs_ops, .shmem = &shmem_real};
-    return simulated() ? sim_fs() : &real;
+    return simulated() ? sim_fs() : &real.fs;
+}
+struct space_keepers *fs_real_keepers(void) {
+    return &real.keepers;
 }
 
 /* ---- file_copy.h ---- */

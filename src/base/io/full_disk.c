@@ -25,13 +25,9 @@ struct space_keeper {
     char directory[];
 };
 
-static struct space_keeper *_Atomic keepers;
-static _Atomic int64_t stop_began_ms; /* monotonic; 0: the process is not stopping */
-static _Thread_local enum reserve_claim thread_claim;
-
 enum reserve_claim full_disk_set_claim(enum reserve_claim claim) {
-    enum reserve_claim former = thread_claim;
-    thread_claim = claim;
+    enum reserve_claim former = this_thread.reserve_claim;
+    this_thread.reserve_claim = (uint8_t)claim;
     return former;
 }
 
@@ -39,7 +35,7 @@ enum reserve_claim full_disk_set_claim(enum reserve_claim claim) {
 
 struct space_keeper *full_disk_keeper_of(const char *path) {
     struct space_keeper *innermost = NULL;
-    for (struct space_keeper *k = keepers; k; k = k->next) {
+    for (struct space_keeper *k = fs_real_keepers()->first; k; k = k->next) {
         bool contains = !strncmp(path, k->directory, k->len) && path[k->len] == '/';
         if (contains && (!innermost || k->len > innermost->len)) innermost = k;
     }
@@ -47,7 +43,7 @@ struct space_keeper *full_disk_keeper_of(const char *path) {
 }
 
 static struct space_keeper *find_or_add_keeper(const char *directory) {
-    for (struct space_keeper *k = keepers; k; k = k->next)
+    for (struct space_keeper *k = fs_real_keepers()->first; k; k = k->next)
         if (!strcmp(k->directory, directory)) return k;
 
     size_t len = strlen(directory);
@@ -56,8 +52,9 @@ static struct space_keeper *find_or_add_keeper(const char *directory) {
     k->len = len;
     memcpy(k->directory, directory, len + 1);
 
-    k->next = keepers;
-    while (!atomic_compare_exchange_weak(&keepers, &k->next, k)) continue;
+    struct space_keepers *all = fs_real_keepers();
+    k->next = all->first;
+    while (!atomic_compare_exchange_weak(&all->first, &k->next, k)) continue;
     return k;
 }
 
@@ -82,7 +79,8 @@ void full_disk_end_keeping(struct space_keeper *keeper) {
 
 void full_disk_expect_stop(void) {
     int64_t not_yet = 0;
-    atomic_compare_exchange_strong(&stop_began_ms, &not_yet, clock_mono_ms());
+    if (simulated()) return;
+    atomic_compare_exchange_strong(&fs_real_keepers()->stop_began_ms, &not_yet, clock_mono_ms());
 }
 
 /* A node that is still starting has blocked these signals, and does not wait for them yet. */
@@ -98,6 +96,7 @@ static void wait_for_room(const struct space_keeper *k) {
     if (is_stop_signal_pending()) full_disk_expect_stop();
 
     /* A failed write would make the next start distrust the directory, and a kill does not. */
+    int64_t stop_began_ms = fs_real_keepers()->stop_began_ms;
     if (stop_began_ms && clock_mono_ms() - stop_began_ms > STOP_TIMEOUT_MS) {
         LOG_ERROR("storage", "%s is full, so it is left as if the node had been killed", k->directory);
         log_drain();
@@ -108,7 +107,8 @@ static void wait_for_room(const struct space_keeper *k) {
 
 bool full_disk_retries(struct space_keeper *keeper, int64_t bytes, bool inode) {
     int error = errno;
-    if ((error != ENOSPC && error != EDQUOT) || !keeper || thread_claim == CLAIM_NONE) return false;
+    if ((error != ENOSPC && error != EDQUOT) || !keeper || this_thread.reserve_claim == CLAIM_NONE)
+        return false;
 
     /* The keeper's own calls must not come back here. */
     struct space_need need = {bytes, inode, full_disk_set_claim(CLAIM_NONE)};

@@ -47,6 +47,13 @@ void full_disk_expect_stop(void);
 
 /* ---- for file.c ---- */
 
+/* Part of the real file system, and all zero at first. */
+struct space_keepers {
+    struct space_keeper *_Atomic first;
+    _Atomic int64_t stop_began_ms; /* monotonic; 0: the process is not stopping */
+};
+struct space_keepers *fs_real_keepers(void);
+
 /* NULL: the path has none. The pointer stays valid for the life of the process. */
 struct space_keeper *full_disk_keeper_of(const char *path);
 /* After a call has failed with errno, which this preserves. True: it lacked space, and is to be repeated. May

@@ -56,7 +56,8 @@ struct thread_state {
     /* While this is set, the thread reads only from the page cache: reads and opens of files (base/io/file.h)
      * that would need the disk fail with OE_AGAIN. The code that sets it must clear it. */
     bool hurries;
-    unsigned lock_shard; /* base/io/sharded_lock.h */
+    uint8_t reserve_claim; /* base/io/full_disk.h */
+    unsigned lock_shard;   /* base/io/sharded_lock.h */
 };
 extern _Thread_local struct thread_state this_thread;
 

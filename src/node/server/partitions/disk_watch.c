@@ -231,7 +231,7 @@ struct disk_watch *disk_watch_start(struct node *n) {
     mutex_init(&w->lock);
     cond_init(&w->wake);
 
-    /* A hang is found within a round and a timeout, which leaves a quarter of the session for the handover. */
+    /* A hang is found within a round and a timeout. That leaves a quarter of the session to hand over. */
     int64_t session_ms = config_int(n->config, CFG_BROKER_SESSION_TIMEOUT_MS);
     w->timeout_ms = clamp(session_ms / 2, TIMEOUT_MIN_MS, TIMEOUT_MAX_MS);
     w->round_ms = clamp(w->timeout_ms / 2, 0, ROUND_MS);
