@@ -4,9 +4,11 @@ cannot be mounted."""
 import contextlib
 import errno
 import itertools
+import json
 import os
 import subprocess
 import tempfile
+import urllib.error
 import urllib.request
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -169,6 +171,16 @@ def values(c: wire.Connection, topic: str, partition: int = 0) -> list[bytes]:
 
 def health(bootstrap: str, status: int | None) -> str:
     return run([ottla_binary(), "cluster", "health", "-b", bootstrap], status=status, seconds=PATIENCE)
+
+
+def readiness(port: int) -> tuple[int, list[str]]:
+    """The status and the causes."""
+    try:
+        answer = urllib.request.urlopen(f"http://127.0.0.1:{port}/health/ready", timeout=PATIENCE)
+    except urllib.error.HTTPError as e:
+        answer = e
+    with answer:
+        return answer.status, json.load(answer)["causes"]
 
 
 def metric(port: int, name: str) -> float:

@@ -9,7 +9,7 @@ from typing import Any
 from lib import wire
 from lib.broker import Broker, free_port
 from lib.case import case, check, equal, frozen, main, wait_for
-from lib.disks import PATIENCE, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, values
+from lib.disks import PATIENCE, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, readiness, values
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from server.slow_disk_cases import commit, committed_by
@@ -98,6 +98,7 @@ def a_producer_fills_the_disk() -> None:
         check(values(c, "big") == taken, "other records than those that were acknowledged")
         await_commit(node, 2)
         equal(metric(port, "ottla_log_directory_full"), 1, "the metric")
+        equal(readiness(port), (200, [f"log directory full: {disk.at}/data"]), "/health/ready")
         check(f"{disk.at}/data of broker 1 is full" in health(node.bootstrap, status=1), "health does not name the disk")
 
         delete_topic(c, "big")

@@ -9,7 +9,7 @@ from typing import Any
 from lib import wire
 from lib.broker import free_port
 from lib.case import case, check, equal, main, wait_for
-from lib.disks import PATIENCE, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, values
+from lib.disks import PATIENCE, STORAGE_ERROR, Disk, await_produce, create, error_of, health, metric, produce, produce_fields, readiness, values
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from server.full_disk_cases import connect, state
@@ -100,6 +100,7 @@ def it_holds_the_only_replica() -> None:
             equal([produce(c, hanging), produce(c, other)], [STORAGE_ERROR, 0], "the answers on one connection")
             equal(nodes[1].partitions(hanging)[0]["leaderId"], 1, "the leader")
             equal(metric(port, "ottla_log_directory_hanging"), 1, "the metric")
+            equal(readiness(port), (503, [f"log directory hangs: {disk.at}/data"]), "/health/ready")
 
             disk.freeze(False)
             await_produce(c, hanging, b"after")

@@ -1,6 +1,6 @@
 /* Ready means: the listeners are open and the node is not about to stop; a broker is registered, and not
  * fenced in the metadata that this node has; a controller knows the leader of the quorum; no log directory
- * has failed.
+ * has failed or hangs.
  *
  * In sync means: ready; a controller is a voter; a broker is in the ISR of its partitions. It never depends
  * on another broker being up, so nodes that start together cannot wait for each other.
@@ -21,6 +21,7 @@
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_watch.h"
 
 struct report {
     struct json checks, causes; /* an open object, an open list */
@@ -44,14 +45,37 @@ static void look_at_metadata(struct report *r, struct node *n) {
     image_unref(image);
 }
 
+/* Adds "log directory offline: /a, /b", or nothing. The metadata log may have a directory of its own. */
+static void name_directories(struct strbuf *cause, struct node *n,
+                             bool (*is_in_state)(const struct logdir *d), const char *state) {
+    const struct logdir *metadata = kraft_logdir(n->control->kraft);
+    bool is_first = true;
+
+    for (int i = 0; i <= n->dirs->logdirs_n; i++) {
+        const struct logdir *d = i < n->dirs->logdirs_n ? n->dirs->logdirs[i] : metadata;
+        if (d == metadata) metadata = NULL;
+        if (!d || !is_in_state(d)) continue;
+
+        if (is_first) strbuf_addf(cause, "%slog directory %s", cause->len ? "; " : "", state);
+        strbuf_addf(cause, "%s%s", is_first ? ": " : ", ", logdir_path(d));
+        is_first = false;
+    }
+}
+
 static void look_at_directories(struct report *r, struct node *n) {
     struct strbuf cause;
     strbuf_init(&cause, 64 << 10);
-    for (int i = 0; i < n->dirs->logdirs_n; i++)
-        if (logdir_is_offline(n->dirs->logdirs[i]))
-            strbuf_addf(&cause, "%s%s",
-                        cause.len ? ", " : "log directory offline: ", logdir_path(n->dirs->logdirs[i]));
+    name_directories(&cause, n, logdir_is_offline, "offline");
+    name_directories(&cause, n, logdir_hangs, "hangs");
     add(r, "directories", !cause.len, strbuf_str(&cause));
+
+    /* A node with a full disk stays ready: clients must reach it to read, and to delete something. */
+    strbuf_reset(&cause);
+    name_directories(&cause, n, logdir_is_full, "full");
+    if (cause.len) {
+        json_bool(&r->checks, "space", false);
+        json_text(&r->causes, NULL, strbuf_str(&cause));
+    }
     strbuf_free(&cause);
 }
 
