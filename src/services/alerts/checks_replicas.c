@@ -63,7 +63,7 @@ static struct diagnosis diagnose_outage(struct look *l, const struct seen_topic 
             l, "; if that is impossible, give up %s: %s",
             outage->replicas == 1 ? "all records of the partition" : "what the other replicas lack", resort);
 
-    if (outage->lost_on.n && !stopped.n)
+    if (outage->lost_on.n && !stopped.n && !outage->has_candidate)
         return (struct diagnosis){look_text(l, "records of %s are lost: files of its log are gone on %s",
                                             partition, look_nodes(l, "broker", &outage->lost_on)),
                                   look_text(l,
@@ -80,9 +80,14 @@ static struct diagnosis diagnose_outage(struct look *l, const struct seen_topic 
                       partition, awaited),
             advise_start(l, &outage->awaited)};
     if (stopped.n)
-        return (struct diagnosis){look_text(l, "%s waits for %s, which has %s", partition, awaited,
+        return (struct diagnosis){look_text(l, "%s waits for %s, which has %s", partition,
+                                            look_nodes(l, "broker", &stopped),
                                             outage->replicas == 1 ? "its only replica" : "all the records"),
                                   look_text(l, "%s%s", advise_start(l, &stopped), or_else)};
+    if (outage->has_candidate)
+        return (struct diagnosis){
+            look_text(l, "%s gets a leader when its replicas have recovered their logs", partition),
+            look_text(l, "ottla topic describe %s  # nothing else is needed", look_word(l, t->name))};
     if (outage->awaited.n)
         return (struct diagnosis){
             look_text(l, "%s had all the records, but has lost them: %s", awaited, partition),

@@ -78,18 +78,19 @@ static void ask_awaited(struct step *w, const char *name, const partition *p, st
     if (!awaited->n) node_set_add_all(awaited, told->last_known_elr, told->last_known_elr_n);
 }
 
-/* The metadata cannot tell a log whose files are gone from a disk that has failed, but its broker can. */
-static void ask_lost(struct step *w, const char *name, const partition *p, struct node_set *lost_on) {
-    struct inspect_replica_request q = {.topic = kstr_of(name), .partition_index = p->partition_index};
+/* The metadata cannot tell lost files from a failed disk or a slow recovery, but the awaited brokers can. */
+static void ask_logs(struct step *w, const char *name, struct seen_outage *outage) {
+    struct inspect_replica_request q = {.topic = kstr_of(name), .partition_index = outage->partition};
     struct inspect_replica_response r;
 
-    for (int32_t i = 0; i < p->replica_nodes_n && w->replicas_asked < OUTAGES_ASKED; i++) {
-        const struct seen_broker *b = survey_broker(w->out, p->replica_nodes[i]);
+    for (int i = 0; i < outage->awaited.n && w->replicas_asked < OUTAGES_ASKED; i++) {
+        const struct seen_broker *b = survey_broker(w->out, outage->awaited.ids[i]);
         if (!b || !b->up) continue;
 
         w->replicas_asked++;
-        if (survey_ask(w->s, w->a, b->id, API_INSPECT_REPLICA, 0, &q, &r) && r.state == SUMMARY_LOST)
-            node_set_add(lost_on, b->id);
+        if (!survey_ask(w->s, w->a, b->id, API_INSPECT_REPLICA, 0, &q, &r) || r.error_code) continue;
+        if (r.state == SUMMARY_LOST) node_set_add(&outage->lost_on, b->id);
+        outage->has_candidate |= r.state == SUMMARY_INTACT || r.state == SUMMARY_RECOVERING;
     }
 }
 
@@ -104,7 +105,7 @@ static void see_outage(struct step *w, struct seen_topic *t, const partition *p)
     else
         ask_awaited(w, t->name, p, &outage->awaited);
     node_set_add_all(&t->offline_lack, outage->awaited.ids, outage->awaited.n);
-    if (!outage->has_silent_leader) ask_lost(w, t->name, p, &outage->lost_on);
+    if (!outage->has_silent_leader) ask_logs(w, t->name, outage);
 
     for (int32_t i = 0; i < p->replica_nodes_n; i++)
         outage->has_stand_in |= is_served(out, p, p->replica_nodes[i]);
