@@ -134,6 +134,7 @@ def it_holds_the_metadata_log() -> None:
         disk.freeze(True)
         for topic in topics:
             await_produce(two, topic, b"after")
+        wait_for(lambda: nodes[1].brokers() is None, "broker 1 to stop giving out its stale metadata", PATIENCE)
         check("broker 1 is down" in health(nodes[2].bootstrap, status=None), "health does not name the broker")
 
         nodes[1].signal(signal.SIGTERM)

@@ -25,6 +25,7 @@
 #include "node/server/control/topic_settings.h"
 #include "node/server/node.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_watch.h"
 #include "node/storage/open_files.h"
 
 /* A broker without any directory is useless, and would run forever if its metadata is on a disk of its own.
@@ -203,6 +204,12 @@ int node_dirs_open(struct node *n, struct directories *found, struct strbuf *err
     if (err) strbuf_addf(error, "%s", why ? why : oerr_text(err));
     free(why);
     return err;
+}
+
+bool node_dirs_hang_with_metadata(const struct node *n) {
+    for (int i = 0; i < n->dirs->logdirs_n; i++)
+        if (logdir_hangs(n->dirs->logdirs[i])) return logdir_hangs(kraft_logdir(n->control->kraft));
+    return false;
 }
 
 /* ---- by name ---- */

@@ -32,6 +32,9 @@ struct node_dirs {
 int node_dirs_open(struct node *n, struct directories *found, struct strbuf *error);
 /* Any thread: the directory that is configured with this path, or to which the path leads; NULL: none. */
 struct logdir *node_dirs_find(const struct node *n, struct kstr path);
+/* Any thread: do the metadata's disk and a disk of partitions hang? Then this node refuses those partitions,
+ * but cannot learn who has taken them over. */
+bool node_dirs_hang_with_metadata(const struct node *n);
 /* Any thread: does cordoned.log.dirs name it? */
 bool log_dir_is_cordoned(struct node *n, const struct logdir *d);
 

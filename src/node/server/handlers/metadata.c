@@ -12,6 +12,7 @@
 #include "kafka/record/own_topics.h"
 #include "node/cluster/image/topic_name.h"
 #include "node/server/control/auto_create.h"
+#include "node/server/control/node_dirs.h"
 #include "node/server/network/arrivals.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/rights.h"
@@ -245,6 +246,12 @@ static void watch_arrival(const struct query *q) {
 }
 
 void handle_metadata(struct request *r, const struct metadata_request *in) {
+    /* Clients prefer a broker that they are connected to, and this one would keep naming itself as leader. */
+    if (node_dirs_hang_with_metadata(r->node) && image_brokers_n(request_image(r)) > 1) {
+        request_fail(r, "the disk of the metadata hangs, so the client must ask another broker");
+        return;
+    }
+
     struct metadata_response *out = request_alloc(r, sizeof *out);
     metadata_response_init(out);
     struct query q = {.request = r, .in = in, .out = out, .image = request_image(r)};
