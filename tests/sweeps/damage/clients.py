@@ -75,7 +75,7 @@ class Clients:
     def create(self, name, configs):
         listed = [{"name": key, "value": str(value)} for key, value in configs.items()]
         asked = {"name": name, "numPartitions": -1, "replicationFactor": -1, "configs": listed}
-        asked["assignments"] = [{"partitionIndex": 0, "brokerIds": [1, 2, 3]}]
+        asked["assignments"] = [{"partitionIndex": 0, "brokerIds": [node.id for node in self.cluster.nodes]}]
         answer = self.insist(None, "CreateTopics", 7, ["TOPIC_ALREADY_EXISTS"], topics=[asked], timeoutMs=10000)["topics"][0]
         if answer["errorCode"]:  # an earlier attempt has succeeded
             answer = self.cluster.wait_for(lambda: self.topics().get(name), f"{name} to be listed")

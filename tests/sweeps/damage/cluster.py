@@ -143,7 +143,11 @@ class Node:
     def ask(self, api, version, **fields):
         """The response, or None if there is none."""
         try:
-            self.connection = self.connection or wire.Connection(self.bootstrap, seconds=15)
+            if not self.connection:
+                # A node that waits for a controller takes connections, and answers nothing.
+                self.connection = wire.Connection(self.bootstrap, seconds=1)
+                self.connection.call("Metadata", 12, topics=[])
+                self.connection.socket.settimeout(15)
             return self.connection.call(api, version, **fields)
         except (OSError, wire.Closed):
             self.disconnect()
@@ -200,9 +204,9 @@ class Node:
 class Cluster:
     """library: synced.c, compiled. supervisor: is told of nodes that end by themselves, and of long waits."""
 
-    def __init__(self, folder, library, supervisor):
+    def __init__(self, folder, library, supervisor, count=3):
         self.folder, self.library, self.supervisor = folder, library, supervisor
-        self.nodes = [Node(self, number) for number in (1, 2, 3)]
+        self.nodes = [Node(self, number) for number in range(1, count + 1)]
 
     def __getitem__(self, number):
         return self.nodes[number - 1]

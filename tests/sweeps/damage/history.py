@@ -1,8 +1,10 @@
 """What clients do before and around a fault. It uses every feature that leaves files in a log directory."""
 
+import itertools
 import time
 
 from sweeps.damage.clients import IDEMPOTENT, OFFSETS, TRANSACTIONS
+from sweeps.damage.supervisor import serve
 
 DAY = 24 * 3600 * 1000
 SMALL = {"internal.segment.bytes": 1500}
@@ -51,11 +53,11 @@ def index_keys(clients, log):
     clients.insist(log.name, "LocateKey", 0, topic=log.name, key=b"hot-0", partitions=[{"toOffset": 1 << 62}])
 
 
-def use_new_cluster(clients):
+def use_new_cluster(clients, topics=TOPICS):
     """Each node leads twice, so each log has several leader epochs, and each node a key index."""
     cluster, logs = clients.cluster, clients.told.logs
-    cluster.wait_for(lambda: all(len((n.ask("Metadata", 12, topics=[]) or {}).get("brokers", ())) == 3 for n in cluster.nodes), "brokers")
-    for name, configs in {**TOPICS, "deleted": {}, "replaced": SMALL}.items():
+    cluster.wait_for(lambda: serve(cluster.nodes), "all nodes to serve")
+    for name, configs in {**topics, "deleted": {}, "replaced": SMALL}.items():
         clients.create(name, configs)
     create_internal_topics(clients)
     clients.write(logs["deleted"])
@@ -63,7 +65,7 @@ def use_new_cluster(clients):
     for log in logs["plain"], logs["compacted"]:
         clients.commit_offset("retired", log)
 
-    for node in 2 * cluster.nodes:
+    for node in itertools.islice(itertools.cycle(cluster.nodes), 6):
         clients.wait_until_in_sync()
         clients.move_leaders(node)
         work(clients, 4)
@@ -71,7 +73,8 @@ def use_new_cluster(clients):
         index_keys(clients, logs["plain"])
 
     clients.delete_records(logs["trimmed"], 25)
-    clients.delete_records(logs["tiered"], 3)
+    if "tiered" in logs:
+        clients.delete_records(logs["tiered"], 3)
     clients.begin("old", transactional_logs(clients)[:1])
     work(clients, 1)
 
@@ -84,7 +87,7 @@ def use_new_cluster(clients):
 
 
 def outlast_retention(clients):
-    """For a node that is down. Tombstones, markers, producers and old segments come and go, and the node misses them."""
+    """Tombstones, markers, producers, old segments and a topic come and go. A node that is down misses them."""
     told, logs = clients.told, clients.told.logs
     for log in (log for log in logs.values() if log.is_compacted):
         resting = [key for key in log.last_offsets() if not key.startswith(b"hot")]
@@ -97,7 +100,7 @@ def outlast_retention(clients):
 
     # All records so far are days old. Those that follow are not.
     told.clock, told.producers_expire = int(time.time() * 1000) - DAY // 2, True
-    for name in ("plain", "tiered"):
+    for name in logs.keys() & {"plain", "tiered"}:
         logs[name].expired_below = logs[name].end
         clients.configure(name, {"retention.ms": DAY})
     for name in ("compacted", "txn-compacted", OFFSETS):

@@ -2,6 +2,7 @@
 
 It judges each topic apart. After a finding it leaves that topic alone, and goes on with the others."""
 
+import re
 import time
 
 from lib import wire
@@ -11,6 +12,7 @@ from sweeps.damage.harm import METADATA, topic_of
 from sweeps.damage.reading import NotYet, Reader, Wrong, batches_of
 
 FEW_LOOKUPS, MANY_LOOKUPS = 2, 30
+ALARM = r"\b(is|are) (damaged|missing|lost)\b"
 
 
 class Judge:
@@ -125,11 +127,12 @@ class Judge:
         self.clients.leaders = {}
 
     def write_everywhere(self, must_succeed=True):
+        led = () if must_succeed else [name for name, p in self.clients.partitions().items() if p["leaderId"] > 0]
         for log in [log for log in self.told.logs.values() if log.name not in self.failed]:
             try:
                 if must_succeed:
                     self.clients.write(log, how=self.random.choice([None, IDEMPOTENT]))
-                else:
+                elif log.name in led:
                     self.clients.try_write(log)
             except Overwritten as e:
                 self.fail(log.name, "an offset is given out twice", e.args[1])
@@ -192,6 +195,12 @@ class Judge:
             first = int(paths[0].stem) if log.is_tiered else 0
             if missing := [at for at in log.required(False) if at >= first and stored.get(at) != log.records[at]]:
                 raise NotYet("a replica's files do not heal", f"{node} lacks {len(missing)} records, from {missing[0]} to {missing[-1]}")
+
+    def check_no_damage_reported(self, node):
+        """For a node whose files nobody has harmed. A false alarm sends its operator to replace a good disk."""
+        lines = node.log.read_text(errors="replace").splitlines()
+        if alarms := [line for line in lines if re.search(ALARM, line)]:
+            self.trial.find("damage is reported, but there is none", str(node), " | ".join(alarms[:3]))
 
     def check_in_sync(self, topic):
         partition = self.clients.partitions().get(topic, {})

@@ -4,12 +4,14 @@ No story takes more than the promises allow: every acknowledged record keeps an 
 damaged. A power cut takes unsynced bytes from other nodes only if every acknowledgement was flushed."""
 
 import itertools
+import pathlib
 import time
 
 from lib.case import run
 from sweeps.damage import history
 from sweeps.damage.cluster import copy_tree
 from sweeps.damage.harm import Harm
+from sweeps.damage.supervisor import serve
 
 ORDERS = ["".join(order) for order in itertools.permutations("123")]
 TRUSTED = 1.2  # seconds; for one second a node sends bytes that it has written or verified without reading them again
@@ -17,12 +19,13 @@ GLANCE = 1.5  # seconds for which clients try a cluster that need not serve them
 
 
 class Stage:
-    """What the stories share. older: earlier copies of the victim's disks."""
+    """What the stories share. used: what prepare() has made. older: earlier copies of the victim's disks."""
 
-    def __init__(self, trial, judge, supervisor, victim, older):
+    def __init__(self, trial, judge, supervisor, victim, used):
         self.trial, self.dice, self.judge, self.supervisor = trial, trial.dice, judge, supervisor
         self.clients, self.cluster, self.logs = judge.clients, judge.cluster, judge.told.logs
-        self.victim, self.older = victim, older
+        self.victim, self.older_program = victim, used.older_program
+        self.older = [pathlib.Path(used.folder, str(victim.id), "disks")]
         self.is_flushed, self.is_mixed = self.dice.made["flushed"] == "yes", self.dice.made["upgrading"] == "yes"
 
     def warm_up(self, leader=None):
@@ -172,6 +175,24 @@ def absence(stage):
         stage.start(node)
 
 
+def downgrade(stage):
+    """No damage. The previous release takes the victim's directories back, changes them, and hands them over again."""
+    node, program = stage.victim, stage.victim.program
+    stage.warm_up()
+    stage.halt([node], "stop")
+    node.program = stage.older_program
+    stage.start(node)
+    stage.clients.wait_until_in_sync()
+    if stage.dice.chance("older-leads", 5):
+        stage.clients.move_leaders(node)
+    history.outlast_retention(stage.clients)
+
+    stage.halt([node], stage.dice.pick("halt", ["stop", "kill"]))
+    node.program = program
+    stage.start(node)
+    stage.judge.suspects = {(node, name) for name in stage.logs}
+
+
 def move(stage):
     """No damage. Each log of the victim moves to its other directory, and the victim may halt meanwhile."""
     node = stage.victim
@@ -211,8 +232,7 @@ def unclean_election(stage):
             stage.start(node)
 
     def all_have_leaders():
-        answer = intact.ask("Metadata", 12, topics=[])
-        if not answer or {broker["nodeId"] for broker in answer["brokers"]} != {intact.id, stage.victim.id}:
+        if not serve([intact, stage.victim]):
             return False
         leaderless = [f"{name}:0" for name, p in stage.clients.partitions(intact).items() if p["leaderId"] in (-1, leader.id)]
         if leaderless:
@@ -224,5 +244,5 @@ def unclean_election(stage):
     stage.start(leader)
 
 
-STORIES = {story.__name__.replace("_", "-"): story for story in (damage, outage, absence, move, unclean_election)}
-WEIGHTED = ["damage"] * 20 + ["outage"] * 3 + ["absence", "move", "unclean-election"]
+STORIES = {story.__name__.replace("_", "-"): story for story in (damage, outage, absence, downgrade, move, unclean_election)}
+WEIGHTED = ["damage"] * 20 + ["outage"] * 3 + ["absence", "downgrade", "move", "unclean-election"]

@@ -31,8 +31,20 @@ def complaint(node):
     return " | ".join([line for line in lines if not re.search(r"\b(INFO|WARN)\b", line)][-3:] or lines[-2:])
 
 
+def serve(nodes):
+    """Does each of them list all of them as brokers?"""
+    answers = [node.ask("Metadata", 12, topics=[]) for node in nodes]
+    return all(answer and {broker["nodeId"] for broker in answer["brokers"]} >= {node.id for node in nodes} for answer in answers)
+
+
+def replace_disks(node, directories):
+    for directory in directories:
+        shutil.rmtree(directory, ignore_errors=True)
+    node.format()
+
+
 class Supervisor:
-    """harm: the Harm of the only node that may end. refused: that node, once it has refused to start."""
+    """harm: the Harm of the only node that may end. refused: that node, while it refuses to start."""
 
     def __init__(self, trial):
         self.trial, self.harm, self.refused = trial, None, None
@@ -62,9 +74,22 @@ class Supervisor:
         self.trial.find(symptom, str(self.harm.node), message)
 
     def on_long_wait(self):
+        if self.refused:
+            self.replace_refused_disks(self.refused)
+        elif self.harm and self.harm.node.is_running():
+            self.restart_if_offline(self.harm.node)
+
+    def replace_refused_disks(self, node):
+        """Only when the other two nodes are a cluster again, as an operator would see to."""
+        if serve(node.cluster.others(node)):
+            self.trial.step(f"{node} gets new disks")
+            replace_disks(node, node.directories)
+            self.refused, self.has_new_disks = None, True
+            node.start()
+
+    def restart_if_offline(self, node):
         """A node with two directories goes on without one of them, until it is restarted."""
-        node = self.harm and self.harm.node
-        answer = node and node.is_running() and node.ask("DescribeLogDirs", 4, topics=[])
+        answer = node.ask("DescribeLogDirs", 4, topics=[])
         offline = [result["logDir"] for result in answer["results"] if result["errorCode"]] if answer else []
         if not offline:
             return
@@ -73,28 +98,6 @@ class Supervisor:
         self.trial.step(f"{node} is restarted, because a directory is offline" + ", with a new disk" * self.was_offline)
         node.cluster.halt([node], "stop")
         if self.was_offline:
-            self.replace_disks(node, offline)
+            replace_disks(node, offline)
         self.was_offline = True
         node.start()
-
-    @staticmethod
-    def replace_disks(node, directories):
-        for directory in directories:
-            shutil.rmtree(directory, ignore_errors=True)
-        node.format()
-
-    def wait_until_all_serve(self, cluster):
-        """New disks come only when the other two nodes are a cluster again, as an operator would see to."""
-
-        def serve(nodes):
-            answers = [node.ask("Metadata", 12, topics=[]) for node in nodes]
-            return all(answer and {b["nodeId"] for b in answer["brokers"]} >= {node.id for node in nodes} for answer in answers)
-
-        cluster.wait_for(lambda: self.refused or serve(cluster.nodes), "all nodes to serve")
-        if self.refused:
-            cluster.wait_for(lambda: serve(cluster.others(self.refused)), "the two intact nodes to serve")
-            self.trial.step(f"{self.refused} gets new disks")
-            self.replace_disks(self.refused, self.refused.directories)
-            self.has_new_disks = True
-            self.refused.start()
-            cluster.wait_for(lambda: serve(cluster.nodes), "the node with new disks to serve")

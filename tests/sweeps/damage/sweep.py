@@ -15,7 +15,7 @@ from sweeps.damage import history, stories
 from sweeps.damage.clients import Clients, Overwritten
 from sweeps.damage.cluster import Cluster, Stuck, copy_tree
 from sweeps.damage.judge import Judge
-from sweeps.damage.supervisor import Crashed, Supervisor
+from sweeps.damage.supervisor import Crashed, Supervisor, serve
 from sweeps.damage.told import Told
 from sweeps.runner import Trial
 
@@ -41,7 +41,7 @@ def prepare(folder):
     run(["cc", "-shared", "-fPIC", "-O1", "-o", library, os.path.join(os.path.dirname(__file__), "synced.c")])
     used = Used(os.path.join(folder, "used"), Told(clock=int(time.time() * 1000) - 3 * history.DAY), library, find_older_program())
     if not used.older_program:
-        print("no case upgrades a cluster: OLDER_OTTLA names no earlier release")
+        print("no case mixes versions: OLDER_OTTLA names no earlier release")
 
     with Cluster(used.folder, library, Supervisor(Trial(None, folder))) as cluster:
         for node in cluster.nodes:
@@ -77,8 +77,7 @@ def configure(cluster, victim, used, dice, story):
     for node in cluster.nodes:
         node.configure(settings)
 
-    # Any seed makes the same other choices with and without an older program.
-    if dice.chance("upgrading", 1 if used.older_program and story != "unclean-election" else 0):
+    if dice.chance("upgrading", 1 if used.older_program and story not in ("downgrade", "unclean-election") else 0):
         for node in cluster.others(victim)[: dice.pick("older-nodes", [1, 2])]:
             node.program = used.older_program
 
@@ -87,19 +86,20 @@ def run_case(used, trial):
     dice, folder, supervisor = trial.dice, os.path.join(trial.folder, "cluster"), Supervisor(trial)
     copy_tree(used.folder, folder)
     with Cluster(folder, used.library, supervisor) as cluster:
-        story = dice.pick("story", stories.WEIGHTED)
+        story = dice.pick("story", [name for name in stories.WEIGHTED if used.older_program or name != "downgrade"])
         victim = cluster[dice.pick("victim", [3] if story == "move" else [1, 2, 3])]
         configure(cluster, victim, used, dice, story)
         judge = Judge(trial, Clients(cluster, used.told, dice.stream("clients")))
-        older = [os.path.join(used.folder, str(victim.id), "disks")]
 
         try:
             for node in cluster.nodes:
                 node.start()
             judge.clients.wait_until_in_sync()
-            stories.STORIES[story](stories.Stage(trial, judge, supervisor, victim, older))
-            supervisor.wait_until_all_serve(cluster)
+            stories.STORIES[story](stories.Stage(trial, judge, supervisor, victim, used))
+            cluster.wait_for(lambda: serve(cluster.nodes), "all nodes to serve")
             judge.verdict(victim)
+            if story != "damage":
+                judge.check_no_damage_reported(victim)
             trial.step("judged")
         except Stuck as e:
             trial.find("no progress", "waiting for", str(e))
