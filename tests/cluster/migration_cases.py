@@ -24,5 +24,10 @@ def upgrade_from_format_2():
     mixture("upgrade-4f8fa60")
 
 
+@case(seconds=1800, needs=("python",), alone=True)
+def upgrade_from_format_3():
+    mixture("upgrade-68f5cccf")
+
+
 if __name__ == "__main__":
     main()

@@ -54,6 +54,7 @@ ALWAYS_SLOW += ("copies/remote_read_s3",)
 ALWAYS_SLOW += ("server/loops",)
 IN_EVERY_SHARE = ("nodes/commit", "server/released")
 BY_HAND = ("apps", "cluster/coordinators", "cluster/migration", "cluster/secured", "sql/engine/declarations-are-those-of-the-header")
+BY_HAND += ("cluster/handover/the-previous-release-stops", "cluster/handover/the-previous-release-is-killed")  # they build it
 
 TIMES = times.read(times.RECORDED)
 

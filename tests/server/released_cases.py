@@ -51,7 +51,8 @@ def state_of_format_2(port):
     }
 
 
-def state(port):
+def state(node):
+    port = node.port
     topics = [line.split()[0] for line in ask(port, "topic", "list").splitlines() if line.strip()]
     topics = [t for t in topics if not t.startswith(("__", "TOPIC", "NAME"))]
     return {
@@ -60,6 +61,7 @@ def state(port):
         "configs": {t: json.loads(ask(port, "config", "describe", "topic", t, "--json")) for t in topics},
         "groups": json.loads(ask(port, "group", "describe", "--json")),
         **(state_of_format_2(port) if "keyed" in topics else {}),
+        **({"audit": ask(port, "audit", "--since", "2020-01-01", "--json").splitlines()} if node.has_audit_log else {}),
     }
 
 
@@ -73,6 +75,7 @@ class Released(Broker):
         with open(os.path.join(folder, "server.properties"), encoding="ascii") as f:
             text = f.read()
         super().__init__("ottla", folder)
+        self.has_audit_log = os.path.exists(os.path.join(self.data, ".ottla-audit"))  # came with format 3
         self.temporary, self.formatted_by = True, "ottla"
         text = re.sub(r":\d+", f":{self.controller_port}", text).replace("@DIR@", folder).replace("@PORT@", str(self.port))
         with open(self.properties, "w", encoding="ascii") as f:
@@ -87,10 +90,10 @@ def opens_whole(how):
             wanted = json.load(f)
         with Released(archive) as node:
             node.start()
-            equal(state(node.port), wanted, f"what {os.path.basename(archive)} holds")
+            equal(state(node), wanted, f"what {os.path.basename(archive)} holds")
             node.kill()
             node.start()
-            equal(state(node.port), wanted, "the same after it was opened and killed")
+            equal(state(node), wanted, "the same after it was opened and killed")
 
 
 @case(needs=())
@@ -115,7 +118,7 @@ def record(program):
             node.start()
             os.environ["OTTLA"] = today
             with open(target, "w", encoding="utf-8") as f:
-                json.dump(state(node.port), f, indent=1, sort_keys=True)
+                json.dump(state(node), f, indent=1, sort_keys=True)
                 f.write("\n")
 
 

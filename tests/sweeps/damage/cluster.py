@@ -80,6 +80,12 @@ def ports_of(number):
     return free_port(), free_port()
 
 
+def build_library(folder):
+    library = os.path.join(folder, "synced.so")
+    run(["cc", "-shared", "-fPIC", "-O1", "-o", library, os.path.join(os.path.dirname(__file__), "synced.c")])
+    return library
+
+
 def copy_tree(source, target):
     run(["cp", "--archive", "--sparse=always", source, target])
 
@@ -202,7 +208,7 @@ class Node:
 
 
 class Cluster:
-    """library: synced.c, compiled. supervisor: is told of nodes that end by themselves, and of long waits."""
+    """library: from build_library(). supervisor: is told of nodes that end by themselves, and of long waits."""
 
     def __init__(self, folder, library, supervisor, count=3):
         self.folder, self.library, self.supervisor = folder, library, supervisor

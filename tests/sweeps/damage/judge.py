@@ -12,7 +12,8 @@ from sweeps.damage.harm import METADATA, topic_of
 from sweeps.damage.reading import NotYet, Reader, Wrong, batches_of
 
 FEW_LOOKUPS, MANY_LOOKUPS = 2, 30
-ALARM = r"\b(is|are) (damaged|missing|lost)\b"
+# The checkpoint of high watermarks is not synced, so a power cut may really damage it.
+ALARM = r"(?<!replication-offset-checkpoint) (is|are) (damaged|missing|lost)\b"
 
 
 class Judge:

@@ -10,10 +10,10 @@ import time
 import typing
 
 from lib.broker import ottla_binary
-from lib.case import Failure, run
+from lib.case import Failure
 from sweeps.damage import history, stories
 from sweeps.damage.clients import Clients, Overwritten
-from sweeps.damage.cluster import Cluster, Stuck, copy_tree
+from sweeps.damage.cluster import Cluster, Stuck, build_library, copy_tree
 from sweeps.damage.judge import Judge
 from sweeps.damage.supervisor import Crashed, Supervisor, serve
 from sweeps.damage.told import Told
@@ -37,8 +37,7 @@ def find_older_program():
 
 @contextlib.contextmanager
 def prepare(folder):
-    library = os.path.join(folder, "synced.so")
-    run(["cc", "-shared", "-fPIC", "-O1", "-o", library, os.path.join(os.path.dirname(__file__), "synced.c")])
+    library = build_library(folder)
     used = Used(os.path.join(folder, "used"), Told(clock=int(time.time() * 1000) - 3 * history.DAY), library, find_older_program())
     if not used.older_program:
         print("no case mixes versions: OLDER_OTTLA names no earlier release")
