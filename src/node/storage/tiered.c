@@ -310,23 +310,40 @@ static int drop_segments(struct log *l, int count, int64_t now_ms) {
     return 0;
 }
 
+/* Appends must not wait for the disk, so the note is written without the lock. The log may start over
+ * meanwhile, and write a note of its own. So this one has another name until the lock shows that it still
+ * holds. OE_AGAIN: it does not. */
+static int note_drop(struct log *l, const struct lineage *lineage, int64_t to) {
+    char dir[LOG_PATH], note[NOTE_PATH], next[NOTE_PATH + sizeof ".next"];
+    log_lock(l);
+    struct fs *fs = log_fs(l);
+    log_path(l, dir);
+    note_path(l, note);
+    log_unlock(l);
+
+    snprintf(next, sizeof next, "%s.next", note);
+    int err = write_note(fs, next, lineage->start, to);
+    if (err) return err;
+
+    log_lock(l);
+    bool holds = !l->deleted && l->open && count_droppable(l, lineage, to);
+    err = holds ? fs_rename(fs, next, note) : fs_unlink(fs, next);
+    log_unlock(l);
+    if (!err && !holds) err = OE_AGAIN;
+    return err ? err : fs_sync_dir(fs, dir);
+}
+
 /* Invariants 1 and 3. A crash may end the deletion after any segment, so each needs its snapshot. */
 static int prepare_drop(struct log *l, const struct lineage *lineage, int64_t to,
                         const _Atomic bool *cancelled, int64_t now_ms) {
-    char note[NOTE_PATH];
     int err = 0;
     for (int64_t offset = lineage->local_start; !err && offset < to;)
         err = secure_next_snapshot(l, &offset, cancelled, now_ms);
     if (!err) err = log_flush(l, now_ms);
     if (err) return err;
 
-    log_lock(l);
-    struct fs *fs = log_fs(l);
-    note_path(l, note);
-    log_unlock(l);
-
     /* Only the deletion can help a full disk. */
-    err = write_note(fs, note, lineage->start, to);
+    err = note_drop(l, lineage, to);
     return err == OE_NOSPC ? 0 : err;
 }
 

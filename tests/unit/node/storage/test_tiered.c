@@ -94,6 +94,32 @@ static int start_over(struct copy *c) {
     return log_start_over(c->l, &lineage, NULL, 0, COPY_NOW);
 }
 
+/* Called in each operation of the disk. Acts while a note is being written under a name of its own. */
+static void start_over_meanwhile(void *copy, bool sync) {
+    static bool done;
+    struct copy *c = copy;
+    bool writes_note =
+        copy_has_file(c, "/d/t-0/.ottla-remote.tmp") || copy_has_file(c, "/d/t-0/.ottla-remote.next.tmp");
+    if (done || !sync || !writes_note) return;
+    done = true;
+    assert_int_equal(start_over(c), 0);
+}
+
+static void a_drop_keeps_out_of_the_way_of_starting_over(void **state) {
+    struct copy *c = tiered_log();
+    sim_disk_in_machine(c->disk, &(struct sim_disk_machine){.takes = start_over_meanwhile, .arg = c});
+    assert_int_equal(drop(c, 15), 0);
+    sim_disk_in_machine(c->disk, &(struct sim_disk_machine){0});
+    check_starts(c, 0, 40);
+
+    int64_t from, to;
+    copy_stop(c, STOP_POWER_CUT);
+    copy_start(c);
+    log_left_to_store(c->l, &from, &to);
+    assert_true(from == 0 && to == 40);
+    copy_destroy(c);
+}
+
 /* Whatever is left, the log starts at 0, and knows the epochs below its local start. */
 static void fail_at_every_point(int step(struct copy *c), int64_t local_start) {
     for (int cut = 0; cut < 2; cut++)
@@ -336,6 +362,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_start_outlives_every_kind_of_stop),
                                        cmocka_unit_test(retention_is_not_the_logs_business),
                                        cmocka_unit_test(another_history_is_not_dropped),
+                                       cmocka_unit_test(a_drop_keeps_out_of_the_way_of_starting_over),
                                        cmocka_unit_test(dropping_fails_at_every_point),
                                        cmocka_unit_test(starting_over_fails_at_every_point),
                                        cmocka_unit_test(only_whole_segments_are_exported),
