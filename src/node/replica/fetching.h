@@ -50,6 +50,7 @@ struct follow {
     int32_t last_epoch;           /* epoch of the record before offset; -1: there is none */
     struct comparison comparison; /* while it runs, the fetches are for that */
     struct purge_evidence evidence;
+    bool knows_rebuild_end; /* this leader has told its end to a log that lacks files */
     int32_t backoff_ms;
     struct timer timer;
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */

@@ -23,6 +23,7 @@
 #include "node/storage/repair/aside.h"
 #include "node/storage/producers/eras.h"
 #include "node/storage/log.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/rewinds.h"
 
@@ -168,13 +169,6 @@ static int open_log(struct follow *f, int64_t now_ms) {
     struct log *log = f->replica->log;
     int err = replica_open(f->replica, now_ms);
 
-    if (!err && log_lacks_files(log)) {
-        LOG_WARN("replica", "%s: files were removed after a crash: rebuilding the log from broker %d",
-                 log_name(log), f->link->leader);
-        log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
-        err = log_truncate_fully(log, 0, now_ms);
-    }
-
     /* Only the leader from which the log was copied could have removed the doubt. */
     if (!err && f->replica->gaps_in_doubt && !f->evidence.first_copy && !is_counted_on(f))
         err = fetch_anew(f, "its copy may lack tombstones or transaction markers");
@@ -190,13 +184,19 @@ static int open_log(struct follow *f, int64_t now_ms) {
     return err;
 }
 
-/* With the log's lock held. R-248. A log cannot always tell that its first segments were removed
- * (storage/directory/segment_list.h). Its leader's start shows it, unless each replica deletes segments by
- * itself. */
+/* With the log's lock held. R-248. A log without checksums cannot tell that its first segments were removed.
+ * Its leader's start shows it, unless each replica deletes segments by itself. */
 static bool may_lack_beginning(const struct log *log) {
     const struct log_config *config = log_config(log);
     bool expires = config->cleanup_delete && (config->retention_ms >= 0 || config->retention_bytes >= 0);
     return log_start_offset(log) > 0 && !expires && !config->remote_storage;
+}
+
+/* With the log's lock held. R-248. A log that lacks files starts over only when a leader has answered, and
+ * learns from each leader how far it has to come. */
+static bool must_ask_for_rebuild(const struct follow *f) {
+    const struct log *log = f->replica->log;
+    return log_must_rebuild(log) || (log_lacks_files(log) && !f->knows_rebuild_end);
 }
 
 void follow_begin(struct follow *f) {
@@ -215,6 +215,7 @@ void follow_begin(struct follow *f) {
     int err = follows ? open_log(f, loop_wall(f->fetcher->loop)) : 0;
     if (follows && !err && f->checks_start)
         f->checks_start = may_lack_beginning(p->log) || role_missed_rewind(p);
+    if (follows && !err && must_ask_for_rebuild(f)) f->checks_start = true;
     if (follows && !err && !f->checks_start) {
         purges_begin_fetching(&f->evidence, p, f->link->losses);
         find_position(f);
@@ -324,7 +325,6 @@ static int append_records(struct follow *f, const struct krecords *records) {
     struct log *log = f->replica->log;
     int64_t now_ms = loop_wall(f->fetcher->loop);
     ASSERT(still_follows(f) && f->offset == log_end_offset(log));
-    if (logdir_is_full(log_dir(log))) return OE_INVALID; /* there may be room later */
 
     struct log_append_result result;
     struct log_append_args args = {.bytes = (uint8_t *)(uintptr_t)records->p,
@@ -342,7 +342,8 @@ static int append_records(struct follow *f, const struct krecords *records) {
 
     /* The batches before an invalid one are good, and are written. */
     int write_err = log_write_queue(log, now_ms);
-    return write_err ? write_err : err;
+    if (write_err) err = write_err;
+    return err == OE_NOSPC && !log_is_offline(log) ? OE_INVALID : err; /* there may be room later */
 }
 
 /* The high watermark never goes back: what was committed stays so. */
@@ -422,6 +423,10 @@ static int apply_to_log(struct follow *f, const struct fetch_response_partition_
         if (purges_judge(&f->evidence, f->replica, r, f->link->losses) == GAPS_HARMFUL)
             return handle_missed_purge(f, "the leader may have removed tombstones or markers that it lacks");
         err = append_records(f, &r->records);
+
+        /* DeleteRecords must also free a disk that is too full for new records. */
+        if (err == OE_INVALID && logdir_is_full(log_dir(f->replica->log)))
+            adopt_leader_offsets(f, r->high_watermark, r->log_start_offset);
         if (err) return err;
     }
 
@@ -607,6 +612,25 @@ static int fit_to_leader(struct follow *f, int64_t now_ms) {
     return log_truncate_fully(log, f->leader_start, now_ms);
 }
 
+/* With the log's lock held. R-248 */
+static int rebuild_log(struct follow *f, int64_t now_ms) {
+    struct log *log = f->replica->log;
+    bool starts_over = log_must_rebuild(log);
+    int err = 0;
+    if (starts_over && cuts_committed(f, f->leader_end))
+        err = save_tail(f, f->leader_end, true, "the leader's log ends there");
+    if (!err) err = log_rebuild(log, f->leader_end, now_ms);
+    if (err) return err;
+
+    f->knows_rebuild_end = true;
+    if (!starts_over) return 0;
+    LOG_WARN("replica", "%s: files are missing: rebuilding the log from broker %d", log_name(log),
+             f->link->leader);
+    comparison_end(&f->comparison);
+    if (role_missed_rewind(f->replica)) log_note_rewind(log, f->replica->last_rewind);
+    return 0;
+}
+
 /* With the log's lock held. */
 static int check_start(struct follow *f, int64_t now_ms) {
     struct replica *p = f->replica;
@@ -614,6 +638,8 @@ static int check_start(struct follow *f, int64_t now_ms) {
     f->checks_start = false;
     int err = replica_open(p, now_ms);
     if (err) return err;
+
+    if (log_lacks_files(log)) return rebuild_log(f, now_ms);
 
     bool missed_rewind = role_missed_rewind(p);
     if (!missed_rewind && (!may_lack_beginning(log) || log_start_offset(log) <= f->leader_start)) return 0;

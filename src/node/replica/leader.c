@@ -21,6 +21,7 @@
 #include "node/replica/isr.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
+#include "node/storage/repair/loss.h"
 
 enum { NEVER = -1, REFUSED_MS = 50, EXPECTED_MS = 500, ISR_TEXT = 256, LAG_TEXT = 240 };
 
@@ -404,7 +405,8 @@ bool leading_look_for_laggards(struct replica *p, int64_t now_ms) {
     struct leading *l = p->leading;
     int64_t end = log_end_offset(p->log);
     if (!l) return false;
-    if (log_is_incomplete(p->log)) return true; /* it answers no fetch, which is not the followers' fault */
+    if (log_may_lack_records(p->log))
+        return true; /* it answers no fetch, which is not the followers' fault */
 
     /* Time, or a fence, may have ended the wait for a follower that is not in sync, and no other event may
      * ever report that. */

@@ -19,6 +19,7 @@
 #include "node/replica/role.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/directory/logdir.h"
 
 enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
@@ -77,7 +78,7 @@ int16_t replica_check_leader(const struct replica *p, int32_t epoch) {
 int replica_open(struct replica *p, int64_t now_ms) {
     bool was_open = log_is_open(p->log);
     int err = !was_open ? log_open(p->log, now_ms) : log_is_offline(p->log) ? OE_OFFLINE : 0;
-    if (!err && p->leads && log_is_incomplete(p->log)) return OE_NOT_LEADER;
+    if (!err && p->leads && log_may_lack_records(p->log)) return OE_NOT_LEADER;
 
     /* Retention and others open logs, too, and know no high watermark but that of the file. */
     bool known = (was_open && p->opened);
@@ -338,7 +339,7 @@ bool replica_enough_in_sync(const struct replica *p) { return p->isr_n >= least_
 void replica_move_mark(struct replica *p) {
     struct log *log = p->log;
     int64_t to = log_end_offset(log);
-    if (log_is_incomplete(log)) return;
+    if (log_may_lack_records(log)) return;
     if (log_flush_needed(log)) {
         to = log_flushed_offset(log);
         want_flush(p);

@@ -443,6 +443,15 @@ void replicas_moved(struct replicas *rs, struct replica *p) {
     fetchers_send(rs->fetchers);
 }
 
+void replicas_follow_again(struct replicas *rs, struct replica *p) {
+    int32_t epoch, leader = replica_led_by(p, &epoch);
+    if (leader < 0 || leader == rs->node_id || p->removed) return;
+
+    fetchers_forget(rs->fetchers, p);
+    fetchers_follow(rs->fetchers, p, leader, epoch, STANDING_COUNTED_ON);
+    fetchers_send(rs->fetchers);
+}
+
 void replicas_load(struct replicas *rs, const struct image *image) {
     struct arena a;
     size_t n = 0;

@@ -134,6 +134,8 @@ void replicas_spread(struct replicas *rs, const struct image *image, int fetcher
 
 /* Control thread: the replica's log has moved to another directory. */
 void replicas_moved(struct replicas *rs, struct replica *p);
+/* If p follows, its fetcher looks at its log again, which has changed by itself. On the control thread. */
+void replicas_follow_again(struct replicas *rs, struct replica *p);
 
 /* Any thread: counts since the start. */
 struct replicas_view {

@@ -104,9 +104,6 @@ static int16_t serve_partition(struct replica *p, const struct serve_request *q,
     if (!error) error = error_of(replica_open(p, q->wall_ms));
     if (error) return error;
 
-    /* The follower may lead next, and this replica is in sync then: it must not start over. */
-    if (log_lacks_files(log)) log_keep_gaps(log);
-
     /* The fetch offset counts as progress only if the follower's log is a prefix of ours. */
     report_offsets(log, a);
     int64_t cut_to = p->mirror ? leading_pending_cut(p, q->from.id, q->from.offset) : -1;
@@ -126,8 +123,8 @@ static int16_t serve_partition(struct replica *p, const struct serve_request *q,
     a->more = offset < end;
     if (!a->more || is_held_back(p, q)) return KERR_NONE;
 
-    /* No cleaner can have overtaken a follower that is counted on. That of a mirror may still be behind, after
-     * a comparison has made it cut its log. */
+    /* No cleaner can have overtaken a follower that is counted on. That of a mirror may still be behind,
+     * after a comparison has made it cut its log. */
     a->tells_purges = offset < a->high_watermark;
     a->purges = p->purges;
     if (a->tells_purges && leading_counts_on(p, q->from.id)) a->purges.end = 0;

@@ -5,10 +5,10 @@
  * whole queue to the file in one call, and only then moves the log end. Recovery relies on the order of what
  * follows a write:
  *   1. the batches are in the .log
- *   2. aborted transactions are in the .txnindex
- *   3. epochs are in a file (epochs.h); those of a log with other replicas even before the write
+ *   2. aborted transactions are in the .txnindex, and its sum is in the checksums
+ *   3. epochs are in Kafka's file or its note (epochs.h); in the checksums even before the write
  *   4. entries of the time index, then of the offset index, are in their files
- *   5. perhaps there is a producer snapshot
+ *   5. perhaps the checksums cover the batches, and there is a producer snapshot
  *
  * So every batch that the offset index on disk names is in the log, and everything after its last entry is
  * found by reading the tail.
@@ -26,11 +26,12 @@
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
-#include "node/storage/repair/damage.h"
+#include "node/storage/repair/damage_internal.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/keys/key_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/directory/reserve.h"
 #include "node/storage/producers/shared_ids.h"
 
@@ -52,8 +53,10 @@ static int make_directory(struct log *l) {
     l->open->dir_unsynced = true;
 
     err = logdir_has_gone(l->dir, l->name) ? log_begin_anew(l) : 0;
-    if (err) return err;
-    return write_marks_add(l);
+    if (!err) err = write_marks_add(l);
+    if (!err) err = loss_save(l);
+    logdir_update_manifest_soon(l->dir);
+    return err;
 }
 
 static int add_active_segment(struct log *l, int64_t base, int64_t now_ms) {
@@ -112,7 +115,7 @@ static bool roll_due(struct log *l, uint32_t bytes, int64_t max_timestamp, int64
     if (last_offset - s->base > INT32_MAX) return true;
     if (!size) return false;
 
-    if (size + bytes > (uint64_t)config->segment_bytes) return true;
+    if (size + bytes > (uint64_t)log_segment_limit(l)) return true;
     if (s->files->offsets.count >= (uint32_t)config->segment_index_bytes / OFFSET_ENTRY) return true;
     /* The time index needs room for the last entry, which segment_finish adds. */
     if (s->files->times.count + 1 >= (uint32_t)config->segment_index_bytes / TIME_ENTRY) return true;
@@ -129,7 +132,8 @@ static int finish_active(struct log *l) {
     struct segment *s = log_active(l);
     int err = segment_index(l, s);
     if (!err) segment_max_timestamp(l, s, &err);
-    if (!err) err = log_persist(l, false);
+    if (!err) err = log_flush_index(l, s);
+    l->open->unpersisted = 0;
     if (!err) err = segment_finish(l, s);
     if (!err) err = segment_trim(l, s);
     return err;
@@ -144,7 +148,9 @@ int log_roll_at(struct log *l, int64_t base, int64_t now_ms) {
     if (o->count) {
         ASSERT(base > log_active(l)->base && base >= l->end);
         err = finish_active(l);
+        if (!err && base > l->end) err = checksums_allow_gap(l);
         if (err) return err;
+        checksums_touch(l, log_active(l));
     }
 
     /* With a snapshot at its base, the new segment can be recovered without reading the older ones. */
@@ -157,7 +163,20 @@ int log_roll_at(struct log *l, int64_t base, int64_t now_ms) {
 
     o->rolled = true;
     logdir_flush_at(l, log_flush_due(l));
-    return add_active_segment(l, base, now_ms);
+    err = add_active_segment(l, base, now_ms);
+    return err ? err : checksums_save(l);
+}
+
+int log_skip_to(struct log *l, int64_t offset, int64_t now_ms) {
+    ASSERT(offset > l->end && !l->open->queued);
+    int err = log_prepare(l, now_ms);
+    if (!err) err = log_roll_at(l, offset, now_ms);
+    if (err) return log_failed(l, err, "rolling");
+
+    l->end = l->open->next_offset = offset;
+    write_marks_note(l);
+    log_check(l);
+    return 0;
 }
 
 int log_roll(struct log *l, int64_t now_ms) {
@@ -221,6 +240,15 @@ static int open_txn_index(struct log *l, const uint8_t *b, size_t n) {
     return segment_open_aborts(l, log_active(l), &l->open->txn_index);
 }
 
+/* A log may end in a gap, after a truncation. */
+static bool leaves_gap(const struct log *l, const uint8_t *batch) {
+    const struct segment *s = log_active(l);
+    const struct offset_sums *sums = &s->sums.offsets;
+    int64_t due = l->open->next_offset;
+    if (!l->open->queued && sums->size == s->size) due = s->base + sums->end;
+    return batch_magic(batch) >= 2 && batch_base_offset(batch) > due;
+}
+
 /* Makes room in the queue and the segment for a batch of n bytes. Whatever must be opened for it is opened
  * here: later the producers know of it, and it cannot be refused any more. */
 static int make_room(struct log *l, const uint8_t *batch, size_t n, int64_t first, int64_t last,
@@ -231,6 +259,7 @@ static int make_room(struct log *l, const uint8_t *batch, size_t n, int64_t firs
 
     /* An empty segment whose base is too far below what comes is replaced. */
     if (rolls && (log_active(l)->size || first > log_active(l)->base)) err = log_roll_at(l, first, now_ms);
+    if (!err && leaves_gap(l, batch)) err = checksums_allow_gap(l);
     if (!err) err = make_room_in_index(l);
     if (!err) err = open_txn_index(l, batch, n);
     return err;
@@ -288,6 +317,11 @@ int log_flush_index(struct log *l, struct segment *s) {
 int log_persist(struct log *l, bool snapshot) {
     struct log_open *o = l->open;
     int err = log_flush_index(l, o->count ? log_active(l) : NULL);
+    if (!err && o->count && o->unpersisted) {
+        checksums_touch(l, log_active(l));
+        checksums_close_gaps(l);
+    }
+    if (!err) err = checksums_save(l);
     if (err) return err;
     o->unpersisted = 0;
     if (!snapshot) return 0;
@@ -399,8 +433,10 @@ static int write_queue(struct log *l, int64_t now_ms) {
     /* Steps 1 and 2. */
     int err = segment_open(l, s, true);
     if (!err) err = write_batches(l, now_ms);
-    if (!err && o->aborts.n) err = aborts_append(o->txn_index, o->aborts.at, o->aborts.n);
+    if (!err && o->aborts.n) err = segment_append_aborts(s, o->txn_index, o->aborts.at, o->aborts.n);
     if (err) return err;
+    log_age_writes(l);
+    bool has_aborts = o->aborts.n > 0;
     if (l->config->flush_messages == 1) journal_note_write(l, s);
 
     uint32_t size_before = s->size, bytes = o->queued_bytes;
@@ -416,7 +452,9 @@ static int write_queue(struct log *l, int64_t now_ms) {
     write_marks_note(l);
     log_drop_queue(l);
 
-    return persist_if_due(l, bytes, batches);
+    /* Without a descriptor the sum falls behind, and a recovery rebuilds the index. */
+    err = has_aborts ? checksums_save_aborts(l, s) : 0;
+    return err && err != OE_DESCRIPTORS ? err : persist_if_due(l, bytes, batches);
 }
 
 int log_write_queue(struct log *l, int64_t now_ms) {
@@ -436,10 +474,11 @@ int log_write_queue(struct log *l, int64_t now_ms) {
     return 0;
 }
 
-/* The records below `end` are about to be queued. A log with other replicas saves their epoch before it
- * writes them (log_set_replicated). */
+/* The records below `end` are about to be queued. Their epoch is saved first, so that it proves theirs. With
+ * other replicas it is noted too, for a process that cannot use the checksums (log_set_replicated). */
 static int note_new_epoch(struct log *l, int64_t end) {
-    if (epochs_are_noted(&l->open->epochs, end) || !l->replicated) return 0;
+    int err = l->open->epochs.saved ? 0 : checksums_save(l);
+    if (err || epochs_are_noted(&l->open->epochs, end) || !l->replicated) return err;
     return log_flush_index(l, NULL);
 }
 
@@ -597,7 +636,7 @@ int log_append(struct log *l, const struct log_append_args *args, struct log_app
     }
     int err = log_prepare(l, args->now_ms);
     if (err) return io_fault(l, result, err, "opening");
-    if (log_is_incomplete(l))
+    if (log_may_lack_records(l))
         return reject_batch(result, FAULT_IO, "the log is damaged, and waits for its repair");
     struct log_open *o = l->open;
     result->log_start = log_start_offset(l);
@@ -667,8 +706,8 @@ static int adopt_batch_epoch(struct log *l, const uint8_t *batch) {
 
     bool began_in_gap =
         batch_base_offset(batch) > o->next_offset && epochs_latest(&o->epochs) != latest_before;
-    if (o->epochs.taken || began_in_gap) return log_flush_index(l, NULL);
-    return note_new_epoch(l, batch_last_offset(batch) + 1);
+    int err = note_new_epoch(l, batch_last_offset(batch) + 1);
+    return !err && (o->epochs.taken || began_in_gap) ? log_flush_index(l, NULL) : err;
 }
 
 /* The base of a new segment, if the batch needs one. An older format does not tell its first offset: then it
@@ -688,7 +727,7 @@ static int append_replicated_batch(struct log *l, const struct log_append_args *
     ASSERT(last >= first);
 
     /* The leader's log was compacted once. Recovery must not take the gap for damage. */
-    if (first > o->next_offset && v2 && !l->config->cleanup_compact) write_marks_keep_gap(l);
+    if (first > o->next_offset && v2 && !l->config->cleanup_compact) log_keep_gap(l);
     int err = make_room(l, batch, n, first, last, args->now_ms);
     if (err) return io_fault(l, result, err, "rolling");
 

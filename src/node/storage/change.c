@@ -1,9 +1,9 @@
 /* Removes parts of a log: its start moves, old segments are deleted, its end is truncated.
  *
- * The order when segments go: first the log start moves, then each file is renamed to .deleted, then the
- * segment is forgotten. logdir_tick deletes the files after file.delete.delay.ms. A crash in between leaves
- * .deleted files, which the next start removes, and perhaps segments below the log start, which retention
- * finds again. */
+ * The order when segments go: first the log start moves and the checksums forget them, then each file is
+ * renamed to .deleted, then the segment leaves the list. logdir_tick deletes the files after
+ * file.delete.delay.ms. A crash in between leaves .deleted files, which the next start removes, and perhaps
+ * segments below the log start, which retention finds again. */
 #include <stdio.h>
 #include <string.h>
 
@@ -31,7 +31,6 @@ int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapsho
     int err = 0;
     ASSERT(l->on_disk && log_is_locked(l));
     write_marks_expect_less(l);
-    segment_list_note_removal(l);
     if (l->keys) key_index_drop(l, s->base);
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && !err; i++)
         err = rename_deleted(l, s->base, suffixes[i]);
@@ -54,14 +53,16 @@ int log_remove_segments(struct log *l, int from, int count, int64_t now_ms) {
     ASSERT(from >= 0 && count >= 0 && from + count <= o->count);
     ASSERT(!from || from + count == o->count); /* from one end: a hole looks like lost records */
     ASSERT(!o->queued);
-    int err = 0, done = 0;
+    int done = 0;
+    int64_t to = from + count < o->count ? o->segments[from + count].base : INT64_MAX;
+    int err = count ? checksums_forget(l, from ? o->segments[from].base : 0, to) : 0;
     o->bound_offset = -1;
-    for (; done < count; done++) {
+    for (; !err && done < count; done++) {
         struct segment *s = &o->segments[from + done];
         if ((err = log_set_aside(l, s, now_ms, true))) break;
         l->size -= s->size;
         segment_forget_verified(l, s, 0);
-        segment_close(s);
+        segment_free(s);
     }
     if (!from) {
         o->segments += done;
@@ -84,8 +85,20 @@ static void move_start(struct log *l, int64_t start) {
     if (start <= log_start_offset(l)) return;
     l->remote_start = start < l->start ? start : -1;
     if (start > l->start) l->start = start;
+    l->start_moved = true;
     epochs_truncate_start(&o->epochs, start);
     producers_high_watermark(&o->producers, l->high_watermark);
+}
+
+/* The checksum file may be new, and so may the log's folder. */
+static int save_start_durably(struct log *l) {
+    char dir[LOG_PATH];
+    int err = checksums_save_durably(l);
+    if (err || !l->on_disk || (!l->open->dir_unsynced && !l->open->syncing_dir)) return err;
+
+    log_path(l, dir);
+    err = fs_sync_dir(log_fs(l), dir);
+    return err ? err : fs_sync_dir(log_fs(l), logdir_path(l->dir));
 }
 
 int log_delete_records(struct log *l, int64_t new_start) {
@@ -96,8 +109,11 @@ int log_delete_records(struct log *l, int64_t new_start) {
     if (new_start <= log_start_offset(l)) return 0;
     if ((err = logdir_begin_changes(l->dir))) return log_failed(l, err, "deleting records");
     move_start(l, new_start);
+    logdir_update_manifest_soon(l->dir);
     log_check(l);
-    return 0;
+
+    err = l->config->flush_messages == 1 ? save_start_durably(l) : checksums_save(l);
+    return err ? log_failed(l, err, "deleting records") : 0;
 }
 
 /* ---- retention ---- */
@@ -254,6 +270,7 @@ static void cut_path(const struct log *l, char path[LOG_PATH + 32]) {
 static int announce_cut(struct log *l, int64_t offset) {
     char path[LOG_PATH + 32], text[32];
     if (l->clean_point > offset) logdir_set_clean_point(l, offset);
+    l->start_moved = true;
     l->cuts++;
     l->truncations++;
     l->decided = 0; /* a marker may be cut off */
@@ -269,7 +286,11 @@ static int announce_cut(struct log *l, int64_t offset) {
     if (err) return err;
     l->cut_offset = lowest;
     l->cut_known = false;
-    return journal_forget_tail(l, offset);
+
+    const struct segment *first = l->open->count ? log_floor(l, offset) : NULL;
+    err = checksums_forget(l, first ? first->base : 0, INT64_MAX);
+    if (!err) err = checksums_save_durably(l);
+    return err ? err : journal_forget_tail(l, offset);
 }
 
 /* An empty .ottla-cut. It needs no sync: whatever of the log outlives a power cut comes after it. */
@@ -292,6 +313,11 @@ void log_cut_done(struct log *l) {
     log_path(l, path);
     /* Names that the cut took away must not come back without it: snapshots of another history. */
     if (fs_sync_dir(log_fs(l), path)) return;
+
+    /* Nor may the offsets from before the cut. */
+    identity_checksums_path(l, path);
+    int err = fs_sync_file(log_fs(l), path);
+    if (err && err != OE_NOTFOUND) return;
     cut_path(l, path);
     fs_unlink(log_fs(l), path); /* one that stays costs a slower recovery */
     l->cut_offset = -1;
@@ -355,7 +381,7 @@ int log_truncate_fully(struct log *l, int64_t new_start, int64_t now_ms) {
     err = logdir_begin_changes(l->dir);
     if (!err) err = announce_cut(l, 0);
     if (!err) err = truncate_fully(l, new_start, now_ms);
-    if (!err) write_marks_forget_lack(l);
+    if (!err) log_forget_gaps(l);
     if (!err) err = damage_make_complete(l);
     if (err) return log_failed(l, err, "truncating");
     write_marks_note(l);
@@ -384,6 +410,7 @@ static int truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     if (l->remote_start >= l->start) l->remote_start = -1;
     if (l->high_watermark > offset) l->high_watermark = offset;
     epochs_truncate_end(&o->epochs, offset);
+    checksums_end_change(l, s->base, INT64_MAX);
     if ((err = log_persist(l, false))) return err;
     err = recover_producers(l, offset, now_ms, false);
     producers_high_watermark(&o->producers, l->high_watermark); /* which may stay where it is for long */

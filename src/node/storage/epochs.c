@@ -24,7 +24,7 @@ void epochs_free(struct epochs *e) {
 static void touch(struct epochs *e, int64_t offset) {
     if (!e->dirty || offset < e->same) e->same = offset;
     e->dirty = e->changed = true;
-    e->noted = false;
+    e->noted = e->saved = false;
 }
 
 static void check(const struct epochs *e) {
@@ -46,17 +46,6 @@ void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset) {
     vec_push(e, (struct epoch_start){offset, epoch});
     touch(e, from);
     check(e);
-}
-
-void epochs_move_back(struct epochs *e, int32_t epoch, int64_t offset) {
-    int i = 0;
-    while (i < e->n && e->at[i].epoch != epoch) i++;
-    if (i == e->n || e->at[i].offset <= offset) return;
-
-    e->at[i].offset = offset;
-    for (; i > 0 && e->at[i - 1].offset >= offset; i--) vec_remove(e, i - 1);
-    e->taken = true;
-    touch(e, offset);
 }
 
 void epochs_truncate_end(struct epochs *e, int64_t end) {
@@ -190,6 +179,30 @@ int epochs_read(struct epochs *e, struct fs *fs, const char *dir, bool noted) {
     return 0;
 }
 
+bool epochs_correct(struct epochs *e, const struct epochs *proven, int64_t start) {
+    struct epochs right;
+    epochs_copy(&right, proven, 0, INT64_MAX);
+    epochs_truncate_start(&right, start);
+    epochs_truncate_start(e, start);
+
+    /* The files may lack the newest epochs, but not those that the checkpoint claims to have. */
+    int same = 0;
+    while (same < e->n && same < right.n && e->at[same].epoch == right.at[same].epoch &&
+           e->at[same].offset == right.at[same].offset)
+        same++;
+    bool contradicted = same < e->n;
+    if (contradicted) {
+        epochs_clear(e);
+        e->filed = INT32_MAX;
+        same = 0;
+    }
+
+    for (int i = same; i < right.n; i++) epochs_assign(e, right.at[i].epoch, right.at[i].offset);
+    e->saved = true;
+    epochs_free(&right);
+    return contradicted;
+}
+
 static char *text_of(const struct epochs *e) {
     struct strbuf b;
     strbuf_init(&b, (size_t)(e->n + 2) * LINE_MAX_BYTES);
@@ -222,7 +235,9 @@ int epochs_note(struct epochs *e, struct fs *fs, const char *dir) {
 
 void epochs_leave(struct epochs *e, int64_t end) {
     ASSERT(!e->writing);
-    if (e->dirty && e->same >= end) e->dirty = false;
+    if (!e->dirty || e->same < end) return;
+    e->dirty = false;
+    e->saved = true;
 }
 
 int epochs_write(struct epochs *e, struct fs *fs, const char *dir) {

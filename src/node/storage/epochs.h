@@ -35,10 +35,14 @@ struct epochs {
     bool exists;   /* there is one that a power cut may not take away */
     bool writing;  /* between epochs_begin and epochs_end; */
     bool changed;  /* since it began */
+    bool saved;    /* the checksum file has what memory has (checksums.h) */
 };
 
 /* noted: what was noted counts, too. A missing or empty checkpoint has no epochs; OE_CORRUPT. */
 int epochs_read(struct epochs *e, struct fs *fs, const char *dir, bool noted);
+/* The list becomes `proven`, which has a checksum. True: the files contradicted it, and are written again.
+ * Entries below the log start do not count. */
+bool epochs_correct(struct epochs *e, const struct epochs *proven, int64_t start);
 /* What has changed will be there after a kill. Waits for the disk only when epochs were taken away. */
 int epochs_note(struct epochs *e, struct fs *fs, const char *dir);
 /* The log is being closed and ends there: an epoch without records need not be written, because whoever opens
@@ -65,8 +69,6 @@ static inline bool epochs_are_noted(const struct epochs *e, int64_t end) {
 static inline int32_t epochs_latest(const struct epochs *e) { return e->n ? e->at[e->n - 1].epoch : -1; }
 /* Entries that contradict it are dropped. */
 void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset);
-/* The epoch, which is in the list, has begun earlier than that says. Entries in between are dropped. */
-void epochs_move_back(struct epochs *e, int32_t epoch, int64_t offset);
 void epochs_truncate_end(struct epochs *e, int64_t end);
 void epochs_truncate_start(struct epochs *e, int64_t start);
 void epochs_clear(struct epochs *e);

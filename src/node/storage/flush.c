@@ -3,13 +3,14 @@
  * lock.
  *
  * A flush covers, in this order: the .log of every segment that reaches above the recovery point; the indexes
- * and snapshots of segments that are no longer active; epochs; and the names in the directory. Then the
- * recovery point moves. After a power cut everything below it can be trusted, indexes included, except in the
- * segment with the record before it; that segment and later ones are read (recover.c).
+ * and snapshots of segments that are no longer active; checksums and epochs; and the names in the directory.
+ * Then the recovery point moves. After a power cut everything below it can be trusted, indexes included,
+ * except in the segment with the record before it; that segment and later ones are read (recover.c).
  *
  * If one of these files was closed since it was written, the flush also syncs the whole file system
  * (logdir_sync). That is not needed for indexes and snapshots, which are checked when they are used. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -35,9 +36,10 @@ struct work {
     int64_t target;
     char *epochs; /* NULL: they are durable */
     bool dir, metadata;
-    bool closed_aborts; /* among the parts is the transaction index of a finished segment */
-    struct uuid topic;
-    int64_t missing; /* base of a segment without a .log; −1: none */
+    bool closed_aborts;            /* among the parts is the transaction index of a finished segment */
+    uint32_t checksums;            /* their sequence */
+    char checksums_path[LOG_PATH]; /* empty: they are durable */
+    int64_t missing;               /* base of a segment without a .log; −1: none */
     char path[LOG_PATH];
 };
 
@@ -64,12 +66,14 @@ static int collect(struct log *l, struct work *w) {
     }
     int err = o->count ? segment_open(l, log_active(l), true) : 0;
     if (!err && o->count) w->active = file_ref(log_active(l)->files->data);
+    if (!err && o->checksums.size) err = checksums_save(l);
     if (!err) err = epochs_settle(&o->epochs, log_fs(l), w->path);
     if (err) return err;
+    w->checksums = l->checksums_written;
+    if (w->checksums != l->checksums_synced) identity_checksums_path(l, w->checksums_path);
     w->dir = o->dir_unsynced;
     o->syncing_dir = w->dir;
     w->metadata = w->dir && l->metadata;
-    w->topic = l->topic_id;
     o->dir_unsynced = false;
     w->epochs = epochs_begin(&o->epochs);
     return 0;
@@ -87,13 +91,15 @@ static int sync_part(struct fs *fs, struct work *w, const struct part *p) {
 
 /* Without the lock. */
 static int sync_all(struct fs *fs, const char *parent, struct work *w) {
-    int err = w->epochs ? epochs_sync(fs, w->path, w->epochs) : 0;
+    int err = w->checksums_path[0] ? fs_sync_file(fs, w->checksums_path) : 0;
+    if (err == OE_NOTFOUND) err = 0; /* the next save makes it again */
+    if (err) free(w->epochs);
+    if (!err && w->epochs) err = epochs_sync(fs, w->path, w->epochs);
     for (int i = 0; i < w->parts.n && !err; i++) err = sync_part(fs, w, &w->parts.at[i]);
     if (!err && w->active) err = file_datasync(w->active);
     if (!err && w->metadata) err = identity_sync(fs, w->path);
     if (!err && w->dir) err = fs_sync_dir(fs, w->path);
     if (!err && w->dir) err = fs_sync_dir(fs, parent);
-    if (!err && w->metadata) identity_synced(fs, w->path, &w->topic);
     return err;
 }
 
@@ -152,6 +158,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
     } else {
         if (w.target > l->end) w.target = l->end; /* truncated meanwhile */
         if (w.target > l->recovery_point) l->recovery_point = w.target;
+        l->checksums_synced = w.checksums;
         if (l->end > w.target && o->unflushed_since == INT64_MAX) o->unflushed_since = now_ms;
         ASSERT(l->recovery_point >= w.target && l->recovery_point <= l->end);
     }

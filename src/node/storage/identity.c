@@ -1,11 +1,11 @@
-/* Which topic a log is of. partition.metadata says so, as in Kafka. Kafka syncs that file before the first
- * records (PartitionMetadataFile.maybeFlush); here it is synced with the log's first flush, because 10,000
- * new partitions would wait for as many syncs.
+/* Which topic a log is of. partition.metadata says so, as in Kafka, but that file has no checksum, and a log
+ * that seems to be of another topic is put aside. So the id is also in the name of the log's checksum file,
+ * where the file system guards it. The name decides; partition.metadata is corrected.
  *
- * Until then a power cut may take the file's content and leave the records. If the topic has been deleted
- * meanwhile, and another one has its name, they would appear in that one. So the id is also in the name of an
- * empty file, .ottla-topic-<id>, which is made before the first segment. File systems keep the order in which
- * names were made: where the segment is, its topic's id is, too. The first flush removes the name. */
+ * Kafka syncs partition.metadata before the first records (PartitionMetadataFile.maybeFlush); here it is
+ * synced with the log's first flush, because 10,000 new partitions would wait for as many syncs. The checksum
+ * file is made before the first segment, and file systems keep the order in which names were made: where the
+ * segment is, its topic's id is, too. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +15,9 @@
 #include "node/storage/log_internal.h"
 
 #define METADATA "partition.metadata"
-#define NAMED ".ottla-topic-"
+#define EARLIER_NAME ".ottla-topic-" /* an empty file of earlier versions, until the first flush */
+
+enum { NEAR_BYTES = 2 }; /* in which two random ids never differ so little */
 
 static void path_in(const char *dir, const char *name, const char *more, char path[LOG_PATH + 64]) {
     int n = snprintf(path, LOG_PATH + 64, "%s/%s%s", dir, name, more);
@@ -30,15 +32,27 @@ static int write_file(struct fs *fs, const char *path, const char *text, size_t 
     return err;
 }
 
-int identity_write_files(struct fs *fs, const char *dir, const struct uuid *topic) {
+static int write_metadata(struct fs *fs, const char *dir, const struct uuid *topic) {
     char path[LOG_PATH + 64], id[UUID_TEXT], line[64];
-    path_in(dir, NAMED, uuid_format(topic, id), path);
-    int err = write_file(fs, path, "", 0);
-    if (err) return err;
-
     path_in(dir, METADATA, "", path);
-    int n = snprintf(line, sizeof line, "version: 0\ntopic_id: %s", id);
+    int n = snprintf(line, sizeof line, "version: 0\ntopic_id: %s", uuid_format(topic, id));
     return write_file(fs, path, line, (size_t)n);
+}
+
+int identity_write_files(struct fs *fs, const char *dir, const struct uuid *topic) {
+    char path[LOG_PATH + 64], id[UUID_TEXT];
+    struct file *file = NULL;
+    path_in(dir, CHECKSUMS_FILE, uuid_format(topic, id), path);
+    int err = fs_open(fs, path, FS_WRITE | FS_CREATE, &file);
+    file_unref(file);
+    return err ? err : write_metadata(fs, dir, topic);
+}
+
+void identity_checksums_path(const struct log *l, char path[LOG_PATH]) {
+    char id[UUID_TEXT];
+    log_path(l, path);
+    size_t n = strlen(path);
+    snprintf(path + n, LOG_PATH - n, "/" CHECKSUMS_FILE "%s", uuid_format(&l->topic_id, id));
 }
 
 int identity_write(struct log *l) {
@@ -60,12 +74,6 @@ int identity_sync(struct fs *fs, const char *dir) {
     return err == OE_NOTFOUND ? 0 : err;
 }
 
-void identity_synced(struct fs *fs, const char *dir, const struct uuid *topic) {
-    char path[LOG_PATH + 64], id[UUID_TEXT];
-    path_in(dir, NAMED, uuid_format(topic, id), path);
-    fs_unlink(fs, path); /* one that stays does no harm */
-}
-
 static bool parse(const char *text, struct uuid *id) {
     struct uuid found;
     if (uuid_parse(text, &found) || uuid_is_zero(&found)) return false;
@@ -73,12 +81,21 @@ static bool parse(const char *text, struct uuid *id) {
     return true;
 }
 
+/* ---- reading; each leaves the id as it is if it finds none ---- */
+
 static void see_name(void *to, const char *name, bool is_dir) {
-    if (!is_dir && !strncmp(name, NAMED, sizeof NAMED - 1)) parse(name + sizeof NAMED - 1, to);
+    if (!strncmp(name, CHECKSUMS_FILE, sizeof CHECKSUMS_FILE - 1))
+        parse(name + sizeof CHECKSUMS_FILE - 1, to);
+    if (!strncmp(name, EARLIER_NAME, sizeof EARLIER_NAME - 1)) parse(name + sizeof EARLIER_NAME - 1, to);
 }
 
-/* Sets the log's topic id, if the files tell it. */
-static void read_topic_id(struct log *l) {
+static void read_names(const struct log *l, struct uuid *id) {
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    fs_list(log_fs(l), dir, see_name, id);
+}
+
+static void read_metadata(const struct log *l, struct uuid *id) {
     char dir[LOG_PATH], path[LOG_PATH + 64], text[UUID_TEXT] = "";
     uint8_t *bytes = NULL;
     size_t n;
@@ -86,24 +103,58 @@ static void read_topic_id(struct log *l) {
     path_in(dir, METADATA, "", path);
     int err = fs_read_all(log_fs(l), path, 4096, &bytes, &n);
     const char *at = err ? NULL : strstr((char *)bytes, "topic_id:");
-    l->metadata = at && sscanf(at + 9, " %22s", text) == 1 && parse(text, &l->topic_id);
+    if (at && sscanf(at + 9, " %22s", text) == 1) parse(text, id);
     free(bytes);
-    if (!l->metadata) fs_list(log_fs(l), dir, see_name, &l->topic_id);
+}
+
+static bool is_near(const struct uuid *a, const struct uuid *b) {
+    int differing = 0, set = 0;
+    for (size_t i = 0; i < sizeof a->b; i++) {
+        differing += a->b[i] != b->b[i];
+        set += b->b[i] != 0;
+    }
+    return differing <= NEAR_BYTES && set > (int)sizeof a->b / 2; /* not one that somebody has counted up */
+}
+
+/* The id of the log's files; zero: they have none. expected: the id that the metadata has, or zero. */
+static struct uuid read_topic_id(struct log *l, const struct uuid *expected) {
+    struct uuid written = {0}, named = {0};
+    read_metadata(l, &written);
+    l->metadata = !uuid_is_zero(&written) && uuid_equal(&written, expected);
+    if (l->metadata) return written;
+
+    /* Kafka and earlier versions leave no such name. */
+    read_names(l, &named);
+    if (uuid_is_zero(&named)) named = is_near(&written, expected) ? *expected : written;
+    l->metadata = !uuid_is_zero(&written) && uuid_equal(&written, &named);
+    return named;
 }
 
 struct uuid log_find_topic_id(struct log *l) {
     log_lock(l);
-    if (l->on_disk && uuid_is_zero(&l->topic_id)) read_topic_id(l);
+    if (l->on_disk && uuid_is_zero(&l->topic_id)) l->topic_id = read_topic_id(l, &l->listed_id);
     struct uuid id = l->topic_id;
     log_unlock(l);
     return id;
 }
 
+bool log_is_of_topic(struct log *l, const struct uuid *id) {
+    log_lock(l);
+
+    /* If the manifest is out of date, that shows when the log is opened. */
+    bool must_read = l->on_disk && uuid_is_zero(&l->topic_id) && !uuid_equal(&l->listed_id, id);
+    if (must_read) l->topic_id = read_topic_id(l, id);
+    bool is_of = uuid_is_zero(&l->topic_id) || uuid_equal(&l->topic_id, id);
+    log_unlock(l);
+    return is_of;
+}
+
 bool log_is_former(struct log *l) {
-    struct uuid topic = l->topic_id;
-    read_topic_id(l);
-    if (uuid_is_zero(&topic) || uuid_equal(&topic, &l->topic_id)) return false;
-    l->topic_id = topic;
+    bool is_told = !uuid_is_zero(&l->topic_id);
+    struct uuid found = read_topic_id(l, is_told ? &l->topic_id : &l->listed_id);
+    if (!is_told) l->topic_id = found;
+    if (uuid_is_zero(&found) || uuid_equal(&found, &l->topic_id)) return false;
+
     l->metadata = false;
     return true;
 }

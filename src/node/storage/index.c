@@ -7,10 +7,11 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
 
-enum { TAIL_FIRST = 8, BLOCK = 512 /* entries read at once */, GUESSES = 2 };
+enum { TAIL_FIRST = 8, BLOCK = 512 /* entries read at once */, GUESSES = 2, CRC_CHUNK = 256 << 10 };
 
 /* A copy of the file's entries from `first` on. */
 struct index_window {
@@ -52,7 +53,7 @@ int index_get(struct index *x, uint32_t n, struct index_entry *e) {
     if (index_peek(x, n, e)) return 0;
     ASSERT(!index_rests(x));
     int64_t k = file_pread(x->file, b, x->entry, (int64_t)n * x->entry);
-    if (k != x->entry) return k < 0 ? (int)k : OE_IO;
+    if (k != x->entry) return k < 0 ? (int)k : OE_CORRUPT;
     decode(x, b, e);
     return 0;
 }
@@ -153,7 +154,7 @@ static int search_disk(struct index *x, enum index_key key, int64_t target, stru
         uint32_t around = near > lo + n / 2 ? near - n / 2 : lo;
         if (around < at) at = around;
         int64_t got = file_pread(x->file, block, (size_t)n * x->entry, (int64_t)at * x->entry);
-        if (got != (int64_t)n * x->entry) return got < 0 ? (int)got : OE_IO;
+        if (got != (int64_t)n * x->entry) return got < 0 ? (int)got : OE_CORRUPT;
         uint32_t below = search(x, block, n, key, target);
         if (below) {
             decode(x, block + (size_t)(below - 1) * x->entry, e);
@@ -186,6 +187,28 @@ int index_floor(struct index *x, enum index_key key, int64_t target, struct inde
     }
     if (n && at) *at = n - 1;
     return n > 0;
+}
+
+int index_crc(struct index *x, uint32_t *crc) {
+    ASSERT(!index_rests(x));
+    int64_t size = (int64_t)x->on_disk * x->entry;
+    size_t chunk = size < CRC_CHUNK ? (size_t)size : CRC_CHUNK;
+    uint8_t *bytes = xmalloc(chunk + 1);
+    int err = 0;
+
+    *crc = 0;
+    for (int64_t at = 0; at < size && !err; at += (int64_t)chunk) {
+        size_t n = size - at < (int64_t)chunk ? (size_t)(size - at) : chunk;
+        int64_t got = file_pread(x->file, bytes, n, at);
+        if (got == (int64_t)n)
+            *crc = crc32c(*crc, bytes, n);
+        else
+            err = got < 0 ? (int)got : OE_CORRUPT;
+    }
+    free(bytes);
+
+    if (x->count > x->on_disk) *crc = crc32c(*crc, x->tail, (size_t)(x->count - x->on_disk) * x->entry);
+    return err;
 }
 
 void index_add(struct index *x, const struct index_entry *e) {

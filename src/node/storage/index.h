@@ -48,12 +48,15 @@ int index_init(struct index *x, uint8_t entry, struct file *file);
 /* Does the file have entries while it is closed? */
 static inline bool index_rests(const struct index *x) { return x->on_disk && !x->file; }
 void index_rest(struct index *x);
-/* Entry n < count; the index does not rest. 0 or OE_IO. */
+/* Entry n < count; the index does not rest. 0, OE_IO, or OE_CORRUPT if somebody has shortened the file. */
 int index_get(struct index *x, uint32_t n, struct index_entry *e);
 /* The same, if the entry is in memory. */
 bool index_peek(const struct index *x, uint32_t n, struct index_entry *e);
-/* The last entry with key ≤ target: 1 and the entry, 0 when there is none, or OE_IO. n may be NULL. */
+/* The last entry with key ≤ target: 1 and the entry, 0 when there is none, or an error as above. n may be
+ * NULL. */
 int index_floor(struct index *x, enum index_key key, int64_t target, struct index_entry *e, uint32_t *n);
+/* The CRC-32C of all entries, as they are in the file now. The index does not rest. Errors as above. */
+int index_crc(struct index *x, uint32_t *crc);
 /* Adds to the tail; the tail has room (index_tail_full). */
 void index_add(struct index *x, const struct index_entry *e);
 static inline bool index_tail_full(const struct index *x) { return x->count - x->on_disk >= INDEX_TAIL_MAX; }

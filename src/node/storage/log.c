@@ -95,7 +95,7 @@ void log_free_open(struct log *l) {
     ASSERT(!o->flushing && !o->flush_waiters);
     journal_end_bypass(l);
     if (l->keys) key_notes_clear(l->keys);
-    for (int i = 0; i < o->count; i++) segment_close(&o->segments[i]);
+    for (int i = 0; i < o->count; i++) segment_free(&o->segments[i]);
     producers_free(&o->producers);
     epochs_free(&o->epochs);
     cond_destroy(&o->flushed);
@@ -103,6 +103,7 @@ void log_free_open(struct log *l) {
     free(o->verified);
     free(o->queue);
     vec_free(&o->aborts);
+    vec_free(&o->checksums.dropped);
     file_unref(o->txn_index);
     file_unref(o->last_write);
     free(o);
@@ -117,7 +118,6 @@ void log_free(struct log *l) {
     damage_clear(l);
     log_unlock(l);
     mutex_destroy(&l->lock);
-    vec_free(&l->listed);
     free(l->keys);
     free(l->journal);
     free(l);
@@ -141,13 +141,12 @@ struct logdir *log_dir(const struct log *l) {
 bool log_is_offline(const struct log *l) { return logdir_is_offline(l->dir); }
 bool log_is_future(const struct log *l) { return l->future; }
 bool log_must_be_read(const struct log *l) { return l->must_be_read; }
-bool log_lacks_files(const struct log *l) { return l->lacks_files; }
 void log_set_replicated(struct log *l, bool replicated) { l->replicated = replicated; }
 bool log_is_open(const struct log *l) { return l->open != NULL; }
 bool log_knows_end(struct log *l) {
     bool unseen = l->end_known && !l->known && !l->metadata && !uuid_is_zero(&l->topic_id);
     if (unseen && log_is_former(l)) l->end_known = false;
-    return (l->known || l->end_known) && l->start <= l->end;
+    return (l->known || l->end_known) && l->start <= l->end && !l->lacks_files;
 }
 int64_t log_last_used(const struct log *l) { return l->last_used; }
 const struct log_config *log_config(const struct log *l) { return l->config; }
@@ -225,6 +224,8 @@ int log_open(struct log *l, int64_t now_ms) {
     o->active_since = now_ms;
     o->bound_offset = -1;
     o->epochs.filed = -1;
+    o->newest_since_ms = INT64_MIN;
+    checksums_init(&o->checksums);
     producers_init(&o->producers, l->end);
     int err = l->on_disk ? recover_log(l, now_ms) : 0;
     if (err) {
@@ -240,17 +241,19 @@ int log_open(struct log *l, int64_t now_ms) {
     o->next_offset = l->end;
     /* Names that were not synced, perhaps of an empty segment, are synced with the next flush. */
     bool synced = l->recovery_point == l->end && !l->unsynced && l->trust == TRUST_ALL;
-    o->dir_unsynced = o->epochs.unsynced = l->on_disk && !synced;
+    o->epochs.unsynced = l->on_disk && !synced;
+    o->dir_unsynced |= o->epochs.unsynced;
     int64_t most = l->config->segment_jitter_ms < l->config->segment_ms ? l->config->segment_jitter_ms
                                                                         : l->config->segment_ms;
     o->jitter_ms =
         l->config->segment_jitter_ms && most > 0 ? (int64_t)(logdir_random(l->dir) % (uint64_t)most) : 0;
     l->trust = TRUST_ALL;
     l->unverified = l->must_be_read = l->noted = false;
-    l->known = true;
+    l->known = l->writes_are_whole = true;
     l->written = 0;
     l->written_is_least = false;
     l->latest_epoch = epochs_latest(&o->epochs);
+    if (l->lacks_files) logdir_tell_damage(l->dir);
     write_marks_note(l);
     log_check(l);
     return 0;
@@ -273,6 +276,8 @@ int log_close_idle(struct log *l, int64_t now_ms) {
         if (!err) err = log_persist(l, true);
         if (!err && s->files && s->files->indexed) err = segment_finish(l, s);
         if (!err) err = segment_trim(l, s);
+        checksums_close_gaps(l);
+        if (!err) err = checksums_save(l);
         ASSERT(err || (!o->producers.writer && o->producers.snapshot_at == l->end));
     }
     /* What was appended by an epoch alone would be forgotten: such a log stays open. */
@@ -281,7 +286,6 @@ int log_close_idle(struct log *l, int64_t now_ms) {
     if (!err) log_check(l);
     l->latest_epoch = epochs_latest(&o->epochs);
     l->noted = o->epochs.dirty && o->epochs.noted;
-    segment_list_note(l);
     l->written = l->end;
     l->epochs_noted = true;
     l->unsynced = o->dir_unsynced || o->epochs.unsynced;
@@ -347,8 +351,22 @@ struct segment *log_add_segment(struct log *l, int64_t base) {
     ASSERT(!o->count || log_active(l)->base < base);
     o->segments = xroom(o->segments, sizeof *o->segments, o->count, &o->cap, &o->gone);
     struct segment *s = &o->segments[o->count++];
-    *s = (struct segment){.base = base, .max_timestamp = NOT_KNOWN, .first_timestamp = NOT_KNOWN};
+    *s = (struct segment){
+        .base = base, .max_timestamp = NOT_KNOWN, .first_timestamp = NOT_KNOWN, .sums.times = SUM_NOT_KNOWN};
     return s;
+}
+
+struct segment *log_insert_segment(struct log *l, int64_t base) {
+    struct log_open *o = l->open;
+    int place = lower_bound(i, o->count, o->segments[i].base < base);
+    ASSERT(place == o->count || o->segments[place].base > base);
+
+    struct segment inserted = *log_add_segment(l, INT64_MAX);
+    inserted.base = base;
+    memmove(o->segments + place + 1, o->segments + place, (size_t)(o->count - 1 - place) * sizeof inserted);
+    o->segments[place] = inserted;
+    checksums_touch(l, &o->segments[place]);
+    return &o->segments[place];
 }
 
 /* ---- epochs and producers ---- */

@@ -6,7 +6,8 @@
  *
  * Errors: OE_RANGE (offset outside), OE_OFFLINE (its directory has failed), OE_IO/OE_NOSPC (which take the
  * directory offline: everything after answers OE_OFFLINE), OE_CORRUPT, OE_INVALID (the append was refused,
- * see fault).
+ * see fault). But OE_NOSPC from an append or from log_write_queue only says that the disk is full: nothing
+ * was written, and the directory stays online (directory/reserve.h).
  *
  * Offsets: log_start ≤ last stable ≤ high watermark ≤ log end. What lies below the high watermark may be
  * shown to consumers; the caller moves it (log_set_high_watermark); appends do not. */
@@ -48,16 +49,15 @@ bool log_is_future(const struct log *l); /* being moved between directories */
 /* A power cut left it: opening it reads everything after its recovery point, and holds its lock until then.
  * Becomes false for good once the log has been opened. */
 bool log_must_be_read(const struct log *l);
-/* While no process ran, somebody removed or truncated files of the log. What is left may have gaps. A
- * leader continues with it; a follower rebuilds the log. True until log_truncate_fully or log_keep_gaps.
- * [locked] */
+/* Its folder is gone, or its files differ from its checksums (repair/loss.h). The second shows only when the
+ * log is opened. */
 bool log_lacks_files(const struct log *l);
-/* What is left is the whole log from now on. [locked] */
-void log_keep_gaps(struct log *l);
 /* The configuration is borrowed and must outlive the log or the next call. False: a recovery must read the
  * log first, perhaps does so now, with the former configuration, which must then live until that is over.
  * This does not wait for it. [free] */
 bool log_set_config(struct log *l, const struct log_config *c);
+/* May its files belong to this topic? Only an intact other id says no. [free] */
+bool log_is_of_topic(struct log *l, const struct uuid *id);
 /* Sets the topic id from the metadata, before the log is opened. If its files belong to another topic,
  * they are put aside, and the log starts over. */
 void log_set_topic_id(struct log *l, const struct uuid *id);
@@ -212,7 +212,8 @@ int32_t log_epoch_for_offset(const struct log *l, int64_t offset);
  * change, and so may the right to write to it. So a caller that truncates because of what it has read calls
  * this first, and then reads: no other flush begins before the lock is released. */
 void log_await_flush(struct log *l);
-/* DeleteRecords: moves the log start (≤ high watermark: OE_RANGE beyond). Segments go with log_retention. */
+/* DeleteRecords: moves the log start (≤ high watermark: OE_RANGE beyond). The new start survives a kill, and
+ * with flush.messages=1 a power cut. Segments go with log_retention. */
 int log_delete_records(struct log *l, int64_t new_start);
 int log_truncate_to(struct log *l, int64_t offset, int64_t now_ms);
 int log_truncate_fully(struct log *l, int64_t new_start, int64_t now_ms);

@@ -2,14 +2,10 @@
  *   log.c        open, close, offsets            append.c     validate, queue, write, roll
  *   flush.c      group commit                    read.c       slices
  *   lookup.c     times                           change.c     truncate, retain
- *   recover*.c   from files to a log             segment.c    one segment
+ *   recover*.c   from files to a log             segment*.c   one segment; index.c
  *   identity.c   which topic it is of            tiered.c     a remote part; export.c
- *   open_files.c how many of them are open       segment_list.c   which must be there at a start
- *   journal*.c   one sync for many logs          writeback.c  so that a flush has little to do
- *   damage.c     what is damaged: verify.c, verified.c, repair.c, aside.c, scrub.c
- *   index.c      producers.c      epochs.c       logdir*.c    checkpoint.c     write_marks.c
- *   key_index.c  where keys are: key_file.c, key_notes.c, key_search.c
- *   clean.c      what is compacted: clean_range.c, clean_map.c, clean_batch.c, clean_segment.c, swap.c
+ *   open_files.c how many of them are open       writeback.c  so that a flush has little to do
+ * README.md has the folders.
  *
  * Invariants of an open log, asserted by log_check:
  *  1. segments are ascending by base, the last one is active; the next one's base ≥ the end of the one
@@ -22,11 +18,11 @@
 
 #include "base/io/thread.h"
 #include "base/vec.h"
+#include "node/storage/checksums/checksums.h"
 #include "node/storage/epochs.h"
 #include "node/storage/log.h"
 #include "node/storage/producers/producers.h"
 #include "node/storage/segment_files.h"
-#include "node/storage/directory/segment_list.h"
 #include "node/storage/directory/write_marks.h"
 
 enum {
@@ -52,7 +48,7 @@ struct batch_place {
 };
 #define REMOTE_FILE ".ottla-remote" /* tiered.c */
 #define CUT_FILE ".ottla-cut"       /* change.c */
-#define LACKS_FILE ".ottla-lacks"   /* write_marks.c */
+#define LACKS_FILE ".ottla-lacks"   /* loss.c */
 #define GAPS_FILE ".ottla-gaps"     /* likewise */
 
 /* A log may have very many of them: what only an open one needs is in `files`. */
@@ -62,9 +58,18 @@ struct segment {
     int64_t max_timestamp;        /* NOT_KNOWN; −1: no records */
     int64_t first_timestamp;      /* of its first batch; NOT_KNOWN; −1: none */
     uint32_t size;                /* bytes */
-    uint32_t unverified;          /* the bytes from here on were written or verified by this process */
     int32_t max_timestamp_offset; /* relative to base; −1: no records */
-    bool has_aborts;              /* there is a .txnindex */
+    struct segment_sums sums;
+    bool has_aborts;  /* there is a .txnindex, or there should be */
+    bool unsaved;     /* checksums_touch */
+    bool is_changing; /* checksums_forget */
+    bool in_repair;   /* segment_begin_repair */
+};
+
+/* A place in a log's files. */
+struct log_place {
+    int64_t base; /* of a segment */
+    uint32_t position;
 };
 
 /* How much of a log on disk is to be believed; recover.c. */
@@ -102,9 +107,11 @@ struct log_open {
     uint32_t last_write_position; /* in the active segment */
     bool has_tail_reader;         /* a recent batch was read since the last write */
     struct verified *verified;    /* verified.c; NULL: nothing */
-    int64_t read_offset;          /* of the last read of old records, */
-    unsigned read_again;          /* how often in a row it was repeated, */
-    int64_t suspect_at_ms;        /* and when that becomes suspicious; monotonic */
+    struct log_place fresh_from;  /* verified.c: the bytes from here on were written a moment ago, */
+    struct log_place newest_from; /* and those from here on */
+    int64_t newest_since_ms;      /* since then; monotonic */
+    struct checksums checksums;
+    bool lost_checksums; /* the log had a checksum file, and this recovery cannot use it */
     struct cond flushed;
     int flush_waiters;
     bool flushing, dir_unsynced, rolled;
@@ -122,13 +129,14 @@ struct log {
     struct write_mark *entry;                /* what a next process may rely on; NULL: nothing */
     struct key_index *_Atomic keys;          /* changes with the lock; NULL: it has no key index */
     struct log_damage *damage;               /* NULL: none is known or suspected */
-    VEC(int64_t) listed;                     /* bases of its segments for the segment list */
     struct log_journal *journal;             /* NULL: none of its writes was journaled */
     struct uuid topic_id;
+    struct uuid listed_id; /* the topic id that the manifest had at the start; zero: none */
     int64_t start, end, high_watermark, recovery_point, last_used, size;
     int64_t remote_start;    /* the log start, if it lies below `start`, the local one (tiered.h); or −1 */
     int64_t copied_to;       /* log_set_copied_to; −1: not known */
     int64_t written;         /* until it is opened: the end that it certainly had; 0: not known */
+    int64_t reached;         /* while it lacks files: the end that it had, or has to reach (loss.h) */
     int64_t decided;         /* a killed process had no transaction open that began below it; or 0 */
     int64_t closed_unsynced; /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
     int64_t cut_offset;      /* of the .ottla-cut file; −1: there is none */
@@ -139,6 +147,7 @@ struct log {
     int64_t oldest; /* the largest timestamp in the first segment, or a lower one; −1: not known */
     int64_t clean_seen_end, clean_again_ms; /* cleaner.c: when it was looked at, when to look again */
     int32_t partition, latest_epoch;
+    uint32_t checksums_written, checksums_synced; /* sequences of its checksum file */
     uint32_t cuts;             /* how often segments were taken away other than by cleaning */
     uint32_t truncations;      /* how often its end was cut; what a future log has copied may be of before */
     uint32_t edits;            /* how often bytes in its segments were cut or overwritten */
@@ -149,10 +158,15 @@ struct log {
     uint16_t topic_len;
     uint8_t trust;             /* enum log_trust, of what is on disk, until it has been opened */
     bool on_disk;              /* its directory exists */
-    bool lacks_files;          /* log_lacks_files */
+    _Atomic bool lacks_files;  /* log_lacks_files */
+    bool rebuilding;           /* it lacks files, and has started over */
+    bool has_rebuild_end;      /* `reached` is from a leader of this run */
+    bool start_moved;          /* since the last clean stop, so the manifest may not know it */
+    bool misses_segments;      /* until it is opened: the write marks have more closed segments */
+    bool writes_are_whole;     /* no power cut has come since it was last open */
     bool written_is_least;     /* `written` is from the journal: flushed records may follow */
     bool epochs_noted;         /* the files have the epochs of all records below `written` */
-    bool has_gaps;             /* log_keep_gaps, write_marks_keep_gap */
+    bool has_gaps;             /* log_keep_gap */
     bool metadata;             /* partition.metadata is known to be there */
     bool future, known;        /* known: end and start are right though it is closed */
     bool end_known;            /* the end is, though an earlier run has closed it */
@@ -211,6 +225,8 @@ struct segment *log_floor(const struct log *l, int64_t offset); /* NULL: below t
 /* Where the segment's offsets end: the next one's base or the log end. */
 int64_t log_segment_end(const struct log *l, const struct segment *s);
 struct segment *log_add_segment(struct log *l, int64_t base);
+/* The same, anywhere in the list. Pointers to other segments become invalid. */
+struct segment *log_insert_segment(struct log *l, int64_t base);
 
 /* segment.c: the log is open; errors are not reported to the directory yet */
 int segment_open(struct log *l, struct segment *s, bool writable);
@@ -219,7 +235,8 @@ struct segment_files *segment_files_new(struct log *l, int64_t base);
 void segment_was_closed(struct log *l, struct segment_files *f);
 int segment_index(struct log *l, struct segment *s);      /* loads the indexes, or rebuilds them */
 int segment_load_index(struct log *l, struct segment *s); /* OE_CORRUPT when they must be rebuilt */
-/* Likewise, and entries of the one index can be looked up. */
+/* Likewise, and entries of the one index can be looked up. The second also compares the index with its
+ * sum. */
 int segment_offsets(struct log *l, struct segment *s);
 int segment_times(struct log *l, struct segment *s);
 /* There is a .txnindex. */
@@ -236,35 +253,50 @@ int segment_create(struct log *l, struct segment *s);     /* a new file for it *
 /* interval: index.interval.bytes */
 void segment_note(uint32_t interval, struct segment *s, const uint8_t *batch, uint32_t position,
                   uint32_t size);
+/* After a kill: drops the index entries that the segment's record does not know of, which was saved when the
+ * segment had this size. OE_CORRUPT: the indexes must be rebuilt. */
+int segment_rewind_index(struct log *l, struct segment *s, uint32_t size);
+/* The segment has fewer bytes than its sums cover. end: the offset after its batches; -1: not known. */
+int segment_cut_sums(struct log *l, struct segment *s, int64_t end);
 /* To the time index: the latest record so far. */
 void segment_add_time(struct segment *s);
 int segment_flush_index(struct log *l, struct segment *s);
 int segment_finish(struct log *l, struct segment *s); /* the last time entry, and indexes to their files */
+/* Closes the .log alone, so that its next use finds the file that has the name now. */
+void segment_drop_data(struct log *l, struct segment *s);
 void segment_close(struct segment *s);
+void segment_free(struct segment *s); /* closes it, and drops its sums */
 int64_t segment_max_timestamp(struct log *l, struct segment *s, int *err);
 int64_t segment_largest_timestamp(struct log *l, struct segment *s, int *err); /* or its file's time */
-/* Before records are deleted for their age: the time index has no checksum, so it is rebuilt unless the batch
- * that it names has that time. */
+/* Before records are deleted for their age: the time index may have been adopted, so it is rebuilt unless the
+ * batch that it names has that time. */
 int segment_confirm_max_timestamp(struct log *l, struct segment *s);
 int64_t segment_first_timestamp(struct log *l, struct segment *s, int *err);
-/* Where to begin to look for the offset. */
-int segment_position(struct log *l, struct segment *s, int64_t offset, uint32_t *position);
-/* The same, from an index entry that the headers confirm; *next: the first offset there. */
+/* An offset that no batch below this position reaches; or an error. */
+int64_t segment_offset_after(struct log *l, struct segment *s, uint32_t position);
+/* Where to begin to look for the offset, by an index entry that the headers confirm. *next: the first offset
+ * there. */
 int segment_anchor(struct log *l, struct segment *s, int64_t offset, uint32_t *position, int64_t *next);
 int segment_translate(struct log *l, struct segment *s, int64_t offset,
                       struct batch_place *p); /* with the index */
 int segment_truncate(struct log *l, struct segment *s, int64_t offset, int64_t now_ms);
+
+/* segment_aborts.c: the transaction index; likewise */
+struct abort_entry {
+    int64_t producer_id, first_offset, last_offset, last_stable;
+};
+/* The caller frees *e. OE_CORRUPT: the index differs from its sum; the log is incomplete until a recovery has
+ * rebuilt it. */
+int segment_read_aborts(struct log *l, struct segment *s, struct abort_entry **e, int *n);
+/* The same for callers that can cope with a wrong index: 1 if it is one, with its entries. */
+int segment_read_any_aborts(struct log *l, struct segment *s, struct abort_entry **e, int *n);
 int segment_open_aborts(struct log *l, struct segment *s, struct file **f); /* makes it if it is missing */
+/* Appends to f, the segment's transaction index. */
+int segment_append_aborts(struct segment *s, struct file *f, const struct txn_end *t, int n);
 int segment_add_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n);
 /* After a crash the index has the old entries or the new ones. */
 int segment_replace_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n);
 int segment_truncate_aborts(struct log *l, struct segment *s, int64_t offset);
-struct abort_entry {
-    int64_t producer_id, first_offset, last_offset, last_stable;
-};
-int aborts_append(struct file *f, const struct txn_end *t, int n);
-int segment_read_aborts(struct log *l, struct segment *s, struct abort_entry **e,
-                        int *n); /* the caller frees */
 
 /* Reading batches one after another. */
 struct scan {
@@ -285,6 +317,8 @@ void scan_end(struct scan *c);
 /* The log has a directory and an active segment that can be written. */
 int log_prepare(struct log *l, int64_t now_ms);
 int log_roll_at(struct log *l, int64_t base, int64_t now_ms);
+/* Moves the end of the log, which has records, up to `offset`. Errors are reported to the directory. */
+int log_skip_to(struct log *l, int64_t offset, int64_t now_ms);
 int log_flush_index(struct log *l, struct segment *s); /* epochs first; s may be NULL */
 int log_persist(struct log *l, bool snapshot);
 /* writeback.c; with the lock of the log, which is open. The last one releases the lock meanwhile. */
@@ -302,8 +336,15 @@ struct log_extent log_extent(const struct log *l);
 /* All that was written by then is on the disk. Moves the recovery point, or has a later flush do that.
  * [free] */
 void log_note_synced(struct log *l, const struct log_extent *then, int64_t now_ms);
-/* recover_files.c: lists the segments. *incomplete: the log was left so (damage.h). */
-int recover_files(struct log *l, bool *incomplete);
+/* recover_files.c: lists the segments. The caller frees what was found, also after an error. */
+struct found_files {
+    struct checksum_file checksums;
+    struct segment_bases deleted; /* of the .log.deleted files */
+    bool incomplete;              /* the log was left so (damage.h) */
+};
+int recover_files(struct log *l, struct found_files *found);
+/* Deletes those files, when the log is recovered. */
+int recover_drop_deleted(struct log *l, const struct segment_bases *deleted);
 /* recover.c */
 int recover_log(struct log *l, int64_t now_ms);
 int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts);
@@ -312,10 +353,10 @@ int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts
 int identity_write(struct log *l);
 /* The same for a directory that is no log yet. */
 int identity_write_files(struct fs *fs, const char *dir, const struct uuid *topic);
-/* With a flush, without the lock: makes that durable; then, when the directory is synced too, drops what
- * stood in for it. */
+/* With a flush, without the lock: makes partition.metadata durable. */
 int identity_sync(struct fs *fs, const char *dir);
-void identity_synced(struct fs *fs, const char *dir, const struct uuid *topic);
+/* The log's checksum file, whose name has the topic id. */
+void identity_checksums_path(const struct log *l, char path[LOG_PATH]);
 /* Do the files belong to a deleted topic of the same name? [locked] */
 bool log_is_former(struct log *l);
 /* change.c */
@@ -354,6 +395,8 @@ int logdir_create_future(struct logdir *to, const struct log *l, struct log **fu
 int logdir_replace(struct log *l, struct log *f, int64_t now_ms);
 /* Of logs whose topic is not known; lives as long as the directory. */
 const struct log_config *logdir_config(const struct logdir *d);
+/* A log has got its folder, or its start has moved. Until the manifest knows, only the folder itself does. */
+void logdir_update_manifest_soon(struct logdir *d);
 /* A high watermark of its logs has: see logdir_checkpoint_marks. */
 void logdir_mark_moved(struct logdir *d);
 /* Do the checkpoints on disk refer to an earlier log with this name? */
@@ -377,7 +420,7 @@ void logdir_count_damage(struct logdir *d);
 void logdir_close_failed(void *d, int err);
 /* Before anything in the directory is changed in this run. */
 int logdir_begin_changes(struct logdir *d);
-/* Deletes <stem>.<ext>.deleted for all extensions at due_ms. */
+/* Deletes <stem>.<ext>.deleted for all extensions at due_ms, after a sync of their log's checksums. */
 void logdir_delete_later(struct logdir *d, const char *stem, int64_t due_ms);
 /* Before the log's directory is made, with its lock: waits until the deletion of an earlier log of that name
  * is durable. OE_OFFLINE: the log was given up itself, or the disk has failed. */

@@ -1,9 +1,11 @@
 /* Finds offsets by time, for ListOffsets: the time index names a batch, and its records are searched for the
  * first one that is late enough. */
 
+#include <stdlib.h>
+
 #include "base/err.h"
 #include "kafka/record/record.h"
-#include "node/storage/repair/damage.h"
+#include "node/storage/repair/damage_internal.h"
 #include "node/storage/log_internal.h"
 
 enum { PLAIN_LIMIT = 256 << 20, FILES_AT_ONCE = 256 /* that are read for their last timestamp */ };
@@ -35,38 +37,60 @@ static int search_batch(const uint8_t *b, uint32_t size, const struct wanted *w,
     return more;
 }
 
-static int search_segment(struct log *l, struct segment *s, uint32_t position, const struct wanted *w,
-                          struct codec *codec, struct log_position *p) {
-    struct scan c;
-    const uint8_t *b;
-    uint32_t size, at;
-    int64_t passed = w->near;
-    int err = segment_open(l, s, false), more;
-    if (err) return err;
-    scan_start(&c, s->files->data, s->base, position, s->size, true);
-    for (; (more = scan_next(&c, &b, &size, &at)) > 0; passed = batch_last_offset(b) + 1) {
-        int64_t max = batch_max_timestamp(b);
-        /* A damaged time would give a wrong offset, and a consumer that goes there would skip records. */
-        if ((more = batch_check(b, size))) break;
-        if (!suits(w, max) || batch_last_offset(b) < w->from) continue;
-        if ((more = search_batch(b, size, w, codec, p))) break;
+static int read_and_search_batch(struct file *file, const struct stretch *batch, const struct wanted *w,
+                                 struct codec *codec, struct log_position *p) {
+    uint8_t *bytes = malloc(batch->size);
+    int64_t got = bytes ? file_pread(file, bytes, batch->size, batch->position) : OE_NOMEM;
+    int found = got < 0 ? (int)got : OE_CORRUPT;
+    if (got == batch->size) found = search_batch(bytes, batch->size, w, codec, p);
+    free(bytes);
+    return found;
+}
+
+/* A damaged time or offset would give a wrong answer, and a consumer that goes there would skip records. So
+ * all batches on the way are verified, and the callers look at the damage that was found. */
+static int search_segment(struct log *l, struct segment *s, const struct wanted *w, struct codec *codec,
+                          struct log_position *p) {
+    uint32_t position;
+    int64_t next;
+    int found = segment_anchor(l, s, w->near, &position, &next), step;
+    if (found) return found;
+
+    struct verify_limits limits = segment_limits(l, s);
+    struct verifier v;
+    struct stretch batch;
+    verifier_start(&v, s->files->data, &limits, position, next);
+    while (!found && (step = verifier_next(&v, &batch)) != VERIFY_END) {
+        if (step < 0)
+            found = step;
+        else if (step != VERIFY_BATCH)
+            damage_add(l, s, &batch);
+        else if (suits(w, batch_max_timestamp(batch.head)) && batch.to > w->from)
+            found = read_and_search_batch(v.file, &batch, w, codec, p);
     }
-    scan_end(&c);
-    if (more == OE_CORRUPT) log_suspect(l, passed);
-    return more;
+    if (v.contradicted) segment_note_contradiction(l, s);
+    verifier_end(&v);
+    return v.contradicted && found >= 0 ? OE_CORRUPT : found;
+}
+
+/* May the answer be among records that wait for their repair? before: -1, or the answer among the others. */
+static bool is_damaged_before(const struct log *l, int64_t before) {
+    int count;
+    const struct damaged_range *r = log_damaged_ranges(l, &count);
+    for (int i = 0; i < count; i++)
+        if (r[i].from < r[i].to && r[i].to > l->start && (before < 0 || r[i].from < before)) return true;
+    return false;
 }
 
 static int search_by_time(struct log *l, struct segment *s, int64_t ts, struct codec *codec,
                           struct log_position *p) {
     struct index_entry e;
-    uint32_t position;
     int err = segment_times(l, s);
     int found = err ? err : index_floor(&s->files->times, BY_TIMESTAMP, ts, &e, NULL);
     if (found < 0) return found;
     int64_t from = found ? s->base + e.offset : s->base;
     if (from < l->start) from = l->start;
-    if ((err = segment_position(l, s, from, &position))) return err;
-    return search_segment(l, s, position, &(struct wanted){ts, l->start, from, false}, codec, p);
+    return search_segment(l, s, &(struct wanted){ts, l->start, from, false}, codec, p);
 }
 
 static int search_segments(struct log *l, int64_t ts, struct codec *codec, struct log_position *p) {
@@ -87,15 +111,8 @@ static int search_segments(struct log *l, int64_t ts, struct codec *codec, struc
 }
 
 int log_offset_for_timestamp(struct log *l, int64_t ts, struct codec *codec, struct log_position *p) {
-    int count, err = search_segments(l, ts, codec, p);
-    if (err || !log_needs_repair(l)) return err;
-
-    /* The answer may be among records that wait for their repair, and a consumer would skip them. */
-    const struct damaged_range *r = log_damaged_ranges(l, &count);
-    for (int i = 0; i < count; i++)
-        if (r[i].from < r[i].to && r[i].to > l->start && (p->offset < 0 || r[i].from < p->offset))
-            return OE_CORRUPT;
-    return 0;
+    int err = search_segments(l, ts, codec, p);
+    return !err && is_damaged_before(l, p->offset) ? OE_CORRUPT : err;
 }
 
 int log_earliest(struct log *l, struct log_position *p) {
@@ -124,10 +141,10 @@ int log_max_timestamp(struct log *l, struct codec *codec, struct log_position *p
             best = s;
         }
     }
-    uint32_t position;
     if (!best) return 0;
+
     int64_t near = best->base + best->max_timestamp_offset;
-    err = segment_position(l, best, near, &position);
-    if (!err) err = search_segment(l, best, position, &(struct wanted){max, 0, near, true}, codec, p);
-    return err < 0 ? log_read_failed(l, best->base, err, "looking up the latest record") : 0;
+    err = search_segment(l, best, &(struct wanted){max, 0, near, true}, codec, p);
+    if (err < 0) return log_read_failed(l, best->base, err, "looking up the latest record");
+    return is_damaged_before(l, -1) ? OE_CORRUPT : 0;
 }

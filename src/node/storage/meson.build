@@ -1,3 +1,4 @@
+subdir('checksums')
 subdir('cleaner')
 subdir('directory')
 subdir('journal')
@@ -6,5 +7,6 @@ subdir('producers')
 subdir('repair')
 sources += files(
   'aborts.c', 'append.c', 'change.c', 'epochs.c', 'export.c', 'flush.c', 'identity.c', 'index.c', 'log.c', 'lookup.c',
-  'open_files.c', 'read.c', 'recover.c', 'recover_files.c', 'rewinds.c', 'segment.c', 'tiered.c', 'writeback.c',
+  'open_files.c', 'read.c', 'recover.c', 'recover_files.c', 'rewinds.c', 'segment.c',
+  'segment_aborts.c', 'tiered.c', 'writeback.c',
 )

@@ -9,11 +9,9 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/clock.h"
 #include "kafka/record/batch.h"
 #include "node/storage/repair/damage_internal.h"
 
-enum { SUSPICIOUS_READS = 3, SUSPICIOUS_MS = 500, SUSPECT_AGAIN_MS = 60000 }; /* of the same old records */
 enum { PROBED_AT_ONCE = 1 << 20 }; /* bytes that count as cached if their first and last are */
 
 static int64_t first_offset_in(const struct segment *s, int64_t from) {
@@ -79,35 +77,14 @@ static int add_aborted(struct log *l, struct segment *s, int64_t from, int64_t u
     return complete;
 }
 
-/* An offset that no record of the slice reaches: from the offset index, so that no batch is read for it. */
-static int find_upper_offset(struct log *l, struct segment *s, const struct log_slice *slice,
-                             int64_t *upper) {
-    *upper = log_segment_end(l, s);
-    int err = segment_offsets(l, s);
-    if (err) return err;
-
-    struct index *offsets = &s->files->offsets;
-    struct index_entry entry;
-    uint32_t floor = 0;
-    int found = index_floor(offsets, BY_POSITION, slice->position + slice->len - 1, &entry, &floor);
-    if (found < 0) return found;
-
-    uint32_t next = found ? floor + 1 : 0; /* the first entry at or after the slice's end */
-    if (next >= offsets->count) return 0;
-    err = index_get(offsets, next, &entry);
-    if (!err) *upper = s->base + entry.offset;
-    return err;
-}
-
 /* Lists the aborted transactions that may have records in the slice, for a read_committed consumer. */
 static int collect_aborted(struct log *l, struct segment *s, int64_t from, struct log_slice *out,
                            struct arena *arena) {
     struct log_open *o = l->open;
     if (s->base >= o->last_aborts && !s->has_aborts) return 0; /* nor has a later segment */
 
-    int64_t upper;
-    int err = find_upper_offset(l, s, out, &upper);
-    if (err) return err;
+    int64_t upper = segment_offset_after(l, s, (uint32_t)out->position + out->len);
+    if (upper < 0) return (int)upper;
 
     /* A transaction is in the index of the segment with its marker, which may be a later one. */
     for (; s < o->segments + o->count && s->base <= o->last_aborts; s++) {
@@ -173,34 +150,22 @@ static int find_batch(struct log *l, int64_t offset, bool verified, struct segme
         /* The segment ends before the offset. */
         if (verified && !segment_is_verified(l, s, place->walked_from, s->size)) return OE_UNVERIFIED;
         if (s == log_active(l)) return 0;
-        if (verified && !log_may_have_gap(l, s[1].base)) { /* its file ends too early */
+        if (verified && (!log_may_have_gap(l, s[1].base) || offset < s->sums.reach)) { /* too early */
             log_suspect(l, first_offset_in(s, offset));
             return OE_CORRUPT;
         }
     }
 }
 
-/* Bytes may rot after they were written or verified. A reader that notices asks for them again and again.
- * Many readers of the same records look alike, but only for a moment. */
-static void notice_repeated_reads(struct log *l, int64_t offset) {
-    struct log_open *o = l->open;
-    o->read_again = offset == o->read_offset ? o->read_again + 1 : 0;
-    o->read_offset = offset;
-    if (o->read_again < SUSPICIOUS_READS) return;
-
-    int64_t now = clock_mono_ms();
-    if (o->read_again == SUSPICIOUS_READS) o->suspect_at_ms = now + SUSPICIOUS_MS;
-    if (now < o->suspect_at_ms) return;
-    o->suspect_at_ms = now + SUSPECT_AGAIN_MS;
-    log_suspect(l, offset);
-}
-
 /* Even without bytes to send, the answer rests on the header that was found. */
-static int check_verified(struct log *l, struct segment *s, const struct batch_place *p,
+static int check_verified(struct log *l, struct segment *s, int64_t offset, const struct batch_place *p,
                           struct log_slice *slice) {
     uint32_t end = p->position + (slice->len ? slice->len : p->size);
-    if (!segment_is_verified(l, s, p->walked_from, end)) return OE_UNVERIFIED;
-    if (!slice->len) return 0;
+
+    /* A damaged header before the batch could have hidden the offset only if the batch does not hold it. */
+    uint32_t from = p->base_offset <= offset ? p->position : p->walked_from;
+    if (!segment_is_verified(l, s, from, end)) return OE_UNVERIFIED;
+    if (!slice->len || p->recent) return 0;
 
     if (!file_is_cached(slice->file, end - 1, 1)) {
         segment_distrust(l, s);
@@ -249,10 +214,7 @@ static int read_slice(struct log *l, int64_t offset, uint32_t max_bytes, int64_t
     err = fill_slice(l, s, &first, max_bytes, bound, min_one, out);
 
     bool wants_bytes = max_bytes > 0 || out->len > 0;
-    if (!err && verified && !first.recent && wants_bytes) {
-        err = check_verified(l, s, &first, out);
-        if (!err && out->len) notice_repeated_reads(l, offset);
-    }
+    if (!err && verified && wants_bytes) err = check_verified(l, s, offset, &first, out);
     if (!err && aborted_to && out->len) err = collect_aborted(l, s, offset, out, aborted_to);
     if (!err && verified && first.recent && out->len) use_last_write(l->open, out);
     if (!err) return 0;

@@ -6,6 +6,9 @@
  *   TRUST_FLUSHED  the machine may have lost power, or the disk had failed: only what lies below the recovery
  *                  point is there
  *
+ * The log's checksums (checksums.h) say which segments it has, and prove its epochs and indexes up to where
+ * they were saved. Without them the files are believed.
+ *
  * Whatever the trust, recovery knows an offset that the log had reached: the recovery point, and after a kill
  * the end that the process noted. Bad or missing bytes below it are damage (row 16), and nothing is cut. So
  * are bad bytes beyond it that no power cut can have made (verify.c). Others are a torn tail, which is cut
@@ -15,7 +18,8 @@
  *  ----+-------------------------------------+---------------------------------------------------------
  *   1  | TRUST_ALL, indexes good             | batches from the last index entry on are checked, for the
  *      |                                     | end offset; nothing is written
- *   2  | TRUST_WRITES, indexes good          | the same, and a torn tail is cut
+ *   2  | TRUST_WRITES, indexes good          | the same, from the last entry that the checksums know, and
+ *      |                                     | a torn tail is cut
  *   3  | TRUST_FLUSHED                       | from the segment with the record before the recovery point
  *      |                                     | on: a torn tail is cut, with all later segments;
  *      |                                     | indexes, aborts, epochs, producers are rebuilt
@@ -23,12 +27,12 @@
  *   5  | 1, and the tail is a torn batch     | as row 2
  *   6  | 3, beyond the recovery point a      | it and all later ones are cut off, because something is
  *      | segment begins after a gap          | missing; not where gaps are usual (compacted, now or below
- *      |                                     | the clean point), nor where files were taken away. Above
- *      |                                     | the clean point, a follower then rebuilds the log
+ *      |                                     | the clean point), unless the checksums rule that gap out.
+ *      |                                     | If nothing tells, the log lacks files (loss.h)
  *   7  | no segment                          | an empty log at the log start, unless row 16 holds
  *   8  | end below the log start             | 3: all segments are deleted, an empty log at the log
  *      |                                     | start. Otherwise the log starts with its first segment
- *   9  | epochs unreadable or contradicted   | rebuilt from all headers
+ *   9  | epochs unreadable or contradicted   | taken from the checksums, or rebuilt from all headers
  *  10  | producer snapshot not usable        | the one before it, and the headers from there on
  *  11  | .deleted, .cleaned                  | deleted; so is a .swap at or above a .cleaned
  *  12  | .swap                               | what it replaces is deleted, then it gets its name
@@ -49,6 +53,9 @@
  *      | checkpoint names it                 |
  *  19  | 10, there is none, and the earlier  | the log is incomplete until the snapshot has come from the
  *      | records are only in remote storage  | store (tiered.h)
+ *  20  | 1 or 2, the active segment's        | as row 3 for that segment
+ *      | .txnindex differs from its sum      |
+ *  21  | a segment is shorter than recorded  | the missing range is noted as damage
  *
  * Rows 2 and 4 rely on append.c's order of writes. After recovery the recovery point is where it was: what
  * was read from the page cache is not on disk yet; log_flush moves it. */
@@ -71,8 +78,9 @@ struct recovery {
     bool in_order;      /* of struct verify_limits */
     int64_t epochs_end; /* the epochs that were read are right below this offset */
     bool rebuild_epochs;
-    bool was_incomplete;       /* row 17 */
-    struct saved_damage saved; /* the damage that was known then */
+    struct found_files found;
+    struct saved_damage saved; /* row 17: the damage that was known then */
+    bool sums_were_cut;        /* the checksums describe bytes that are gone */
 };
 
 /* The log is about to be deleted, so that its content is not needed; or the node stops, and its next start
@@ -100,6 +108,7 @@ struct reading {
     int64_t end;                /* out: after the last batch or damaged range */
     uint32_t size;              /* out: bytes before the torn tail */
     bool torn;                  /* out */
+    int64_t reach;              /* out: what the segment had, by its sums */
     bool past_hole;             /* it has passed damage, or records that were given up */
     struct abort_entry *aborts; /* what the segment's transaction index has */
     int abort_count;
@@ -123,8 +132,14 @@ static struct verify_limits verify_limits_of(const struct recovery *c, const str
                                    .after_power_cut = l->trust == TRUST_FLUSHED,
                                    .gaps = c->written <= l->start,
                                    .contiguous = segment_is_contiguous(l, s),
+                                   .reach = s->sums.reach,
+                                   .sums = &s->sums.offsets,
                                    .epochs = &l->open->epochs,
                                    .epochs_end = c->epochs_end};
+    const struct segment_record *active = checksums_active_record(&c->found.checksums);
+    limits.has_plain_tail = active && active->base <= s->base && !l->open->checksums.gaps_ahead;
+    limits.plain_tail = active && active->base == s->base ? active->size : 0;
+    if (!l->writes_are_whole && limits.reach > c->written) limits.reach = c->written;
     limits.written_in_gap = !l->written && l->trust != TRUST_ALL && log_may_have_gap(l, c->written);
     limits.written_is_end = (l->written && !l->written_is_least) || l->trust == TRUST_ALL;
     if (s == log_active(l)) return limits;
@@ -236,6 +251,7 @@ static int read_batches(struct recovery *c, struct segment *s, uint32_t position
 
     r->end = v.next;
     c->rebuild_epochs |= s == log_active(l) && !v.epoch_agreed; /* the last batches contradict the list */
+    if (v.contradicted) segment_note_contradiction(l, s);
     verifier_end(&v);
     ASSERT(r->size >= position && r->size <= s->size && r->end >= s->base);
     return err;
@@ -253,7 +269,19 @@ static int cut_tail(const struct recovery *c, struct segment *s, const struct re
     if (!err) err = file_truncate(s->files->data, r->size);
     /* Or the next power cut could mix the old bytes with new ones, which would look like damage. */
     if (!err) err = file_datasync(s->files->data);
-    s->size = s->unverified = r->size;
+    s->size = r->size;
+    return err;
+}
+
+/* After a power cut, the sums may cover more than is left. Missing records that are damage stay due. */
+static int fit_sums(struct recovery *c, struct segment *s, const struct reading *r) {
+    struct log *l = c->log;
+    bool is_damaged = damage_from(l, s, 0) != NULL;
+    if (s->sums.offsets.size <= s->size && s->sums.reach <= r->end) return 0;
+
+    c->sums_were_cut = true;
+    int err = segment_cut_sums(l, s, is_damaged ? -1 : r->end);
+    if (is_damaged) s->sums.reach = r->end;
     return err;
 }
 
@@ -276,7 +304,9 @@ static int read_tail(struct recovery *c, struct segment *s, struct reading *r) {
     struct index_entry last = {.position = 0};
     uint32_t position;
     int64_t next;
-    int err = segment_load_index(l, s);
+    const struct segment_record *record = checksums_find_record(&c->found.checksums, s->base);
+    bool has_grown = record && s->size > record->size;
+    int err = has_grown ? segment_rewind_index(l, s, record->size) : segment_load_index(l, s);
     if (!err) segment_max_timestamp(l, s, &err);
     if (!err) err = segment_anchor(l, s, INT64_MAX, &position, &next);
     struct index *x = &s->files->offsets;
@@ -284,7 +314,7 @@ static int read_tail(struct recovery *c, struct segment *s, struct reading *r) {
     if (err) return err;
 
     /* A good entry names a good batch. */
-    if (position != last.position) return OE_CORRUPT;
+    if (position != last.position || (has_grown && position > record->size)) return OE_CORRUPT;
     r->behind = position ? -1 : s->base;
     err = read_batches(c, s, position, next, r);
     if (err || !r->torn) return err;
@@ -300,6 +330,7 @@ static int recover_active(struct recovery *c) {
     struct reading r = {.producers = false};
     int err = read_tail(c, s, &r);
     if (err == OE_CORRUPT) err = rebuild_active(c, s, &r);
+    if (!err) err = fit_sums(c, s, &r);
     if (err) return err;
 
     l->end = r.end;
@@ -318,7 +349,9 @@ static int recover_whole_segment(struct recovery *c, struct segment *s, struct r
     if (!err) err = segment_reset_index(l, s);
 
     /* The old transaction index stays until the end: it may be all that knows of a damaged marker. */
-    if (!err) err = segment_read_aborts(l, s, &r->aborts, &r->abort_count);
+    if (!err) err = segment_read_any_aborts(l, s, &r->aborts, &r->abort_count);
+    if (err > 0) err = 0;
+    r->reach = s->sums.reach;
     if (!err) err = read_batches(c, s, 0, s->base, r);
     if (!err) err = segment_replace_aborts(l, s, r->rebuilt.at, r->rebuilt.n);
     vec_free(&r->rebuilt);
@@ -327,30 +360,38 @@ static int recover_whole_segment(struct recovery *c, struct segment *s, struct r
     r->abort_count = 0;
 
     if (!err && r->torn) err = cut_tail(c, s, r);
+    if (!err) err = fit_sums(c, s, r);
     if (!err) err = log_flush_index(l, s);
     return err ? err : segment_finish(l, s);
 }
 
-static int cut_segments(const struct recovery *c, int first, const char *why) {
+static int cut_segments(struct recovery *c, int first, const char *why) {
     struct log *l = c->log;
     struct log_open *o = l->open;
     ASSERT(first > 0 && first < o->count);
     struct aside_cut cut = {&o->segments[first], log_active(l), 0, o->segments[first].base,
                             log_active(l)->base + 1};
     aside_keep_cut(l, &cut, c->now_ms, why);
+    c->sums_were_cut = true;
     return log_remove_segments(l, first, o->count - first, c->now_ms);
 }
 
 /* A cleaned part is durable on the disk and has gaps, even if the log is not compacted any more. And if a
- * segment was removed, the later ones may be the only copies: a leader serves them, as in the reference, and
- * a follower starts over (log_lacks_files). */
-static bool gap_may_stay(struct log *l, const struct segment *s) {
-    if (s->base <= l->clean_point) return true;
+ * segment was removed, the later ones may be the only copies. */
+static bool gap_may_stay(const struct recovery *c, const struct reading *r, const struct segment *s) {
+    struct log *l = c->log;
+    if (s->base <= l->clean_point || l->lacks_files) return true;
+    if (!l->config->cleanup_compact && !l->has_gaps) return false;
+
+    const struct segment_record *before = checksums_find_record(&c->found.checksums, s[-1].base);
+    if (before && before->state == SEGMENT_CLOSED && before->sums.offsets.size == before->size)
+        return r->end >= r->reach;
+    if (verify_limits_of(c, s).has_plain_tail) return false;
 
     /* This gap may be a usual one, or what the power cut has just taken: then the others have it. */
-    bool is_usual = l->config->cleanup_compact || l->has_gaps;
-    if (is_usual && l->trust == TRUST_FLUSHED) write_marks_keep_lack(l);
-    return l->lacks_files || is_usual;
+    if (l->replicated && l->trust == TRUST_FLUSHED && !l->writes_are_whole)
+        loss_note(l, "a power cut may have left a gap");
+    return true;
 }
 
 /* Why the segment cannot follow what was read; NULL: it can. */
@@ -358,7 +399,7 @@ static const char *reason_to_cut(const struct recovery *c, const struct reading 
     if (s->base < r->end) return "their offsets overlap with those before them";
     if (c->in_order || s->base <= c->written) return NULL;
     if (r->torn) return "they come after a torn batch";
-    if (s->base == r->end || gap_may_stay(c->log, s)) return NULL;
+    if (s->base == r->end || gap_may_stay(c, r, s)) return NULL;
     return "offsets are missing before them";
 }
 
@@ -372,6 +413,24 @@ static int find_missing_segments(struct log *l, int segments) {
         segment_rest_index(s);
     }
     return err;
+}
+
+/* Row 21. Other code may take a short segment for a whole one, or pass it by its times. */
+static int find_short_segments(const struct recovery *c) {
+    struct log *l = c->log;
+    for (int i = 0; i < c->found.checksums.segments.n; i++) {
+        const struct segment_record *record = &c->found.checksums.segments.at[i];
+        struct segment *s = log_floor(l, record->base);
+        bool is_closed = s && s->base == record->base && s != log_active(l);
+        if (!is_closed || s[1].base <= l->start || s->sums.reach <= s->base) continue;
+        if (s->size >= record->size && record->state != SEGMENT_REPAIRED) continue;
+
+        int err = segment_verify_up_to(l, s, s->sums.reach - 1);
+        segment_rest_index(s);
+        s->in_repair = damage_from(l, s, 0) != NULL; /* so the next recovery looks again */
+        if (err) return err;
+    }
+    return 0;
 }
 
 /* Reads all segments from the one with this offset on. */
@@ -413,6 +472,7 @@ struct known_aborts {
 /* Adds an abort to the transaction index unless it is there: a kill may have come between the two writes. */
 static int add_missing_abort(struct log *l, struct segment *s, const struct txn_end *t,
                              struct known_aborts *k) {
+    if (s != log_active(l) && index_sum_is_known(s->sums.aborts)) return 0; /* it was saved afterwards */
     if (k->segment != s) {
         struct abort_entry *e;
         int n, err = segment_read_aborts(l, s, &e, &n);
@@ -522,6 +582,29 @@ static int epochs_from_batches(struct log *l) {
     return step;
 }
 
+/* err: of reading Kafka's file. */
+static int take_proven_epochs(struct recovery *c, int err) {
+    struct log *l = c->log;
+    struct epochs *epochs = &l->open->epochs;
+    bool contradicted = epochs_correct(epochs, &c->found.checksums.epochs, log_start_offset(l));
+    c->epochs_end = l->writes_are_whole ? c->written : l->recovery_point;
+    if (!epochs->n) c->epochs_end = 0;
+
+    /* A crash may come between the writes of the two files. */
+    if (err || (contradicted && l->trust == TRUST_ALL))
+        LOG_WARN("storage", "%s: leader-epoch-checkpoint is damaged and is rebuilt", l->name);
+    return 0;
+}
+
+/* A flush writes the list, so an empty one has been lost. */
+static bool has_lost_epochs(const struct recovery *c) {
+    const struct log *l = c->log;
+    const struct epochs *epochs = &l->open->epochs;
+    bool has_flushed_records =
+        l->open->count && l->recovery_point > l->start && l->recovery_point > l->open->segments[0].base;
+    return has_flushed_records && !epochs->n;
+}
+
 static int read_epochs(struct recovery *c) {
     struct log *l = c->log;
     char dir[LOG_PATH];
@@ -529,8 +612,11 @@ static int read_epochs(struct recovery *c) {
 
     bool noted = l->noted || l->trust == TRUST_WRITES || (l->written && l->epochs_noted && !l->known);
     int err = epochs_read(&l->open->epochs, log_fs(l), dir, noted);
+    if (c->found.checksums.lineage && (!err || err == OE_CORRUPT)) return take_proven_epochs(c, err);
+
     c->epochs_end = l->written && l->epochs_noted ? c->written : l->recovery_point;
     if (!l->open->epochs.n) c->epochs_end = 0; /* the files are gone, or there are no records */
+    c->rebuild_epochs = !err && has_lost_epochs(c);
     if (err != OE_CORRUPT) return err;
 
     LOG_WARN("storage", "%s: leader-epoch-checkpoint is unreadable and is rebuilt", l->name);
@@ -596,8 +682,16 @@ static void drop_stray_snapshots(struct log *l) {
 static int64_t unreliable_from(const struct recovery *c) {
     const struct log *l = c->log;
     int64_t from = l->trust == TRUST_FLUSHED ? l->recovery_point - 1 : INT64_MAX;
-    if (c->was_incomplete && l->damage->incomplete < from) from = l->damage->incomplete;
+    if (c->found.incomplete && l->damage->incomplete < from) from = l->damage->incomplete;
     return from;
+}
+
+/* Row 20: 1 if so, 0 if not, or an error. */
+static int has_wrong_aborts(struct log *l) {
+    struct abort_entry *entries;
+    int count, wrong = segment_read_any_aborts(l, log_active(l), &entries, &count);
+    free(entries);
+    return wrong;
 }
 
 /* Finds the log's end, and everything else that its segments say. */
@@ -605,9 +699,12 @@ static int recover_segments(struct recovery *c) {
     struct log *l = c->log;
     struct log_open *o = l->open;
     int64_t from = unreliable_from(c);
+    int err = from == INT64_MAX && o->count ? has_wrong_aborts(l) : 0;
+    if (err < 0) return err;
+    if (err) from = log_active(l)->base;
     bool only_tail = from == INT64_MAX;
 
-    int err = 0;
+    err = 0;
     if (!o->count && c->written > l->start) err = stand_in_for_segments(l);
     if (!err && o->count) err = only_tail ? recover_active(c) : recover_from(c, from);
     if (err) return err;
@@ -636,6 +733,8 @@ static int recover_segments(struct recovery *c) {
     drop_stray_snapshots(l);
     if (!o->count) return 0;
 
+    err = find_short_segments(c);
+    if (err) return err;
     if (only_tail) return recover_producers(l, l->end, c->now_ms, l->trust == TRUST_WRITES);
     /* recover_from has rebuilt the producers. A crash must not cost the same work again. */
     return log_persist(l, true);
@@ -645,25 +744,50 @@ static int recover_segments(struct recovery *c) {
 static int conclude_damage(const struct recovery *c) {
     struct log *l = c->log;
     if (!l->damage) return 0;
-    if (c->was_incomplete && !damage_blocks_recovery(l)) return damage_make_complete(l);
+
+    /* It may be an older copy of the whole folder. The others may have dropped tombstones that it needs. */
+    if (l->open->lost_checksums && log_is_incomplete(l) && !c->found.incomplete && l->config->cleanup_compact)
+        loss_note(l, "its checksums and its last records are gone");
+    if (c->found.incomplete && !damage_blocks_recovery(l)) return damage_make_complete(l);
 
     int err = damage_save(l);
     return err ? err : log_seal_damaged_tail(l, c->now_ms);
 }
 
+/* A log that has no checksums gets them when it is written to, or closed. */
+static int save_findings(const struct recovery *c) {
+    struct log *l = c->log;
+    struct log_open *o = l->open;
+    char dir[LOG_PATH];
+    log_path(l, dir);
+
+    /* Apache Kafka may be the next to read these two. */
+    bool lacks_metadata = !l->metadata && o->count && !uuid_is_zero(&l->topic_id);
+    bool has_wrong_epochs = c->found.checksums.lineage && o->epochs.filed == INT32_MAX;
+    int err = lacks_metadata || has_wrong_epochs ? logdir_begin_changes(l->dir) : 0;
+    if (!err && lacks_metadata) err = identity_write(l);
+    if (!err && has_wrong_epochs) err = epochs_write(&o->epochs, log_fs(l), dir);
+
+    if (!err && c->sums_were_cut) err = checksums_save_durably(l);
+    if (!err && o->checksums.size) err = checksums_save(l);
+    return err ? err : recover_drop_deleted(l, &c->found.deleted);
+}
+
 int recover_log(struct log *l, int64_t now_ms) {
     struct recovery c = {.log = l, .now_ms = now_ms};
     if (log_is_former(l)) return logdir_shed_former(l);
-    int err = recover_files(l, &c.was_incomplete);
-    if (err) return err;
+    int err = recover_files(l, &c.found);
 
     c.written = l->written > l->recovery_point ? l->written : l->recovery_point;
     c.in_order = l->trust != TRUST_FLUSHED && !l->written;
-    err = read_epochs(&c);
-    if (!err && c.was_incomplete) err = damage_load(l, &c.saved);
+    if (!err) err = read_epochs(&c);
+    if (!err && c.found.incomplete) err = damage_load(l, &c.saved);
     if (!err) err = recover_segments(&c);
     if (!err) err = conclude_damage(&c);
+    if (!err) err = save_findings(&c);
     vec_free(&c.saved);
+    vec_free(&c.found.deleted);
+    checksum_file_free(&c.found.checksums);
     if (err) return err;
 
     log_set_high_watermark(l, l->high_watermark);

@@ -27,6 +27,7 @@ struct name {
 struct names {
     VEC_OF(struct name);
     bool any, cut, lacks, gaps, keys, incomplete;
+    struct segment_bases deleted; /* ascending */
 };
 
 static bool parse_name(const char *s, struct name *n) {
@@ -77,8 +78,6 @@ static int delete_name(struct log *l, struct names *all, int i) {
     char path[LOG_PATH];
     ASSERT(i >= 0 && i < all->n);
     int err = logdir_begin_changes(l->dir);
-    if (all->at[i].kind == LOG && all->at[i].state == LIVE) segment_list_note_removal(l);
-    if (!err && all->at[i].kind == LOG) err = segment_list_drop_outdated(l->dir);
     if (err) return err;
 
     name_path(l, &all->at[i], all->at[i].state, path);
@@ -89,6 +88,26 @@ static int delete_name(struct log *l, struct names *all, int i) {
 
 /* ---- rows 11 and 12: what deletion and compaction left ---- */
 
+static void find_deleted(struct names *all) {
+    if (all->n) qsort(all->at, (size_t)all->n, sizeof *all->at, by_base);
+    vec_each (name, all)
+        if (name->kind == LOG && name->state == DELETED) vec_push(&all->deleted, name->base);
+}
+
+int recover_drop_deleted(struct log *l, const struct segment_bases *deleted) {
+    int err = deleted->n ? logdir_begin_changes(l->dir) : 0;
+    if (!err && deleted->n) err = checksums_save_durably(l);
+
+    for (int i = 0; i < deleted->n && !err; i++) {
+        char path[LOG_PATH];
+        log_file_path(l, deleted->at[i], ".log.deleted", path);
+        err = fs_unlink(log_fs(l), path);
+        if (err == OE_NOTFOUND) err = 0;
+    }
+    return err;
+}
+
+/* A .log.deleted stays until the checksums know that it is gone. */
 static int drop_leftovers(struct log *l, struct names *all) {
     int64_t cleaned = INT64_MAX;
     int err = 0;
@@ -96,7 +115,8 @@ static int drop_leftovers(struct log *l, struct names *all) {
         if (all->at[i].state == CLEANED && all->at[i].base < cleaned) cleaned = all->at[i].base;
     for (int i = all->n - 1; i >= 0 && !err; i--) {
         enum state s = all->at[i].state;
-        if (s == DELETED || s == CLEANED || (s == SWAP && all->at[i].base >= cleaned))
+        if ((s == DELETED && all->at[i].kind != LOG) || s == CLEANED ||
+            (s == SWAP && all->at[i].base >= cleaned))
             err = delete_name(l, all, i);
     }
     return err;
@@ -148,6 +168,20 @@ static int finish_swaps(struct log *l, struct names *all) {
     return err;
 }
 
+/* The checksums are going to describe the outcome of a cleaning, so no power cut may change it again. */
+static int settle_leftovers(struct log *l, struct names *all) {
+    bool was_cleaning = false;
+    vec_each (name, all) was_cleaning |= name->state == CLEANED || name->state == SWAP;
+
+    int err = drop_leftovers(l, all);
+    if (!err) err = finish_swaps(l, all);
+    if (err || !was_cleaning) return err;
+
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    return fs_sync_dir(log_fs(l), dir);
+}
+
 /* ---- the segments that are there ---- */
 
 static struct segment *with_base(struct log *l, int64_t base) {
@@ -162,23 +196,30 @@ static int add_segments(struct log *l, struct names *all) {
     for (int i = 0; i < all->n && !err; i++) {
         const struct name *n = &all->at[i];
         if (n->kind == SNAPSHOT) producers_found_snapshot(&o->producers, n->base);
-        if (n->kind != LOG) continue;
+        if (n->kind != LOG || n->state != LIVE) continue;
         struct fs_stat st;
         char path[LOG_PATH];
         name_path(l, n, LIVE, path);
         if ((err = fs_stat(log_fs(l), path, &st))) break;
         struct segment *s = log_add_segment(l, n->base);
         if (st.size > INT32_MAX) return OE_CORRUPT;
-        s->size = s->unverified = (uint32_t)st.size;
+        s->size = (uint32_t)st.size;
     }
+    return err;
+}
+
+static int match_indexes(struct log *l, struct names *all, const struct checksum_file *checksums) {
+    int err = 0;
     for (int i = all->n - 1; i >= 0 && !err; i--) {
         const struct name *n = &all->at[i];
         if (n->kind == LOG || n->kind == SNAPSHOT) continue;
         struct segment *s = with_base(l, n->base);
-        if (!s)
+        if (!s) {
             err = delete_name(l, all, i);
-        else if (n->kind == TXNINDEX)
+        } else if (n->kind == TXNINDEX) {
             segment_note_aborts(l, s);
+            if (!checksums_find_record(checksums, s->base)) s->sums.aborts = SUM_NOT_KNOWN;
+        }
     }
     return err;
 }
@@ -204,6 +245,7 @@ static int read_cut(struct log *l) {
     free(bytes);
     if (l->known) return 0;
     if (err || n) l->trust = TRUST_FLUSHED;
+    if (!err && !n && !l->writes_are_whole) l->checksums_synced = 0;
     forget_from(l, l->cut_offset);
     return 0;
 }
@@ -215,20 +257,45 @@ static int begin_anew(struct log *l) {
     return err ? err : log_begin_anew(l);
 }
 
-int recover_files(struct log *l, bool *incomplete) {
+/* Did the manifest or the write marks know records of this very log? */
+static bool has_had_records(const struct log *l) {
+    bool is_listed = !uuid_is_zero(&l->listed_id) && uuid_equal(&l->listed_id, &l->topic_id);
+    return l->written > 0 || (is_listed && l->recovery_point > 0);
+}
+
+static int read_checksums(struct log *l, struct checksum_file *checksums) {
+    int err = checksums_read(l, checksums);
+    if (err || l->known) return err;
+
+    /* A truncation that was interrupted has not saved the offsets after it. */
+    checksums_take_offsets(l, checksums);
+    if (l->cut_offset >= 0 && !checksums_active_record(checksums)) forget_from(l, l->cut_offset);
+
+    if (l->misses_segments && !checksums->lineage) loss_note(l, "segments are missing");
+    l->misses_segments = false;
+    return 0;
+}
+
+int recover_files(struct log *l, struct found_files *found) {
     struct names all = {0};
     char dir[LOG_PATH];
     log_path(l, dir);
     int err = fs_list(log_fs(l), dir, see_name, &all);
+    find_deleted(&all);
     if (!err && all.cut) err = read_cut(l);
-    if (!err && !all.any && l->trust != TRUST_ALL) err = begin_anew(l);
-    if (!err && all.lacks) write_marks_keep_lack(l);
+    if (!err && !all.any && l->trust != TRUST_ALL && !has_had_records(l)) err = begin_anew(l);
+    if (!err && all.lacks) loss_load(l);
     l->has_gaps = all.gaps;
     if (all.keys) key_index_found(l);
-    if (!err) err = drop_leftovers(l, &all);
-    if (!err) err = finish_swaps(l, &all);
+
+    if (!err) err = read_checksums(l, &found->checksums);
+    if (!err) err = settle_leftovers(l, &all);
     if (!err) err = add_segments(l, &all);
-    *incomplete = all.incomplete;
+    if (!err) err = checksums_match_segments(l, &found->checksums, &all.deleted);
+    if (!err) err = match_indexes(l, &all, &found->checksums);
+
+    found->incomplete = all.incomplete;
+    found->deleted = all.deleted;
     vec_free(&all);
     return err;
 }

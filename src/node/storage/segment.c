@@ -1,21 +1,20 @@
-/* One segment: <base>.log with its .index, .timeindex and .txnindex (LogSegment, TransactionIndex of the
- * reference).
- *
- * A transaction index entry is 34 bytes: version 2 | producer id 8 | first offset 8 | last offset 8 | last
- * stable offset 8, ascending by last offset. */
+/* One segment: <base>.log with its .index and .timeindex (LogSegment of the reference). segment_aborts.c has
+ * its .txnindex. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/cache_line.h"
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
+#include "node/storage/directory/reserve.h"
 #include "node/storage/repair/damage_internal.h"
 
-enum { SCAN_CHUNK = 256 << 10, FIND_CHUNK = 4096, ABORT_ENTRY = 34, ABORTS_LIMIT = 256 << 20 };
+enum { SCAN_CHUNK = 256 << 10, FIND_CHUNK = 4096 };
 enum { ANCHOR_TRIES = 8, ANCHOR_BATCHES = 4096 }; /* index entries; batches that one entry may stand for */
 
 /* ---- scanning ---- */
@@ -123,6 +122,8 @@ int segment_open(struct log *l, struct segment *s, bool writable) {
     }
     writable |= f && f->writable;
     int err = open_file(l, s, ".log", writable ? FS_WRITE : FS_READ, &data);
+    if (err == OE_NOTFOUND && !(err = segment_replace_removed(l, s)))
+        err = open_file(l, s, ".log", writable ? FS_WRITE : FS_READ, &data);
     if (err) return err;
     f = s->files;
     file_unref(f->data);
@@ -148,7 +149,7 @@ int segment_create(struct log *l, struct segment *s) {
             if (err == OE_NOTFOUND) err = 0;
         }
     }
-    if (!err && l->config->preallocate) err = file_allocate(f->data, l->config->segment_bytes);
+    if (!err && l->config->preallocate) err = log_preallocate(l, f->data, l->config->segment_bytes);
     if (err) {
         segment_close(s);
         /* The file may have been made. It would hide records that the old segment takes instead. */
@@ -158,7 +159,16 @@ int segment_create(struct log *l, struct segment *s) {
     }
     f->writable = f->indexed = true;
     s->max_timestamp = s->max_timestamp_offset = s->first_timestamp = -1;
+    s->sums.times = (struct index_sum){0, 0};
+    checksums_touch(l, s);
     return 0;
+}
+
+void segment_drop_data(struct log *l, struct segment *s) {
+    if (!s->files || !s->files->data) return;
+    note_if_unsynced(l, s);
+    file_unref(s->files->data);
+    s->files->data = NULL;
 }
 
 void segment_close(struct segment *s) {
@@ -171,6 +181,11 @@ void segment_close(struct segment *s) {
     index_close(&f->times);
     free(f);
     s->files = NULL;
+}
+
+void segment_free(struct segment *s) {
+    segment_close(s);
+    offset_sums_free(&s->sums.offsets);
 }
 
 void segment_was_closed(struct log *l, struct segment_files *f) {
@@ -210,7 +225,9 @@ static int check_ends(struct segment *s) {
         if (e.offset > INT32_MAX) return OE_CORRUPT;
         f->last_time_entry = e.timestamp;
     }
-    return 0;
+
+    bool has_other_size = s->sums.times.size != (uint64_t)f->times.count * TIME_ENTRY;
+    return index_sum_is_known(s->sums.times) && has_other_size ? OE_CORRUPT : 0;
 }
 
 void segment_rest_index(struct segment *s) {
@@ -261,12 +278,38 @@ int segment_offsets(struct log *l, struct segment *s) {
     return err ? err : wake(l, s, &s->files->offsets, ".index");
 }
 
+/* An index without a sum is adopted. */
+static int check_times(struct log *l, struct segment *s) {
+    struct index *times = &s->files->times;
+    struct index_sum found = {times->count * TIME_ENTRY, 0};
+    int err = index_crc(times, &found.crc);
+    if (err) return err;
+    if (index_sum_is_known(s->sums.times)) return found.crc == s->sums.times.crc ? 0 : OE_CORRUPT;
+
+    s->sums.times = found;
+    checksums_touch(l, s);
+    return 0;
+}
+
 int segment_times(struct log *l, struct segment *s) {
     int err = segment_index(l, s);
     if (!err) err = wake(l, s, &s->files->times, ".timeindex");
-    if (err != OE_NOTFOUND) return err;
+    if (!err) err = check_times(l, s);
+    if (err != OE_NOTFOUND && err != OE_CORRUPT) return err;
     err = rebuild_index(l, s);
     return err ? err : wake(l, s, &s->files->times, ".timeindex");
+}
+
+/* As index_floor by offset. An index that was shortened while it was open is rebuilt. */
+static int find_offset_entry(struct log *l, struct segment *s, int64_t offset, struct index_entry *e,
+                             uint32_t *n) {
+    int err = segment_offsets(l, s);
+    int found = err ? err : index_floor(&s->files->offsets, BY_OFFSET, offset - s->base, e, n);
+    if (found != OE_CORRUPT) return found;
+
+    err = rebuild_index(l, s);
+    if (!err) err = segment_offsets(l, s);
+    return err ? err : index_floor(&s->files->offsets, BY_OFFSET, offset - s->base, e, n);
 }
 
 void segment_add_time(struct segment *s) {
@@ -274,9 +317,14 @@ void segment_add_time(struct segment *s) {
     f->last_time_entry = s->max_timestamp;
     index_add(&f->times, &(struct index_entry){.timestamp = s->max_timestamp,
                                                .offset = (uint32_t)s->max_timestamp_offset});
+    if (!index_sum_is_known(s->sums.times)) return;
+
+    const uint8_t *entry = f->times.tail + (size_t)(f->times.count - f->times.on_disk - 1) * TIME_ENTRY;
+    s->sums.times.crc = crc32c(s->sums.times.crc, entry, TIME_ENTRY);
+    s->sums.times.size += TIME_ENTRY;
 }
 
-/* Adds what a batch that is now in the file means for the indexes. */
+/* Adds what a batch that is now in the file means for the indexes and the sums. */
 void segment_note(uint32_t interval, struct segment *s, const uint8_t *b, uint32_t position, uint32_t size) {
     struct segment_files *f = s->files;
     int64_t timestamp = batch_max_timestamp(b), last = batch_last_offset(b);
@@ -292,6 +340,9 @@ void segment_note(uint32_t interval, struct segment *s, const uint8_t *b, uint32
         f->since_entry = 0;
     }
     f->since_entry += size;
+
+    offset_sums_add(&s->sums.offsets, s->base, b, position, size);
+    if (last >= s->sums.reach) s->sums.reach = last + 1;
 }
 
 int segment_flush_index(struct log *l, struct segment *s) {
@@ -310,7 +361,10 @@ int segment_finish(struct log *l, struct segment *s) {
     ASSERT(s->files->indexed);
     int err = index_tail_full(&s->files->times) ? segment_flush_index(l, s) : 0;
     if (err) return err;
-    if (s->max_timestamp > s->files->last_time_entry) segment_add_time(s);
+    if (s->max_timestamp > s->files->last_time_entry) {
+        segment_add_time(s);
+        checksums_touch(l, s);
+    }
     return segment_flush_index(l, s);
 }
 
@@ -342,7 +396,32 @@ int segment_reset_index(struct log *l, struct segment *s) {
     f->indexed = true;
     f->last_time_entry = s->max_timestamp = s->max_timestamp_offset = -1;
     f->since_entry = 0;
+    s->sums.times = (struct index_sum){0, 0};
+    checksums_touch(l, s);
     return 0;
+}
+
+static int shorten_time_index(struct log *l, struct segment *s) {
+    struct file *file = NULL;
+    int err = open_file(l, s, ".timeindex", FS_WRITE, &file);
+    if (err) return err == OE_NOTFOUND ? OE_CORRUPT : err;
+
+    if (file_size(file) > s->sums.times.size) err = file_truncate(file, s->sums.times.size);
+    file_unref(file);
+    return err;
+}
+
+int segment_rewind_index(struct log *l, struct segment *s, uint32_t size) {
+    ASSERT(!s->files || !s->files->indexed);
+    int err = logdir_begin_changes(l->dir);
+    if (!err && index_sum_is_known(s->sums.times)) err = shorten_time_index(l, s);
+    if (!err) err = segment_load_index(l, s);
+    if (err) return err;
+
+    struct index_entry last;
+    uint32_t n = 0;
+    int found = index_floor(&s->files->offsets, BY_POSITION, size - INT64_C(1), &last, &n);
+    return found < 0 ? found : index_truncate(&s->files->offsets, found ? n + 1 : 0);
 }
 
 /* From all whole batches; the segment's size is right. */
@@ -355,6 +434,7 @@ int segment_rebuild_index(struct log *l, struct segment *s) {
     struct verifier v;
     struct stretch found;
     int step;
+    limits.is_closed = false; /* another size is noticed by the next read, which may drop the index */
     verifier_start(&v, s->files->data, &limits, 0, s->base);
     while (!err && (step = verifier_next(&v, &found)) != VERIFY_END) {
         if (step < 0)
@@ -366,7 +446,8 @@ int segment_rebuild_index(struct log *l, struct segment *s) {
                          found.size);
     }
     verifier_end(&v);
-    return err ? err : segment_finish(l, s);
+    if (!err) err = segment_finish(l, s);
+    return err ? err : checksums_save(l);
 }
 
 int segment_drop_index(struct log *l, struct segment *s) {
@@ -384,6 +465,8 @@ int segment_drop_index(struct log *l, struct segment *s) {
         s->files->indexed = false;
     }
     s->max_timestamp = s->first_timestamp = NOT_KNOWN;
+    s->sums.times = SUM_NOT_KNOWN;
+    checksums_touch(l, s);
     l->open->dir_unsynced = true;
     return err == OE_NOTFOUND ? 0 : err;
 }
@@ -406,10 +489,11 @@ static int peek_last_time(struct log *l, const struct segment *s, struct index_e
 }
 
 static int last_time(struct log *l, struct segment *s, struct index_entry *e) {
-    int err = s->files && s->files->indexed ? 0 : peek_last_time(l, s, e);
+    bool peeks = !(s->files && s->files->indexed) && !index_sum_is_known(s->sums.times);
+    int err = peeks ? peek_last_time(l, s, e) : OE_CORRUPT;
     if (err == OE_CORRUPT) err = segment_index(l, s);
     if (err || !s->files || !s->files->indexed) return err;
-    if (s->files->times.count && !(err = segment_times(l, s)))
+    if (!(err = segment_times(l, s)) && s->files->times.count)
         err = index_get(&s->files->times, s->files->times.count - 1, e);
     return err;
 }
@@ -428,7 +512,7 @@ int64_t segment_max_timestamp(struct log *l, struct segment *s, int *err) {
 int segment_confirm_max_timestamp(struct log *l, struct segment *s) {
     struct batch_place place;
     uint8_t header[BATCH_HEADER];
-    if (!s->unverified || s->max_timestamp < 0) return 0;
+    if (s->max_timestamp < 0) return 0;
 
     int err = segment_open(l, s, false);
     int found = err ? err : segment_translate(l, s, s->base + s->max_timestamp_offset, &place);
@@ -548,9 +632,9 @@ static int confirm_entry(struct segment *s, const struct index_entry *e, int64_t
 int segment_anchor(struct log *l, struct segment *s, int64_t offset, uint32_t *position, int64_t *next) {
     struct index_entry e;
     uint32_t n = 0;
-    int err = segment_offsets(l, s);
-    if (!err) err = segment_open(l, s, false);
-    int found = err ? err : index_floor(&s->files->offsets, BY_OFFSET, offset - s->base, &e, &n);
+    int found = find_offset_entry(l, s, offset, &e, &n);
+    int err = found < 0 ? found : segment_open(l, s, false);
+    if (err) return err;
 
     for (int tries = 0; found > 0 && tries < ANCHOR_TRIES; tries++) {
         const struct damaged_range *damage = damage_from(l, s, 0);
@@ -562,11 +646,31 @@ int segment_anchor(struct log *l, struct segment *s, int64_t offset, uint32_t *p
         *position = e.position;
         if (confirmed) return confirmed < 0 ? confirmed : 0;
         if (!n) break;
-        if ((err = index_get(&s->files->offsets, --n, &e))) return err;
+        if (index_rests(&s->files->offsets) || index_get(&s->files->offsets, --n, &e)) break;
     }
     *position = 0;
     *next = s->base;
-    return found < 0 ? found : 0;
+    return 0;
+}
+
+int64_t segment_offset_after(struct log *l, struct segment *s, uint32_t position) {
+    struct index_entry entry;
+    uint32_t floor = 0;
+    int err = segment_offsets(l, s);
+    if (!err) err = segment_open(l, s, false);
+    if (err) return err;
+
+    struct index *offsets = &s->files->offsets;
+    int found = index_rests(offsets)
+                    ? OE_CORRUPT
+                    : index_floor(offsets, BY_POSITION, position - INT64_C(1), &entry, &floor);
+    uint32_t next = found > 0 ? floor + 1 : 0;
+    if (found < 0 || next >= offsets->count || index_get(offsets, next, &entry)) return log_segment_end(l, s);
+
+    int64_t first;
+    int confirmed = entry.position < position ? 0 : confirm_entry(s, &entry, &first);
+    if (confirmed < 0) return confirmed;
+    return confirmed ? s->base + entry.offset : log_segment_end(l, s);
 }
 
 /* Among the last batches written. Their offsets are ascending, so the one that holds the offset is it. */
@@ -585,10 +689,9 @@ static bool find_recent(const struct log *l, const struct segment *s, int64_t of
 }
 
 /* An index entry that leads out of the segment is damaged: then it is the segment's beginning. */
-int segment_position(struct log *l, struct segment *s, int64_t offset, uint32_t *position) {
+static int segment_position(struct log *l, struct segment *s, int64_t offset, uint32_t *position) {
     struct index_entry e;
-    int err = segment_offsets(l, s);
-    int found = err ? err : index_floor(&s->files->offsets, BY_OFFSET, offset - s->base, &e, NULL);
+    int found = find_offset_entry(l, s, offset, &e, NULL);
     *position = found > 0 && e.position < s->size ? e.position : 0;
     return found < 0 ? found : 0;
 }
@@ -633,115 +736,6 @@ int segment_translate(struct log *l, struct segment *s, int64_t offset, struct b
     return err ? err : segment_find(l, s, offset, from, p);
 }
 
-/* ---- aborted transactions ---- */
-
-int segment_read_aborts(struct log *l, struct segment *s, struct abort_entry **entries, int *n) {
-    char path[LOG_PATH];
-    uint8_t *bytes = NULL;
-    size_t len;
-    *entries = NULL;
-    *n = 0;
-    if (!s->has_aborts) return 0;
-    log_file_path(l, s->base, ".txnindex", path);
-    int err = fs_read_all(log_fs(l), path, ABORTS_LIMIT, &bytes, &len);
-    if (err) return err == OE_NOTFOUND ? 0 : err;
-    int count = (int)(len / ABORT_ENTRY);
-    struct abort_entry *e = xcalloc((size_t)count + 1, sizeof *e);
-    for (int i = 0; i < count; i++) {
-        const uint8_t *b = bytes + (size_t)i * ABORT_ENTRY;
-        e[i] = (struct abort_entry){get_i64(b + 2), get_i64(b + 10), get_i64(b + 18), get_i64(b + 26)};
-    }
-    free(bytes);
-    *entries = e;
-    *n = count;
-    return 0;
-}
-
-/* The caller frees the result. */
-static uint8_t *encode_aborts(const struct txn_end *t, int n) {
-    uint8_t *b = xmalloc((size_t)n * ABORT_ENTRY + 1);
-    for (int i = 0; i < n; i++) {
-        uint8_t *p = b + (size_t)i * ABORT_ENTRY;
-        put_i16(p, 0);
-        put_i64(p + 2, t[i].producer_id);
-        put_i64(p + 10, t[i].first_offset);
-        put_i64(p + 18, t[i].last_offset);
-        put_i64(p + 26, t[i].last_stable);
-    }
-    return b;
-}
-
-int aborts_append(struct file *f, const struct txn_end *t, int n) {
-    int64_t size = file_size(f);
-    uint8_t *b = encode_aborts(t, n);
-    int err = size < 0 ? (int)size : file_pwrite(f, b, (size_t)n * ABORT_ENTRY, size - size % ABORT_ENTRY);
-    free(b);
-    return err;
-}
-
-int segment_open_aborts(struct log *l, struct segment *s, struct file **f) {
-    char path[LOG_PATH];
-    log_file_path(l, s->base, ".txnindex", path);
-    int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, f);
-    if (err) return err;
-    (*f)->disk = l->dir;
-    (*f)->close_failed = logdir_close_failed;
-    if (!s->has_aborts) l->open->dir_unsynced = true;
-    segment_note_aborts(l, s);
-    return 0;
-}
-
-int segment_replace_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n) {
-    char path[LOG_PATH];
-    struct file *f = NULL;
-    uint8_t *old = NULL;
-    size_t old_len = 0, len = (size_t)n * ABORT_ENTRY;
-    if (!n && !s->has_aborts) return 0;
-
-    uint8_t *bytes = encode_aborts(t, n);
-    log_file_path(l, s->base, ".txnindex", path);
-    int err = segment_open_aborts(l, s, &f);
-    if (!err) err = fs_read_all(log_fs(l), path, ABORTS_LIMIT, &old, &old_len);
-
-    /* Mostly one is the beginning of the other. Then no crash can harm what both have. */
-    if (!err && memcmp(old, bytes, len < old_len ? len : old_len) != 0) {
-        err = fs_write_atomic(log_fs(l), path, bytes, len);
-    } else if (!err) {
-        if (len) err = file_pwrite(f, bytes, len, 0);
-        if (!err && len < old_len) err = file_truncate(f, (int64_t)len);
-    }
-    file_unref(f);
-    free(old);
-    free(bytes);
-    return err;
-}
-
-int segment_add_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n) {
-    struct file *f;
-    int err = segment_open_aborts(l, s, &f);
-    if (err) return err;
-    err = aborts_append(f, t, n);
-    file_unref(f);
-    return err;
-}
-
-int segment_truncate_aborts(struct log *l, struct segment *s, int64_t offset) {
-    struct abort_entry *e;
-    int n, keep = 0;
-    int err = segment_read_aborts(l, s, &e, &n);
-    if (err || !s->has_aborts) return err;
-    while (keep < n && e[keep].last_offset < offset) keep++;
-    free(e);
-    char path[LOG_PATH];
-    struct file *f;
-    log_file_path(l, s->base, ".txnindex", path);
-    err = fs_open(log_fs(l), path, FS_WRITE, &f);
-    if (err) return err == OE_NOTFOUND ? 0 : err;
-    err = file_truncate(f, (int64_t)keep * ABORT_ENTRY);
-    file_unref(f);
-    return err;
-}
-
 /* ---- truncation ---- */
 
 static int truncate_index(struct index *x, int64_t relative) {
@@ -752,10 +746,34 @@ static int truncate_index(struct index *x, int64_t relative) {
 }
 
 static int truncate_indexes(struct log *l, struct segment *s, int64_t offset) {
-    int err = segment_offsets(l, s);
-    if (!err) err = segment_times(l, s);
+    int err = segment_times(l, s); /* first, because it may rebuild both */
+    if (!err) err = segment_offsets(l, s);
+    if (!err) err = wake(l, s, &s->files->times, ".timeindex");
     if (!err) err = truncate_index(&s->files->offsets, offset - s->base);
-    return err ? err : truncate_index(&s->files->times, offset - s->base);
+    if (!err) err = truncate_index(&s->files->times, offset - s->base);
+    s->sums.times = SUM_NOT_KNOWN;
+    return err ? err : check_times(l, s);
+}
+
+int segment_cut_sums(struct log *l, struct segment *s, int64_t end) {
+    struct offset_sums *sums = &s->sums.offsets;
+    bool was_covered = sums->size >= s->size;
+    offset_sums_cut(sums, end < 0 ? 0 : s->size, end < 0 ? 0 : (uint32_t)(end - s->base));
+    checksums_touch(l, s);
+
+    /* The cut has taken the whole of the last range. */
+    int step = was_covered && end >= 0 && sums->size < s->size ? segment_open(l, s, false) : OE_RANGE;
+    if (!step) {
+        struct verify_limits limits = {.base = s->base, .size = s->size, .end = INT64_MAX, .in_order = true};
+        struct verifier v;
+        struct stretch found;
+        verifier_start(&v, s->files->data, &limits, sums->size, s->base + sums->end);
+        while ((step = verifier_next(&v, &found)) == VERIFY_BATCH)
+            offset_sums_add(sums, s->base, found.head, found.position, found.size);
+        verifier_end(&v);
+    }
+    s->sums.reach = sums->size ? s->base + sums->end : 0;
+    return step < 0 && step != OE_RANGE ? step : 0;
 }
 
 /* The largest timestamp once the indexes have been cut: their last entry or a batch after it. */
@@ -816,7 +834,9 @@ int segment_truncate(struct log *l, struct segment *s, int64_t offset, int64_t n
         if ((err = file_truncate(s->files->data, size))) return err;
         s->size = size;
         segment_forget_verified(l, s, size);
+        if ((err = segment_cut_sums(l, s, p.damaged ? -1 : p.base_offset))) return err;
     }
+    if (s->sums.reach > offset) s->sums.reach = 0; /* the records that were missing are cut off */
     s->files->since_entry = 0;
     s->first_timestamp = s->size ? s->first_timestamp : -1;
     if (!s->size) l->open->active_since = now_ms;

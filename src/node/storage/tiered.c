@@ -207,7 +207,8 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
         if (e->epoch >= 0 && e->offset >= 0 && e->offset < offset)
             epochs_assign(&o->epochs, e->epoch, e->offset);
     epochs_truncate_start(&o->epochs, lineage->start);
-    err = epochs_write(&o->epochs, log_fs(l), dir);
+    err = checksums_save_durably(l);
+    if (!err) err = epochs_write(&o->epochs, log_fs(l), dir);
     if (!err && o->epochs.unsynced) {
         char *text = epochs_begin(&o->epochs);
         err = epochs_sync(log_fs(l), dir, text);

@@ -13,6 +13,7 @@
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/scrubber.h"
 #include "node/storage/repair/aside.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/directory/logdir.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
@@ -62,7 +63,7 @@ static void add_damage_of_log(void *gathering, struct log *log) {
     int count;
     const struct damaged_range *damaged = log_damaged_ranges(log, &count);
     int64_t start = log_local_start_offset(log);
-    range.state = log_is_incomplete(log) ? DAMAGE_INCOMPLETE : DAMAGE_WAITING;
+    range.state = log_may_lack_records(log) ? DAMAGE_INCOMPLETE : DAMAGE_WAITING;
     for (int i = 0; i < count; i++) {
         if (damaged[i].from == damaged[i].to || damaged[i].to <= start) continue;
         range.from = damaged[i].from > start ? damaged[i].from : start;
@@ -71,7 +72,7 @@ static void add_damage_of_log(void *gathering, struct log *log) {
     }
     log_unlock(log);
 
-    /* Its records are whole, but it has not been recovered again. */
+    /* It has not been recovered again yet, or it lacks files. */
     if (range.state == DAMAGE_INCOMPLETE && !range.to) add_range(g->report, topic, topic_len, range);
 }
 

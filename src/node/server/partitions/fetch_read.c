@@ -18,6 +18,7 @@
 #include "node/server/network/request.h"
 #include "node/server/partitions/fetch_session.h"
 #include "node/storage/repair/damage.h"
+#include "node/storage/repair/loss.h"
 
 enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
 
@@ -138,8 +139,10 @@ static int open_log(struct fetch_read *f, struct replica *r) {
     if (err == OE_AGAIN) f->cold = log_dir(r->log);
 
     /* For a repair, even a replica that may not serve clients gives what it has. */
+    bool hides_losses = log_must_rebuild(r->log) && log_config(r->log)->cleanup_compact; /* among its gaps */
+    if (f->for_repair && hides_losses) return OE_CORRUPT;
     if (f->for_repair) return err == OE_NOT_LEADER ? 0 : err;
-    return !err && log_is_incomplete(r->log) ? OE_NOT_LEADER : err;
+    return !err && log_may_lack_records(r->log) ? OE_NOT_LEADER : err;
 }
 
 /* With the log's lock held. */

@@ -121,6 +121,8 @@ static struct log *open_log(void *arg, const struct replica_topic *t, int32_t in
     if (!log) log = mover_promote(n->partitions->mover, name, &t->id, may_begin ? NULL : directory);
     for (int i = 0; i < n->dirs->logdirs_n && !log && may_begin; i++)
         log = logdir_take_back(n->dirs->logdirs[i], name, &t->id);
+    for (int i = 0; i < n->dirs->logdirs_n && !log && may_begin; i++)
+        log = logdir_revive_log(n->dirs->logdirs[i], name, &t->id);
     if (log) {
         log_set_topic_id(log, &t->id);
         log_set_config(log, t->config);
@@ -269,11 +271,10 @@ static void find_stray(void *to, struct log *log) {
 
     /* While a node was down, its topic may have been deleted and another one created with the same name; the
      * old records would be taken for the new topic's. That cannot happen while the only voter is down. */
-    struct uuid id = n->control->alone ? log_topic_id(log) : log_find_topic_id(log);
     const struct topic *t = image_topic_by_name(n->image, topic, len);
     const struct partition *p = t ? topic_partition(t, log_partition(log)) : NULL;
     bool ours = p && id_list_has(p->replicas, p->replicas_n, n->id);
-    if (ours && (uuid_is_zero(&id) || uuid_equal(&id, &t->id))) return;
+    if (ours && (n->control->alone || log_is_of_topic(log, &t->id))) return;
 
     vec_push(&strays->logs, log);
 }
@@ -347,8 +348,10 @@ void node_replicas_open(struct node *n, struct remote_reader *remote) {
     replicas_load(n->partitions->replicas, n->image);
     n->partitions->assignments = assignments_create(n);
     mover_load(n->partitions->mover);
-    for (int i = 0; i < n->dirs->logdirs_n; i++)
+    for (int i = 0; i < n->dirs->logdirs_n; i++) {
         logdir_end_deletes(n->dirs->logdirs[i]); /* logs its failures */
+        logdir_forget_missing(n->dirs->logdirs[i]);
+    }
     assignments_load(n->partitions->assignments, n->image);
 }
 

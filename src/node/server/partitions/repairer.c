@@ -20,6 +20,7 @@
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/replica_repair.h"
 #include "node/storage/repair/damage.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/directory/logdir.h"
 
 enum {
@@ -61,6 +62,9 @@ static bool has_damaged_records(const struct log *log) {
 /* With the log's lock. Once another replica leads, this one comes back as a follower: it still holds new
  * records as well as any other. */
 static bool must_step_aside(const struct replica *p, const struct partition *now, int32_t self, bool tried) {
+    /* Only a leader or an operator can end this, so even a single replica leaves its partition offline. */
+    if (log_lacks_files(p->log)) return now->leader == self || (p->steps_aside && now->leader == NO_LEADER);
+
     bool incomplete = log_is_incomplete(p->log) && now->replicas_n > 1;
     if (now->leader != self) return p->steps_aside && incomplete && now->leader == NO_LEADER;
     if (incomplete) return p->steps_aside || tried;
@@ -87,7 +91,31 @@ static void decide_leadership(struct node *n, struct replica *p, bool tried) {
     assignments_look(n->partitions->assignments, topic, p->index);
 }
 
+/* A follower may find its loss while it has nothing to fetch. */
+static void start_rebuild(struct node *n, struct replica *p) {
+    if (!log_lock_within(p->log, HELD_MS)) return;
+    bool must_rebuild = log_must_rebuild(p->log);
+    log_unlock(p->log);
+
+    if (must_rebuild && !p->told_to_rebuild) replicas_follow_again(n->partitions->replicas, p);
+    p->told_to_rebuild = must_rebuild;
+}
+
 /* ---- rounds ---- */
+
+/* For a log that lacks files; on a worker. True: it is going to start over, so a repair would be in vain. */
+static bool tend_loss(struct replica *p) {
+    int64_t now_ms = clock_wall_ms();
+    log_end_rebuild(p->log, now_ms);
+
+    log_lock(p->log);
+    bool prefers_service = p->replicas_n == 1 && log_config(p->log)->unclean_leader_election;
+    if (prefers_service && !p->deleted) log_accept_loss(p->log, now_ms);
+    if (!log_lacks_files(p->log)) replica_repaired(p, now_ms);
+    bool starts_over = log_must_rebuild(p->log);
+    log_unlock(p->log);
+    return starts_over;
+}
 
 static void repair_replicas(struct job *j) { /* on a worker */
     struct repaired_dir *d = (struct repaired_dir *)j;
@@ -98,7 +126,10 @@ static void repair_replicas(struct job *j) { /* on a worker */
                                  .copies = copies_open(n, image),
                                  .stopping = &d->all->stopping,
                                  .explains = d->explained_ms == d->began_ms};
-    for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++) replica_repair(d->replicas[i], &round);
+    for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++) {
+        struct replica *p = d->replicas[i];
+        if (!log_lacks_files(p->log) || !tend_loss(p)) replica_repair(p, &round);
+    }
     copies_close(round.copies);
     image_unref(image);
 }
@@ -172,6 +203,7 @@ static void check_replicas(struct repairer *r, bool news) {
         struct replica *p = all[i];
         bool troubled = p->steps_aside || (log_needs_repair(p->log) && !log_is_offline(p->log));
         if (troubled) decide_leadership(n, p, takes_long(r, p));
+        if (troubled) start_rebuild(n, p);
         remains |= troubled;
         replica_unref(p);
     }

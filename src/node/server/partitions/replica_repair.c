@@ -32,6 +32,7 @@
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/partitions/copies.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/repair/repair.h"
 #include "node/storage/tiered.h"
 
@@ -289,7 +290,8 @@ static bool repair_range(struct attempt *a, int n, bool *exists) {
     if (!a->repair) return false;
 
     log_lock(log);
-    a->impatient = log_is_incomplete(log) && log_config(log)->unclean_leader_election;
+    a->impatient =
+        log_loss_is_accepted(log) || (log_is_incomplete(log) && log_config(log)->unclean_leader_election);
     a->unmatched = !a->replica->leads && a->replica->leader >= 0 && a->replica->lag < 0;
     log_unlock(log);
     snprintf(a->source, sizeof a->source, "its own bytes, which were read again");

@@ -9,7 +9,7 @@
 #include "node/replica/replicas.h"
 #include "node/server/node.h"
 #include "node/server/tiering/internal.h"
-#include "node/storage/repair/damage.h"
+#include "node/storage/repair/loss.h"
 
 enum { SAMPLES = 4 }; /* partitions of which a store must have at least one */
 
@@ -26,7 +26,7 @@ struct remote_partition tier_partition(const struct tier *tier) {
 static bool open_log(struct tier *tier) {
     struct replica *p = tier->replica;
     if (tier->dropped || p->deleted || !log_config(p->log)->remote_storage) return false;
-    return !replica_open(p, clock_wall_ms()) && !log_is_incomplete(p->log);
+    return !replica_open(p, clock_wall_ms()) && !log_may_lack_records(p->log);
 }
 
 bool tier_look(struct tier *tier, struct tier_view *view) {

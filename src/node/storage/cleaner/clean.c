@@ -213,7 +213,8 @@ static int clean_groups(struct cleaning *c) {
     while (count < c->count && c->sources[count].base <= c->map.latest) count++;
     clean_txns_init(&txns, c->aborts.at, c->aborts.n);
     for (int i = 0; i < count && !err;) {
-        int n = group_size(c, i, count);
+        /* On a full disk each segment frees its room before the next one needs any. */
+        int n = logdir_is_full(c->log->dir) ? 1 : group_size(c, i, count);
         err = clean_group(c, &txns, i, n);
         i += n;
     }
@@ -234,10 +235,10 @@ static int make_durable(struct cleaning *c) {
 }
 
 /* A damaged offset passes the CRC, and in a cleaned segment nobody could tell it from a gap any more. */
-static int verify_sources(struct cleaning *c, bool again) {
+static int verify_sources(struct cleaning *c) {
     int err = 0;
     for (int i = 0; i < c->count && !err; i++) {
-        err = log_verify_segment(c->log, c->sources[i].base, again);
+        err = log_verify_segment(c->log, c->sources[i].base);
         if (!err) err = check(c);
     }
     return !err && log_needs_repair(c->log) ? OE_AGAIN : err;
@@ -246,14 +247,14 @@ static int verify_sources(struct cleaning *c, bool again) {
 static int clean(struct cleaning *c) {
     const struct clean_options *o = c->options;
     int err = begin(c);
-    if (!err) err = verify_sources(c, false);
+    if (!err) err = verify_sources(c);
     if (err) return err;
     int64_t dirty = c->first_uncleanable - c->first_dirty;
     err = offset_map_init(&c->map, o->map_bytes, o->load_factor, dirty > 0 ? dirty : 0, o->seed);
     if (!err) err = clean_map_build(c);
     if (!err) err = make_durable(c);
     if (!err) err = clean_groups(c);
-    if (err == OE_CORRUPT && verify_sources(c, true) == OE_AGAIN) err = OE_AGAIN; /* after the repair */
+    if (err == OE_CORRUPT && verify_sources(c) == OE_AGAIN) err = OE_AGAIN; /* after the repair */
     c->stats->to = c->map.latest + 1;
     c->stats->map_use = c->map.limit ? (double)c->map.count / (double)c->map.limit : 0;
     return err;
@@ -267,6 +268,7 @@ static int conclude(struct log *l, int err, const struct clean_stats *s) {
     l->cleaning = false;
     bool there = !l->deleted && !logdir_is_offline(d);
     if (!err && there && s->to > l->clean_point && s->to <= l->end) logdir_set_clean_point(l, s->to);
+    if (!err && there && l->open) err = checksums_save(l);
     if (err == OE_IO || err == OE_NOSPC) log_failed(l, err, "cleaning");
     bool bad =
         there && (err == OE_CORRUPT || err == OE_LIMIT || err == OE_UNSUPPORTED || err == OE_MALFORMED);
@@ -275,6 +277,7 @@ static int conclude(struct log *l, int err, const struct clean_stats *s) {
     if (bad)
         LOG_ERROR("cleaner", "%s/%s cannot be cleaned, and will not be retried until a restart: %s",
                   logdir_path(d), l->name, oerr_text(err));
+    if (!err && there) err = checksums_sync(l);
     return !err && there ? logdir_write_clean_points(d) : err;
 }
 

@@ -24,7 +24,7 @@ static void remove_files(struct cleaning *c, int64_t base) {
 }
 
 void clean_segment_drop(struct cleaning *c, struct segment *s) {
-    segment_close(s);
+    segment_free(s);
     remove_files(c, s->base);
 }
 
@@ -111,7 +111,7 @@ static int finish(struct cleaning *c, struct clean_filter *f, struct segment *s)
         err = flush_indexes(s);
     }
     if (!err && f->aborts.n && !(err = create(c, 3, s->base, &txns))) {
-        err = aborts_append(txns, f->aborts.at, f->aborts.n);
+        err = segment_append_aborts(s, txns, f->aborts.at, f->aborts.n);
         s->has_aborts = true;
     }
     ASSERT(err ||

@@ -2,6 +2,7 @@
  * log's lock held, and in this order, so that after a crash at any point recover.c (and Kafka) finishes or
  * drops it:
  *
+ *   0. the checksums durably forget the old segments; they get the new one when its name is durable
  *   1. .cleaned → .swap     its files. Until the last one, there is a .cleaned left: all of it is dropped
  *   2. old → .deleted       each old segment's files. From here on there is a .swap: it is finished
  *   3. .swap → no suffix    the .log first: a start deletes whatever is in the range of a .log.swap
@@ -68,11 +69,13 @@ static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_
     for (int i = 0; i < count; i++) {
         l->size -= o->segments[at + i].size;
         segment_forget_verified(l, &o->segments[at + i], 0);
-        segment_close(&o->segments[at + i]);
+        segment_free(&o->segments[at + i]);
     }
     l->size += s->size;
     segment_close(s); /* opened again when it is read */
     o->segments[at] = *s;
+    o->segments[at].is_changing = true;
+    *s = (struct segment){.base = s->base};
     memmove(o->segments + at + 1, o->segments + at + count,
             (size_t)(o->count - at - count) * sizeof *o->segments);
     o->count -= count - 1;
@@ -84,20 +87,50 @@ static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_
     return 0;
 }
 
+/* With the lock. */
+static int find_place(struct cleaning *c, int first, int count) {
+    const struct log *l = c->log;
+    return l->deleted || l->copied || logdir_is_offline(l->dir) ? -1 : find_sources(c, first, count);
+}
+
+/* Step 0. */
+static int forget_sources(struct cleaning *c, int first, int count) {
+    struct log *l = c->log;
+    int64_t from = c->sources[first].base, to = c->sources[first + count - 1].end;
+    log_lock(l);
+    int err = find_place(c, first, count) < 0 ? OE_AGAIN : checksums_forget(l, from, to);
+    log_unlock(l);
+    return err ? err : checksums_sync(l);
+}
+
+static int save_checksums(struct cleaning *c, int first, int count) {
+    struct log *l = c->log;
+    log_lock(l);
+    if (l->open) checksums_end_change(l, c->sources[first].base, c->sources[first + count - 1].end);
+    int err = l->open && !logdir_is_offline(l->dir) ? checksums_save(l) : 0;
+    log_unlock(l);
+    return err;
+}
+
 int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int64_t purged_end) {
     struct log *l = c->log;
     char dir[LOG_PATH];
     log_path(l, dir);
+    int err = forget_sources(c, first, count);
+
     log_lock(l);
     ASSERT(l->cleaning);
-    int at = l->deleted || l->copied || logdir_is_offline(l->dir) ? -1 : find_sources(c, first, count);
-    int err = at < 0 ? OE_AGAIN : swap(c, at, count, s, c->sources[first + count - 1].mtime_ms);
+    int at = err ? -1 : find_place(c, first, count);
+    if (!err) err = at < 0 ? OE_AGAIN : swap(c, at, count, s, c->sources[first + count - 1].mtime_ms);
     if (at >= 0 && purged_end && c->options->purged) c->options->purged(c->options->owner, purged_end);
     log_unlock(l);
     if (at < 0)
         clean_segment_drop(c, s);
     else if (err)
-        segment_close(s); /* its files are for the next start */
+        segment_free(s); /* its files are for the next start */
     if (!err) err = fs_sync_dir(log_fs(l), dir);
+
+    int save_err = !err || at < 0 ? save_checksums(c, first, count) : 0;
+    if (!err) err = save_err;
     return err == OE_NOTFOUND && l->deleted ? OE_AGAIN : err;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
 
@@ -94,4 +95,30 @@ int checkpoint_commit(struct fs *fs, const char *dir, const char *file) {
     free(path);
     free(tmp);
     return err;
+}
+
+uint32_t checkpoint_crc_of(int count, const struct strbuf *lines) {
+    struct strbuf b;
+    content(&b, count, lines);
+    uint32_t crc = crc32c(0, b.s, b.len);
+    strbuf_free(&b);
+    return crc;
+}
+
+uint32_t checkpoint_crc(struct fs *fs, const char *dir, const char *file) {
+    uint8_t *bytes = NULL;
+    size_t n;
+    char *path = xasprintf("%s/%s", dir, file);
+    uint32_t crc = fs_read_all(fs, path, FILE_LIMIT, &bytes, &n) ? 0 : crc32c(0, bytes, n);
+    free(path);
+    free(bytes);
+    return crc;
+}
+
+int64_t checkpoint_mtime(struct fs *fs, const char *dir, const char *file) {
+    struct fs_stat st;
+    char *path = xasprintf("%s/%s", dir, file);
+    int err = fs_stat(fs, path, &st);
+    free(path);
+    return err ? -1 : st.mtime_ms;
 }

@@ -11,8 +11,6 @@
 #define RECOVERY_POINTS "recovery-point-offset-checkpoint"
 #define LOG_STARTS "log-start-offset-checkpoint"
 #define HIGH_WATERMARKS "replication-offset-checkpoint"
-#define OLDEST_TIMES ".ottla-oldest-times" /* struct log, oldest; by a clean stop */
-#define STARTS_SUM ".ottla-log-starts"     /* vouches for LOG_STARTS (logdir_checkpoint.c) */
 #define CLEAN_POINTS "cleaner-offset-checkpoint"
 
 /* Calls `each` for the entries ("topic-0" and the offset); a missing or empty file has none. OE_CORRUPT: the
@@ -28,5 +26,11 @@ int checkpoint_replace(struct fs *fs, const char *dir, const char *file, int cou
 int checkpoint_prepare(struct fs *fs, const char *dir, const char *file, int count,
                        const struct strbuf *lines);
 int checkpoint_commit(struct fs *fs, const char *dir, const char *file);
+
+/* The CRC-32C of the file, 0 if it cannot be read; and its time in ms, -1 if it is missing. */
+uint32_t checkpoint_crc(struct fs *fs, const char *dir, const char *file);
+int64_t checkpoint_mtime(struct fs *fs, const char *dir, const char *file);
+/* The CRC-32C that a file with these entries has. */
+uint32_t checkpoint_crc_of(int count, const struct strbuf *lines);
 
 #endif

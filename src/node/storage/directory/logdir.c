@@ -5,11 +5,11 @@
  * for the disk with the directory's lock.
  *
  * A run of the server, as the directory sees it:
- *   open    takes the lock, reads checkpoints and names, and finds out whether the directory was closed
+ *   open    takes the lock, reads the manifest and names, and finds out whether the directory was closed
  *           cleanly, or holds everything that a killed process wrote (write_marks.h); writes nothing
  *           but what a journal has left (journal.h)
  *   begin   before the first change: removes the marker of the clean stop
- *   run     appends; writes checkpoints of recovery points, log starts and high watermarks
+ *   run     appends; writes Kafka's checkpoints and the manifest
  *   close   closes all logs, syncs everything at once, removes the journal, writes checkpoints, then the
  *           marker
  *
@@ -26,7 +26,6 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/json/json.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
@@ -254,7 +253,7 @@ static struct logdir *new_logdir(const struct logdir_options *o) {
     mutex_init(&d->clean_points);
     mutex_init(&d->first_change);
     mutex_init(&d->syncing);
-    mutex_init(&d->segment_list.lock);
+    mutex_init(&d->checkpointing);
     cond_init(&d->name_freed);
     d->fs = o->fs;
     d->path = xstrdup(o->path);
@@ -267,6 +266,7 @@ static struct logdir *new_logdir(const struct logdir_options *o) {
     d->reserve = reserve_create(d);
     journal_init(&d->journal, d, o->journal_bytes);
     hashmap_init(&d->logs, 0x6c6f67646972);
+    hashmap_init(&d->missing, 0x6d697373);
     hashmap_init(&d->taken, 0x74616b656e);
     hashmap_init(&d->gone, 0x676f6e65);
     hashmap_init(&d->gone_before, 0x676f6e65);
@@ -310,6 +310,7 @@ static void free_all(struct logdir *d, bool stopped) {
     heap_free(&d->flushes);
     logdir_free_gone(&d->gone);
     logdir_free_gone(&d->gone_before);
+    hashmap_free_with_values(&d->missing);
     logdir_free_names(d);
     logdir_free_strays(d);
     aside_free(d);
@@ -322,7 +323,7 @@ static void free_all(struct logdir *d, bool stopped) {
     mutex_destroy(&d->clean_points);
     mutex_destroy(&d->first_change);
     mutex_destroy(&d->syncing);
-    mutex_destroy(&d->segment_list.lock);
+    mutex_destroy(&d->checkpointing);
     cond_destroy(&d->name_freed);
     free(d->path);
     free(d);
@@ -353,27 +354,6 @@ static int close_log(struct log *l, int64_t now_ms) {
     return err;
 }
 
-/* Kafka's marker. A broker that stops while it waits for its registration may be registered all the same:
- * the next run goes on as the same incarnation. Kafka ignores that member
- * (CleanShutdownFileHandler.Content). */
-static int write_marker(struct logdir *d) {
-    char id[UUID_TEXT];
-    struct json j;
-    json_init(&j);
-    json_open(&j, '{');
-    json_int(&j, "version", 0);
-    json_int(&j, "brokerEpoch", d->broker_epoch);
-    if (!uuid_is_zero(&d->asked)) json_text(&j, "ottlaAsking", uuid_format(&d->asked, id));
-    json_close(&j, '}');
-
-    char *path = xasprintf("%s/" CLEAN_MARKER, d->path);
-    write_marks_set_unmarked(d, false);
-    int err = strbuf_ok(&j.out) ? fs_write_atomic(d->fs, path, j.out.s, j.out.len) : OE_NOMEM;
-    free(path);
-    strbuf_free(&j.out);
-    return err;
-}
-
 /* The epochs of all logs reach Kafka's files, for the price of one more sync instead of some for each log. */
 static int file_notes(struct logdir *d, const struct pinned *p) {
     char path[LOG_PATH];
@@ -401,15 +381,18 @@ static int stop_all(struct logdir *d, const struct pinned *p, int64_t now_ms, in
     if (!err && d->was_clean && !atomic_load(&d->changing) && !d->stale && !logdir_marks_moved(d))
         return d->broker_epoch == d->marked_epoch && uuid_equal(&d->asked, &d->marked_asked)
                    ? 0
-                   : write_marker(d);
+                   : stop_marker_write(d);
     if (err) return err;
     if ((err = logdir_begin_changes(d))) return err;
     if ((err = logdir_sync(d, logdir_next_sync(d))) || (err = file_notes(d, p))) return err;
     if ((err = journal_files_remove(d->fs, d->path, (int)(d->journal.oldest % 2)))) return err;
-    for (size_t i = 0; i < p->count; i++)
-        if (p->logs[i]->known) p->logs[i]->recovery_point = p->logs[i]->end;
-    if ((err = logdir_checkpoint(d)) || (err = logdir_write_oldest_times(d, p))) return err;
-    return *left ? 0 : write_marker(d);
+    for (size_t i = 0; i < p->count; i++) {
+        struct log *l = p->logs[i];
+        if (l->known) l->recovery_point = l->end;
+        if (l->known) l->checksums_synced = l->checksums_written;
+    }
+    if ((err = *left ? logdir_checkpoint(d) : logdir_checkpoint_at_stop(d))) return err;
+    return *left ? 0 : stop_marker_write(d);
 }
 
 static int stop(struct logdir *d, int64_t now_ms, int *left) {

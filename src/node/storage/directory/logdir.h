@@ -111,15 +111,22 @@ int logdir_stray_log(struct log *l);
  * later on the control thread. */
 struct log *logdir_take_back(struct logdir *d, const char *name, const struct uuid *topic);
 
+/* If this directory had a log of that name and topic with records, and its folder is gone: an empty log that
+ * lacks files (node/storage/repair/loss.h). Otherwise NULL. Call it only if no directory has the log. */
+struct log *logdir_revive_log(struct logdir *d, const char *name, const struct uuid *topic);
+/* All replicas have their logs: the other folders that are gone are not missed. */
+void logdir_forget_missing(struct logdir *d);
+
 /* Deletes files that are due and closes logs not used since `idle_before` (0: none); writes checkpoints if
  * there were none, or they named logs that are gone. Returns when it wants to be called again (INT64_MAX:
  * not). On a worker. */
 int64_t logdir_tick(struct logdir *d, int64_t now_ms, int64_t idle_before);
-/* Writes recovery-point-offset-checkpoint and log-start-offset-checkpoint, and replication-offset-checkpoint.
- * On a worker. */
+/* Writes recovery-point-offset-checkpoint and Kafka's other checkpoints, then the manifest. On a worker,
+ * without any log's lock. */
 int logdir_checkpoint(struct logdir *d);
 /* Writes replication-offset-checkpoint alone, if a high watermark has moved since. Not synced: a lower one is
- * harmless (R-238), and what a killed process has written is there. On a worker. */
+ * harmless (R-238), and what a killed process has written is there. Also writes the manifest, if it lacks a
+ * new log or log start. On a worker. */
 int logdir_checkpoint_marks(struct logdir *d);
 bool logdir_marks_moved(const struct logdir *d);
 /* Takes the directory offline if its files were deleted, or another disk was mounted over them: writes then

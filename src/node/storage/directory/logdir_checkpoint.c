@@ -1,11 +1,10 @@
-/* The checkpoints that a log directory writes while it runs, and the steps before its first change. */
+/* What a log directory writes while it runs: Kafka's checkpoints and the manifest. Also the steps before its
+ * first change. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/bytes.h"
-#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
@@ -17,11 +16,9 @@ enum { LATE_MS = 1000 }; /* a loop may take the time of an append so much earlie
 /* ---- the first change ---- */
 
 static int begin(struct logdir *d) {
-    char marker[LOG_PATH];
-    snprintf(marker, sizeof marker, "%s/" CLEAN_MARKER, d->path);
     int err = write_marks_bind(d);
     if (err) return err;
-    err = fs_unlink(d->fs, marker);
+    err = stop_marker_remove(d);
     if (err == OE_NOTFOUND && !d->was_clean) return 0;
     if (err && err != OE_NOTFOUND) return err;
     write_marks_set_unmarked(d, true);
@@ -71,12 +68,35 @@ bool logdir_has_gone(struct logdir *d, const char *name) {
 struct lines {
     struct strbuf points, starts;
     int point_count, start_count;
+    struct strbuf manifest;
 };
 
 static void add_line(struct strbuf *b, int *count, const struct log *l, int64_t offset) {
     ASSERT(offset >= 0);
     strbuf_addf(b, "%.*s %d %lld\n", l->topic_len, l->name, l->partition, (long long)offset);
     ++*count;
+}
+
+/* With the log's lock. */
+static void add_manifest_entry(struct strbuf *content, const struct log *l) {
+    if ((!l->on_disk && !l->lacks_files) || l->future || l->deleted) return;
+
+    int64_t end = l->known || l->end_known ? l->end : l->recovery_point;
+    if (end < l->written) end = l->written;
+    if (end < l->reached) end = l->reached;
+    struct manifest_entry entry = {.topic_id = uuid_is_zero(&l->topic_id) ? l->listed_id : l->topic_id,
+                                   .start = log_start_offset(l),
+                                   .recovery_point = l->recovery_point,
+                                   .end = end,
+                                   .high_watermark = l->high_watermark,
+                                   .clean_point = l->clean_point,
+                                   .oldest = l->oldest,
+                                   .checksums_written = l->checksums_written,
+                                   .checksums_synced = l->checksums_synced,
+                                   .start_inside = l->start_inside || log_has_remote(l),
+                                   .lacks_files = l->lacks_files};
+    memcpy(entry.name, l->name, strlen(l->name) + 1);
+    manifest_add(content, &entry);
 }
 
 static void add_lines(struct lines *x, struct log *l) {
@@ -89,6 +109,7 @@ static void add_lines(struct lines *x, struct log *l) {
         if (l->start_inside || log_has_remote(l))
             add_line(&x->starts, &x->start_count, l, log_start_offset(l));
     }
+    add_manifest_entry(&x->manifest, l);
     log_unlock(l);
 }
 
@@ -98,66 +119,44 @@ static int write_recovery_points(struct logdir *d, const struct lines *x) {
     return err ? err : checkpoint_commit(d->fs, d->path, RECOVERY_POINTS);
 }
 
-/* ---- the checksum of the starts ---- */
+/* ---- the manifest ---- */
 
-/* A start that is too high deletes records on all replicas, and Kafka's file has no checksum. So STARTS_SUM
- * has one, and the time of the recovery points, which every broker that runs here writes again:
- *
- *   time in ms | CRC-32C of the starts | CRC-32C of these two
- *
- * It is absent while they are being written. So it needs no sync. */
-enum { SUM_BYTES = 16, STARTS_LIMIT = 256 << 20 };
-
-static int compute_starts_sum(struct logdir *d, uint8_t sum[SUM_BYTES]) {
-    char path[LOG_PATH + 40];
-    struct fs_stat st;
-    uint8_t *starts;
-    size_t n;
-    snprintf(path, sizeof path, "%s/" RECOVERY_POINTS, d->path);
-    int err = fs_stat(d->fs, path, &st);
-    snprintf(path, sizeof path, "%s/" LOG_STARTS, d->path);
-    if (!err) err = fs_read_all(d->fs, path, STARTS_LIMIT, &starts, &n);
-    if (err) return err;
-
-    put_i64(sum, st.mtime_ms);
-    put_u32(sum + 8, crc32c(0, starts, n));
-    put_u32(sum + 12, crc32c(0, sum, 12));
-    free(starts);
-    return 0;
+void logdir_update_manifest_soon(struct logdir *d) {
+    d->manifest_is_due = true;
+    logdir_mark_moved(d);
 }
 
-static int remove_starts_sum(struct logdir *d) {
-    char path[LOG_PATH + 40];
-    snprintf(path, sizeof path, "%s/" STARTS_SUM, d->path);
-    int err = d->has_starts_sum ? fs_unlink(d->fs, path) : 0;
-    if (err && err != OE_NOTFOUND) return err;
-    d->has_starts_sum = false;
-    return 0;
+/* With `checkpointing`. The names of the folders that it lists are durable. */
+static int write_manifest(struct logdir *d, struct strbuf *content, bool stopped) {
+    logdir_list_missing(d, content);
+    d->manifest.lineage = d->lineage;
+    d->manifest.generation++;
+    d->manifest.broker_epoch = d->broker_epoch;
+    d->manifest.stopped = stopped;
+    return manifest_write(d->fs, d->path, &d->manifest, content);
 }
 
-static int write_starts_sum(struct logdir *d) {
-    char path[LOG_PATH + 40];
-    uint8_t sum[SUM_BYTES];
-    snprintf(path, sizeof path, "%s/" STARTS_SUM, d->path);
-    d->has_starts_sum = true;
-    int err = compute_starts_sum(d, sum);
-    return err ? err : fs_replace(d->fs, path, sum, sizeof sum);
-}
+static int update_manifest(struct logdir *d) {
+    struct strbuf content;
+    if (d->stale || !atomic_exchange(&d->manifest_is_due, false)) return 0;
 
-bool logdir_starts_are_damaged(struct logdir *d) {
-    char path[LOG_PATH + 40];
-    uint8_t now[SUM_BYTES], *then;
-    size_t n;
-    snprintf(path, sizeof path, "%s/" STARTS_SUM, d->path);
-    int err = fs_read_all(d->fs, path, SUM_BYTES + 1, &then, &n);
-    d->has_starts_sum = err != OE_NOTFOUND;
-    if (err) return false;
+    mutex_lock(&d->checkpointing);
+    manifest_begin(&content);
+    struct pinned p = logdir_pin_all(d);
+    for (size_t i = 0; i < p.count; i++) {
+        struct log *l = p.logs[i];
+        log_lock(l);
+        if (l->open) log_note_start(l);
+        add_manifest_entry(&content, l);
+        log_unlock(l);
+    }
+    logdir_unpin_all(&p);
 
-    bool whole = n == SUM_BYTES && get_u32(then + 12) == crc32c(0, then, 12);
-    bool damaged = whole && !compute_starts_sum(d, now) && get_i64(now) == get_i64(then) &&
-                   get_u32(now + 8) != get_u32(then + 8);
-    free(then);
-    return damaged;
+    int err = fs_sync_dir(d->fs, d->path);
+    if (!err) err = write_manifest(d, &content, false);
+    mutex_unlock(&d->checkpointing);
+    strbuf_free(&content);
+    return err;
 }
 
 /* ---- high watermarks ---- */
@@ -202,7 +201,8 @@ static int look_for_logs(struct logdir *d) {
 int logdir_checkpoint_marks(struct logdir *d) {
     if (logdir_is_offline(d)) return OE_OFFLINE;
     if (!atomic_load(&d->changing) || !logdir_marks_moved(d)) return 0;
-    int err = look_for_logs(d);
+    int err = update_manifest(d); /* first, because the next step may find one of them gone */
+    if (!err) err = look_for_logs(d);
     if (!err) err = checkpoint_high_watermarks(d, false);
     if (err) logdir_fail(d, err);
     return err;
@@ -245,52 +245,73 @@ int logdir_write_clean_points(struct logdir *d) {
     return err;
 }
 
-int logdir_write_oldest_times(struct logdir *d, const struct pinned *p) {
-    struct strbuf lines;
-    int count = 0;
-    strbuf_init(&lines, SIZE_MAX / 2);
-    for (size_t i = 0; i < p->count; i++) {
-        const struct log *l = p->logs[i];
-        if (l->on_disk && !l->future && !l->deleted && l->oldest >= 0) add_line(&lines, &count, l, l->oldest);
-    }
-    int err = checkpoint_replace(d->fs, d->path, OLDEST_TIMES, count, &lines);
-    strbuf_free(&lines);
-    return err;
+/* ---- all of them ---- */
+
+/* Starts first: a start that is too low only shows what was deleted, a recovery point above lost data would
+ * hide the loss. The manifest comes last, because it names these files. */
+static int write_files(struct logdir *d, struct lines *x, bool stopped) {
+    int err = logdir_begin_changes(d);
+    if (!err) err = checkpoint_write(d->fs, d->path, LOG_STARTS, x->start_count, &x->starts);
+    if (!err) err = write_recovery_points(d, x);
+    if (err) return err;
+
+    d->manifest.log_starts_crc = checkpoint_crc_of(x->start_count, &x->starts);
+    d->manifest.recovery_points_crc = checkpoint_crc_of(x->point_count, &x->points);
+    d->manifest.log_starts_mtime_ms = checkpoint_mtime(d->fs, d->path, LOG_STARTS);
+    err = write_manifest(d, &x->manifest, stopped);
+    if (!err) err = checkpoint_high_watermarks(d, true);
+    if (!err) err = logdir_write_clean_points(d); /* before a cut's mark goes */
+    if (err) return err;
+
+    if (d->has_earlier_files) earlier_files_remove(d);
+    d->has_earlier_files = false;
+    return 0;
 }
 
-int logdir_checkpoint(struct logdir *d) {
+/* With `checkpointing`. */
+static int checkpoint_logs(struct logdir *d, bool stopped) {
     struct lines x = {.point_count = 0};
-    int err;
-    if (logdir_is_offline(d)) return OE_OFFLINE;
-    if (!atomic_load(&d->changing) && !d->stale) return 0;
-    if ((err = look_for_logs(d))) return err;
     strbuf_init(&x.points, SIZE_MAX / 2);
     strbuf_init(&x.starts, SIZE_MAX / 2);
+    manifest_begin(&x.manifest);
+
+    /* What happens from here on may be missing in the lines. */
+    bool was_stale = atomic_exchange(&d->stale, false);
+    d->manifest_is_due = false;
     begin_gone(d);
     struct pinned p = logdir_pin_all(d);
     for (size_t i = 0; i < p.count; i++) add_lines(&x, p.logs[i]);
-    /* Starts first: a start that is too low only shows what was deleted, a recovery point above lost data
-     * would hide the loss. */
-    err = logdir_begin_changes(d);
-    if (!err) err = remove_starts_sum(d);
-    if (!err) err = checkpoint_write(d->fs, d->path, LOG_STARTS, x.start_count, &x.starts);
-    if (!err) err = write_recovery_points(d, &x);
-    if (!err && x.start_count) err = write_starts_sum(d);
-    if (!err) err = segment_list_write(d);
-    if (!err) err = checkpoint_high_watermarks(d, true);
-    if (!err) err = logdir_write_clean_points(d); /* before a cut's mark goes */
+
+    int err = write_files(d, &x, stopped);
     mutex_lock(&d->lock);
     if (!err) logdir_free_gone(&d->gone_before);
     mutex_unlock(&d->lock);
-    if (!err) d->stale = false;
+    if (err && was_stale) d->stale = true;
     strbuf_free(&x.points);
     strbuf_free(&x.starts);
+    strbuf_free(&x.manifest);
+
     for (size_t i = 0; i < p.count && !err; i++) {
         log_lock(p.logs[i]);
         log_cut_done(p.logs[i]);
         log_unlock(p.logs[i]);
     }
     logdir_unpin_all(&p);
+    return err;
+}
+
+static int checkpoint(struct logdir *d, bool stopped) {
+    if (logdir_is_offline(d)) return OE_OFFLINE;
+    if (!atomic_load(&d->changing) && !d->stale) return 0;
+    int err = look_for_logs(d);
+    if (err) return err;
+
+    mutex_lock(&d->checkpointing);
+    err = checkpoint_logs(d, stopped);
+    mutex_unlock(&d->checkpointing);
     if (err) logdir_fail(d, err);
     return err;
 }
+
+int logdir_checkpoint(struct logdir *d) { return checkpoint(d, false); }
+int logdir_checkpoint_at_stop(struct logdir *d) { return checkpoint(d, true); }

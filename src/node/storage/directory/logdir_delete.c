@@ -50,6 +50,21 @@ static int delete_segment_files(struct logdir *d, const char *stem) {
     return 0;
 }
 
+/* After a power cut, only the .log.deleted explains a segment that the checksums still describe. stem:
+ * "<directory>/<log>/<base>". synced: the log for which this was done last. */
+static int sync_checksums_of(struct logdir *d, const char *stem, char synced[LOG_PATH]) {
+    char name[LOG_PATH];
+    const char *from = stem + strlen(d->path) + 1;
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(from, "/"), from);
+    struct log *l = strcmp(name, synced) ? logdir_find_held(d, name) : NULL;
+    if (!l) return 0;
+
+    int err = checksums_sync(l);
+    logdir_release(l);
+    memcpy(synced, name, sizeof name);
+    return err;
+}
+
 /* A round looks at all logs of the directory: what is due in the same second waits for one. */
 static int64_t gather(int64_t due_ms) {
     return due_ms < INT64_MAX - GATHER_MS ? (due_ms + GATHER_MS - 1) / GATHER_MS * GATHER_MS : due_ms;
@@ -79,10 +94,12 @@ static struct doomed *take_due(struct logdir *d, int64_t now_ms, int *count, int
 int64_t logdir_delete_due(struct logdir *d, int64_t now_ms) {
     int64_t next;
     int count;
+    char synced[LOG_PATH] = "";
     struct doomed *due = take_due(d, now_ms, &count, &next);
-    int err = count ? segment_list_update(d) : 0;
+    int err = 0;
     for (int i = 0; i < count; i++) {
         const struct doomed *x = &due[i];
+        if (!err && !x->directory) err = sync_checksums_of(d, x->path, synced);
         if (!err) err = x->directory ? fs_remove_tree(d->fs, x->path) : delete_segment_files(d, x->path);
         if (err == OE_EXISTS) {
             LOG_WARN("storage", "%s holds a folder that cannot be deleted: delete it by hand", x->path);
@@ -287,8 +304,9 @@ static void take_over(struct log *l, struct log *f) {
     l->epochs_noted = true;
     l->closed_unsynced = f->closed_unsynced;
     l->edits++;
-    l->listed.n = 0;
-    vec_each (base, &f->listed) vec_push(&l->listed, *base);
+    l->checksums_written = f->checksums_written;
+    l->checksums_synced = f->checksums_synced;
+    l->writes_are_whole = f->writes_are_whole;
     damage_clear(l);
     l->high_watermark = f->high_watermark;
     l->recovery_point = f->recovery_point;
@@ -380,6 +398,7 @@ int logdir_replace(struct log *l, struct log *f, int64_t now_ms) {
     logdir_flush_never(l);
     if (l->clean_point >= 0) atomic_store(&from->clean_points_changed, true);
     change_sets(l, f);
+    logdir_update_manifest_soon(to);
     f->deleted = true;
     f->on_disk = false;
     f->config = to->config;
@@ -429,10 +448,10 @@ int logdir_shed_former(struct log *l) {
     mutex_lock(&d->lock);
     logdir_add_gone(d, l->name);
     mutex_unlock(&d->lock);
-    l->on_disk = l->start_inside = l->lacks_files = l->has_gaps = false;
+    l->on_disk = l->start_inside = l->lacks_files = l->rebuilding = l->has_gaps = false;
     l->start = l->end = l->written = l->high_watermark = l->recovery_point = l->size = 0;
     damage_clear(l);
-    segment_list_note_removal(l);
+    l->reached = l->checksums_written = l->checksums_synced = 0;
     l->oldest = l->remote_start = -1;
     logdir_set_clean_point(l, -1);
     return 0;

@@ -2,6 +2,8 @@
  *   logdir.c             open and close, the set of logs
  *   logdir_load.c        what is there when it is opened, and how far it may be believed
  *   logdir_checkpoint.c  the first change of a run, recovery points, starts, high watermarks, clean points
+ *   manifest.c           the list of its logs, with a checksum; missing_logs.c, earlier_files.c
+ *   stop_marker.c        how the last run has ended, and whose it was
  *   logdir_work.c        flushes that are due, idle logs, recovery in the background
  *   logdir_delete.c      logs that are deleted, put aside or replaced
  *   strays.c             logs that an earlier run has put aside
@@ -18,9 +20,9 @@
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/manifest.h"
 #include "node/storage/directory/write_marks.h"
 
-#define CLEAN_MARKER ".kafka_cleanshutdown"
 #define LOCK_NAME ".lock"
 #define RESERVE_NAME ".ottla-reserve"
 #define METADATA_LOG "__cluster_metadata-0"
@@ -38,7 +40,10 @@ struct logdir {
     struct file *lock_file;
     struct fs_stat lock_stat;
     struct write_marks write_marks;
-    struct segment_list segment_list;
+    uint64_t lineage;                /* manifest.h */
+    struct manifest_header manifest; /* as it was last written; with `checkpointing` */
+    struct hashmap missing;          /* missing_logs.c: entries of the manifest, by name */
+    struct mutex checkpointing;      /* one writer of the checkpoints and the manifest at a time */
     struct journal journal;
     struct open_files *files, *own_files; /* own: NULL when the owner has handed some over */
     const struct log_config *config;
@@ -68,7 +73,8 @@ struct logdir {
     _Atomic bool ids_may_be_shared; /* shared_ids.h */
     _Atomic bool left;              /* logdir_leave has begun */
     _Atomic int64_t verify_until;   /* monotonic, of a stop; 0: it runs */
-    bool has_starts_sum;            /* there may be such a file */
+    bool has_earlier_files;         /* earlier_files.c; there may be some */
+    _Atomic bool manifest_is_due;   /* logdir_update_manifest_soon */
     _Atomic bool stale;             /* checkpoints are missing, damaged, or name logs that were not found */
     _Atomic bool hangs;             /* logdir_watch.h */
     int64_t allocated_after;        /* logdir_watch.c: the metadata log's end at that time */
@@ -109,11 +115,31 @@ struct pinned {
 struct pinned logdir_pin_all(struct logdir *d);
 void logdir_unpin_all(struct pinned *p);
 
-/* For the retention of the next run. Call it when all logs are closed. */
-/* Has the checkpoint of the log starts changed since ottla wrote it, although no other broker has run
- * here? */
-bool logdir_starts_are_damaged(struct logdir *d);
-int logdir_write_oldest_times(struct logdir *d, const struct pinned *p);
+/* As logdir_checkpoint, when all logs are closed. */
+int logdir_checkpoint_at_stop(struct logdir *d);
+
+/* stop_marker.c */
+struct stop_marker {
+    bool exists;
+    int64_t broker_epoch; /* -1: none */
+    int64_t generation;   /* of the manifest; 0: another program has written it */
+    struct uuid asking;
+};
+/* Returns the marker if the last stop was clean, and says whether the manifest describes the directory. */
+struct stop_marker stop_marker_judge(struct logdir *d, const struct manifest_header *manifest,
+                                     const struct write_marks_past *past, bool *manifest_counts);
+int stop_marker_write(struct logdir *d);
+int stop_marker_remove(struct logdir *d); /* OE_NOTFOUND: there is none */
+
+/* missing_logs.c. The first is for the start; the second adds them to a new manifest. */
+void logdir_add_missing(struct logdir *d, const struct manifest_entry *entry);
+void logdir_list_missing(struct logdir *d, struct strbuf *content);
+
+/* earlier_files.c; all but the last at a start, when the logs are known. */
+bool earlier_starts_are_damaged(struct logdir *d);
+int earlier_segments_missed(struct logdir *d); /* returns how many logs miss one; they lack files then */
+void earlier_read_oldest_times(struct logdir *d);
+void earlier_files_remove(struct logdir *d);
 
 /* Checkpoints, names and the marker of a clean stop, into a new d. */
 int logdir_load(struct logdir *d, const struct logdir_options *options);

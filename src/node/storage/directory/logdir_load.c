@@ -1,20 +1,25 @@
 /* What a log directory contains when it is opened, and how far that can be trusted (LogManager.loadLogs).
- * A journal is replayed first. Nothing else is written, and of the logs only the names are read. The rest is
- * read when they are used, or by logdir_recover_some. */
+ * The offsets come from the manifest, or from Kafka's checkpoints if another program has run here
+ * (stop_marker.c). A journal is replayed first. Nothing else is written, and of the logs only the names are
+ * read. The rest is read when they are used, or by logdir_recover_some. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/storage/directory/checkpoint.h"
 #include "node/storage/directory/logdir_internal.h"
+#include "node/storage/repair/damage_internal.h"
 
 struct opening {
     struct logdir *d;
     int64_t now_ms;
     struct write_marks_past past;
+    struct manifest manifest;
+    bool manifest_counts;
     int less;         /* logs of which something is missing */
     const char *name; /* of the first of them */
 };
@@ -57,6 +62,7 @@ static void see_directory(void *to, const struct fs_entry *e) {
     l->trust = (uint8_t)find_trust(o, l, e->inode);
     l->unverified = l->trust != TRUST_ALL;
     l->must_be_read = l->trust == TRUST_FLUSHED;
+    l->writes_are_whole |= o->d->was_clean;
 }
 
 /* Kafka's checkpoint names a copy as the log that it will be. */
@@ -67,19 +73,35 @@ static bool has_copy(const struct logdir *d, const char *name) {
     return false;
 }
 
-static void see_recovery_point(void *to, const char *name, int64_t offset) {
-    struct logdir *d = to;
-    struct log *l = logdir_get(d, name);
-    if (l && offset >= 0) l->recovery_point = offset;
-    if (l && offset >= 0 && !l->end_known) l->end = offset;
+static void set_recovery_point(struct log *l, int64_t offset) {
+    l->recovery_point = offset;
+    if (!l->end_known) l->end = offset;
     /* A clean stop has flushed everything. 0 may only say that an earlier checkpoint was missing. */
-    if (l) l->end_known |= l->trust == TRUST_ALL && offset > 0;
-    if (l) return;
-    logdir_add_gone(d, name);
-    if (!d->was_clean || has_copy(d, name)) return;
+    l->end_known |= l->trust == TRUST_ALL && offset > 0;
+}
+
+static void miss_log(struct logdir *d, const struct manifest_entry *entry) {
+    logdir_add_gone(d, entry->name);
+    if (has_copy(d, entry->name)) return;
+    logdir_add_missing(d, entry);
+    if (!d->was_clean || entry->lacks_files) return;
+
     /* Somebody has removed it, and others may rely on this broker for its records. */
-    LOG_WARN("storage", "%s/%s no longer exists: the controller treats this as a crash", d->path, name);
+    LOG_WARN("storage", "%s/%s no longer exists: the controller treats this as a crash", d->path,
+             entry->name);
     d->clean_epoch = -1;
+}
+
+/* ---- Kafka's checkpoints ---- */
+
+static void see_recovery_point(void *to, const char *name, int64_t offset) {
+    struct log *l = logdir_get(to, name);
+    if (l && offset >= 0) set_recovery_point(l, offset);
+    if (l) return;
+
+    struct manifest_entry entry = {.recovery_point = offset, .end = offset, .clean_point = -1, .oldest = -1};
+    snprintf(entry.name, sizeof entry.name, "%s", name);
+    miss_log(to, &entry);
 }
 static void see_start(void *to, const char *name, int64_t offset) {
     struct log *l = logdir_get(to, name);
@@ -92,10 +114,6 @@ static void see_high_watermark(void *to, const char *name, int64_t offset) {
     struct log *l = logdir_get(to, name);
     if (!l) logdir_add_gone(to, name);
     if (l && offset >= 0) l->high_watermark = offset;
-}
-static void see_oldest_time(void *to, const char *name, int64_t time) {
-    struct log *l = logdir_get(to, name);
-    if (l && time >= 0) l->oldest = time;
 }
 static void see_clean_point(void *to, const char *name, int64_t offset) {
     struct log *l = logdir_get(to, name);
@@ -113,7 +131,7 @@ static int read_checkpoint(struct logdir *d, const char *file,
 }
 
 static int read_starts(struct logdir *d) {
-    if (!logdir_starts_are_damaged(d)) return read_checkpoint(d, LOG_STARTS, see_start);
+    if (!earlier_starts_are_damaged(d)) return read_checkpoint(d, LOG_STARTS, see_start);
 
     d->stale = true;
     LOG_ERROR("storage",
@@ -140,32 +158,80 @@ static void forget_former_logs(struct logdir *d) {
     }
 }
 
-/* Only if the last run has written them: its logs may have been truncated or replaced in a later one. */
-static void read_oldest_times(struct logdir *d) {
-    struct fs_stat times, points;
-    char path[LOG_PATH];
-    snprintf(path, sizeof path, "%s/" OLDEST_TIMES, d->path);
-    if (fs_stat(d->fs, path, &times)) return;
-    snprintf(path, sizeof path, "%s/" RECOVERY_POINTS, d->path);
-    if (fs_stat(d->fs, path, &points) || points.mtime_ms > times.mtime_ms) return;
-    checkpoint_read(d->fs, d->path, OLDEST_TIMES, see_oldest_time, d);
+static int read_checkpoints(struct logdir *d, const struct opening *o) {
+    int err = read_checkpoint(d, RECOVERY_POINTS, see_recovery_point);
+    if (!err) err = read_starts(d);
+    if (!err) err = read_checkpoint(d, HIGH_WATERMARKS, see_high_watermark);
+    if (!err) err = read_checkpoint(d, CLEAN_POINTS, see_clean_point);
+    if (err) return err;
+
+    if (d->was_clean) earlier_read_oldest_times(d);
+    if (o->past.older) forget_former_logs(d);
+    d->has_earlier_files = d->stale = true;
+
+    int lacking = earlier_segments_missed(d);
+    if (!lacking) return 0;
+    LOG_WARN("storage", "%s: %d partitions lack segments: the controller treats this as a crash", d->path,
+             lacking);
+    d->whole = false;
+    d->clean_epoch = -1;
+    return 0;
 }
 
-/* The epoch in the marker, a line of JSON; one that cannot be read says nothing. Likewise who was asking. */
-static int64_t read_clean_epoch(struct logdir *d, const char *marker) {
-    static const char key[] = "\"brokerEpoch\":", asking[] = "\"ottlaAsking\":\"";
-    uint8_t *text = NULL;
-    size_t n;
-    if (fs_read_all(d->fs, marker, 4096, &text, &n)) return -1;
-    const char *at = strstr((char *)text, key);
-    int64_t epoch = at ? strtoll(at + sizeof key - 1, NULL, 10) : -1;
-    const char *who = strstr((char *)text, asking);
-    char id[UUID_TEXT] = "";
-    if (!who || sscanf(who + sizeof asking - 1, "%22s", id) != 1 || uuid_parse(id, &d->marked_asked))
-        d->marked_asked = (struct uuid){0};
-    free(text);
-    return epoch;
+/* ---- the manifest ---- */
+
+static void take_entry(struct log *l, const struct manifest_entry *entry) {
+    set_recovery_point(l, entry->recovery_point);
+    l->listed_id = entry->topic_id;
+    l->start = entry->start;
+    l->start_inside = entry->start_inside;
+    l->high_watermark = entry->high_watermark;
+    l->clean_point = entry->clean_point;
+    if (l->dir->was_clean) l->oldest = entry->oldest;
+
+    /* The write marks have the sequence of a log that was used. */
+    if (!l->checksums_written) l->checksums_written = entry->checksums_written;
+    l->checksums_synced = entry->checksums_synced;
+
+    /* Write marks know better. After a power cut it costs a rebuild that may not be needed. */
+    if (entry->lacks_files && (l->dir->was_clean || !l->writes_are_whole)) l->lacks_files = true;
+    if (l->lacks_files) l->reached = entry->end;
 }
+
+static void check_clean_point(void *to, const char *name, int64_t offset) {
+    struct logdir *d = to;
+    const struct log *l = logdir_get(d, name);
+    if (!l || l->clean_point != offset) d->clean_points_changed = true;
+}
+
+/* Apache Kafka may be the next to read them. */
+static void check_checkpoints(struct logdir *d) {
+    if (checkpoint_read(d->fs, d->path, CLEAN_POINTS, check_clean_point, d)) d->clean_points_changed = true;
+    bool differ = checkpoint_crc(d->fs, d->path, RECOVERY_POINTS) != d->manifest.recovery_points_crc ||
+                  checkpoint_crc(d->fs, d->path, LOG_STARTS) != d->manifest.log_starts_crc;
+    if (differ && d->was_clean)
+        LOG_WARN("storage", "%s: a checkpoint file differs from the manifest, and is written again", d->path);
+    if (differ || d->clean_points_changed) d->stale = true;
+}
+
+static int read_manifest(struct logdir *d, struct opening *o) {
+    struct manifest_entry entry;
+    while (manifest_next(&o->manifest, &entry)) {
+        struct log *l = logdir_get(d, entry.name);
+        if (l)
+            take_entry(l, &entry);
+        else
+            miss_log(d, &entry);
+    }
+
+    if (o->manifest.needs_writing) d->stale = true;
+    check_checkpoints(d);
+
+    /* These are written more often than the manifest. */
+    return d->was_clean ? 0 : read_checkpoint(d, HIGH_WATERMARKS, see_high_watermark);
+}
+
+/* ---- the whole ---- */
 
 static const char *describe(const struct logdir *d, const struct opening *o) {
     return d->was_clean    ? "stopped cleanly"
@@ -184,18 +250,6 @@ static void say_what_is_missing(struct logdir *d, const struct opening *o, int g
     LOG_WARN("storage", "%s: the controller treats this as a crash that lost records", d->path);
     d->whole = false;
     d->clean_epoch = -1;
-}
-
-/* They are missed once: the next checkpoint lists what is left. */
-static void look_for_segments(struct logdir *d) {
-    int lacking = segment_list_load(d);
-    if (!lacking) return;
-
-    LOG_WARN("storage", "%s: %d partitions lack segments: the controller treats this as a crash", d->path,
-             lacking);
-    d->whole = false;
-    d->clean_epoch = -1;
-    d->stale = true;
 }
 
 /* A write that the process before has completed may still have failed in the background. */
@@ -226,36 +280,54 @@ static int list_logs(struct logdir *d, struct opening *o) {
     return err;
 }
 
-int logdir_load(struct logdir *d, const struct logdir_options *options) {
-    struct opening o = {.d = d, .now_ms = options->now_ms};
-    struct fs_stat st;
-    char path[LOG_PATH];
-    snprintf(path, sizeof path, "%s/" CLEAN_MARKER, d->path);
-    write_marks_load(d, &o.past);
-    d->was_clean = !fs_stat(d->fs, path, &st) && !o.past.unmarked;
-    d->clean_epoch = d->marked_epoch = d->was_clean ? read_clean_epoch(d, path) : -1;
-    if (!d->was_clean && o.past.holds) distrust_failed_writes(d, &o.past, options->writes_failed);
+/* Finds out how the last run has ended, and whether the manifest and the checksums count. */
+static void judge_last_run(struct logdir *d, struct opening *o) {
+    struct stop_marker marker = stop_marker_judge(d, &o->manifest.header, &o->past, &o->manifest_counts);
+    d->was_clean = marker.exists;
+    d->clean_epoch = d->marked_epoch = marker.broker_epoch;
+    d->marked_asked = marker.asking;
+
+    /* A new manifest must be newer than any copy or marker that is left. */
+    d->manifest = o->manifest.header;
+    if (d->manifest.generation < marker.generation) d->manifest.generation = marker.generation;
+    if (o->manifest_counts)
+        d->lineage = o->manifest.header.lineage;
+    else if (!d->was_clean && o->past.lineage) /* that run was killed before its first manifest */
+        d->lineage = o->past.lineage;
+    else
+        d->lineage = (clock_entropy() ^ o->manifest.header.lineage * 31) | 1;
+}
+
+static int load_logs(struct logdir *d, struct opening *o, const struct logdir_options *options) {
+    write_marks_load(d, &o->past);
+    judge_last_run(d, o);
+    if (!d->was_clean && o->past.holds) distrust_failed_writes(d, &o->past, options->writes_failed);
 
     /* A marker beside a journal was left by another broker, which has recovered the logs its own way. */
     struct journal_ends ends = {0};
-    bool whole = d->was_clean || (o.past.holds && !o.past.failed);
+    bool whole = d->was_clean || (o->past.holds && !o->past.failed);
     int err = journal_replay(d, whole, options->writes_failed, &ends);
     if (err)
-        write_marks_free_past(&o.past);
+        write_marks_free_past(&o->past);
     else
-        err = list_logs(d, &o);
+        err = list_logs(d, o);
     journal_tell_ends(d, &ends);
     if (err) return err;
 
-    if ((err = read_checkpoint(d, RECOVERY_POINTS, see_recovery_point))) return err;
-    if ((err = read_starts(d))) return err;
-    if ((err = read_checkpoint(d, HIGH_WATERMARKS, see_high_watermark))) return err;
-    if ((err = read_checkpoint(d, CLEAN_POINTS, see_clean_point))) return err;
-    if (d->was_clean) read_oldest_times(d);
-    snprintf(path, sizeof path, "%s/" RECOVERY_POINTS, d->path);
-    if (d->gone.count || fs_stat(d->fs, path, &st)) d->stale = true;
-    if (o.past.older) forget_former_logs(d);
-    look_for_segments(d);
+    return o->manifest_counts ? read_manifest(d, o) : read_checkpoints(d, o);
+}
+
+int logdir_load(struct logdir *d, const struct logdir_options *options) {
+    struct opening o = {.d = d, .now_ms = options->now_ms};
+    int err = manifest_read(d->fs, d->path, &o.manifest);
+    if (!err) err = load_logs(d, &o, options);
+    manifest_free(&o.manifest);
+    if (err) return err;
+
+    /* The metadata log is needed before any metadata could ask for it. */
+    logdir_revive_log(d, METADATA_LOG, &(struct uuid){0});
+
+    if (d->gone.count) d->stale = true;
     d->asked = d->asking;
     d->broker_epoch = d->clean_epoch; /* it may be stopped before it is registered again */
     write_marks_set_epoch(d, d->clean_epoch, &d->asking);            /* or killed */

@@ -36,6 +36,7 @@ struct header {
     char mount[FS_MOUNT_ID];
     char path[LOG_DIR_PATH];
     _Atomic uint32_t unmarked; /* write_marks_set_unmarked */
+    uint64_t lineage;
 };
 
 /* The sizes of KNOWN logs cover all that a controller counts on: a log with other replicas is opened as soon
@@ -54,7 +55,7 @@ struct write_mark {
     _Atomic uint32_t active_bytes, below;
     _Atomic uint32_t state;
     _Atomic uint32_t lacks_files; /* log_lacks_files */
-    uint32_t seen;                /* of a copy */
+    _Atomic uint32_t checksums;   /* pack_checksums */
     _Atomic uint32_t decided;     /* pack_decided */
     _Atomic int64_t behind_end; /* the log's end offset + 1, if the active segment is as large as this says */
     uint32_t name;              /* a hash of the log's, because an inode may be used again; 0: not noted */
@@ -129,6 +130,7 @@ static void index_past_marks(struct write_marks_past *p, size_t n) {
     p->unmarked = h->unmarked;
     p->epoch = h->epoch;
     p->asking = h->asking;
+    p->lineage = h->lineage;
     hashmap_init(&p->logs, 0x6c6f6773);
     for (uint32_t i = 0; i < entries; i++) {
         struct write_mark *e = entry_at(p->bytes, i);
@@ -215,6 +217,7 @@ void write_marks_create(struct logdir *d) {
     memcpy(h->mount, mount, sizeof h->mount);
     snprintf(h->path, sizeof h->path, "%s", d->path);
     h->inode = inode_of(d->fs, d->path);
+    h->lineage = d->lineage;
     h->epoch =
         -1; /* until it is known what is missing: this process may be killed before others hear of it */
 }
@@ -242,9 +245,11 @@ static struct write_mark *new_entry(struct logdir *d) {
     return entry_at(w->memory.at, h->entries++);
 }
 
-static uint32_t hash_name(const struct log *l) {
-    return (uint32_t)hash_bytes(l->name, l->topic_len, (uint64_t)l->partition) | 1;
+static uint32_t hash_partition(const char *topic, size_t len, int32_t partition) {
+    return (uint32_t)hash_bytes(topic, len, (uint64_t)partition) | 1;
 }
+
+static uint32_t hash_name(const struct log *l) { return hash_partition(l->name, l->topic_len, l->partition); }
 
 /* The offset below which no open transaction begins. There is room for its low 31 bits and a mark, and the
  * log's end tells the rest. 0: not known. */
@@ -261,6 +266,9 @@ static int64_t unpack_decided(uint32_t packed, int64_t end) {
     return packed && behind < DECIDED_REACH ? end - behind : 0;
 }
 
+/* The sequence of the log's checksum file, and whether its start has moved. */
+static uint32_t pack_checksums(const struct log *l) { return l->checksums_written << 1 | l->start_moved; }
+
 static void fill_mark(struct log *l, uint64_t inode, enum state state, const struct write_mark *from) {
     struct write_mark *e = l->entry;
     e->inode = inode;
@@ -272,7 +280,8 @@ static void fill_mark(struct log *l, uint64_t inode, enum state state, const str
     SET(e->active_bytes, from ? GET(from->active_bytes) : 0);
     SET(e->behind_end, from ? GET(from->behind_end) : 0);
     SET(e->decided, from ? GET(from->decided) : 0);
-    SET(e->lacks_files, 0);
+    SET(e->lacks_files, l->lacks_files);
+    SET(e->checksums, pack_checksums(l));
     SET(e->state, state);
 }
 
@@ -327,26 +336,28 @@ static bool tells_end(const struct log *l, const struct write_mark *e, enum log_
 enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struct write_marks_past *p) {
     ASSERT(!l->entry && !l->open);
     bool compares = p->holds && !clean && inode;
-    struct write_mark *before = compares ? hashmap_get(&p->logs, &inode, sizeof inode) : NULL;
+    struct write_mark *before = compares ? hashmap_del(&p->logs, &inode, sizeof inode) : NULL;
     enum log_left found = LEFT_UNKNOWN;
     if (before) {
-        before->seen = true;
         l->lacks_files = before->lacks_files;
+        l->writes_are_whole = before->state != UNREAD && !p->failed;
+        if (before->state == KNOWN) l->checksums_written = before->checksums >> 1;
+        l->start_moved = before->checksums & 1;
         found = before->state == UNREAD  ? LEFT_UNREAD
                 : !is_whole(l, before)   ? LEFT_SHORT
                 : before->state == RESTS ? LEFT_UNCHANGED
                                          : LEFT_WHOLE;
     }
     if (p->failed && found == LEFT_WHOLE) found = LEFT_UNREAD;
-    if (found == LEFT_SHORT || found == LEFT_UNREAD) l->end_known = false;
+    if (found == LEFT_SHORT || found == LEFT_UNREAD || l->start_moved) l->end_known = false;
     if (before && tells_end(l, before, found)) {
         l->written = before->behind_end - 1;
         if (found == LEFT_WHOLE) l->decided = unpack_decided(before->decided, l->written);
         /* Files that are shorter may be an older copy, and so may those of the epochs. */
         l->epochs_noted = found == LEFT_WHOLE && before->epochs_noted;
     }
-    /* A missing tail is damage that a repair can name. What else is missing, the log cannot tell. */
-    if (found == LEFT_SHORT && (!l->written || !has_older_segments(l, before))) write_marks_keep_lack(l);
+    /* A missing tail is damage that a repair can name. What else is missing, only the checksums can tell. */
+    l->misses_segments = found == LEFT_SHORT && (!l->written || !has_older_segments(l, before));
 
     l->entry = new_entry(l->dir);
     if (!l->entry) return found;
@@ -357,7 +368,6 @@ enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struc
     else
         fill_mark(l, inode, UNREAD, l->written ? before : NULL);
     if (!l->decided) SET(l->entry->decided, 0);
-    SET(l->entry->lacks_files, l->lacks_files);
     return found;
 }
 
@@ -372,10 +382,11 @@ void write_marks_free_past(struct write_marks_past *p) {
 
 int write_marks_begin(struct logdir *d, struct write_marks_past *p) {
     struct write_marks *w = &d->write_marks;
-    struct hashmap_entry *e;
-    int gone = 0;
-    for (size_t i = 0; p->holds && (e = hashmap_next(&p->logs, &i));)
-        gone += !((struct write_mark *)e->value)->seen;
+    int gone = p->holds ? (int)p->logs.count : 0;
+    if (p->holds && !d->was_clean)
+        hashmap_each (const struct write_mark, mark, &p->logs)
+            if (mark->behind_end)
+                vec_push(&w->missing, (struct missing_mark){mark->name, mark->behind_end - 1});
     write_marks_free_past(p);
     if (!w->memory.at) return gone;
     struct header *h = header_of(w);
@@ -388,6 +399,14 @@ int write_marks_begin(struct logdir *d, struct write_marks_past *p) {
         give_up(d);
     take_name(d);
     return gone;
+}
+
+int64_t write_marks_missing_end(const struct logdir *d, const char *name) {
+    const char *dash = strrchr(name, '-');
+    uint32_t hash = dash ? hash_partition(name, (size_t)(dash - name), atoi(dash + 1)) : 0;
+    for (int i = 0; i < d->write_marks.missing.n; i++)
+        if (d->write_marks.missing.at[i].name == hash) return d->write_marks.missing.at[i].end;
+    return 0;
 }
 
 /* ---- while it runs ---- */
@@ -413,6 +432,7 @@ void write_marks_void(struct logdir *d) {
 void write_marks_end(struct logdir *d, bool stopped) {
     struct write_marks *w = &d->write_marks;
     vec_free(&w->spare);
+    vec_free(&w->missing);
     if (!w->memory.at) return;
     shmem_leave(d->fs, &w->memory);
     if (stopped || !w->bound || strcmp(w->memory.name, w->name)) shmem_forget(d->fs, w->memory.name);
@@ -486,6 +506,7 @@ void write_marks_note(struct log *l) {
         SET(e->below_bytes, l->size - s->size);
         SET(e->below, (uint32_t)o->count - 1);
     }
+    SET(e->checksums, pack_checksums(l));
     SET(e->state, KNOWN);
 }
 
@@ -497,54 +518,10 @@ void write_marks_expect_less(struct log *l) {
     SET(l->entry->active_bytes, 0);
 }
 
-static void mark_path(const struct log *l, const char *name, char path[LOG_PATH + 32]) {
-    log_path(l, path);
-    size_t n = strlen(path);
-    snprintf(path + n, LOG_PATH + 32 - n, "/%s", name);
+void write_marks_note_lack(struct log *l) {
+    if (l->entry) SET(l->entry->lacks_files, l->lacks_files);
 }
 
-/* A file of the log says so, too: a power cut may come before the log starts over. Where it cannot be
- * written, nothing else can. */
-static void make_mark(struct log *l, const char *name) {
-    char path[LOG_PATH + 32];
-    struct file *f = NULL;
-    mark_path(l, name, path);
-    int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &f);
-    file_unref(f);
-    log_path(l, path);
-    if (!err) fs_sync_dir(log_fs(l), path);
-}
-
-void write_marks_keep_lack(struct log *l) {
-    if (l->entry) SET(l->entry->lacks_files, 1);
-    if (!l->lacks_files) make_mark(l, LACKS_FILE);
-    l->lacks_files = true;
-}
-
-void write_marks_keep_gap(struct log *l) {
-    if (!l->has_gaps) make_mark(l, GAPS_FILE);
-    l->has_gaps = true;
-}
-
-void write_marks_forget_lack(struct log *l) {
-    char path[LOG_PATH + 32];
-    ASSERT(!l->size && l->start == l->end);
-    mark_path(l, LACKS_FILE, path);
-    if (l->lacks_files) fs_unlink(log_fs(l), path);
-    mark_path(l, GAPS_FILE, path);
-    if (l->has_gaps) fs_unlink(log_fs(l), path);
-    l->lacks_files = l->has_gaps = false;
-    if (l->entry) SET(l->entry->lacks_files, 0);
-}
-
-/* The file stays under another name: a recovery must not take the gaps for what a power cut has left. */
-void log_keep_gaps(struct log *l) {
-    char from[LOG_PATH + 32], to[LOG_PATH + 32];
-    ASSERT(log_is_locked(l) && l->lacks_files);
-    mark_path(l, LACKS_FILE, from);
-    mark_path(l, GAPS_FILE, to);
-    fs_rename(log_fs(l), from, to);
-    l->lacks_files = false;
-    l->has_gaps = true;
-    if (l->entry) SET(l->entry->lacks_files, 0);
+void write_marks_note_checksums(struct log *l) {
+    if (l->entry) SET(l->entry->checksums, pack_checksums(l));
 }

@@ -36,13 +36,19 @@ struct log;
 struct logdir;
 struct write_mark; /* of a log */
 
+struct missing_mark {
+    uint32_t name; /* a hash */
+    int64_t end;
+};
+
 /* The memory of this process for one directory. Protected by the directory's lock, except the content of an
  * entry (its log's lock), the epoch (the control thread), and `bound` (first_change). */
 struct write_marks {
     struct shmem memory; /* at NULL: there is none, and a crash costs a recovery */
     char name[SHMEM_NAME];
-    bool bound;          /* the directory names it */
-    VEC(uint32_t) spare; /* entries that may be used again */
+    bool bound;                       /* the directory names it */
+    VEC(uint32_t) spare;              /* entries that may be used again */
+    VEC(struct missing_mark) missing; /* logs of the previous process whose folders are gone */
 };
 
 /* What the previous process left. All zero: nothing that can be relied on. */
@@ -52,6 +58,7 @@ struct write_marks_past {
     bool unmarked;      /* it had left no marker of a clean stop */
     bool older;         /* the last run used an older format of marks */
     int64_t epoch;      /* of the broker; -1: none */
+    uint64_t lineage;   /* manifest.h; 0: an earlier version has left them */
     struct uuid asking; /* the incarnation that had asked for another one; zero: none */
     uint8_t *bytes;
     struct hashmap logs; /* by inode */
@@ -76,6 +83,8 @@ enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struc
 /* Call when all logs are known: from now on the memory holds. Returns how many logs have disappeared since
  * the process before, and frees what it had left. */
 int write_marks_begin(struct logdir *d, struct write_marks_past *p);
+/* The end of a log that has disappeared so; 0: there is none of this name. With the directory's lock. */
+int64_t write_marks_missing_end(const struct logdir *d, const char *name);
 /* Before write_marks_create: should this start not get that far, the next one will find no marks. */
 void write_marks_void_past(struct logdir *d);
 /* In the place of write_marks_begin, if the start fails before write_marks_create. */
@@ -102,11 +111,8 @@ void write_marks_remove(struct log *l);
 void write_marks_note(struct log *l);
 /* Call before files of the log are removed or cut, and write_marks_note afterwards. */
 void write_marks_expect_less(struct log *l);
-/* log_lacks_files is true from now on, also for the next process. */
-void write_marks_keep_lack(struct log *l);
-/* The log copies a gap from one that was compacted once. From now on, its gaps are no damage. */
-void write_marks_keep_gap(struct log *l);
-/* The log has started over: it lacks nothing, and has no gaps. */
-void write_marks_forget_lack(struct log *l);
+/* With the log's lock: note log_lacks_files, and the sequence of its checksum file. */
+void write_marks_note_lack(struct log *l);
+void write_marks_note_checksums(struct log *l);
 
 #endif

@@ -18,7 +18,7 @@
 
 enum { FILE_LIMIT = 64 << 20 };
 
-bool log_needs_repair(const struct log *l) { return l->needs_repair; }
+bool log_needs_repair(const struct log *l) { return l->needs_repair || l->lacks_files; }
 
 bool log_is_incomplete(const struct log *l) { return l->damage && l->damage->incomplete >= 0; }
 
@@ -142,6 +142,83 @@ int log_seal_damaged_tail(struct log *l, int64_t now_ms) {
     return err ? err : log_roll_at(l, l->end, now_ms);
 }
 
+/* ---- whole segments ---- */
+
+int segment_replace_removed(struct log *l, struct segment *s) {
+    char path[LOG_PATH];
+    struct file *file = NULL;
+    if (l->deleted || !l->on_disk) return OE_NOTFOUND;
+
+    log_file_path(l, s->base, ".log", path);
+    int err = logdir_begin_changes(l->dir);
+    if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_EXCL, &file);
+    if (!err) err = file_truncate(file, s->size);
+    file_unref(file);
+    if (err) return err;
+
+    LOG_ERROR("storage", "%s is missing, and this node has not deleted it", path);
+    segment_drop_data(l, s);
+    segment_distrust(l, s);
+    l->open->dir_unsynced = true;
+    log_suspect(l, s->base);
+    return 0;
+}
+
+void segment_note_contradiction(struct log *l, struct segment *s) {
+    LOG_ERROR("storage", "%s: segment %lld has other batches than this node wrote", l->name,
+              (long long)s->base);
+    offset_sums_free(&s->sums.offsets);
+    l->edits++; /* views have the old sums */
+    checksums_touch(l, s);
+    damage_remove_segment(l, s->base);
+
+    /* If the loss is accepted, the log continues with the file that is there. */
+    char path[LOG_PATH];
+    struct fs_stat st;
+    log_file_path(l, s->base, ".log", path);
+    if (l->known && s != log_active(l) && !fs_stat(log_fs(l), path, &st) && st.size > s->size &&
+        st.size <= INT32_MAX) {
+        l->size += st.size - s->size;
+        s->size = (uint32_t)st.size;
+        segment_drop_data(l, s);
+        segment_drop_index(l, s);
+    }
+    loss_note(l, "a segment was replaced, or several of its offsets are damaged");
+}
+
+int segment_begin_repair(struct log *l, struct segment *s, const struct damaged_range *range) {
+    ASSERT(range->segment == s->base && range->from >= s->base);
+    offset_sums_cut(&s->sums.offsets, range->position, (uint32_t)(range->from - s->base));
+    s->in_repair = true;
+    checksums_touch(l, s);
+
+    int err = log_flush_index(l, s);
+    return err ? err : checksums_save_durably(l);
+}
+
+static bool is_damaged(const struct log *l, const struct segment *s) { return damage_from(l, s, 0) != NULL; }
+
+int segment_end_repair(struct log *l, int64_t base) {
+    log_lock(l);
+    int err = l->deleted ? OE_OFFLINE : log_open(l, l->last_used);
+    struct segment *s = err ? NULL : log_floor(l, base);
+    bool is_done = s && s->base == base && !is_damaged(l, s);
+    if (is_done) {
+        /* The other replica may have compacted the segment's last batches away. */
+        s->sums.reach = 0;
+        s->in_repair = false;
+        checksums_touch(l, s);
+    }
+    log_unlock(l);
+    if (!is_done) return err;
+
+    err = log_verify_segment(l, base);
+    log_lock(l);
+    if (!err && l->open) err = checksums_save(l);
+    log_unlock(l);
+    return err;
+}
+
 /* ---- incomplete ---- */
 
 static char *incomplete_path(const struct log *l) {
@@ -214,6 +291,7 @@ int damage_make_complete(struct log *l) {
     if (err && err != OE_NOTFOUND) return err;
 
     l->damage->incomplete = -1;
+    l->uncleanable = false;
     damage_settle(l);
     return 0;
 }

@@ -29,7 +29,8 @@ struct damaged_range {
     uint32_t position, size; /* bytes in that segment; size 0: they are missing */
 };
 
-/* Is it damaged, incomplete, or suspected of damage? Any thread, without the lock. */
+/* Is it damaged, incomplete or suspected of damage, or does it lack files (loss.h)? Any thread, without the
+ * lock. */
 bool log_needs_repair(const struct log *l);
 /* [locked] */
 bool log_is_incomplete(const struct log *l);
@@ -40,7 +41,7 @@ const struct damaged_range *log_damaged_ranges(const struct log *l, int *count);
 void log_suspect(struct log *l, int64_t offset);
 
 /* As log_read, for records that leave the node. Two more errors:
- *   OE_UNVERIFIED  this process has neither written nor verified them: call log_verify_slice with
+ *   OE_UNVERIFIED  this process has not just written or verified them: call log_verify_slice with
  *                  s->offset, and read again
  *   OE_CORRUPT     they are damaged, or seem to be: read again after the repair
  * [locked] */

@@ -18,6 +18,7 @@ struct log_damage {
     /* Offsets between which records have been repaired since then: the producers' state lacks them. */
     int64_t unseen_from, unseen_to;
     bool is_inherited; /* an earlier process has left it incomplete */
+    bool is_accepted;  /* log_accept_loss */
 };
 
 /* ---- damage.c ---- */
@@ -54,7 +55,35 @@ int damage_make_complete(struct log *l);
  * repair may change the size of the one before. */
 int log_seal_damaged_tail(struct log *l, int64_t now_ms);
 
+/* The transaction index of the segment is wrong: makes the log incomplete. OE_AGAIN on a thread that hurries.
+ * In segment_aborts.c. */
+int segment_distrust_aborts(struct log *l, const struct segment *s);
+/* The segment's file has been removed while the log was open. Makes one of zeros, which count as damage. */
+int segment_replace_removed(struct log *l, struct segment *s);
+/* The verifier has found whole batches that are not the recorded ones. */
+void segment_note_contradiction(struct log *l, struct segment *s);
+/* Call before a repair writes into the segment; waits for the disk. The second, when all of that is durable,
+ * is [free], and reads the segment to renew its sums. */
+int segment_begin_repair(struct log *l, struct segment *s, const struct damaged_range *range);
+int segment_end_repair(struct log *l, int64_t base);
+
+/* ---- loss.c ---- */
+
+/* The log lacks files from now on, also for the next process. `why` is for the node's log. */
+void loss_note(struct log *l, const char *why);
+/* Recovery has found the file that says so. */
+void loss_load(struct log *l);
+/* Writes that file. */
+int loss_save(struct log *l);
+/* The log copies a gap from one that was compacted once. From now on, its gaps are no damage. */
+void log_keep_gap(struct log *l);
+/* The log has started over, and has no gaps. */
+void log_forget_gaps(struct log *l);
+
 /* ---- verified.c ---- */
+
+/* Call before the log is written to: ends the trust in what was written more than a moment ago. */
+void log_age_writes(struct log *l);
 
 /* What a verifier needs to know of a segment of an open log. The epochs are the log's own. */
 struct verify_limits segment_limits(const struct log *l, const struct segment *s);
@@ -62,8 +91,8 @@ struct verify_limits segment_limits(const struct log *l, const struct segment *s
 bool log_may_have_gap(const struct log *l, int64_t next_base);
 /* Does each of its batches begin where the one before ends? */
 bool segment_is_contiguous(const struct log *l, const struct segment *s);
-/* Has this process written or verified these bytes? */
-bool segment_is_verified(const struct log *l, const struct segment *s, uint32_t from, uint32_t to);
+/* Has this process written or verified these bytes a moment ago? */
+bool segment_is_verified(struct log *l, const struct segment *s, uint32_t from, uint32_t to);
 /* Some of the segment has left the page cache. What comes back from the disk may be other bytes. */
 void segment_distrust(struct log *l, struct segment *s);
 /* The segment's bytes are others now, from this position on. */
@@ -73,14 +102,15 @@ void segment_forget_verified(struct log *l, struct segment *s, uint32_t position
  * It keeps the lock. */
 int segment_verify_up_to(struct log *l, struct segment *s, int64_t offset);
 
-/* Verifies a whole segment. again: also the bytes that are verified, or that this process wrote. [free] */
-int log_verify_segment(struct log *l, int64_t base, bool again);
+/* Verifies a whole segment. [free] */
+int log_verify_segment(struct log *l, int64_t base);
 
 /* A segment for a reader that does not keep the lock. */
 struct segment_view {
     struct file *file;
     struct verify_limits limits;
-    struct epochs epochs; /* a copy, to which the limits point */
+    struct epochs epochs; /* copies, to which the limits point */
+    struct offset_sums sums;
     uint64_t inode;
     uint32_t edits;
 };
@@ -88,6 +118,10 @@ struct segment_view {
 int segment_view_open(struct log *l, const struct segment *s, unsigned flags, struct segment_view *v);
 /* Does what is read from the view still describe the log's segment? The log need not be open. */
 bool segment_view_holds(struct log *l, const struct segment_view *v);
+/* Extends the view's sums by a whole batch that its verifier has passed. Needs no lock. */
+void segment_view_note(struct segment_view *v, const struct stretch *batch);
+/* Gives the segment what the view's verifier has learned. The view holds, and the log is open. */
+void segment_view_conclude(struct log *l, struct segment_view *v, bool contradicted);
 /* Needs no lock. */
 void segment_view_close(struct segment_view *v);
 

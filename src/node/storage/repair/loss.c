@@ -1,14 +1,170 @@
-/* See loss.h. */
+/* See loss.h. Two files in the log's folder, which earlier versions understand too:
+ *
+ *   .ottla-lacks   the log lacks files: "<reached offset> <1 if it has started over, else 0>"
+ *   .ottla-gaps    empty: the log's gaps are no damage, although it is not compacted
+ *
+ * The manifest and the write marks repeat the first, because the folder may be what is lost. */
 #include "node/storage/repair/loss.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "node/storage/directory/logdir_internal.h"
+#include "node/storage/repair/aside.h"
 #include "node/storage/repair/damage_internal.h"
 
-bool log_may_lack_records(const struct log *l) { return l->lacks_files || log_is_incomplete(l); }
+enum { MARK_PATH = LOG_PATH + 32, MARK_BYTES = 64 };
 
-int64_t log_reached_offset(const struct log *l) { return l->end; }
+bool log_may_lack_records(const struct log *l) { return l->lacks_files || log_is_incomplete(l); }
+bool log_lacks_files(const struct log *l) { return l->lacks_files; }
+bool log_must_rebuild(const struct log *l) { return l->lacks_files && !l->rebuilding; }
+bool log_loss_is_accepted(const struct log *l) { return log_is_incomplete(l) && l->damage->is_accepted; }
+
+int64_t log_reached_offset(const struct log *l) {
+    return l->lacks_files && l->reached > l->end ? l->reached : l->end;
+}
+
+static const char *mark_path(const struct log *l, const char *name, char path[MARK_PATH]) {
+    snprintf(path, MARK_PATH, "%s/%s/%s", l->dir->path, l->name, name);
+    return path;
+}
+
+/* ---- gaps ---- */
+
+/* Where the file cannot be written, nothing else can. */
+void log_keep_gap(struct log *l) {
+    char path[MARK_PATH];
+    struct file *file = NULL;
+    if (l->has_gaps) return;
+
+    l->has_gaps = true;
+    int err = fs_open(log_fs(l), mark_path(l, GAPS_FILE, path), FS_WRITE | FS_CREATE, &file);
+    file_unref(file);
+    if (!err) fs_sync_dir(log_fs(l), mark_path(l, "", path));
+}
+
+void log_forget_gaps(struct log *l) {
+    char path[MARK_PATH];
+    ASSERT(!l->size && l->start == l->end);
+    if (l->has_gaps) fs_unlink(log_fs(l), mark_path(l, GAPS_FILE, path));
+    l->has_gaps = false;
+}
+
+/* ---- the state ---- */
+
+int loss_save(struct log *l) {
+    char path[MARK_PATH], text[MARK_BYTES];
+    write_marks_note_lack(l);
+    if (!l->lacks_files || !l->on_disk) return 0;
+
+    int n = snprintf(text, sizeof text, "%lld %d\n", (long long)l->reached, l->rebuilding);
+    return fs_write_atomic(log_fs(l), mark_path(l, LACKS_FILE, path), text, (size_t)n);
+}
+
+void loss_note(struct log *l, const char *why) {
+    if (log_must_rebuild(l)) return;
+    LOG_ERROR("storage", "%s lacks records, and does not lead until it has them again: %s", l->name, why);
+
+    l->lacks_files = true;
+    l->rebuilding = false;
+    loss_save(l); /* if that fails, the write marks and the manifest still know */
+    logdir_count_damage(l->dir);
+    logdir_tell_damage(l->dir);
+}
+
+void loss_load(struct log *l) {
+    char path[MARK_PATH];
+    uint8_t *text = NULL;
+    size_t n;
+    long long reached = 0;
+    int rebuilding = 0;
+    if (l->known && l->lacks_files) return;
+
+    /* An earlier version left it empty. If it is damaged, the log starts over once more. */
+    if (!fs_read_all(log_fs(l), mark_path(l, LACKS_FILE, path), MARK_BYTES, &text, &n))
+        sscanf((char *)text, "%18lld %1d", &reached, &rebuilding);
+    free(text);
+
+    l->lacks_files = true;
+    l->rebuilding = rebuilding == 1;
+    if (l->reached <= 0 && reached > 0) l->reached = reached;
+    write_marks_note_lack(l);
+}
+
+int log_note_caught_up(struct log *l) {
+    char path[MARK_PATH];
+    ASSERT(log_is_locked(l));
+    if (!l->lacks_files) return 0;
+
+    int err = logdir_begin_changes(l->dir);
+    if (!err) err = fs_unlink(log_fs(l), mark_path(l, LACKS_FILE, path));
+    if (!err) err = fs_sync_dir(log_fs(l), mark_path(l, "", path));
+    if (err && err != OE_NOTFOUND) return log_failed(l, err, "ending a rebuild");
+
+    l->lacks_files = l->rebuilding = false;
+    l->reached = 0;
+    write_marks_note_lack(l);
+    l->dir->stale = true; /* the manifest would have the next start repeat all this */
+    return 0;
+}
+
+/* ---- the two ways out ---- */
+
+int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms) {
+    int err = log_open(l, now_ms);
+    if (err || !l->lacks_files) return err;
+
+    /* Only the manifest, which has the old end, protects a log without a folder until the file is there. */
+    if (!l->rebuilding) {
+        log_put_aside(l, log_start_offset(l), now_ms, "the log is rebuilt");
+        err = log_truncate_fully(l, 0, now_ms);
+        if (err) return err;
+    }
+
+    l->rebuilding = true;
+    l->reached = leader_end;
+    l->has_rebuild_end = true;
+    err = loss_save(l);
+    return err ? log_failed(l, err, "rebuilding") : 0;
+}
+
+static bool has_come_far_enough(const struct log *l) {
+    return l->lacks_files && l->rebuilding && l->has_rebuild_end && !l->deleted && l->end >= l->reached;
+}
+
+int log_end_rebuild(struct log *l, int64_t now_ms) {
+    log_lock(l);
+    bool is_due = has_come_far_enough(l);
+    log_unlock(l);
+    int err = is_due ? log_flush(l, now_ms) : 0;
+    if (!is_due || err) return err;
+
+    log_lock(l);
+    is_due = has_come_far_enough(l) && l->recovery_point >= l->reached;
+    if (is_due) err = log_note_caught_up(l);
+    if (is_due && !err) LOG_INFO("storage", "%s is complete again", l->name);
+    log_unlock(l);
+    return err;
+}
 
 int log_accept_loss(struct log *l, int64_t now_ms) {
     int err = log_open(l, now_ms);
-    if (!err && l->lacks_files) log_keep_gaps(l);
-    return err;
+    if (err) return err;
+    if (log_is_incomplete(l)) l->damage->is_accepted = true;
+    if (!l->lacks_files) return 0;
+
+    int64_t reached = log_reached_offset(l);
+    LOG_WARN("storage", "%s: the loss is accepted: the log keeps what is left, and continues at offset %lld",
+             l->name, (long long)reached);
+    if (!l->size) {
+        err = log_truncate_fully(l, reached, now_ms);
+    } else {
+        log_keep_gap(l);
+        if (reached > l->end) err = log_skip_to(l, reached, now_ms);
+    }
+    if (!err) err = logdir_sync(l->dir, logdir_next_sync(l->dir));
+    return err ? err : log_note_caught_up(l);
 }

@@ -1,6 +1,11 @@
 /* A log that may lack records which its replica has acknowledged. Such a replica must not lead, and its end
- * says nothing in an election. The state survives restarts. It ends in one of three ways: the damage is
- * repaired (damage.h), the replica has fetched the log again, or an operator accepts the loss.
+ * says nothing in an election. The state survives restarts.
+ *
+ *   the log            | because                                         | until
+ *   -------------------+-------------------------------------------------+---------------------------------
+ *   is incomplete      | a recovery has found damage (damage.h)          | the damage is repaired
+ *   lacks files        | its folder is gone, or its files differ from    | it has fetched everything again,
+ *                      | the checksums in a way that has no exact range  | or the loss is accepted
  *
  * Marks are those of log.h. */
 #ifndef OTTLA_NODE_STORAGE_LOSS_H
@@ -11,13 +16,27 @@
 
 #include "node/storage/log.h"
 
-/* Is the log incomplete, or have its files been lost and not all fetched again? [locked], and it is open. */
+/* Is the log incomplete, or does it lack files? [locked], and it is open. */
 bool log_may_lack_records(const struct log *l);
+/* Does it lack files, and has not started over yet? [locked] */
+bool log_must_rebuild(const struct log *l);
 /* The end offset that the log is known to have reached before the loss; its end, if that is higher. [locked],
  * and it is open. */
 int64_t log_reached_offset(const struct log *l);
+
+/* These wait for the disk, and return 0 or an error of the log. */
+
+/* The log lacks files, and a leader's log ends at `leader_end`. The first call puts the records aside and
+ * starts over at 0. The log is whole again when it has come that far. [locked] */
+int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms);
+/* Ends the rebuilding, if the log has come far enough. [free] */
+int log_end_rebuild(struct log *l, int64_t now_ms);
+/* The log has all records again, and they are flushed. [locked] */
+int log_note_caught_up(struct log *l);
 /* What is left is the whole log from now on. New records continue at log_reached_offset, so that no offset is
- * used twice. Waits for the disk. 0 or an error of the log. [locked] */
+ * used twice. An incomplete log gives up what no running replica has. [locked] */
 int log_accept_loss(struct log *l, int64_t now_ms);
+/* Has that been called since the log became incomplete? [locked] */
+bool log_loss_is_accepted(const struct log *l);
 
 #endif

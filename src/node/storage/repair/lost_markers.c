@@ -124,8 +124,8 @@ static bool has_ended(const struct log *l, const struct lost_marker *txn) {
 static int drop_aborted(struct log *l, struct segment *s, struct lost_markers *open) {
     for (; open->n && s <= log_active(l); s++) {
         struct abort_entry *aborts;
-        int count, err = segment_read_aborts(l, s, &aborts, &count);
-        if (err) return err;
+        int count, err = segment_read_any_aborts(l, s, &aborts, &count);
+        if (err < 0) return err;
 
         for (int a = 0; a < count; a++)
             for (int i = open->n - 1; i >= 0; i--) {
@@ -172,8 +172,8 @@ static int list_commits(struct log *l, const struct lost_part *part, const struc
 static int list_aborts(struct log *l, const struct lost_part *part, const struct producers *before,
                        struct lost_markers *found) {
     struct abort_entry *aborts;
-    int count, err = segment_read_aborts(l, log_floor(l, part->range->segment), &aborts, &count);
-    if (err) return err;
+    int count, err = segment_read_any_aborts(l, log_floor(l, part->range->segment), &aborts, &count);
+    if (err < 0) return err;
 
     for (int i = 0; i < count; i++) {
         struct lost_marker marker = marker_of(before, aborts[i].producer_id);

@@ -60,6 +60,7 @@ struct epoch_span {
 struct repair {
     struct log *log;
     struct damaged_range range;
+    int64_t segment; /* the base of the one that gets the piece */
     struct segment_view view;
     int64_t start, high_watermark; /* of the log */
     bool compacted;
@@ -346,6 +347,7 @@ static int look_at_range(struct repair *r, int n) {
     if (!l->damage || n >= l->damage->count) return OE_RANGE;
 
     r->range = l->damage->ranges[n];
+    r->segment = r->range.segment;
     r->start = l->start;
     r->high_watermark = l->high_watermark;
     r->epoch_before = epochs_for_offset(&l->open->epochs, r->range.from - 1);
@@ -368,13 +370,23 @@ static uint32_t verify_again(const struct repair *r) {
     return whole < r->range.size ? whole : r->range.size;
 }
 
+/* If the range is one batch whose base offset alone is damaged, the sums know the right one. */
+static void correct_own_offset(struct repair *r) {
+    int64_t offset = verify_true_offset(r->view.file, &r->view.limits, r->range.position);
+    if (offset < r->next || whole_batch(r->own, r->range.size) != r->range.size) return;
+
+    batch_set_base_offset(r->own, offset);
+    struct repair_copy own = {.bytes = r->own, .len = r->range.size, .high_watermark = INT64_MAX};
+    if (take_batches(r, &own, true) == REPAIR_USEFUL) r->next = r->range.to; /* the rest is a gap */
+}
+
 static void try_own_bytes(struct repair *r) {
     uint32_t size = r->range.size;
     if (!size || size > PIECE_BYTES) return;
 
     r->own = xcalloc(1, size);
-    if (file_pread(r->view.file, r->own, size, r->range.position) == size)
-        take_own(r, r->own, verify_again(r));
+    if (file_pread(r->view.file, r->own, size, r->range.position) != size) return;
+    if (!take_own(r, r->own, verify_again(r))) correct_own_offset(r);
 }
 
 struct repair *repair_begin(struct log *l, int n) {
@@ -470,7 +482,6 @@ static int overwrite(struct repair *r, int index, struct segment *s) {
 /* An empty segment after s, which begins with the piece. */
 static int insert_segment(struct repair *r, struct segment **s) {
     struct log *l = r->log;
-    struct log_open *o = l->open;
     char path[LOG_PATH];
     struct file *f = NULL;
     log_file_path(l, r->first, ".log", path);
@@ -478,12 +489,16 @@ static int insert_segment(struct repair *r, struct segment **s) {
     file_unref(f);
     if (err) return err;
 
-    int at = (int)(*s - o->segments) + 1;
-    struct segment inserted = *log_add_segment(l, INT64_MAX);
-    inserted.base = r->first;
-    memmove(o->segments + at + 1, o->segments + at, (size_t)(o->count - 1 - at) * sizeof inserted);
-    *s = &o->segments[at];
-    **s = inserted;
+    /* The rest of the damage is the new segment's now. */
+    int64_t reach = (*s)->sums.reach;
+    (*s)->sums.reach = 0;
+    (*s)->in_repair = damage_from(l, *s, 0)->position != r->range.position;
+    checksums_touch(l, *s);
+
+    *s = log_insert_segment(l, r->first);
+    (*s)->sums.reach = reach;
+    (*s)->in_repair = true;
+    r->segment = r->first;
     return 0;
 }
 
@@ -605,7 +620,8 @@ static int correct_epochs(struct repair *r) {
     log_path(l, dir);
     vec_each (span, &r->corrections) set_epoch(epochs, span);
     epochs_truncate_start(epochs, log_start_offset(l));
-    return epochs_write(epochs, log_fs(l), dir);
+    int err = checksums_save_durably(l);
+    return err ? err : epochs_write(epochs, log_fs(l), dir);
 }
 
 /* A replay of the journal would not fit the repaired segment, which must do without it from now on. */
@@ -628,7 +644,7 @@ static int write_piece(struct repair *r, int64_t now_ms) {
     if (err) return err;
 
     struct segment *s = log_floor(l, r->range.segment);
-    if ((err = leave_journal(l, s))) return err;
+    if ((err = leave_journal(l, s)) || (err = segment_begin_repair(l, s, &r->range))) return err;
     if (fits_in_place(r)) return overwrite(r, index, s);
 
     /* Appends must not go to a file whose size is about to change. Without a record it cannot be rolled. */
@@ -670,6 +686,7 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     if (!err) log_check(l);
     log_unlock(l);
     if (!err) err = sync_piece(r);
+    if (!err) err = segment_end_repair(l, r->segment);
 
     log_lock(l);
     if (!err && !l->deleted) err = damage_save(l);

@@ -42,7 +42,8 @@ struct scrub {
     struct segment_view view;
     struct verifier verifier;
     struct index_check indexes;
-    bool damaged; /* the segment */
+    uint32_t covered; /* bytes, by its sums, when it was begun */
+    bool damaged;     /* the segment */
 };
 
 struct scrub_status scrub_status(const struct scrub *s) {
@@ -271,6 +272,7 @@ static bool open_next_segment(struct scrub *s, struct log *l) {
     s->verifier.tolerant = true;
     verifier_read_blocks(&s->verifier);
     s->damaged = false;
+    s->covered = s->view.sums.size;
     logdir_hold(s->log = l);
     return true;
 }
@@ -290,18 +292,16 @@ static void note_damage(struct scrub *s, const struct stretch *found, int64_t no
     struct log *l = s->log;
     struct visit visit;
     s->damaged = true;
-    if (!visit_begin(&visit, l, now_ms) && segment_view_holds(l, &s->view))
+    if (!visit_begin(&visit, l, now_ms) && segment_view_holds(l, &s->view)) {
         damage_add(l, log_floor(l, s->view.limits.base), found);
+        segment_drop_data(l, log_floor(l, s->view.limits.base));
+    }
     visit_end(&visit, now_ms);
 }
 
 /* With the lock. */
 static int repair_indexes(struct scrub *s, struct log *l, struct segment *segment) {
-    if (s->indexes.aborts_wrong) {
-        LOG_ERROR("storage", "%s: the transaction index of segment %lld is damaged", l->name,
-                  (long long)segment->base);
-        return damage_make_incomplete(l, segment->base);
-    }
+    if (s->indexes.aborts_wrong) return segment_distrust_aborts(l, segment);
     int err = segment_drop_index(l, segment);
     return err ? err : segment_index(l, segment);
 }
@@ -310,14 +310,18 @@ static void end_segment(struct scrub *s, int64_t now_ms) {
     struct log *l = s->log;
     struct visit visit;
     index_check_finish(&s->indexes);
-    if (s->damaged || (!s->indexes.indexes_wrong && !s->indexes.aborts_wrong)) return;
+    bool has_wrong_index = !s->damaged && (s->indexes.indexes_wrong || s->indexes.aborts_wrong);
+    if (!has_wrong_index && !s->verifier.contradicted && s->view.sums.size == s->covered) return;
 
     int err = visit_begin(&visit, l, now_ms);
-    if (!err && segment_view_holds(l, &s->view) && !log_needs_repair(l)) {
+    bool holds = !err && segment_view_holds(l, &s->view);
+    if (holds) segment_view_conclude(l, &s->view, s->verifier.contradicted);
+    if (holds && has_wrong_index && !log_needs_repair(l)) {
         err = repair_indexes(s, l, log_floor(l, s->view.limits.base));
-        if (err) log_failed(l, err, "rebuilding an index");
         s->status.files_repaired += !err;
     }
+    if (holds && !err) err = checksums_save(l);
+    if (holds && err) log_failed(l, err, "scrubbing");
     visit_end(&visit, now_ms);
 }
 
@@ -335,6 +339,7 @@ static int64_t read_segment(struct scrub *s, int64_t bytes, int64_t now_ms) {
     while (step > VERIFY_END && v->position - from < bytes) {
         step = verifier_next(v, &found);
         if (step == VERIFY_BATCH) index_check_batch(&s->indexes, &found);
+        if (step == VERIFY_BATCH) segment_view_note(&s->view, &found);
         if (step > VERIFY_BATCH) note_damage(s, &found, now_ms);
     }
     int64_t read = v->position - from;

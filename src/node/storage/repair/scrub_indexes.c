@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "kafka/record/control.h"
@@ -32,12 +33,22 @@ static int read_index(struct index_check *c, struct log *l, const char *suffix, 
 }
 
 int index_check_begin(struct index_check *c, struct log *l, struct segment *s) {
-    *c = (struct index_check){.base = s->base, .size = s->size, .due_offset = -1};
+    *c = (struct index_check){.base = s->base, .size = s->size, .due_offset = -1, .max_timestamp = -1};
     hashmap_init(&c->producers, (uint64_t)s->base);
 
     int err = read_index(c, l, ".index", OFFSET_ENTRY, &c->offsets);
     if (!err) err = read_index(c, l, ".timeindex", TIME_ENTRY, &c->times);
-    return err ? err : segment_read_aborts(l, s, &c->aborts, &c->abort_count);
+    if (!err) err = segment_read_any_aborts(l, s, &c->aborts, &c->abort_count);
+    if (err < 0) return err;
+    c->aborts_wrong = err > 0;
+
+    /* The end of an active segment's index may be in memory. */
+    c->is_closed = s != log_active(l);
+    struct index_sum sum = s->sums.times;
+    if (c->is_closed && c->times.bytes && index_sum_is_known(sum))
+        c->indexes_wrong |= c->times.len != sum.size || crc32c(0, c->times.bytes, c->times.len) != sum.crc;
+    c->recorded_max = s->max_timestamp;
+    return 0;
 }
 
 void index_check_end(struct index_check *c) {
@@ -66,6 +77,8 @@ static void check_times(struct index_check *c, const struct stretch *batch) {
     struct index_copy *x = &c->times;
     for (; x->at < x->len && c->base + get_u32(x->bytes + x->at + 8) < batch->to; x->at += TIME_ENTRY)
         c->indexes_wrong |= get_i64(x->bytes + x->at) != batch_max_timestamp(batch->head);
+    if (batch_max_timestamp(batch->head) > c->max_timestamp)
+        c->max_timestamp = batch_max_timestamp(batch->head);
 }
 
 static struct transaction *transaction_of(struct index_check *c, int64_t producer_id) {
@@ -114,4 +127,10 @@ void index_check_batch(struct index_check *c, const struct stretch *batch) {
 
 void index_check_finish(struct index_check *c) {
     c->indexes_wrong |= c->offsets.at < c->offsets.len || c->times.at < c->times.len || c->due_offset >= 0;
+    if (!c->is_closed) return;
+
+    /* Lookups and retention pass a segment by its largest timestamp, which its last entry must have. */
+    int64_t last = c->times.len ? get_i64(c->times.bytes + c->times.len - TIME_ENTRY) : -1;
+    c->indexes_wrong |= c->times.bytes && last < c->max_timestamp;
+    c->indexes_wrong |= c->recorded_max != NOT_KNOWN && c->recorded_max < c->max_timestamp;
 }

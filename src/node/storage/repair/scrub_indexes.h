@@ -1,4 +1,4 @@
-/* Private to storage/: compares a segment's indexes, which have no checksums, with its batches as the
+/* Private to storage/: compares a segment's indexes, which may have been adopted, with its batches as the
  * scrubber passes them. One owner. */
 #ifndef OTTLA_NODE_STORAGE_SCRUB_INDEXES_H
 #define OTTLA_NODE_STORAGE_SCRUB_INDEXES_H
@@ -21,6 +21,9 @@ struct index_check {
     struct abort_entry *aborts;
     int abort_count, abort_at;
     struct hashmap producers; /* with transactions, by id */
+    int64_t max_timestamp;    /* of the batches so far */
+    int64_t recorded_max;     /* what the log takes it to be; NOT_KNOWN */
+    bool is_closed;
     bool indexes_wrong, aborts_wrong;
 };
 

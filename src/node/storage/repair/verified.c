@@ -1,20 +1,22 @@
-/* Which bytes of a log this process has written or verified, and the verification of others (damage.h).
+/* Which bytes of a log may be sent without a look at them, and the verification of the others (damage.h).
  *
- * A segment's bytes from `unverified` on were written since the log was opened, so a read of fresh records
- * costs one comparison. For those below, the log remembers a few spans: a reader that goes through old
- * records makes its own span grow. A span that reaches `unverified` lowers it, and is forgotten.
+ * The page cache proves nothing: a page may leave it, rot on the disk, and be read back by anybody. So bytes
+ * are trusted only for a moment, TRUST_MS at most, after this process has written or verified them.
  *
- * Both hold for the bytes in the page cache. When a read finds that some have left it, the segment counts as
- * unverified again. */
+ *   written    everything from `fresh_from` on. A reader that keeps up pays one comparison
+ *   verified   a few spans, one for each reader of older records */
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/vec.h"
 #include "node/storage/repair/damage_internal.h"
 
 enum {
+    TRUST_MS = 1000,
+    AGE_MS = TRUST_MS / 4,  /* see log_age_writes */
     SPANS = 32,             /* readers at different places of one log; more of them only verify more often */
     LEAST_BYTES = 64 << 10, /* that are verified at once */
     SUSPECT_BYTES = 4 << 20 /* after a suspect offset: more than readers fetch at once */
@@ -24,49 +26,65 @@ enum {
 struct span {
     int64_t segment;
     uint32_t from, to;
-    int64_t next; /* the offset after it */
+    int64_t verified_ms; /* monotonic */
 };
 struct verified {
     int count;
-    struct span spans[SPANS]; /* the one that was changed last comes last */
+    struct span spans[SPANS]; /* the oldest first */
 };
+
+/* ---- fresh bytes ---- */
+
+static struct log_place end_of_files(const struct log *l) {
+    if (!l->open->count) return (struct log_place){0, 0};
+    return (struct log_place){log_active(l)->base, log_active(l)->size};
+}
+
+/* The newest bytes were all written within AGE_MS of newest_since_ms. They stay the newest for less than
+ * twice that, and fresh for as long again. */
+static void age_writes(struct log *l, int64_t now_ms) {
+    struct log_open *o = l->open;
+    if (now_ms < o->newest_since_ms + AGE_MS) return;
+
+    o->fresh_from = now_ms < o->newest_since_ms + 2 * AGE_MS ? o->newest_from : end_of_files(l);
+    o->newest_from = end_of_files(l);
+    o->newest_since_ms = now_ms;
+}
+
+void log_age_writes(struct log *l) { age_writes(l, clock_mono_ms()); }
+
+/* The position in this segment from which its bytes are fresh. */
+static uint32_t first_fresh_byte(const struct log *l, const struct segment *s) {
+    const struct log_place *fresh = &l->open->fresh_from;
+    if (s->base == fresh->base) return fresh->position;
+    return s->base > fresh->base ? 0 : UINT32_MAX;
+}
 
 /* ---- spans ---- */
 
-static const struct span *find_span(const struct log *l, const struct segment *s, uint32_t position) {
-    const struct verified *v = l->open->verified;
-    for (int i = 0; v && i < v->count; i++)
-        if (v->spans[i].segment == s->base && v->spans[i].from <= position && position <= v->spans[i].to)
-            return &v->spans[i];
-    return NULL;
-}
+bool segment_is_verified(struct log *l, const struct segment *s, uint32_t from, uint32_t to) {
+    int64_t now_ms = clock_mono_ms();
+    age_writes(l, now_ms);
+    uint32_t fresh = first_fresh_byte(l, s);
+    if (from >= fresh) return true;
+    if (to > fresh) to = fresh;
 
-bool segment_is_verified(const struct log *l, const struct segment *s, uint32_t from, uint32_t to) {
-    if (from >= s->unverified) return true;
-    const struct span *span = find_span(l, s, from);
-    return span && to <= span->to;
+    const struct verified *v = l->open->verified;
+    for (int i = v ? v->count - 1 : -1; i >= 0 && now_ms < v->spans[i].verified_ms + TRUST_MS; i--)
+        if (v->spans[i].segment == s->base && v->spans[i].from <= from && to <= v->spans[i].to) return true;
+    return false;
 }
 
 static void remove_span(struct verified *v, int i) {
     memmove(v->spans + i, v->spans + i + 1, (size_t)(--v->count - i) * sizeof *v->spans);
 }
 
-static void add_span(struct log *l, struct segment *s, struct span span) {
+static void add_span(struct log *l, struct span span) {
     struct verified *v = l->open->verified;
-    for (int i = v ? v->count - 1 : -1; i >= 0; i--) {
-        const struct span *other = &v->spans[i];
-        if (other->segment != s->base || other->to < span.from || span.to < other->from) continue;
-        if (other->from < span.from) span.from = other->from;
-        if (other->to > span.to) span = (struct span){s->base, span.from, other->to, other->next};
-        remove_span(v, i);
-    }
-
-    if (span.to >= s->unverified) {
-        if (span.from < s->unverified) s->unverified = span.from;
-        return;
-    }
     if (!v) v = l->open->verified = xcalloc(1, sizeof *v);
     if (v->count == SPANS) remove_span(v, 0);
+
+    span.verified_ms = clock_mono_ms();
     v->spans[v->count++] = span;
 }
 
@@ -74,12 +92,11 @@ void segment_forget_verified(struct log *l, struct segment *s, uint32_t position
     struct verified *v = l->open->verified;
     for (int i = v ? v->count - 1 : -1; i >= 0; i--)
         if (v->spans[i].segment == s->base && v->spans[i].to > position) remove_span(v, i);
-    if (s->unverified > position) s->unverified = position;
 }
 
 void segment_distrust(struct log *l, struct segment *s) {
     segment_forget_verified(l, s, 0);
-    s->unverified = s->size;
+    if (first_fresh_byte(l, s) < s->size) l->open->fresh_from = l->open->newest_from = end_of_files(l);
 }
 
 /* ---- a segment without the lock ---- */
@@ -101,6 +118,9 @@ struct verify_limits segment_limits(const struct log *l, const struct segment *s
                                   .in_order = true,
                                   .gaps = log_may_have_gap(l, end),
                                   .contiguous = segment_is_contiguous(l, s),
+                                  .is_closed = s != log_active(l) && !s->in_repair,
+                                  .reach = s->sums.reach,
+                                  .sums = &s->sums.offsets,
                                   .epochs = &l->open->epochs,
                                   .epochs_end = end};
 }
@@ -119,11 +139,15 @@ int segment_view_open(struct log *l, const struct segment *s, unsigned flags, st
     *v = (struct segment_view){.limits = segment_limits(l, s), .edits = l->edits};
     log_file_path(l, s->base, ".log", path);
     int err = find_inode(l, s->base, &v->inode);
+    if (err == OE_NOTFOUND && !(err = segment_replace_removed(l, log_floor(l, s->base))))
+        err = find_inode(l, s->base, &v->inode);
     if (!err) err = fs_open(log_fs(l), path, flags, &v->file);
     if (err) return err;
 
     epochs_copy(&v->epochs, &l->open->epochs, s->base, v->limits.end);
     v->limits.epochs = &v->epochs;
+    offset_sums_copy(&v->sums, &s->sums.offsets);
+    v->limits.sums = &v->sums;
     return 0;
 }
 
@@ -132,7 +156,24 @@ bool segment_view_holds(struct log *l, const struct segment_view *v) {
     return !l->deleted && l->edits == v->edits && !find_inode(l, v->limits.base, &inode) && inode == v->inode;
 }
 
+void segment_view_note(struct segment_view *v, const struct stretch *batch) {
+    offset_sums_add(&v->sums, v->limits.base, batch->head, batch->position, batch->size);
+}
+
+void segment_view_conclude(struct log *l, struct segment_view *v, bool contradicted) {
+    struct segment *s = log_floor(l, v->limits.base);
+    ASSERT(s && s->base == v->limits.base);
+    if (contradicted) segment_note_contradiction(l, s);
+    if (contradicted || s->in_repair || v->sums.size <= s->sums.offsets.size) return;
+
+    offset_sums_free(&s->sums.offsets);
+    offset_sums_copy(&s->sums.offsets, &v->sums);
+    if (s->sums.reach < s->base + v->sums.end) s->sums.reach = s->base + v->sums.end;
+    checksums_touch(l, s);
+}
+
 void segment_view_close(struct segment_view *v) {
+    offset_sums_free(&v->sums);
     file_unref(v->file);
     epochs_free(&v->epochs);
     v->file = NULL;
@@ -153,6 +194,7 @@ int segment_verify_up_to(struct log *l, struct segment *s, int64_t offset) {
     verifier_start(&v, s->files->data, &limits, position, next);
     while (v.next <= offset && (step = verifier_next(&v, &found)) > VERIFY_END)
         if (step != VERIFY_BATCH) damage_add(l, s, &found);
+    if (v.contradicted) segment_note_contradiction(l, s);
     verifier_end(&v);
     return step < 0 ? step : 0;
 }
@@ -160,29 +202,30 @@ int segment_verify_up_to(struct log *l, struct segment *s, int64_t offset) {
 struct verification_run {
     struct segment_view view;
     struct span span; /* from: where the verifier begins */
+    int64_t next;     /* the first offset there */
     uint32_t until;   /* a position; it ends with the batch that reaches it */
     VEC(struct stretch) damage;
+    bool contradicted;
 };
 
-/* With the lock. again: what is verified counts as not verified. */
-static int begin_run(struct log *l, int64_t offset, uint32_t bytes, bool again, struct verification_run *r) {
+/* With the lock. */
+static int begin_run(struct log *l, int64_t offset, uint32_t bytes, struct verification_run *r) {
     struct segment *s = log_floor(l, offset < l->start ? l->start : offset);
     struct batch_place place;
     if (!s) return OE_RANGE;
     r->span.segment = s->base;
-    int err = segment_anchor(l, s, offset, &r->span.from, &r->span.next);
+    int err = segment_anchor(l, s, offset, &r->span.from, &r->next);
     int found = err ? err : segment_translate(l, s, offset, &place);
     if (found < 0 && found != OE_CORRUPT) return found;
 
     /* Without a batch for the offset, all the rest is of interest. */
     uint64_t until =
         found > 0 ? (uint64_t)place.position + (place.size > bytes ? place.size : bytes) : s->size;
-    uint32_t limit = again ? s->size : s->unverified;
-    r->until = until < limit ? (uint32_t)until : limit;
-    if (found >= 0 && place.walked_from < r->span.from) r->span = (struct span){s->base, 0, 0, s->base};
-
-    const struct span *known = again ? NULL : find_span(l, s, r->span.from);
-    if (known) r->span = (struct span){s->base, known->to, 0, known->next};
+    r->until = until < s->size ? (uint32_t)until : s->size;
+    if (found >= 0 && place.walked_from < r->span.from) {
+        r->span.from = 0;
+        r->next = s->base;
+    }
     return segment_view_open(l, s, FS_READ, &r->view);
 }
 
@@ -191,35 +234,39 @@ static int read_run(struct verification_run *r) {
     struct verifier v;
     struct stretch found;
     int step = VERIFY_BATCH;
-    verifier_start(&v, r->view.file, &r->view.limits, r->span.from, r->span.next);
+    verifier_start(&v, r->view.file, &r->view.limits, r->span.from, r->next);
 
     /* At the end of the file one more step sees whether records are missing. */
     while (step > VERIFY_END && (v.position < r->until || v.position == v.limits.size)) {
         step = verifier_next(&v, &found);
-        if (step != VERIFY_DAMAGE && step != VERIFY_TORN) continue;
-        vec_push(&r->damage, found);
+        if (step == VERIFY_BATCH) segment_view_note(&r->view, &found);
+        if (step == VERIFY_DAMAGE || step == VERIFY_TORN) vec_push(&r->damage, found);
     }
     r->span.to = v.position;
-    r->span.next = v.next;
+    r->contradicted = v.contradicted;
     verifier_end(&v);
     return step < 0 ? step : 0;
 }
 
 /* With the lock. If the segment has changed meanwhile, the next read asks again. */
-static void end_run(struct log *l, const struct verification_run *r) {
+static void end_run(struct log *l, struct verification_run *r) {
     if (!l->open || !segment_view_holds(l, &r->view)) return;
     struct segment *s = log_floor(l, r->span.segment);
     for (int i = 0; i < r->damage.n; i++) damage_add(l, s, &r->damage.at[i]);
-    add_span(l, s, r->span);
+
+    /* The file may have been replaced, and the repair must write to the one that has the name. */
+    if (r->damage.n) segment_drop_data(l, s);
+    segment_view_conclude(l, &r->view, r->contradicted);
+    add_span(l, r->span);
 }
 
 /* With the lock, which it releases while it reads. */
-static int verify(struct log *l, int64_t offset, uint32_t bytes, bool again) {
+static int verify(struct log *l, int64_t offset, uint32_t bytes) {
     struct verification_run r = {.damage = {0}};
     int err = l->deleted ? OE_OFFLINE : log_open(l, l->last_used);
     if (err) return err;
 
-    err = begin_run(l, offset, bytes, again, &r);
+    err = begin_run(l, offset, bytes, &r);
     if (!err) {
         log_unlock(l);
         err = read_run(&r);
@@ -234,15 +281,14 @@ static int verify(struct log *l, int64_t offset, uint32_t bytes, bool again) {
 int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes) {
     ASSERT(!this_thread.hurries);
     log_lock(l);
-    int err = verify(l, offset, max_bytes > LEAST_BYTES ? max_bytes : LEAST_BYTES, false);
+    int err = verify(l, offset, max_bytes > LEAST_BYTES ? max_bytes : LEAST_BYTES);
     log_unlock(l);
     return err == OE_RANGE ? 0 : err;
 }
 
-int log_verify_segment(struct log *l, int64_t base, bool again) {
+int log_verify_segment(struct log *l, int64_t base) {
     log_lock(l);
-    const struct segment *s = l->open ? log_floor(l, base) : NULL;
-    int err = s && (again || s->unverified) ? verify(l, base, UINT32_MAX, again) : 0;
+    int err = l->open && log_floor(l, base) ? verify(l, base, UINT32_MAX) : 0;
     log_unlock(l);
     return err == OE_RANGE ? 0 : err;
 }
@@ -252,7 +298,7 @@ int log_verify_from(struct log *l, int64_t offset) {
     int err = log_open(l, l->last_used);
     while (!err && offset < l->end && log_floor(l, offset)) {
         int64_t next = log_segment_end(l, log_floor(l, offset));
-        err = verify(l, offset, UINT32_MAX, false);
+        err = verify(l, offset, UINT32_MAX);
         if (!err) err = log_open(l, l->last_used);
         offset = next;
     }
@@ -263,7 +309,7 @@ int log_verify_from(struct log *l, int64_t offset) {
 int log_verify_suspect(struct log *l) {
     log_lock(l);
     int64_t offset = l->damage ? l->damage->suspect : -1;
-    int err = offset < 0 ? 0 : verify(l, offset, SUSPECT_BYTES, true);
+    int err = offset < 0 ? 0 : verify(l, offset, SUSPECT_BYTES);
     if (l->damage && offset >= 0) l->damage->suspect = -1;
     damage_settle(l);
     log_unlock(l);

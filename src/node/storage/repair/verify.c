@@ -30,8 +30,12 @@ void verifier_start(struct verifier *v, struct file *file, const struct verify_l
     ASSERT(position <= limits->size && next >= limits->base);
     *v = (struct verifier){
         .limits = *limits, .file = file_ref(file), .position = position, .next = next, .epoch_agreed = true};
-    v->window_cap = (uint32_t)least(WINDOW, limits->size - position);
+    v->window_cap =
+        (uint32_t)least(WINDOW, limits->size - (limits->sums && limits->sums->ranges ? 0 : position));
     v->window = xmalloc(v->window_cap + 1);
+
+    /* It may be a file from before a cleaning. */
+    v->contradicted = limits->is_closed && limits->gaps && file_size(file) > limits->size;
 }
 
 void verifier_read_blocks(struct verifier *v) {
@@ -133,6 +137,92 @@ static int read_successor(struct verifier *v, const struct candidate *c, struct 
     return found > 0 && successor->legacy ? 0 : found;
 }
 
+/* ---- offsets, by the sums ---- */
+
+/* Sums up the headers of the range's batches. 0: they do not lead to its end. */
+static int sum_up_range(struct verifier *v, const struct offset_range *range, struct offset_range *found) {
+    struct candidate c;
+    uint32_t at = range->position;
+    for (; at < range->position + range->size; at += c.size) {
+        int readable = read_header(v, at, &c);
+        if (readable <= 0) return readable;
+        offset_range_add(found, c.first, at);
+    }
+    return at == range->position + range->size;
+}
+
+/* The range's headers are readable, but their sums differ from the recorded ones. */
+static int explain_range(struct verifier *v, const struct offset_range *range,
+                         const struct offset_range *found) {
+    struct candidate c;
+    int intact = 1;
+    for (uint32_t at = range->position; at < range->position + range->size; at += c.size) {
+        int readable = read_header(v, at, &c);
+        if (readable <= 0) return readable;
+
+        if (offset_range_blames(range, found, at)) {
+            v->range.confirmed = true;
+            v->range.misplaced = at;
+            v->range.error = (int64_t)(found->sum - range->sum);
+            return 0;
+        }
+        if (intact > 0) intact = has_right_crc(v, &c);
+    }
+    v->contradicted |= intact > 0;
+    return intact < 0 ? intact : 0;
+}
+
+/* Makes v->range the verdict on the range with this position. */
+static int judge_range(struct verifier *v, uint32_t position) {
+    if (v->range.from <= position && position < v->range.to) return 0;
+    const struct offset_range *range = v->limits.sums ? offset_sums_range(v->limits.sums, position) : NULL;
+    v->range = (struct range_verdict){0};
+    if (!range) return 0;
+
+    struct offset_range found = {0};
+    v->range = (struct range_verdict){.from = range->position, .to = range->position + range->size};
+    int readable = v->range.to <= v->limits.size ? sum_up_range(v, range, &found) : 0;
+    if (readable <= 0) return readable;
+
+    v->range.confirmed = found.sum == range->sum && found.weighted == range->weighted;
+    return v->range.confirmed ? 0 : explain_range(v, range, &found);
+}
+
+enum placement { PLACED_UNKNOWN, PLACED_RIGHT, PLACED_WRONG };
+
+/* c follows the batches that the verifier has passed, in the range that it has judged. */
+static enum placement find_placement(const struct verifier *v, const struct candidate *c) {
+    const struct verify_limits *limits = &v->limits;
+    if (v->range.confirmed && c->position < v->range.to)
+        return v->range.error && c->position == v->range.misplaced ? PLACED_WRONG : PLACED_RIGHT;
+
+    bool in_plain_head = limits->sums && c->position < offset_sums_contiguous(limits->sums);
+    bool in_plain_tail = limits->has_plain_tail && c->position >= limits->plain_tail && !c->legacy;
+    if (!in_plain_head && !in_plain_tail) return PLACED_UNKNOWN;
+    return c->first == v->next ? PLACED_RIGHT : PLACED_WRONG;
+}
+
+/* A batch lies within one range, or before all of them. */
+static bool crosses_range_border(const struct verifier *v, const struct candidate *c) {
+    const struct offset_sums *sums = v->limits.sums;
+    if (!sums || c->position >= sums->size) return false;
+
+    uint32_t border = v->range.to ? v->range.to : offset_sums_contiguous(sums);
+    return c->position + c->size > border;
+}
+
+int64_t verify_true_offset(struct file *file, const struct verify_limits *limits, uint32_t position) {
+    struct verifier v;
+    struct candidate c;
+    verifier_start(&v, file, limits, 0, limits->base);
+    bool known = !judge_range(&v, position) && v.range.error && v.range.misplaced == position &&
+                 read_header(&v, position, &c) > 0;
+    verifier_end(&v);
+    return known ? c.first - v.range.error : -1;
+}
+
+/* ---- offsets, by the neighbours ---- */
+
 static int64_t known_end(const struct verifier *v) {
     return v->limits.written_is_end ? v->limits.written : v->limits.end;
 }
@@ -232,6 +322,8 @@ static int precedes_successor(struct verifier *v, const struct candidate *c) {
     return found < 0 ? found : !found;
 }
 
+/* ---- epochs, and the verdict ---- */
+
 static bool has_expected_epoch(const struct verifier *v, const struct candidate *c) {
     if (c->legacy || c->first >= v->limits.epochs_end) return true;
     int32_t expected = epochs_for_offset(v->limits.epochs, c->first);
@@ -276,8 +368,11 @@ static int has_credible_epoch(struct verifier *v, const struct candidate *c) {
 
 static int is_whole(struct verifier *v, const struct candidate *c, uint32_t *resume) {
     if (c->first < v->next || c->last >= v->limits.end) return 0;
+    enum placement placement = find_placement(v, c);
+    if (placement == PLACED_WRONG) return 0;
+
     int whole = has_right_crc(v, c);
-    if (whole > 0 && c->first > v->next)
+    if (whole > 0 && placement == PLACED_UNKNOWN && c->first > v->next)
         whole = c->legacy ? precedes_successor(v, c) : fits_after_gap(v, c, resume);
     return whole > 0 ? has_credible_epoch(v, c) : whole;
 }
@@ -318,6 +413,10 @@ static int has_credible_offset(struct verifier *v, const struct candidate *bad, 
     const struct verify_limits *limits = &v->limits;
     int64_t left_out = c->first - v->next, before = offsets_before(bad, c);
     if (c->legacy || (before && left_out == before)) return 1;
+
+    bool follows_bad = bad && bad->position + bad->size == c->position;
+    if (follows_bad && v->range.confirmed && c->position < v->range.to)
+        return find_placement(v, c) == PLACED_RIGHT;
 
     struct candidate successor;
     int found = read_successor(v, c, &successor);
@@ -475,8 +574,12 @@ int verifier_next(struct verifier *v, struct stretch *s) {
     struct candidate c;
     if (v->position == v->limits.size) {
         int64_t due = least(v->limits.end, v->limits.written);
-        return v->next < due && !v->limits.gaps ? pass(v, s, v->position, due, VERIFY_DAMAGE) : VERIFY_END;
+        if (v->limits.gaps) due = least(due, v->limits.reach);
+        return v->next < due ? pass(v, s, v->position, due, VERIFY_DAMAGE) : VERIFY_END;
     }
+
+    int err = judge_range(v, v->position);
+    if (err) return err;
 
     uint32_t resume = v->position + 1;
     int found = read_header(v, v->position, &c);
@@ -484,6 +587,7 @@ int verifier_next(struct verifier *v, struct stretch *s) {
     if (whole < 0) return whole;
     if (!whole) return pass_bad_bytes(v, found ? &c : NULL, resume, s);
 
+    v->contradicted |= crosses_range_border(v, &c);
     pass(v, s, c.position + c.size, c.last + 1, VERIFY_BATCH);
     s->from = c.first;
     s->head_size = (uint32_t)least(c.size, VERIFY_HEAD);

@@ -6,6 +6,9 @@
  * them. After bytes that are no whole batch, the verifier searches for the next one and goes on there. The
  * offset of that one may be damaged, too, so it must fit what is left of its neighbours.
  *
+ * Where the segment's sums cover a batch (offset_sums.h), they decide about its offset. The neighbours are
+ * asked only elsewhere: in files that another program wrote, and next to other damage.
+ *
  * Bad bytes are *damage* if records had been written there, and a *torn tail* if not: a crash has interrupted
  * a write. The caller says how much had been written (struct verify_limits).
  *
@@ -17,6 +20,7 @@
 #include <stdint.h>
 
 #include "base/io/file.h"
+#include "node/storage/checksums/offset_sums.h"
 #include "node/storage/epochs.h"
 
 enum { VERIFY_HEAD = 128 }; /* bytes of a batch that are kept: its header, or a whole transaction marker */
@@ -31,9 +35,14 @@ struct verify_limits {
     bool written_is_end; /* nothing beyond it was acknowledged */
     /* No crash can have torn a write and kept a later one: whole batches count beyond `written`, too. */
     bool in_order;
-    bool after_power_cut;        /* `written` may lie far behind: damage beyond it is told by its looks */
-    bool gaps;                   /* the segment may end before `end` and `written`, as after compaction */
-    bool contiguous;             /* it is known that no offset is left out between two batches */
+    bool after_power_cut;           /* `written` may lie far behind: damage beyond it is told by its looks */
+    bool gaps;                      /* the segment may end before `end` and `written`, as after compaction */
+    bool contiguous;                /* it is known that no offset is left out between two batches */
+    bool is_closed;                 /* its file has exactly this size */
+    int64_t reach;                  /* its batches reach this offset, in spite of `gaps` */
+    const struct offset_sums *sums; /* borrowed; NULL: there are none */
+    bool has_plain_tail;            /* no offset is left out from this position on: */
+    uint32_t plain_tail;
     const struct epochs *epochs; /* borrowed; NULL: they are not checked */
     int64_t epochs_end;          /* they are right below this offset */
     bool has_next_epoch;
@@ -51,6 +60,14 @@ struct stretch {
     uint32_t head_size;
 };
 
+/* What the sums say of the range that the verifier is in. */
+struct range_verdict {
+    uint32_t from, to;  /* positions */
+    bool confirmed;     /* all its offsets are right, except perhaps one: */
+    uint32_t misplaced; /* the position of that batch, */
+    int64_t error;      /* whose offset is too high by this much; 0: there is none */
+};
+
 struct verifier {
     struct verify_limits limits;
     struct file *file; /* a reference of its own */
@@ -58,6 +75,9 @@ struct verifier {
     int64_t next;      /* the offset after what it has passed */
     bool tolerant;     /* blocks that cannot be read count as damaged, instead of being an error */
     bool epoch_agreed; /* the batch before had the epoch that was expected */
+    /* Whole batches differ from the sums in a way that no damaged offset explains: this is another file. */
+    bool contradicted;
+    struct range_verdict range;
     uint8_t *window;
     uint32_t window_at, window_size, window_cap;
     bool in_blocks; /* verifier_read_blocks */
@@ -74,5 +94,8 @@ void verifier_read_blocks(struct verifier *v);
  * comes VERIFY_END. */
 int verifier_next(struct verifier *v, struct stretch *s);
 void verifier_end(struct verifier *v);
+
+/* If the sums show that the batch at this position has a damaged base offset: the right one. Otherwise -1. */
+int64_t verify_true_offset(struct file *file, const struct verify_limits *limits, uint32_t position);
 
 #endif

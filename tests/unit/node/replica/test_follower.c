@@ -78,7 +78,8 @@ static void a_log_without_its_first_segment_is_rebuilt(void **state) { /* R-248 
     }
     stop(w, 3, false);
     sim_disk_remove(w->peers[2].disk, "/d/t-0/00000000000000000000.log");
-    sim_disk_remove(w->peers[2].disk, "/d/.ottla-segments"); /* so only the leader's start shows it */
+    sim_disk_remove(w->peers[2].disk, "/d/.ottla-manifest-0"); /* so only the leader's start shows it */
+    sim_disk_remove(w->peers[2].disk, "/d/.ottla-manifest-1");
     register_broker(w, 3, false);
     elect(w, 2, all, 2);
 

@@ -14,6 +14,7 @@
 #include "base/io/sim/sim_disk.h"
 #include "kafka/record/batch.h"
 #include "node/storage/repair/aside.h"
+#include "node/storage/repair/damage_internal.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/repair/repair.h"
 
@@ -28,7 +29,7 @@ static void open_dir(struct copy *c) {
 
 struct copy *copy_create(int batches_per_segment) {
     struct copy *c = calloc(1, sizeof *c);
-    log_set_level(LOG_FATAL);
+    log_set_level(getenv("TRACE") ? LOG_INFO : LOG_FATAL);
     c->disk = sim_disk_create(1);
     sim_disk_set_time(c->disk, COPY_NOW);
     c->config = LOG_CONFIG_DEFAULT;
@@ -98,6 +99,18 @@ bool copy_start_until_killed(struct copy *c, int n) {
     if (d) logdir_abandon(d);
     if (killed) sim_disk_restart(c->disk);
     return killed;
+}
+
+void copy_let_time_pass(struct copy *c) {
+    log_lock(c->l);
+    for (int i = 0; i < c->l->open->count; i++) segment_distrust(c->l, &c->l->open->segments[i]);
+    log_unlock(c->l);
+}
+
+void copy_forget_checksums(struct copy *c) {
+    char id[UUID_TEXT], path[TEXT];
+    snprintf(path, sizeof path, "/d/t-0/" CHECKSUMS_FILE "%s", uuid_format(&(struct uuid){{1}}, id));
+    sim_disk_remove(c->disk, path);
 }
 
 /* ---- files ---- */

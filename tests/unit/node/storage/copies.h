@@ -36,6 +36,11 @@ void copy_start(struct copy *c);
  * afterwards. */
 bool copy_start_until_killed(struct copy *c, int n);
 
+/* As if everything had been written and verified long ago. */
+void copy_let_time_pass(struct copy *c);
+/* Removes the checksums of the stopped log, so that its files are adopted. */
+void copy_forget_checksums(struct copy *c);
+
 /* The path of a segment's file; valid until the next call. */
 const char *copy_path(int64_t base, const char *suffix);
 bool copy_has_file(struct copy *c, const char *path);

@@ -456,7 +456,13 @@ static void a_damaged_log_start_hides_no_record(void **state) {
     copy_stop(c, STOP_CLEAN);
     sim_disk_flip(c->disk, "/d/log-start-offset-checkpoint", strlen("0\n1\nt 0 "), 1); /* 32 */
     copy_start(c);
-    assert_string_equal(copy_read(c), ALL);
+    assert_string_equal(copy_read(c), "12-49");
+
+    /* Apache Kafka, too, finds the right one. */
+    size_t size;
+    copy_stop(c, STOP_CLEAN);
+    assert_memory_equal(sim_disk_bytes(c->disk, "/d/log-start-offset-checkpoint", &size), "0\n1\nt 0 12\n",
+                        11);
     copy_destroy(c);
 }
 
@@ -560,6 +566,7 @@ static void a_gap_that_a_follower_has_copied_is_no_damage(void **state) {
     for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
         struct copy *c = copy_create(SEGMENT);
         copy_append(c, 3, SEGMENT);
+        assert_int_equal(logdir_checkpoint(c->d), 0);
         append_batch(c,
                      memcpy(batch, sim_disk_bytes(leader->disk, copy_path(40, ".log"), &size), sizeof batch),
                      sizeof batch);
@@ -892,6 +899,7 @@ static void records_of_another_leader_are_no_copy(void **state) {
 static void an_epoch_that_began_within_the_damage_is_corrected(void **state) {
     struct copy *c = filled(), *whole = filled();
     copy_stop(c, STOP_KILL);
+    copy_forget_checksums(c);
     sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", 0, 3); /* so that it is rebuilt */
     for (int offset = 24; offset < 28; offset++) flip(c, offset, 100, 0);
     copy_start(c);

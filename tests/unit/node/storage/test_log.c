@@ -1012,7 +1012,8 @@ static void an_end_that_no_checkpoint_names_is_not_known(void **state) {
     char command[128];
     fill(e, 10, 5, 100);
     assert_int_equal(logdir_close(e->d, now), 0);
-    snprintf(command, sizeof command, "rm %s/recovery-point-offset-checkpoint", e->path);
+    snprintf(command, sizeof command, "cd %s && rm recovery-point-offset-checkpoint .ottla-manifest-*",
+             e->path);
     assert_int_equal(system(command), 0);
     open_dir(e);
     for (int i = 0; i < 2; i++) {
@@ -1396,7 +1397,7 @@ static void row_6_and_14_gap_after_a_cut(void **state) {
     struct env *e = *state;
     e->config.segment_bytes = 20000;
     fill(e, 50, 1, 1000);
-    const char *second = "rm $(ls *.log | sed -n 2p) && echo 18 > .ottla-cut";
+    const char *second = "rm $(ls *.log | sed -n 2p) .ottla-checksums-* && echo 18 > .ottla-cut";
     assert_int_equal(log_segment_count(e->l), 3);
     damage(e, true, second, 0, 18);
     assert_int_equal(log_segment_count(e->l), 1);

@@ -9,6 +9,8 @@
 #include <unistd.h>
 #include <cmocka.h>
 
+#include <stdio.h>
+
 #include "appending.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -37,6 +39,13 @@ static void open_dir(struct env *e) {
         .fs = sim_disk_fs(e->disk), .path = "/d", .config = &e->config, .now_ms = e->now, .files = e->files};
     assert_int_equal(logdir_open(&o, &e->d), 0);
     e->l = logdir_find(e->d, "t-0");
+}
+
+/* As if Apache Kafka had written the log. */
+static void forget_checksums(struct env *e) {
+    char id[UUID_TEXT], path[128];
+    snprintf(path, sizeof path, "/d/t-0/.ottla-checksums-%s", uuid_format(&(struct uuid){{1, 2, 3}}, id));
+    sim_disk_remove(e->disk, path);
 }
 
 static int setup(void **state) {
@@ -98,6 +107,7 @@ static void a_segment_is_empty(void **state) {
     assert_int_equal(
         fs_open(sim_disk_fs(e->disk), "/d/t-0/00000000000000000000.log", FS_WRITE | FS_TRUNC, &f), 0);
     file_unref(f);
+    forget_checksums(e);
     open_dir(e);
     for (int64_t offset = 1; offset < 4; offset++) {
         assert_int_equal(log_offset_for_timestamp(e->l, start + 1 + offset, e->codec, &p), 0);
@@ -283,6 +293,7 @@ static void a_look_for_a_time_goes_in_slices(void **state) {
     int slices = 0, found;
     fill(e, SEGMENTS);
     assert_int_equal(log_close_idle(e->l, e->now), 0);
+    forget_checksums(e);
     int64_t before = sim_disk_opened(e->disk);
     while ((found = log_offset_for_timestamp(e->l, e->now, e->codec, &p)) > 0) {
         assert_in_range(sim_disk_opened(e->disk) - before, 1, SEGMENTS / 3);

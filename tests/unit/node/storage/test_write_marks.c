@@ -14,6 +14,7 @@
 #include "base/io/shmem.h"
 #include "kafka/record/batch.h"
 #include "node/storage/repair/damage.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/directory/logdir.h"
 
 enum { EPOCH = 7, RECORDS = 40 };
@@ -287,24 +288,26 @@ static void a_segment_in_the_middle_is_taken_away(void **state) {
     kill_and(e, "rm $(ls t-0/*.log | sed -n 2p)");
     assert_int_equal(logdir_clean_epoch(e->d), -1);
     assert_int_equal(end_of(e, "t-0"), RECORDS);
-    assert_true(log_lacks_files(logdir_find(e->d, "t-0")));
+    assert_true(log_needs_repair(logdir_find(e->d, "t-0")));
     assert_int_equal(read_from(e, "t-0", 15), OE_CORRUPT);
     assert_int_equal(read_from(e, "t-0", 25), 0);
 }
 
-/* A leader has gone on with the gap, and then the power is cut, which may have made a gap of its own. */
-static void a_gap_that_is_kept_hides_nothing(void **state) {
+/* Without checksums nobody knows the gap's range. Once it is accepted, it is a gap like any other. */
+static void a_gap_that_is_accepted_stays(void **state) {
     struct env *e = *state;
-    kill_and(e, "rm $(ls t-0/*.log | sed -n 2p)");
+    kill_and(e, "rm t-0/.ottla-checksums-* $(ls t-0/*.log | sed -n 2p)");
     struct log *l = logdir_find(e->d, "t-0");
     assert_int_equal(end_of(e, "t-0"), RECORDS);
+    assert_true(log_lacks_files(l));
     log_lock(l);
-    log_keep_gaps(l);
+    assert_int_equal(log_accept_loss(l, now), 0);
     log_unlock(l);
+    assert_int_equal(logdir_checkpoint(e->d), 0);
     for (int cut = 0; cut < 2; cut++) {
         kill_and(e, cut ? "rm .ottla-boot" : "true");
         assert_int_equal(end_of(e, "t-0"), RECORDS);
-        assert_int_equal(log_lacks_files(logdir_find(e->d, "t-0")), cut);
+        assert_false(log_lacks_files(logdir_find(e->d, "t-0")));
     }
 }
 
@@ -412,7 +415,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(the_files_are_others, setup, teardown),
         cmocka_unit_test_setup_teardown(a_backup_is_put_back, setup, teardown),
         cmocka_unit_test_setup_teardown(a_segment_in_the_middle_is_taken_away, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_gap_that_is_kept_hides_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_gap_that_is_accepted_stays, setup, teardown),
         cmocka_unit_test_setup_teardown(a_hole_is_found_without_the_memory, setup, teardown),
         cmocka_unit_test_setup_teardown(the_disk_has_failed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_copy_of_the_directory, setup, teardown),

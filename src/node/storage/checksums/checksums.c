@@ -1,0 +1,266 @@
+/* See checksums.h: how an open log keeps its file up to date. */
+#include "node/storage/checksums/checksums.h"
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "node/storage/directory/logdir_internal.h"
+
+enum { REWRITE_BYTES = 64 << 10, DEAD_FACTOR = 4 };
+
+void checksums_init(struct checksums *checksums) {
+    *checksums = (struct checksums){.rewrite_at = REWRITE_BYTES, .saved.start = -1};
+}
+
+void checksums_touch(struct log *l, struct segment *s) {
+    s->unsaved = true;
+    if (s->base < l->open->checksums.unsaved_from) l->open->checksums.unsaved_from = s->base;
+}
+
+/* ---- entries ---- */
+
+static struct strbuf no_entries(void) {
+    struct strbuf entries;
+    strbuf_init(&entries, SIZE_MAX / 2);
+    return entries;
+}
+
+static struct offsets_record offsets_now(const struct log *l) {
+    return (struct offsets_record){log_start_offset(l), l->clean_point, l->recovery_point,
+                                   l->open->checksums.gaps_ahead};
+}
+
+/* After a kill, a record that is ahead of its index would have the whole segment read. */
+static bool is_due(const struct segment *s) {
+    bool has_tail = s->files && s->files->indexed && s->files->times.count > s->files->times.on_disk;
+    return s->unsaved && !has_tail && !s->is_changing;
+}
+
+static void add_segment(struct strbuf *out, const struct log *l, const struct segment *s) {
+    enum segment_state state = s->in_repair ? SEGMENT_REPAIRED : SEGMENT_CLOSED;
+    if (s == log_active(l)) state = SEGMENT_ACTIVE;
+
+    struct segment_record record = {.base = s->base,
+                                    .size = s->size,
+                                    .state = state,
+                                    .max_timestamp = s->max_timestamp,
+                                    .max_timestamp_offset = s->max_timestamp_offset,
+                                    .sums = s->sums};
+    checksum_file_add_segment(out, &record);
+}
+
+/* No segment before the result has this base or a higher one. */
+static struct segment *segment_from(const struct log *l, int64_t base) {
+    struct segment *s = log_floor(l, base);
+    return s ? s : l->open->segments;
+}
+
+static struct segment *first_unsaved(const struct log *l) {
+    return segment_from(l, l->open->checksums.unsaved_from);
+}
+
+static void add_changes(struct strbuf *out, const struct log *l) {
+    const struct log_open *o = l->open;
+    for (int i = 0; i < o->checksums.dropped.n; i++)
+        checksum_file_add_forget(out, o->checksums.dropped.at[i], o->checksums.dropped.at[i] + 1);
+    for (const struct segment *s = first_unsaved(l); o->count && s <= log_active(l); s++)
+        if (is_due(s)) add_segment(out, l, s);
+    if (!o->epochs.saved) checksum_file_add_epochs(out, &o->epochs);
+
+    /* A higher recovery point alone is not worth a write. */
+    struct offsets_record now = offsets_now(l), saved = o->checksums.saved;
+    bool must_save = now.start != saved.start || now.clean_point != saved.clean_point ||
+                     now.gaps_ahead != saved.gaps_ahead || now.recovery_point < saved.recovery_point;
+    if (must_save || (out->len && now.recovery_point > saved.recovery_point))
+        checksum_file_add_offsets(out, &now);
+}
+
+static void add_everything(struct strbuf *out, const struct log *l) {
+    const struct log_open *o = l->open;
+    struct offsets_record now = offsets_now(l);
+    checksum_file_add_header(out, l->dir->lineage, l->checksums_written);
+    for (int i = 0; i < o->count; i++)
+        if (!o->segments[i].is_changing) add_segment(out, l, &o->segments[i]);
+    checksum_file_add_epochs(out, &o->epochs);
+    checksum_file_add_offsets(out, &now);
+    checksum_file_add_commit(out);
+}
+
+static void note_saved(struct log *l) {
+    struct log_open *o = l->open;
+    int64_t unsaved_from = INT64_MAX;
+    for (struct segment *s = first_unsaved(l); o->count && s <= log_active(l); s++) {
+        if (is_due(s)) s->unsaved = false;
+        if (s->unsaved && s->base < unsaved_from) unsaved_from = s->base;
+    }
+    o->checksums.unsaved_from = unsaved_from;
+    vec_free(&o->checksums.dropped);
+    o->checksums.saved = offsets_now(l);
+    o->epochs.saved = true;
+}
+
+/* ---- the file ---- */
+
+/* OE_NOTFOUND: somebody has removed or replaced the file. */
+static int append_entries(struct log *l, struct strbuf *entries) {
+    struct checksums *checksums = &l->open->checksums;
+    char path[LOG_PATH];
+    struct file *file = NULL;
+    identity_checksums_path(l, path);
+    checksum_file_add_commit(entries);
+
+    int err = fs_open(log_fs(l), path, FS_WRITE, &file);
+    if (!err && file_size(file) != checksums->size) err = OE_NOTFOUND;
+    if (!err) err = file_pwrite(file, entries->s, entries->len, checksums->size);
+    file_unref(file);
+    if (err) return err;
+
+    checksums->size += (int64_t)entries->len;
+    l->checksums_written++;
+    return 0;
+}
+
+/* Makes the file hold these bytes, without a sync. With none, it waits for the disk. */
+static int overwrite_file(struct log *l, const void *bytes, size_t n) {
+    char path[LOG_PATH];
+    struct file *file = NULL;
+    identity_checksums_path(l, path);
+
+    int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_TRUNC, &file);
+    if (!err) err = n ? file_pwrite(file, bytes, n, 0) : file_datasync(file);
+    file_unref(file);
+    l->open->dir_unsynced = true;
+    return err;
+}
+
+/* Writes the present state in the place of the file, if that says nothing, or most of it is dead. */
+static int rewrite_if_useful(struct log *l) {
+    struct checksums *checksums = &l->open->checksums;
+    struct strbuf all = no_entries();
+    add_everything(&all, l);
+    int64_t size = (int64_t)all.len;
+    checksums->rewrite_at = DEAD_FACTOR * size + REWRITE_BYTES;
+
+    int err = 0;
+    bool is_useful = !checksums->size || checksums->size >= checksums->rewrite_at / 2;
+    if (!checksums->size) {
+        err = overwrite_file(l, all.s, all.len);
+    } else if (is_useful) {
+        char path[LOG_PATH];
+        identity_checksums_path(l, path);
+        err = fs_write_atomic(log_fs(l), path, all.s, all.len);
+    }
+    strbuf_free(&all);
+    if (err || !is_useful) return err;
+
+    checksums->size = size;
+    l->checksums_written++;
+    return 0;
+}
+
+/* A file that falls behind would report this node's own deletions as damage. */
+static int give_up_file(struct log *l) {
+    LOG_LIMITED(LOG_WARN, "storage", "%s: the disk is full, so its checksums are saved later", l->name);
+    l->open->checksums.size = 0;
+    int err = overwrite_file(l, NULL, 0);
+    return err == OE_NOSPC ? 0 : err;
+}
+
+/* Writes the entries, and after them what has changed. Frees them. */
+static int save_with(struct log *l, struct strbuf *entries) {
+    struct checksums *checksums = &l->open->checksums;
+    ASSERT(log_is_locked(l));
+    if (l->on_disk && !l->deleted) add_changes(entries, l);
+    bool is_needed = l->on_disk && !l->deleted && (entries->len || !checksums->size);
+
+    int err = is_needed && checksums->size ? append_entries(l, entries) : 0;
+    strbuf_free(entries);
+    if (!is_needed) return 0;
+
+    if (err == OE_NOTFOUND) {
+        LOG_WARN("storage", "%s: its checksum file was removed or replaced, and is written again", l->name);
+        checksums->size = 0;
+        err = 0;
+    }
+    bool is_large = checksums->size >= checksums->rewrite_at && !this_thread.hurries;
+    if (!err && (!checksums->size || is_large)) err = rewrite_if_useful(l);
+    if (err) return err == OE_NOSPC ? give_up_file(l) : err;
+
+    note_saved(l);
+    write_marks_note_checksums(l);
+    return 0;
+}
+
+int checksums_save(struct log *l) {
+    struct strbuf entries = no_entries();
+    return save_with(l, &entries);
+}
+
+int checksums_save_aborts(struct log *l, const struct segment *s) {
+    struct strbuf entries = no_entries();
+    checksum_file_add_aborts(&entries, s->base, s->sums.aborts);
+    return save_with(l, &entries);
+}
+
+/* ---- durability ---- */
+
+/* A file that is gone reports nothing wrongly. */
+static int sync_file(struct fs *fs, const char *path) {
+    int err = fs_sync_file(fs, path);
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
+int checksums_save_durably(struct log *l) {
+    char path[LOG_PATH];
+    int err = checksums_save(l);
+    if (err || !l->on_disk || l->checksums_synced == l->checksums_written) return err;
+
+    identity_checksums_path(l, path);
+    return sync_file(log_fs(l), path);
+}
+
+int checksums_sync(struct log *l) {
+    char path[LOG_PATH];
+    log_lock(l);
+    bool is_needed = l->on_disk && !l->deleted && l->checksums_synced != l->checksums_written;
+    struct fs *fs = log_fs(l);
+    identity_checksums_path(l, path);
+    log_unlock(l);
+    return is_needed ? sync_file(fs, path) : 0;
+}
+
+/* ---- changes that the file must know of first ---- */
+
+static void set_changing(struct log *l, int64_t from, int64_t to, bool is_changing) {
+    struct log_open *o = l->open;
+    for (struct segment *s = segment_from(l, from); o->count && s <= log_active(l) && s->base < to; s++) {
+        if (s->base < from) continue;
+        s->is_changing = is_changing;
+        if (!is_changing) checksums_touch(l, s);
+    }
+}
+
+int checksums_forget(struct log *l, int64_t from, int64_t to) {
+    ASSERT(from <= to);
+    set_changing(l, from, to, true);
+
+    struct strbuf entries = no_entries();
+    checksum_file_add_forget(&entries, from, to);
+    int err = save_with(l, &entries);
+    if (err) checksums_end_change(l, from, to);
+    return err;
+}
+
+void checksums_end_change(struct log *l, int64_t from, int64_t to) { set_changing(l, from, to, false); }
+
+int checksums_allow_gap(struct log *l) {
+    struct checksums *checksums = &l->open->checksums;
+    checksums->gap_was_written = checksums->gaps_ahead = true;
+    return checksums->size && checksums->saved.gaps_ahead ? 0 : checksums_save_durably(l);
+}
+
+void checksums_close_gaps(struct log *l) {
+    struct log_open *o = l->open;
+    if (!o->queued && !o->checksums.gap_was_written) o->checksums.gaps_ahead = false;
+    o->checksums.gap_was_written = false;
+}

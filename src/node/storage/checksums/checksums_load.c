@@ -1,0 +1,196 @@
+/* See checksums.h: what a recovery learns from the file. For each segment that the file describes:
+ *
+ *   found                                   | done
+ *   ----------------------------------------+-----------------------------------------------------------
+ *   a file of the recorded size             | the segment gets its sums
+ *   a shorter one                           | the same; verification then finds what is missing
+ *   none, and the log may have deleted it   | the record is dropped
+ *   none                                    | an empty segment stands in, and counts as a shorter one
+ *   files that no mere loss explains, or a  | the log lacks files (loss.h), and no byte of it is touched:
+ *   loss in a compacted log of unknown size | it may be the record that is wrong */
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/search.h"
+#include "node/storage/checksums/checksums.h"
+#include "node/storage/directory/logdir_internal.h"
+#include "node/storage/repair/damage_internal.h"
+
+enum { FILE_LIMIT = 1 << 30 };
+
+static int cut_torn_write(struct log *l, const char *path, int64_t size) {
+    struct file *file = NULL;
+    int err = fs_open(log_fs(l), path, FS_WRITE, &file);
+    if (!err) err = file_truncate(file, size);
+    file_unref(file);
+    return err;
+}
+
+int checksums_read(struct log *l, struct checksum_file *file) {
+    char path[LOG_PATH];
+    uint8_t *bytes = NULL;
+    size_t n = 0;
+    *file = (struct checksum_file){.lineage = 0};
+    identity_checksums_path(l, path);
+    int err = fs_read_all(log_fs(l), path, FILE_LIMIT, &bytes, &n);
+    if (err && err != OE_NOTFOUND && err != OE_LIMIT) return err;
+    if (!err) checksum_file_parse(file, bytes, n);
+    free(bytes);
+
+    uint32_t expected = l->writes_are_whole ? l->checksums_written : l->checksums_synced;
+    bool counts = file->lineage == l->dir->lineage && !file->damaged && file->sequence >= expected;
+    l->open->lost_checksums = !counts && expected;
+    if (l->open->lost_checksums)
+        LOG_WARN("storage", "%s: its checksum file is missing, damaged or out of date, and is made again",
+                 l->name);
+    if (!counts) {
+        checksum_file_free(file);
+        *file = (struct checksum_file){.lineage = 0};
+        return 0;
+    }
+
+    struct checksums *checksums = &l->open->checksums;
+    checksums->size = (int64_t)file->size;
+    checksums->unsaved_from = INT64_MAX;
+    checksums->saved = file->offsets;
+    checksums->gaps_ahead = file->offsets.gaps_ahead;
+    l->checksums_written = file->sequence;
+    return file->size < n ? cut_torn_write(l, path, checksums->size) : 0;
+}
+
+void checksums_take_offsets(struct log *l, const struct checksum_file *file) {
+    if (!file->lineage) return;
+
+    const struct offsets_record *offsets = &file->offsets;
+    if (offsets->start > l->start) {
+        l->start = offsets->start;
+        l->start_inside = true;
+    }
+    if (offsets->clean_point > l->clean_point) logdir_set_clean_point(l, offsets->clean_point);
+    if (offsets->recovery_point > l->recovery_point) l->recovery_point = offsets->recovery_point;
+}
+
+const struct segment_record *checksums_active_record(const struct checksum_file *file) {
+    const struct segment_record *last = file->segments.n ? &file->segments.at[file->segments.n - 1] : NULL;
+    return last && last->state == SEGMENT_ACTIVE ? last : NULL;
+}
+
+const struct segment_record *checksums_find_record(const struct checksum_file *file, int64_t base) {
+    int place = lower_bound(i, file->segments.n, file->segments.at[i].base < base);
+    return place < file->segments.n && file->segments.at[place].base == base ? &file->segments.at[place]
+                                                                             : NULL;
+}
+
+/* ---- segments that are not there ---- */
+
+static bool was_deleted(const struct segment_bases *deleted, int64_t base) {
+    int place = lower_bound(i, deleted->n, deleted->at[i] < base);
+    return place < deleted->n && deleted->at[place] == base;
+}
+
+/* Segments after the last one that was found are not asked for: the log's known end tells of those. */
+static bool is_missed(const struct log *l, const struct checksum_file *file,
+                      const struct segment_record *record, const struct segment_bases *deleted) {
+    if (!l->open->count || record->base > log_active(l)->base || !record->size) return false;
+
+    bool is_last = record == &file->segments.at[file->segments.n - 1];
+    if (!is_last && record[1].base <= l->start) return false;
+    return l->writes_are_whole || (record->base < l->recovery_point && !was_deleted(deleted, record->base));
+}
+
+/* A stand-in would hide records if the segment before it had taken them over. */
+static bool can_stand_in(const struct log *l, const struct checksum_file *file, int64_t base) {
+    const struct segment *before = log_floor(l, base);
+    if (!before || !before->size || !log_may_have_gap(l, base)) return true;
+
+    const struct segment_record *record = checksums_find_record(file, before->base);
+    return record && record->size == before->size;
+}
+
+static int create_stand_in(struct log *l, int64_t base) {
+    char path[LOG_PATH];
+    struct file *file = NULL;
+    log_file_path(l, base, ".log", path);
+    int err = logdir_begin_changes(l->dir);
+    if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &file);
+    file_unref(file);
+    if (!err) log_insert_segment(l, base);
+    return err;
+}
+
+static int replace_missing(struct log *l, const struct checksum_file *file,
+                           const struct segment_bases *deleted) {
+    for (int i = 0; i < file->segments.n; i++) {
+        const struct segment_record *record = &file->segments.at[i];
+        const struct segment *s = log_floor(l, record->base);
+        if (s && s->base == record->base) continue;
+
+        bool missed = is_missed(l, file, record, deleted);
+        if (missed)
+            LOG_ERROR("storage", "%s/%s/%020lld.log is missing, and this node has not deleted it",
+                      l->dir->path, l->name, (long long)record->base);
+        if (missed && can_stand_in(l, file, record->base)) {
+            int err = create_stand_in(l, record->base);
+            if (err) return err;
+            continue;
+        }
+
+        if (missed) loss_note(l, "a segment is missing, and the one before it has changed");
+        vec_push(&l->open->checksums.dropped, record->base);
+    }
+    return 0;
+}
+
+/* ---- segments that are there ---- */
+
+/* In a compacted log, a file that is larger than recorded may be one from before a cleaning. And where the
+ * sums do not cover a shorter one, nothing tells the loss from a gap. */
+static bool is_unexplained(const struct log *l, const struct segment *s,
+                           const struct segment_record *record) {
+    if (record->state != SEGMENT_CLOSED || s == log_active(l) || s[1].base <= l->start) return false;
+    if (!log_may_have_gap(l, s[1].base) || (!l->writes_are_whole && s[1].base > l->recovery_point))
+        return false;
+    return s->size > record->size || (s->size < record->size && record->sums.offsets.size < record->size);
+}
+
+static void take_record(struct log *l, struct segment *s, const struct segment_record *record) {
+    s->sums = record->sums;
+    offset_sums_copy(&s->sums.offsets, &record->sums.offsets);
+    s->max_timestamp = record->max_timestamp;
+    s->max_timestamp_offset = record->max_timestamp_offset;
+    if (s->sums.aborts.size) segment_note_aborts(l, s);
+    s->unsaved = false;
+
+    /* Recovery reads the rest of the active segment. The time index of another one is adopted. */
+    bool is_active = s == log_active(l);
+    if ((s->size > record->size && !is_active) || record->state == SEGMENT_REPAIRED) {
+        s->sums.times = SUM_NOT_KNOWN;
+        s->max_timestamp = NOT_KNOWN;
+    }
+    if (s->size > record->size || record->state != (is_active ? SEGMENT_ACTIVE : SEGMENT_CLOSED))
+        checksums_touch(l, s);
+}
+
+int checksums_match_segments(struct log *l, const struct checksum_file *file,
+                             const struct segment_bases *deleted) {
+    struct log_open *o = l->open;
+    int err = replace_missing(l, file, deleted);
+    if (err) return err;
+
+    for (struct segment *s = o->segments; o->count && s <= log_active(l); s++) {
+        const struct segment_record *record = checksums_find_record(file, s->base);
+        if (record && is_unexplained(l, s, record)) {
+            LOG_ERROR("storage", "%s/%s/%020lld.log has %u bytes, but this node wrote %u", l->dir->path,
+                      l->name, (long long)s->base, s->size, record->size);
+            loss_note(l, "a segment was shortened or replaced");
+            record = NULL;
+        }
+
+        if (record)
+            take_record(l, s, record);
+        else
+            checksums_touch(l, s);
+    }
+    return 0;
+}

@@ -1,0 +1,268 @@
+/* A start misses the folders and segments that somebody else has removed, and none that the node, or another
+ * program in its place, has deleted. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <string.h>
+
+#include "base/io/sim/sim_disk.h"
+#include "copies.h"
+#include "node/storage/directory/logdir.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/repair/loss.h"
+
+static const struct uuid topic = {{1}};
+
+/* Its segments begin at 0, 5, 10, 15 and 20. */
+static struct copy *checkpointed(bool compacted) {
+    struct copy *c = copy_create(5);
+    c->config.cleanup_compact = compacted;
+    copy_append(c, 1, 22);
+    assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+    assert_int_equal(logdir_checkpoint(c->d), 0);
+    return c;
+}
+
+/* The two first segments expire, and their files are deleted. */
+static void expire(struct copy *c) {
+    c->config.retention_bytes = 12 * BATCH_BYTES;
+    log_retain(c->l, COPY_NOW);
+    logdir_tick(c->d, COPY_NOW + 2 * c->config.file_delete_delay_ms, 0);
+}
+
+static void a_removed_segment_is_missed(void **state) {
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++)
+        for (int compacted = 0; compacted < 2; compacted++) {
+            struct copy *c = checkpointed(compacted);
+            expire(c);
+            copy_stop(c, how);
+            sim_disk_remove(c->disk, copy_path(compacted ? 15 : 10, ".log"));
+
+            copy_start(c);
+            copy_repair(c, NULL);
+            assert_string_equal(copy_losses(c), compacted ? "15-19" : "10-14");
+            assert_int_equal(log_start_offset(c->l), 10);
+
+            copy_stop(c, STOP_CLEAN); /* only once */
+            copy_start(c);
+            assert_false(log_needs_repair(c->l));
+            copy_destroy(c);
+        }
+}
+
+/* A power cut may take the last batches of one segment, and leave the next segment whole. */
+static void a_compacted_log_takes_no_loss_for_a_usual_gap(void **state) {
+    for (int loses = 0; loses < 2; loses++) {
+        struct copy *c = checkpointed(true);
+        copy_append(c, 1, 10);
+        copy_stop(c, STOP_POWER_CUT);
+        if (loses) copy_overwrite(c, 25, NULL, 0, 2 * BATCH_BYTES);
+
+        copy_start(c);
+        assert_false(log_needs_repair(c->l));
+        assert_int_equal(log_end_offset(c->l), loses ? 27 : 32);
+        copy_destroy(c);
+    }
+}
+
+static void a_log_that_is_not_opened_stays_listed(void **state) {
+    struct copy *c = checkpointed(false);
+    struct logdir_options o = {.fs = sim_disk_fs(c->disk), .path = "/d", .config = &c->config};
+    struct log *other;
+    copy_stop(c, STOP_CLEAN);
+
+    assert_int_equal(logdir_open(&o, &c->d), 0);
+    assert_int_equal(logdir_create_log(c->d, "u", 0, NULL, &c->config, &other), 0);
+    copy_append(&(struct copy){.l = other, .codec = c->codec}, 1, 1);
+    copy_stop(c, STOP_CLEAN);
+
+    sim_disk_remove(c->disk, copy_path(0, ".log"));
+    copy_start(c);
+    assert_string_equal(copy_read(c), "!0 !1 !2 !3 !4 5-21");
+    copy_destroy(c);
+}
+
+static void put_text(struct copy *c, const char *path, const char *text) {
+    assert_int_equal(fs_write_atomic(sim_disk_fs(c->disk), path, text, strlen(text)), 0);
+}
+
+/* The other broker stops cleanly, is killed at once, or is killed after a checkpoint. */
+static void what_another_broker_has_deleted_is_not_missed(void **state) {
+    for (int its_end = 0; its_end < 3; its_end++) {
+        struct copy *c = checkpointed(false);
+        copy_stop(c, its_end < 2 ? STOP_CLEAN : STOP_KILL);
+        sim_disk_remove(c->disk, copy_path(0, ".log"));
+        if (its_end == 0) put_text(c, "/d/.kafka_cleanshutdown", "{\"version\":0,\"brokerEpoch\":5}");
+        if (its_end == 1) sim_disk_remove(c->disk, "/d/.kafka_cleanshutdown");
+        if (its_end == 2) {
+            sim_disk_set_time(c->disk, COPY_NOW + 1);
+            put_text(c, "/d/recovery-point-offset-checkpoint", "0\n1\nt 0 20\n");
+            put_text(c, "/d/log-start-offset-checkpoint", "0\n0\n");
+        }
+
+        copy_start(c);
+        assert_false(log_needs_repair(c->l));
+        assert_string_equal(copy_read(c), "5-21");
+        assert_int_equal(logdir_clean_epoch(c->d), its_end ? -1 : 5);
+        copy_destroy(c);
+    }
+}
+
+/* ---- folders ---- */
+
+static struct log *open_and_revive(struct copy *c, const struct uuid *id) {
+    struct logdir_options o = {.fs = sim_disk_fs(c->disk), .path = "/d", .config = &c->config};
+    assert_int_equal(logdir_open(&o, &c->d), 0);
+    assert_null(logdir_find(c->d, "t-0"));
+    c->l = logdir_revive_log(c->d, "t-0", id);
+    logdir_forget_missing(c->d);
+    return c->l;
+}
+
+static void a_removed_folder_stays_missed_until_its_loss_is_accepted(void **state) {
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+        struct copy *c = checkpointed(false);
+        copy_stop(c, how);
+        sim_disk_remove(c->disk, "/d/t-0");
+
+        for (enum stop again = STOP_CLEAN; again <= STOP_POWER_CUT; again++) {
+            assert_non_null(open_and_revive(c, &topic));
+            assert_true(log_lacks_files(c->l));
+            assert_int_equal(logdir_checkpoint(c->d), 0);
+            copy_stop(c, again);
+        }
+
+        open_and_revive(c, &topic);
+        log_lock(c->l);
+        assert_int_equal(log_accept_loss(c->l, COPY_NOW), 0);
+        log_unlock(c->l);
+        copy_append(c, 2, 1);
+        copy_stop(c, STOP_KILL);
+        copy_start(c);
+        assert_false(log_needs_repair(c->l));
+        assert_string_equal(copy_read(c), "22-22");
+        copy_destroy(c);
+    }
+}
+
+static void a_folder_that_only_the_write_marks_know_is_missed(void **state) {
+    struct copy *c = copy_create(5);
+    copy_append(c, 1, 3);
+    copy_stop(c, STOP_KILL);
+    sim_disk_remove(c->disk, "/d/t-0");
+    assert_non_null(open_and_revive(c, &topic));
+    assert_int_equal(log_reached_offset(c->l), 3);
+    copy_destroy(c);
+}
+
+static void the_folder_of_a_deleted_topic_is_not_missed(void **state) {
+    struct copy *c = checkpointed(false);
+    assert_int_equal(logdir_delete_log(c->l, COPY_NOW), 0);
+    copy_stop(c, STOP_KILL);
+    assert_null(open_and_revive(c, &(struct uuid){{2}}));
+    copy_destroy(c);
+}
+
+static void a_damaged_topic_id_puts_nothing_aside(void **state) {
+    struct copy *c = checkpointed(false);
+    struct logdir_options o = {.fs = sim_disk_fs(c->disk), .path = "/d", .config = &c->config};
+    size_t size;
+    copy_stop(c, STOP_CLEAN);
+    put_text(c, "/d/t-0/partition.metadata", "version: 0\ntopic_id: QQAAAAAAAAAAAAAAAAAAAA");
+    sim_disk_remove(c->disk, "/d/.ottla-manifest-0");
+    sim_disk_remove(c->disk, "/d/.ottla-manifest-1");
+
+    assert_int_equal(logdir_open(&o, &c->d), 0);
+    c->l = logdir_find(c->d, "t-0");
+    assert_true(log_is_of_topic(c->l, &topic));
+    assert_false(log_is_of_topic(c->l, &(struct uuid){{0x41}}));
+    assert_int_equal(log_open(c->l, COPY_NOW), 0);
+    assert_string_equal(copy_read(c), "0-21");
+    assert_memory_equal(sim_disk_bytes(c->disk, "/d/t-0/partition.metadata", &size) + 21, "AQAA", 4);
+    copy_destroy(c);
+}
+
+static void deleted_records_stay_deleted(void **state) {
+    for (int flushes = 0; flushes < 2; flushes++) {
+        struct copy *c = checkpointed(false);
+        if (flushes) c->config.flush_messages = 1;
+        assert_int_equal(log_delete_records(c->l, 7), 0);
+        if (flushes) sim_disk_cut(c->disk);
+        logdir_abandon(c->d);
+        if (flushes) sim_disk_restart(c->disk);
+
+        struct logdir_options o = {.fs = sim_disk_fs(c->disk), .path = "/d", .config = &c->config};
+        assert_int_equal(logdir_open(&o, &c->d), 0);
+        c->l = logdir_find(c->d, "t-0");
+        assert_false(log_knows_end(c->l)); /* or a client would be told the manifest's start */
+        assert_int_equal(log_open(c->l, COPY_NOW), 0);
+        assert_string_equal(copy_read(c), "7-21");
+        copy_destroy(c);
+    }
+}
+
+/* ---- deletions of its own ---- */
+
+static void start_over(struct copy *c) {
+    log_truncate_fully(c->l, 30, COPY_NOW);
+    logdir_tick(c->d, COPY_NOW + 2 * c->config.file_delete_delay_ms, 0);
+}
+
+/* Opening a log deletes its .deleted files. */
+static void expire_and_reopen(struct copy *c) {
+    c->config.retention_bytes = 12 * BATCH_BYTES;
+    log_retain(c->l, COPY_NOW);
+    log_close_idle(c->l, COPY_NOW);
+    log_open(c->l, COPY_NOW);
+}
+
+static void make_anew(struct copy *c) {
+    if (logdir_delete_log(c->l, COPY_NOW) || logdir_create_log(c->d, "t", 0, NULL, &c->config, &c->l)) return;
+    log_truncate_fully(c->l, 30, COPY_NOW);
+}
+
+/* The power is cut at each point of the step, and once more after the recovery. */
+static void no_deletion_of_its_own_is_missed(void **state) {
+    void (*const steps[])(struct copy *) = {expire, start_over, expire_and_reopen, make_anew};
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
+        for (int n = 1, faulted = true; faulted; n++) {
+            struct copy *c = checkpointed(false);
+            struct logdir_options o = {.fs = sim_disk_fs(c->disk), .path = "/d", .config = &c->config};
+            sim_disk_fault_at(c->disk, n, SIM_POWER_CUT);
+            steps[i](c);
+            faulted = sim_disk_faulted(c->disk);
+            sim_disk_fault_at(c->disk, 0, SIM_NONE);
+
+            for (int cut = 0; cut < 2; cut++) {
+                if (cut || !faulted) sim_disk_cut(c->disk);
+                logdir_abandon(c->d);
+                sim_disk_restart(c->disk);
+                assert_int_equal(logdir_open(&o, &c->d), 0);
+                if (!(c->l = logdir_find(c->d, "t-0"))) continue;
+
+                assert_int_equal(log_open(c->l, COPY_NOW), 0);
+                assert_false(log_needs_repair(c->l));
+                assert_int_equal(fs_sync_all(sim_disk_fs(c->disk), "/d"), 0);
+            }
+            copy_destroy(c);
+        }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_removed_segment_is_missed),
+        cmocka_unit_test(a_compacted_log_takes_no_loss_for_a_usual_gap),
+        cmocka_unit_test(a_log_that_is_not_opened_stays_listed),
+        cmocka_unit_test(what_another_broker_has_deleted_is_not_missed),
+        cmocka_unit_test(a_removed_folder_stays_missed_until_its_loss_is_accepted),
+        cmocka_unit_test(a_folder_that_only_the_write_marks_know_is_missed),
+        cmocka_unit_test(the_folder_of_a_deleted_topic_is_not_missed),
+        cmocka_unit_test(a_damaged_topic_id_puts_nothing_aside),
+        cmocka_unit_test(deleted_records_stay_deleted),
+        cmocka_unit_test(no_deletion_of_its_own_is_missed)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
