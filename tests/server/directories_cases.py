@@ -304,10 +304,10 @@ def a_node_notices_that_its_files_are_gone():
                     shutil.rmtree(os.path.join(node.data, name))
         with contextlib.suppress(ConnectionError, wire.Closed):  # it may have noticed already
             node.write()
-        equal(node.process.wait(20), 1, "its end without the partitions")
-        check("is gone: it was deleted" in node.log_tail(), node.log_tail())
-        node.start()
-        shutil.rmtree(node.data, ignore_errors=True)
+        wait_for(lambda: "its folder, or a file in it, was removed" in node.log_tail(), "the loss of the partitions")
+        equal(node.process.poll(), None, "its status without them")
+        with frozen(node.process):
+            shutil.rmtree(node.data)
         equal(node.process.wait(20), 1, "its end without anything")
 
 

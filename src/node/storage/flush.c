@@ -19,6 +19,7 @@
 #include "base/vec.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/log_internal.h"
+#include "node/storage/repair/damage_internal.h"
 #include "node/storage/directory/logdir.h"
 
 enum { SPREAD_MS = 60 * 1000 };
@@ -107,10 +108,11 @@ static int sync_all(struct fs *fs, const char *parent, struct work *w) {
 static int check_missing(struct log *l, const struct work *w) {
     char path[LOG_PATH];
     struct fs_stat st;
-    const struct segment *s = w->missing < 0 || l->deleted ? NULL : log_floor(l, w->missing);
+    struct segment *s = w->missing < 0 || l->deleted ? NULL : log_floor(l, w->missing);
     if (!s || s->base != w->missing) return 0;
     log_file_path(l, s->base, ".log", path);
-    return fs_stat(log_fs(l), path, &st);
+    int err = fs_stat(log_fs(l), path, &st);
+    return err == OE_NOTFOUND && log_survives_removals(l) ? segment_replace_removed(l, s) : err;
 }
 
 /* With the lock, which it releases while it waits. After the files' own syncs, because one of them may be

@@ -176,6 +176,7 @@ int log_failed(struct log *l, int err, const char *doing) {
     if (err == OE_OFFLINE || err == OE_RANGE || err == OE_NOMEM) return err;
     if (l->deleted)
         return OE_OFFLINE; /* its directory has another name now, which is no failure of the disk */
+    if (err == OE_NOTFOUND && !loss_note_removal(l)) return OE_OFFLINE; /* for now, and only this log */
     LOG_LIMITED(LOG_ERROR, "storage", "%s/%s: %s failed: %s", logdir_path(l->dir), l->name, doing,
                 oerr_text(err));
     logdir_fail(l->dir, err);

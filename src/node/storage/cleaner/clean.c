@@ -75,6 +75,7 @@ static int find_sources(struct cleaning *c) {
         char path[LOG_PATH];
         log_file_path(l, o->segments[i].base, ".log", path);
         int err = fs_stat(log_fs(l), path, &st);
+        if (err == OE_NOTFOUND && !segment_replace_removed(l, &o->segments[i])) return OE_AGAIN;
         if (err) return err == OE_NOTFOUND ? OE_IO : err;
         *s = (struct clean_source){.base = o->segments[i].base,
                                    .end = o->segments[i + 1].base,

@@ -73,6 +73,7 @@ struct logdir {
     _Atomic bool ids_may_be_shared; /* shared_ids.h */
     _Atomic bool left;              /* logdir_leave has begun */
     _Atomic int64_t verify_until;   /* monotonic, of a stop; 0: it runs */
+    bool is_adopted;                /* its start has found no manifest that counts */
     bool has_earlier_files;         /* earlier_files.c; there may be some */
     _Atomic bool manifest_is_due;   /* logdir_update_manifest_soon */
     _Atomic bool stale;             /* checkpoints are missing, damaged, or name logs that were not found */
@@ -144,7 +145,10 @@ void earlier_files_remove(struct logdir *d);
 /* Checkpoints, names and the marker of a clean stop, into a new d. */
 int logdir_load(struct logdir *d, const struct logdir_options *options);
 
-/* Are the files of a log that was used since then (wall clock) still there? Else the directory goes offline.
+/* Is the path still the directory that was opened? */
+bool logdir_is_in_place(struct logdir *d);
+/* Are the files of a log that was used since then (wall clock) still there? If not, the log is damaged,
+ * or the directory goes offline.
  * Without its lock. */
 int logdir_look_for(struct logdir *d, struct log *l, int64_t since_ms);
 

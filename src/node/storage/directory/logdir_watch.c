@@ -12,6 +12,7 @@
 #include "base/io/space.h"
 #include "base/log.h"
 #include "node/storage/directory/logdir_internal.h"
+#include "node/storage/repair/damage_internal.h"
 
 enum { BLOCK = 4096, PROPERTIES_LIMIT = 64 << 10, METADATA_AHEAD = 256 << 10 }; /* bytes */
 
@@ -89,13 +90,22 @@ static int fail(struct logdir *d, const char *name) {
     return OE_NOTFOUND;
 }
 
-int logdir_look(struct logdir *d) {
+/* 0; OE_NOTFOUND: the lock file is gone or another one; or the error of the disk. */
+static int check_lock_file(struct logdir *d) {
     char path[LOG_PATH];
     struct fs_stat st;
-    if (logdir_is_offline(d)) return OE_OFFLINE;
     snprintf(path, sizeof path, "%s/" LOCK_NAME, d->path);
     int err = fs_stat(d->fs, path, &st);
-    if (!err && st.device == d->lock_stat.device && st.inode == d->lock_stat.inode) {
+    if (err) return err;
+    return st.device == d->lock_stat.device && st.inode == d->lock_stat.inode ? 0 : OE_NOTFOUND;
+}
+
+bool logdir_is_in_place(struct logdir *d) { return !check_lock_file(d); }
+
+int logdir_look(struct logdir *d) {
+    if (logdir_is_offline(d)) return OE_OFFLINE;
+    int err = check_lock_file(d);
+    if (!err) {
         keep_room(d);
 
         /* The metadata log's directory may have no checkpoints. On a full disk a write that waits for room
@@ -105,7 +115,7 @@ int logdir_look(struct logdir *d) {
         allocate_ahead(d, metadata);
         return logdir_look_for(d, metadata, INT64_MIN);
     }
-    if (err && err != OE_NOTFOUND) return err; /* the next write will see it, too */
+    if (err != OE_NOTFOUND) return err; /* the next write will see it, too */
     return fail(d, LOCK_NAME);
 }
 
@@ -125,6 +135,7 @@ int logdir_look_for(struct logdir *d, struct log *l, int64_t since_ms) {
     if (!known || fs_stat(d->fs, path, &st) != OE_NOTFOUND) return 0;
     log_lock(l); /* it may have been deleted, moved or cut meanwhile */
     bool gone = newest(l, path) && l->dir == d && fs_stat(d->fs, path, &st) == OE_NOTFOUND;
+    if (gone && log_survives_removals(l)) gone = segment_replace_removed(l, log_active(l)) != 0;
     log_unlock(l);
     return gone ? fail(d, l->name) : 0;
 }

@@ -16,7 +16,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/tiered.h"
 
-enum { FILE_LIMIT = 64 << 20 };
+enum { FILE_LIMIT = 64 << 20, COPY_CHUNK = 1 << 20 };
 
 bool log_needs_repair(const struct log *l) { return l->needs_repair || l->lacks_files; }
 
@@ -144,6 +144,17 @@ int log_seal_damaged_tail(struct log *l, int64_t now_ms) {
 
 /* ---- whole segments ---- */
 
+static int copy_open_file(struct file *from, struct file *to, uint32_t size) {
+    uint8_t *chunk = xmalloc(COPY_CHUNK);
+    int err = 0;
+    for (int64_t at = 0, got = 1; !err && got && at < size; at += got) {
+        got = file_pread(from, chunk, size - at < COPY_CHUNK ? (size_t)(size - at) : COPY_CHUNK, at);
+        err = got < 0 ? (int)got : file_pwrite(to, chunk, (size_t)got, at);
+    }
+    free(chunk);
+    return err;
+}
+
 int segment_replace_removed(struct log *l, struct segment *s) {
     char path[LOG_PATH];
     struct file *file = NULL;
@@ -152,7 +163,11 @@ int segment_replace_removed(struct log *l, struct segment *s) {
     log_file_path(l, s->base, ".log", path);
     int err = logdir_begin_changes(l->dir);
     if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_EXCL, &file);
+    if (err == OE_NOTFOUND && !(err = loss_note_removal(l)))
+        err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_EXCL, &file);
+    if (!err && s->files && s->files->data) err = copy_open_file(s->files->data, file, s->size);
     if (!err) err = file_truncate(file, s->size);
+    if (!err) err = file_datasync(file);
     file_unref(file);
     if (err) return err;
 

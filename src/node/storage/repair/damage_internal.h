@@ -58,7 +58,8 @@ int log_seal_damaged_tail(struct log *l, int64_t now_ms);
 /* The transaction index of the segment is wrong: makes the log incomplete. OE_AGAIN on a thread that hurries.
  * In segment_aborts.c. */
 int segment_distrust_aborts(struct log *l, const struct segment *s);
-/* The segment's file has been removed while the log was open. Makes one of zeros, which count as damage. */
+/* The segment's file has been removed while the log was open. Makes it again: from the old one if that is
+ * still open, otherwise of zeros, which count as damage. */
 int segment_replace_removed(struct log *l, struct segment *s);
 /* The verifier has found whole batches that are not the recorded ones. */
 void segment_note_contradiction(struct log *l, struct segment *s);
@@ -71,6 +72,12 @@ int segment_end_repair(struct log *l, int64_t base);
 
 /* The log lacks files from now on, also for the next process. `why` is for the node's log. */
 void loss_note(struct log *l, const char *why);
+/* May the directory stay online if somebody removes files of this log? Not if the directory itself is gone,
+ * and not for the metadata log or the copy of a move, which nobody rebuilds. */
+bool log_survives_removals(struct log *l);
+/* Somebody has removed files of the log, or its folder, while the node runs. The log gets a folder again, and
+ * lacks files. OE_NOTFOUND: it does not survive that. */
+int loss_note_removal(struct log *l);
 /* Recovery has found the file that says so. */
 void loss_load(struct log *l);
 /* Writes that file. */

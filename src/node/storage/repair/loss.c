@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/err.h"
@@ -73,6 +74,39 @@ void loss_note(struct log *l, const char *why) {
     loss_save(l); /* if that fails, the write marks and the manifest still know */
     logdir_count_damage(l->dir);
     logdir_tell_damage(l->dir);
+}
+
+bool log_survives_removals(struct log *l) {
+    return l->on_disk && !l->deleted && !l->future && strcmp(l->name, METADATA_LOG) != 0 &&
+           logdir_is_in_place(l->dir);
+}
+
+/* A link whose disk is gone stays as it is: the directory fails, and the records may return with the disk. */
+static int restore_folder(struct log *l) {
+    char dir[LOG_PATH];
+    struct fs_stat st;
+    log_path(l, dir);
+    int err = fs_stat(log_fs(l), dir, &st);
+    if (err != OE_NOTFOUND) return err;
+
+    err = logdir_begin_changes(l->dir);
+    if (!err) err = fs_mkdir(log_fs(l), dir);
+    if (err) return err == OE_EXISTS ? OE_NOTFOUND : err;
+
+    write_marks_remove(l);
+    l->metadata = l->has_gaps = false;
+    return write_marks_add(l);
+}
+
+int loss_note_removal(struct log *l) {
+    int err = log_survives_removals(l) ? restore_folder(l) : OE_NOTFOUND;
+    if (err) return err;
+
+    if (l->reached < l->end) l->reached = l->end;
+    if (l->reached < l->written) l->reached = l->written;
+    loss_note(l, "its folder, or a file in it, was removed");
+    l->dir->stale = true;
+    return loss_save(l);
 }
 
 void loss_load(struct log *l) {

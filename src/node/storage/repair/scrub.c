@@ -150,6 +150,9 @@ struct scrub *scrub_open(struct logdir *d) {
     int64_t base = 0;
     s->dir = d;
     read_state(d, &s->status, &base, name);
+
+    /* Adopted files are only believed until a pass has read them. */
+    if (d->is_adopted) s->status = (struct scrub_status){.ended_ms = s->status.ended_ms};
     if (!s->status.running) return s;
     list_logs(s);
     while (s->at < s->count && strcmp(s->logs[s->at].name, name) < 0) next_log(s);

@@ -742,7 +742,13 @@ static void a_checkpoint_notices_that_files_are_gone(void **state) {
     char command[400];
     snprintf(command, sizeof command, "rm -r %s/t-0", logdir_path(e->d));
     assert_int_equal(system(command), 0);
-    assert_int_equal(logdir_checkpoint(e->d), OE_NOTFOUND);
+    assert_int_equal(logdir_checkpoint(e->d), 0);
+    assert_true(log_lacks_files(e->l));
+    assert_false(logdir_is_offline(e->d));
+
+    snprintf(command, sizeof command, "cd %s && rm -r t-0 .lock", logdir_path(e->d));
+    assert_int_equal(system(command), 0);
+    assert_int_equal(logdir_look(e->d), OE_NOTFOUND);
     assert_true(logdir_is_offline(e->d));
 }
 
