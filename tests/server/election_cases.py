@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 
 from lib import wire
 from lib.broker import ottla_binary
@@ -14,6 +15,8 @@ from lib.nodes import BOTH, Nodes
 from lib.records import batch, headers_of, records_of
 
 PATIENCE = 90
+ALLOW, DESCRIBE, CLUSTER_ACTION = 3, 8, 9  # of ACLs
+LOST = 2  # enum summary_state
 VALUES = [b"value %d" % n for n in range(30)]
 FAST = {"broker_session_timeout_ms": 6000, "broker_heartbeat_interval_ms": 200}
 FLUSHED = {"log_flush_interval_messages": 1, "min_insync_replicas": 2, **FAST}
@@ -50,15 +53,18 @@ def read(nodes, via):
     """The values that the leader serves, after one more write has shown that it has settled; without that one."""
     end = write(nodes, via, [b"probe"])
 
-    def fetched():
+    def fetch(offset):
         leader = leader_of(via)
-        asked = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": 0, "partitionMaxBytes": 1 << 20}]}]
+        asked = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": offset, "partitionMaxBytes": 1 << 20}]}]
         answer = leader and nodes[leader].ask("Fetch", 12, replicaId=-1, topics=asked)
-        data = answer and answer["responses"] and answer["responses"][0]["partitions"][0]["records"]
-        records = [record for _, raw in headers_of(data or b"") for record in records_of(raw)]
-        return records and records[-1][0] >= end and records
+        return list(headers_of((answer and answer["responses"] and answer["responses"][0]["partitions"][0]["records"]) or b""))
 
-    return [value for _, _, value, _ in wait_for(fetched, "the records", PATIENCE) if value != b"probe"]
+    values, offset = [], 0
+    while offset <= end:
+        for fields, raw in wait_for(lambda at=offset: fetch(at), f"the records from offset {offset} on", PATIENCE):
+            values += [value for _, _, value, _ in records_of(raw) if value != b"probe"]
+            offset = fields["baseOffset"] + fields["lastOffsetDelta"] + 1
+    return values
 
 
 def stop(node):
@@ -254,6 +260,135 @@ def the_command_compares_a_replica_on_apache_kafka_by_its_offsets():
         said = ottla(nodes[1], "cluster", "elect", "--unclean", "t:0")
         check("broker 3 leads, and new records begin at offset 30" in said and "compared by their offsets alone" in said, said)
         equal(read(nodes, nodes[1]), VALUES, "the records")
+
+
+# ---- lost logs ----
+
+
+def health(node):
+    """Its exit status, and what it says."""
+    command = [ottla_binary(), "cluster", "health", "-b", node.bootstrap]
+    got = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    return got.returncode, got.stdout
+
+
+def wait_for_report_of_loss(node):
+    def is_reported():
+        status, said = health(node)
+        check(status != 0, f"health is content: {said}")
+        return "records of t:0 are lost" in said and "ottla cluster elect --unclean t:0" in said
+
+    wait_for(is_reported, "health to report the loss", PATIENCE)
+    wait_for(lambda: not leader_of(node), "the partition to have no leader", PATIENCE)
+
+
+def restart_without_folder(nodes, order, losers):
+    for number in order:
+        stop(nodes[number])
+    for number in losers:
+        remove_folder(nodes[number])
+    for number in order:
+        nodes[number].start()
+    nodes.complete(PATIENCE)
+
+
+@case(seconds=240, needs=())
+def a_single_node_keeps_a_lost_partition_offline_until_the_loss_is_accepted():
+    with Nodes(BOTH) as nodes:
+        create(nodes, (1,))
+        write(nodes, nodes[1], VALUES)
+        restart_without_folder(nodes, (1,), (1,))
+        wait_for_report_of_loss(nodes[1])
+        restart_without_folder(nodes, (1,), ())
+        wait_for_report_of_loss(nodes[1])
+
+        said = ottla(nodes[1], "cluster", "elect", "--unclean", "t:0")
+        check("lost: offsets 0 to 29" in said and "1 leader elected" in said, said)
+        equal(write(nodes, nodes[1], [b"new"]), len(VALUES), "the offset of the next record")
+        wait_for(lambda: health(nodes[1])[0] == 0, "health to be content", PATIENCE)
+        check("loss.accept" in ottla(nodes[1], "audit", "t"), "the audit log does not have it")
+
+
+@case(seconds=240, needs=())
+def a_folder_that_is_put_back_is_served_after_the_same_command():
+    with Nodes(BOTH) as nodes:
+        create(nodes, (1,))
+        write(nodes, nodes[1], VALUES)
+        folder, saved = pathlib.Path(nodes[1].data, "t-0"), pathlib.Path(nodes.folder, "saved")
+        stop(nodes[1])
+        folder.rename(saved)
+        nodes[1].start()
+        nodes.complete(PATIENCE)
+        wait_for_report_of_loss(nodes[1])
+
+        stop(nodes[1])
+        shutil.rmtree(folder, ignore_errors=True)
+        saved.rename(folder)
+        nodes[1].start()
+        nodes.complete(PATIENCE)
+        ottla(nodes[1], "cluster", "elect", "--unclean", "t:0")
+        equal(read(nodes, nodes[1]), VALUES, "the records")
+
+
+@case(seconds=240, needs=())
+def three_nodes_that_have_all_lost_a_folder_need_the_same_command():
+    with Nodes("controller", "broker", "broker", "broker", **FLUSHED) as nodes:
+        create(nodes, (2, 3, 4))
+        write(nodes, nodes[2], VALUES)
+        restart_without_folder(nodes, (2, 3, 4), (2, 3, 4))
+        wait_for_report_of_loss(nodes[2])
+
+        told = json.loads(ottla(nodes[2], "cluster", "elect", "--unclean", "t:0", "--json"))
+        partition, = told["partitions"]
+        equal((told["elected"], partition["accepted_loss"]), (1, True), "the outcome")
+        equal([(r["state"], r["lost"]) for r in partition["replicas"]], [("lost", {"first": 0, "last": 29})] * 3, "the replicas")
+        equal(write(nodes, nodes[2], [b"new"]), len(VALUES), "the offset of the next record")
+        nodes.in_sync(nodes[2], "t", 3)
+
+
+@case(seconds=240, needs=())
+def the_only_eligible_replica_is_replaced_unaided_if_nothing_is_lost():
+    with Nodes("controller", "broker", "broker", "broker", **FAST) as nodes:
+        create(nodes, (2, 3, 4), min_insync_replicas=1)
+        write(nodes, nodes[2], VALUES)
+        restart_without_folder(nodes, (2, 3, 4), (4,))
+        equal(read(nodes, nodes[2]), VALUES, "the records")
+        nodes.in_sync(nodes[2], "t", 3)
+
+
+@case(seconds=240, needs=())
+def the_command_ends_a_repair_that_waits_for_a_broker_that_is_down():
+    with Nodes("controller", "broker", "broker", **FAST) as nodes:
+        create(nodes, (2, 3), min_insync_replicas=1)
+        write(nodes, nodes[2], VALUES)
+        stop(nodes[3])
+        nodes[2].kill()
+        segment = next(pathlib.Path(nodes[2].data, "t-0").glob("*.log"))
+        with open(segment, "r+b") as f:
+            f.seek(segment.read_bytes().index(VALUES[-1]))
+            f.write(b"V")
+        nodes[2].start()
+        wait_for(lambda: nodes[2].says_since_start("gives up the leadership") and not leader_of(nodes[2]), "the hand-over", PATIENCE)
+
+        said = ottla(nodes[2], "cluster", "elect", "--unclean", "t:0")
+        check("lost: the damaged records of broker 2" in said and "1 leader elected" in said, said)
+        equal(read(nodes, nodes[2]), VALUES[:-1], "the records")
+
+
+@case(seconds=240, needs=())
+def accepting_a_loss_needs_the_right_to_alter_the_cluster():
+    open_to_all = {"authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow_everyone_if_no_acl_found": "true"}
+    with Nodes(BOTH, **open_to_all) as nodes:
+        create(nodes, (1,))
+        write(nodes, nodes[1], VALUES)
+        rule = {"resourceType": 4, "resourceName": "kafka-cluster", "resourcePatternType": 3, "principal": "User:*", "host": "*"}
+        rules = [{**rule, "permissionType": ALLOW, "operation": operation} for operation in (DESCRIBE, CLUSTER_ACTION)]
+        equal(wire.errors_in(nodes[1].ask("CreateAcls", 3, creations=rules)), {0}, "the rules")
+        restart_without_folder(nodes, (1,), (1,))
+        wait_for_report_of_loss(nodes[1])
+
+        ottla(nodes[1], "cluster", "elect", "--unclean", "t:0", status=1)
+        equal(nodes[1].ask("InspectReplica", 0, topic="t")["state"], LOST, "the state of the log")
 
 
 if __name__ == "__main__":

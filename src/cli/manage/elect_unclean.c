@@ -242,8 +242,12 @@ static void print_losses(const struct election *e) {
                    (long long)loss.to - 1, log->broker);
 
         bool is_unknown = has_unknown_loss(log, leader);
-        if (is_unknown && log == leader)
-            printf("  lost: the records that are missing within the log of broker %d\n", log->broker);
+        if (is_unknown && log == leader && log->state == SUMMARY_DAMAGED)
+            printf("  lost: the damaged records of broker %d that no running replica has; `ottla log scrub "
+                   "--status` names them\n",
+                   log->broker);
+        else if (is_unknown && log == leader)
+            printf("  lost: any records that are missing within the log of broker %d\n", log->broker);
         else if (is_unknown)
             printf("  lost: whatever broker %d has from offset %lld on; it was in sync, and its log cannot "
                    "be asked\n",

@@ -151,10 +151,5 @@ int replica_logs_accept_loss(struct admin *a, const struct replica_logs *of, int
         code == KERR_UNKNOWN_LEADER_EPOCH)
         return admin_fail(
             a, "%s: its leader has just changed, so no loss was accepted. Run the command again", name);
-    if (code) return admin_reject(a, name, code, KSTR_NULL);
-    if (response.state != SUMMARY_INTACT)
-        return admin_fail(
-            a, "%s: broker %d cannot continue with what is left of its log. See: ottla log scrub --status",
-            name, broker);
-    return 0;
+    return code ? admin_reject(a, name, code, KSTR_NULL) : 0;
 }

@@ -67,8 +67,8 @@ static struct diagnosis diagnose_outage(struct look *l, const struct seen_topic 
         return (struct diagnosis){look_text(l, "records of %s are lost: files of its log are gone on %s",
                                             partition, look_nodes(l, "broker", &outage->lost_on)),
                                   look_text(l,
-                                            "# put the files back while the broker is stopped; if that is "
-                                            "impossible, accept the loss: %s",
+                                            "# if you have a copy of its folder, put it back while the "
+                                            "broker is stopped; then accept what is there: %s",
                                             resort ? resort : "start the controllers first")};
     if (outage->awaits_repair)
         return (struct diagnosis){

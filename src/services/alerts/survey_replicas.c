@@ -94,13 +94,22 @@ static void ask_logs(struct step *w, const char *name, struct seen_outage *outag
     }
 }
 
+/* A broker whose log lacks files can be the leader for a moment, until it has told the controller. */
+static bool leader_refuses(const struct survey *out, const char *name, const partition *p) {
+    for (const struct seen_damage *d = out->damage; d < out->damage + out->damage_n; d++)
+        if (d->is_withheld && d->last < d->first && d->node == p->leader_id &&
+            d->partition == p->partition_index && !strcmp(d->topic, name))
+            return true;
+    return false;
+}
+
 static void see_outage(struct step *w, struct seen_topic *t, const partition *p) {
     const struct survey *out = w->out;
     struct seen_outage *outage = &t->outage;
-    *outage =
-        (struct seen_outage){p->partition_index, p->replica_nodes_n, .has_silent_leader = p->leader_id >= 0};
+    *outage = (struct seen_outage){p->partition_index, p->replica_nodes_n};
+    outage->has_silent_leader = p->leader_id >= 0 && !leader_refuses(out, t->name, p);
 
-    if (outage->has_silent_leader)
+    if (p->leader_id >= 0)
         node_set_add(&outage->awaited, p->leader_id);
     else
         ask_awaited(w, t->name, p, &outage->awaited);
@@ -116,7 +125,8 @@ static void see_outage(struct step *w, struct seen_topic *t, const partition *p)
 
 static void see_partition(struct step *w, struct seen_topic *t, const partition *p) {
     /* Without a controller, the metadata goes on naming a leader that has died. */
-    bool is_offline = p->leader_id < 0 || (w->out->is_headless && !is_served(w->out, p, p->leader_id));
+    bool is_offline = p->leader_id < 0 || (w->out->is_headless && !is_served(w->out, p, p->leader_id)) ||
+                      leader_refuses(w->out, t->name, p);
     bool has_shrunk = !is_offline && p->isr_nodes_n < p->replica_nodes_n;
     bool refuses = has_shrunk && p->isr_nodes_n < t->min_isr, has_unregistered = false;
 

@@ -2,8 +2,9 @@
  * (kafka/wire/log_summary.h). That needs Describe on the cluster.
  *
  * acceptLoss first makes what is left of a log that lacks records the whole log, so that it can be elected
- * (R-167). It needs Alter on the cluster, as an unclean election does. It is refused with ELECTION_NOT_NEEDED
- * while another replica leads, from which the log would be rebuilt, and leaderEpoch must be the partition's.
+ * (R-167). A damaged log is intact a moment later, when its repair has given up what no running replica has.
+ * This needs Alter on the cluster, as an unclean election does. It is refused with ELECTION_NOT_NEEDED while
+ * another replica leads, from which the log would be rebuilt, and leaderEpoch must be the partition's.
  *
  * controllerRanks says that an unclean election of the partition is sure to take the best replica (R-160).
  *
@@ -13,7 +14,6 @@
 #include "api/inspect_replica.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
-#include "base/log.h"
 #include "node/cluster/image/reports.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
@@ -58,11 +58,7 @@ static int16_t accept_loss(struct inspection *s) {
         return s->in->leader_epoch < p->leader_epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
 
     if (log_accept_loss(p->log, clock_wall_ms())) return KERR_KAFKA_STORAGE_ERROR;
-    s->has_accepted = !log_may_lack_records(p->log);
-    if (!s->has_accepted) return KERR_NONE; /* the summary says so */
-
-    LOG_WARN("replica", "%s: an operator has accepted the loss of records; new ones continue at offset %lld",
-             log_name(p->log), (long long)log_end_offset(p->log));
+    s->has_accepted = true;
     replica_repaired(p, clock_wall_ms());
     return KERR_NONE;
 }
@@ -77,8 +73,8 @@ static void inspect(struct job *j) { /* on a worker */
     s->summary = replica_summary(p);
     log_unlock(p->log);
 
-    if (s->has_accepted)
-        repairer_wake(s->request->node->partitions->repairer); /* it names its directory again */
+    /* The repairer ends a repair that was waiting, and names the replica's directory again. */
+    if (s->has_accepted) repairer_wake(s->request->node->partitions->repairer);
     replica_unref(p);
     request_resume(s->request, finish);
 }

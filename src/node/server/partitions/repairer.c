@@ -63,7 +63,7 @@ static bool has_damaged_records(const struct log *log) {
  * records as well as any other. */
 static bool must_step_aside(const struct replica *p, const struct partition *now, int32_t self, bool tried) {
     /* Only a leader or an operator can end this, so even a single replica leaves its partition offline. */
-    if (log_lacks_files(p->log)) return now->leader == self || (p->steps_aside && now->leader == NO_LEADER);
+    if (log_lacks_files(p->log)) return now->leader == self || now->leader == NO_LEADER;
 
     bool incomplete = log_is_incomplete(p->log) && now->replicas_n > 1;
     if (now->leader != self) return p->steps_aside && incomplete && now->leader == NO_LEADER;
