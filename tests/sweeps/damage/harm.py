@@ -166,7 +166,9 @@ class Harm:
         places = survey(self.node)
         breadth = self.dice.pick("breadth", ["one", "kind", "kind", "each", "each"])
         if breadth == "each":
-            for place in sorted(places.keys() - {"top", METADATA}):
+            # Damage at the top can make the whole node suspect, which would hide what the other damage does.
+            spared = {"top"} if self.dice.chance("metadata-too", 5) else {"top", METADATA}
+            for place in sorted(places.keys() - spared):
                 self.strike_place(name, place, places[place], self.dice.pick("kind", sorted(places[place]), f"{name} {place}"))
             return
 
