@@ -104,6 +104,21 @@ def an_old_log_whose_last_epoch_is_too_high_does_not_win():
     no_old_log_wins(raise_last_epoch, 3)
 
 
+@case(seconds=400, needs=("java",))
+def a_voter_that_has_forgotten_everything_elects_apache_kafka():
+    """Of two voters, neither can lead without the other."""
+    with Nodes(BOTH, BOTH, kafka=2) as nodes:
+        create(nodes, "early", nodes.all)
+        cut_power(nodes[1])
+        lose_folder(nodes[1])
+        pathlib.Path(nodes[1].data, ".ottla-quorum").unlink()
+
+        nodes[1].start()
+        wait_for(lambda: nodes[1].says_since_start("has lost the record of its epoch"), "the loss to be found")
+        wait_for(lambda: nodes[1].says_since_start("votes again"), "the damaged node to have caught up", 180)
+        wait_for(lambda: nodes[1].partitions("early"), "the topic", 120)
+
+
 @case(seconds=120, needs=())
 def a_voter_gets_its_identity_and_its_vote_back():
     with Nodes(BOTH, BOTH, BOTH, joins=True) as nodes:
