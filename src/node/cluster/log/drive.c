@@ -371,8 +371,22 @@ static size_t usable(const struct kraft *k, const struct raft_response *p) {
     return at;
 }
 
+/* The core just keeps asking, so only this tells the operator. */
+static void warn_of_lost_history(const struct kraft *k, const struct raft_response *p) {
+    bool is_from_leader = p->api == RAFT_FETCH && !p->top_error && !p->error && p->epoch == kraft_epoch(k);
+    if (!is_from_leader) return;
+
+    int64_t common = p->diverging.epoch >= 0 ? p->diverging.offset : p->snapshot.offset;
+    if (common < 0 || common >= k->committed) return;
+    LOG_LIMITED(LOG_ERROR, "kraft",
+                "controller %d leads without metadata that was committed below offset %lld, so this node does "
+                "not follow it. To give that metadata up: stop this node, move %s away, and start it again",
+                p->leader, (long long)k->committed, k->dir);
+}
+
 void kraft_response(struct kraft *k, uint64_t ticket, const struct raft_response *p) {
     struct raft_response good = *p;
+    warn_of_lost_history(k, p);
     if (p->api == RAFT_FETCH && !p->top_error && p->len > 0 && !(good.len = usable(k, p))) {
         LOG_LIMITED(LOG_WARN, "kraft", "a fetch returned no records for offset %lld; fetching again",
                     (long long)k->end);
