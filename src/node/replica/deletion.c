@@ -1,4 +1,5 @@
-/* Replicas that leave this node, because their topic was deleted or other nodes have them now.
+/* Replicas that leave this node, because their topic was deleted or other nodes have them now. Only a
+ * record allows a deletion. If a snapshot merely lacks the replica, its log is put aside, as at a start.
  *
  * The disk may hang, and a hung write holds its log's lock. So the control thread only takes the
  * replica out of the tables, and its log gives up its name (log_give_up). A worker does the rest, one for
@@ -40,7 +41,10 @@ static void delete_one(struct deletion *d, struct replica *p) {
     end(p);
     log_unlock(p->log);
     logdir_hold(p->log); /* until replica_unref */
-    int err = logdir_begin_delete(p->log, clock_wall_ms());
+    if (p->keeps_log)
+        LOG_WARN("storage", "%s is not in the new snapshot of the metadata: put aside as -stray",
+                 log_name(p->log));
+    int err = p->keeps_log ? logdir_stray_log(p->log) : logdir_begin_delete(p->log, clock_wall_ms());
     if (err) LOG_ERROR("storage", "a deleted partition's directory cannot be renamed: %s", oerr_text(err));
     if (log_dir(p->log) != d->dir) logdir_end_deletes(log_dir(p->log)); /* it was moved there just before */
 }
@@ -85,6 +89,7 @@ static struct deletion *deletion_in(struct replicas *rs, struct logdir *dir) {
 
 void deletions_add(struct replicas *rs, struct replica *p, bool moved) {
     p->moved_away = moved; /* nobody looks at it before `deleted` is set */
+    p->keeps_log = rs->deletions.keeps_logs;
     p->removed = true;
     topic_unref(p->later);
     p->later = NULL;

@@ -49,6 +49,7 @@ struct replicas {
     struct {
         struct mutex lock;
         struct deletion *first; /* control thread: one for each log directory */
+        bool keeps_logs;        /* control thread: of the replicas that are added now */
     } deletions;
 };
 

@@ -74,6 +74,7 @@ struct replica {
     bool leads;
     bool deleted;                         /* the topic is gone, or the replica has moved to other nodes */
     bool moved_away;                      /* deleted: the second */
+    bool keeps_log;                       /* deleted: its log is only put aside */
     bool opened;                          /* by replica_open, since the node started */
     bool begun;                           /* the same since it has its role */
     bool flushing;                        /* it waits for the journal, or for a flush job */

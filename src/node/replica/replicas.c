@@ -381,6 +381,7 @@ void replicas_recovered(struct replicas *rs, struct replica *p) {
 }
 
 void replicas_apply(struct replicas *rs, const struct image_delta *delta) {
+    rs->deletions.keeps_logs = delta->skips_records;
     if (delta->brokers_changed) {
         brokers_apply(&rs->brokers, delta->after);
         fetchers_brokers(rs->fetchers, delta->after);
@@ -410,6 +411,7 @@ void replicas_apply(struct replicas *rs, const struct image_delta *delta) {
 }
 
 void replicas_leave(struct replicas *rs, const struct image_delta *delta) {
+    rs->deletions.keeps_logs = delta->skips_records;
     for (int32_t i = 0; i < delta->topics_n; i++) {
         const struct topic *before = delta->topics[i].before, *after = delta->topics[i].after;
         if (!before || !after) continue;

@@ -32,6 +32,8 @@ struct image_delta {
     struct config_change *configs;
     int32_t topics_n, configs_n;
     bool features_changed, brokers_changed, quotas_changed, acls_changed;
+    /* It leads to a snapshot. So no record says why something is gone: the quorum may have lost it. */
+    bool skips_records;
     struct delta_state *state; /* private */
 };
 

@@ -73,6 +73,7 @@ struct image_delta *delta_between(struct image *before, struct image *after) {
     compare_configs(d, after, before);
     compare_configs(d, before, after);
     d->features_changed = d->brokers_changed = d->quotas_changed = d->acls_changed = true;
+    d->skips_records = true;
     delta_finish(d, after->timestamp_ms);
     return d;
 }
