@@ -3,9 +3,11 @@ goes through every file."""
 
 import pathlib
 import shutil
+import signal
 
 from lib.case import case, check, equal, main, wait_for
 from lib.nodes import BOTH, Nodes
+from lib.records import batch
 
 IN_EPOCH, IN_RECORDS = 15, 70  # bytes of a batch; the checksum covers only the second
 TOPICS = ["early", "late"]
@@ -153,6 +155,55 @@ def the_only_voter_gives_up_metadata_only_when_told():
         node.start()
         wait_for(lambda: node.partitions("early"), "the topic before the damage")
         check(not consent.exists(), "the consent would cover another loss")
+
+
+@case(seconds=120, needs=())
+def a_node_whose_files_were_deleted_can_be_formatted_again():
+    """`rm -r *` leaves those whose names begin with a dot."""
+    with Nodes(BOTH) as nodes:
+        (node,) = nodes.all
+        for end in (signal.SIGTERM, signal.SIGKILL):
+            create(nodes, "early", nodes.all)
+            node.signal(end)
+            node.ended()
+            for path in pathlib.Path(node.data).glob("[!.]*"):
+                shutil.rmtree(path) if path.is_dir() else path.unlink()
+
+            node.format({})
+            node.start()
+            wait_for(lambda: not node.alive() or node.brokers(), "the start")
+            check(node.alive(), "it misses the former node's metadata")
+
+
+@case(seconds=180, needs=())
+def a_broker_deletes_nothing_for_a_controller_that_has_lost_everything():
+    """The new controller's log overtakes the broker's, which then gets a snapshot without its topic."""
+    often = {"metadata_log_max_record_bytes_between_snapshots": 500, "metadata_max_retention_bytes": 1}
+    with Nodes("controller", "broker", "broker", later=3, **often) as nodes:
+        controller, broker, newcomer = nodes.all
+        create(nodes, "early", [broker])
+        topic = {"name": "early", "partitionData": [{"index": 0, "records": batch([b"precious"])}]}
+
+        def written():
+            answer = broker.ask("Produce", 9, acks=-1, timeoutMs=5000, topicData=[topic])
+            return answer and not answer["responses"][0]["partitionResponses"][0]["errorCode"]
+
+        wait_for(written, "a record")
+        broker.freeze()
+        controller.kill()
+        shutil.rmtree(controller.data)
+        controller.format({key.replace("_", "."): value for key, value in often.items()})
+        controller.start()
+        newcomer.start()
+        wait_for(newcomer.brokers, "the new cluster")
+        for i in range(30):
+            equal(nodes.create(newcomer, f"other-{i}", 5, 1), 0, "the creation")
+
+        broker.signal(signal.SIGCONT)
+        data = pathlib.Path(broker.data)
+        wait_for(lambda: not (data / "early-0").exists(), "the broker to have the new metadata", 90)
+        kept = [path.read_bytes() for path in data.glob("early-0.*-stray/*.log")]
+        check(any(b"precious" in content for content in kept), f"the log is not kept: {list(data.glob('early-0*'))}")
 
 
 main()

@@ -336,12 +336,25 @@ static int check_unused(struct plan *p, const char *dir) {
     return err == OE_NOTFOUND ? 0 : err;
 }
 
-/* `rm -r *` leaves this file, whose name begins with a dot. It would make a new node miss its old log. */
-static int forget_promises(struct plan *p, const char *dir) {
-    char *path = xasprintf("%s/" PROMISES_FILE, dir);
+static void see_log(void *to, const char *name, bool is_dir) { *(bool *)to |= is_dir && strchr(name, '-'); }
+
+static int remove_file(struct plan *p, const char *dir, const char *name) {
+    char *path = xasprintf("%s/%s", dir, name);
     int err = fs_unlink(p->o->fs, path);
     free(path);
     return err == OE_NOTFOUND ? 0 : err;
+}
+
+/* `rm -r *` leaves the files whose names begin with a dot. These would make a new node miss the logs of the
+ * former one. */
+static int forget_former_node(struct plan *p, const char *dir) {
+    static const char *const lists_of_logs[] = {".ottla-manifest-0", ".ottla-manifest-1", ".ottla-boot"};
+    bool has_logs = false;
+    int err = fs_list(p->o->fs, dir, see_log, &has_logs);
+    if (!err) err = remove_file(p, dir, PROMISES_FILE);
+    for (size_t i = 0; i < sizeof lists_of_logs / sizeof *lists_of_logs && !err && !has_logs; i++)
+        err = remove_file(p, dir, lists_of_logs[i]);
+    return err;
 }
 
 static int stage_dir(struct plan *p, const char *dir) {
@@ -359,7 +372,7 @@ static int stage_dir(struct plan *p, const char *dir) {
     int err = make_path(o->fs, dir, &s->before);
     if (!err) err = check_unused(p, dir);
     if (err == OE_AGAIN) return fail_format(p, err, xasprintf("%s is in use by another process", dir));
-    if (!err) err = forget_promises(p, dir);
+    if (!err) err = forget_former_node(p, dir);
     if (!err) err = snapshot_write(o->fs, dir, "bootstrap.checkpoint", 0, &c, o->now_ms, false);
     if (!err && metadata && dynamic) err = write_voters(p, dir);
     return err ? fail_format(p, err, xasprintf("%s cannot be formatted: %s", dir, oerr_text(err))) : 0;

@@ -280,7 +280,7 @@ static int open_log(struct kraft *k, struct snapshot_id snapshot, int64_t *end, 
         *end = log_end_offset(k->log);
         k->starts_over = is_replaced || *end < snapshot.offset || k->start > snapshot.offset;
         k->found_end = is_replaced ? 0 : log_reached_offset(k->log);
-        k->lacks_files = log_may_lack_records(k->log) && !log_is_incomplete(k->log);
+        k->lacks_files = log_lacks_files(k->log);
         k->committed = log_high_watermark(k->log);
     }
     log_unlock(k->log);
@@ -321,6 +321,9 @@ static int take_batches(struct kraft *k, const uint8_t *bytes, size_t n) {
 
         int err = batches_walk(batch, size, k->codec, &v, &used);
         if (err) return err;
+
+        /* A high watermark within a batch is damaged, and would split a change. */
+        if (k->committed > k->end && k->committed <= batch_last_offset(batch)) k->committed = k->end;
         kraft_advance_end(k, batch);
         k->bytes_since_snapshot += (int64_t)size;
     }

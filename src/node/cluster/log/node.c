@@ -265,6 +265,7 @@ int kraft_settle(struct kraft *k, char **why) {
     if (k->settled) return 0;
     k->settled = true;
     int err = log_flush(k->log, kraft_wall_ms(k));
+    if (!err && k->needs_manifest) err = logdir_checkpoint(k->logdir);
     if (err) kraft_fail(k, err, "%s cannot be written: %s", k->dir, oerr_text(err));
     if (!err) err = kraft_remember_start(k);
     return err ? kraft_why(why, err, "%s", k->why ? k->why : k->dir) : 0;

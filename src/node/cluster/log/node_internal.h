@@ -76,10 +76,11 @@ struct kraft {
     /* vouch.c, remember.c */
     struct promises promises; /* as last written */
     struct promises_file promises_file;
-    bool starts_alone; /* as the only voter */
-    bool has_loss;     /* at the start, the log lacked records that it had had */
-    bool is_accepted;  /* an operator allows that */
-    int64_t remind_ms; /* when to say again that the node abstains; monotonic, or INT64_MAX */
+    bool starts_alone;   /* as the only voter */
+    bool needs_manifest; /* the directory's manifest does not list the log as it is now */
+    bool has_loss;       /* at the start, the log lacked records that it had had */
+    bool is_accepted;    /* an operator allows that */
+    int64_t remind_ms;   /* when to say again that the node abstains; monotonic, or INT64_MAX */
 
     /* repair.c */
     bool renews;       /* a snapshot is damaged */

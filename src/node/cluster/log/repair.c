@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/storage/repair/aside.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/repair/repair.h"
 
 enum { AGAIN_MS = 1000 };
@@ -55,6 +56,13 @@ int kraft_cut_log(struct kraft *k, char **why) {
     log_lock(k->log);
     int err = truncate_to_usable(k);
     ASSERT(err || log_end_offset(k->log) == k->end);
+
+    /* From here on the node's doubt stands for what is missing. A snapshot replaces the unchecked rest. */
+    if (!err && log_lacks_files(k->log)) {
+        k->needs_manifest = true;
+        k->renews = k->start < image_end(k->image);
+        err = log_note_caught_up(k->log);
+    }
     log_unlock(k->log);
     return err ? kraft_why(why, err, "%s cannot be cut at its damage: %s", k->dir, oerr_text(err)) : 0;
 }

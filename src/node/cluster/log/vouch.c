@@ -135,14 +135,15 @@ static struct raft_election choose_election(const struct kraft *k, const struct 
 
 /* ---- the log ---- */
 
-/* Formatting has made a new folder with only the first snapshot. What the checkpoints beside it say is about
- * a former log. */
+/* Formatting has made a new folder with only the first snapshot. What storage knows of its name is about a
+ * former log. */
 static void forget_former_log(struct kraft *k, const struct evidence *e) {
     bool has_never_run = e->promises_err == OE_NOTFOUND && e->state_err == OE_NOTFOUND;
-    if (!has_never_run || k->end > 0 || k->snapshots.n == 0 || k->found_end == 0) return;
+    if (!has_never_run || k->end > 0 || k->snapshots.n == 0) return;
 
+    k->starts_over |= k->found_end > 0;
     k->found_end = 0;
-    k->starts_over = true;
+    k->lacks_files = false;
 }
 
 /* How far the log had come, if that is beyond its usable part; otherwise zero. */
@@ -209,14 +210,13 @@ static int judge_only_voter(struct kraft *k, const struct evidence *e, struct ra
 }
 
 static enum raft_doubt_kind choose_doubt(const struct kraft *k, const struct evidence *e, bool has_loss) {
-    bool has_past = k->end > 0 || has_loss || e->promises_err == OE_CORRUPT || e->state_err == OE_CORRUPT;
+    bool has_past = k->end > 0 || has_loss || k->lacks_files || e->promises_err == OE_CORRUPT ||
+                    e->state_err == OE_CORRUPT;
     bool has_no_election = e->promises_err && e->state_err;
     if (k->promises.doubt == RAFT_DOUBT_ALL || (has_no_election && has_past) || e->is_log_ahead)
         return RAFT_DOUBT_ALL;
 
-    /* Without promises, nothing tells whether the files that storage misses have mattered. */
-    if (has_loss || e->promises_err == OE_CORRUPT || (e->promises_err && k->lacks_files))
-        return RAFT_DOUBT_LOG;
+    if (has_loss || e->promises_err == OE_CORRUPT || k->lacks_files) return RAFT_DOUBT_LOG;
     return e->promises_err && k->end == 0 ? RAFT_DOUBT_NEW : k->promises.doubt;
 }
 
@@ -238,6 +238,7 @@ int kraft_vouch(struct kraft *k, char **why) {
     k->starts_alone = is_alone(k, &e, has_loss);
     k->has_loss = has_loss;
     k->is_accepted = e.is_accepted;
+    k->needs_manifest = e.promises_err && k->own_logdir; /* a broker writes that of its own directories */
 
     bool may_doubt = !k->starts_alone && (k->o.controller || is_voter(k));
     p->doubt = may_doubt ? choose_doubt(k, &e, has_loss) : RAFT_DOUBT_NONE;
