@@ -240,7 +240,14 @@ def many_starts_without_a_free_byte() -> None:
 
 @case(seconds=300, needs=())
 def many_starts_without_a_free_inode() -> None:
-    with Disk(64, tmpfs=True, inodes=1000) as disk, node_on(disk) as node:
+    """Each partition gets more files when it is closed."""
+    with Disk(64, tmpfs=True, inodes=3000) as disk, node_on(disk) as node:
+        with connect(node) as c:
+            create(c, "wide", [[1]] * 100)
+            for partition in range(100):
+                await_produce(c, "wide", bytes(5 * KIB), partition)
+        wait_for(lambda: os.path.exists(f"{disk.at}/data/.ottla-reserve-500"), "spare inodes for them", PATIENCE)
+
         restart_while_full(disk, node, disk.fill_inodes)
 
 

@@ -104,7 +104,7 @@ def it_holds_the_only_replica() -> None:
 
             disk.freeze(False)
             await_produce(c, hanging, b"after")
-            equal(set(values(c, hanging)), {b"before", b"stuck", b"after"}, "the records")
+            equal([value for value in values(c, hanging) if value != b"stuck"], [b"before", b"after"], "the acknowledged records")
 
 
 @case(seconds=400, needs=())

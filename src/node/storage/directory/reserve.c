@@ -32,9 +32,9 @@
 #include "node/storage/directory/logdir_internal.h"
 
 enum { MARGIN_SHARE = 16, MARGIN_MAX = 256 << 20, MARGIN_INODES_MAX = 1024 };
-enum { RESERVE_SHARE = 8, RESERVE_BASE = 8 << 20, RESERVE_MAX = 256 << 20 };
-enum { BYTES_PER_LOG = 16 << 10, INODES_PER_LOG = 4 }; /* what a log may need when it is closed */
-enum { SPARES_BASE = 64, SPARES_MAX = 1024 };
+enum { BASE_SHARE = 8, RESERVE_BASE = 8 << 20, RESERVE_SHARE = 4, RESERVE_MAX = 256 << 20 };
+enum { BYTES_PER_LOG = 20 << 10, INODES_PER_LOG = 5 }; /* what a log may need when it is closed */
+enum { SPARES_BASE = 64, SPARES_MAX = 8192 };
 enum { FEW_INODES = 100000 }; /* no program takes more between two looks */
 enum { INODES_OF_NEW_LOG = 12 };
 enum { BLOCK = 4096, SLICE_MAX = 256 << 10 };
@@ -290,7 +290,8 @@ static void find_files(struct reserve *r) {
 static void choose_size(struct reserve *r, const struct disk_usage *u, int64_t logs) {
     /* In whole MiB, so that it does not change with every log. */
     int64_t for_logs = logs * BYTES_PER_LOG >> 20 << 20;
-    int64_t bytes = min_i64(min_i64(RESERVE_BASE + for_logs, RESERVE_MAX), u->total / RESERVE_SHARE);
+    int64_t base = min_i64(RESERVE_BASE, u->total / BASE_SHARE);
+    int64_t bytes = min_i64(min_i64(base + for_logs, RESERVE_MAX), u->total / RESERVE_SHARE);
     r->wanted_bytes = bytes / BLOCK * BLOCK;
 
     int64_t spares = min_i64(SPARES_BASE + logs * INODES_PER_LOG, SPARES_MAX);
@@ -305,6 +306,12 @@ static void refill(struct reserve *r, const struct disk_usage *u) {
 
     int64_t free_inodes = u->usable_inodes - SLACK_INODES;
     while (r->spares < r->wanted_spares && free_inodes-- > 0 && add_spare(r)) continue;
+}
+
+/* After logs were deleted. */
+static void shrink(struct reserve *r) {
+    if (r->bytes > r->wanted_bytes) resize_file(r, r->wanted_bytes);
+    while (r->spares > r->wanted_spares) remove_spare(r);
 }
 
 static bool release_inode(struct reserve *r, const struct space_need *need) {
@@ -368,6 +375,7 @@ void reserve_keep(struct logdir *d) {
     struct disk_usage usage = measure(r);
     if (r->keeper) {
         choose_size(r, &usage, logs);
+        shrink(r);
         refill(r, &usage);
         usage = measure(r);
     }
