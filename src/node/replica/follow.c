@@ -27,7 +27,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/rewinds.h"
 
-enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, RATE_MS = 1000 };
+enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, VERIFICATION_MS = 50, RATE_MS = 1000 };
 
 static bool still_follows(const struct follow *f) {
     const struct replica *p = f->replica;
@@ -146,9 +146,13 @@ static void mark_failed(struct follow *f, const char *doing, int err) {
                 f->link->leader, doing, oerr_text(err));
 }
 
-/* Is the replica in the ISR or the ELR? Then it may hold the only copy of committed records. With the log's
- * lock held. */
-static bool is_counted_on(const struct follow *f) { return f->replica->in_isr || f->replica->eligible; }
+/* Is the replica in the ISR or the ELR? Then it may hold the only copy of committed records, unless it is
+ * being rebuilt from the leader anyway. With the log's lock held. */
+static bool is_counted_on(const struct follow *f) {
+    const struct replica *p = f->replica;
+    bool is_rebuilt = log_lacks_files(p->log) && !log_must_rebuild(p->log);
+    return (p->in_isr || p->eligible) && !is_rebuilt;
+}
 
 /* With the log's lock held, the log open, and no flush running. R-226 */
 static int fetch_anew(struct follow *f, const char *why) {
@@ -443,7 +447,7 @@ static int apply_to_log(struct follow *f, const struct fetch_response_partition_
 /* With the log's lock held. R-226: the leader's log has been read again, as far as that was possible. */
 static int settle_doubt(struct follow *f, bool read_all) {
     if (read_all && !f->comparison.leader_lacks) {
-        f->replica->gaps_in_doubt = false;
+        purges_end_doubt(f->replica);
         return 0;
     }
 
@@ -482,7 +486,10 @@ static void handle_compared(struct follow *f, const struct fetch_response_partit
     int err = still_follows(f) ? compare_with_leader(f, r) : 0;
     log_unlock(log);
 
-    if (err == OE_INVALID || err == OE_UNVERIFIED)
+    if (!err) f->backoff_ms = 0;
+    if (err == OE_UNVERIFIED)
+        retry_after(f, VERIFICATION_MS); /* a longer pause could outlast the trust in what was verified */
+    else if (err == OE_INVALID)
         follow_back_off(f);
     else if (err)
         mark_failed(f, "comparing", err);

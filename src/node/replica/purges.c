@@ -12,6 +12,7 @@
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
 #include "node/storage/log.h"
+#include "node/storage/repair/loss.h"
 
 enum {
     FIRST_TOLD_ID = -2,  /* the producer id that stands for a count of 0; -1 means "no producer" */
@@ -29,7 +30,7 @@ int64_t purges_hold_from(const struct replica *p) {
     for (int32_t i = 0; p->leading && i < p->leading->n; i++) {
         const struct follower *f = &p->leading->followers[i];
         bool fetches = f->heard && atomic_load(&f->broker->epoch) >= 0 && now_ms - f->fetched_ms < HOLD_MS;
-        if (f->in_isr || !fetches) continue;
+        if (!fetches || (f->in_isr && f->end >= log_high_watermark(p->log))) continue;
 
         /* Below the purges' end a follower can only count them, so any purge would make it start over. */
         int64_t needs = f->end < p->purges.end ? 0 : f->end;
@@ -85,11 +86,16 @@ static int64_t find_gaps_end(const struct krecords *records, int64_t next, bool 
     return gaps_end;
 }
 
+void purges_end_doubt(struct replica *p) {
+    if (p->gaps_in_doubt) log_set_unconfirmed(p->log, false); /* a failure costs a new copy at most */
+    p->gaps_in_doubt = false;
+}
+
 void purges_begin_fetching(struct purge_evidence *e, struct replica *p, uint32_t link_losses) {
     if (!is_blank(p->log)) return;
 
     p->purges.end = 0;
-    p->gaps_in_doubt = false;
+    purges_end_doubt(p);
     *e = (struct purge_evidence){.first_copy = true,
                                  .began_ms = replicas_now(p->all),
                                  .cleanup_changes = atomic_load(&p->topic->cleanup_changes),
@@ -132,6 +138,8 @@ enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,
 
     enum gap_verdict verdict = GAPS_HARMLESS;
     if (!proven) verdict = told ? GAPS_HARMFUL : judge_by_time(e, p, link_losses);
+    if (verdict == GAPS_IN_DOUBT && !p->gaps_in_doubt && log_set_unconfirmed(p->log, true))
+        verdict = GAPS_HARMFUL; /* a restart would forget the doubt */
     if (verdict == GAPS_HARMFUL) return verdict;
 
     /* This replica may lead next, and then answers for the purges that it has copied. */

@@ -13,8 +13,8 @@
  *   does not tell    | the follower has copied all of its log from this leader, and either that took less than
  *   (Apache Kafka)   | delete.retention.ms, or a second reading shows that the leader still has all of it
  *
- * Nothing of this is on disk. A process assumes that its predecessor has purged everywhere in the log.
- * Records' timestamps are never used. All functions: with the log's lock held. */
+ * No evidence is on disk. A process assumes that its predecessor has purged everywhere in the log. Records'
+ * timestamps are never used. All functions: with the log's lock held. */
 #ifndef OTTLA_NODE_REPLICA_PURGES_H
 #define OTTLA_NODE_REPLICA_PURGES_H
 
@@ -66,6 +66,8 @@ enum gap_verdict {
 
 /* Before a fetch, with the log open. link_losses: how often the connection to the leader has ended. */
 void purges_begin_fetching(struct purge_evidence *e, struct replica *p, uint32_t link_losses);
+/* The second reading has shown that the leader still has all records of this log. */
+void purges_end_doubt(struct replica *p);
 /* May the records of this answer be appended at the log end? The log is open. Unless the verdict is
  * GAPS_HARMFUL, this also notes what they mean for the replica's own purges. */
 enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,

@@ -123,11 +123,11 @@ static int16_t serve_partition(struct replica *p, const struct serve_request *q,
     a->more = offset < end;
     if (!a->more || is_held_back(p, q)) return KERR_NONE;
 
-    /* No cleaner can have overtaken a follower that is counted on. That of a mirror may still be behind,
-     * after a comparison has made it cut its log. */
+    /* R-404 can make a follower cut committed records while it is counted on. No cleaner has overtaken it. */
+    bool was_mirror = p->mirror || era_of(p->leader_epoch);
     a->tells_purges = offset < a->high_watermark;
     a->purges = p->purges;
-    if (a->tells_purges && leading_counts_on(p, q->from.id)) a->purges.end = 0;
+    if (a->tells_purges && was_mirror && leading_counts_on(p, q->from.id)) a->purges.end = 0;
     return error_of(replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice));
 }
 

@@ -5,8 +5,9 @@
  *   3. The first was not truncated since the copy began; otherwise the copy starts again. For what an earlier
  *      run has copied, the leader epochs tell: an offset and its epoch identify one record (KIP-101).
  *   4. The first was not cleaned since then. Otherwise a copied record could miss the tombstone, or the end
- *      of its transaction, that follows it (LogManager.abortAndPauseCleaning). A run that did not know of the
- *      copy, because its disk was away, may have cleaned the log: then the copy starts again.
+ *      of its transaction, that follows it (LogManager.abortAndPauseCleaning). An earlier run may have cleaned
+ *      the log while the copy's disk was away, or fetched it anew from a leader that has (R-226). Nothing
+ *      shows that, so the copy of a compacted log starts again in each run.
  *
  * Then the directories are renamed, the new one first: at every moment one of the two is complete on the disk
  * under the log's name. */
@@ -72,7 +73,7 @@ static int read_slice(struct log_slice *s, uint8_t **bytes) {
  * cleaned away that deletes some of it. [its lock; it is open] */
 static bool agrees(const struct log *l, int64_t end, int32_t epoch) {
     ASSERT(l->open && log_is_locked(l));
-    if (l->clean_point > end) return false;
+    if (l->config->cleanup_compact || l->clean_point > end) return false;
     return epoch >= 0 && end <= l->end && log_epoch_for_offset(l, end - 1) == epoch;
 }
 

@@ -22,7 +22,8 @@ struct logdir;
  * directory already. OE_INVALID: its name would be too long (log_move_name_fits). */
 int log_move_begin(struct log *l, struct logdir *to, struct log_config *own, struct log **future);
 /* Continues a future log that an earlier run has left, with the same topic id and in another directory. Both
- * directories must be whole (logdir_is_whole). Its content is kept if the first log agrees about its end. */
+ * directories must be whole (logdir_is_whole). Its content is kept if the first log agrees about its end, and
+ * is not compacted. */
 void log_move_resume(struct log *l, struct log *future, struct log_config *own);
 /* Can a log be moved whose topic has a name of this length? The directory's name may have 255 bytes. */
 bool log_move_name_fits(size_t topic_len, int32_t partition);

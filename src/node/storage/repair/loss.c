@@ -128,6 +128,15 @@ void loss_load(struct log *l) {
     write_marks_note_lack(l);
 }
 
+int log_set_unconfirmed(struct log *l, bool unconfirmed) {
+    char path[MARK_PATH];
+    ASSERT(log_is_locked(l));
+    if (l->lacks_files || !l->on_disk) return 0;
+
+    mark_path(l, LACKS_FILE, path);
+    return unconfirmed ? fs_write_atomic(log_fs(l), path, "", 0) : fs_unlink(log_fs(l), path);
+}
+
 int log_note_caught_up(struct log *l) {
     char path[MARK_PATH];
     ASSERT(log_is_locked(l));

@@ -680,6 +680,7 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     struct log *l = r->log;
     if ((!r->batches.len && !is_last_piece(r)) || !strbuf_ok(&r->batches)) return OE_AGAIN;
     if (r->lacks_markers) return OE_AGAIN;
+    bool is_other_size = r->batches.len + bytes_left(r) != r->range.size;
 
     log_lock(l);
     int err = find_range(r) < 0 || put_lost_aside(r, now_ms) ? OE_AGAIN : write_piece(r, now_ms);
@@ -695,6 +696,15 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     if (!err && r->has_records)
         LOG_WARN("storage", "%s: offsets %lld to %lld are repaired from %s", l->name, (long long)r->first,
                  (long long)r->next - 1, source);
+
+    /* If one of the two cleaners was behind by more than delete.retention.ms, the copy may lack a tombstone
+     * that older records here need, or have a record whose tombstone is gone here. */
+    if (!err && r->has_records && r->compacted && is_other_size && l->replicated)
+        LOG_WARN(
+            "storage",
+            "%s: that copy may be compacted differently; `ottla log scrub` shows whether a deleted key has "
+            "come back",
+            l->name);
     return err;
 }
 

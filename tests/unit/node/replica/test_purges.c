@@ -203,6 +203,22 @@ static void a_slow_copy_starts_over_if_not(void **state) {
     assert_caught_up(w, 1, false, 1);
 }
 
+/* The rest of the leader's log has no gap that would raise the doubt again. */
+static void a_restart_does_not_end_the_doubt(void **state) {
+    struct world *w = *state;
+    w->hides_purges = true;
+    begin_first_copy(w);
+    w->now_ms += RETENTION_MS;
+    purge(w, "a");
+    while (end_at(w, 3) < end_at(w, 1)) assert_true(fetch_by(w, 3, NULL));
+    assert_true(has_offset(w, 3, 0));
+
+    stop(w, 3, true);
+    start(w, 3);
+    follow_leader(w, 3);
+    assert_caught_up(w, 1, false, 1);
+}
+
 static void a_changed_retention_voids_the_time(void **state) {
     struct world *w = *state;
     struct peer *follower = &w->peers[2];
@@ -244,6 +260,7 @@ int main(void) {
         TEST(a_quick_copy_needs_no_word_of_the_leader),
         TEST(a_slow_copy_is_kept_if_the_leader_still_has_it),
         TEST(a_slow_copy_starts_over_if_not),
+        TEST(a_restart_does_not_end_the_doubt),
         TEST(a_changed_retention_voids_the_time),
         TEST(a_cut_of_cleaned_records_starts_over),
     };

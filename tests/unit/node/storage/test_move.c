@@ -329,6 +329,23 @@ static void the_next_run_goes_on(void **state) {
     }
 }
 
+/* A follower may have fetched it anew since, from a leader that has removed tombstones. */
+static void the_next_run_copies_a_compacted_log_again(void **state) {
+    struct env e;
+    struct log *f;
+    int64_t moved;
+    begin(&e, 7);
+    assert_int_equal(append(&e, 20), 0);
+    assert_int_equal(log_move_begin(e.l, e.b, &e.own, &f), 0);
+    for (int i = 0; i < 7; i++) assert_int_equal(log_move_some(e.l, f, 1, e.codec, e.now, &moved), 0);
+    e.config.cleanup_compact = true;
+    f = next_run(&e, f, true);
+    assert_int_equal(log_move_some(e.l, f, 1, e.codec, e.now, &moved), 0);
+    assert_int_equal(log_end_offset(f), 1);
+    go_on_to_the_end(&e, f);
+    end(&e);
+}
+
 /* A run without the copy's disk has cleaned the log. The copy has records whose tombstones are gone. */
 static void the_next_run_sees_a_cleaned_log(void **state) {
     struct env e;
@@ -553,6 +570,7 @@ int main(void) {
                                        cmocka_unit_test(the_next_run_goes_on),
                                        cmocka_unit_test(the_next_run_sees_another_history),
                                        cmocka_unit_test(the_next_run_sees_a_cleaned_log),
+                                       cmocka_unit_test(the_next_run_copies_a_compacted_log_again),
                                        cmocka_unit_test(power_is_cut_at_every_point),
                                        cmocka_unit_test(it_is_killed_at_every_point),
                                        cmocka_unit_test(every_write_fails),
