@@ -1,4 +1,5 @@
 """Commands for clusters, with several ottla nodes: what operators do by docs/operations.md."""
+import glob
 import json
 import os
 import re
@@ -192,6 +193,10 @@ def what_does_not_work():
         equal(nodes.json("cluster", "elect", "--unclean", "pair:0")["elected"], 1, "elected")
         equal(nodes.ottla("consume", "pair", "-e"), "", "what node 1 has of it")
         nodes.start(2)
+
+        # Node 2 reports the record as lost if it had saved its high watermark before the kill.
+        for file in wait_for(lambda: glob.glob(f"{nodes.nodes[2].data}/.ottla-*-pair.log"), "node 2 to put the record aside"):
+            os.remove(file)
         nodes.healthy()
         nodes.ottla("cluster", "elect")
         equal([(s["leads"], s["preferred"]) for s in nodes.json("cluster", "leaders") if s["leads"] != s["preferred"]], [], "leaders")

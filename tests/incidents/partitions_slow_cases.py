@@ -1,5 +1,6 @@
 """Incidents of partitions, replicas and disks. lib/incidents.py has the frame."""
 
+import glob
 import json
 import os
 from typing import Any
@@ -63,6 +64,11 @@ def the_last_replica_in_sync_is_lost() -> None:
         scene.nodes.complete(PATIENCE)
         scene.shell(last_resort(scene.all_name("PartitionOffline", topic="pair")))
         scene.follow(scene.all_name("NodeDown", node=2))
+
+        # Broker 2 reports the records as lost if it had saved its high watermark before the kill.
+        scene.nodes.in_sync(scene.nodes[1], "pair", 2)
+        for file in glob.glob(f"{scene.nodes[2].data}/.ottla-dropped-*"):
+            os.remove(file)
         scene.all_clear("UncleanElection")
 
         scene.follow(scene.all_name("UncleanElection", why=("topic", "pair"), topic="pair"))
