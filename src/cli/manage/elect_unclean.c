@@ -302,27 +302,39 @@ static void show(const struct cli *c, const struct election *e, struct json *j) 
 
 /* ---- the command ---- */
 
+static bool lacks_records(const struct election *e) {
+    return e->leader && e->leader->state != SUMMARY_INTACT;
+}
+
+/* An only replica can be named the leader, and refuse to lead. */
+static bool is_needed(const struct election *e) {
+    return e->replicas.n > 0 && (e->replicas.leader < 0 || lacks_records(e));
+}
+
+static int run_dry(const struct cli *c, struct election *e, const struct move_to *at, struct json *j) {
+    if (choose(e, at)) return ADMIN_FAILED;
+    if (!e->replicas.n && e->replicas.leader < 0) return admin_fail(e->admin, "%s does not exist", e->name);
+    if (is_needed(e)) show(c, e, j);
+    return 0;
+}
+
 static int run_election(const struct cli *c, struct election *e, const struct move_to *at, struct json *j) {
-    int status = choose(e, at);
-    if (status) return status;
+    /* A replica that has just found its loss gives up the leadership meanwhile. */
+    int status;
+    do {
+        if (choose(e, at)) return ADMIN_FAILED;
+        status = lacks_records(e) ? accept_loss(e) : 0;
+    } while (status == REPLICA_LOGS_OUTDATED && may_try_again(e));
+    if (status == REPLICA_LOGS_OUTDATED)
+        status = admin_fail(e->admin, "%s: its leader keeps changing, so no loss was accepted", e->name);
 
-    /* An only replica can be named the leader, and refuse to lead. */
-    bool lacks_records = e->leader && e->leader->state != SUMMARY_INTACT;
-    bool is_needed = e->replicas.n > 0 && (e->replicas.leader < 0 || lacks_records);
-    if (cli_has(c, "dry-run")) {
-        if (is_needed) show(c, e, j);
-        if (!e->replicas.n && e->replicas.leader < 0)
-            return admin_fail(e->admin, "%s does not exist", e->name);
-        return 0;
-    }
-
-    if (lacks_records) status = accept_loss(e);
-    if (!status)
-        status = is_needed ? elect_best(e) : request_election(e); /* the controller has the last word */
+    /* Even if no election seems needed, the controller has the last word. */
+    bool was_needed = is_needed(e);
+    if (!status) status = was_needed ? elect_best(e) : request_election(e);
     if (!status && e->is_elected) status = learn_leader(e);
 
     if (!e->is_elected) e->leader = NULL;
-    if (is_needed) show(c, e, j);
+    if (was_needed) show(c, e, j);
     return status;
 }
 
@@ -341,7 +353,7 @@ int cluster_elect_unclean(const struct cli *c, const struct admin *a, const stru
             .admin = &brief,
             .name = arena_printf(&brief.arena, "%.*s:%d", v[i].topic.len, v[i].topic.s, v[i].partition),
             .deadline_ms = clock_mono_ms() + a->timeout_ms};
-        int status = run_election(c, &e, &v[i], &j);
+        int status = cli_has(c, "dry-run") ? run_dry(c, &e, &v[i], &j) : run_election(c, &e, &v[i], &j);
         elected += e.is_elected;
         arena_free(&brief.arena);
 

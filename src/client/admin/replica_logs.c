@@ -149,7 +149,6 @@ int replica_logs_accept_loss(struct admin *a, const struct replica_logs *of, int
     const char *name = arena_printf(&a->arena, "%.*s:%d", of->topic.len, of->topic.s, of->partition);
     if (code == KERR_ELECTION_NOT_NEEDED || code == KERR_FENCED_LEADER_EPOCH ||
         code == KERR_UNKNOWN_LEADER_EPOCH)
-        return admin_fail(
-            a, "%s: its leader has just changed, so no loss was accepted. Run the command again", name);
+        return REPLICA_LOGS_OUTDATED;
     return code ? admin_reject(a, name, code, KSTR_NULL) : 0;
 }

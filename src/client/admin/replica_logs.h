@@ -31,8 +31,9 @@ struct replica_logs {
 int replica_logs_ask(struct admin *a, struct kstr topic, int32_t partition, struct replica_logs *out);
 /* The partition's leader as some broker knows it; -1: it has none, or does not exist. 0 or ADMIN_FAILED. */
 int replica_logs_ask_leader(struct admin *a, const struct replica_logs *of, int32_t *leader);
-/* Makes what is left of that broker's log the whole log (R-167); that may outlast this call. 0 or
- * ADMIN_FAILED. */
+/* Makes what is left of that broker's log the whole log (R-167); that may outlast this call. 0,
+ * ADMIN_FAILED, or, without a line, REPLICA_LOGS_OUTDATED: the leader has changed since `of` was asked. */
+enum { REPLICA_LOGS_OUTDATED = 3 };
 int replica_logs_accept_loss(struct admin *a, const struct replica_logs *of, int32_t broker);
 
 #endif
