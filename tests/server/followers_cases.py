@@ -189,7 +189,7 @@ def a_short_absence_costs_no_new_copy():
         clean_until(nodes[1], lambda: replaced not in [at for at, _, _ in read(nodes[1])], "a gap after the replica's end")
         nodes[3].start()
         await_isr(nodes[1], [1, 2, 3])
-        check(not nodes[3].says(REBUILDS), "the log was fetched anew")
+        check(not nodes[3].says(REBUILDS), "the log was fetched again")
 
 
 def slow_first_copy(nodes):
@@ -217,7 +217,7 @@ def the_leader_keeps_tombstones_for_a_slow_first_copy():
         slow_first_copy(nodes)
         clean_until(nodes[1], lambda: not any(b"deleted" in raw for raw in stored(nodes[2])), "broker 2 to purge the tombstone")
         finish_first_copy(nodes)
-        check(not nodes[3].says(REBUILDS), "the log was fetched anew")
+        check(not nodes[3].says(REBUILDS), "the log was fetched again")
 
 
 @case(needs=("java",), seconds=240)

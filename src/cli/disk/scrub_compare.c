@@ -348,7 +348,7 @@ void print_comparison(struct admin *a, const struct cluster_comparison *c) {
     if (differing)
         puts("  → nothing was changed. See with `ottla log dump` which replica is wrong. Stop its broker, "
              "move "
-             "the partition's folder out of the log directory, and start it: the replica is fetched anew");
+             "the partition's folder out of the log directory, and start it: the replica is fetched again");
 }
 
 static void write_replicas(struct json *j, const char *name, const struct cluster_comparison *c,

@@ -212,6 +212,15 @@ void comparison_begin_all(struct comparison *c, const struct log *log) {
         .epoch = c->epoch, .kind = COMPARES_ALL, .running = true, .offset = start, .agreed = start};
 }
 
+void comparison_begin_cut(struct comparison *c, const struct log *log, int64_t offset) {
+    int64_t start = log_local_start_offset(log);
+    c->kind = COMPARES_CUT;
+    c->running = true;
+    c->done = false;
+    c->cut_to = offset;
+    c->offset = c->agreed = offset > start ? offset : start;
+}
+
 /* Has the log a record from offset `next` on that these batches lack? They are whole, and follow that offset
  * in the leader's log. In doubt it has. */
 static bool has_more_records(struct log *log, int64_t next, const uint8_t *bytes, size_t len) {

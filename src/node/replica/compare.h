@@ -1,10 +1,10 @@
-/* Finds where a log differs from another copy of its partition: by epochs (R-220), and by batches (R-227, R-404).
+/* Finds where a log differs from another copy of its partition: by epochs (R-220), and by batches.
  *
  * Epochs suffice where each has had one writer that never took a record back. A mirror's epochs are its
  * source's, and a source that loses its tail may go on in the same epoch. Then two replicas of the mirror can
- * hold other records at the same offsets and in the same epoch, and only the batches show it. The same is true
- * of any partition whose leader has lost some of its epochs, so a follower compares before it joins the ISR
- * (R-227).
+ * hold other records at the same offsets and in the same epoch, and only the batches show it (R-404). The
+ * same is true of any partition whose leader has lost some of its epochs, so a follower compares before it
+ * joins the ISR (R-227).
  *
  * With the log's lock held, and the log open. */
 #ifndef OTTLA_NODE_REPLICA_COMPARE_H
@@ -50,6 +50,7 @@ enum history compare_history(struct log *log, const uint8_t *bytes, size_t len);
 enum comparison_kind {
     COMPARES_TO_JOIN, /* the last batches */
     COMPARES_MIRROR,  /* from below the high watermark on */
+    COMPARES_CUT,     /* does the leader really lack the committed records that its epochs exclude? */
     COMPARES_ALL      /* does the leader still have every record of this log? */
 };
 
@@ -61,6 +62,7 @@ struct comparison {
     int round;         /* how often it has cut the log */
     int64_t offset;    /* where the next fetch begins */
     int64_t agreed;    /* below this, the leader has confirmed what was compared */
+    int64_t cut_to;    /* COMPARES_CUT: where the epochs have the log cut */
 };
 
 /* Begins a round if the follower has not compared its log in this epoch, and must. Returns c->running. The
@@ -68,6 +70,8 @@ struct comparison {
 bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch);
 /* Begins a comparison of the kind COMPARES_ALL. The log is not empty. */
 void comparison_begin_all(struct comparison *c, const struct log *log);
+/* Begins a comparison of the kind COMPARES_CUT, for a cut at this offset. */
+void comparison_begin_cut(struct comparison *c, const struct log *log, int64_t offset);
 /* Takes the leader's batches; leader_start is the first offset that it can send. Sets *cut to where the log
  * must be cut, or to -1. Errors as compare_batches. */
 int comparison_take(struct comparison *c, const struct replica *p, const uint8_t *bytes, size_t len,

@@ -135,7 +135,8 @@ static void find_position(struct follow *f) {
 
     f->offset = f->comparison.offset;
     f->log_start = FOLLOWER_COMPARES;
-    f->last_epoch = log_is_open(log) ? log_epoch_for_offset(log, f->offset - 1) : -1;
+    bool asks_epochs = log_is_open(log) && f->comparison.kind != COMPARES_CUT;
+    f->last_epoch = asks_epochs ? log_epoch_for_offset(log, f->offset - 1) : -1;
 }
 
 static void mark_failed(struct follow *f, const char *doing, int err) {
@@ -155,7 +156,7 @@ static bool is_counted_on(const struct follow *f) {
 }
 
 /* With the log's lock held, the log open, and no flush running. R-226 */
-static int fetch_anew(struct follow *f, const char *why) {
+static int fetch_again(struct follow *f, const char *why) {
     struct log *log = f->replica->log;
     int64_t now_ms = loop_wall(f->fetcher->loop);
     ASSERT(still_follows(f) && !is_counted_on(f));
@@ -175,7 +176,7 @@ static int open_log(struct follow *f, int64_t now_ms) {
 
     /* Only the leader from which the log was copied could have removed the doubt. */
     if (!err && f->replica->gaps_in_doubt && !f->evidence.first_copy && !is_counted_on(f))
-        err = fetch_anew(f, "its copy may lack tombstones or transaction markers");
+        err = fetch_again(f, "its copy may lack tombstones or transaction markers");
 
     /* Without epochs the leader cannot find a divergence, so only what is committed stays. */
     if (!err && log_latest_epoch(log) < 0 && log_end_offset(log) > log_high_watermark(log)) {
@@ -279,8 +280,9 @@ static bool cut_may_lose_keys(const struct follow *f, int64_t to) {
     return (f->out_of_sync && log_config(log)->cleanup_compact) || log_cut_may_lose_keys(log, to);
 }
 
-/* With the log's lock held. */
-static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, const char *why) {
+/* With the log's lock held. What is cut below `confirmed` is no loss, because the leader has it. */
+static int truncate_confirmed(struct follow *f, int64_t to, int64_t confirmed, int64_t leader_start,
+                              const char *why) {
     struct log *log = f->replica->log;
     int64_t now_ms = loop_wall(f->fetcher->loop);
     ASSERT(still_follows(f) && to <= log_end_offset(log));
@@ -291,13 +293,15 @@ static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, cons
     bool loses_keys = cuts && !realigns && !is_counted_on(f) && log_cut_may_lose_keys(log, to);
     if (realigns || (cuts && f->comparison.running)) to = compare_cut_offset(log, to);
 
-    err = save_tail(f, to, cuts_committed(f, to), why);
+    int64_t lost_from = confirmed > to ? confirmed : to;
+    bool is_loss = cuts_committed(f, lost_from);
+    err = save_tail(f, is_loss ? lost_from : to, is_loss, why);
     if (err) return err;
     if (cuts)
         LOG_INFO("replica", "%s: truncated from offset %lld to %lld: %s", log_name(log),
                  (long long)log_end_offset(log), (long long)to, why);
 
-    if (loses_keys) return fetch_anew(f, "the records that it cuts may have replaced older ones");
+    if (loses_keys) return fetch_again(f, "the records that it cuts may have replaced older ones");
     if (realigns && cut_may_lose_keys(f, to)) to = log_start_offset(log);
 
     /* Below the cut, the log may still differ within an epoch. */
@@ -309,6 +313,10 @@ static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, cons
     /* Nothing is left, and the leader has started over further back: begin as a new replica does. */
     bool lacks_beginning = realigns && to <= log_start_offset(log) && leader_start < to;
     return lacks_beginning ? log_truncate_fully(log, 0, now_ms) : log_truncate_to(log, to, now_ms);
+}
+
+static int truncate_log(struct follow *f, int64_t to, int64_t leader_start, const char *why) {
+    return truncate_confirmed(f, to, 0, leader_start, why);
 }
 
 /* ---- records ---- */
@@ -374,6 +382,12 @@ static bool may_truncate(const struct log *log, const struct fetch_response_part
     return r->diverging_epoch.epoch >= 0 || log_end_offset(log) == log_start_offset(log);
 }
 
+/* With the log's lock held. A comparison of the kind COMPARES_CUT has come to its end. */
+static int make_compared_cut(struct follow *f, int64_t leader_start) {
+    const struct comparison *c = &f->comparison;
+    return truncate_confirmed(f, c->cut_to, c->agreed, leader_start, "the leader's log diverges there");
+}
+
 /* With the log's lock held. */
 static int truncate_at_divergence(struct follow *f, const struct fetch_response_partition_data *r) {
     int64_t end_offset = r->diverging_epoch.end_offset;
@@ -382,7 +396,16 @@ static int truncate_at_divergence(struct follow *f, const struct fetch_response_
     /* An idle log may have been closed in the meantime. */
     int err = replica_open(f->replica, loop_wall(f->fetcher->loop));
     if (err) return err;
+    struct comparison *c = &f->comparison;
+    if (c->running && c->kind == COMPARES_CUT) return make_compared_cut(f, r->log_start_offset);
+
+    /* R-228. Epochs may be wrong on either side, so only batches show that committed records are lost. Apache
+     * Kafka is not asked: it would count that fetch, and take this replica into the ISR. */
     int64_t to = compare_epochs(f->replica->log, r->diverging_epoch.epoch, end_offset);
+    if (f->link->can_wake && cuts_committed(f, to)) {
+        comparison_begin_cut(c, f->replica->log, to);
+        return 0;
+    }
     return truncate_log(f, to, r->log_start_offset, "the leader's log diverges there");
 }
 
@@ -406,7 +429,7 @@ static int handle_missed_purge(struct follow *f, const char *why) {
     struct log *log = f->replica->log;
     log_await_flush(log); /* */
     if (!still_follows(f)) return OE_INVALID;
-    if (!is_counted_on(f)) return fetch_anew(f, why);
+    if (!is_counted_on(f)) return fetch_again(f, why);
 
     LOG_LIMITED(LOG_WARN, "replica",
                 "%s: may have missed tombstones, and waits until the metadata has it out of the ISR and ELR",
@@ -466,6 +489,8 @@ static int compare_with_leader(struct follow *f, const struct fetch_response_par
     struct comparison *c = &f->comparison;
     if (!err) err = comparison_take(c, f->replica, r->records.p, len, r->log_start_offset, &cut);
     if (err) return err == OE_MALFORMED ? OE_INVALID : err;
+    if (c->kind == COMPARES_CUT)
+        return cut >= 0 || !c->running ? make_compared_cut(f, r->log_start_offset) : 0;
     if (c->leader_lacks) return settle_doubt(f, false);
     if (cut >= 0) return truncate_log(f, cut, r->log_start_offset, "the leader has other records there");
 
@@ -609,7 +634,9 @@ static int fit_to_leader(struct follow *f, int64_t now_ms) {
     int64_t end = log_end_offset(log);
 
     int64_t impossible = find_impossible_batch(f, now_ms);
-    if (impossible >= 0) return truncate_log(f, impossible, f->leader_start, "its leader epoch is damaged");
+    if (impossible >= 0)
+        return truncate_confirmed(f, impossible, f->leader_end, f->leader_start,
+                                  "its leader epoch is damaged");
     if (f->leader_end < end)
         return truncate_log(f, f->leader_end, f->leader_start, "the leader's log ends there");
     if (f->leader_start <= end) return 0;

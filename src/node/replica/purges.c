@@ -2,7 +2,8 @@
  *
  * Why time is evidence for a first copy: a tombstone gets its delete horizon in the cleaning that removes the
  * records which it deletes. The follower has got such a record from the same leader after its copy began, so
- * the horizon lies at least delete.retention.ms after that. The same holds for a marker and its transaction. */
+ * the horizon lies at least delete.retention.ms after that. The same holds for a marker and its
+ * transaction. */
 #include "node/replica/purges.h"
 
 #include <stdatomic.h>

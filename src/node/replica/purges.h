@@ -6,11 +6,11 @@
  * that the gap hides no such purge. Otherwise it starts over.
  *
  *   leader           | the gap is harmless if
- *   -----------------+----------------------------------------------------------------------------------------
+ *   -----------------+--------------------------------------------------------------------------------------
  *   any              | the follower's log is empty
  *   tells its purges | none was at or above the follower's end, or none has happened since the last answer
  *                    | that was harmless
- *   does not tell    | the follower has copied all of its log from this leader, and either that took less than
+ *   does not tell    | the follower has copied all of its log from this leader, and that took less than
  *   (Apache Kafka)   | delete.retention.ms, or a second reading shows that the leader still has all of it
  *
  * No evidence is on disk. A process assumes that its predecessor has purged everywhere in the log. Records'

@@ -37,7 +37,7 @@ struct clean_options {
      * written; may sleep. Both may be NULL. */
     bool (*stop)(void *owner);
     void (*moved)(void *owner, int64_t bytes);
-    /* Both with the log's lock held; they may be NULL. keep_from: returns the offset from which tombstones and
+    /* Both with the log's lock held; they may be NULL. keep_from: the offset from which tombstones and
      * markers stay, whatever their delete horizon. purged: some have just been removed, all below `end`. */
     int64_t (*keep_from)(void *owner);
     void (*purged)(void *owner, int64_t end);

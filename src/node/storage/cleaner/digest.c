@@ -280,7 +280,7 @@ static int find_slice(struct digesting *d, struct log_slice *slice) {
     return err;
 }
 
-/* 1: the pass goes on, or has begun anew. 0: it has reached its end. Or an error. */
+/* 1: the pass goes on, or has begun again. 0: it has reached its end. Or an error. */
 static int take_batches(struct digesting *d, const uint8_t *bytes, size_t len) {
     int64_t size, began_at = d->next;
 

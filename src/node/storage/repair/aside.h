@@ -9,7 +9,7 @@
  * after two weeks. Cut bytes also go, the oldest first, when a directory has more than 1 GiB or 10,000 files
  * of them, and take at most a quarter of the free space.
  *
- * A file of lost or dropped bytes is also the record of the loss: it is reported as long as the file exists. */
+ * A file of lost or dropped bytes is also the record of the loss: it is reported while the file exists. */
 #ifndef OTTLA_NODE_STORAGE_ASIDE_H
 #define OTTLA_NODE_STORAGE_ASIDE_H
 
@@ -23,8 +23,8 @@
  * the node's log. A failure is logged, and stops nothing. [locked], and the log is open. */
 void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
 
-/* The same for a truncation below the high watermark, without any limit, and reports the loss of the committed
- * records. After an error, which is logged, the log must not be truncated. OE_NOSPC: the disk lacks the room.
+/* The same for a truncation below the high watermark, without any limit, and reports the committed records
+ * as lost. After an error, which is logged, the log must not be truncated. OE_NOSPC: the disk lacks the room.
  * [locked], and the log is open. */
 int log_put_committed_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
 

@@ -31,8 +31,8 @@ int64_t log_reached_offset(const struct log *l);
 int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms);
 /* Ends the rebuilding, if the log has come far enough. [free] */
 int log_end_rebuild(struct log *l, int64_t now_ms);
-/* From now on, or no longer: if the log is opened again, it lacks files. For a copy that this process has yet to
- * confirm (node/replica/purges.h). [locked] */
+/* From now on, or no longer: if the log is opened again, it lacks files. For a copy that this process has
+ * yet to confirm (node/replica/purges.h). [locked] */
 int log_set_unconfirmed(struct log *l, bool unconfirmed);
 /* The log has all records again, and they are flushed. [locked] */
 int log_note_caught_up(struct log *l);

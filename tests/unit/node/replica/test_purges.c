@@ -1,9 +1,10 @@
-/* No replica misses a tombstone, and none fetches its log anew without a reason: R-226. Each batch has a
+/* No replica misses a tombstone, and none fetches its log again without a reason: R-226. Each batch has a
  * segment of its own, so a fetch brings one batch. */
 #include "world.h"
 
 #include "node/storage/cleaner/cleaner.h"
 #include "node/storage/log_internal.h"
+#include "node/storage/repair/aside.h"
 
 enum { RETENTION_MS = 1000 };
 
@@ -248,6 +249,28 @@ static void a_cut_of_cleaned_records_starts_over(void **state) {
     assert_true(has_offset(w, 1, 0));
 }
 
+static void count_loss(void *count, const struct lost_records *lost) { ++*(int *)count; }
+
+/* Node 3 is told that its log diverges at offset 1, but the leader has the same batches there. */
+static void wrong_epochs_report_no_loss(void **state) {
+    struct world *w = *state;
+    int losses = 0;
+    begin_first_copy(w);
+    put(w, "c", "1");
+    fetch_all(w, 3);
+    assert_int_equal(mark_at(w, 3), 3);
+
+    struct follow *f = w->peers[2].follow;
+    f->link->can_wake = true; /* the leader is ottla */
+    take_served(w, f, &(struct serve_answer){.diverging_epoch = 0, .diverging_end = 1});
+    fetch_all(w, 3);
+    assert_true(truncations(w, 3) > 0);
+    assert_int_equal(end_at(w, 3), 3);
+
+    logdir_each_loss(w->peers[2].dir, count_loss, &losses);
+    assert_int_equal(losses, 0);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void) {
@@ -263,6 +286,7 @@ int main(void) {
         TEST(a_restart_does_not_end_the_doubt),
         TEST(a_changed_retention_voids_the_time),
         TEST(a_cut_of_cleaned_records_starts_over),
+        TEST(wrong_epochs_report_no_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -329,7 +329,7 @@ static void the_next_run_goes_on(void **state) {
     }
 }
 
-/* A follower may have fetched it anew since, from a leader that has removed tombstones. */
+/* A follower may have fetched it again since, from a leader that has removed tombstones. */
 static void the_next_run_copies_a_compacted_log_again(void **state) {
     struct env e;
     struct log *f;
