@@ -6,9 +6,9 @@
  * follows a write:
  *   1. the batches are in the .log
  *   2. aborted transactions are in the .txnindex, and its sum is in the checksums
- *   3. epochs are in Kafka's file or its note (epochs.h); in the checksums even before the write
- *   4. entries of the time index, then of the offset index, are in their files
- *   5. perhaps the checksums cover the batches, and there is a producer snapshot
+ *   3. entries of the time index, then of the offset index, are in their files
+ *   4. perhaps the checksums cover the batches, and there is a producer snapshot
+ * A new leader epoch is in the checksums even before step 1.
  *
  * So every batch that the offset index on disk names is in the log, and everything after its last entry is
  * found by reading the tail.
@@ -306,8 +306,8 @@ int log_flush_index(struct log *l, struct segment *s) {
     char dir[LOG_PATH];
     log_path(l, dir);
 
-    /* Epochs first (step 3): recovery does not look for them before the last index entry. */
-    int err = epochs_note(&l->open->epochs, log_fs(l), dir);
+    /* Whoever reads Kafka's file finds new epochs in the batches, but not that one was taken back. */
+    int err = l->open->epochs.taken ? epochs_note(&l->open->epochs, log_fs(l), dir) : 0;
     if (err) return err;
 
     if (!s || !s->files || !s->files->indexed) return 0;
@@ -347,7 +347,7 @@ static int save_producers(struct log *l, bool due) {
     return err;
 }
 
-/* Steps 3 to 5, often enough to bound what a recovery must read. */
+/* Steps 3 and 4, often enough to bound what a recovery must read. */
 static int persist_if_due(struct log *l, size_t bytes, int64_t batches) {
     struct log_open *o = l->open;
     o->unpersisted += (int64_t)bytes;
@@ -474,13 +474,8 @@ int log_write_queue(struct log *l, int64_t now_ms) {
     return 0;
 }
 
-/* The records below `end` are about to be queued. Their epoch is saved first, so that it proves theirs. With
- * other replicas it is noted too, for a process that cannot use the checksums (log_set_replicated). */
-static int note_new_epoch(struct log *l, int64_t end) {
-    int err = l->open->epochs.saved ? 0 : checksums_save(l);
-    if (err || epochs_are_noted(&l->open->epochs, end) || !l->replicated) return err;
-    return log_flush_index(l, NULL);
-}
+/* Records are about to be queued. Their epoch is saved first, so that it proves theirs. */
+static int save_new_epoch(struct log *l) { return l->open->epochs.saved ? 0 : checksums_save(l); }
 
 /* ---- append as leader ---- */
 
@@ -656,8 +651,8 @@ int log_append(struct log *l, const struct log_append_args *args, struct log_app
     if (err) return io_fault(l, result, err, "rolling");
     ASSERT(v.offset == o->next_offset && v.next_offset > v.offset);
     epochs_assign(&o->epochs, args->leader_epoch, v.offset);
-    err = note_new_epoch(l, v.next_offset);
-    if (err) return io_fault(l, result, err, "noting epochs");
+    err = save_new_epoch(l);
+    if (err) return io_fault(l, result, err, "saving epochs");
 
     /* The batch is accepted. */
     if (has_producer) {
@@ -697,17 +692,13 @@ static int check_replicated_batch(const struct log_append_args *args, const uint
     return 0;
 }
 
-/* R-225. Saves at once what the batches could not tell after a kill: that an epoch began before its first
- * batch, or that an empty epoch which began here was dropped. */
+/* an epoch may begin before its first batch. */
 static int adopt_batch_epoch(struct log *l, const uint8_t *batch) {
     struct log_open *o = l->open;
-    int32_t latest_before = epochs_latest(&o->epochs);
     if (batch_leader_epoch(batch) >= 0) epochs_assign(&o->epochs, batch_leader_epoch(batch), o->next_offset);
 
-    bool began_in_gap =
-        batch_base_offset(batch) > o->next_offset && epochs_latest(&o->epochs) != latest_before;
-    int err = note_new_epoch(l, batch_last_offset(batch) + 1);
-    return !err && (o->epochs.taken || began_in_gap) ? log_flush_index(l, NULL) : err;
+    int err = save_new_epoch(l);
+    return !err && o->epochs.taken ? log_flush_index(l, NULL) : err;
 }
 
 /* The base of a new segment, if the batch needs one. An older format does not tell its first offset: then it
@@ -733,7 +724,7 @@ static int append_replicated_batch(struct log *l, const struct log_append_args *
 
     if (v2) {
         err = adopt_batch_epoch(l, batch);
-        if (err) return io_fault(l, result, err, "noting epochs");
+        if (err) return io_fault(l, result, err, "saving epochs");
 
         struct txn_end end;
         producers_replay(&o->producers, batch, n, &end);

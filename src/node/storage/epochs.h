@@ -1,14 +1,13 @@
 /* Private to storage/: which leader epoch began at which offset (LeaderEpochFileCache,
  * leader-epoch-checkpoint).
  *
- * The list is kept in memory, ascending in both, and written when it has changed. The batches contain the
- * same, so recovery finds what the files do not have yet; see recover.c.
+ * The list is kept in memory, ascending in both. Each change goes into the log's checksums, from which a
+ * recovery takes it. Kafka's file is written by a flush, for programs that know nothing of those.
  *
  * If compaction has left a gap between two epochs, the later one begins at the start of the gap (R-225).
  *
- * Replacing a checkpoint so that it survives a power cut takes a sync, which is slow, and appends must not
- * wait for it. So new epochs are noted in a file of ours beside it, which lasts as long as the machine runs,
- * until a flush, or the end of the log's use, writes the checkpoint. */
+ * Replacing that file so that it survives a power cut takes a sync, which is too slow for each of many logs
+ * that are closed. So those write a *note* beside it, and a clean stop renames all notes after one sync. */
 #ifndef OTTLA_NODE_STORAGE_EPOCHS_H
 #define OTTLA_NODE_STORAGE_EPOCHS_H
 

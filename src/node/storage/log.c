@@ -274,11 +274,10 @@ int log_close_idle(struct log *l, int64_t now_ms) {
         log_path(l, dir);
         epochs_leave(&o->epochs, l->end);
         err = epochs_note(&o->epochs, log_fs(l), dir);
-        if (!err) err = log_persist(l, true);
         if (!err && s->files && s->files->indexed) err = segment_finish(l, s);
-        if (!err) err = segment_trim(l, s);
         checksums_close_gaps(l);
-        if (!err) err = checksums_save(l);
+        if (!err) err = log_persist(l, true);
+        if (!err) err = segment_trim(l, s);
         ASSERT(err || (!o->producers.writer && o->producers.snapshot_at == l->end));
     }
     /* What was appended by an epoch alone would be forgotten: such a log stays open. */

@@ -42,8 +42,7 @@
  *      | an empty one, or no file at all     | what the checkpoints say of its name is of another log
  *      | after a crash: the log was made     |
  *      | since the checkpoints were written  |
- *  15  | 2, .ottla-leader-epochs             | it has the epochs that the checkpoint lacks (epochs.h); in
- *      |                                     | other rows it is deleted
+ *  15  | 2, the checksums are lost           | as row 3, because they alone had the newest epochs
  *  16  | damage in what is read, or the log  | the range is noted, and reading goes on after it. The log
  *      | ends too early                      | keeps its end, and is incomplete (damage.h)
  *  17  | .ottla-incomplete                   | as row 3, from the offset that it names on. If that finds
@@ -682,6 +681,8 @@ static void drop_stray_snapshots(struct log *l) {
 static int64_t unreliable_from(const struct recovery *c) {
     const struct log *l = c->log;
     int64_t from = l->trust == TRUST_FLUSHED ? l->recovery_point - 1 : INT64_MAX;
+    bool lacks_epochs = l->open->lost_checksums && l->trust == TRUST_WRITES; /* the newest were only there */
+    if (lacks_epochs) from = l->recovery_point - 1;
     if (c->found.incomplete && l->damage->incomplete < from) from = l->damage->incomplete;
     return from;
 }

@@ -126,7 +126,9 @@ static int overwrite_file(struct log *l, const void *bytes, size_t n) {
     struct file *file = NULL;
     identity_checksums_path(l, path);
 
-    int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_TRUNC, &file);
+    /* Not FS_TRUNC: ext4 would write even a new file to the disk when it is closed. */
+    int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &file);
+    if (!err && file_size(file)) err = file_truncate(file, 0);
     if (!err) err = n ? file_pwrite(file, bytes, n, 0) : file_datasync(file);
     file_unref(file);
     l->open->dir_unsynced = true;

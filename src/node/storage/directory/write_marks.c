@@ -15,7 +15,8 @@
 
 /* The memory: a header in the first page, then one entry for each log, found by the inode of its directory. A
  * killed process has done its stores up to some moment, in their order. */
-#define MAGIC "ottla 1"
+#define MAGIC "ottla 2"
+#define EARLIER_MAGIC "ottla 1" /* the same layout; that version would not find our newest epochs */
 #define BOUND_BY ".ottla-boot"
 #define EPOCH_NAME ".ottla-epoch"                     /* of the program that this one replaces */
 enum { HEADER = 4096, PAGE = 4096, LIMIT = 1 << 26 }; /* LIMIT: of the memory, for a million logs */
@@ -108,8 +109,11 @@ static bool read_name(struct fs *fs, const char *dir, char name[SHMEM_NAME], boo
 
 static bool is_header(const uint8_t *bytes, size_t n) {
     const struct header *h = (const struct header *)bytes;
-    return n >= HEADER && !memcmp(h->magic, MAGIC, sizeof h->magic) && memchr(h->mount, 0, sizeof h->mount) &&
-           memchr(h->path, 0, sizeof h->path);
+    if (n < HEADER) return false;
+
+    bool is_known =
+        !memcmp(h->magic, MAGIC, sizeof h->magic) || !memcmp(h->magic, EARLIER_MAGIC, sizeof h->magic);
+    return is_known && memchr(h->mount, 0, sizeof h->mount) && memchr(h->path, 0, sizeof h->path);
 }
 
 static bool is_same(struct logdir *d, const struct header *h) {

@@ -354,11 +354,17 @@ static void an_epoch_that_stands_out_is_not_believed(void **state) {
     copy_destroy(whole);
 }
 
+/* Both places that have them, so that they are rebuilt from the batches. */
+static void lose_epochs(struct copy *c) {
+    copy_forget_checksums(c);
+    assert_int_equal(fs_write_atomic(sim_disk_fs(c->disk), "/d/t-0/leader-epoch-checkpoint", "8", 1), 0);
+}
+
 static void an_epoch_that_the_next_segment_contradicts_is_not_believed(void **state) {
     struct copy *c = filled(), *whole = filled();
     copy_stop(c, STOP_POWER_CUT);
     flip(c, 39, 13, 2);
-    sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", 0, 3); /* so that it is rebuilt */
+    lose_epochs(c);
     copy_start(c);
     assert_int_equal(log_latest_epoch(c->l), 4);
 
@@ -469,6 +475,7 @@ static void a_damaged_log_start_hides_no_record(void **state) {
 static void epochs_that_the_last_batches_contradict_are_rebuilt(void **state) {
     struct copy *c = filled();
     copy_stop(c, STOP_CLEAN);
+    copy_forget_checksums(c);
     sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", strlen("0\n2\n3 0\n"), 1); /* 4 becomes 6 */
     copy_start(c);
     assert_int_equal(log_latest_epoch(c->l), 4);
@@ -899,8 +906,7 @@ static void records_of_another_leader_are_no_copy(void **state) {
 static void an_epoch_that_began_within_the_damage_is_corrected(void **state) {
     struct copy *c = filled(), *whole = filled();
     copy_stop(c, STOP_KILL);
-    copy_forget_checksums(c);
-    sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", 0, 3); /* so that it is rebuilt */
+    lose_epochs(c);
     for (int offset = 24; offset < 28; offset++) flip(c, offset, 100, 0);
     copy_start(c);
     copy_read(c);
@@ -921,7 +927,7 @@ static void an_epoch_that_began_within_the_damage_is_corrected(void **state) {
 
 /* A follower has lost its list of epochs, and hears from its leader that all is committed. */
 static void start_without_epochs(struct copy *c) {
-    sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", 0, 3);
+    lose_epochs(c);
     copy_start(c);
     log_lock(c->l);
     log_set_high_watermark(c->l, log_end_offset(c->l));
