@@ -422,7 +422,10 @@ static int find_short_segments(const struct recovery *c) {
         struct segment *s = log_floor(l, record->base);
         bool is_closed = s && s->base == record->base && s != log_active(l);
         if (!is_closed || s[1].base <= l->start || s->sums.reach <= s->base) continue;
-        if (s->size >= record->size && record->state != SEGMENT_REPAIRED) continue;
+
+        /* An earlier recovery may have recorded the short size, but the sums still tell what is due. */
+        bool is_covered = s->size >= s->sums.offsets.size && s->base + s->sums.offsets.end >= s->sums.reach;
+        if (s->size >= record->size && is_covered && record->state != SEGMENT_REPAIRED) continue;
 
         int err = segment_verify_up_to(l, s, s->sums.reach - 1);
         segment_rest_index(s);

@@ -408,9 +408,37 @@ static void a_single_copy_corrects_a_base_offset_in_a_gap(void **state) {
     free(truth);
 }
 
+/* ---- a missing segment ---- */
+
+/* The segment's indexes are gone too. Rebuilding them saves the checksums, with the size of the stand-in. */
+static void a_restart_forgets_no_missing_segment(void **state) {
+    static const char *const suffixes[] = {".log", ".index", ".timeindex"};
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+        struct copy *c = copy_create(SEGMENT);
+        copy_append(c, 3, 6 * SEGMENT + 2);
+        copy_stop(c, STOP_CLEAN);
+        for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+            sim_disk_remove(c->disk, copy_path(SEGMENT, suffixes[i]));
+            sim_disk_remove(c->disk, copy_path(3 * SEGMENT, suffixes[i]));
+        }
+        copy_start(c);
+        copy_stop(c, how);
+        copy_start(c);
+
+        int count;
+        log_lock(c->l);
+        const struct damaged_range *ranges = log_damaged_ranges(c->l, &count);
+        assert_int_equal(count, 2);
+        assert_true(ranges[0].from == SEGMENT && ranges[1].from == 3 * SEGMENT);
+        log_unlock(c->l);
+        copy_destroy(c);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(no_file_changes_the_answers_of_a_plain_log),
                                        cmocka_unit_test(no_file_changes_the_answers_of_a_compacted_log),
-                                       cmocka_unit_test(a_single_copy_corrects_a_base_offset_in_a_gap)};
+                                       cmocka_unit_test(a_single_copy_corrects_a_base_offset_in_a_gap),
+                                       cmocka_unit_test(a_restart_forgets_no_missing_segment)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
