@@ -310,7 +310,7 @@ def a_single_node_keeps_a_lost_partition_offline_until_the_loss_is_accepted():
 
 
 @case(seconds=240, needs=())
-def a_folder_that_is_put_back_is_served_after_the_same_command():
+def a_folder_that_is_put_back_is_served_again():
     with Nodes(BOTH) as nodes:
         create(nodes, (1,))
         write(nodes, nodes[1], VALUES)
@@ -326,7 +326,6 @@ def a_folder_that_is_put_back_is_served_after_the_same_command():
         saved.rename(folder)
         nodes[1].start()
         nodes.complete(PATIENCE)
-        ottla(nodes[1], "cluster", "elect", "--unclean", "t:0")
         equal(read(nodes, nodes[1]), VALUES, "the records")
 
 

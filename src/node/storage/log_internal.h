@@ -341,6 +341,7 @@ struct found_files {
     struct checksum_file checksums;
     struct segment_bases deleted; /* of the .log.deleted files */
     bool incomplete;              /* the log was left so (damage.h) */
+    bool was_missing;             /* only the directory says that it lacks files, not its own folder */
 };
 int recover_files(struct log *l, struct found_files *found);
 /* Deletes those files, when the log is recovered. */

@@ -758,6 +758,20 @@ static int conclude_damage(const struct recovery *c) {
     return err ? err : log_seal_damaged_tail(l, c->now_ms);
 }
 
+/* An operator may have put the folder back. It counts if it proves that it has all that the log had. */
+static void conclude_missing(const struct recovery *c, int err) {
+    struct log *l = c->log;
+    if (!c->found.was_missing || l->lacks_files) return;
+
+    l->lacks_files =
+        err || !c->found.checksums.lineage || !l->reached || l->end < l->reached || log_is_incomplete(l);
+    if (l->lacks_files) return;
+    LOG_INFO("storage", "%s is complete again", l->name);
+    l->reached = 0;
+    write_marks_note_lack(l);
+    l->dir->stale = true;
+}
+
 /* A log that has no checksums gets them when it is written to, or closed. */
 static int save_findings(const struct recovery *c) {
     struct log *l = c->log;
@@ -789,6 +803,7 @@ int recover_log(struct log *l, int64_t now_ms) {
     if (!err) err = recover_segments(&c);
     if (!err) err = conclude_damage(&c);
     if (!err) err = save_findings(&c);
+    conclude_missing(&c, err);
     vec_free(&c.saved);
     vec_free(&c.found.deleted);
     checksum_file_free(&c.found.checksums);

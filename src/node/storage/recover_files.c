@@ -284,6 +284,8 @@ int recover_files(struct log *l, struct found_files *found) {
     find_deleted(&all);
     if (!err && all.cut) err = read_cut(l);
     if (!err && !all.any && l->trust != TRUST_ALL && !has_had_records(l)) err = begin_anew(l);
+    found->was_missing = l->lacks_files && !all.lacks && !l->known;
+    if (found->was_missing) l->lacks_files = false; /* for now, to see what this recovery finds */
     if (!err && all.lacks) loss_load(l);
     l->has_gaps = all.gaps;
     if (all.keys) key_index_found(l);

@@ -193,9 +193,12 @@ static void take_entry(struct log *l, const struct manifest_entry *entry) {
     if (!l->checksums_written) l->checksums_written = entry->checksums_written;
     l->checksums_synced = entry->checksums_synced;
 
-    /* Write marks know better. After a power cut it costs a rebuild that may not be needed. */
+    /* Write marks know better. If the folder is back, that shows when the log is opened. */
     if (entry->lacks_files && (l->dir->was_clean || !l->writes_are_whole)) l->lacks_files = true;
-    if (l->lacks_files) l->reached = entry->end;
+    if (!l->lacks_files) return;
+    l->reached = entry->end;
+    l->unverified = true; /* so that it is opened soon */
+    logdir_count_damage(l->dir);
 }
 
 static void check_clean_point(void *to, const char *name, int64_t offset) {

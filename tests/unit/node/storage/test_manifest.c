@@ -149,6 +149,23 @@ static void a_removed_folder_stays_missed_until_its_loss_is_accepted(void **stat
     }
 }
 
+static void a_folder_that_is_put_back_counts_if_it_has_all(void **state) {
+    for (int shortened = 0; shortened < 2; shortened++) {
+        struct copy *c = checkpointed(false);
+        copy_stop(c, STOP_CLEAN);
+        assert_int_equal(fs_rename(sim_disk_fs(c->disk), "/d/t-0", "/elsewhere"), 0);
+        assert_non_null(open_and_revive(c, &topic));
+        copy_stop(c, STOP_CLEAN);
+
+        assert_int_equal(fs_rename(sim_disk_fs(c->disk), "/elsewhere", "/d/t-0"), 0);
+        if (shortened) sim_disk_remove(c->disk, copy_path(20, ".log"));
+        copy_start(c);
+        assert_int_equal(log_lacks_files(c->l), shortened);
+        assert_string_equal(copy_read(c), shortened ? "0-19 !20 !21" : "0-21");
+        copy_destroy(c);
+    }
+}
+
 static void a_folder_that_only_the_write_marks_know_is_missed(void **state) {
     struct copy *c = copy_create(5);
     copy_append(c, 1, 3);
@@ -259,6 +276,7 @@ int main(void) {
         cmocka_unit_test(a_log_that_is_not_opened_stays_listed),
         cmocka_unit_test(what_another_broker_has_deleted_is_not_missed),
         cmocka_unit_test(a_removed_folder_stays_missed_until_its_loss_is_accepted),
+        cmocka_unit_test(a_folder_that_is_put_back_counts_if_it_has_all),
         cmocka_unit_test(a_folder_that_only_the_write_marks_know_is_missed),
         cmocka_unit_test(the_folder_of_a_deleted_topic_is_not_missed),
         cmocka_unit_test(a_damaged_topic_id_puts_nothing_aside),
