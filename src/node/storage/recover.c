@@ -659,6 +659,9 @@ static void reset_log_start(struct log *l) {
 
 /* All segments are gone, but there were records: an empty segment holds the place of the missing ones. */
 static int stand_in_for_segments(struct log *l) {
+    /* The log start may lie within a batch, or in remote storage. Only a follower's fetch copes with both. */
+    if (l->replicated) loss_note(l, "all its segments are gone");
+
     l->end = l->start;
     int err = logdir_begin_changes(l->dir);
     if (err) return err;

@@ -166,6 +166,20 @@ static void a_folder_that_is_put_back_counts_if_it_has_all(void **state) {
     }
 }
 
+static void a_folder_that_is_emptied_is_rebuilt(void **state) {
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+        struct copy *c = checkpointed(false);
+        copy_stop(c, how);
+        sim_disk_remove(c->disk, "/d/t-0");
+        assert_int_equal(fs_mkdir(sim_disk_fs(c->disk), "/d/t-0"), 0);
+
+        copy_start(c);
+        assert_true(log_must_rebuild(c->l));
+        assert_int_equal(log_reached_offset(c->l), 22);
+        copy_destroy(c);
+    }
+}
+
 static void a_folder_that_only_the_write_marks_know_is_missed(void **state) {
     struct copy *c = copy_create(5);
     copy_append(c, 1, 3);
@@ -277,6 +291,7 @@ int main(void) {
         cmocka_unit_test(what_another_broker_has_deleted_is_not_missed),
         cmocka_unit_test(a_removed_folder_stays_missed_until_its_loss_is_accepted),
         cmocka_unit_test(a_folder_that_is_put_back_counts_if_it_has_all),
+        cmocka_unit_test(a_folder_that_is_emptied_is_rebuilt),
         cmocka_unit_test(a_folder_that_only_the_write_marks_know_is_missed),
         cmocka_unit_test(the_folder_of_a_deleted_topic_is_not_missed),
         cmocka_unit_test(a_damaged_topic_id_puts_nothing_aside),
