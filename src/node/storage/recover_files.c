@@ -259,8 +259,7 @@ static int begin_anew(struct log *l) {
 
 /* Did the manifest or the write marks know records of this very log? */
 static bool has_had_records(const struct log *l) {
-    bool is_other = !uuid_is_zero(&l->topic_id) && !uuid_equal(&l->listed_id, &l->topic_id);
-    bool is_listed = !uuid_is_zero(&l->listed_id) && !is_other;
+    bool is_listed = !uuid_is_zero(&l->listed_id) && uuid_equal(&l->listed_id, &l->topic_id);
     return l->written > 0 || (is_listed && l->recovery_point > 0);
 }
 

@@ -173,7 +173,12 @@ static void a_folder_that_is_emptied_is_rebuilt(void **state) {
         sim_disk_remove(c->disk, "/d/t-0");
         assert_int_equal(fs_mkdir(sim_disk_fs(c->disk), "/d/t-0"), 0);
 
-        copy_start(c);
+        struct logdir_options o = {.fs = sim_disk_fs(c->disk), .path = "/d", .config = &c->config};
+        assert_int_equal(logdir_open(&o, &c->d), 0);
+        c->l = logdir_find(c->d, "t-0");
+        log_set_topic_id(c->l, &topic);
+        log_set_replicated(c->l, true);
+        assert_int_equal(log_open(c->l, COPY_NOW), 0);
         assert_true(log_must_rebuild(c->l));
         assert_int_equal(log_reached_offset(c->l), 22);
         copy_destroy(c);
