@@ -19,6 +19,7 @@ enum {
     HEAD_START_MS = 7000, /* longer than a broker's session */
     AWAY_MS = 6 * EPISODES_DELETE_RETENTION_MS,
     SERVE_MS = 3000,
+    ELECT_MS = HEAD_START_MS + 20000,
     HEAL_MS = 60000,
     ENDS_MOST = 3
 };
@@ -138,16 +139,40 @@ static bool await_replacement(struct episode *e) {
     return clock_mono_ms() < until;
 }
 
+/* F5. The leaders must be of the processes that run now. */
+static bool has_leaders(struct cluster *c) {
+    for (int t = 0; t < WATCH_TOPICS; t++)
+        for (int32_t i = 0; i < HISTORY_PARTITIONS; i++) {
+            const struct partition *p = cluster_partition(c, watch_topics[t], i);
+            if (p && (p->leader < 0 || !cluster_has_in_isr(c, watch_topics[t], i, p->leader - 1))) return false;
+        }
+    return cluster_partition(c, CLUSTER_TOPIC, 0) != NULL;
+}
+
+static void leave_one_down(struct episode *e) {
+    struct member *m = &e->c->members[below(e, (uint64_t)e->c->members_n)];
+    end_all(e, some_ending(e, e->c->flushes));
+    LOG_INFO("sim", "%s stays down", m->name);
+
+    m->start_at = INT64_MAX;
+    for (int64_t until = clock_mono_ms() + ELECT_MS; !has_leaders(e->c); pass_time(e, 0))
+        if (clock_mono_ms() > until)
+            history_broken(&e->c->history, "F5: partitions have no leader while %s is down", m->name);
+    m->start_at = soon(e, RESTART_MOST_MS);
+}
+
 static void first_fault(struct episode *e) {
-    uint64_t kind = below(e, 10);
-    if (kind < 2) {
+    uint64_t kind = below(e, 16);
+    if (kind < 3) {
         harm_victim(e, false);
-    } else if (kind < 5) {
+    } else if (kind < 7) {
         end_member(e, e->victim, some_ending(e, true));
         harm_victim(e, !below(e, 3) && await_replacement(e));
-    } else if (kind < 9) {
+    } else if (kind < 13) {
         end_all(e, some_ending(e, e->c->flushes));
         harm_victim(e, false);
+    } else if (kind < 14) {
+        leave_one_down(e);
     } else {
         end_member(e, e->victim, some_ending(e, true));
         e->victim->start_at += AWAY_MS;

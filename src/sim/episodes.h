@@ -14,7 +14,8 @@
  *      at or after every acknowledged record.
  *  F3. A lookup by time has the same answer on all replicas.
  *  F4. Each replica in sync has the last committed value of each key of a compacted topic, no deleted key, and no
- *      aborted value. No transaction that has ended holds its last stable offset back. */
+ *      aborted value. No transaction that has ended holds its last stable offset back.
+ *  F5. If all nodes end at once, and one stays down, every partition has a leader within seconds. */
 #ifndef OTTLA_SIM_EPISODES_H
 #define OTTLA_SIM_EPISODES_H
 

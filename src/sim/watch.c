@@ -147,7 +147,7 @@ void watch_quorum(struct member *m) {
     struct kraft_status s;
     int32_t id = m->id, *epoch = &w->epoch_of[id - 1];
     kraft_look(m->node->control->kraft, &s);
-    m->abstains = !s.leader;
+    m->abstains = !s.leader || s.abstains;
     if (!s.leader) return; /* a node that has just started has no status yet */
     if (s.epoch < *epoch)
         history_broken(h, "C5: node %d goes back in the quorum, from epoch %d to %d", id, *epoch, s.epoch);
