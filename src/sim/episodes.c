@@ -21,6 +21,7 @@ enum {
     SERVE_MS = 3000,
     ELECT_MS = HEAD_START_MS + 20000,
     HEAL_MS = 60000,
+    AT_ONCE_MOST = 4, /* harms */
     ENDS_MOST = 3
 };
 
@@ -30,7 +31,7 @@ struct episode {
     struct trouble *t;
     struct cluster *c;
     struct member *victim;
-    struct harm harms[2];
+    struct harm harms[2 * AT_ONCE_MOST];
     int harms_n;
     bool harmed_running; /* the victim's process has not ended since, or it may end by itself */
     int ends;            /* how often it has */
@@ -111,7 +112,7 @@ static void end_all(struct episode *e, enum ending how) {
 
 /* ---- faults ---- */
 
-static void harm_victim(struct episode *e, bool whole) {
+static void harm_one(struct episode *e, bool whole) {
     struct member *m = e->victim;
     struct harm *harm = &e->harms[e->harms_n];
     if (!harm_do(m, &e->t->random, whole, harm)) return;
@@ -124,6 +125,10 @@ static void harm_victim(struct episode *e, bool whole) {
 
     /* A voter that has lost its directory has forgotten its epochs and votes, too. */
     if (whole) watch_forget_voter(&e->c->watch, m->id);
+}
+
+static void harm_victim(struct episode *e, bool whole) {
+    for (uint64_t n = below(e, 2) ? 1 : 1 + below(e, AT_ONCE_MOST); n; n--) harm_one(e, whole);
 }
 
 /* A whole directory that is older, or new, cannot tell that it was ever more. So that happens only once the

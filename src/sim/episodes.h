@@ -2,7 +2,7 @@
  * and markers have expired. That happens in episodes, one after the other:
  *
  *   1. The victim runs on, or it is stopped, is killed or loses power; alone, or with all others.
- *   2. One of its files or folders is harmed. The nodes start in any order.
+ *   2. One of its files or folders is harmed, or a few. The nodes start in any order.
  *   3. Sometimes a second fault comes while it heals.
  *   4. The clients work for a while, and the operator makes the victim lead. Then it is scrubbed.
  *
