@@ -7,8 +7,9 @@
  *   2. old → .deleted       each old segment's files. From here on there is a .swap: it is finished
  *   3. .swap → no suffix    the .log first: a start deletes whatever is in the range of a .log.swap
  *
- * Readers that hold an old file keep it; it is deleted after file.delete.delay.ms. The producers' snapshots
- * at the old bases are removed, except the one at the new segment's base. */
+ * Readers that hold an old file keep it; it is deleted after file.delete.delay.ms. But the first .log.deleted
+ * goes at once: it has the new segment's base, and would excuse its absence after a power cut (checksums.h).
+ * The producers' snapshots at the old bases are removed, except the one at the new segment's base. */
 #include <stdio.h>
 #include <string.h>
 
@@ -109,13 +110,16 @@ static int save_checksums(struct cleaning *c, int first, int count) {
     if (l->open) checksums_end_change(l, c->sources[first].base, c->sources[first + count - 1].end);
     int err = l->open && !logdir_is_offline(l->dir) ? checksums_save(l) : 0;
     log_unlock(l);
-    return err;
+
+    /* Until then a power cut would leave a segment that nothing misses: its loss would pass for a gap. */
+    return err ? err : checksums_sync(l);
 }
 
 int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int64_t purged_end) {
     struct log *l = c->log;
-    char dir[LOG_PATH];
+    char dir[LOG_PATH], replaced[LOG_PATH];
     log_path(l, dir);
+    log_file_path(l, s->base, ".log.deleted", replaced);
     int err = forget_sources(c, first, count);
 
     log_lock(l);
@@ -127,7 +131,8 @@ int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int6
     if (at < 0)
         clean_segment_drop(c, s);
     else if (err)
-        segment_free(s); /* its files are for the next start */
+        segment_free(s);                      /* its files are for the next start */
+    if (!err) fs_unlink(log_fs(l), replaced); /* if that fails, it goes with the others */
     if (!err) err = fs_sync_dir(log_fs(l), dir);
 
     int save_err = !err || at < 0 ? save_checksums(c, first, count) : 0;

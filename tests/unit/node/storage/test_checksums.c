@@ -73,13 +73,17 @@ static void append_step(struct copy *c, int step) {
     batch_builder_free(&builder);
 }
 
-static void compact(struct copy *c) {
+static void clean_once(struct copy *c) {
     struct clean_options options = {
         .now_ms = COPY_NOW, .map_bytes = 1 << 16, .load_factor = 0.9, .io_bytes = 4096};
     struct clean_pick pick;
     struct clean_stats stats;
     assert_int_equal(cleaner_pick(&c->d, 1, COPY_NOW + 1000, &pick, NULL), 1);
     assert_int_equal(cleaner_clean(&pick, &options, &stats), 0);
+}
+
+static void compact(struct copy *c) {
+    clean_once(c);
     logdir_tick(c->d, COPY_NOW + 2 * c->config.file_delete_delay_ms, 0);
 }
 
@@ -435,10 +439,32 @@ static void a_restart_forgets_no_missing_segment(void **state) {
     }
 }
 
+/* What a power cut leaves of unsynced bytes is left to chance, so it is tried with logs of several lengths. */
+static void a_segment_is_missed_right_after_its_cleaning(void **state) {
+    for (int steps = 3 * SEGMENT; steps < 4 * SEGMENT; steps++) {
+        struct copy *c = copy_create(SEGMENT);
+        c->config.cleanup_compact = true;
+        c->config.min_cleanable_dirty_ratio = 0;
+        for (int step = 0; step < steps; step++) append_step(c, step);
+        assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+        assert_int_equal(logdir_checkpoint(c->d), 0);
+        clean_once(c);
+
+        sim_disk_cut(c->disk);
+        logdir_abandon(c->d);
+        sim_disk_restart(c->disk);
+        sim_disk_remove(c->disk, copy_path(0, ".log"));
+        copy_start(c);
+        assert_true(log_needs_repair(c->l));
+        copy_destroy(c);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(no_file_changes_the_answers_of_a_plain_log),
                                        cmocka_unit_test(no_file_changes_the_answers_of_a_compacted_log),
                                        cmocka_unit_test(a_single_copy_corrects_a_base_offset_in_a_gap),
-                                       cmocka_unit_test(a_restart_forgets_no_missing_segment)};
+                                       cmocka_unit_test(a_restart_forgets_no_missing_segment),
+                                       cmocka_unit_test(a_segment_is_missed_right_after_its_cleaning)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
