@@ -5,7 +5,8 @@ import pathlib
 import shutil
 import signal
 
-from lib.case import case, check, equal, main, wait_for
+from lib.broker import ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 
@@ -94,6 +95,22 @@ def a_voter_without_its_folder_elects_no_old_log():
 @case(seconds=240, needs=())
 def a_dynamic_voter_without_its_folder_elects_no_old_log():
     no_old_log_wins(lose_folder, 2, joins=True)
+
+
+@case(seconds=240, needs=())
+def the_founder_of_a_quorum_fetches_its_emptied_log_again():
+    """It still has the snapshot that formatting wrote, so its directory looks like that of a new cluster."""
+    with Nodes(BOTH, BOTH, BOTH, joins=True) as nodes:
+        wait_for(lambda: len(voters(nodes[1])) == 3, "three voters")
+        create(nodes, "early", nodes.all)
+        run([ottla_binary(), "produce", "early", "-b", nodes[1].bootstrap], stdin=b"a record\n")
+        wait_for(lambda: list(pathlib.Path(nodes[1].data).glob("early-*")), "a partition beside the metadata")
+        nodes[1].kill()
+        for segment in folder_of(nodes[1]).glob("*.log"):
+            segment.write_bytes(b"")
+
+        nodes[1].start()
+        wait_for(lambda: nodes[1].says_since_start("votes again"), "the damaged node to have caught up", 90)
 
 
 @case(seconds=240, needs=())

@@ -300,6 +300,16 @@ static void see_log_file(void *to, const char *name, bool is_dir) {
         f->begun |= strstr(name, ".checkpoint") != NULL;
 }
 
+/* Has this node been one of several voters? Then an empty log is a loss, which the others make up for. */
+static bool has_had_fellow_voters(const struct directories *d) {
+    const struct directory *metadata = &d->all[d->metadata];
+    struct promises_file file;
+    struct promises promises;
+    int err = promises_open(&file, d->fs, metadata->path, &metadata->identity, &promises);
+    promises_close(&file);
+    return !err && !promises.alone && (promises.end.offset > 0 || promises.doubt);
+}
+
 /* Does this start begin a cluster? Then its voters are in the configuration, or in the snapshot that
  * formatting has written, and the log is empty. A node that joins a cluster gets them from the others. */
 static bool begins_cluster(const struct directories *d) {
@@ -308,7 +318,7 @@ static bool begins_cluster(const struct directories *d) {
     struct log_files f = {.fs = d->fs, .dir = log};
     if (d->all[d->metadata].has_metadata_log) fs_list(d->fs, log, see_log_file, &f);
     free(log);
-    return c->controller && !f.begun && (f.voters || c->voters_n == 1);
+    return c->controller && !f.begun && (f.voters || c->voters_n == 1) && !has_had_fellow_voters(d);
 }
 
 /* ---- may they be used? ---- */
