@@ -237,6 +237,22 @@ def the_only_copy_is_not_given_up_while_repairs_are_off():
         wait_for(lambda: list(pathlib.Path(nodes[1].data).glob(".ottla-lost-*")), "the loss")
 
 
+@case(seconds=120, needs=())
+def a_lost_folder_is_not_rebuilt_while_repairs_are_off():
+    with cluster(ONE_SEGMENT) as nodes:
+        whole = fill(nodes)
+        ottla(nodes[1], "config", "set", "broker", "default", "ottla.repair.enable=false")
+        stop(nodes[2])
+        shutil.rmtree(pathlib.Path(nodes[2].data, "t-0"))
+
+        nodes[2].start()
+        wait_for(lambda: nodes[2].says("t-0 is not rebuilt, because ottla.repair.enable is false"), "the line in the log", 40)
+        equal(stored(nodes[2]), b"", "what broker 2 has")
+
+        ottla(nodes[1], "config", "unset", "broker", "default", "ottla.repair.enable")
+        wait_until_stored(nodes, whole)
+
+
 def damage_metadata(node, text):
     (path,) = pathlib.Path(node.data, "__cluster_metadata-0").glob("*.log")
     with open(path, "r+b") as segment:

@@ -15,6 +15,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "kafka/config/repair.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/fetching.h"
@@ -27,7 +28,7 @@
 #include "node/storage/directory/logdir.h"
 #include "node/storage/rewinds.h"
 
-enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, VERIFICATION_MS = 50, RATE_MS = 1000 };
+enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, VERIFICATION_MS = 50, RATE_MS = 1000, HELD_MS = 1000 };
 
 static bool still_follows(const struct follow *f) {
     const struct replica *p = f->replica;
@@ -221,6 +222,7 @@ void follow_begin(struct follow *f) {
     if (follows && !err && f->checks_start)
         f->checks_start = may_lack_beginning(p->log) || role_missed_rewind(p);
     if (follows && !err && must_ask_for_rebuild(f)) f->checks_start = true;
+    bool is_held = follows && !err && log_must_rebuild(p->log) && log_config(p->log)->repairs_paused;
     if (follows && !err && !f->checks_start) {
         purges_begin_fetching(&f->evidence, p, f->link->losses);
         find_position(f);
@@ -234,6 +236,10 @@ void follow_begin(struct follow *f) {
         mark_failed(f, "its log cannot be opened", err);
     } else if (!follows) {
         follow_set(f, FOLLOW_FAILED);
+    } else if (is_held) {
+        LOG_LIMITED(LOG_WARN, "replica", "%s is not rebuilt, because " CONFIG_REPAIR_ENABLE " is false",
+                    log_name(p->log));
+        retry_after(f, HELD_MS);
     } else if (f->checks_start) {
         /* A fetch could take it into the ISR, so it asks first. Questions in flight are not about it. */
         f->leader_start = f->leader_end = -1;

@@ -109,7 +109,8 @@ static bool tend_loss(struct replica *p) {
     log_end_rebuild(p->log, now_ms);
 
     log_lock(p->log);
-    bool prefers_service = p->replicas_n == 1 && log_config(p->log)->unclean_leader_election;
+    const struct log_config *config = log_config(p->log);
+    bool prefers_service = p->replicas_n == 1 && config->unclean_leader_election && !config->repairs_paused;
     if (prefers_service && !p->deleted) log_accept_loss(p->log, now_ms);
     if (!log_lacks_files(p->log)) replica_repaired(p, now_ms);
     bool starts_over = log_must_rebuild(p->log);
