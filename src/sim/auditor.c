@@ -110,13 +110,17 @@ static void delete_some(struct auditor *a, int32_t partition, struct arena *memo
         .name = KSTR(CLUSTER_TRANSACTIONS), .partitions = &part, .partitions_n = 1};
     struct delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = ANSWER_MS / 2};
     struct delete_records_response response;
+    bool were_in_sync = cluster_in_sync(a->c->site);
     watch_deletion(&a->c->site->watch, partition, part.offset);
     if (a->c->roams) watch_deletion(&a->c->cluster->linked->standby->watch, partition, part.offset);
     if (!k || sim_client_call(a->c, k, API_DELETE_RECORDS, -1, &request, &response, memory, ANSWER_MS) ||
         response.topics_n != 1 || response.topics[0].partitions_n != 1)
         return;
     int16_t code = sim_client_code(a->c, API_DELETE_RECORDS, response.topics[0].partitions[0].error_code);
-    if (!code) watch_deleted(&a->c->site->watch, partition, part.offset);
+
+    /* The answer does not wait for a replica that is down, although that may be elected next. */
+    if (!code && were_in_sync && cluster_in_sync(a->c->site))
+        watch_deleted(&a->c->site->watch, partition, part.offset);
     LOG_INFO("sim", "deletes " CLUSTER_TRANSACTIONS "-%d up to %lld: %s", partition, (long long)part.offset,
              kerr_name(code));
 }

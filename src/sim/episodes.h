@@ -10,8 +10,8 @@
  *
  *  F1. The victim heals unaided: it is in sync, votes, and has no damage. It may end by itself when its files
  *      are harmed while it runs, but starts again. Only for a harmed meta.properties it needs its operator.
- *  F2. A leader's log starts at or after every acknowledged deletion, and no later than was asked for. It ends
- *      at or after every acknowledged record.
+ *  F2. A leader's log starts at or after every deletion that all replicas have acknowledged, and no later
+ *      than was asked for. It ends at or after every acknowledged record.
  *  F3. A lookup by time has the same answer on all replicas.
  *  F4. Each replica in sync has the last committed value of each key of a compacted topic, no deleted key, and no
  *      aborted value. No transaction that has ended holds its last stable offset back.

@@ -79,8 +79,8 @@ static void start_clients(struct run *r, struct cluster *c) {
     }
 
     start_client(r, c, "creator", 0, sim_creator);
-    for (int i = 0; i < (c->victim ? PRODUCERS / 2 : PRODUCERS); i++)
-        start_client(r, c, "producer", i, sim_producer);
+    for (int i = 0; i < PRODUCERS; i++)
+        if (!c->victim || i % 3 == 0) start_client(r, c, "producer", i, sim_producer); /* one of each kind */
     start_client(r, c, "reader", 0, sim_reader);
     start_client(r, c, "reader", 1, sim_reader);
     start_client(r, c, "committer", 0, sim_committer);
