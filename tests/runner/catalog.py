@@ -12,7 +12,7 @@ from lib.case import ROOT
 TESTS = os.path.join(ROOT, "tests")
 GROUPS = (
     "formats", "server", "web", "sql", "connect", "collect", "copies", "clients", "compat", "cli",
-    "manual", "incidents", "deploy", "packages", "nodes", "apps", "cluster",
+    "manual", "incidents", "deploy", "packages", "nodes", "apps", "cluster", "sweeps",
 )
 SLOWER = float(os.environ.get("SLOWER", 1))  # times the limits of Meson's tests: a sanitizer's programs are slow
 

@@ -51,8 +51,8 @@ ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
 ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing",)
 ALWAYS_SLOW += ("connect/registry/from-postgresql-to-postgresql",)
 ALWAYS_SLOW += ("copies/remote_read_s3",)
-ALWAYS_SLOW += ("server/loops",)
-IN_EVERY_SHARE = ("nodes/commit", "server/released")
+ALWAYS_SLOW += ("server/loops", "sweeps")
+IN_EVERY_SHARE = ("nodes/commit", "server/released", "sweeps/damage/forty-cases")
 BY_HAND = ("apps", "cluster/coordinators", "cluster/migration", "cluster/secured", "sql/engine/declarations-are-those-of-the-header")
 BY_HAND += ("cluster/handover/the-previous-release-stops", "cluster/handover/the-previous-release-is-killed")  # they build it
 

@@ -1,0 +1,52 @@
+"""A minute of the sweep, and the proof that its judge can fail. `make sweep` runs it for longer, with fresh seeds."""
+
+import copy
+import os
+import tempfile
+
+from lib.case import case, check, equal, main
+from sweeps import runner
+from sweeps.damage import sweep
+from sweeps.damage.told import ABORTED, COMMITTED, Transaction
+from sweeps.dice import Dice
+
+
+@case(seconds=1500, needs=())
+def forty_cases():
+    check(runner.sweep("damage", seed=1, minutes=15, cases=40), "the sweep has found a fault")
+
+
+def mislead(told):
+    """Changes what the clients believe, in one way for each topic. Returns the symptoms that must follow."""
+    logs = told.logs
+    logs["plain"].records[5] = logs["plain"].records[5]._replace(value=b"never written")
+    logs["trimmed"].start += 1
+    logs["flushed"].epochs[0] = 99
+    told.offsets["retired", "plain"] += 1
+
+    committed = next(at for at in logs["txn"].transactions if logs["txn"].state_at(at) == COMMITTED)
+    logs["txn"].transactions[committed] = Transaction(None, ABORTED)
+    replaced = min(logs["compacted"].records.keys() - logs["compacted"].last_offsets().values())
+    logs["compacted"].records[replaced] = logs["compacted"].records[replaced]._replace(key=b"unique", value=b"needed")
+    return {
+        "plain": "another record is at an offset",
+        "trimmed": "deleted records are back",
+        "flushed": "a record has another leader epoch",
+        "__consumer_offsets": "committed offsets are wrong",
+        "txn": "an aborted or open record is served",
+        "compacted": "records are missing",
+    }
+
+
+@case(seconds=600, needs=())
+def the_judge_finds_wrong_answers():
+    with tempfile.TemporaryDirectory(prefix="sweep-ottla-") as folder, sweep.prepare(folder) as used:
+        told = copy.deepcopy(used.told)
+        wanted = mislead(told)
+        dice = Dice(1, {"story": "outage", "halt": "stop", "delete-records": "no", "upgrading": "no"})
+        trial = runner.run_trial("damage", used._replace(told=told), dice, os.path.join(folder, "case"), keep=None)
+        equal({finding.subject: finding.symptom for finding in trial.findings}, wanted, "the findings")
+
+
+if __name__ == "__main__":
+    main()
