@@ -125,7 +125,9 @@ def harm_folder(path, harm, older):
         return None
 
     # At once, because a running node may be making files in it.
-    gone = path.parents[1] / "removed"
+    gone, restored = path.parents[1] / "removed", path.parents[1] / "restored"
+    if harm == "older":
+        copy_tree(older, restored)
     if harm == "empty":
         gone.mkdir()
         for entry in list(path.iterdir()):
@@ -133,10 +135,11 @@ def harm_folder(path, harm, older):
                 entry.rename(gone / entry.name)
     else:
         path.rename(gone)
-    shutil.rmtree(gone)
-
     if harm == "older":
-        copy_tree(older, path)
+        shutil.rmtree(path, ignore_errors=True)  # the node may have made it again
+        restored.rename(path)
+
+    shutil.rmtree(gone)
     return {"empty": "is emptied", "remove": "is removed", "older": "is an older version"}[harm]
 
 

@@ -197,7 +197,8 @@ class Reader:
         found = self.list_offset(time)
         offset, first = found["offset"], next((at for at in self.required[False] if log.records[at].time >= time), None)
         if offset < 0:
-            is_right = first is None
+            # As in Apache Kafka, the search ends in the first segment with so late a time, even if that record is gone.
+            is_right = first is None or any(at < first and record.time >= time for at, record in log.records.items())
         elif offset in log.records:
             is_right = time <= log.records[offset].time == found["timestamp"] and offset >= log.start
         else:

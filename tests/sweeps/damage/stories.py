@@ -154,13 +154,14 @@ def second_fault(stage, harm):
 def outage(stage):
     """No damage. All nodes halt, perhaps right after DeleteRecords, and one may stay down."""
     stage.warm_up()
-    if not stage.is_mixed and stage.dice.chance("delete-records", 6):
+    how = stage.dice.pick("halt", ["stop", "kill"] if stage.is_mixed else ["stop", "kill", "cut", "cut"])
+    is_durable = stage.is_flushed or how != "cut"
+    if is_durable and not stage.is_mixed and stage.dice.chance("delete-records", 6):
         for name in ("trimmed", "tiered", "flushed"):
             stage.clients.delete_records(stage.logs[name], stage.dice.stream(name).randint(1, 30))
 
-    how = stage.dice.pick("halt", ["stop", "kill"] if stage.is_mixed else ["stop", "kill", "cut", "cut"])
     stage.halt(stage.cluster.nodes, how)
-    stage.start_all(stage.down_in_order(), lambda _: stage.is_flushed or how != "cut")
+    stage.start_all(stage.down_in_order(), lambda _: is_durable)
 
 
 def absence(stage):
