@@ -141,7 +141,12 @@ enum outcome tier_expire(struct tier_job *job) {
     if (tier_rebuild_snapshot(t, tier, &job->problem)) return JOB_FAILED;
 
     /* The log first: whatever it has deleted by then is in the metadata that is read after that. */
-    if (!tier_look(tier, &view)) return JOB_FAILED;
+    if (!tier_look(tier, &view)) {
+        /* A log that is being rebuilt cannot start over until this node knows the remote segments. */
+        const struct replica *p = tier->replica;
+        if (!tier->dropped) metadata_read(t, &p->topic->id, p->index, clock_mono_ns(), &job->problem);
+        return JOB_FAILED;
+    }
     int err = metadata_read(t, &view.log.topic_id, view.log.partition, clock_mono_ns(), &job->problem);
     if (!err) err = tier_check_gaps(t, tier, &view.log, &start, &job->problem);
     if (!err) tier->true_start = start;
