@@ -8,7 +8,12 @@ if get_option('b_sanitize') != 'thread'
   test('nodes-clusters', ottla, args: cluster + ['--seeds', '25'], suite: 'sim', timeout: 600)
   test('tiering', ottla, args: ['sim', '--tiering', '--seconds', '20', '--seeds', '2', '--quiet'], suite: 'sim', timeout: 600)
   test('links', ottla, args: ['sim', '--links', '--seconds', '20', '--seeds', '2', '--quiet'], suite: 'sim', timeout: 600)
+  test('files', ottla, args: ['sim', '--files', '--seconds', '30', '--seeds', '4', '--quiet'], suite: 'sim', timeout: 600)
   if get_option('b_sanitize') == 'none'
+    foreach first : range(5, 100, 25)
+      seeds = ['--seed', first.to_string(), '--seeds', '25']
+      test('more-clusters/files-@0@'.format(first), ottla, args: cluster + ['--files'] + seeds, suite: 'sim', timeout: 600)
+    endforeach
     test('more-tiering/single', ottla, args: single + ['--tiering', '--seeds', '60'], suite: 'sim', timeout: 600)
     foreach first : range(1, 100, 20)
       seeds = ['--seed', first.to_string(), '--seeds', '20']

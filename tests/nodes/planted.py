@@ -75,9 +75,8 @@ CLUSTER = {
     "nobody misses files that were removed": (
         "src/node/storage/directory/write_marks.c", "!is_whole(l, before)", "0", ""),
     "recovery cuts a log at its damage": (
-        "src/node/storage/recover.c", "    err = read_epochs(&c);", "    c.written = 0;\n    c.in_order = false;\n    err = read_epochs(&c);", "C"),
-    "a follower goes on with what has gaps": (
-        "src/node/replica/follow.c", "if (!err && log_lacks_files(log)) {", "if (0) {", ""),
+        "src/node/storage/recover.c", "    if (!err) err = read_epochs(&c);",
+        "    c.written = 0;\n    c.in_order = false;\n    if (!err) err = read_epochs(&c);", "C"),
     "an open connection keeps the rights that it had": (
         "src/node/server/network/access.c", "if (c->version != atomic_load_explicit(&a->version, memory_order_acquire)) {", "if (!c->version) {",
         "H15"),
@@ -133,6 +132,18 @@ LINKS = {
         "src/node/replica/follow.c", "if (realigns && cut_may_lose_keys(f, to))", "if (0)"),
 }
 
+# the same for a cluster in which the files of one node are harmed
+FILES = {
+    "a replica that was away keeps what tombstones have deleted": (
+        "src/node/replica/purges.c", "    if (gaps_end < 0) return GAPS_HARMLESS;", "    if (p) return GAPS_HARMLESS;", "F4"),
+    "a transaction index is believed": (
+        "src/node/storage/segment_aborts.c", "    return found.size != s->sums.aborts.size || found.crc != s->sums.aborts.crc;", "    return 0;", ""),
+    "a follower goes on with a log that lacks files": (
+        "src/node/replica/follow.c", "    if (follows && !err && must_ask_for_rebuild(f)) f->checks_start = true;", "", "F1"),
+    "a deletion is acknowledged before it is saved": (
+        "src/node/storage/change.c", "    err = l->config->flush_messages == 1 ? save_start_durably(l) : checksums_save(l);", "", "F2",
+        "src/node/storage/change.c", "    move_start(l, new_start);\n    logdir_update_manifest_soon(l->dir);", "    move_start(l, new_start);"),
+}
 # For a node's storage alone: tests/crash, with a disk that drops out. 1,000 seeds of the cluster's simulator do not find
 # this one; why is not known.
 STORAGE = {
@@ -141,7 +152,7 @@ STORAGE = {
         "src/node/storage/directory/write_marks.c", "st.size < e->active_bytes", "0"),
 }
 
-EVERY = PLANTED | CLUSTER | STORAGE | TIERING | LINKS
+EVERY = PLANTED | CLUSTER | STORAGE | TIERING | LINKS | FILES
 
 
 def commands(build):
@@ -201,7 +212,8 @@ def plant(build, name, number):
 def options_of(name):
     if name in PLANTED:
         return ["--nodes", "1"]
-    return ["--nodes", "3", *(["--tiering"] if name in TIERING else ["--links"] if name in LINKS else [])]
+    worlds = {"--tiering": TIERING, "--links": LINKS, "--files": FILES}
+    return ["--nodes", "3", *(option for option, bugs in worlds.items() if name in bugs)]
 
 
 def simulate(program, options):

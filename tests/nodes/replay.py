@@ -9,7 +9,7 @@ import sys
 ottla = sys.argv[1]
 RUNS = [["--nodes", nodes, "--seed", str(seed), "--seconds", "20"] for nodes in "13" for seed in range(1, 6)]
 RUNS += [["--nodes", "1", "--seed", "3", "--seconds", "10", "--clusters", "3"], ["--nodes", "5", "--seed", "3", "--seconds", "10"]]
-RUNS += [[world, "--nodes", "3", "--seed", "1", "--seconds", "8"] for world in ("--tiering", "--links")]
+RUNS += [[world, "--nodes", "3", "--seed", "1", "--seconds", "8"] for world in ("--tiering", "--links", "--files")]
 
 
 def run(args, **environment):
