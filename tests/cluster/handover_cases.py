@@ -66,7 +66,7 @@ def check_whole(judge, node):
     judge.write_everywhere()
     judge.scrub(node)
     judge.check_no_damage_reported(node)
-    equal(judge.trial.findings, [], "what the judge has found")
+    check(not judge.trial.findings, f"the judge has found {judge.trial.findings}")
 
     counts = [(d["rangesFound"], d["filesRepaired"]) for d in node.ask("ScrubLogs", 0)["directories"]]
     equal(counts, [(0, 0)], "damaged ranges and repaired files")

@@ -179,7 +179,7 @@ int epochs_read(struct epochs *e, struct fs *fs, const char *dir, bool noted) {
     return 0;
 }
 
-bool epochs_correct(struct epochs *e, const struct epochs *proven, int64_t start) {
+bool epochs_correct(struct epochs *e, const struct epochs *proven, int64_t start, int64_t end) {
     struct epochs right;
     epochs_copy(&right, proven, 0, INT64_MAX);
     epochs_truncate_start(&right, start);
@@ -190,8 +190,10 @@ bool epochs_correct(struct epochs *e, const struct epochs *proven, int64_t start
     while (same < e->n && same < right.n && e->at[same].epoch == right.at[same].epoch &&
            e->at[same].offset == right.at[same].offset)
         same++;
-    bool contradicted = same < e->n;
-    if (contradicted) {
+    bool differs = same < e->n;
+    bool contradicted =
+        differs && e->at[same].offset != end; /* epochs_leave lets an empty epoch stay there */
+    if (differs) {
         epochs_clear(e);
         e->filed = INT32_MAX;
         same = 0;

@@ -40,8 +40,8 @@ struct epochs {
 /* noted: what was noted counts, too. A missing or empty checkpoint has no epochs; OE_CORRUPT. */
 int epochs_read(struct epochs *e, struct fs *fs, const char *dir, bool noted);
 /* The list becomes `proven`, which has a checksum. True: the files contradicted it, and are written again.
- * Entries below the log start do not count. */
-bool epochs_correct(struct epochs *e, const struct epochs *proven, int64_t start);
+ * Entries below the log start do not count, nor does one at the log end. */
+bool epochs_correct(struct epochs *e, const struct epochs *proven, int64_t start, int64_t end);
 /* What has changed will be there after a kill. Waits for the disk only when epochs were taken away. */
 int epochs_note(struct epochs *e, struct fs *fs, const char *dir);
 /* The log is being closed and ends there: an epoch without records need not be written, because whoever opens

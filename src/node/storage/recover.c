@@ -588,7 +588,7 @@ static int epochs_from_batches(struct log *l) {
 static int take_proven_epochs(struct recovery *c, int err) {
     struct log *l = c->log;
     struct epochs *epochs = &l->open->epochs;
-    bool contradicted = epochs_correct(epochs, &c->found.checksums.epochs, log_start_offset(l));
+    bool contradicted = epochs_correct(epochs, &c->found.checksums.epochs, log_start_offset(l), c->written);
     c->epochs_end = l->writes_are_whole ? c->written : l->recovery_point;
     if (!epochs->n) c->epochs_end = 0;
 
