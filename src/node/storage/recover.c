@@ -730,6 +730,8 @@ static int recover_segments(struct recovery *c) {
     if (o->count && l->start < o->segments[0].base) {
         /* Row 18. */
         if (l->config->remote_storage && l->remote_start < 0) l->remote_start = l->start;
+        if (!l->config->remote_storage && o->lost_checksums && l->replicated)
+            loss_note(l, "its checksums and its first segments are gone");
         l->start = o->segments[0].base;
     }
     if (l->remote_start >= l->start) l->remote_start = -1;
@@ -753,8 +755,16 @@ static int conclude_damage(const struct recovery *c) {
     if (!l->damage) return 0;
 
     /* It may be an older copy of the whole folder. The others may have dropped tombstones that it needs. */
-    if (l->open->lost_checksums && log_is_incomplete(l) && !c->found.incomplete && l->config->cleanup_compact)
+    bool is_unproven = l->open->lost_checksums && log_is_incomplete(l) && !c->found.incomplete;
+    if (is_unproven && l->config->cleanup_compact)
         loss_note(l, "its checksums and its last records are gone");
+
+    /* A repair adds epochs only next to an intact batch, so it would leave whole segments without theirs. */
+    const struct log_open *o = l->open;
+    bool lacks_epochs =
+        c->rebuild_epochs && o->count > 1 && epochs_for_offset(&o->epochs, o->segments[1].base) < 0;
+    if (is_unproven && lacks_epochs && l->replicated)
+        loss_note(l, "its checksums, its leader epochs and its first records are gone");
     if (c->found.incomplete && !damage_blocks_recovery(l)) return damage_make_complete(l);
 
     int err = damage_save(l);

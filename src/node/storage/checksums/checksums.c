@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/storage/directory/logdir_internal.h"
+#include "node/storage/repair/damage_internal.h"
 
 enum { REWRITE_BYTES = 64 << 10, DEAD_FACTOR = 4 };
 
@@ -120,6 +121,16 @@ static int append_entries(struct log *l, struct strbuf *entries) {
     return 0;
 }
 
+bool checksums_file_is_replaced(const struct log *l) {
+    char path[LOG_PATH];
+    struct fs_stat st;
+    int64_t size = l->open->checksums.size;
+    identity_checksums_path(l, path);
+
+    int err = size ? fs_stat(log_fs(l), path, &st) : 0;
+    return size && (err == OE_NOTFOUND || (!err && st.size != size));
+}
+
 /* Makes the file hold these bytes, without a sync. With none, it waits for the disk. */
 static int overwrite_file(struct log *l, const void *bytes, size_t n) {
     char path[LOG_PATH];
@@ -181,6 +192,7 @@ static int save_with(struct log *l, struct strbuf *entries) {
 
     if (err == OE_NOTFOUND) {
         LOG_WARN("storage", "%s: its checksum file was removed or replaced, and is written again", l->name);
+        loss_check_folder(l);
         checksums->size = 0;
         err = 0;
     }

@@ -46,6 +46,8 @@ void checksums_touch(struct log *l, struct segment *s);
 int checksums_save(struct log *l);
 /* The same, and waits for the disk. */
 int checksums_save_durably(struct log *l);
+/* Has somebody removed or replaced the file since it was last written? */
+bool checksums_file_is_replaced(const struct log *l);
 /* Writes the sum of the segment's transaction index. */
 int checksums_save_aborts(struct log *l, const struct segment *s);
 /* Makes what was saved durable. The log need not be open. [free] */

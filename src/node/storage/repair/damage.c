@@ -162,6 +162,9 @@ int segment_replace_removed(struct log *l, struct segment *s) {
 
     log_file_path(l, s->base, ".log", path);
     int err = logdir_begin_changes(l->dir);
+
+    /* Then more may be gone. After a crash nothing would show that, once this segment is there again. */
+    if (!err && checksums_file_is_replaced(l)) err = loss_note_removal(l);
     if (!err) err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_EXCL, &file);
     if (err == OE_NOTFOUND && !(err = loss_note_removal(l)))
         err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE | FS_EXCL, &file);

@@ -78,6 +78,9 @@ bool log_survives_removals(struct log *l);
 /* Somebody has removed files of the log, or its folder, while the node runs. The log gets a folder again, and
  * lacks files. OE_NOTFOUND: it does not survive that. */
 int loss_note_removal(struct log *l);
+/* Somebody has changed the folder while the node runs. If it has segments that the log does not know, as an
+ * older copy may, the log lacks files. */
+void loss_check_folder(struct log *l);
 /* Recovery has found the file that says so. */
 void loss_load(struct log *l);
 /* Writes that file. */

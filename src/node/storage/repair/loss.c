@@ -13,11 +13,12 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "node/storage/directory/logdir_internal.h"
 #include "node/storage/repair/aside.h"
 #include "node/storage/repair/damage_internal.h"
 
-enum { MARK_PATH = LOG_PATH + 32, MARK_BYTES = 64 };
+enum { MARK_PATH = LOG_PATH + 32, MARK_BYTES = 64, BASE_DIGITS = 20 };
 
 bool log_may_lack_records(const struct log *l) { return l->lacks_files || log_is_incomplete(l); }
 bool log_lacks_files(const struct log *l) { return l->lacks_files; }
@@ -154,6 +155,62 @@ int log_note_caught_up(struct log *l) {
     return 0;
 }
 
+/* ---- segments that somebody else has put into the folder ---- */
+
+struct strangers {
+    const struct log *log;
+    VEC(char *) names;
+    bool has_segment;
+};
+
+/* Files that the log is deleting or writing have longer suffixes, or the base of one of its segments. */
+static void note_stranger(void *to, const char *name, bool is_dir) {
+    struct strangers *found = to;
+    const char *suffix = name + strspn(name, "0123456789");
+    if (is_dir || suffix - name != BASE_DIGITS || *suffix != '.' || strchr(suffix + 1, '.')) return;
+
+    int64_t base = strtoll(name, NULL, 10);
+    const struct segment *s = log_floor(found->log, base);
+    if (s && s->base == base && strcmp(suffix, ".snapshot") != 0) return;
+    vec_push(&found->names, xstrdup(name));
+    found->has_segment |= !strcmp(suffix, ".log");
+}
+
+static int find_strangers(const struct log *l, struct strangers *found) {
+    char dir[LOG_PATH];
+    *found = (struct strangers){.log = l};
+    log_path(l, dir);
+    return l->on_disk ? fs_list(log_fs(l), dir, note_stranger, found) : 0;
+}
+
+static void free_strangers(struct strangers *found) {
+    vec_each (name, &found->names) free(*name);
+    vec_free(&found->names);
+}
+
+void loss_check_folder(struct log *l) {
+    struct strangers found;
+    if (!find_strangers(l, &found) && found.has_segment && l->replicated)
+        loss_note(l, "its folder has segments that this node has not put there");
+    free_strangers(&found);
+}
+
+/* And all snapshots. The next recovery would take these files for parts of the rebuilt log. */
+static int remove_strangers(struct log *l) {
+    ASSERT(log_must_rebuild(l));
+    char path[MARK_PATH];
+    struct strangers found;
+    int err = find_strangers(l, &found);
+    if (!err && found.names.n) err = logdir_begin_changes(l->dir);
+
+    for (int i = 0; !err && i < found.names.n; i++) {
+        err = fs_unlink(log_fs(l), mark_path(l, found.names.at[i], path));
+        if (err == OE_NOTFOUND) err = 0;
+    }
+    free_strangers(&found);
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
 /* ---- the two ways out ---- */
 
 int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms) {
@@ -163,6 +220,9 @@ int log_rebuild(struct log *l, int64_t leader_end, int64_t now_ms) {
     /* Only the manifest, which has the old end, protects a log without a folder until the file is there. */
     if (!l->rebuilding) {
         log_put_aside(l, log_start_offset(l), now_ms, "the log is rebuilt");
+        log_await_flush(l);
+        err = remove_strangers(l);
+        if (err) return log_failed(l, err, "rebuilding");
         err = log_truncate_fully(l, 0, now_ms);
         if (err) return err;
     }

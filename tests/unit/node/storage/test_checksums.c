@@ -23,6 +23,7 @@
 #include "node/storage/cleaner/cleaner.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/repair/damage.h"
+#include "node/storage/repair/damage_internal.h"
 #include "node/storage/repair/loss.h"
 
 enum { SEGMENT = 8, STEPS = 60, TEXT = 256, REFUSED = -1 };
@@ -228,7 +229,7 @@ static int ask(struct copy *c, int question, char answer[TEXT]) {
 
 static void put_file(struct copy *c, const char *path, const uint8_t *bytes, size_t size) {
     struct file *file;
-    assert_int_equal(fs_open(sim_disk_fs(c->disk), path, FS_WRITE | FS_TRUNC, &file), 0);
+    assert_int_equal(fs_open(sim_disk_fs(c->disk), path, FS_WRITE | FS_CREATE | FS_TRUNC, &file), 0);
     if (size) assert_int_equal(file_pwrite(file, bytes, size, 0), 0);
     assert_int_equal(file_datasync(file), 0);
     file_unref(file);
@@ -460,11 +461,59 @@ static void a_segment_is_missed_right_after_its_cleaning(void **state) {
     }
 }
 
+/* ---- a folder that is replaced while the node runs ---- */
+
+static bool is_of_log(const struct saved_file *file) { return !strncmp(file->path, "/d/t-0/", 7); }
+
+static void empty_folder(struct copy *c) {
+    struct listing files = list_files(c);
+    vec_each (file, &files)
+        if (is_of_log(file)) sim_disk_remove(c->disk, file->path);
+    free_listing(&files);
+}
+
+/* The node makes the active segment again, so the next start finds the log's end where it expects it. */
+static void an_emptied_folder_is_remembered_after_a_power_cut(void **state) {
+    struct copy *c = copy_create(SEGMENT);
+    copy_append(c, 3, 3 * SEGMENT + 2);
+    copy_stop(c, STOP_CLEAN);
+    copy_start(c);
+    copy_append(c, 3, 1);
+    empty_folder(c);
+    log_lock(c->l);
+    assert_int_equal(segment_replace_removed(c->l, log_active(c->l)), 0);
+    log_unlock(c->l);
+
+    sim_disk_cut(c->disk);
+    logdir_abandon(c->d);
+    sim_disk_restart(c->disk);
+    copy_start(c);
+    assert_true(log_lacks_files(c->l));
+    copy_destroy(c);
+}
+
+static void a_rebuild_leaves_no_file_of_an_older_folder(void **state) {
+    struct listing older;
+    struct copy *c = used_copy(true, &older);
+    put_file(c, copy_path(1000, ".log"), (const uint8_t *)"older", 5);
+    log_lock(c->l);
+    loss_note(c->l, "a test says so");
+    assert_int_equal(log_rebuild(c->l, STEPS, COPY_NOW), 0);
+    log_unlock(c->l);
+
+    struct fs_stat st;
+    assert_int_equal(fs_stat(sim_disk_fs(c->disk), copy_path(1000, ".log"), &st), OE_NOTFOUND);
+    free_listing(&older);
+    copy_destroy(c);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(no_file_changes_the_answers_of_a_plain_log),
                                        cmocka_unit_test(no_file_changes_the_answers_of_a_compacted_log),
                                        cmocka_unit_test(a_single_copy_corrects_a_base_offset_in_a_gap),
                                        cmocka_unit_test(a_restart_forgets_no_missing_segment),
-                                       cmocka_unit_test(a_segment_is_missed_right_after_its_cleaning)};
+                                       cmocka_unit_test(a_segment_is_missed_right_after_its_cleaning),
+                                       cmocka_unit_test(an_emptied_folder_is_remembered_after_a_power_cut),
+                                       cmocka_unit_test(a_rebuild_leaves_no_file_of_an_older_folder)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
