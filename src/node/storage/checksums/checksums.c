@@ -237,10 +237,13 @@ int checksums_sync(struct log *l) {
     char path[LOG_PATH];
     log_lock(l);
     bool is_needed = l->on_disk && !l->deleted && l->checksums_synced != l->checksums_written;
-    struct fs *fs = log_fs(l);
+    struct logdir *d = l->dir;
     identity_checksums_path(l, path);
     log_unlock(l);
-    return is_needed ? sync_file(fs, path) : 0;
+
+    int err = is_needed ? sync_file(d->fs, path) : 0;
+    if (err) logdir_fail(d, err);
+    return err;
 }
 
 /* ---- changes that the file must know of first ---- */

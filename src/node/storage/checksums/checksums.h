@@ -50,7 +50,7 @@ int checksums_save_durably(struct log *l);
 bool checksums_file_is_replaced(const struct log *l);
 /* Writes the sum of the segment's transaction index. */
 int checksums_save_aborts(struct log *l, const struct segment *s);
-/* Makes what was saved durable. The log need not be open. [free] */
+/* Makes what was saved durable. The log need not be open. A failure takes the directory offline. [free] */
 int checksums_sync(struct log *l);
 
 /* The file stops describing the segments with bases in [from, to), which are about to be removed or changed.
