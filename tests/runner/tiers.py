@@ -51,8 +51,9 @@ ALWAYS_SLOW += tuple(f"connect/{name}" for name in (
 ALWAYS_SLOW += ("connect/file/kills-lose-and-cut-nothing",)
 ALWAYS_SLOW += ("connect/registry/from-postgresql-to-postgresql",)
 ALWAYS_SLOW += ("copies/remote_read_s3",)
-ALWAYS_SLOW += ("server/loops", "sweeps")
-IN_EVERY_SHARE = ("nodes/commit", "server/released", "sweeps/damage/forty-cases")
+LOSSES = tuple(f"server/{name}" for name in ("damaged_files", "election", "followers", "full_disk", "hung_disk", "voter"))
+ALWAYS_SLOW += ("server/loops", "sweeps", *LOSSES)
+IN_EVERY_SHARE = ("nodes/commit", "server/released", "sweeps/damage/forty-cases", *LOSSES)
 BY_HAND = ("apps", "cluster/coordinators", "cluster/migration", "cluster/secured", "sql/engine/declarations-are-those-of-the-header")
 BY_HAND += ("cluster/handover/the-previous-release-stops", "cluster/handover/the-previous-release-is-killed")  # they build it
 
