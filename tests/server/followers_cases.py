@@ -78,12 +78,12 @@ def elect(node, unclean=False):
     wait_for(is_elected, f"broker {node.id} to be elected", 60, pause=0.2)
 
 
-def write(node, pairs, **header):
+def write(node, pairs, acks=-1, **header):
     """One batch of (key, value). Returns its first offset."""
     records = batch([(key, value, ()) for key, value in pairs], **header)
     data = [{"name": "t", "partitionData": [{"index": 0, "records": records}]}]
     named = "test" if header.get("attributes") == TRANSACTIONAL else None
-    answer = node.ask("Produce", 9, acks=-1, transactionalId=named, timeoutMs=10000, topicData=data)
+    answer = node.ask("Produce", 9, acks=acks, transactionalId=named, timeoutMs=10000, topicData=data)
     equal(wire.errors_in(answer), {0}, "produce")
     return answer["responses"][0]["partitionResponses"][0]["baseOffset"]
 
@@ -289,18 +289,50 @@ def replace_value(node, old, new):
 
 @case(needs=(), seconds=120)
 def a_follower_compares_before_it_joins():
+    """Only its last record is not committed, but the difference begins far below."""
     with cluster() as nodes:
-        create(nodes, [1, 2, 3], {})
-        for n in range(40):
+        create(nodes, [1, 2, 3], {"min.insync.replicas": 3})
+        for n in range(39):
             write(nodes[1], [(b"k", b"<%d>" % n + b"." * 100)])
+        stop(nodes[2])
+        write(nodes[1], [(b"k", b"<39>" + b"." * 100)], acks=1)
+        wait_for(lambda: stored(nodes[3]) == stored(nodes[1]), "broker 3 to have the last record", 30)
         stop(nodes[3])
         for n in range(10, 40):
             replace_value(nodes[3], b"<%d>" % n + b"." * 100, b"[%d]" % n + b"." * 100)
-        write(nodes[1], [(b"k", b"later")])
+        write(nodes[1], [(b"k", b"later")], acks=1)
 
+        nodes[2].start()
         nodes[3].start()
         await_isr(nodes[1], [1, 2, 3])
         wait_for(lambda: stored(nodes[3]) == stored(nodes[1]), "broker 3 to have the leader's bytes", 30)
+
+
+@case(needs=(), seconds=120)
+def a_follower_with_only_committed_records_joins_without_reading_any():
+    port = free_port()
+    listeners = tuple(f"HTTP://127.0.0.1:{port if number == 1 else free_port()}" for number in range(1, 5))
+
+    def bytes_replicated():
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=20) as answer:
+            (sample,) = [line for line in answer.read().decode().splitlines() if line.startswith("kafka_server_brokertopicmetrics_replicationbytesout")]
+        return int(sample.split()[-1])
+
+    with cluster(ottla_http_listeners=listeners) as nodes:
+        create(nodes, [1, 3], {})
+        write(nodes[1], [(b"k", b"." * 100000)])
+        asked = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": 0, "partitionMaxBytes": 1 << 20}]}]
+        wait_for(
+            lambda: nodes[3].ask("Fetch", 12, replicaId=-1, topics=asked)["responses"][0]["partitions"][0]["records"],
+            "broker 3 to know that the record is committed",
+        )
+        stop(nodes[3])
+        await_isr(nodes[1], [1])
+        before = bytes_replicated()
+
+        nodes[3].start()
+        await_isr(nodes[1], [1, 3])
+        check(bytes_replicated() - before < 100000, "the leader has sent the record again")
 
 
 @case(needs=("java",), seconds=240)

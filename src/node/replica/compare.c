@@ -182,7 +182,18 @@ bool compare_has_mirrored_tail(const struct replica *p, int32_t epoch) {
     return replica_is_mirror(p) || (era_of(epoch) && era_of(compare_last_epoch(p->log)) < era_of(epoch));
 }
 
-bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch) {
+/* R-227. A comparison reads from the leader's disk, and a broker that returns has mostly idle partitions. Their
+ * records are all committed. Only an unclean election takes those back, and proven epochs show that. */
+static bool must_compare_to_join(const struct comparison *c, const struct replica *p,
+                                 bool leader_proves_epochs) {
+    if (p->in_isr) return false;
+
+    bool has_uncommitted = log_high_watermark(p->log) < log_end_offset(p->log);
+    return has_uncommitted || c->round > 0 || !leader_proves_epochs;
+}
+
+bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch,
+                       bool leader_proves_epochs) {
     const struct log *log = p->log;
     if (c->epoch != epoch) *c = (struct comparison){.epoch = epoch};
     if (c->done) return false;
@@ -196,7 +207,7 @@ bool comparison_update(struct comparison *c, const struct replica *p, int32_t ep
     }
 
     bool mirrored = has_records && compare_has_mirrored_tail(p, epoch);
-    c->running = mirrored || (has_records && !p->in_isr);
+    c->running = mirrored || (has_records && must_compare_to_join(c, p, leader_proves_epochs));
     c->done = !c->running;
     if (!c->running) return false;
 

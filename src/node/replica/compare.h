@@ -66,8 +66,9 @@ struct comparison {
 };
 
 /* Begins a round if the follower has not compared its log in this epoch, and must. Returns c->running. The
- * log need not be open if the comparison is done. */
-bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch);
+ * log need not be open if the comparison is done. leader_proves_epochs: it has checksums of them. */
+bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch,
+                       bool leader_proves_epochs);
 /* Begins a comparison of the kind COMPARES_ALL. The log is not empty. */
 void comparison_begin_all(struct comparison *c, const struct log *log);
 /* Begins a comparison of the kind COMPARES_CUT, for a cut at this offset. */

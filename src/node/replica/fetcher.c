@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/vec.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/image/reports.h"
 #include "node/replica/fetching.h"
 #include "node/replica/internal.h"
 #include "node/storage/log.h"
@@ -187,6 +188,9 @@ static void set_addresses(const struct fetchers *fs, struct orders *orders, cons
         address->id = broker->id;
         address->at.port = endpoint->port;
         snprintf(address->at.host, sizeof address->at.host, "%s", endpoint->host);
+
+        /* Every version that reports its logs has checksums of them. */
+        address->proves_epochs = features_have_reports(broker->features, broker->features_n);
     }
 }
 

@@ -84,7 +84,8 @@ struct link {
     uint32_t session;                  /* counts them */
     uint32_t losses;                   /* how often its connection has ended */
     int in_flight;
-    bool waits; /* after an error, until its timer is due */
+    bool waits;         /* after an error, until its timer is due */
+    bool proves_epochs; /* as in its address */
     /* */
     bool announced;     /* a WakeFetch has been sent over the present connection */
     bool can_wake;      /* the leader has accepted the last one */
@@ -104,6 +105,7 @@ struct link {
 struct address {
     int32_t id;
     struct client_address at;
+    bool proves_epochs; /* the broker has checksums of its logs' epochs */
 };
 
 struct fetcher {

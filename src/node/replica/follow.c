@@ -132,7 +132,7 @@ static void find_position(struct follow *f) {
     f->log_start = log_start_offset(log);
     f->last_epoch = log_latest_epoch(log);
     ASSERT(f->log_start <= f->offset);
-    if (!comparison_update(&f->comparison, f->replica, f->epoch)) return;
+    if (!comparison_update(&f->comparison, f->replica, f->epoch, f->link->proves_epochs)) return;
 
     f->offset = f->comparison.offset;
     f->log_start = FOLLOWER_COMPARES;

@@ -500,6 +500,8 @@ void link_locate(struct link *l) {
     int32_t place = lower_bound(i, t->addresses_n, t->addresses[i].id < l->leader);
     const struct address *at =
         place < t->addresses_n && t->addresses[place].id == l->leader ? &t->addresses[place] : NULL;
+    l->proves_epochs = at && at->proves_epochs;
+
     if (l->channel && at) {
         const struct client_address *now = channel_address(l->channel);
         if (now->port == at->at.port && !strcmp(now->host, at->at.host)) return;
