@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/storage/repair/damage.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/journal/journal_internal.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
@@ -189,7 +190,7 @@ static int ready(struct log *l, struct log *f, int64_t now_ms) {
     int err = !logdir_is_offline(l->dir) ? log_open(l, now_ms) : l->known ? 0 : OE_OFFLINE;
     if (!err) err = log_open(f, now_ms);
     if (err) return err;
-    if (log_is_incomplete(l)) return OE_CORRUPT;
+    if (log_may_lack_records(l)) return OE_CORRUPT; /* the copy would not say so */
     if (is_busy(l) || l->end != f->end || f->recovery_point < log_flushed_offset(l)) return OE_AGAIN;
     if (l->truncations != f->followed || f->resumed) return OE_AGAIN;
     if (logdir_has_taken(f->dir, l->name)) return OE_AGAIN;

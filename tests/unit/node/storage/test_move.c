@@ -19,6 +19,7 @@
 #include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/move.h"
+#include "node/storage/repair/damage_internal.h"
 
 static const int64_t start = INT64_C(1700000000000);
 
@@ -553,6 +554,24 @@ static void a_log_is_deleted_while_it_changes_places(void **state) {
     assert_int_equal(rmdir(folder), 0);
 }
 
+/* Its copy would not say so, and count as whole after a restart. */
+static void a_log_that_lacks_files_stays(void **state) {
+    struct env e;
+    begin(&e, 1);
+    assert_int_equal(append(&e, 10), 0);
+    log_lock(e.l);
+    loss_note(e.l, "a test");
+    log_unlock(e.l);
+
+    struct log *f;
+    assert_int_equal(log_move_begin(e.l, e.b, &e.own, &f), 0);
+    for (int64_t moved = 1; moved;) assert_int_equal(log_move_some(e.l, f, 500, e.codec, e.now, &moved), 0);
+    assert_int_equal(log_move_finish(e.l, f, true, e.now), OE_CORRUPT);
+    assert_ptr_equal(log_dir(e.l), e.a);
+    log_move_cancel(e.l, f, e.now);
+    end(&e);
+}
+
 static void power_is_cut_at_every_point(void **state) { faults(SIM_POWER_CUT); }
 static void it_is_killed_at_every_point(void **state) { faults(SIM_KILL); }
 static void every_write_fails(void **state) { faults(SIM_EIO); }
@@ -564,6 +583,7 @@ int main(void) {
                                        cmocka_unit_test(an_empty_log_moves),
                                        cmocka_unit_test(one_that_is_given_up_leaves_nothing),
                                        cmocka_unit_test(a_name_that_is_taken_holds_up_nobody),
+                                       cmocka_unit_test(a_log_that_lacks_files_stays),
                                        cmocka_unit_test(what_was_cut_is_not_moved),
                                        cmocka_unit_test(a_whole_copy_outlives_the_disk),
                                        cmocka_unit_test(a_part_of_a_copy_is_kept),
