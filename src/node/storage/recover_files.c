@@ -263,6 +263,16 @@ static bool has_had_records(const struct log *l) {
     return l->written > 0 || (is_listed && l->recovery_point > 0);
 }
 
+/* The topic was deleted and created again since the manifest was written. */
+static void forget_former_topic(struct log *l) {
+    bool is_former = !uuid_is_zero(&l->listed_id) && !uuid_is_zero(&l->topic_id) &&
+                     !uuid_equal(&l->listed_id, &l->topic_id);
+    if (!is_former || l->known) return;
+
+    l->reached = l->checksums_synced = 0;
+    if (!l->writes_are_whole) l->lacks_files = false; /* otherwise the write marks have said so */
+}
+
 static int read_checksums(struct log *l, struct checksum_file *checksums) {
     int err = checksums_read(l, checksums);
     if (err || l->known) return err;
@@ -284,6 +294,7 @@ int recover_files(struct log *l, struct found_files *found) {
     find_deleted(&all);
     if (!err && all.cut) err = read_cut(l);
     if (!err && !all.any && l->trust != TRUST_ALL && !has_had_records(l)) err = begin_anew(l);
+    forget_former_topic(l);
     found->was_missing = l->lacks_files && !all.lacks && !l->known;
     if (found->was_missing) l->lacks_files = false; /* for now, to see what this recovery finds */
     if (!err && all.lacks) loss_load(l);

@@ -248,17 +248,18 @@ int logdir_write_clean_points(struct logdir *d) {
 /* ---- all of them ---- */
 
 /* Starts first: a start that is too low only shows what was deleted, a recovery point above lost data would
- * hide the loss. The manifest comes last, because it names these files. */
+ * hide the loss. The manifest names both files, and is written between them: if a crash left both newer than
+ * it, they would pass for another program's (stop_marker.c). */
 static int write_files(struct logdir *d, struct lines *x, bool stopped) {
     int err = logdir_begin_changes(d);
     if (!err) err = checkpoint_write(d->fs, d->path, LOG_STARTS, x->start_count, &x->starts);
-    if (!err) err = write_recovery_points(d, x);
     if (err) return err;
 
     d->manifest.log_starts_crc = checkpoint_crc_of(x->start_count, &x->starts);
     d->manifest.recovery_points_crc = checkpoint_crc_of(x->point_count, &x->points);
     d->manifest.log_starts_mtime_ms = checkpoint_mtime(d->fs, d->path, LOG_STARTS);
     err = write_manifest(d, &x->manifest, stopped);
+    if (!err) err = write_recovery_points(d, x);
     if (!err) err = checkpoint_high_watermarks(d, true);
     if (!err) err = logdir_write_clean_points(d); /* before a cut's mark goes */
     if (err) return err;

@@ -91,7 +91,8 @@ int manifest_write(struct fs *fs, const char *dir, const struct manifest_header 
     put_u32(p + AT_CRC, crc32c(0, p + AT_LENGTH, content->len - AT_LENGTH));
 
     int err = 0;
-    for (int copy = 0; copy < COPIES && !err; copy++) err = write_copy(fs, dir, copy, content);
+    for (int i = 0; i < COPIES && !err; i++)
+        err = write_copy(fs, dir, (header->first_copy + i) % COPIES, content);
     return err;
 }
 
@@ -138,6 +139,7 @@ int manifest_read(struct fs *fs, const char *dir, struct manifest *manifest) {
         *manifest = other;
     } else {
         manifest_free(&other);
+        manifest->header.first_copy = 1;
     }
     manifest->needs_writing = needs_writing;
     return err;

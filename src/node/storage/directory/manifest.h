@@ -1,7 +1,7 @@
 /* Private to storage/: the manifest of a log directory. It lists the logs, with their topic ids and offsets,
  * under a checksum. A start reads it instead of Kafka's checkpoints, which have none, and misses a log whose
- * folder is gone. It is written with those checkpoints, and soon after a log is created or
- * records are deleted.
+ * folder is gone. It is written with those checkpoints, and soon after a log is created or records are
+ * deleted.
  *
  * There are two copies, .ottla-manifest-0 and -1. They are overwritten in place, one after the other, so
  * that one is always whole, and a full disk does not stop them.
@@ -27,6 +27,8 @@ struct manifest_header {
     /* Kafka's checkpoints, as this node last wrote them. */
     uint32_t recovery_points_crc, log_starts_crc;
     int64_t log_starts_mtime_ms;
+
+    int first_copy; /* to be overwritten: the other may be the only whole one. Not in the files */
 };
 
 struct manifest_entry {

@@ -12,6 +12,7 @@
 #include "base/io/sim/sim_disk.h"
 #include "copies.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/manifest.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
 
@@ -149,6 +150,54 @@ static void a_removed_folder_stays_missed_until_its_loss_is_accepted(void **stat
     }
 }
 
+/* A stopped copy whose folder is gone, and whose manifest has noted that. */
+static struct copy *without_folder(void) {
+    struct copy *c = checkpointed(false);
+    copy_stop(c, STOP_CLEAN);
+    sim_disk_remove(c->disk, "/d/t-0");
+    assert_non_null(open_and_revive(c, &topic));
+    assert_int_equal(logdir_checkpoint(c->d), 0);
+    return c;
+}
+
+static void cut_power(struct copy *c) {
+    sim_disk_fault_at(c->disk, 0, SIM_NONE);
+    sim_disk_cut(c->disk);
+    logdir_abandon(c->d);
+    sim_disk_restart(c->disk);
+}
+
+/* Only the manifest knows of the loss, so this node's own checkpoints must never pass for another's. */
+static void a_power_cut_in_a_checkpoint_forgets_no_loss(void **state) {
+    for (int n = 1, faulted = true; faulted; n++) {
+        struct copy *c = without_folder();
+        struct log *other;
+        assert_int_equal(logdir_create_log(c->d, "u", 0, NULL, &c->config, &other), 0);
+        copy_append(&(struct copy){.l = other, .codec = c->codec}, 1, 1);
+
+        sim_disk_set_time(c->disk, COPY_NOW + 1);
+        sim_disk_fault_at(c->disk, n, SIM_POWER_CUT);
+        logdir_checkpoint(c->d);
+        faulted = sim_disk_faulted(c->disk);
+        cut_power(c);
+        assert_non_null(open_and_revive(c, &topic));
+        copy_destroy(c);
+    }
+}
+
+static void a_new_topic_inherits_no_loss(void **state) {
+    struct copy *c = without_folder();
+    assert_int_equal(logdir_delete_log(c->l, COPY_NOW), 0);
+    assert_int_equal(logdir_create_log(c->d, "t", 0, &(struct uuid){{2}}, &c->config, &c->l), 0);
+    copy_append(c, 1, 3);
+    copy_stop(c, STOP_POWER_CUT);
+
+    copy_start(c);
+    assert_false(log_needs_repair(c->l));
+    assert_string_equal(copy_read(c), "0-2");
+    copy_destroy(c);
+}
+
 static void a_folder_that_is_put_back_counts_if_it_has_all(void **state) {
     for (int shortened = 0; shortened < 2; shortened++) {
         struct copy *c = checkpointed(false);
@@ -241,6 +290,45 @@ static void deleted_records_stay_deleted(void **state) {
     }
 }
 
+/* ---- its two copies ---- */
+
+/* Several sectors, so that a write can be torn. */
+static int write_generation(struct fs *fs, struct manifest_header header) {
+    struct strbuf content;
+    struct manifest_entry entry = {.end = ++header.generation, .name = "t-0"};
+    header.lineage = 1;
+    manifest_begin(&content);
+    for (int i = 0; i < 200; i++) manifest_add(&content, &entry);
+
+    int err = manifest_write(fs, "/d", &header, &content);
+    strbuf_free(&content);
+    return err;
+}
+
+static void the_last_whole_copy_is_overwritten_last(void **state) {
+    for (int damaged = 0; damaged < 2; damaged++)
+        for (int n = 1, err = -1; err; n++) {
+            struct sim_disk *disk = sim_disk_create((uint64_t)n);
+            struct fs *fs = sim_disk_fs(disk);
+            struct manifest manifest;
+            assert_int_equal(fs_mkdir(fs, "/d"), 0);
+            assert_int_equal(write_generation(fs, (struct manifest_header){.generation = 0}), 0);
+            assert_int_equal(fs_sync_all(fs, "/d"), 0);
+            sim_disk_flip(disk, damaged ? "/d/.ottla-manifest-1" : "/d/.ottla-manifest-0", 100, 0);
+
+            assert_int_equal(manifest_read(fs, "/d", &manifest), 0);
+            sim_disk_fault_at(disk, n, SIM_KILL);
+            err = write_generation(fs, manifest.header);
+            manifest_free(&manifest);
+            if (err) sim_disk_restart(disk);
+
+            assert_int_equal(manifest_read(fs, "/d", &manifest), 0);
+            assert_in_range(manifest.header.generation, 1, 2);
+            manifest_free(&manifest);
+            sim_disk_destroy(disk);
+        }
+}
+
 /* ---- deletions of its own ---- */
 
 static void start_over(struct copy *c) {
@@ -295,6 +383,9 @@ int main(void) {
         cmocka_unit_test(a_log_that_is_not_opened_stays_listed),
         cmocka_unit_test(what_another_broker_has_deleted_is_not_missed),
         cmocka_unit_test(a_removed_folder_stays_missed_until_its_loss_is_accepted),
+        cmocka_unit_test(a_power_cut_in_a_checkpoint_forgets_no_loss),
+        cmocka_unit_test(a_new_topic_inherits_no_loss),
+        cmocka_unit_test(the_last_whole_copy_is_overwritten_last),
         cmocka_unit_test(a_folder_that_is_put_back_counts_if_it_has_all),
         cmocka_unit_test(a_folder_that_is_emptied_is_rebuilt),
         cmocka_unit_test(a_folder_that_only_the_write_marks_know_is_missed),
