@@ -372,7 +372,14 @@ static int cut_segments(struct recovery *c, int first, const char *why) {
                             log_active(l)->base + 1};
     aside_keep_cut(l, &cut, c->now_ms, why);
     c->sums_were_cut = true;
-    return log_remove_segments(l, first, o->count - first, c->now_ms);
+    int err = log_remove_segments(l, first, o->count - first, c->now_ms);
+    if (err) return err;
+    checksums_touch(l, log_active(l)); /* it was recorded as closed */
+
+    /* Or the next power cut could bring them back, behind other records than those that they followed. */
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    return fs_sync_dir(log_fs(l), dir);
 }
 
 /* A cleaned part is durable on the disk and has gaps, even if the log is not compacted any more. And if a
@@ -446,6 +453,8 @@ static int recover_from(struct recovery *c, int64_t offset) {
 
     l->end = o->segments[i].base;
     epochs_truncate_end(&o->epochs, c->epochs_end > l->end ? c->epochs_end : l->end);
+    if (!o->epochs.n) c->epochs_end = 0; /* the list may begin at a log start that the crash has undone */
+
     int err = logdir_begin_changes(l->dir);
     if (!err && l->trust == TRUST_FLUSHED) err = find_missing_segments(l, i);
     if (!err) err = recover_producers(l, l->end, c->now_ms, false);
@@ -811,6 +820,7 @@ int recover_log(struct log *l, int64_t now_ms) {
 
     c.written = l->written > l->recovery_point ? l->written : l->recovery_point;
     c.in_order = l->trust != TRUST_FLUSHED && !l->written;
+    c.sums_were_cut = l->open->checksums.dropped.n > 0;
     if (!err) err = read_epochs(&c);
     if (!err && c.found.incomplete) err = damage_load(l, &c.saved);
     if (!err) err = recover_segments(&c);

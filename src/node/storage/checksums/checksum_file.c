@@ -14,6 +14,7 @@ enum { AT_LENGTH = 4, AT_KIND = 8, AT_FIELDS = 9 };
 enum { HEADER_BYTES = 12, SEGMENT_BYTES = 57, RANGE_BYTES = 28, ABORTS_BYTES = 16, FORGET_BYTES = 16 };
 enum { EPOCH_BYTES = 12, OFFSETS_BYTES = 25 };
 enum { SEARCH_BYTES = 64 << 10 }; /* after a bad entry, for a whole one */
+enum { SECTOR = 512 };            /* what a disk writes whole, or not at all */
 
 /* ---- writing ---- */
 
@@ -215,6 +216,22 @@ static size_t whole_entry(const uint8_t *p, size_t n) {
     return get_u32(p) == crc32c(0, p + AT_LENGTH, size - AT_LENGTH) ? size : 0;
 }
 
+/* Do the bytes in [from, to) end a sector with zeros only? A power cut leaves that of a write, even if a later
+ * one has reached the disk. */
+static bool has_unwritten_sector(const uint8_t *bytes, size_t from, size_t to) {
+    static const uint8_t zeros[SECTOR];
+    for (size_t at = from, n; at + (n = SECTOR - at % SECTOR) <= to; at += n)
+        if (!memcmp(bytes + at, zeros, n)) return true;
+    return false;
+}
+
+/* Is the bad entry at this position more than a torn write? */
+static bool is_damage(const uint8_t *bytes, size_t n, size_t bad) {
+    for (size_t at = bad + 1; at < n && at - bad < SEARCH_BYTES; at++)
+        if (whole_entry(bytes + at, n - at)) return !has_unwritten_sector(bytes, bad, at);
+    return false;
+}
+
 void checksum_file_parse(struct checksum_file *file, const uint8_t *bytes, size_t n) {
     *file = (struct checksum_file){.lineage = 0};
     size_t whole = 0;
@@ -225,9 +242,7 @@ void checksum_file_parse(struct checksum_file *file, const uint8_t *bytes, size_
         size = AT_KIND + (size_t)get_u32(bytes + at + AT_LENGTH);
         file->damaged = !read_entry(file, bytes[at + AT_KIND], bytes + at + AT_FIELDS, size - AT_FIELDS);
     }
-
-    for (size_t at = whole + 1; !file->damaged && at < n && at - whole < SEARCH_BYTES; at++)
-        file->damaged = whole_entry(bytes + at, n - at) > 0;
+    if (!file->damaged) file->damaged = is_damage(bytes, n, whole);
 }
 
 void checksum_file_free(struct checksum_file *file) {

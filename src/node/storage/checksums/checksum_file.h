@@ -63,7 +63,7 @@ struct checksum_file {
     uint64_t lineage; /* manifest.h; 0: there is no header */
     uint32_t sequence;
     size_t size;                         /* bytes, up to the last COMMIT */
-    bool damaged;                        /* whole entries follow a bad one, so it is no torn write */
+    bool damaged;                        /* it has a bad entry that no torn write explains */
     VEC(struct segment_record) segments; /* ascending */
     struct epochs epochs;
     struct offsets_record offsets;

@@ -19,10 +19,12 @@
 
 enum { FILE_LIMIT = 1 << 30 };
 
-static int cut_torn_write(struct log *l, const char *path, int64_t size) {
+/* Durably, or the next power cut could mix the old entries with new ones. */
+static int cut_file(struct log *l, const char *path, int64_t size) {
     struct file *file = NULL;
     int err = fs_open(log_fs(l), path, FS_WRITE, &file);
     if (!err) err = file_truncate(file, size);
+    if (!err) err = file_datasync(file);
     file_unref(file);
     return err;
 }
@@ -45,9 +47,11 @@ int checksums_read(struct log *l, struct checksum_file *file) {
         LOG_WARN("storage", "%s: its checksum file is missing, damaged or out of date, and is made again",
                  l->name);
     if (!counts) {
+        /* The log is going to change without it, so no later recovery may believe its first entries. */
+        bool is_ours = file->lineage == l->dir->lineage;
         checksum_file_free(file);
         *file = (struct checksum_file){.lineage = 0};
-        return 0;
+        return is_ours ? cut_file(l, path, 0) : 0;
     }
 
     struct checksums *checksums = &l->open->checksums;
@@ -56,7 +60,7 @@ int checksums_read(struct log *l, struct checksum_file *file) {
     checksums->saved = file->offsets;
     checksums->gaps_ahead = file->offsets.gaps_ahead;
     l->checksums_written = file->sequence;
-    return file->size < n ? cut_torn_write(l, path, checksums->size) : 0;
+    return file->size < n ? cut_file(l, path, checksums->size) : 0;
 }
 
 void checksums_take_offsets(struct log *l, const struct checksum_file *file) {
@@ -151,7 +155,10 @@ static bool is_unexplained(const struct log *l, const struct segment *s,
     if (record->state != SEGMENT_CLOSED || s == log_active(l) || s[1].base <= l->start) return false;
     if (!log_may_have_gap(l, s[1].base) || (!l->writes_are_whole && s[1].base > l->recovery_point))
         return false;
-    return s->size > record->size || (s->size < record->size && record->sums.offsets.size < record->size);
+
+    /* A flush may have covered all its batches, but not the roll that gave back what was preallocated. */
+    if (s->size > record->size) return l->writes_are_whole || s[1].base < l->recovery_point;
+    return s->size < record->size && record->sums.offsets.size < record->size;
 }
 
 static void take_record(struct log *l, struct segment *s, const struct segment_record *record) {
