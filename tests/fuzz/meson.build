@@ -29,6 +29,8 @@ fuzz_targets = {
   'sql_compiler': files(),
   'sql_members': files(),
   'pgoutput': files(),
+  'checksums': files(),
+  'manifest': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets
