@@ -171,7 +171,8 @@ def absence(stage):
     stage.clients.wait_until_in_sync()
     history.outlast_retention(stage.clients)
     if stage.dice.chance("others-restart", 3):
-        stage.halt(stage.cluster.running(), stage.dice.pick("second-halt", ["stop", "kill"]))
+        # An older program that is killed forgets the last DeleteRecords.
+        stage.halt(stage.cluster.running(), stage.dice.pick("second-halt", ["stop"] if stage.is_mixed else ["stop", "kill"]))
     for node in stage.down_in_order():
         stage.start(node)
 
