@@ -5,8 +5,8 @@
  * nothing else may disappear. On a single node it deletes nothing, because after a power cut it may have to
  * read them again.
  *
- * With tiered storage, a victim or a link it often goes back to a mark that it has left, so that it reads from
- * the store, from harmed files, or from the former mirror. Then it deletes only below that mark. */
+ * With tiered storage, a victim or a link it often goes back to a mark that it has left, so that it reads
+ * from the store, from harmed files, or from the former mirror. Then it deletes only below that mark. */
 #include "api/delete_records.h"
 #include "api/fetch.h"
 #include "base/io/clock.h"

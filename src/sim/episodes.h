@@ -1,5 +1,5 @@
-/* `--files`: one node of a cluster, the *victim*, has its files harmed (sim/harm.h), or is away until tombstones
- * and markers have expired. That happens in episodes, one after the other:
+/* `--files`: one node of a cluster, the *victim*, has its files harmed (sim/harm.h), or is away until
+ * tombstones and markers have expired. That happens in episodes, one after the other:
  *
  *   1. The victim runs on, or it is stopped, is killed or loses power; alone, or with all others.
  *   2. One of its files or folders is harmed, or a few. The nodes start in any order.
@@ -13,8 +13,8 @@
  *  F2. A leader's log starts at or after every deletion that all replicas have acknowledged, and no later
  *      than was asked for. It ends at or after every acknowledged record.
  *  F3. A lookup by time has the same answer on all replicas.
- *  F4. Each replica in sync has the last committed value of each key of a compacted topic, no deleted key, and no
- *      aborted value. No transaction that has ended holds its last stable offset back.
+ *  F4. Each replica in sync has the last committed value of each key of a compacted topic, no deleted key,
+ *      and no aborted value. No transaction that has ended holds its last stable offset back.
  *  F5. If all nodes end at once, and one stays down, every partition has a leader within seconds. */
 #ifndef OTTLA_SIM_EPISODES_H
 #define OTTLA_SIM_EPISODES_H

@@ -1,5 +1,6 @@
-/* Harms one file or folder of a node, whatever it is for. The kinds of files come from the node's directories,
- * so one that a later version adds is covered unasked. Each kind has the same chance, however few files it has.
+/* Harms one file or folder of a node, whatever it is for. The kinds of files come from the node's
+ * directories, so one that a later version adds is covered unasked. Each kind has the same chance, however
+ * few files it has.
  *
  * A flipped bit or a zeroed block in a segment of a running node reaches only the disk, as when
  * that rots: the page cache keeps the right bytes until it is dropped. Every other harm shows at once. */
@@ -22,7 +23,7 @@ struct harm {
     size_t identity_size;
 };
 
-/* whole: a whole log directory may be chosen. False: nothing was changed. Call it in a task of another host. */
+/* whole: a whole log directory may be chosen. False: nothing was changed. Call it on another host. */
 bool harm_do(struct member *m, struct random *random, bool whole, struct harm *harm);
 /* Puts a meta.properties back, as the operator would. Does nothing after any other harm. */
 void harm_restore_identity(struct member *m, struct harm *harm);

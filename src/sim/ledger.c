@@ -1,6 +1,7 @@
-/* F4 (sim/episodes.h): writes a compacted topic in transactions, of which some abort, and reads whole replicas
- * of it in between. Each key is written a few times within a second or so, and then never again. So a replica
- * that has missed a tombstone or a marker does not get another. A value is the number of its transaction. */
+/* F4 (sim/episodes.h): writes a compacted topic in transactions, of which some abort, and reads whole
+ * replicas of it in between. Each key is written a few times within a second or so, and then never again. So
+ * a replica that has missed a tombstone or a marker does not get another. A value is the number of its
+ * transaction. */
 #include "api/end_txn.h"
 #include "api/fetch.h"
 #include "api/init_producer_id.h"
@@ -231,7 +232,7 @@ static void judge(struct ledger *l, const char *who, int32_t partition, struct s
 }
 
 /* A reader that takes longer than delete.retention.ms may miss a tombstone, and so may one whose replica is
- * fetched anew meanwhile. False: there is no verdict, or not for all records. */
+ * rebuilt meanwhile. False: there is no verdict, or not for all records. */
 static bool check_replica(struct ledger *l, int member, int32_t partition) {
     struct cluster *cluster = l->c->cluster;
     const struct member *m = &cluster->members[member];

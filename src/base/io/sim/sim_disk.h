@@ -59,8 +59,8 @@ void sim_disk_flip(struct sim_disk *d, const char *path, size_t byte, int bit);
 void sim_disk_overwrite(struct sim_disk *d, const char *path, size_t at, const void *bytes, size_t n,
                         bool under_cache);
 void sim_disk_drop_cache(struct sim_disk *d);
-/* Gives the file this content, durably, and creates it if its directory exists. The bytes may be its own first
- * ones. */
+/* Gives the file this content, durably, and creates it if its directory exists. The bytes may be its own
+ * first ones. */
 void sim_disk_set_content(struct sim_disk *d, const char *path, const void *bytes, size_t n);
 /* The background write of the file's unsynced bytes fails, as on Linux: they stay in the page cache, and are
  * never written. The file's next sync fails. But when the file is closed it leaves the cache, and then only

@@ -300,7 +300,7 @@ static void see_log_file(void *to, const char *name, bool is_dir) {
         f->begun |= strstr(name, ".checkpoint") != NULL;
 }
 
-/* Has this node been one of several voters? Then an empty log is a loss, which the others make up for. */
+/* Has this node been one of several voters? Then an empty log is a loss, which the others repair. */
 static bool has_had_fellow_voters(const struct directories *d) {
     const struct directory *metadata = &d->all[d->metadata];
     struct promises_file file;

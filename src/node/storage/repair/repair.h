@@ -34,8 +34,8 @@ struct repair_copy {
     const uint8_t *bytes;
     size_t len;
     int64_t high_watermark;
-    /* It is in the ISR, and this log has been matched with the leader's: what both have committed is the same,
-     * whatever this log's list of epochs says. */
+    /* It is in the ISR, and this log has been matched with the leader's: what both have committed is the
+     * same, whatever this log's list of epochs says. */
     bool in_sync;
 };
 enum repair_verdict {

@@ -440,7 +440,7 @@ static void a_restart_forgets_no_missing_segment(void **state) {
     }
 }
 
-/* What a power cut leaves of unsynced bytes is left to chance, so it is tried with logs of several lengths. */
+/* Chance decides what a power cut leaves of unsynced bytes, so logs of several lengths are tried. */
 static void a_segment_is_missed_right_after_its_cleaning(void **state) {
     for (int steps = 3 * SEGMENT; steps < 4 * SEGMENT; steps++) {
         struct copy *c = copy_create(SEGMENT);
