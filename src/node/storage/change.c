@@ -312,12 +312,17 @@ void log_cut_done(struct log *l) {
     if (l->cut_offset < 0 || !l->cut_known || !l->on_disk) return;
     log_path(l, path);
     /* Names that the cut took away must not come back without it: snapshots of another history. */
-    if (fs_sync_dir(log_fs(l), path)) return;
+    int err = fs_sync_dir(log_fs(l), path);
+    if (err == OE_NOTFOUND) return; /* the log's next use notices that */
 
     /* Nor may the offsets from before the cut. */
     identity_checksums_path(l, path);
-    int err = fs_sync_file(log_fs(l), path);
-    if (err && err != OE_NOTFOUND) return;
+    if (!err) err = fs_sync_file(log_fs(l), path);
+    if (err && err != OE_NOTFOUND) {
+        logdir_fail(l->dir, err); /* a second sync would not report it again */
+        return;
+    }
+
     cut_path(l, path);
     fs_unlink(log_fs(l), path); /* one that stays costs a slower recovery */
     l->cut_offset = -1;

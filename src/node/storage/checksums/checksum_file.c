@@ -216,8 +216,8 @@ static size_t whole_entry(const uint8_t *p, size_t n) {
     return get_u32(p) == crc32c(0, p + AT_LENGTH, size - AT_LENGTH) ? size : 0;
 }
 
-/* Do the bytes in [from, to) end a sector with zeros only? A power cut leaves that of a write, even if a later
- * one has reached the disk. */
+/* Is a sector in [from, to), or the rest of the first one, all zeros? After a power cut, a write may be
+ * missing like that although a later one has reached the disk. */
 static bool has_unwritten_sector(const uint8_t *bytes, size_t from, size_t to) {
     static const uint8_t zeros[SECTOR];
     for (size_t at = from, n; at + (n = SECTOR - at % SECTOR) <= to; at += n)
