@@ -150,5 +150,9 @@ int replica_logs_accept_loss(struct admin *a, const struct replica_logs *of, int
     if (code == KERR_ELECTION_NOT_NEEDED || code == KERR_FENCED_LEADER_EPOCH ||
         code == KERR_UNKNOWN_LEADER_EPOCH)
         return REPLICA_LOGS_OUTDATED;
+    if (code == KERR_DUPLICATE_RESOURCE)
+        return admin_fail(
+            a, "%s: its folder is back on broker %d. Restart that broker, so that it reads the folder", name,
+            broker);
     return code ? admin_reject(a, name, code, KSTR_NULL) : 0;
 }

@@ -12,6 +12,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/inspect_replica.h"
+#include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
 #include "node/cluster/image/reports.h"
@@ -57,7 +58,8 @@ static int16_t accept_loss(struct inspection *s) {
     if (s->in->leader_epoch != p->leader_epoch)
         return s->in->leader_epoch < p->leader_epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
 
-    if (log_accept_loss(p->log, clock_wall_ms())) return KERR_KAFKA_STORAGE_ERROR;
+    int err = log_accept_loss(p->log, clock_wall_ms());
+    if (err) return err == OE_EXISTS ? KERR_DUPLICATE_RESOURCE : KERR_KAFKA_STORAGE_ERROR;
     s->has_accepted = true;
     replica_repaired(p, clock_wall_ms());
     return KERR_NONE;

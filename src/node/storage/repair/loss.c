@@ -253,11 +253,25 @@ int log_end_rebuild(struct log *l, int64_t now_ms) {
     return err;
 }
 
+/* Somebody has put the folder back while the node runs. Only a start reads it. */
+static bool has_unread_folder(const struct log *l) {
+    char dir[LOG_PATH];
+    struct fs_stat st;
+    log_path(l, dir);
+    return !l->on_disk && !fs_stat(log_fs(l), dir, &st);
+}
+
 int log_accept_loss(struct log *l, int64_t now_ms) {
     int err = log_open(l, now_ms);
     if (err) return err;
     if (log_is_incomplete(l)) l->damage->is_accepted = true;
     if (!l->lacks_files) return 0;
+
+    if (has_unread_folder(l)) {
+        LOG_LIMITED(LOG_ERROR, "storage",
+                    "%s: the loss is not accepted, because its folder is back: restart the node", l->name);
+        return OE_EXISTS;
+    }
 
     int64_t reached = log_reached_offset(l);
     LOG_WARN("storage", "%s: the loss is accepted: the log keeps what is left, and continues at offset %lld",

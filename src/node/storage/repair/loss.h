@@ -37,7 +37,8 @@ int log_set_unconfirmed(struct log *l, bool unconfirmed);
 /* The log has all records again, and they are flushed. [locked] */
 int log_note_caught_up(struct log *l);
 /* What is left is the whole log from now on. New records continue at log_reached_offset, so that no offset is
- * used twice. An incomplete log gives up what no running replica has. [locked] */
+ * used twice. An incomplete log gives up what no running replica has. OE_EXISTS: its folder has been put back
+ * since the start. [locked] */
 int log_accept_loss(struct log *l, int64_t now_ms);
 /* Has that been called since the log became incomplete? [locked] */
 bool log_loss_is_accepted(const struct log *l);

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "base/err.h"
 #include "base/io/sim/sim_disk.h"
 #include "copies.h"
 #include "node/storage/directory/logdir.h"
@@ -215,6 +216,24 @@ static void a_folder_that_is_put_back_counts_if_it_has_all(void **state) {
     }
 }
 
+/* The log would go on behind its records, and retention would delete them. */
+static void a_folder_that_is_put_back_too_late_is_not_given_up(void **state) {
+    struct copy *c = checkpointed(false);
+    copy_stop(c, STOP_CLEAN);
+    assert_int_equal(fs_rename(sim_disk_fs(c->disk), "/d/t-0", "/elsewhere"), 0);
+    assert_non_null(open_and_revive(c, &topic));
+    assert_int_equal(fs_rename(sim_disk_fs(c->disk), "/elsewhere", "/d/t-0"), 0);
+
+    log_lock(c->l);
+    assert_int_equal(log_accept_loss(c->l, COPY_NOW), OE_EXISTS);
+    log_unlock(c->l);
+    copy_stop(c, STOP_CLEAN);
+    copy_start(c);
+    assert_false(log_lacks_files(c->l));
+    assert_string_equal(copy_read(c), "0-21");
+    copy_destroy(c);
+}
+
 static void a_folder_that_is_emptied_is_rebuilt(void **state) {
     for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
         struct copy *c = checkpointed(false);
@@ -387,6 +406,7 @@ int main(void) {
         cmocka_unit_test(a_new_topic_inherits_no_loss),
         cmocka_unit_test(the_last_whole_copy_is_overwritten_last),
         cmocka_unit_test(a_folder_that_is_put_back_counts_if_it_has_all),
+        cmocka_unit_test(a_folder_that_is_put_back_too_late_is_not_given_up),
         cmocka_unit_test(a_folder_that_is_emptied_is_rebuilt),
         cmocka_unit_test(a_folder_that_only_the_write_marks_know_is_missed),
         cmocka_unit_test(the_folder_of_a_deleted_topic_is_not_missed),
