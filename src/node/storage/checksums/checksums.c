@@ -175,6 +175,12 @@ static int rewrite_if_useful(struct log *l) {
 static int give_up_file(struct log *l) {
     LOG_LIMITED(LOG_WARN, "storage", "%s: the disk is full, so its checksums are saved later", l->name);
     l->open->checksums.size = 0;
+
+    /* The next start must miss the file, even if it was never written: it was to have the newest epochs. */
+    l->checksums_written++;
+    write_marks_note_checksums(l);
+    logdir_update_manifest_soon(l->dir); /* nothing else knows the log start now */
+
     int err = overwrite_file(l, NULL, 0);
     return err == OE_NOSPC ? 0 : err;
 }
