@@ -407,7 +407,8 @@ int write_marks_begin(struct logdir *d, struct write_marks_past *p) {
 
 int64_t write_marks_missing_end(const struct logdir *d, const char *name) {
     const char *dash = strrchr(name, '-');
-    uint32_t hash = dash ? hash_partition(name, (size_t)(dash - name), atoi(dash + 1)) : 0;
+    uint32_t hash =
+        dash ? hash_partition(name, (size_t)(dash - name), (int32_t)strtol(dash + 1, NULL, 10)) : 0;
     for (int i = 0; i < d->write_marks.missing.n; i++)
         if (d->write_marks.missing.at[i].name == hash) return d->write_marks.missing.at[i].end;
     return 0;
