@@ -149,6 +149,10 @@ void watch_quorum(struct member *m) {
     kraft_look(m->node->control->kraft, &s);
     m->abstains = !s.leader || s.abstains;
     if (!s.leader) return; /* a node that has just started has no status yet */
+
+    /* A victim may have lost every record of its epoch. It must not vote until it has caught up. */
+    bool may_go_back = m == m->cluster->victim && s.abstains;
+    if (s.epoch < *epoch && may_go_back) return;
     if (s.epoch < *epoch)
         history_broken(h, "C5: node %d goes back in the quorum, from epoch %d to %d", id, *epoch, s.epoch);
     *epoch = s.epoch;

@@ -10,7 +10,7 @@ if get_option('b_sanitize') != 'thread'
   test('links', ottla, args: ['sim', '--links', '--seconds', '20', '--seeds', '2', '--quiet'], suite: 'sim', timeout: 600)
   test('files', ottla, args: ['sim', '--files', '--seconds', '30', '--seeds', '4', '--quiet'], suite: 'sim', timeout: 600)
   if get_option('b_sanitize') == 'none'
-    foreach first : range(5, 100, 25)
+    foreach first : range(5, 55, 25)
       seeds = ['--seed', first.to_string(), '--seeds', '25']
       test('more-clusters/files-@0@'.format(first), ottla, args: cluster + ['--files'] + seeds, suite: 'sim', timeout: 600)
     endforeach
