@@ -8,6 +8,7 @@
  *   2. aborted transactions are in the .txnindex, and its sum is in the checksums
  *   3. entries of the time index, then of the offset index, are in their files
  *   4. perhaps the checksums cover the batches, and there is a producer snapshot
+ *
  * A new leader epoch is in the checksums even before step 1.
  *
  * So every batch that the offset index on disk names is in the log, and everything after its last entry is

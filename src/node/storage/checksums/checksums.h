@@ -28,7 +28,7 @@ struct segment;
 
 /* The file, as an open log knows it. */
 struct checksums {
-    int64_t size;         /* bytes; 0: it has to be written anew */
+    int64_t size;         /* bytes; 0: it has to be written whole */
     int64_t rewrite_at;   /* the size at which it is checked for dead entries */
     int64_t unsaved_from; /* no segment with a lower base has changed since it was saved */
     VEC(int64_t) dropped; /* bases that it describes, and that a recovery has not found */

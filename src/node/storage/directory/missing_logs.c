@@ -15,7 +15,7 @@ void logdir_add_missing(struct logdir *d, const struct manifest_entry *entry) {
     if (!had_begun || hashmap_get(&d->missing, entry->name, strlen(entry->name))) return;
 
     struct manifest_entry *own = memcpy(xmalloc(sizeof *own), entry, sizeof *own);
-    own->lacks_files = true; /* so the next start does not miss it anew */
+    own->lacks_files = true; /* so the next start does not miss it again */
     hashmap_put(&d->missing, own->name, strlen(own->name), own);
 }
 
