@@ -450,16 +450,21 @@ static bool take_count(struct parser *p, struct count *count) {
 static void write_repeated(struct parser *p, const struct piece *piece, struct count count, int run) {
     if (!p->writes || p->error || !strbuf_ok(&p->out)) return;
 
-    char *text = xstrndup(p->out.s + piece->at, p->out.len - piece->at);
-    p->out.len = piece->at;
-
+    /* Most pieces stay where they are. To copy each would take time quadratic to the depth of the groups. */
     int left = count.max == UNBOUNDED ? count.min : count.max;
+    char *text = NULL;
+    if (left > run || piece->is_repeated) {
+        text = xstrndup(p->out.s + piece->at, p->out.len - piece->at);
+        p->out.len = piece->at;
+    }
+
     do {
         int max = left < run ? left : run, min = count.min < max ? count.min : max;
         left -= max;
         count.min -= min;
 
-        EMIT(p, piece->is_repeated ? "(?:%s){%d," : "%s{%d,", text, min);
+        if (text) EMIT(p, piece->is_repeated ? "(?:%s)" : "%s", text);
+        EMIT(p, "{%d,", min);
         if (left || count.max != UNBOUNDED) EMIT(p, "%d", max);
         EMIT(p, "}");
     } while (left);

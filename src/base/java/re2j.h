@@ -25,7 +25,8 @@ struct re2j_use {
 /* NULL, or why the pattern is refused: a static text, in RE2/J's words. Takes time linear to the pattern's
  * length, whatever its counts are. */
 const char *re2j_check(struct kstr pattern, const struct re2j_use *use);
-/* For re2_matches and re2_free (base/re2.h). NULL: *error says why. Takes time linear to the elements. */
+/* For re2_matches and re2_free (base/re2.h). NULL: *error says why. It can take a second, so keep it off the
+ * loops. */
 struct re2_pattern *re2j_compile(struct kstr pattern, const struct re2j_use *use, const char **error);
 
 #endif
