@@ -70,6 +70,21 @@ def two_of_three_nodes_freeze() -> None:
     lose_two_of_three(Node.freeze)
 
 
+@incident("ControllerAbstains", seconds=400)
+def a_voter_loses_its_metadata_while_another_is_down() -> None:
+    with Scene(3) as scene:
+        scene.all_clear()
+        for node in (1, 2):
+            scene.nodes[node].kill()
+        shutil.rmtree(f"{scene.nodes[1].data}/__cluster_metadata-0")
+        scene.nodes[1].start()
+
+        finding = scene.all_name("ControllerAbstains", node=1)
+        check("each controller that is down" in finding["advice"], f"the advice: {finding}")
+        scene.nodes[2].start()
+        scene.all_clear()
+
+
 # ---- the start delay ----
 
 

@@ -42,6 +42,10 @@ def create_on_each_disk(nodes: Nodes, disk: Disk, name: str, replicas: list[int]
     return topics[0], topics[1]
 
 
+def await_finding(bootstrap: str, text: str) -> None:
+    wait_for(lambda: text in health(bootstrap, status=None), f"health to say: {text}", PATIENCE)
+
+
 def send_record(c: wire.Connection, topic: str, acks: int = -1) -> None:
     c.send("Produce", 9, **produce_fields(topic, batch([b"stuck"]), acks=acks))
 
@@ -135,7 +139,7 @@ def it_holds_the_metadata_log() -> None:
         for topic in topics:
             await_produce(two, topic, b"after")
         wait_for(lambda: nodes[1].brokers() is None, "broker 1 to stop giving out its stale metadata", PATIENCE)
-        check("broker 1 is down" in health(nodes[2].bootstrap, status=None), "health does not name the broker")
+        await_finding(nodes[2].bootstrap, f"{disk.at}/data of broker 1 hangs")
 
         nodes[1].signal(signal.SIGTERM)
         wait_for(lambda: os.path.exists(f"{nodes[1].folder}/own/{MARKER}"), "the other directory to be closed", PATIENCE)
@@ -144,6 +148,60 @@ def it_holds_the_metadata_log() -> None:
         nodes[1].start()
         for topic in topics:
             wait_for(lambda topic=topic: state(nodes, topic)[1] == {1, 2, 3}, f"broker 1 to rejoin {topic}", PATIENCE)
+
+
+@case(seconds=400, needs=())
+def it_holds_only_metadata_logs() -> None:
+    """Of a broker that is no controller, and of a controller that is no broker. DescribeLogDirs tells of neither."""
+    with Disk() as disk:
+        nodes = Nodes(BOTH, BOTH, "controller", "broker")
+        for node in 3, 4:
+            nodes[node].format({"log.dirs": f"{nodes[node].folder}/own", "metadata.log.dir": f"{disk.at}/{node}"})
+
+        with nodes, disk.thawed_at_the_end():
+            await_finding(nodes[1].bootstrap, "healthy")
+            disk.freeze(True)
+            create_until_fenced(nodes, 4)
+            await_finding(nodes[1].bootstrap, f"{disk.at}/3 of controller 3 hangs")
+            await_finding(nodes[1].bootstrap, f"{disk.at}/4 of broker 4 hangs")
+
+            disk.freeze(False)
+            wait_for(lambda: "hangs" not in health(nodes[1].bootstrap, status=None), "the disk to answer", PATIENCE)
+            disk.fill()
+            await_finding(nodes[1].bootstrap, f"{disk.at}/3 of controller 3 is full")
+            await_finding(nodes[1].bootstrap, f"{disk.at}/4 of broker 4 is full")
+
+
+def create_until_fenced(nodes: Nodes, broker: int) -> None:
+    """A broker waits for the disk only when the metadata changes."""
+
+    def is_fenced() -> bool:
+        nodes[1].ask("CreateTopics", 7, topics=[{"name": "t", "numPartitions": 1, "replicationFactor": 1}], timeoutMs=1000)
+        return broker not in (nodes[1].brokers() or {broker})
+
+    wait_for(is_fenced, f"broker {broker} to be fenced", PATIENCE)
+
+
+@case(seconds=400, needs=())
+def it_holds_every_replica() -> None:
+    """As when a storage network stalls. The brokers make way for each other, and the partition comes back unaided."""
+    with Disk() as disk:
+        nodes = Nodes(BOTH, BOTH, BOTH, min_insync_replicas=2, **SETTINGS)
+        for node in nodes.all:
+            node.format({"log.dirs": f"{disk.at}/{node.id}", "metadata.log.dir": f"{node.folder}/own", "min.insync.replicas": 2, **SETTINGS})
+
+        with nodes, disk.thawed_at_the_end():
+            with connect(nodes[1]) as one:
+                create(one, "t", [[1, 2, 3]])
+                await_produce(one, "t", b"before")
+
+            disk.freeze(True)
+            wait_for(lambda: all(node.says("hangs") for node in nodes.all) and len(state(nodes, "t")[1]) < 2, "the hang", PATIENCE)
+            disk.freeze(False)
+            wait_for(lambda: state(nodes, "t")[1] == {1, 2, 3}, "all to be in sync", PATIENCE)
+            with connect(nodes[state(nodes, "t")[0]]) as leader:
+                await_produce(leader, "t", b"after")
+                equal(values(leader, "t"), [b"before", b"after"], "the records")
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 
 #include "client/admin/words.h"
 #include "services/alerts/judge.h"
+#include "services/alerts/survey.h"
 #include "services/alerts/trend.h"
 
 enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS };
@@ -170,21 +171,39 @@ static void each_directory(struct look *l, void (*check)(struct look *l, const s
 
 /* Apache Kafka does not answer at all while a disk hangs. */
 static bool is_hanging(const struct seen_directory *d) {
-    return d->failure && !strcmp(d->failure, "REQUEST_TIMED_OUT");
+    return d->failure && !strcmp(d->failure, DIRECTORY_HANGS);
 }
 
-static bool is_full(const struct seen_directory *d) { return !d->failure && d->total > 0 && d->free == 0; }
+static bool is_full(const struct seen_directory *d) {
+    return !d->failure && (d->is_full || (d->total > 0 && d->free == 0));
+}
+
+static const char *name_directory(struct look *l, const struct seen_directory *d) {
+    return look_text(l, "log directory %s of %s %d", d->path, d->on_controller ? "controller" : "broker",
+                     d->node);
+}
 
 static void judge_hang(struct look *l, const struct seen_directory *d, const struct subject *s) {
     if (!is_hanging(d)) return;
-    look_found(l, s, look_text(l, "log directory %s of broker %d hangs", d->path, d->node),
-               "its disk does not answer, and only partitions with a replica elsewhere are served", NULL);
+
+    /* `ottla cluster disks` asks only brokers that are up. */
+    const struct seen_broker *b = survey_broker(l->survey, d->node);
+    const char *mend =
+        b && b->up ? NULL : "# check that disk and the kernel's log; the node uses it again by itself";
+    look_found(l, s, look_text(l, "%s hangs", name_directory(l, d)),
+               "its disk does not answer, and only partitions with a replica elsewhere are served", mend);
 }
 
 static void judge_fullness(struct look *l, const struct seen_directory *d, const struct subject *s) {
     if (!is_full(d)) return;
-    look_found(l, s, look_text(l, "log directory %s of broker %d is full", d->path, d->node),
-               "its disk has too few bytes or inodes left, so it refuses new records", NULL);
+
+    const char *cause = "its disk has too few bytes or inodes left, so it refuses new records", *mend = NULL;
+    if (d->is_full) {
+        cause =
+            "its disk has too few bytes or inodes left, so the metadata log will soon have to wait for room";
+        mend = "# free some space on that disk, or enlarge it";
+    }
+    look_found(l, s, look_text(l, "%s is full", name_directory(l, d)), cause, mend);
 }
 
 static void judge_failure(struct look *l, const struct seen_directory *d, const struct subject *s) {

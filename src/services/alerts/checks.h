@@ -19,7 +19,7 @@ const char *advise_start(struct look *l, const struct node_set *nodes);
 
 /* in checks_nodes.c: */
 rule_check check_unreachable, check_split, check_alone, check_no_controller, check_two_controllers;
-rule_check check_voters_lagging, check_single_voter, check_even_voters;
+rule_check check_voters_lagging, check_abstaining, check_single_voter, check_even_voters;
 rule_check check_node_down, check_decommissioned, check_certificate, check_certificate_due;
 /* in checks_replicas.c: */
 rule_check check_offline, check_under_min_isr, check_under_replicated, check_unregistered;

@@ -143,6 +143,14 @@ void check_voters_lagging(struct look *l) {
         has_spare ? "the quorum survives fewer failures" : "if one more fails, nothing can be changed", mend);
 }
 
+void check_abstaining(struct look *l) {
+    const struct node_set *nodes = &l->survey->abstaining;
+    for (int i = 0; i < nodes->n; i++)
+        look_found_on_node(
+            l, nodes->ids[i], look_text(l, "controller %d does not vote", nodes->ids[i]),
+            "its metadata log is damaged, incomplete or new, and it has not fetched it again yet", NULL);
+}
+
 /* The commands that make up to `wanted` running controllers voters; `otherwise` if there are none. */
 static const char *advise_more_voters(struct look *l, int wanted, const char *otherwise) {
     const struct probe_result *probe = l->probe;

@@ -108,11 +108,17 @@ struct seen_broker {
     const char *absentee;  /* a sentence about a client that was sent to it and never arrived; or NULL */
 };
 
+#define DIRECTORY_HANGS "REQUEST_TIMED_OUT" /* as its failure */
+
 struct seen_directory {
     int32_t node;
     const char *path;
     const char *failure; /* NULL: it works */
     int64_t total, free; /* bytes; total <= 0: unknown */
+
+    /* Of one that DescribeLogDirs does not tell, such as that of the metadata log: */
+    bool is_full;
+    bool on_controller; /* the node is no broker */
 };
 
 /* A partition without a leader. */
@@ -290,6 +296,7 @@ struct survey {
     struct seen_missing_topic missing_topics[MISSING_TOPICS_MAX];
     int missing_topics_n;
     struct seen_queries queries;
+    struct node_set abstaining; /* controllers */
 };
 
 /* ---- the connectors ---- */

@@ -1,9 +1,14 @@
-/* The survey's step for log directories and damaged records. Apache Kafka tells of directories only. */
+/* The survey's step for log directories, damaged records, and the state of the metadata log. Apache Kafka
+ * tells of directories only. */
 #include "api/describe_log_dirs.h"
+#include "base/io/clock.h"
 #include "client/admin/damage.h"
+#include "client/connection.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/alert.h"
 #include "services/alerts/survey.h"
+
+enum { FENCED_PATIENCE_MS = 1500, RESPONSE_MAX = 8 << 20 };
 
 static void see_directories(struct surveyor *s, struct admin *a, struct seen_broker *b, struct survey *out) {
     struct describe_log_dirs_request q;
@@ -34,11 +39,41 @@ static void see_directories(struct surveyor *s, struct admin *a, struct seen_bro
     }
 }
 
+static bool has_directory(const struct survey *out, int32_t node, struct kstr path) {
+    for (int i = 0; i < out->directories_n; i++)
+        if (out->directories[i].node == node && kstr_is(path, out->directories[i].path)) return true;
+    return false;
+}
+
+/* Adds what DescribeLogDirs has not told: it leaves out a directory that holds only the metadata log, and is
+ * sent only to brokers that are up. */
+static void see_metadata_log(struct admin *a, int32_t node, const struct scrub_logs_response *r,
+                             struct survey *out) {
+    if (r->abstains) node_set_add(&out->abstaining, node);
+
+    const struct seen_broker *b = survey_broker(out, node);
+    for (const struct scrub_logs_response_directory *d = r->directories;
+         d < r->directories + r->directories_n; d++) {
+        if (d->offline || (!d->hangs && !d->full) || d->path.len <= 0 || d->path.len > LABEL_MAX) continue;
+        if (has_directory(out, node, d->path)) continue;
+
+        struct seen_directory *all = survey_extend(a, out->directories, out->directories_n, 1, sizeof *all);
+        if (!all) return;
+        out->directories = all;
+        all[out->directories_n++] = (struct seen_directory){.node = node,
+                                                            .path = admin_cstr(a, d->path),
+                                                            .failure = d->hangs ? DIRECTORY_HANGS : NULL,
+                                                            .is_full = d->full,
+                                                            .on_controller = !b};
+    }
+}
+
 /* Adds the node's ranges. Returns why they may not be all, or NULL. */
 static const char *see_damage(const struct surveyor *s, struct admin *a, struct node_damage *node,
                               struct survey *out) {
     const struct scrub_logs_response *r = &node->answer;
     damage_ask_node(a, node, false);
+    see_metadata_log(a, node->id, r, out);
 
     struct seen_damage *all = survey_extend(a, out->damage, out->damage_n, r->ranges_n, sizeof *all);
     if (!all || node->reply == DAMAGE_SILENT) return "it does not say whether its logs are damaged";
@@ -81,8 +116,54 @@ static void see_controllers(const struct surveyor *s, struct admin *a, const str
     }
 }
 
+/* No client connects to a fenced broker, so this takes a connection of its own. False: no answer. */
+static bool ask_fenced_broker(struct admin *a, const char *address, int64_t deadline_ms,
+                              struct scrub_logs_response *answer) {
+    const struct client_options *options = client_options_of(a->client);
+    struct scrub_logs_request request = {.controller_id = -1};
+    struct client_address to;
+    struct client_connection c;
+    if (!address || client_address_parse(address, strlen(address), &to)) return false;
+
+    client_connection_init(&c, options->client_id, RESPONSE_MAX, options->security);
+    c.is_probing = true;
+    bool answered = !client_connection_open(&c, &to, deadline_ms) &&
+                    client_version(&c, API_SCRUB_LOGS, 0) == 0 &&
+                    !client_exchange(&c, API_SCRUB_LOGS, 0, &request, answer, &a->arena, deadline_ms);
+    client_connection_close(&c);
+    return answered && !answer->error_code;
+}
+
+/* A node that counts as down may run, and know why it takes no part. A controller is asked through the broker
+ * `via`, because one that abstains has not opened its own broker's listener. */
+static void see_absent_controllers(struct admin *a, const struct probe_result *probe, int32_t via,
+                                   struct survey *out) {
+    for (int i = 0; i < probe->controllers.n; i++) {
+        struct node_damage node = {.id = probe->controllers.ids[i], .via = via};
+        const struct seen_node *probed = probe_find_node(probe, node.id);
+
+        /* Controllers stay registered when they are removed. Only the active one knows who the voters are. */
+        if (probed ? !node_is_away(probed) || probed->decommissioned : !out->is_headless) continue;
+
+        damage_ask_node(a, &node, false);
+        see_metadata_log(a, node.id, &node.answer, out);
+    }
+}
+
+/* Those that are really down may be many, so all share one time limit. */
+static void see_fenced_brokers(struct admin *a, const struct probe_result *probe, struct survey *out) {
+    int64_t deadline_ms = clock_mono_ms() + FENCED_PATIENCE_MS;
+
+    for (const struct seen_node *n = probe->nodes; n < probe->nodes + probe->nodes_n; n++) {
+        struct scrub_logs_response answer;
+        if (!n->fenced || n->decommissioned || node_set_has(&probe->controllers, n->id)) continue;
+        if (clock_mono_ms() < deadline_ms && ask_fenced_broker(a, n->address, deadline_ms, &answer))
+            see_metadata_log(a, n->id, &answer, out);
+    }
+}
+
 void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result *probe, struct survey *out) {
-    struct node_damage via = {0};
+    struct node_damage via = {.reply = DAMAGE_SILENT};
 
     for (struct seen_broker *b = out->brokers; b < out->brokers + out->brokers_n; b++) {
         if (!b->up) continue;
@@ -94,5 +175,9 @@ void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result
         b->has_told_damage = node.reply == DAMAGE_TOLD && !b->unchecked;
         if (node.reply == DAMAGE_TOLD) via = node;
     }
+    if (via.reply != DAMAGE_TOLD) return;
+
     see_controllers(s, a, probe, &via, out);
+    see_absent_controllers(a, probe, via.id, out);
+    see_fenced_brokers(a, probe, out);
 }

@@ -1,5 +1,6 @@
 /* The threads that look at the cluster, and show the judge what they see (watch_state.h). */
 #include "base/log.h"
+#include "base/mem.h"
 #include "services/alerts/prober.h"
 #include "services/alerts/survey.h"
 #include "services/alerts/watch_state.h"
@@ -63,10 +64,14 @@ static void publish_probe(struct watch *w, const struct prober *prober, const st
         cond_signal(&w->survey_due);
     }
 
+    vec_each (n, &w->nodes) free((char *)n->address);
     w->nodes.n = 0;
     for (const struct seen_node *n = seen->nodes; n < seen->nodes + seen->nodes_n; n++)
-        vec_push(&w->nodes, (struct seen_node){n->id, n->is_broker, .reply = n->reply, .late = n->late,
-                                               .runs = n->runs});
+        vec_push(&w->nodes, (struct seen_node){
+                                n->id, n->is_broker, .fenced = n->fenced, .reply = n->reply, .late = n->late,
+                                .address = n->fenced && n->address ? xstrdup(n->address) : NULL,
+                                .runs = n->runs, .decommissioned = n->decommissioned});
+    w->controllers = seen->controllers;
 
     const char *cluster = prober_cluster(prober), *addresses = prober_addresses(prober);
     if (*cluster) replace_text(&w->cluster, cluster);
@@ -159,6 +164,9 @@ static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch
     struct probe_result probe = {.quorum = w->headless_ms == INT64_MAX ? QUORUM_ANSWERS : QUORUM_SILENT};
     probe.nodes = arena_memdup(&a->arena, w->nodes.at, sizeof *probe.nodes * (size_t)w->nodes.n);
     probe.nodes_n = probe.nodes ? w->nodes.n : 0;
+    probe.controllers = w->controllers;
+    for (struct seen_node *n = probe.nodes; n < probe.nodes + probe.nodes_n; n++)
+        if (n->address) n->address = admin_cstr(a, kstr_of(n->address));
 
     struct survey seen;
     mutex_unlock(&w->lock);

@@ -52,7 +52,8 @@ struct watch {
     /* from the probe */
     bool has_probe;
     char *addresses, *cluster;
-    VEC(struct seen_node) nodes; /* only their ids and replies */
+    VEC(struct seen_node) nodes; /* only ids and states, and the addresses of fenced ones, which are owned */
+    struct node_set controllers; /* that have registered */
     int unsettled;               /* surveys that come soon, because the nodes have changed */
     int64_t headless_ms;         /* since when no controller answers; INT64_MAX: one does */
 

@@ -5,7 +5,7 @@
 #include "client/admin/lag.h"
 
 /* What ties an effect to a cause. */
-enum tie { TIE_ALWAYS, TIE_NODE_OR_BLAME, TIE_BLAMED_NODE, TIE_TOPIC, TIE_GROUP, TIE_TRANSACTION };
+enum tie { TIE_ALWAYS, TIE_NODE, TIE_NODE_OR_BLAME, TIE_BLAMED_NODE, TIE_TOPIC, TIE_GROUP, TIE_TRANSACTION };
 
 /* The first row that fits counts. A cause is only ever the effect of one in an earlier row. */
 static const struct {
@@ -16,6 +16,8 @@ static const struct {
     {"NoController", "", TIE_NODE_OR_BLAME},
     {"LogDirectoryFailed", "", TIE_BLAMED_NODE},
     {"DiskHanging", "", TIE_BLAMED_NODE},
+    {"DiskHanging", "NodeDown", TIE_NODE},
+    {"ControllerAbstains", "NodeDown", TIE_NODE},
     {"DiskFull", "", TIE_BLAMED_NODE},
     {"RecordsDamaged", "", TIE_BLAMED_NODE},
     {"NodeDown", "", TIE_BLAMED_NODE},
@@ -66,6 +68,7 @@ static bool is_tied(const struct entry *cause, const struct entry *effect, enum 
                          !have_same(from, to, LABEL_TOPIC);
 
     switch (tie) {
+    case TIE_NODE: return have_same(from, to, LABEL_NODE);
     case TIE_NODE_OR_BLAME: return to->blamed.n || !strcmp(rule_of(effect), "NodeDown");
     case TIE_BLAMED_NODE: return !topics_differ && node_set_has(&to->blamed, alert_node(from));
     case TIE_TOPIC: return have_same(from, to, LABEL_TOPIC);

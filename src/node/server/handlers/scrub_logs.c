@@ -5,19 +5,25 @@
  * bytesRead and the fields after it count from the node's start. The answer to `start` has their values
  * before the pass, and that pass is over when endedMs has reached its nowMs.
  *
- * controllerId names a node that is only a controller (node/server/control/pure_controllers.h). The work is
- * done on a worker, because it waits for that node, or for locks and disks. */
+ * The answer also tells what no request of Kafka's does: whether the directory of the metadata log hangs or
+ * is full, and whether this controller abstains. So it must not need the control thread.
+ *
+ * controllerId names a controller that the client cannot reach (node/server/control/pure_controllers.h). The
+ * work is done on a worker, because it waits for that node, or for locks and disks. */
 #include "node/server/handlers/handlers.h"
 
 #include "api/scrub_logs.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
+#include "node/cluster/log/node.h"
+#include "node/server/control/control.h"
 #include "node/server/control/pure_controllers.h"
 #include "node/server/network/access.h"
 #include "node/server/partitions/damage_report.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/scrubber.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/logdir_watch.h"
 
 struct scrub_logs {
     struct job job; /* first */
@@ -56,7 +62,9 @@ static void add_directories(struct scrub_logs *s, struct scrubber *scrubber) {
                                                    .bytes_read = status.bytes_read,
                                                    .ranges_found = logdir_damage_found(dir),
                                                    .bytes_repaired = logdir_bytes_repaired(dir),
-                                                   .files_repaired = status.files_repaired};
+                                                   .files_repaired = status.files_repaired,
+                                                   .hangs = logdir_hangs(dir),
+                                                   .full = logdir_is_full(dir)};
     }
 }
 
@@ -88,6 +96,10 @@ static void answer_for_this_node(struct scrub_logs *s) {
     add_ranges(s);
     s->out.controllers = pure_controllers_list(s->request, s->image, &s->out.controllers_n);
     s->no_memory |= !s->out.controllers;
+
+    struct kraft_status quorum;
+    kraft_look(s->request->node->control->kraft, &quorum);
+    s->out.abstains = quorum.abstains;
 
     if (s->in->start) scrubber_run_now(scrubber);
 }
