@@ -17,6 +17,7 @@
 #include "kafka/record/hole.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
+#include "node/storage/producers/eras.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/log.h"
 
@@ -217,6 +218,13 @@ bool comparison_update(struct comparison *c, const struct replica *p, int32_t ep
     return true;
 }
 
+/* Equal logs may differ in their earlier epochs, where compaction has left gaps (R-225). So the fetch names the
+ * log's last epoch, as an ordinary one does. A mirror's last epoch says nothing about the records before it. */
+int32_t comparison_last_epoch(const struct comparison *c, const struct log *log) {
+    if (c->kind == COMPARES_CUT) return -1;
+    return c->kind == COMPARES_MIRROR ? log_epoch_for_offset(log, c->offset - 1) : compare_last_epoch(log);
+}
+
 void comparison_begin_all(struct comparison *c, const struct log *log) {
     int64_t start = log_local_start_offset(log);
     *c = (struct comparison){
@@ -228,6 +236,7 @@ void comparison_begin_cut(struct comparison *c, const struct log *log, int64_t o
     c->kind = COMPARES_CUT;
     c->running = true;
     c->done = false;
+    c->leader_differs = false;
     c->cut_to = offset;
     c->offset = c->agreed = offset > start ? offset : start;
 }
@@ -258,7 +267,33 @@ static bool has_more_records(struct log *log, int64_t next, const uint8_t *bytes
 static int64_t unconfirmed_from(const struct comparison *c, const struct replica *p) {
     if (c->kind == COMPARES_MIRROR) return c->agreed;
     if (p->in_isr || p->eligible) return log_end_offset(p->log);
-    return c->agreed > log_high_watermark(p->log) ? c->agreed : log_high_watermark(p->log);
+
+    int64_t committed = log_known_committed(p->log);
+    return c->agreed > committed ? c->agreed : committed;
+}
+
+/* The first offset from `from` on at which these batches have a later epoch than the log, even if it has a gap
+ * there; -1: there is none. Compaction only makes the log's epochs begin earlier (R-225). */
+static int64_t find_later_epoch(const struct log *log, int64_t from, const uint8_t *bytes, size_t len) {
+    int64_t size;
+
+    for (; (size = batch_peek(bytes, len)) > 0 && (size_t)size <= len; bytes += size, len -= (size_t)size) {
+        int64_t base = batch_base_offset(bytes);
+        if (base < from || batch_magic(bytes) != 2) continue;
+        if (batch_leader_epoch(bytes) > log_epoch_for_offset(log, base)) return base;
+    }
+    return -1;
+}
+
+/* R-228. Committed records that the leader lacks may only have been cleaned away. They count as confirmed
+ * once it has shown that it has no other history up to the high watermark. */
+static void excuse_gaps(struct comparison *c, const struct log *log, int64_t differs, int64_t later_epoch) {
+    int64_t high_watermark = log_high_watermark(log);
+    if (differs >= 0 && differs < high_watermark) c->leader_differs = true;
+    if (later_epoch >= 0 && later_epoch < high_watermark) c->leader_differs = true;
+
+    if (!c->leader_differs && c->offset >= high_watermark && c->agreed < high_watermark)
+        c->agreed = high_watermark;
 }
 
 int comparison_take(struct comparison *c, const struct replica *p, const uint8_t *bytes, size_t len,
@@ -273,6 +308,8 @@ int comparison_take(struct comparison *c, const struct replica *p, const uint8_t
     if (leader_start > c->agreed) c->agreed = leader_start;
     if (match.agreed > c->agreed) c->agreed = match.agreed;
     if (match.next > c->offset) c->offset = match.next;
+    if (c->kind == COMPARES_CUT)
+        excuse_gaps(c, log, match.differs, find_later_epoch(log, c->agreed, bytes, len));
 
     int64_t end = log_end_offset(log), unconfirmed = unconfirmed_from(c, p);
     if (c->round && match.lost >= 0)

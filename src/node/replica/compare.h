@@ -58,17 +58,20 @@ struct comparison {
     int32_t epoch; /* of the leader; in another one it starts over */
     enum comparison_kind kind;
     bool running, done;
-    bool leader_lacks; /* COMPARES_ALL: the leader has removed a record that this log has */
-    int round;         /* how often it has cut the log */
-    int64_t offset;    /* where the next fetch begins */
-    int64_t agreed;    /* below this, the leader has confirmed what was compared */
-    int64_t cut_to;    /* COMPARES_CUT: where the epochs have the log cut */
+    bool leader_lacks;   /* COMPARES_ALL: the leader has removed a record that this log has */
+    bool leader_differs; /* COMPARES_CUT: it has another history below this log's high watermark */
+    int round;           /* how often it has cut the log */
+    int64_t offset;      /* where the next fetch begins */
+    int64_t agreed;      /* below this, the leader has confirmed what was compared */
+    int64_t cut_to;      /* COMPARES_CUT: where the epochs have the log cut */
 };
 
 /* Begins a round if the follower has not compared its log in this epoch, and must. Returns c->running. The
  * log need not be open if the comparison is done. leader_proves_epochs: it has checksums of them. */
 bool comparison_update(struct comparison *c, const struct replica *p, int32_t epoch,
                        bool leader_proves_epochs);
+/* The epoch that its next fetch names as the last one; -1: the leader is to check none. */
+int32_t comparison_last_epoch(const struct comparison *c, const struct log *log);
 /* Begins a comparison of the kind COMPARES_ALL. The log is not empty. */
 void comparison_begin_all(struct comparison *c, const struct log *log);
 /* Begins a comparison of the kind COMPARES_CUT, for a cut at this offset. */

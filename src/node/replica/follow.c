@@ -136,8 +136,7 @@ static void find_position(struct follow *f) {
 
     f->offset = f->comparison.offset;
     f->log_start = FOLLOWER_COMPARES;
-    bool asks_epochs = log_is_open(log) && f->comparison.kind != COMPARES_CUT;
-    f->last_epoch = asks_epochs ? log_epoch_for_offset(log, f->offset - 1) : -1;
+    f->last_epoch = log_is_open(log) ? comparison_last_epoch(&f->comparison, log) : -1;
 }
 
 static void mark_failed(struct follow *f, const char *doing, int err) {

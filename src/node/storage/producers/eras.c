@@ -87,9 +87,13 @@ int log_abort_former_transactions(struct log *l, int32_t epoch, int64_t now_ms) 
     return (int)(l->end - end_before);
 }
 
+/* Cleaners see only committed records. After a crash, either mark may be behind. */
+int64_t log_known_committed(const struct log *l) {
+    return l->clean_point > log_high_watermark(l) ? l->clean_point : log_high_watermark(l);
+}
+
 bool log_cut_may_lose_keys(const struct log *l, int64_t offset) {
-    /* Cleaners see only committed records. After a crash, either mark may be behind. */
-    return l->config->cleanup_compact && (offset < log_high_watermark(l) || offset < l->clean_point);
+    return l->config->cleanup_compact && offset < log_known_committed(l);
 }
 
 int64_t log_largest_producer_id(const struct log *l) { return l->open->producers.largest_id; }

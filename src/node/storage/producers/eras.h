@@ -30,6 +30,10 @@ int log_abort_former_transactions(struct log *l, int32_t epoch, int64_t now_ms);
  * is open. */
 int64_t log_largest_producer_id(const struct log *l);
 
+/* The offset below which all records were committed. After a crash it may be above the high watermark.
+ * [locked], and the log is open. */
+int64_t log_known_committed(const struct log *l);
+
 /* May compaction have removed records below this offset because of records from there on? Then a log that is
  * cut there lacks their keys. It may also have got its records from a replica that was compacted. */
 bool log_cut_may_lose_keys(const struct log *l, int64_t offset);

@@ -31,9 +31,8 @@ static void fetch_all(struct world *w, int32_t id) {
     for (int i = 0; i < 30; i++) fetch_by(w, id, NULL);
 }
 
-/* Writes a record with a key of one letter on node 1, and node 2 fetches it. value NULL: a tombstone. */
-static void put(struct world *w, const char *key, const char *value) {
-    struct replica *p = replica_at(w, 1);
+/* Writes a record with a key of one letter. value NULL: a tombstone. */
+static void write_to(struct replica *p, const char *key, const char *value) {
     struct batch_options o = BATCH_OPTIONS_NONE;
     struct batch_builder b;
     struct arena a;
@@ -53,6 +52,11 @@ static void put(struct world *w, const char *key, const char *value) {
     log_unlock(p->log);
     batch_builder_free(&b);
     arena_free(&a);
+}
+
+/* Writes it on node 1, and node 2 fetches it. */
+static void put(struct world *w, const char *key, const char *value) {
+    write_to(replica_at(w, 1), key, value);
     fetch_all(w, 2);
 }
 
@@ -251,10 +255,15 @@ static void a_cut_of_cleaned_records_starts_over(void **state) {
 
 static void count_loss(void *count, const struct lost_records *lost) { ++*(int *)count; }
 
+static int losses_at(struct world *w, int32_t id) {
+    int losses = 0;
+    logdir_each_loss(w->peers[id - 1].dir, count_loss, &losses);
+    return losses;
+}
+
 /* Node 3 is told that its log diverges at offset 1, but the leader has the same batches there. */
 static void wrong_epochs_report_no_loss(void **state) {
     struct world *w = *state;
-    int losses = 0;
     begin_first_copy(w);
     put(w, "c", "1");
     fetch_all(w, 3);
@@ -266,9 +275,96 @@ static void wrong_epochs_report_no_loss(void **state) {
     fetch_all(w, 3);
     assert_true(truncations(w, 3) > 0);
     assert_int_equal(end_at(w, 3), 3);
+    assert_int_equal(losses_at(w, 3), 0);
+}
 
-    logdir_each_loss(w->peers[2].dir, count_loss, &losses);
-    assert_int_equal(losses, 0);
+/* Node 1 begins a new epoch, in which it replaces and cleans away all records of the first one. Node 2 copies
+ * that log anew, and so has the new epoch from offset 0 on (R-225). */
+static void hide_the_first_epoch_from_node_2(struct world *w) {
+    change_partition(w, 1, all, 2);
+    follow_leader(w, 2);
+    put(w, "a", "2");
+    clean(w, 0);
+
+    struct log *log = replica_at(w, 2)->log;
+    log_lock(log);
+    assert_int_equal(log_truncate_fully(log, 0, WALL_MS), 0);
+    log_unlock(log);
+    follow_leader(w, 2);
+    fetch_all(w, 2);
+    assert_int_equal(log_epoch_for_offset(log, 0), replica_at(w, 1)->leader_epoch);
+}
+
+static void follow_node_2(struct world *w) {
+    change_partition(w, 2, all, 2);
+    follow_leader(w, 3);
+    w->peers[2].follow->link->can_wake = true; /* the leader is ottla */
+}
+
+/* The batches that it compares begin in the first epoch. */
+static void an_epoch_that_was_cleaned_away_costs_an_equal_follower_nothing(void **state) {
+    struct world *w = *state;
+    begin(w);
+    for (int i = 0; i < 20; i++) put(w, "a", "1");
+    fetch_all(w, 3);
+    hide_the_first_epoch_from_node_2(w);
+    replica_at(w, 3)->in_isr = true; /* so that it follows without a comparison */
+    follow_leader(w, 3);
+    fetch_all(w, 3);
+
+    follow_node_2(w);
+    assert_caught_up(w, 2, true, 0);
+    assert_int_equal(losses_at(w, 3), 0);
+}
+
+static void records_that_were_cleaned_away_are_no_loss(void **state) { /* */
+    struct world *w = *state;
+    begin(w);
+    put(w, "a", "1");
+    fetch_all(w, 3);
+    assert_int_equal(mark_at(w, 3), 1);
+    hide_the_first_epoch_from_node_2(w);
+
+    follow_node_2(w);
+    assert_caught_up(w, 2, false, 1);
+    assert_int_equal(losses_at(w, 3), 0);
+}
+
+/* An unclean election takes back offsets 1 to 4. Node 1 has cleaned away the one that node 3 writes again. */
+static void a_later_epoch_in_a_gap_shows_a_loss(void **state) { /* */
+    struct world *w = *state;
+    begin_first_copy(w);
+    put(w, "b", "2");
+    clean(w, 0);
+    assert_false(has_offset(w, 1, 1));
+
+    change_partition(w, 3, &all[2], 1);
+    follow_leader(w, 3);
+    write_to(replica_at(w, 3), "c", "1");
+    follow_leader(w, 1);
+    w->peers[0].follow->link->can_wake = true;
+    fetch_all(w, 1);
+    assert_int_equal(losses_at(w, 1), 1);
+}
+
+/* The leader has cleaned away all that node 3 has, and so confirms nothing. */
+static void a_stale_high_watermark_costs_no_new_copy(void **state) { /* */
+    struct world *w = *state;
+    begin(w);
+    for (int i = 0; i < 3; i++) put(w, "a", "1");
+    fetch_all(w, 3);
+    put(w, "a", "2");
+    clean(w, 0);
+
+    struct log *log = replica_at(w, 3)->log;
+    log_lock(log);
+    log->clean_point = 2;
+    log->high_watermark = 0; /* as after a crash */
+    log_unlock(log);
+    follow_leader(w, 3);
+    fetch_all(w, 3);
+    assert_int_equal(end_at(w, 3), end_at(w, 1));
+    assert_true(has_offset(w, 3, 0));
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -287,6 +383,10 @@ int main(void) {
         TEST(a_changed_retention_voids_the_time),
         TEST(a_cut_of_cleaned_records_starts_over),
         TEST(wrong_epochs_report_no_loss),
+        TEST(an_epoch_that_was_cleaned_away_costs_an_equal_follower_nothing),
+        TEST(records_that_were_cleaned_away_are_no_loss),
+        TEST(a_later_epoch_in_a_gap_shows_a_loss),
+        TEST(a_stale_high_watermark_costs_no_new_copy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
