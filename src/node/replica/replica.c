@@ -201,6 +201,12 @@ static void run_verification(struct job *j) { /* on a worker */
 int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                  struct arena *aborted_to, struct log_slice *s) {
     int err = log_read_verified(p->log, offset, max_bytes, bound, min_one, aborted_to, s);
+
+    /* Trust may have ended while the request waited. If its time is up now, it would get nothing, every
+     * time. */
+    if (err == OE_UNVERIFIED && log_verify_cached(p->log, s->offset, max_bytes))
+        err = log_read_verified(p->log, offset, max_bytes, bound, min_one, aborted_to, s);
+
     if (err == OE_UNVERIFIED && !p->verifying) {
         struct verification_job *v = xmalloc(sizeof *v);
         *v = (struct verification_job){

@@ -146,8 +146,8 @@ int replica_open(struct replica *p, int64_t now_ms);
  * is known, stays closed. */
 int replica_open_for_end(struct replica *p, int64_t now_ms);
 
-/* log_read for a reader that waits for the replica and must not block. Records that have to be verified or
- * repaired first are not there yet: the slice is empty, and waiters are woken when that is done. */
+/* log_read for a reader that waits for the replica and must not block. Records that have to come from the
+ * disk or be repaired are not there yet: the slice is empty, and waiters are woken when that is done. */
 int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                  struct arena *aborted_to, struct log_slice *s);
 /* Records that are not committed are about to be given up: whatever waits for a commit is told

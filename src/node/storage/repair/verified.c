@@ -286,6 +286,21 @@ int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes) {
     return err == OE_RANGE ? 0 : err;
 }
 
+bool log_verify_cached(struct log *l, int64_t offset, uint32_t max_bytes) {
+    struct verification_run r = {.damage = {0}};
+    bool hurried = this_thread.hurries;
+    ASSERT(log_is_locked(l) && l->open);
+
+    this_thread.hurries = true;
+    bool is_whole = !begin_run(l, offset, max_bytes, &r) && !read_run(&r) && !r.damage.n && !r.contradicted;
+    this_thread.hurries = hurried;
+
+    if (is_whole) end_run(l, &r);
+    segment_view_close(&r.view);
+    vec_free(&r.damage);
+    return is_whole;
+}
+
 int log_verify_segment(struct log *l, int64_t base) {
     log_lock(l);
     int err = l->open && log_floor(l, base) ? verify(l, base, UINT32_MAX) : 0;
