@@ -315,7 +315,8 @@ def a_follower_with_only_committed_records_joins_without_reading_any():
 
     def bytes_replicated():
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=20) as answer:
-            (sample,) = [line for line in answer.read().decode().splitlines() if line.startswith("kafka_server_brokertopicmetrics_replicationbytesout")]
+            lines = answer.read().decode().splitlines()
+        (sample,) = [line for line in lines if line.startswith("kafka_server_brokertopicmetrics_replicationbytesout")]
         return int(sample.split()[-1])
 
     with cluster(ottla_http_listeners=listeners) as nodes:

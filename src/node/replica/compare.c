@@ -183,8 +183,8 @@ bool compare_has_mirrored_tail(const struct replica *p, int32_t epoch) {
     return replica_is_mirror(p) || (era_of(epoch) && era_of(compare_last_epoch(p->log)) < era_of(epoch));
 }
 
-/* R-227. A comparison reads from the leader's disk, and a broker that returns has mostly idle partitions. Their
- * records are all committed. Only an unclean election takes those back, and proven epochs show that. */
+/* R-227. A comparison reads from the leader's disk, and a broker that returns has mostly idle partitions.
+ * Their records are all committed. Only an unclean election takes those back, and proven epochs show that. */
 static bool must_compare_to_join(const struct comparison *c, const struct replica *p,
                                  bool leader_proves_epochs) {
     if (p->in_isr) return false;
@@ -218,8 +218,9 @@ bool comparison_update(struct comparison *c, const struct replica *p, int32_t ep
     return true;
 }
 
-/* Equal logs may differ in their earlier epochs, where compaction has left gaps (R-225). So the fetch names the
- * log's last epoch, as an ordinary one does. A mirror's last epoch says nothing about the records before it. */
+/* Equal logs may differ in their earlier epochs, where compaction has left gaps (R-225). So the fetch names
+ * the log's last epoch, as an ordinary one does. A mirror's last epoch says nothing about the records before
+ * it. */
 int32_t comparison_last_epoch(const struct comparison *c, const struct log *log) {
     if (c->kind == COMPARES_CUT) return -1;
     return c->kind == COMPARES_MIRROR ? log_epoch_for_offset(log, c->offset - 1) : compare_last_epoch(log);
@@ -272,8 +273,8 @@ static int64_t unconfirmed_from(const struct comparison *c, const struct replica
     return c->agreed > committed ? c->agreed : committed;
 }
 
-/* The first offset from `from` on at which these batches have a later epoch than the log, even if it has a gap
- * there; -1: there is none. Compaction only makes the log's epochs begin earlier (R-225). */
+/* The first offset from `from` on at which these batches have a later epoch than the log, even if it has a
+ * gap there; -1: there is none. Compaction only makes the log's epochs begin earlier (R-225). */
 static int64_t find_later_epoch(const struct log *log, int64_t from, const uint8_t *bytes, size_t len) {
     int64_t size;
 

@@ -340,7 +340,14 @@ static void a_later_epoch_in_a_gap_shows_a_loss(void **state) { /* R-228 */
 
     change_partition(w, 3, &all[2], 1);
     follow_leader(w, 3);
-    write_to(replica_at(w, 3), "c", "1");
+    struct replica *leader = replica_at(w, 3);
+    write_to(leader, "c", "1");
+    log_lock(leader->log);
+    int err = log_skip_to(leader->log, 5, WALL_MS); /* as if it had cleaned those offsets away */
+    log_unlock(leader->log);
+    assert_int_equal(err, 0);
+    write_to(leader, "d", "1");
+
     follow_leader(w, 1);
     w->peers[0].follow->link->can_wake = true;
     fetch_all(w, 1);
@@ -352,9 +359,10 @@ static void a_stale_high_watermark_costs_no_new_copy(void **state) { /* R-227 */
     struct world *w = *state;
     begin(w);
     for (int i = 0; i < 3; i++) put(w, "a", "1");
-    fetch_all(w, 3);
+    while (end_at(w, 3) < 3) assert_true(fetch_by(w, 3, NULL));
     put(w, "a", "2");
     clean(w, 0);
+    assert_false(has_offset(w, 1, 2));
 
     struct log *log = replica_at(w, 3)->log;
     log_lock(log);
