@@ -204,6 +204,13 @@ static bool must_ask_for_rebuild(const struct follow *f) {
     return log_must_rebuild(log) || (log_lacks_files(log) && !f->knows_rebuild_end);
 }
 
+/* With the log's lock held. R-249. Whoever sees a replica return to the ISR takes it for a whole copy. One
+ * whose repair has failed returns all the same, since it holds new records as well as any other. */
+static bool awaits_repair(const struct follow *f) {
+    const struct replica *p = f->replica;
+    return log_needs_repair(p->log) && !log_lacks_files(p->log) && !p->repair_failed && !is_counted_on(f);
+}
+
 void follow_begin(struct follow *f) {
     struct replica *p = f->replica;
     ASSERT(!f->dropped && f->link);
@@ -222,7 +229,8 @@ void follow_begin(struct follow *f) {
         f->checks_start = may_lack_beginning(p->log) || role_missed_rewind(p);
     if (follows && !err && must_ask_for_rebuild(f)) f->checks_start = true;
     bool is_held = follows && !err && log_must_rebuild(p->log) && log_config(p->log)->repairs_paused;
-    if (follows && !err && !f->checks_start) {
+    bool is_repaired_first = follows && !err && awaits_repair(f);
+    if (follows && !err && !f->checks_start && !is_repaired_first) {
         purges_begin_fetching(&f->evidence, p, f->link->losses);
         find_position(f);
         /* The previous process may have ended between writing and flushing, and the first fetch says that
@@ -239,6 +247,8 @@ void follow_begin(struct follow *f) {
         LOG_LIMITED(LOG_WARN, "replica", "%s is not rebuilt, because " CONFIG_REPAIR_ENABLE " is false",
                     log_name(p->log));
         retry_after(f, HELD_MS);
+    } else if (is_repaired_first) {
+        retry_after(f, RECOVERY_MS);
     } else if (f->checks_start) {
         /* A fetch could take it into the ISR, so it asks first. Questions in flight are not about it. */
         f->leader_start = f->leader_end = -1;

@@ -220,6 +220,7 @@ int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t 
 void replica_fail_commits(struct replica *p) { waits_fail(&p->commits, OE_NOT_LEADER); }
 
 void replica_repaired(struct replica *p, int64_t now_ms) {
+    p->repair_failed = log_needs_repair(p->log);
     if (p->deleted || replica_open(p, now_ms)) return;
     if (p->leads) replica_move_mark(p);
     replica_wake(p);
