@@ -56,6 +56,7 @@ static struct diagnosis diagnose_outage(struct look *l, const struct seen_topic 
     const char *partition = look_text(l, "%s:%d", t->name, outage->partition);
     const char *awaited = look_nodes(l, "broker", &outage->awaited);
     struct node_set stopped = find_stopped(l->survey, &outage->awaited);
+    node_set_add_all(&stopped, outage->leaving.ids, outage->leaving.n);
 
     const char *resort = last_resort(l, outage, partition), *or_else = "";
     if (resort)

@@ -129,6 +129,7 @@ struct seen_outage {
     bool has_stand_in;       /* a replica that an unclean election could choose */
     bool awaits_repair;
     struct node_set lost_on; /* the awaited brokers that say that files of their log are gone */
+    struct node_set leaving; /* those that say that they are shutting down */
     bool has_candidate;      /* an awaited broker has an intact log, or is still recovering it */
 };
 

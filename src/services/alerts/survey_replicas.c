@@ -88,7 +88,10 @@ static void ask_logs(struct step *w, const char *name, struct seen_outage *outag
         if (!b || !b->up) continue;
 
         w->replicas_asked++;
-        if (!survey_ask(w->s, w->a, b->id, API_INSPECT_REPLICA, 0, &q, &r) || r.error_code) continue;
+        if (!survey_ask(w->s, w->a, b->id, API_INSPECT_REPLICA, 0, &q, &r)) continue;
+        if (r.error_code == KERR_BROKER_NOT_AVAILABLE) node_set_add(&outage->leaving, b->id);
+        if (r.error_code) continue;
+
         if (r.state == SUMMARY_LOST) node_set_add(&outage->lost_on, b->id);
         outage->has_candidate |= r.state == SUMMARY_INTACT || r.state == SUMMARY_RECOVERING;
     }

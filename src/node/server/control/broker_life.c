@@ -61,7 +61,7 @@ struct broker_life {
     int leaving_steps;
     struct timer timer;
     struct mail leave, look;
-    atomic_bool look_posted;
+    atomic_bool look_posted, told_to_leave;
     int16_t refused; /* the last registration */
     struct mutex lock;
     struct cond ended;
@@ -484,11 +484,14 @@ static void begin_to_leave(struct broker_life *l) {
 static void on_leave(struct mail *m) { begin_to_leave(container_of(m, struct broker_life, leave)); }
 
 void broker_life_leave(struct broker_life *l) {
+    l->told_to_leave = true;
     loop_post(loop_of(l), &l->leave);
     mutex_lock(&l->lock);
     while (!l->over) cond_wait(&l->ended, &l->lock);
     mutex_unlock(&l->lock);
 }
+
+bool broker_life_is_leaving(const struct broker_life *l) { return l->told_to_leave; }
 
 bool broker_life_is_alone(const struct broker_life *l) {
     const struct image *i = l->node->image;

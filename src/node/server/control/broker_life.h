@@ -33,6 +33,8 @@ void broker_life_ready(struct broker_life *l);
 /* Any thread except the control thread: begins the controlled shutdown and waits until the broker may stop.
  */
 void broker_life_leave(struct broker_life *l);
+/* Any thread: has that begun? */
+bool broker_life_is_leaving(const struct broker_life *l);
 /* Control thread: is there no other broker that could take over, or would have to know? */
 bool broker_life_is_alone(const struct broker_life *l);
 /* After the control thread has ended: leaves on the caller's thread. */

@@ -18,6 +18,8 @@
 #include "node/cluster/image/reports.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
+#include "node/server/control/broker_life.h"
+#include "node/server/control/control.h"
 #include "node/server/network/access.h"
 #include "node/server/network/audited.h"
 #include "node/server/partitions/partitions.h"
@@ -105,6 +107,13 @@ void handle_inspect_replica(struct request *r, const struct inspect_replica_requ
     r->state = s;
     if (!is_allowed(r, in)) {
         s->out.error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
+        finish(r);
+        return;
+    }
+
+    /* Its log may be intact, but it is not going to lead. */
+    if (broker_life_is_leaving(r->node->control->life)) {
+        s->out.error_code = KERR_BROKER_NOT_AVAILABLE;
         finish(r);
         return;
     }
