@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Copying to tiered storage, and deleting there and here: one node with a folder. remote_read_cases.py reads."""
 
+import glob
 import json
 import os
 import re
@@ -69,6 +70,13 @@ def the_log_start_outlives_the_process():
         stop(node)
         for name in ("log-start-offset-checkpoint", "t-0/leader-epoch-checkpoint"):
             os.remove(os.path.join(node.data, name))
+        start(node)
+        equal(p.start(), 3, "the start that only the manifest has")
+
+        stop(node)
+        for name in ("log-start-offset-checkpoint", "t-0/leader-epoch-checkpoint", ".ottla-manifest-*"):
+            for path in glob.glob(os.path.join(node.data, name)):
+                os.remove(path)
         start(node)
         wait_for(lambda: p.start() == 2, "the log to start with its first remote segment")
         p.write(2)
