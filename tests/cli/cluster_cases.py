@@ -11,6 +11,7 @@ from lib.broker import Broker, reference
 from lib.case import Failure, case, check, equal, main, run, wait_for
 from lib.health import check_healthy
 from lib.nodes import BOTH, Nodes as Configured
+from lib.why import DeadPort
 
 with open(os.path.join(os.path.dirname(__file__), "../../docs/operations.md"), encoding="utf-8") as manual:
     MANUAL = manual.read()
@@ -401,9 +402,10 @@ def the_manual():
     commands = {(a or b).replace("$(cat plan)", "orders:0=1,2,3").strip() for a, b in lines}
     commands = [c.replace("--wait 600", "--wait 1").split()[1:] for c in commands if not re.match("ottla (server|web$|storage (format|info))", c)]
     check(len(commands) > 25, f"{len(commands)} commands")
-    for words in commands:
-        got = subprocess.run([os.environ["OTTLA"], *words], env={"OTTLA_BOOTSTRAP": "127.0.0.1:1"}, capture_output=True, check=False, timeout=30)
-        check(got.returncode == 0 or b"cannot connect" in got.stderr, f"{words}: {got.stderr.decode()!r}")
+    with DeadPort() as dead:
+        for words in commands:
+            got = subprocess.run([os.environ["OTTLA"], *words], env={"OTTLA_BOOTSTRAP": dead.address}, capture_output=True, check=False, timeout=30)
+            check(got.returncode == 0 or b"cannot connect" in got.stderr, f"{words}: {got.stderr.decode()!r}")
 
 
 if __name__ == "__main__":
