@@ -15,8 +15,7 @@
 
 /* The memory: a header in the first page, then one entry for each log, found by the inode of its directory. A
  * killed process has done its stores up to some moment, in their order. */
-#define MAGIC "ottla 2"
-#define EARLIER_MAGIC "ottla 1" /* the same layout; that version would not find our newest epochs */
+#define MAGIC "ottla 1" /* an earlier version on this machine would delete memory with another one */
 #define BOUND_BY ".ottla-boot"
 #define EPOCH_NAME ".ottla-epoch"                     /* of the program that this one replaces */
 enum { HEADER = 4096, PAGE = 4096, LIMIT = 1 << 26 }; /* LIMIT: of the memory, for a million logs */
@@ -28,7 +27,7 @@ struct checkpoint_id {
 };
 struct header {
     char magic[8];
-    _Atomic uint32_t holds;
+    uint32_t earlier_holds; /* stays 0: an earlier version would not find our newest epochs */
     uint32_t entries;
     uint64_t inode; /* of the directory */
     _Atomic int64_t epoch;
@@ -38,6 +37,7 @@ struct header {
     char path[LOG_DIR_PATH];
     _Atomic uint32_t unmarked; /* write_marks_set_unmarked */
     uint64_t lineage;
+    _Atomic uint32_t holds;
 };
 
 /* The sizes of KNOWN logs cover all that a controller counts on: a log with other replicas is opened as soon
@@ -109,18 +109,16 @@ static bool read_name(struct fs *fs, const char *dir, char name[SHMEM_NAME], boo
 
 static bool is_header(const uint8_t *bytes, size_t n) {
     const struct header *h = (const struct header *)bytes;
-    if (n < HEADER) return false;
-
-    bool is_known =
-        !memcmp(h->magic, MAGIC, sizeof h->magic) || !memcmp(h->magic, EARLIER_MAGIC, sizeof h->magic);
-    return is_known && memchr(h->mount, 0, sizeof h->mount) && memchr(h->path, 0, sizeof h->path);
+    return n >= HEADER && !memcmp(h->magic, MAGIC, sizeof h->magic) && memchr(h->mount, 0, sizeof h->mount) &&
+           memchr(h->path, 0, sizeof h->path);
 }
 
 static bool is_same(struct logdir *d, const struct header *h) {
     char mount[FS_MOUNT_ID];
     struct checkpoint_id now;
     fs_mount_id(d->fs, d->path, mount);
-    if (!h->holds || !mount[0] || strcmp(mount, h->mount) != 0 || identify(d, "", &now)) return false;
+    bool holds = h->holds || h->earlier_holds;
+    if (!holds || !mount[0] || strcmp(mount, h->mount) != 0 || identify(d, "", &now)) return false;
     for (int i = 0; i < 2; i++)
         if (h->checkpoints[i].inode == now.inode && h->checkpoints[i].mtime_ms == now.mtime_ms) return true;
     return false;

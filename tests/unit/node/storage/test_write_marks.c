@@ -387,6 +387,13 @@ static void memory_that_is_being_made_is_no_leftover(void **state) {
     assert_int_equal(unlink(path), 0);
 }
 
+/* It deletes memory whose first 8 bytes it does not know, and believes it unless the next 4 are zero. */
+static void an_earlier_version_neither_deletes_nor_believes_it(void **state) {
+    struct env *e = *state;
+    kill_and(e, "printf 'ottla 1\\0\\0\\0\\0\\0' | cmp -n 12 - /dev/shm/ottla-$(cut -d' ' -f2 .ottla-boot)");
+    assert_int_equal(logdir_clean_epoch(e->d), EPOCH);
+}
+
 /* Other programs may write to the file by mistake. */
 static void nonsense_is_left(void **state) {
     struct env *e = *state;
@@ -421,6 +428,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_copy_of_the_directory, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_is_left_over, setup, teardown),
         cmocka_unit_test_setup_teardown(memory_that_is_being_made_is_no_leftover, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_earlier_version_neither_deletes_nor_believes_it, setup, teardown),
         cmocka_unit_test_setup_teardown(nonsense_is_left, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
