@@ -448,7 +448,8 @@ int logdir_shed_former(struct log *l) {
     mutex_lock(&d->lock);
     logdir_add_gone(d, l->name);
     mutex_unlock(&d->lock);
-    l->on_disk = l->start_inside = l->lacks_files = l->rebuilding = l->has_gaps = false;
+    l->on_disk = l->start_inside = l->rebuilding = l->has_gaps = false;
+    l->lacks_files = false;
     l->start = l->end = l->written = l->high_watermark = l->recovery_point = l->size = 0;
     damage_clear(l);
     l->reached = l->checksums_written = l->checksums_synced = 0;

@@ -167,7 +167,8 @@ static int read_checkpoints(struct logdir *d, const struct opening *o) {
 
     if (d->was_clean) earlier_read_oldest_times(d);
     if (o->past.older) forget_former_logs(d);
-    d->is_adopted = d->has_earlier_files = d->stale = true;
+    d->is_adopted = d->has_earlier_files = true;
+    d->stale = true;
 
     int lacking = earlier_segments_missed(d);
     if (!lacking) return 0;
