@@ -121,12 +121,15 @@ enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,
     const struct log *log = p->log;
     int64_t end = log_end_offset(log);
 
-    /* Cleaners stay below the high watermark, and tiered topics are not compacted. */
-    if (end >= answer->high_watermark && !p->gaps_in_doubt) e->first_copy = false;
-    if (end >= answer->high_watermark || log_config(log)->remote_storage) return GAPS_HARMLESS;
-
     struct purges leaders = {.end = INT64_MAX, .count = -1};
     bool told = read_purges(answer, &leaders);
+
+    /* Cleaners stay below the high watermark, and tiered topics are not compacted. A leader whose high
+     * watermark a crash has set back tells its purges above it, too. */
+    bool is_past_cleaner = !told && end >= answer->high_watermark;
+    if (is_past_cleaner && !p->gaps_in_doubt) e->first_copy = false;
+    if (is_past_cleaner || log_config(log)->remote_storage) return GAPS_HARMLESS;
+
     bool none_since = e->has_count && e->count == leaders.count;
     bool proven = is_blank(log) || (told && (end >= leaders.end || none_since));
     if (proven) {

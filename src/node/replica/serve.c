@@ -123,10 +123,12 @@ static int16_t serve_partition(struct replica *p, const struct serve_request *q,
     a->more = offset < end;
     if (!a->more || is_held_back(p, q)) return KERR_NONE;
 
+    /* After a crash the high watermark may be below what was purged. */
+    a->tells_purges = offset < a->high_watermark || offset < p->purges.end;
+    a->purges = p->purges;
+
     /* R-404 can make a follower cut committed records while it is counted on. No cleaner has overtaken it. */
     bool was_mirror = p->mirror || era_of(p->leader_epoch);
-    a->tells_purges = offset < a->high_watermark;
-    a->purges = p->purges;
     if (a->tells_purges && was_mirror && leading_counts_on(p, q->from.id)) a->purges.end = 0;
     return error_of(replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice));
 }

@@ -22,7 +22,7 @@ struct serve_answer {
     int64_t diverging_end;
     bool more;              /* there are records at the offset */
     struct log_slice slice; /* the records to send */
-    bool tells_purges;      /* the follower lacks committed records, which a cleaner may have been at */
+    bool tells_purges;      /* the follower lacks records that a cleaner may have been at */
     struct purges purges;   /* as they were when the slice was read */
 };
 

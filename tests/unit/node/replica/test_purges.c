@@ -123,6 +123,24 @@ static void a_purge_during_a_first_copy_starts_it_over(void **state) {
     assert_caught_up(w, 1, false, 1);
 }
 
+/* A crash has set the leader's high watermark back, and it stays there while the ISR is too small. */
+static void a_purge_above_the_high_watermark_counts(void **state) {
+    struct world *w = *state;
+    begin_first_copy(w);
+    purge(w, "a");
+
+    w->peers[0].config.min_insync_replicas = 3;
+    replicas_reconfigure(w->peers[0].rs, w->image, NULL, true);
+    struct log *log = replica_at(w, 1)->log;
+    log_lock(log);
+    log->high_watermark = 0;
+    log_unlock(log);
+    fetch_all(w, 3);
+    assert_int_equal(log->high_watermark, 0);
+    assert_int_equal(end_at(w, 3), end_at(w, 1));
+    assert_false(has_offset(w, 3, 0));
+}
+
 static void earlier_purges_do_not(void **state) {
     struct world *w = *state;
     begin(w);
@@ -381,6 +399,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(a_purge_during_a_first_copy_starts_it_over),
         TEST(earlier_purges_do_not),
+        TEST(a_purge_above_the_high_watermark_counts),
         TEST(the_leader_holds_tombstones_while_a_follower_fetches),
         TEST(nothing_is_discarded_by_one_that_may_be_in_sync),
         TEST(a_new_leader_answers_for_what_it_has_copied),
