@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(ROOT, "tools"))
 import revision  # noqa: E402
 
 QUICK_BUDGET = 780  # seconds of processor time, by tests/times; two cores have 1,200 in ten minutes
-QUICK_CPU, QUICK_WALL = 4, 40  # seconds; a test that takes more is slow
+QUICK_CPU, QUICK_WALL = 3.7, 40  # seconds; a test that takes more is slow
 QUICK_FIXTURES = {"broker", "python", "librdkafka"}  # the others start a JVM, or build a client in another language
 
 NODE = ("src/node/", "src/kafka/", "src/base/")
