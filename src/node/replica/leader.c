@@ -378,6 +378,9 @@ static void request_isr_change(struct replica *p) {
  * sync the high watermark stands still, so its old log end would be enough. */
 static bool may_join(const struct replica *p, const struct follower *f) {
     if (f->in_isr || !f->heard || f->lags || f->end < log_high_watermark(p->log)) return false;
+
+    /* If it became the leader now, deleted records would be back. The next answer tells it the log start. */
+    if (f->log_start >= 0 && f->log_start < log_start_offset(p->log)) return false;
     return f->end >= p->leading->epoch_start && is_eligible(f);
 }
 

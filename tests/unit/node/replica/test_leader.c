@@ -465,6 +465,23 @@ static void deleted_when_all_alive_have_deleted(void **state) { /* R-237 */
     assert_int_equal(one.told, 1);
 }
 
+static void a_follower_joins_only_with_the_leaders_log_start(void **state) { /* */
+    struct world *w = *state;
+    begin(w, 2);
+    append_some(w, 1, 3);
+    catch_up(w);
+    struct log *log = replica_at(w, 1)->log;
+    log_lock(log);
+    assert_int_equal(log_delete_records(log, 2), 0);
+    log_unlock(log);
+    change_partition(w, -2, all, 1);
+
+    fetch_by(w, 2, NULL);
+    assert_null(wished_by(w, 1));
+    fetch_by(w, 2, NULL);
+    assert_non_null(wished_by(w, 1));
+}
+
 static void strangers_are_not_served(void **state) { /* */
     struct world *w = *state;
     struct serve_answer a;
@@ -890,6 +907,7 @@ int main(void) {
         TEST(a_new_leader_does_not_know_the_end),
         TEST(deleted_when_all_alive_have_deleted),
         TEST(strangers_are_not_served),
+        TEST(a_follower_joins_only_with_the_leaders_log_start),
         TEST(moved_away_the_log_goes),
         TEST(a_partition_that_was_alone_gets_followers),
         TEST(who_cannot_join_holds_nothing_back_for_long),
