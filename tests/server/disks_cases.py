@@ -118,8 +118,8 @@ class Disk:
         self.mounted = True
 
     def unmount(self):
-        if self.mounted:
-            subprocess.run(["umount", self.at], check=True)
+        if self.mounted:  # it may still be busy for a moment after the node has ended
+            wait_for(lambda: not subprocess.run(["umount", self.at], check=False).returncode, "the disk to be unmounted")
         self.mounted = False
 
     def remember(self):
