@@ -174,7 +174,7 @@ def a_folder_is_removed_under_a_running_node():
         with Nodes(BOTH, BOTH, BOTH, min_insync_replicas=2, replica_high_watermark_checkpoint_interval_ms=100, **FAST) as nodes:
             create(nodes, segment_bytes=1 << 20)
             write(nodes, RECORDS[:-1])
-            shutil.rmtree(folder(nodes[victim]))
+            shutil.rmtree(folder(nodes[victim]), ignore_errors=True)  # the node may add a file meanwhile
             write(nodes, RECORDS[-1:])
 
             wait_for(lambda n=nodes, v=victim: n[v].says("t-0 is complete again"), "the rebuilding", PATIENCE)
@@ -190,7 +190,7 @@ def a_single_node_loses_a_folder(end):
         write(nodes, RECORDS[:5])
         if end:
             end(node)
-        shutil.rmtree(folder(node))
+        shutil.rmtree(folder(node), ignore_errors=not end)
         if end:
             start(nodes)
 
