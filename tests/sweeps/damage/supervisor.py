@@ -94,7 +94,8 @@ class Supervisor:
         if not offline:
             return
 
-        self.judge_refusal("a node gives up a directory", " | ".join(line for line in node.lines_since_start() if "offline" in line)[:600])
+        reasons = [line for line in node.lines_since_start() if "offline" in line or "is not used" in line]
+        self.judge_refusal("a node gives up a directory", " | ".join(reasons)[:600])
         self.trial.step(f"{node} is restarted, because a directory is offline" + ", with a new disk" * self.was_offline)
         node.cluster.halt([node], "stop")
         if self.was_offline:

@@ -123,6 +123,12 @@ static int open_one(struct node *n, const struct directory *x, bool metadata, ch
         *why = xasprintf("%s cannot be opened: %s", x->path, oerr_text(err));
         return err;
     }
+    if (x->err == OE_MALFORMED)
+        LOG_ERROR(
+            "storage",
+            "%s/meta.properties is damaged, so the directory is not used. Put a copy of the file back and "
+            "restart the node, or replace the disk",
+            x->path);
     if (err) *d = logdir_open_offline(&o, err);
     n->dirs->has_new_dir |= x->is_new;
     n->dirs->directory_ids[n->dirs->logdirs_n++] = x->identity.directory_id;
