@@ -165,6 +165,7 @@ struct log {
     bool misses_segments;      /* until it is opened: the write marks have more closed segments */
     bool writes_are_whole;     /* no power cut has come since it was last open */
     bool written_is_least;     /* `written` is from the journal: flushed records may follow */
+    bool start_is_saved;       /* with that: no other program can have deleted segments since */
     bool epochs_noted;         /* the files have the epochs of all records below `written` */
     bool has_gaps;             /* log_keep_gap */
     bool metadata;             /* partition.metadata is known to be there */

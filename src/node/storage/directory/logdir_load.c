@@ -315,7 +315,7 @@ static int load_logs(struct logdir *d, struct opening *o, const struct logdir_op
         write_marks_free_past(&o->past);
     else
         err = list_logs(d, o);
-    journal_tell_ends(d, &ends);
+    journal_tell_ends(d, &ends, o->manifest_counts);
     if (err) return err;
 
     return o->manifest_counts ? read_manifest(d, o) : read_checkpoints(d, o);

@@ -108,7 +108,8 @@ bool journal_holds(const struct log *l);
 /* Offsets that logs had certainly reached. */
 struct journal_end {
     char *name;
-    int64_t offset;
+    int64_t written;  /* when the journal was written */
+    int64_t restored; /* after its replay; 0 if the segments do not fit it */
 };
 struct journal_ends {
     VEC_OF(struct journal_end);
@@ -117,7 +118,8 @@ struct journal_ends {
  * making the segments hold all that it holds. `whole`: they do, at least in the page cache. writes_failed: of
  * struct logdir_options. journal_tell_ends must follow. 0 or an error. */
 int journal_replay(struct logdir *d, bool whole, bool *writes_failed, struct journal_ends *ends);
-/* When the logs are listed: what is missing below those ends is damage, not a torn tail. Frees them. */
-void journal_tell_ends(struct logdir *d, struct journal_ends *ends);
+/* When the logs are listed: what is missing below those ends is damage, not a torn tail. Frees them.
+ * was_last_user: no other program has used the directory since. */
+void journal_tell_ends(struct logdir *d, struct journal_ends *ends, bool was_last_user);
 
 #endif

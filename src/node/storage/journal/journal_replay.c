@@ -13,6 +13,9 @@
  *   another whole batch, or ends before | the log gets no more: another broker has used the directory,
  *   the batch's place                   | or an older copy of it was put back
  *
+ * Unless another broker has used the directory, the log had reached the end of its last batch in the journal,
+ * whether that could be restored or not.
+ *
  * A crash in between changes nothing for the next replay. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -199,7 +202,7 @@ static int restore_batch(struct replay *r, struct target *t, const struct journa
 static int restore_log(struct replay *r, const struct journaled_log *log, struct journal_ends *ends) {
     struct target t = {.base = -1};
     VEC(uint8_t) buffer = {0};
-    int64_t end = 0;
+    int64_t restored_end = 0;
     int err = log->is_new && log->in_order ? create_log(r->dir, log) : 0;
     for (int i = 0; i < log->in_order && !err; i++) {
         const struct journaled_batch *b = &log->batches.at[i];
@@ -208,12 +211,15 @@ static int restore_log(struct replay *r, const struct journaled_log *log, struct
 
         vec_reserve(&buffer, 2 * (size_t)b->len);
         err = restore_batch(r, &t, b, buffer.at, buffer.at + b->len);
-        end = b->last_offset + 1;
+        restored_end = b->last_offset + 1;
     }
     file_unref(t.file);
     vec_free(&buffer);
 
-    if (!err && end) vec_push(ends, (struct journal_end){xstrdup(log->name), end});
+    if (log->in_order) {
+        int64_t written_end = log->batches.at[log->in_order - 1].last_offset + 1;
+        vec_push(ends, (struct journal_end){xstrdup(log->name), written_end, err ? 0 : restored_end});
+    }
     if (err != OE_EXISTS) return err;
     LOG_WARN("storage", "%s/%s was changed or replaced after the crash, so the journal does not fit it",
              r->dir->path, log->name);
@@ -288,12 +294,14 @@ int journal_replay(struct logdir *d, bool whole, bool *writes_failed, struct jou
     return err;
 }
 
-void journal_tell_ends(struct logdir *d, struct journal_ends *ends) {
+void journal_tell_ends(struct logdir *d, struct journal_ends *ends, bool was_last_user) {
     vec_each (end, ends) {
         struct log *l = logdir_get(d, end->name);
-        if (l && l->trust == TRUST_FLUSHED && l->written < end->offset) {
-            l->written = end->offset;
+        int64_t reached = was_last_user ? end->written : end->restored;
+        if (l && l->trust == TRUST_FLUSHED && l->written < reached) {
+            l->written = reached;
             l->written_is_least = true;
+            l->start_is_saved = was_last_user;
             l->epochs_noted = false;
         }
         free(end->name);

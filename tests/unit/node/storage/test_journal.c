@@ -307,6 +307,24 @@ static void a_damaged_group_leaves_damage_and_no_shorter_log(void **state) {
     log_unlock(l);
 }
 
+static void a_segment_that_does_not_fit_the_journal_leaves_no_shorter_log(void **state) {
+    struct env *e = *state;
+    assert_int_equal(logdir_checkpoint(e->d), 0);
+    produce(e, 0, "abc");
+    assert_int_equal(logdir_trim_journal(e->d, now), 0);
+    produce(e, 0, "de");
+    cut_power(e);
+    put_file(e, SEGMENT, "", 0);
+    assert_int_equal(open_dir(e), 0);
+
+    struct log *l = the_log(e, 0);
+    log_lock(l);
+    assert_int_equal(log_open(l, now), 0);
+    assert_int_equal(log_end_offset(l), 5);
+    assert_true(log_is_incomplete(l));
+    log_unlock(l);
+}
+
 static void a_truncation_holds_although_its_entry_is_damaged(void **state) {
     struct env *e = *state;
     produce(e, 0, "abc");
@@ -410,6 +428,7 @@ int main(void) {
         TEST(a_flipped_bit_in_a_segment_is_mended),
         TEST(a_damaged_header_loses_nothing),
         TEST(a_damaged_group_leaves_damage_and_no_shorter_log),
+        TEST(a_segment_that_does_not_fit_the_journal_leaves_no_shorter_log),
         TEST(a_truncation_holds_although_its_entry_is_damaged),
         TEST(a_failed_write_is_not_forgotten_by_a_start_that_fails),
         TEST(a_write_that_cannot_be_direct_goes_through_the_page_cache),
