@@ -206,6 +206,11 @@ int client_send_behind(struct client_connection *c, int16_t key, int16_t version
     return 0;
 }
 
+bool client_await_response(struct client_connection *c, int wait_ms) {
+    ASSERT(client_connection_is_open(c) && c->pending_n > 0);
+    return stream_has_more(&c->stream) || connect_wait(c->stream.fd, false, wait_ms) != OE_TIMEOUT;
+}
+
 int client_receive(struct client_connection *c, void *response, struct arena *arena, int64_t deadline_ms) {
     ASSERT(client_connection_is_open(c));
     ASSERT(c->pending_n > 0);

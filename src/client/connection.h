@@ -70,7 +70,9 @@ int client_send(struct client_connection *c, int16_t key, int16_t version, const
 /* The response of the oldest request in flight. Decoded into `response`, which borrows from the arena. 0,
  * OE_CLOSED, OE_TIMEOUT, OE_MALFORMED, OE_LIMIT. */
 int client_receive(struct client_connection *c, void *response, struct arena *arena, int64_t deadline_ms);
-/* Both. Nothing else is in flight. */
+/* Would client_receive find something to read, or an error? Waits for at most wait_ms. */
+bool client_await_response(struct client_connection *c, int wait_ms);
+/* client_send and client_receive. Nothing else is in flight. */
 int client_exchange(struct client_connection *c, int16_t key, int16_t version, const void *request,
                     void *response, struct arena *arena, int64_t deadline_ms);
 

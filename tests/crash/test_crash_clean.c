@@ -8,7 +8,10 @@
  *                    cleaning has dropped is not there; a reader of committed records sees no aborted ones;
  *                    and writing and cleaning go on
  *
- * test_crash_clean kill|cut|eio|nospc|short [first seed] [seeds] [only operation] */
+ * With kill-lose and cut-lose, a segment's file is removed or emptied after a fault in a cleaning. Then
+ * either all that is still true, or the log says that it needs its replicas.
+ *
+ * test_crash_clean kill|cut|eio|nospc|short|kill-lose|cut-lose [first seed] [seeds] [only operation] */
 #include <string.h>
 
 #include "base/err.h"
@@ -20,6 +23,8 @@
 #include "kafka/record/record.h"
 #include "node/storage/cleaner/cleaner.h"
 #include "node/storage/journal/journal.h"
+#include "node/storage/repair/damage.h"
+#include "node/storage/repair/loss.h"
 
 enum { STEPS = 90, MORE_STEPS = 25, PRODUCERS_USED = 3, KEYS = 8, OFFSETS = 2048, RETENTION = 2000 };
 
@@ -47,7 +52,10 @@ struct world {
     int next[PRODUCERS_USED];
     bool in_txn[PRODUCERS_USED];
     int values;
+    bool is_cleaning;
 };
+
+static bool loses_segment;
 
 static uint64_t below(struct world *w, uint64_t n) { return random_below(&w->random, n); }
 
@@ -62,7 +70,9 @@ static int open_world(struct world *w) {
     int err = logdir_open(&o, &w->d);
     if (err) return err;
     w->l = logdir_find(w->d, "t-0");
-    return w->l ? 0 : logdir_create_log(w->d, "t", 0, &id, &w->config, &w->l);
+    if (!w->l) err = logdir_create_log(w->d, "t", 0, &id, &w->config, &w->l);
+    if (!err) log_set_replicated(w->l, loses_segment);
+    return err;
 }
 
 /* ---- steps ---- */
@@ -163,9 +173,16 @@ static int clean(struct world *w) {
                               .io_bytes = 512,
                               .seed = 1};
     bool present[OFFSETS];
+
+    /* Without the journal, a flush is known after a power cut only once it is in a checkpoint. */
+    if (loses_segment && w->config.flush_messages != 1) {
+        int err = flush(w);
+        if (err || (err = logdir_checkpoint(w->d))) return err;
+    }
     if (!cleaner_pick(&w->d, 1, w->now, &p, NULL)) return logdir_is_offline(w->d) ? OE_OFFLINE : 0;
     if (p.first_uncleanable > w->reached) w->reached = p.first_uncleanable;
     int err = cleaner_clean(&p, &o, &s);
+    w->is_cleaning = err != 0;
     if (err) return err;
     read_present(w, present);
     for (int64_t i = 0; i < s.to; i++) w->at[i].gone = !present[i];
@@ -333,6 +350,7 @@ static void verify(struct world *w, int64_t least) {
     CHECK(log_open(w->l, w->now) == 0);
     int64_t end = log_end_offset(w->l);
     CHECK(end >= least && end <= w->end);
+    CHECK(!log_may_lack_records(w->l) && !log_needs_repair(w->l));
     log_set_high_watermark(w->l, end);
     log_unlock(w->l);
     read_log(w, false, present);
@@ -371,11 +389,57 @@ static void learn_producers(struct world *w) {
     log_unlock(w->l);
 }
 
+struct choice {
+    struct world *w;
+    int64_t before;
+    int seen;
+    char path[128];
+};
+
+static void consider_file(void *arg, const char *name, bool is_dir) {
+    struct choice *choice = arg;
+    if (is_dir || strlen(name) < 20 || (strcmp(name + 20, ".log") && strcmp(name + 20, ".log.swap"))) return;
+
+    /* After a power cut, the loss of the newest records can look like a torn write. */
+    if (strtoll(name, NULL, 10) >= choice->before) return;
+    if (!below(choice->w, (uint64_t)++choice->seen))
+        snprintf(choice->path, sizeof choice->path, "/data/t-0/%s", name);
+}
+
+static void lose_segment(struct world *w, enum sim_fault fault) {
+    struct choice choice = {.w = w, .before = fault == SIM_KILL ? INT64_MAX : w->reached};
+    CHECK(!fs_list(sim_disk_fs(w->disk), "/data/t-0", consider_file, &choice));
+    if (!choice.seen) return;
+
+    LOG_INFO("test", "%s is lost", choice.path);
+    if (below(w, 2))
+        sim_disk_remove(w->disk, choice.path);
+    else
+        sim_disk_set_content(w->disk, choice.path, "", 0);
+}
+
+static bool reports_loss(struct world *w) {
+    log_lock(w->l);
+    CHECK(log_open(w->l, w->now) == 0);
+
+    /* A wrong transaction index shows when it is read. */
+    struct log_slice s;
+    for (int64_t at = log_start_offset(w->l); at < log_end_offset(w->l); at++)
+        if (!log_read(w->l, at, 1, log_end_offset(w->l), true, &w->arena, &s)) file_unref(s.file);
+    bool reports = log_may_lack_records(w->l) || log_needs_repair(w->l);
+    log_unlock(w->l);
+    return reports;
+}
+
 static void reopen(struct world *w, enum sim_fault fault) {
     if (w->d) logdir_abandon(w->d);
     w->d = NULL;
     sim_disk_restart(w->disk);
-    for (int again = (int)below(w, 3); again; again--) { /* up to two faults during recovery */
+    if (loses_segment) lose_segment(w, fault);
+
+    /* Up to two faults during recovery. But what only the journal knows of a loss is gone with its replay. */
+    bool needs_journal = loses_segment && fault == SIM_POWER_CUT && w->config.flush_messages == 1;
+    for (int again = needs_journal ? 0 : (int)below(w, 3); again; again--) {
         sim_disk_fault_at(w->disk, 1 + (int64_t)below(w, 14), fault);
         int err = open_world(w);
         if (!err) {
@@ -419,6 +483,7 @@ static bool once(uint64_t seed, int64_t n, enum sim_fault fault) {
     snprintf(crash_context, sizeof crash_context, "seed %llu operation %lld", (unsigned long long)seed,
              (long long)n);
     start_world(&w, seed);
+    if (loses_segment) CHECK(!open_world(&w) && !logdir_checkpoint(w.d)); /* a node does that by itself */
     sim_disk_fault_at(w.disk, n, fault);
     int64_t before = w.end;
     int err = run(&w, STEPS);
@@ -430,7 +495,13 @@ static bool once(uint64_t seed, int64_t n, enum sim_fault fault) {
     if (err && fault < SIM_KILL && w.d && !goes_on) CHECK(logdir_is_offline(w.d));
     bool cut = fault == SIM_POWER_CUT || !met;
     if (!met) sim_disk_cut(w.disk);
-    reopen(&w, fault);
+    bool is_case = !loses_segment || w.is_cleaning;
+    if (is_case) reopen(&w, fault);
+    if (!is_case || (loses_segment && reports_loss(&w))) {
+        end_world(&w);
+        return met;
+    }
+
     /* A failed append may have written some, or all, of one batch. */
     int64_t written = w.end;
     for (w.end += 5; w.end > OFFSETS; w.end--)
@@ -438,7 +509,11 @@ static bool once(uint64_t seed, int64_t n, enum sim_fault fault) {
     verify(&w, cut ? w.flushed : written);
     CHECK(w.end >= before);
     learn_producers(&w);
-    CHECK(run(&w, MORE_STEPS) == 0);
+    if (run(&w, MORE_STEPS)) {
+        CHECK(loses_segment && reports_loss(&w)); /* only the cleaner reads the index of an empty segment */
+        end_world(&w);
+        return met;
+    }
     CHECK(logdir_close(w.d, w.now) == 0);
     w.d = NULL;
     sim_disk_cut(w.disk);
@@ -455,17 +530,16 @@ int main(int argc, char **argv) {
         const char *name;
         enum sim_fault fault;
         int seeds;
-    } kinds[] = {{"kill", SIM_KILL, 4},
-                 {"cut", SIM_POWER_CUT, 6},
-                 {"eio", SIM_EIO, 2},
-                 {"nospc", SIM_NOSPC, 2},
-                 {"short", SIM_SHORT_WRITE, 2}};
+    } kinds[] = {{"kill", SIM_KILL, 4},         {"cut", SIM_POWER_CUT, 6},     {"eio", SIM_EIO, 2},
+                 {"nospc", SIM_NOSPC, 2},       {"short", SIM_SHORT_WRITE, 2}, {"kill-lose", SIM_KILL, 8},
+                 {"cut-lose", SIM_POWER_CUT, 8}};
     log_set_level(LOG_FATAL);
     for (size_t k = 0; argc > 1 && k < sizeof kinds / sizeof *kinds; k++) {
         if (strcmp(argv[1], kinds[k].name)) continue;
         uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
         uint64_t seeds = argc > 3 ? strtoull(argv[3], NULL, 10) : (uint64_t)kinds[k].seeds;
         int64_t runs = 0;
+        loses_segment = strstr(argv[1], "-lose");
         if (argc > 4) { /* only one operation, with log output */
             log_set_level(LOG_INFO);
             once(first, strtoll(argv[4], NULL, 10), kinds[k].fault);
@@ -477,6 +551,7 @@ int main(int argc, char **argv) {
         return runs > 0 ? 0 : 1;
     }
     fprintf(stderr,
-            "usage: test_crash_clean kill|cut|eio|nospc|short [first seed] [seeds] [only operation]\n");
+            "usage: test_crash_clean kill|cut|eio|nospc|short|kill-lose|cut-lose [first seed] [seeds] "
+            "[only operation]\n");
     return 2;
 }

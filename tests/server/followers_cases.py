@@ -7,6 +7,7 @@ import os
 import pathlib
 import shutil
 import signal
+import time
 import urllib.request
 
 from lib import wire
@@ -167,6 +168,67 @@ def a_replica_that_was_away_misses_no_tombstone_or_marker():
 def neither_a_raised_retention_nor_a_restart_hides_a_purge():
     with cluster() as nodes:
         away_during_a_purge(nodes, retention_ms=DAY_MS, restarts_leader=True)
+
+
+def lacks_text(node, text):
+    with contextlib.suppress(FileNotFoundError):  # the cleaner renames the files
+        return not any(text in path.read_bytes() for path in pathlib.Path(node.data, "t-0").glob("*.log*") if path.suffix != ".deleted")
+    return False
+
+
+def repair_from_a_cleaned_copy(nodes, lost_key, leads):
+    """Broker 3 never cleans. It loses the segment with the last record of a key, and the others have purged a tombstone."""
+    create(nodes, [3, 1, 2], COMPACTED)
+    if not leads:
+        stop(nodes[3])
+        await_leader(nodes[1])
+        nodes[3].start()
+        await_isr(nodes[1], [1, 2, 3])
+    leader = nodes[3 if leads else 1]
+
+    write(leader, [(b"kept", b"1"), (b"deleted", b"1")])
+    offsets = {}
+    for key, value in (b"deleted", None), (b"filler", b"x"):
+        time.sleep(0.01)  # longer than segment.ms
+        offsets[key] = write(leader, [(key, value)])
+
+    clean_until(leader, lambda: lacks_text(nodes[1], b"deleted") and lacks_text(nodes[2], b"deleted"), "the tombstone to go")
+    segment = f"{nodes[3].data}/t-0/{offsets[lost_key]:020}.log"
+    if leads:
+        with open(segment, "r+b") as file:
+            file.write(bytes(os.path.getsize(segment)))
+        run([ottla_binary(), "log", "scrub", "--node", "3", "-b", nodes[3].bootstrap], status=None)
+    else:
+        stop(nodes[3])
+        os.remove(segment)
+        nodes[3].start()
+
+
+def a_repair_brings_no_key_back(leads):
+    with cluster(log_cleaner_enable=("true", "true", "false", "true")) as nodes:
+        repair_from_a_cleaned_copy(nodes, b"deleted", leads)
+        wait_for(lambda: "is complete again" in pathlib.Path(nodes[3].log).read_text().partition("brought deleted keys back")[2], "the rebuild", 60)
+        await_isr(nodes[1], [1, 2, 3])
+        elect(nodes[3])
+        equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the repaired replica serves")
+
+
+@case(needs=(), seconds=120)
+def a_repair_brings_no_key_back_to_a_follower():
+    a_repair_brings_no_key_back(leads=False)
+
+
+@case(needs=(), seconds=120)
+def a_repair_brings_no_key_back_to_a_leader():
+    a_repair_brings_no_key_back(leads=True)
+
+
+@case(needs=(), seconds=120)
+def a_harmless_repair_from_a_cleaned_copy_needs_no_rebuild():
+    with cluster(log_cleaner_enable=("true", "true", "false", "true")) as nodes:
+        repair_from_a_cleaned_copy(nodes, b"filler", leads=False)
+        wait_for(lambda: nodes[3].says("it has the same keys as broker 1"), "the comparison", 60)
+        check(not nodes[3].says("lacks records"), "the log was fetched again")
 
 
 @case(needs=("java",), seconds=240)

@@ -26,8 +26,7 @@ enum {
     ATTEMPTS = 5,
     PAUSE_MS = 600,         /* a follower hears of a high watermark within replica.fetch.wait.max.ms */
     LEAST_WAIT_MS = 120000, /* for an answer; the broker may have to open all its logs */
-    SLOWEST_BYTES_PER_MS = 256,
-    LINES = 20 /* of each kind, outside of JSON */
+    LINES = 20              /* of each kind, outside of JSON */
 };
 
 /* A replica, with its broker's latest answer. */
@@ -154,7 +153,7 @@ static void ask_broker(struct comparing *c, int32_t broker, struct replica_set *
         members[request.partitions_n] = m;
         asked[request.partitions_n++] = (struct digest_logs_request_partition){
             m->result.topic_id, m->result.partition, set->from, set->to, set->by_key};
-        if (m->answer.bytes > 0) wait_ms += (double)m->answer.bytes / SLOWEST_BYTES_PER_MS;
+        if (m->answer.bytes > 0) wait_ms += (double)m->answer.bytes / DIGEST_SLOWEST_BYTES_PER_MS;
     }
     if (!request.partitions_n) return;
 

@@ -5,7 +5,10 @@
 
 #include <stdint.h>
 
-enum { DIGEST_PARTS = 32 };
+enum {
+    DIGEST_PARTS = 32,
+    DIGEST_SLOWEST_BYTES_PER_MS = 256 /* of the log; a client waits that long for its digest */
+};
 
 static inline int64_t digest_part_width(int64_t from, int64_t to) {
     return (to - from - 1) / DIGEST_PARTS + 1;

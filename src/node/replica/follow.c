@@ -208,7 +208,8 @@ static bool must_ask_for_rebuild(const struct follow *f) {
  * whose repair has failed returns all the same, since it holds new records as well as any other. */
 static bool awaits_repair(const struct follow *f) {
     const struct replica *p = f->replica;
-    return log_needs_repair(p->log) && !log_lacks_files(p->log) && !p->repair_failed && !is_counted_on(f);
+    bool is_in_repair = log_needs_repair(p->log) || log_needs_check(p->log);
+    return is_in_repair && !log_lacks_files(p->log) && !p->repair_failed && !is_counted_on(f);
 }
 
 void follow_begin(struct follow *f) {

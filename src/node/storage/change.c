@@ -387,6 +387,7 @@ int log_truncate_fully(struct log *l, int64_t new_start, int64_t now_ms) {
     if (!err) err = announce_cut(l, 0);
     if (!err) err = truncate_fully(l, new_start, now_ms);
     if (!err) log_forget_gaps(l);
+    if (!err) log_end_check(l);
     if (!err) err = damage_make_complete(l);
     if (err) return log_failed(l, err, "truncating");
     write_marks_note(l);

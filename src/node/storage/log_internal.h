@@ -62,7 +62,7 @@ struct segment {
     struct segment_sums sums;
     bool has_aborts;  /* there is a .txnindex, or there should be */
     bool unsaved;     /* checksums_touch */
-    bool is_changing; /* checksums_forget */
+    bool is_changing; /* checksums_forget, checksums_begin_swap */
     bool in_repair;   /* segment_begin_repair */
 };
 
@@ -148,6 +148,7 @@ struct log {
     int64_t clean_seen_end, clean_again_ms; /* cleaner.c: when it was looked at, when to look again */
     int32_t partition, latest_epoch;
     uint32_t checksums_written, checksums_synced; /* sequences of its checksum file */
+    _Atomic int64_t unchecked_end;                /* log_needs_check, log_check_end; 0: there is no need */
     uint32_t cuts;             /* how often segments were taken away other than by cleaning */
     uint32_t truncations;      /* how often its end was cut; what a future log has copied may be of before */
     uint32_t edits;            /* how often bytes in its segments were cut or overwritten */

@@ -42,14 +42,16 @@
  *      | an empty one, or no file at all     | what the checkpoints say of its name is of another log
  *      | after a crash: the log was made     |
  *      | since the checkpoints were written  |
- *  15  | 2, the checksums are lost           | as row 3, because they alone had the newest epochs
+ *  15  | the checksums are lost              | as row 3, from the first segment on: nothing else proves
+ *      |                                     | the indexes, and they alone had the newest epochs
  *  16  | damage in what is read, or the log  | the range is noted, and reading goes on after it. The log
  *      | ends too early                      | keeps its end, and is incomplete (damage.h)
  *  17  | .ottla-incomplete                   | as row 3, from the offset that it names on. If that finds
  *      |                                     | no damage, the log is complete again
  *  18  | the first segment begins above the  | the log starts with that segment. A tiered one keeps its
  *      | log start, which is 0 if no         | start, and its leader corrects one that is too low
- *      | checkpoint names it                 |
+ *      | checkpoint names it                 | A log in the journal lacks files, unless a .deleted
+ *      |                                     | explains it
  *  19  | 10, there is none, and the earlier  | the log is incomplete until the snapshot has come from the
  *      | records are only in remote storage  | store (tiered.h)
  *  20  | 1 or 2, the active segment's        | as row 3 for that segment
@@ -374,7 +376,6 @@ static int cut_segments(struct recovery *c, int first, const char *why) {
     c->sums_were_cut = true;
     int err = log_remove_segments(l, first, o->count - first, c->now_ms);
     if (err) return err;
-    checksums_touch(l, log_active(l)); /* it was recorded as closed */
 
     /* Or the next power cut could bring them back, behind other records than those that they followed. */
     char dir[LOG_PATH];
@@ -460,13 +461,19 @@ static int recover_from(struct recovery *c, int64_t offset) {
     if (!err) err = recover_producers(l, l->end, c->now_ms, false);
 
     for (struct reading r = {.producers = true, .behind = l->end}; !err; i++) {
+        /* Its record stays as it is until the later segments are cut. Otherwise a recovery after another
+         * crash would take what is missing at its end for a usual gap. */
+        int64_t base = o->segments[i].base;
+        o->segments[i].is_changing = true;
         err = recover_whole_segment(c, &o->segments[i], &r);
         if (err) break;
         l->end = o->producers.end_offset = r.end;
+
+        const char *why = i + 1 < o->count ? reason_to_cut(c, &r, &o->segments[i + 1]) : NULL;
+        if (why && (err = cut_segments(c, i + 1, why))) break;
+        checksums_end_change(l, base, base + 1);
         if (i + 1 == o->count) break;
 
-        const char *why = reason_to_cut(c, &r, &o->segments[i + 1]);
-        if (why) return cut_segments(c, i + 1, why);
         l->end = o->producers.end_offset = o->segments[i + 1].base;
         err = producers_snapshot(&o->producers, log_fs(l), dir, false);
     }
@@ -696,8 +703,7 @@ static void drop_stray_snapshots(struct log *l) {
 static int64_t unreliable_from(const struct recovery *c) {
     const struct log *l = c->log;
     int64_t from = l->trust == TRUST_FLUSHED ? l->recovery_point - 1 : INT64_MAX;
-    bool lacks_epochs = l->open->lost_checksums && l->trust == TRUST_WRITES; /* the newest were only there */
-    if (lacks_epochs) from = l->recovery_point - 1;
+    if (l->open->lost_checksums) from = -1;
     if (c->found.incomplete && l->damage->incomplete < from) from = l->damage->incomplete;
     return from;
 }
@@ -741,6 +747,8 @@ static int recover_segments(struct recovery *c) {
         if (l->config->remote_storage && l->remote_start < 0) l->remote_start = l->start;
         if (!l->config->remote_storage && o->lost_checksums && l->replicated)
             loss_note(l, "its checksums and its first segments are gone");
+        else if (!l->config->remote_storage && l->start_is_saved && !c->found.deleted.n)
+            loss_note(l, "its first segment is gone");
         l->start = o->segments[0].base;
     }
     if (l->remote_start >= l->start) l->remote_start = -1;

@@ -113,11 +113,13 @@ static int drop_leftovers(struct log *l, struct names *all) {
     int err = 0;
     for (int i = 0; i < all->n; i++)
         if (all->at[i].state == CLEANED && all->at[i].base < cleaned) cleaned = all->at[i].base;
+
+    /* The .swap files go first: without a .cleaned, the next recovery would take them for a whole segment. */
+    for (int i = all->n - 1; i >= 0 && !err; i--)
+        if (all->at[i].state == SWAP && all->at[i].base >= cleaned) err = delete_name(l, all, i);
     for (int i = all->n - 1; i >= 0 && !err; i--) {
         enum state s = all->at[i].state;
-        if ((s == DELETED && all->at[i].kind != LOG) || s == CLEANED ||
-            (s == SWAP && all->at[i].base >= cleaned))
-            err = delete_name(l, all, i);
+        if ((s == DELETED && all->at[i].kind != LOG) || s == CLEANED) err = delete_name(l, all, i);
     }
     return err;
 }
@@ -156,6 +158,9 @@ static int finish_swaps(struct log *l, struct names *all) {
         const struct name *n = &all->at[i];
         if (n->state == LIVE && n->base >= from && n->base < to) err = delete_name(l, all, i);
     }
+
+    /* Each .log before its indexes: while it is a .swap, the next recovery would delete them as old ones. */
+    if (all->n) qsort(all->at, (size_t)all->n, sizeof *all->at, by_base);
     for (int i = 0; i < all->n && !err; i++) {
         char old[LOG_PATH], new[LOG_PATH];
         if (all->at[i].state != SWAP) continue;
@@ -169,8 +174,8 @@ static int finish_swaps(struct log *l, struct names *all) {
 }
 
 /* The checksums are going to describe the outcome of a cleaning, so no power cut may change it again. */
-static int settle_leftovers(struct log *l, struct names *all) {
-    bool was_cleaning = false;
+static int settle_leftovers(struct log *l, struct names *all, const struct checksum_file *checksums) {
+    bool was_cleaning = checksums->successor.to != 0;
     vec_each (name, all) was_cleaning |= name->state == CLEANED || name->state == SWAP;
 
     int err = drop_leftovers(l, all);
@@ -302,7 +307,7 @@ int recover_files(struct log *l, struct found_files *found) {
     if (all.keys) key_index_found(l);
 
     if (!err) err = read_checksums(l, &found->checksums);
-    if (!err) err = settle_leftovers(l, &all);
+    if (!err) err = settle_leftovers(l, &all, &found->checksums);
     if (!err) err = add_segments(l, &all);
     if (!err) err = checksums_match_segments(l, &found->checksums, &all.deleted);
     if (!err) err = match_indexes(l, &all, &found->checksums);

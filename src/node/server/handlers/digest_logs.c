@@ -1,12 +1,12 @@
-/* DigestLogs, a request of ottla's own, by which `ottla log scrub` compares replicas.
+/* DigestLogs, a request of ottla's own, by which `ottla log scrub` and repairs compare replicas.
  *
  * Without `partitions`, the answer lists this node's replicas of all partitions that have several, with the
  * committed offsets that each has on its disk. With them, it has their digests (storage/cleaner/digest.h) in
  * the same order; startOffset is then also above whatever was deleted while the log was read.
  *
  * A digest can confirm a guess of a record, and takes as much reading as a scrub. So the request needs Alter
- * on the cluster, and keeps to ottla.scrub.max.bytes.per.second. The work is done by a series of short jobs,
- * and ends when the client goes. */
+ * or ClusterAction on the cluster, and keeps to ottla.scrub.max.bytes.per.second. The work is done by a
+ * series of short jobs, and ends when the client goes. */
 #include "node/server/handlers/handlers.h"
 
 #include <stdlib.h>
@@ -27,7 +27,7 @@
 #include "node/storage/cleaner/digest.h"
 #include "node/storage/log.h"
 
-enum { PARTITIONS_MOST = 1024, JOB_MS = 100, MAP_BYTES = 128 << 20 };
+enum { PARTITIONS_MOST = 1024, JOB_MS = 100 };
 
 struct digest_logs {
     struct job job; /* first */
@@ -93,8 +93,8 @@ static bool advance(struct digest_logs *x) {
 
         const struct digest_logs_request_partition *asked = &x->in->partitions[x->next];
         if (asked->from_offset < 0 || asked->to_offset <= asked->from_offset) return true;
-        x->digesting = digest_begin(
-            p->log, &(struct digest_request){asked->from_offset, asked->to_offset, asked->by_key, MAP_BYTES});
+        x->digesting = digest_begin(p->log, &(struct digest_request){asked->from_offset, asked->to_offset,
+                                                                     asked->by_key, DIGEST_MAP_BYTES});
     }
 
     struct log_digest digest;
@@ -196,7 +196,8 @@ void handle_digest_logs(struct request *r, const struct digest_logs_request *in)
     pace_set(&x->pace, config_scrub_max_rate(config));
     config_unref(config);
 
-    if (!access_allowed(r, ACL_ALTER, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)))
+    bool is_broker = access_allowed_quietly(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
+    if (!is_broker && !access_cluster(r, ACL_ALTER))
         x->out.error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
     else if (in->partitions_n > PARTITIONS_MOST)
         x->out.error_code = KERR_INVALID_REQUEST;

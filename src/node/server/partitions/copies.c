@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "api/describe_transactions.h"
+#include "api/digest_logs.h"
 #include "api/fetch.h"
 #include "api/list_transactions.h"
 #include "base/arena.h"
@@ -18,10 +19,12 @@
 #include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/server/partitions/fetch_read.h"
+#include "node/storage/cleaner/digest.h"
 
 enum {
     CONNECT_MS = 2000,
     FETCH_MS = 10000,
+    GIVE_UP_MS = 50,
     RESPONSE_MAX = 1 << 30, /* a batch may be as large as the topic allows */
     LAST_VERSION = 14       /* that has a replica id for those who are not followers */
 };
@@ -135,6 +138,68 @@ enum copy_answer copies_fetch(struct copies *c, int32_t broker, const struct rep
                         clock_mono_ms() + FETCH_MS))
         return COPY_UNKNOWN;
     return read_answer(c, &response, copy);
+}
+
+/* ---- digests ---- */
+
+static struct digest_logs_request_partition partition_of(const struct replica *p) {
+    return (struct digest_logs_request_partition){.topic_id = p->topic->id, .partition_index = p->index};
+}
+
+/* NULL: there is no usable answer. It lives until the arena is reset. gives_up may be NULL. */
+static const struct digest_logs_response_replica *ask_digest(struct copies *c,
+                                                             struct client_connection *connection,
+                                                             struct digest_logs_request_partition *asked,
+                                                             int64_t wait_ms, const _Atomic bool *gives_up) {
+    struct digest_logs_request request = {.partitions = asked, .partitions_n = 1};
+    int64_t deadline_ms = clock_mono_ms() + wait_ms;
+    if (!client_connection_is_open(connection)) return NULL;
+    if (client_send(connection, API_DIGEST_LOGS, 0, &request, deadline_ms)) return NULL;
+
+    while (gives_up && clock_mono_ms() < deadline_ms && !client_await_response(connection, GIVE_UP_MS)) {
+        if (!*gives_up) continue;
+        client_connection_close(connection); /* that ends the broker's work */
+        return NULL;
+    }
+
+    struct digest_logs_response response;
+    arena_reset(&c->arena);
+    if (client_receive(connection, &response, &c->arena, deadline_ms)) return NULL;
+    bool is_usable = !response.error_code && response.replicas_n == 1 && !response.replicas->error_code;
+    return is_usable ? response.replicas : NULL;
+}
+
+enum copy_answer copies_describe(struct copies *c, int32_t broker, const struct replica *p,
+                                 struct copy_extent *extent) {
+    struct client_connection *connection = connection_to(c, broker);
+    if (client_connection_is_open(connection) && client_version(connection, API_DIGEST_LOGS, 0) < 0)
+        return COPY_NONE;
+
+    struct digest_logs_request_partition asked = partition_of(p);
+    const struct digest_logs_response_replica *answer = ask_digest(c, connection, &asked, FETCH_MS, NULL);
+    if (!answer) return COPY_UNKNOWN;
+
+    *extent = (struct copy_extent){answer->start_offset, answer->high_watermark, answer->bytes};
+    return COPY_GIVEN;
+}
+
+enum copy_answer copies_digest(struct copies *c, int32_t broker, const struct replica *p,
+                               const struct digest_request *request, int64_t bytes,
+                               const _Atomic bool *gives_up, struct log_digest *digest) {
+    struct digest_logs_request_partition asked = partition_of(p);
+    asked.from_offset = request->from;
+    asked.to_offset = request->to;
+    asked.by_key = request->by_key;
+
+    int64_t wait_ms = FETCH_MS + bytes / DIGEST_SLOWEST_BYTES_PER_MS;
+    const struct digest_logs_response_replica *answer =
+        ask_digest(c, connection_to(c, broker), &asked, wait_ms, gives_up);
+    if (!answer || answer->digests_n != DIGEST_PARTS) return COPY_UNKNOWN;
+
+    *digest = (struct log_digest){
+        .start = answer->start_offset, .has_gaps = answer->has_gaps, .overtaken = answer->overtaken};
+    for (int i = 0; i < DIGEST_PARTS; i++) digest->parts[i] = (uint64_t)answer->digests[i];
+    return COPY_GIVEN;
 }
 
 /* ---- transactions ---- */

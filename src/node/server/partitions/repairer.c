@@ -18,6 +18,7 @@
 #include "node/server/partitions/assignments.h"
 #include "node/server/partitions/copies.h"
 #include "node/server/partitions/partitions.h"
+#include "node/server/partitions/repair_check.h"
 #include "node/server/partitions/replica_repair.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
@@ -35,7 +36,8 @@ struct repaired_dir {
     struct job job; /* first */
     struct repairer *all;
     struct logdir *dir;
-    bool working, again;
+    bool working;
+    _Atomic bool again;             /* a log has reported something meanwhile, or the node stops */
     int64_t began_ms, explained_ms; /* monotonic */
     struct replica **replicas;      /* the job's, each with a reference */
     size_t replicas_n;
@@ -126,20 +128,27 @@ static void repair_replicas(struct job *j) { /* on a worker */
                                  .image = image,
                                  .copies = copies_open(n, image),
                                  .stopping = &d->all->stopping,
+                                 .is_interrupted = &d->again,
                                  .explains = d->explained_ms == d->began_ms};
     for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++) {
         struct replica *p = d->replicas[i];
+        if (!log_needs_repair(p->log)) continue;
         if (!log_lacks_files(p->log) || !tend_loss(p)) replica_repair(p, &round);
     }
+
+    /* These may take long, so they come last. */
+    for (size_t i = 0; i < d->replicas_n && !d->again; i++) repair_check(d->replicas[i], &round);
     copies_close(round.copies);
     image_unref(image);
 }
+
+static bool needs_round(const struct log *log) { return log_needs_repair(log) || log_needs_check(log); }
 
 static void begin_round(struct repaired_dir *d, struct replica **all, size_t n) {
     d->replicas = xcalloc(n + 1, sizeof(struct replica *));
     d->replicas_n = 0;
     for (size_t i = 0; i < n; i++)
-        if (log_needs_repair(all[i]->log) && log_dir(all[i]->log) == d->dir)
+        if (needs_round(all[i]->log) && log_dir(all[i]->log) == d->dir)
             d->replicas[d->replicas_n++] = replica_ref(all[i]);
     if (!d->replicas_n || logdir_is_offline(d->dir)) {
         for (size_t i = 0; i < d->replicas_n; i++) replica_unref(d->replicas[i]);
@@ -195,14 +204,14 @@ static void check_replicas(struct repairer *r, bool news) {
 
     struct replica **all = replicas_all(n->partitions->replicas, &count);
     for (struct repaired_dir *d = r->dirs; d != r->dirs + n->dirs->logdirs_n; d++) {
-        d->again |= news && d->working;
+        if (news && d->working) d->again = true;
         if (!d->working) begin_round(d, all, count);
     }
 
     bool remains = false;
     for (size_t i = 0; i < count; i++) {
         struct replica *p = all[i];
-        bool troubled = p->steps_aside || (log_needs_repair(p->log) && !log_is_offline(p->log));
+        bool troubled = p->steps_aside || (needs_round(p->log) && !log_is_offline(p->log));
         if (troubled) decide_leadership(n, p, takes_long(r, p));
         if (troubled) start_rebuild(n, p);
         remains |= troubled;
@@ -236,6 +245,7 @@ struct repairer *repairer_create(struct node *n) {
 
 void repairer_stop(struct repairer *r) {
     r->stopping = true;
+    for (int i = 0; r->dirs && i < r->node->dirs->logdirs_n; i++) r->dirs[i].again = true;
     loop_timer_cancel(r->node->control->loop, &r->timer);
 }
 

@@ -13,8 +13,9 @@ struct repair_round {
     int32_t node_id;
     const struct image *image;
     struct copies *copies;
-    const _Atomic bool *stopping; /* the node does: it ends soon then */
-    bool explains;                /* the node's log is told what a repair waits for */
+    const _Atomic bool *stopping;       /* the node does: it ends soon then */
+    const _Atomic bool *is_interrupted; /* the same, or new damage has been found */
+    bool explains;                      /* the node's log is told what a repair waits for */
 };
 
 /* Does what can be done now. Whether that was all, log_needs_repair says. */

@@ -9,10 +9,10 @@
 #include "base/mem.h"
 #include "base/search.h"
 
-enum entry_kind { HEADER = 1, SEGMENT, ABORTS, FORGET, EPOCHS, OFFSETS, COMMIT };
+enum entry_kind { HEADER = 1, SEGMENT, ABORTS, FORGET, EPOCHS, OFFSETS, COMMIT, SUCCESSOR };
 enum { AT_LENGTH = 4, AT_KIND = 8, AT_FIELDS = 9 };
 enum { HEADER_BYTES = 12, SEGMENT_BYTES = 57, RANGE_BYTES = 28, ABORTS_BYTES = 16, FORGET_BYTES = 16 };
-enum { EPOCH_BYTES = 12, OFFSETS_BYTES = 25 };
+enum { EPOCH_BYTES = 12, OFFSETS_BYTES = 25, SUCCESSOR_BYTES = 12 };
 enum { SEARCH_BYTES = 64 << 10 }; /* after a bad entry, for a whole one */
 enum { SECTOR = 512 };            /* what a disk writes whole, or not at all */
 
@@ -47,10 +47,16 @@ void checksum_file_add_header(struct strbuf *out, uint64_t lineage, uint32_t seq
     end_entry(out, p);
 }
 
-void checksum_file_add_segment(struct strbuf *out, const struct segment_record *segment) {
+static size_t count_ranges(const struct segment_record *segment) {
+    return segment->sums.offsets.ranges ? (size_t)segment->sums.offsets.ranges->n : 0;
+}
+
+static size_t segment_bytes(const struct segment_record *segment) {
+    return SEGMENT_BYTES + count_ranges(segment) * RANGE_BYTES;
+}
+
+static void put_segment(uint8_t *p, const struct segment_record *segment) {
     const struct offset_sums *offsets = &segment->sums.offsets;
-    size_t ranges = offsets->ranges ? (size_t)offsets->ranges->n : 0;
-    uint8_t *p = begin_entry(out, SEGMENT, SEGMENT_BYTES + ranges * RANGE_BYTES);
     put_i64(p, segment->base);
     put_u32(p + 8, segment->size);
     p[12] = (uint8_t)segment->state;
@@ -62,7 +68,7 @@ void checksum_file_add_segment(struct strbuf *out, const struct segment_record *
     put_u32(p + 49, offsets->size);
     put_u32(p + 53, offsets->end);
 
-    for (size_t i = 0; i < ranges; i++) {
+    for (size_t i = 0; i < count_ranges(segment); i++) {
         const struct offset_range *range = &offsets->ranges->at[i];
         uint8_t *r = p + SEGMENT_BYTES + i * RANGE_BYTES;
         put_u32(r, range->position);
@@ -71,6 +77,20 @@ void checksum_file_add_segment(struct strbuf *out, const struct segment_record *
         put_u64(r + 12, range->sum);
         put_u64(r + 20, range->weighted);
     }
+}
+
+void checksum_file_add_segment(struct strbuf *out, const struct segment_record *segment) {
+    uint8_t *p = begin_entry(out, SEGMENT, segment_bytes(segment));
+    put_segment(p, segment);
+    end_entry(out, p);
+}
+
+void checksum_file_add_successor(struct strbuf *out, const struct successor_record *successor) {
+    ASSERT(successor->to > successor->segment.base);
+    uint8_t *p = begin_entry(out, SUCCESSOR, SUCCESSOR_BYTES + segment_bytes(&successor->segment));
+    put_i64(p, successor->to);
+    put_u32(p + 8, successor->crc);
+    put_segment(p + SUCCESSOR_BYTES, &successor->segment);
     end_entry(out, p);
 }
 
@@ -98,11 +118,12 @@ void checksum_file_add_epochs(struct strbuf *out, const struct epochs *epochs) {
 }
 
 void checksum_file_add_offsets(struct strbuf *out, const struct offsets_record *offsets) {
-    uint8_t *p = begin_entry(out, OFFSETS, OFFSETS_BYTES);
+    uint8_t *p = begin_entry(out, OFFSETS, OFFSETS_BYTES + (offsets->unchecked_end ? 8 : 0));
     put_i64(p, offsets->start);
     put_i64(p + 8, offsets->clean_point);
     put_i64(p + 16, offsets->recovery_point);
     p[24] = offsets->gaps_ahead;
+    if (offsets->unchecked_end) put_i64(p + OFFSETS_BYTES, offsets->unchecked_end);
     end_entry(out, p);
 }
 
@@ -129,6 +150,29 @@ static void forget_segments(struct checksum_file *file, int64_t from, int64_t to
     file->segments.n -= after - first;
 }
 
+static void forget_successor(struct checksum_file *file) {
+    offset_sums_free(&file->successor.segment.sums.offsets);
+    file->successor = (struct successor_record){.to = 0};
+}
+
+void checksum_file_forget(struct checksum_file *file, int64_t from, int64_t to) {
+    forget_segments(file, from, to);
+    if (from < file->successor.to && file->successor.segment.base < to) forget_successor(file);
+}
+
+/* Takes over the record's sums. */
+static void set_segment(struct checksum_file *file, const struct segment_record *segment) {
+    forget_segments(file, segment->base, segment->base + 1);
+    int place = find_segment(file, segment->base);
+    vec_insert(&file->segments, place, *segment);
+}
+
+void checksum_file_promote_successor(struct checksum_file *file) {
+    ASSERT(file->successor.to);
+    set_segment(file, &file->successor.segment);
+    file->successor = (struct successor_record){.to = 0};
+}
+
 /* The ranges must follow each other up to the end of what is covered. */
 static bool read_ranges(struct offset_sums *offsets, const uint8_t *p, size_t n) {
     if (!n) return true;
@@ -147,24 +191,38 @@ static bool read_ranges(struct offset_sums *offsets, const uint8_t *p, size_t n)
     return true;
 }
 
-static bool read_segment(struct checksum_file *file, const uint8_t *p, size_t n) {
+static bool get_segment(struct segment_record *segment, const uint8_t *p, size_t n) {
     if (n < SEGMENT_BYTES || (n - SEGMENT_BYTES) % RANGE_BYTES) return false;
-    struct segment_record segment = {.base = get_i64(p),
-                                     .size = get_u32(p + 8),
-                                     .state = p[12],
-                                     .max_timestamp = get_i64(p + 21),
-                                     .max_timestamp_offset = get_i32(p + 29),
-                                     .sums = {.offsets = {.size = get_u32(p + 49), .end = get_u32(p + 53)},
-                                              .reach = get_i64(p + 13),
-                                              .times = get_index_sum(p + 33),
-                                              .aborts = get_index_sum(p + 41)}};
-    if (segment.base < 0 || segment.base == INT64_MAX) return false;
-    if (!read_ranges(&segment.sums.offsets, p + SEGMENT_BYTES, n - SEGMENT_BYTES)) return false;
+    *segment = (struct segment_record){.base = get_i64(p),
+                                       .size = get_u32(p + 8),
+                                       .state = p[12],
+                                       .max_timestamp = get_i64(p + 21),
+                                       .max_timestamp_offset = get_i32(p + 29),
+                                       .sums = {.offsets = {.size = get_u32(p + 49), .end = get_u32(p + 53)},
+                                                .reach = get_i64(p + 13),
+                                                .times = get_index_sum(p + 33),
+                                                .aborts = get_index_sum(p + 41)}};
+    if (segment->base < 0 || segment->base == INT64_MAX) return false;
+    return read_ranges(&segment->sums.offsets, p + SEGMENT_BYTES, n - SEGMENT_BYTES);
+}
 
-    forget_segments(file, segment.base, segment.base + 1);
-    int place = find_segment(file, segment.base);
-    vec_insert(&file->segments, place, segment);
+static bool read_segment(struct checksum_file *file, const uint8_t *p, size_t n) {
+    struct segment_record segment;
+    if (!get_segment(&segment, p, n)) return false;
+
+    set_segment(file, &segment);
     return true;
+}
+
+static bool read_successor(struct checksum_file *file, const uint8_t *p, size_t n) {
+    struct successor_record *successor = &file->successor;
+    forget_successor(file);
+    if (n < SUCCESSOR_BYTES) return false;
+    if (!get_segment(&successor->segment, p + SUCCESSOR_BYTES, n - SUCCESSOR_BYTES)) return false;
+
+    successor->to = get_i64(p);
+    successor->crc = get_u32(p + 8);
+    return successor->to > successor->segment.base;
 }
 
 static void read_aborts(struct checksum_file *file, const uint8_t *p) {
@@ -184,6 +242,15 @@ static bool read_epochs(struct checksum_file *file, const uint8_t *p, size_t n) 
     return true;
 }
 
+static bool read_offsets(struct offsets_record *offsets, const uint8_t *p, size_t n) {
+    if (n != OFFSETS_BYTES && n != OFFSETS_BYTES + 8) return false;
+    if (get_i64(p) < 0 || get_i64(p + 8) < -1) return false;
+
+    int64_t unchecked_end = n > OFFSETS_BYTES ? get_i64(p + OFFSETS_BYTES) : 0;
+    *offsets = (struct offsets_record){get_i64(p), get_i64(p + 8), get_i64(p + 16), p[24], unchecked_end};
+    return true;
+}
+
 static bool read_entry(struct checksum_file *file, enum entry_kind kind, const uint8_t *p, size_t n) {
     if (!file->lineage) {
         if (kind != HEADER || n != HEADER_BYTES) return false;
@@ -193,15 +260,15 @@ static bool read_entry(struct checksum_file *file, enum entry_kind kind, const u
     }
 
     if (kind == SEGMENT) return read_segment(file, p, n);
+    if (kind == SUCCESSOR) return read_successor(file, p, n);
     if (kind == EPOCHS) return read_epochs(file, p, n);
+    if (kind == OFFSETS) return read_offsets(&file->offsets, p, n);
     if (kind == COMMIT) {
         file->sequence++;
     } else if (kind == ABORTS && n == ABORTS_BYTES) {
         read_aborts(file, p);
     } else if (kind == FORGET && n == FORGET_BYTES) {
-        forget_segments(file, get_i64(p), get_i64(p + 8));
-    } else if (kind == OFFSETS && n == OFFSETS_BYTES && get_i64(p) >= 0 && get_i64(p + 8) >= -1) {
-        file->offsets = (struct offsets_record){get_i64(p), get_i64(p + 8), get_i64(p + 16), p[24]};
+        checksum_file_forget(file, get_i64(p), get_i64(p + 8));
     } else {
         return false;
     }
@@ -247,6 +314,7 @@ void checksum_file_parse(struct checksum_file *file, const uint8_t *bytes, size_
 
 void checksum_file_free(struct checksum_file *file) {
     forget_segments(file, INT64_MIN, INT64_MAX);
+    forget_successor(file);
     vec_free(&file->segments);
     epochs_free(&file->epochs);
 }

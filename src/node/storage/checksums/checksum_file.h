@@ -11,8 +11,9 @@
  *   ABORTS    base 8 | transaction index 8
  *   FORGET    from 8 | to 8                                              segments with such bases
  *   EPOCHS    epoch 4 | offset 8, for each                               the whole list
- *   OFFSETS   log start 8 | clean point 8 | recovery point 8 | gaps ahead 1
+ *   OFFSETS   log start 8 | clean point 8 | recovery point 8 | gaps ahead 1 | unchecked end 8, if any
  *   COMMIT                                                               ends each write
+ *   SUCCESSOR to 8 | CRC-32C of its file 4 | the fields of a SEGMENT     until a FORGET touches [base, to)
  *
  * An index is its size 4 and its CRC-32C 4. The *sequence* counts the COMMITs that were ever written. */
 #ifndef OTTLA_NODE_STORAGE_CHECKSUM_FILE_H
@@ -52,10 +53,18 @@ struct segment_record {
     struct segment_sums sums;
 };
 
+/* A cleaned segment that is about to replace those with bases in [segment.base, to), or has just done so. */
+struct successor_record {
+    struct segment_record segment;
+    int64_t to;   /* 0: there is none */
+    uint32_t crc; /* tells its file from an old one of the same size */
+};
+
 struct offsets_record {
     int64_t start, clean_point, recovery_point;
     /* Batches that the records do not cover may leave offsets out. If false, each follows the one before. */
     bool gaps_ahead;
+    int64_t unchecked_end; /* as in struct log */
 };
 
 /* What a file says. */
@@ -65,6 +74,7 @@ struct checksum_file {
     size_t size;                         /* bytes, up to the last COMMIT */
     bool damaged;                        /* it has a bad entry that no torn write explains */
     VEC(struct segment_record) segments; /* ascending */
+    struct successor_record successor;
     struct epochs epochs;
     struct offsets_record offsets;
 };
@@ -72,6 +82,7 @@ struct checksum_file {
 /* These add an entry to the bytes that are about to be written. */
 void checksum_file_add_header(struct strbuf *out, uint64_t lineage, uint32_t sequence);
 void checksum_file_add_segment(struct strbuf *out, const struct segment_record *segment);
+void checksum_file_add_successor(struct strbuf *out, const struct successor_record *successor);
 void checksum_file_add_aborts(struct strbuf *out, int64_t base, struct index_sum aborts);
 void checksum_file_add_forget(struct strbuf *out, int64_t from, int64_t to);
 void checksum_file_add_epochs(struct strbuf *out, const struct epochs *epochs);
@@ -80,6 +91,10 @@ void checksum_file_add_commit(struct strbuf *out);
 
 /* Takes any bytes. The caller calls checksum_file_free. */
 void checksum_file_parse(struct checksum_file *file, const uint8_t *bytes, size_t n);
+/* Drops the records with bases in [from, to), and a successor of any such segment. */
+void checksum_file_forget(struct checksum_file *file, int64_t from, int64_t to);
+/* The successor becomes the record at its base. The other records stay. */
+void checksum_file_promote_successor(struct checksum_file *file);
 void checksum_file_free(struct checksum_file *file);
 
 #endif

@@ -28,7 +28,7 @@ static struct strbuf no_entries(void) {
 
 static struct offsets_record offsets_now(const struct log *l) {
     return (struct offsets_record){log_start_offset(l), l->clean_point, l->recovery_point,
-                                   l->open->checksums.gaps_ahead};
+                                   l->open->checksums.gaps_ahead, l->unchecked_end};
 }
 
 /* After a kill, a record that is ahead of its index would have the whole segment read. */
@@ -37,16 +37,20 @@ static bool is_due(const struct segment *s) {
     return s->unsaved && !has_tail && !s->is_changing;
 }
 
-static void add_segment(struct strbuf *out, const struct log *l, const struct segment *s) {
+static struct segment_record record_of(const struct log *l, const struct segment *s) {
     enum segment_state state = s->in_repair ? SEGMENT_REPAIRED : SEGMENT_CLOSED;
     if (s == log_active(l)) state = SEGMENT_ACTIVE;
 
-    struct segment_record record = {.base = s->base,
-                                    .size = s->size,
-                                    .state = state,
-                                    .max_timestamp = s->max_timestamp,
-                                    .max_timestamp_offset = s->max_timestamp_offset,
-                                    .sums = s->sums};
+    return (struct segment_record){.base = s->base,
+                                   .size = s->size,
+                                   .state = state,
+                                   .max_timestamp = s->max_timestamp,
+                                   .max_timestamp_offset = s->max_timestamp_offset,
+                                   .sums = s->sums};
+}
+
+static void add_segment(struct strbuf *out, const struct log *l, const struct segment *s) {
+    struct segment_record record = record_of(l, s);
     checksum_file_add_segment(out, &record);
 }
 
@@ -71,7 +75,8 @@ static void add_changes(struct strbuf *out, const struct log *l) {
     /* A higher recovery point alone is not worth a write. */
     struct offsets_record now = offsets_now(l), saved = o->checksums.saved;
     bool must_save = now.start != saved.start || now.clean_point != saved.clean_point ||
-                     now.gaps_ahead != saved.gaps_ahead || now.recovery_point < saved.recovery_point;
+                     now.gaps_ahead != saved.gaps_ahead || now.unchecked_end != saved.unchecked_end ||
+                     now.recovery_point < saved.recovery_point;
     if (must_save || (out->len && now.recovery_point > saved.recovery_point))
         checksum_file_add_offsets(out, &now);
 }
@@ -202,7 +207,8 @@ static int save_with(struct log *l, struct strbuf *entries) {
         checksums->size = 0;
         err = 0;
     }
-    bool is_large = checksums->size >= checksums->rewrite_at && !this_thread.hurries;
+    /* Only the file itself has both outcomes of a swap. */
+    bool is_large = checksums->size >= checksums->rewrite_at && !this_thread.hurries && !checksums->swap_to;
     if (!err && (!checksums->size || is_large)) err = rewrite_if_useful(l);
     if (err) return err == OE_NOSPC ? give_up_file(l) : err;
 
@@ -264,8 +270,10 @@ static void set_changing(struct log *l, int64_t from, int64_t to, bool is_changi
 }
 
 int checksums_forget(struct log *l, int64_t from, int64_t to) {
+    struct checksums *checksums = &l->open->checksums;
     ASSERT(from <= to);
     set_changing(l, from, to, true);
+    if (from < checksums->swap_to && checksums->swap_from < to) checksums->swap_from = checksums->swap_to = 0;
 
     struct strbuf entries = no_entries();
     checksum_file_add_forget(&entries, from, to);
@@ -275,6 +283,31 @@ int checksums_forget(struct log *l, int64_t from, int64_t to) {
 }
 
 void checksums_end_change(struct log *l, int64_t from, int64_t to) { set_changing(l, from, to, false); }
+
+int checksums_begin_swap(struct log *l, const struct segment *cleaned, uint32_t crc, int64_t to) {
+    struct checksums *checksums = &l->open->checksums;
+    ASSERT(!checksums->swap_to && cleaned->base < to && to <= log_active(l)->base);
+    int err = checksums_save(l);
+    if (err) return err;
+
+    set_changing(l, cleaned->base, to, true);
+    checksums->swap_from = cleaned->base;
+    checksums->swap_to = to;
+
+    struct strbuf entries = no_entries();
+    checksum_file_add_successor(&entries, &(struct successor_record){record_of(l, cleaned), to, crc});
+    return save_with(l, &entries);
+}
+
+int checksums_end_swap(struct log *l, int64_t from, int64_t to) {
+    struct checksums *checksums = &l->open->checksums;
+    struct strbuf entries = no_entries();
+    if (checksums->swap_to) checksum_file_add_forget(&entries, from, to);
+    checksums->swap_from = checksums->swap_to = 0;
+
+    checksums_end_change(l, from, to);
+    return save_with(l, &entries);
+}
 
 int checksums_allow_gap(struct log *l) {
     struct checksums *checksums = &l->open->checksums;

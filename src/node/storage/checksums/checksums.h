@@ -3,10 +3,11 @@
  * epochs, the log start and the clean point. The file is .ottla-checksums-<topic id> (checksum_file.h).
  *
  * They are saved when the log's structure changes, and with each producer snapshot, never for each batch.
- * What lies beyond them is derived from the batches again. A flush makes them durable, with two exceptions:
+ * What lies beyond them is derived from the batches again. A flush makes them durable, with three exceptions:
  *
- *   1. Before bytes that they describe are cut, cleaned or repaired, the file durably stops describing them.
- *   2. Before a batch leaves offsets out, the file durably says that such batches may follow.
+ *   1. Before bytes that they describe are cut or repaired, the file durably stops describing them.
+ *   2. Before a cleaned segment replaces old ones, the file durably describes both outcomes.
+ *   3. Before a batch leaves offsets out, the file durably says that such batches may follow.
  *
  * Retention waits for neither: the .log.deleted stays until the file is durable, and explains the absence.
  *
@@ -33,8 +34,9 @@ struct checksums {
     int64_t unsaved_from; /* no segment with a lower base has changed since it was saved */
     VEC(int64_t) dropped; /* bases that it describes, and that a recovery has not found */
     struct offsets_record saved;
-    bool gaps_ahead;      /* as in struct offsets_record */
-    bool gap_was_written; /* since the last checksums_close_gaps */
+    int64_t swap_from, swap_to; /* it has a successor for the segments with such bases; 0, 0: none */
+    bool gaps_ahead;            /* as in struct offsets_record */
+    bool gap_was_written;       /* since the last checksums_close_gaps */
 };
 
 /* ---- checksums.c: while the log is used ---- */
@@ -59,6 +61,12 @@ int checksums_forget(struct log *l, int64_t from, int64_t to);
 /* The change is over: the next save describes those segments again. */
 void checksums_end_change(struct log *l, int64_t from, int64_t to);
 
+/* The cleaned segment, whose file has this CRC-32C, is about to replace those from its base up to `to`. The
+ * caller makes that durable. */
+int checksums_begin_swap(struct log *l, const struct segment *cleaned, uint32_t crc, int64_t to);
+/* The swap is durable, or was given up: saves the segments that are there now. */
+int checksums_end_swap(struct log *l, int64_t from, int64_t to);
+
 /* Call before the log gets a batch or a segment that leaves offsets out. May wait for the disk. */
 int checksums_allow_gap(struct log *l);
 /* All batches are about to be saved. If no gap was written since the last call, none is expected any more. */
@@ -81,8 +89,8 @@ struct segment_bases {
     VEC_OF(int64_t);
 };
 /* Compares the segments that were found with the file, and gives each its sums. An empty segment stands in
- * for one that is missing. deleted: the .log.deleted files that were found. */
-int checksums_match_segments(struct log *l, const struct checksum_file *file,
-                             const struct segment_bases *deleted);
+ * for one that is missing. If *file has a successor, it is left with the outcome that was found. deleted: the
+ * .log.deleted files that were found. */
+int checksums_match_segments(struct log *l, struct checksum_file *file, const struct segment_bases *deleted);
 
 #endif

@@ -7,17 +7,21 @@
  *   none, and the log may have deleted it   | the record is dropped
  *   none                                    | an empty segment stands in, and counts as a shorter one
  *   files that no mere loss explains, or a  | the log lacks files (loss.h), and no byte of it is touched:
- *   loss in a compacted log of unknown size | it may be the record that is wrong */
+ *   loss in a compacted log of unknown size | it may be the record that is wrong
+ *
+ * If a cleaned segment was being swapped in, the file at its base tells which records apply. */
 #include <stdlib.h>
 
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/search.h"
 #include "node/storage/checksums/checksums.h"
 #include "node/storage/directory/logdir_internal.h"
 #include "node/storage/repair/damage_internal.h"
 
-enum { FILE_LIMIT = 1 << 30 };
+enum { FILE_LIMIT = 1 << 30, READ_BYTES = 256 << 10 };
 
 /* Durably, or the next power cut could mix the old entries with new ones. */
 static int cut_file(struct log *l, const char *path, int64_t size) {
@@ -73,6 +77,9 @@ void checksums_take_offsets(struct log *l, const struct checksum_file *file) {
     }
     if (offsets->clean_point > l->clean_point) logdir_set_clean_point(l, offsets->clean_point);
     if (offsets->recovery_point > l->recovery_point) l->recovery_point = offsets->recovery_point;
+
+    l->unchecked_end = offsets->unchecked_end;
+    if (log_needs_check(l)) logdir_tell_damage(l->dir);
 }
 
 const struct segment_record *checksums_active_record(const struct checksum_file *file) {
@@ -84,6 +91,70 @@ const struct segment_record *checksums_find_record(const struct checksum_file *f
     int place = lower_bound(i, file->segments.n, file->segments.at[i].base < base);
     return place < file->segments.n && file->segments.at[place].base == base ? &file->segments.at[place]
                                                                              : NULL;
+}
+
+/* ---- a swap that was interrupted ---- */
+
+static const struct segment *find_segment(const struct log *l, int64_t base) {
+    const struct segment *s = log_floor(l, base);
+    return s && s->base == base ? s : NULL;
+}
+
+static int crc_of_segment(struct log *l, const struct segment *s, uint32_t *crc) {
+    char path[LOG_PATH];
+    struct file *file = NULL;
+    log_file_path(l, s->base, ".log", path);
+    int err = fs_open(log_fs(l), path, FS_READ, &file);
+    if (err) return err;
+
+    uint8_t *buffer = xmalloc(READ_BYTES);
+    int64_t got;
+    *crc = 0;
+    for (int64_t at = 0; (got = file_pread(file, buffer, READ_BYTES, at)) > 0; at += got)
+        *crc = crc32c(*crc, buffer, (size_t)got);
+    free(buffer);
+    file_unref(file);
+    return (int)got;
+}
+
+/* Old segments may have outlived the swap, if the cleaned one has none of their records. */
+static void take_successor(struct log *l, struct checksum_file *file) {
+    int64_t from = file->successor.segment.base, to = file->successor.to;
+    checksum_file_promote_successor(file);
+
+    for (int i = file->segments.n - 1; i >= 0; i--) {
+        int64_t base = file->segments.at[i].base;
+        if (base <= from || base >= to || find_segment(l, base)) continue;
+        vec_push(&l->open->checksums.dropped, base);
+        checksum_file_forget(file, base, base + 1);
+    }
+}
+
+static int settle_swap(struct log *l, struct checksum_file *file) {
+    const struct successor_record *successor = &file->successor;
+    int64_t base = successor->segment.base, to = successor->to;
+    const struct segment *s = find_segment(l, base);
+    const struct segment_record *old = checksums_find_record(file, base);
+    vec_push(&l->open->checksums.dropped, base); /* that ends the successor's entry */
+
+    bool is_old = s && (!old || old->size == s->size);
+    bool is_new = s && successor->segment.size == s->size;
+    if (is_old && is_new) {
+        uint32_t crc;
+        int err = crc_of_segment(l, s, &crc);
+        if (err) return err;
+        is_new = crc == successor->crc;
+    }
+    if (is_new) take_successor(l, file);
+    if (is_new || is_old) return 0;
+
+    LOG_ERROR("storage", "%s/%s/%020lld.log is %s", l->dir->path, l->name, (long long)base,
+              s ? "neither the segment that was being compacted nor the result" : "missing");
+    loss_note(l, "a segment was lost while it was compacted");
+    vec_each (record, &file->segments)
+        if (base < record->base && record->base < to) vec_push(&l->open->checksums.dropped, record->base);
+    checksum_file_forget(file, base, to);
+    return 0;
 }
 
 /* ---- segments that are not there ---- */
@@ -100,7 +171,8 @@ static bool is_missed(const struct log *l, const struct checksum_file *file,
 
     bool is_last = record == &file->segments.at[file->segments.n - 1];
     if (!is_last && record[1].base <= l->start) return false;
-    return l->writes_are_whole || (record->base < l->recovery_point && !was_deleted(deleted, record->base));
+    bool was_durable = record->base < l->recovery_point || record->base < l->written;
+    return l->writes_are_whole || (was_durable && !was_deleted(deleted, record->base));
 }
 
 /* A stand-in would hide records if the segment before it had taken them over. */
@@ -127,8 +199,7 @@ static int replace_missing(struct log *l, const struct checksum_file *file,
                            const struct segment_bases *deleted) {
     for (int i = 0; i < file->segments.n; i++) {
         const struct segment_record *record = &file->segments.at[i];
-        const struct segment *s = log_floor(l, record->base);
-        if (s && s->base == record->base) continue;
+        if (find_segment(l, record->base)) continue;
 
         bool missed = is_missed(l, file, record, deleted);
         if (missed)
@@ -179,10 +250,11 @@ static void take_record(struct log *l, struct segment *s, const struct segment_r
         checksums_touch(l, s);
 }
 
-int checksums_match_segments(struct log *l, const struct checksum_file *file,
-                             const struct segment_bases *deleted) {
+int checksums_match_segments(struct log *l, struct checksum_file *file, const struct segment_bases *deleted) {
     struct log_open *o = l->open;
-    int err = replace_missing(l, file, deleted);
+    int64_t swapped = file->successor.to ? file->successor.segment.base : -1;
+    int err = swapped >= 0 ? settle_swap(l, file) : 0;
+    if (!err) err = replace_missing(l, file, deleted);
     if (err) return err;
 
     for (struct segment *s = o->segments; o->count && s <= log_active(l); s++) {
@@ -194,10 +266,8 @@ int checksums_match_segments(struct log *l, const struct checksum_file *file,
             record = NULL;
         }
 
-        if (record)
-            take_record(l, s, record);
-        else
-            checksums_touch(l, s);
+        if (record) take_record(l, s, record);
+        if (!record || s->base == swapped) checksums_touch(l, s);
     }
     return 0;
 }

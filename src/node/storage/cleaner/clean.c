@@ -43,7 +43,7 @@ int cleaning_moved(struct cleaning *c, int64_t bytes) {
     return check(c);
 }
 
-int cleaning_open(struct cleaning *c, int i, struct file **f) {
+static int open_source(struct cleaning *c, int i, struct file **f) {
     struct log *l = c->log;
     char path[LOG_PATH];
     int err = OE_AGAIN;
@@ -53,6 +53,23 @@ int cleaning_open(struct cleaning *c, int i, struct file **f) {
         err = fs_open(log_fs(l), path, FS_READ, f);
     }
     log_unlock(l);
+    return err;
+}
+
+int cleaning_read(struct cleaning *c, int source, cleaning_visit *visit, void *arg) {
+    struct file *file;
+    int err = open_source(c, source, &file);
+    if (err) return err;
+
+    struct scan scan;
+    const uint8_t *batch;
+    uint32_t size, position;
+    scan_start(&scan, file, c->sources[source].base, 0, c->sources[source].size, true);
+    scan.chunk = (size_t)c->options->io_bytes;
+    while ((err = scan_next(&scan, &batch, &size, &position)) > 0)
+        if ((err = cleaning_moved(c, size)) || (err = visit(c, arg, batch, size))) break;
+    scan_end(&scan);
+    file_unref(file);
     return err;
 }
 
@@ -248,6 +265,7 @@ static int verify_sources(struct cleaning *c) {
 static int clean(struct cleaning *c) {
     const struct clean_options *o = c->options;
     int err = begin(c);
+    if (err == OE_CORRUPT && log_needs_repair(c->log)) return OE_AGAIN; /* a transaction index is rebuilt */
     if (!err) err = verify_sources(c);
     if (err) return err;
     int64_t dirty = c->first_uncleanable - c->first_dirty;

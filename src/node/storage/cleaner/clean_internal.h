@@ -45,12 +45,15 @@ struct cleaning {
     struct codec *codec;
     int64_t old_horizon_ms; /* for messages that cannot have one */
     int64_t moved;          /* bytes since the last check */
+    uint32_t written_crc;   /* of the new segment's file, so far */
 };
 
 /* Bytes were read or written: keeps the pace. OE_AGAIN: the cleaning must end. */
 int cleaning_moved(struct cleaning *c, int64_t bytes);
-/* The segment's file, with a reference. */
-int cleaning_open(struct cleaning *c, int source, struct file **f);
+/* Calls `visit` for each batch of the source, at the cleaning's pace. Stops at its first result that is not
+ * 0, and returns that or an error. */
+typedef int cleaning_visit(struct cleaning *c, void *arg, const uint8_t *batch, uint32_t size);
+int cleaning_read(struct cleaning *c, int source, cleaning_visit *visit, void *arg);
 
 /* clean_map.c: reads what is dirty into the map. */
 int clean_map_build(struct cleaning *c);

@@ -29,7 +29,8 @@ static int add_records(struct cleaning *c, const uint8_t *b, size_t n) {
     return more;
 }
 
-static int add_batch(struct cleaning *c, struct clean_txns *txns, const uint8_t *b, size_t n) {
+static int add_batch(struct cleaning *c, void *arg, const uint8_t *b, uint32_t n) {
+    struct clean_txns *txns = arg;
     int more = 0;
     if (batch_check(b, n)) return OE_CORRUPT;
     if (batch_magic(b) >= 2 && batch_is_control(b)) {
@@ -46,19 +47,7 @@ static int add_batch(struct cleaning *c, struct clean_txns *txns, const uint8_t 
 }
 
 static int add_segment(struct cleaning *c, struct clean_txns *txns, int i) {
-    struct scan scan;
-    struct file *file;
-    const uint8_t *b;
-    uint32_t size, at;
-    int more, err = cleaning_open(c, i, &file);
-    if (err) return err;
-    scan_start(&scan, file, c->sources[i].base, 0, c->sources[i].size, true);
-    scan.chunk = (size_t)c->options->io_bytes;
-    while ((more = scan_next(&scan, &b, &size, &at)) > 0) {
-        if ((more = cleaning_moved(c, size)) || (more = add_batch(c, txns, b, size))) break;
-    }
-    scan_end(&scan);
-    file_unref(file);
+    int more = cleaning_read(c, i, add_batch, txns);
     if (!more && c->sources[i].end - 1 > c->map.latest) c->map.latest = c->sources[i].end - 1;
     return more;
 }

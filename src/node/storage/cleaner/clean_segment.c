@@ -3,6 +3,7 @@
  * log's directory may be renamed at any time. */
 
 #include "base/assert.h"
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/io/full_disk.h"
 #include "base/log.h"
@@ -60,6 +61,7 @@ static int write_out(struct cleaning *c, struct segment *s, struct strbuf *out) 
     if (!out->len) return 0;
     if (s->size + (uint64_t)out->len > INT32_MAX) return OE_LIMIT;
     int err = file_pwrite(s->files->data, b, out->len, s->size);
+    c->written_crc = crc32c(c->written_crc, b, out->len);
     for (size_t at = 0; !err && at < out->len;) {
         int64_t n = batch_size(b + at);
         ASSERT(n > 0 && (uint64_t)n <= out->len - at);
@@ -74,31 +76,26 @@ static int write_out(struct cleaning *c, struct segment *s, struct strbuf *out) 
     return err;
 }
 
-static int copy_segment(struct cleaning *c, struct clean_filter *f, int i, struct segment *s,
-                        struct strbuf *out) {
-    struct scan scan;
-    struct file *file;
-    const uint8_t *b;
-    uint32_t size, at;
-    int more, err = cleaning_open(c, i, &file);
+struct copying {
+    struct clean_filter *filter;
+    struct segment *segment;
+    int64_t source_end;
+    struct strbuf out;
+};
+
+static int copy_batch(struct cleaning *c, void *arg, const uint8_t *b, uint32_t size) {
+    struct copying *copying = arg;
+    int64_t last = batch_last_offset(b);
+
+    /* No CRC covers the offset, and by a higher one a record would hide newer ones. */
+    if (batch_check(b, size) || last >= copying->source_end || last - copying->segment->base > INT32_MAX)
+        return OE_CORRUPT;
+    int err = clean_batch(copying->filter, b, size, &copying->out);
     if (err) return err;
-    scan_start(&scan, file, c->sources[i].base, 0, c->sources[i].size, true);
-    scan.chunk = (size_t)c->options->io_bytes;
-    while ((more = scan_next(&scan, &b, &size, &at)) > 0) {
-        if ((more = cleaning_moved(c, size))) break;
-        /* No CRC covers the offset, and by a higher one a record would hide newer ones. */
-        if (batch_check(b, size) || batch_last_offset(b) >= c->sources[i].end ||
-            batch_last_offset(b) - s->base > INT32_MAX) {
-            more = OE_CORRUPT;
-            break;
-        }
-        if ((more = clean_batch(f, b, size, out))) break;
-        c->stats->bytes_read += size;
-        if (out->len >= (size_t)c->options->io_bytes && (more = write_out(c, s, out))) break;
-    }
-    scan_end(&scan);
-    file_unref(file);
-    return more;
+
+    c->stats->bytes_read += size;
+    bool is_due = copying->out.len >= (size_t)c->options->io_bytes;
+    return is_due ? write_out(c, copying->segment, &copying->out) : 0;
 }
 
 /* The rest of the indexes, the transactions, and everything on disk. */
@@ -125,14 +122,15 @@ static int finish(struct cleaning *c, struct clean_filter *f, struct segment *s)
 }
 
 int clean_segment_write(struct cleaning *c, struct clean_filter *f, int first, int count, struct segment *s) {
-    struct strbuf out;
+    struct copying copying = {.filter = f, .segment = s};
     *s = (struct segment){.base = c->sources[first].base,
                           .files = segment_files_new(c->log, c->sources[first].base),
                           .max_timestamp = -1,
                           .max_timestamp_offset = -1,
                           .first_timestamp = NOT_KNOWN};
     ASSERT(count > 0 && first + count <= c->count);
-    strbuf_init(&out, SIZE_MAX / 2);
+    strbuf_init(&copying.out, SIZE_MAX / 2);
+    c->written_crc = 0;
     remove_files(c, s->base);
 
     enum reserve_claim claim = full_disk_set_claim(CLAIM_NONE);
@@ -140,10 +138,11 @@ int clean_segment_write(struct cleaning *c, struct clean_filter *f, int first, i
     for (int i = first; i < first + count && !err; i++) {
         /* As the reference: messages without a horizon are judged by when the clean part was last changed. */
         f->keep_old_tombstones = c->sources[i].mtime_ms > c->old_horizon_ms;
-        err = copy_segment(c, f, i, s, &out);
+        copying.source_end = c->sources[i].end;
+        err = cleaning_read(c, i, copy_batch, &copying);
     }
-    if (!err) err = write_out(c, s, &out);
-    strbuf_free(&out);
+    if (!err) err = write_out(c, s, &copying.out);
+    strbuf_free(&copying.out);
     if (!err) err = finish(c, f, s);
     full_disk_set_claim(claim);
     if (!err) return 0;

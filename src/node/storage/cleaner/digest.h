@@ -20,6 +20,8 @@
 struct digesting;
 struct log;
 
+enum { DIGEST_MAP_BYTES = 128 << 20 }; /* what a node allows itself for one digest */
+
 struct digest_request {
     int64_t from, to; /* 0 ≤ from < to */
     bool by_key;

@@ -2,7 +2,7 @@
  * log's lock held, and in this order, so that after a crash at any point recover.c (and Kafka) finishes or
  * drops it:
  *
- *   0. the checksums durably forget the old segments; they get the new one when its name is durable
+ *   0. the checksums durably get the new segment; they forget the old ones when its name is durable
  *   1. .cleaned → .swap     its files. Until the last one, there is a .cleaned left: all of it is dropped
  *   2. old → .deleted       each old segment's files. From here on there is a .swap: it is finished
  *   3. .swap → no suffix    the .log first: a start deletes whatever is in the range of a .log.swap
@@ -95,23 +95,23 @@ static int find_place(struct cleaning *c, int first, int count) {
 }
 
 /* Step 0. */
-static int forget_sources(struct cleaning *c, int first, int count) {
+static int announce_swap(struct cleaning *c, int first, int count, const struct segment *s) {
     struct log *l = c->log;
-    int64_t from = c->sources[first].base, to = c->sources[first + count - 1].end;
+    int64_t to = c->sources[first + count - 1].end;
     log_lock(l);
-    int err = find_place(c, first, count) < 0 ? OE_AGAIN : checksums_forget(l, from, to);
+    int err = find_place(c, first, count) < 0 ? OE_AGAIN : checksums_begin_swap(l, s, c->written_crc, to);
     log_unlock(l);
     return err ? err : checksums_sync(l);
 }
 
 static int save_checksums(struct cleaning *c, int first, int count) {
     struct log *l = c->log;
+    int64_t from = c->sources[first].base, to = c->sources[first + count - 1].end;
     log_lock(l);
-    if (l->open) checksums_end_change(l, c->sources[first].base, c->sources[first + count - 1].end);
-    int err = l->open && !logdir_is_offline(l->dir) ? checksums_save(l) : 0;
+    int err = l->open && !logdir_is_offline(l->dir) ? checksums_end_swap(l, from, to) : 0;
     log_unlock(l);
 
-    /* Until then a power cut would leave a segment that nothing misses: its loss would pass for a gap. */
+    /* Retention may delete the segment next, which the entry of step 0 would report as a loss. */
     return err ? err : checksums_sync(l);
 }
 
@@ -120,7 +120,7 @@ int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int6
     char dir[LOG_PATH], replaced[LOG_PATH];
     log_path(l, dir);
     log_file_path(l, s->base, ".log.deleted", replaced);
-    int err = forget_sources(c, first, count);
+    int err = announce_swap(c, first, count, s);
 
     log_lock(l);
     ASSERT(l->cleaning);

@@ -20,6 +20,15 @@ enum { FILE_LIMIT = 64 << 20, COPY_CHUNK = 1 << 20 };
 
 bool log_needs_repair(const struct log *l) { return l->needs_repair || l->lacks_files; }
 
+bool log_needs_check(const struct log *l) { return l->unchecked_end > 0; }
+int64_t log_check_end(const struct log *l) { return l->unchecked_end < l->end ? l->unchecked_end : l->end; }
+
+/* If it is not saved, the next start compares once more. */
+void log_end_check(struct log *l) {
+    l->unchecked_end = 0;
+    if (l->open) checksums_save(l);
+}
+
 bool log_is_incomplete(const struct log *l) { return l->damage && l->damage->incomplete >= 0; }
 
 const struct damaged_range *log_damaged_ranges(const struct log *l, int *count) {

@@ -5,6 +5,7 @@
 
 #include "base/vec.h"
 #include "node/storage/repair/damage.h"
+#include "node/storage/repair/loss.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/repair/verify.h"
 
@@ -70,8 +71,6 @@ int segment_end_repair(struct log *l, int64_t base);
 
 /* ---- loss.c ---- */
 
-/* The log lacks files from now on, also for the next process. `why` is for the node's log. */
-void loss_note(struct log *l, const char *why);
 /* May the directory stay online if somebody removes files of this log? Not if the directory itself is gone,
  * and not for the metadata log or the copy of a move, which nobody rebuilds. */
 bool log_survives_removals(struct log *l);

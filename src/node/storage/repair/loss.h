@@ -24,6 +24,9 @@ bool log_must_rebuild(const struct log *l);
  * and it is open. */
 int64_t log_reached_offset(const struct log *l);
 
+/* The log lacks files from now on, also for the next process. `why` is for the node's log. [locked] */
+void loss_note(struct log *l, const char *why);
+
 /* These wait for the disk, and return 0 or an error of the log. */
 
 /* The log lacks files, and a leader's log ends at `leader_end`. The first call puts the records aside and

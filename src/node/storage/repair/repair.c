@@ -72,6 +72,7 @@ struct repair {
     int64_t first, next;   /* offsets: of the first of them; after what is dealt with */
     int64_t max_timestamp; /* of them */
     bool has_records;      /* not only empty batches */
+    bool has_copy;         /* something is from another replica, if only a gap */
     VEC(struct lost_range) lost;
     bool lacks_markers; /* those of a hole could not be found out: nothing may be written */
 };
@@ -201,7 +202,9 @@ static enum repair_verdict take_batches(struct repair *r, const struct repair_co
 }
 
 enum repair_verdict repair_offer(struct repair *r, const struct repair_copy *copy) {
-    return take_batches(r, copy, r->compacted);
+    enum repair_verdict verdict = take_batches(r, copy, r->compacted);
+    r->has_copy |= verdict == REPAIR_USEFUL;
+    return verdict;
 }
 
 size_t repair_recognize(const struct repair *r, const struct repair_copy *copy) {
@@ -635,13 +638,17 @@ static int leave_journal(struct log *l, struct segment *s) {
 static int write_piece(struct repair *r, int64_t now_ms) {
     struct log *l = r->log;
     int index = find_range(r);
-    if (index < 0) return OE_AGAIN;
+    if (index < 0 || log_floor(l, r->range.segment)->is_changing) return OE_AGAIN;
     int err = logdir_begin_changes(l->dir);
     if (!err && r->corrections.n) err = correct_epochs(r);
 
     /* A producer may still wait for records that are given up, and must not be told that they are there. */
     if (!err && repair_loses_uncommitted(r)) err = damage_make_incomplete(l, r->range.segment);
     if (err) return err;
+
+    /* segment_begin_repair saves that. Of bytes that are missing, nobody knows the size. */
+    bool may_differ = r->batches.len + bytes_left(r) != r->range.size || !r->range.size;
+    if (r->compacted && r->has_copy && may_differ && r->next > l->unchecked_end) l->unchecked_end = r->next;
 
     struct segment *s = log_floor(l, r->range.segment);
     if ((err = leave_journal(l, s)) || (err = segment_begin_repair(l, s, &r->range))) return err;
@@ -680,7 +687,6 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     struct log *l = r->log;
     if ((!r->batches.len && !is_last_piece(r)) || !strbuf_ok(&r->batches)) return OE_AGAIN;
     if (r->lacks_markers) return OE_AGAIN;
-    bool is_other_size = r->batches.len + bytes_left(r) != r->range.size;
 
     log_lock(l);
     int err = find_range(r) < 0 || put_lost_aside(r, now_ms) ? OE_AGAIN : write_piece(r, now_ms);
@@ -696,15 +702,6 @@ int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     if (!err && r->has_records)
         LOG_WARN("storage", "%s: offsets %lld to %lld are repaired from %s", l->name, (long long)r->first,
                  (long long)r->next - 1, source);
-
-    /* If one of the two cleaners was behind by more than delete.retention.ms, the copy may lack a tombstone
-     * that older records here need, or have a record whose tombstone is gone here. */
-    if (!err && r->has_records && r->compacted && is_other_size && l->replicated)
-        LOG_WARN(
-            "storage",
-            "%s: that copy may be compacted differently; `ottla log scrub` shows whether a deleted key has "
-            "come back",
-            l->name);
     return err;
 }
 

@@ -41,11 +41,10 @@ static void open_dir(struct env *e) {
     e->l = logdir_find(e->d, "t-0");
 }
 
-/* As if Apache Kafka had written the log. */
+/* As if Apache Kafka had written the log. The directory is closed. */
 static void forget_checksums(struct env *e) {
-    char id[UUID_TEXT], path[128];
-    snprintf(path, sizeof path, "/d/t-0/.ottla-checksums-%s", uuid_format(&(struct uuid){{1, 2, 3}}, id));
-    sim_disk_remove(e->disk, path);
+    sim_disk_remove(e->disk, "/d/.ottla-manifest-0");
+    sim_disk_remove(e->disk, "/d/.ottla-manifest-1");
 }
 
 static int setup(void **state) {
@@ -292,8 +291,9 @@ static void a_look_for_a_time_goes_in_slices(void **state) {
     struct log_position p;
     int slices = 0, found;
     fill(e, SEGMENTS);
-    assert_int_equal(log_close_idle(e->l, e->now), 0);
+    assert_int_equal(logdir_close(e->d, e->now), 0);
     forget_checksums(e);
+    open_dir(e);
     int64_t before = sim_disk_opened(e->disk);
     while ((found = log_offset_for_timestamp(e->l, e->now, e->codec, &p)) > 0) {
         assert_in_range(sim_disk_opened(e->disk) - before, 1, SEGMENTS / 3);
