@@ -9,9 +9,9 @@ import subprocess
 
 from lib.broker import Broker, reference
 from lib.case import Failure, case, check, equal, main, run, wait_for
+from lib.dead_port import DeadPort
 from lib.health import check_healthy
 from lib.nodes import BOTH, Nodes as Configured
-from lib.why import DeadPort
 
 with open(os.path.join(os.path.dirname(__file__), "../../docs/operations.md"), encoding="utf-8") as manual:
     MANUAL = manual.read()

@@ -14,6 +14,7 @@ import time
 from canned import Canned
 from lib import wire
 from lib.case import bootstrap, case, check, equal, main, run, unique, wait_for
+from lib.dead_port import dead
 from lib.records import batch
 
 VERBS = ["server", "topic", "produce", "consume", "collect", "sql", "schema", "group", "txn", "config", "quota", "user", "acl",
@@ -21,7 +22,7 @@ VERBS = ["server", "topic", "produce", "consume", "collect", "sql", "schema", "g
 
 
 def ottla(*args, **options):
-    return run([os.environ["OTTLA"], *args], env={"OTTLA_BOOTSTRAP": os.environ.get("BOOTSTRAP", "127.0.0.1:1")}, **options)
+    return run([os.environ["OTTLA"], *args], env={"OTTLA_BOOTSTRAP": os.environ.get("BOOTSTRAP", dead().address)}, **options)
 
 
 def as_json(*args, **options):
@@ -31,7 +32,7 @@ def as_json(*args, **options):
 def refused(*args, status=1, stdin=b""):
     """Runs a command that must fail; returns its error, one line that begins with `ottla: `."""
     got = subprocess.run([os.environ["OTTLA"], *args], input=stdin, capture_output=True, timeout=60, check=False,
-                         env={**os.environ, "OTTLA_BOOTSTRAP": os.environ.get("BOOTSTRAP", "127.0.0.1:1")})
+                         env={**os.environ, "OTTLA_BOOTSTRAP": os.environ.get("BOOTSTRAP", dead().address)})
     said = got.stderr.decode()
     equal(got.returncode, status, f"status of {args}, which said {said!r}")
     equal(len(said.splitlines()), 1, f"lines of {said!r}")
@@ -402,10 +403,10 @@ def wrong_usage():
                  ("group", "reset", "g", "--to", "earliest"), ("produce", "a", "-H", "x"), ("topic", "alter", "a"),
                  ("bench", "e2e", "-s", "1"), ("log", "dump")]:
         refused(*args, status=2)
-    said = refused("topic", "list", "-b", "127.0.0.1:1")
-    check("127.0.0.1:1" in said and "broker" in said, said)
+    said = refused("topic", "list", "-b", dead().address)
+    check(dead().address in said and "broker" in said, said)
     for args in [("produce", "a"), ("consume", "a"), ("group", "list"), ("bench", "produce")]:
-        refused(*args, "-b", "127.0.0.1:1")
+        refused(*args, "-b", dead().address)
     refused("log", "dump", "/no/such/file.log")
     refused("log", "verify", "/no/such/directory")
 
@@ -603,7 +604,7 @@ def cluster():
     quorum = as_json("cluster", "quorum")
     equal((quorum["leader"], [(n["node"], n["role"]) for n in quorum["nodes"] if n["role"] != "observer"]), (1, [(1, "leader")]), "quorum")
     refused("cluster", "remove-voter", "99")
-    refused("cluster", "add-voter", "99", "127.0.0.1:1")
+    refused("cluster", "add-voter", "99", dead().address)
     refused("cluster", "add-voter", "99", "nowhere", status=2)
 
 

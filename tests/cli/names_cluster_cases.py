@@ -11,6 +11,7 @@ import tempfile
 from lib import wire
 from lib.broker import Broker, free_port, reference
 from lib.case import bootstrap, case, check, equal, main, run, wait_for
+from lib.dead_port import dead
 from sides import AT, Sides
 
 
@@ -277,7 +278,7 @@ def start_and_stop():
     run([os.environ["OTTLA"], "install-kafka-names", links])
     with open(f"{folder}/server.properties", "w", encoding="ascii") as f:
         f.write(f"node.id={node}\nprocess.roles=broker,controller\nlisteners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{free_port()}\n"
-                f"controller.listener.names=CONTROLLER\nlog.dirs={folder}/data\ncontroller.quorum.bootstrap.servers=127.0.0.1:1\n")
+                f"controller.listener.names=CONTROLLER\nlog.dirs={folder}/data\ncontroller.quorum.bootstrap.servers={dead().address}\n")
     run([f"{links}/kafka-storage.sh", "format", "-c", f"{folder}/server.properties", "-t", "b3R0bGEtdGVzdHMtMDAwMA", "--standalone"])
     start, stop = f"{links}/kafka-server-start.sh", [f"{links}/kafka-server-stop.sh", f"--node-id={node}"]
 

@@ -9,6 +9,7 @@ import tempfile
 
 from lib.broker import Broker, free_port
 from lib.case import case, check, equal, main, run
+from lib.dead_port import dead
 from lib.certificates import Authority, openssl
 from lib.sasl import Guarded
 
@@ -75,7 +76,7 @@ def stores():
             "bootstrap.servers": broker.secure,
         }
         path = broker.file("theirs", theirs)
-        listed = run([os.environ["OTTLA"], "topic", "list"], env={"OTTLA_CONFIG": path, "OTTLA_BOOTSTRAP": "127.0.0.1:1"})
+        listed = run([os.environ["OTTLA"], "topic", "list"], env={"OTTLA_CONFIG": path, "OTTLA_BOOTSTRAP": dead().address})
         check("by-p12" in listed, f"with $OTTLA_CONFIG: {listed}")
 
 

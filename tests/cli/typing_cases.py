@@ -15,6 +15,7 @@ import termios
 from canned import Canned
 from commands_cases import ottla, produce, refused
 from lib.case import bootstrap, case, check, equal, main, run, unique, wait_for
+from lib.dead_port import dead
 from lib.sasl import Guarded
 
 
@@ -56,7 +57,7 @@ def places_and_addresses():
     equal(ottla("consume", topic, topic, "-e", "-p", "0", "-p", "0", "-f", "VALUE"), "a\nb\n", "named twice")
     equal(ottla("consume", topic, "-e", "-g", group), "a\nb\n", "a new group")
     wait_for(lambda: group in ottla("group", "list", "--state", "empty"), "the group among those whose state is typed in lower case")
-    for written in [f"PLAINTEXT://{bootstrap()}", f" {bootstrap()} , 127.0.0.1:1", f"127.0.0.1:1, {bootstrap()},"]:
+    for written in [f"PLAINTEXT://{bootstrap()}", f" {bootstrap()} , {dead().address}", f"{dead().address}, {bootstrap()},"]:
         check(topic in ottla("topic", "list", "-b", written), written)
         equal(ottla("consume", topic, "-e", "-b", written), "a\nb\n", written)
 
@@ -255,9 +256,9 @@ def one_of_the_advertised_addresses_leads_nowhere():
     brokers = []
     with Canned(Metadata=lambda _: {"brokers": brokers, "controllerId": 1, "clusterId": "c", "topics": [topic]}) as broker:
         host, _, port = broker.bootstrap.rpartition(":")
-        brokers += [{"nodeId": 1, "host": host, "port": int(port)}, {"nodeId": 2, "host": "127.0.0.1", "port": 1}]
+        brokers += [{"nodeId": 1, "host": host, "port": int(port)}, {"nodeId": 2, "host": "127.0.0.1", "port": dead().port}]
         for status, _, said in timed_out(broker, ["consume", "t", "-e"], ["produce", "t"]):
-            check(status == 1 and "the cluster sent you to 127.0.0.1:1" in said, f"{status} {said}")
+            check(status == 1 and f"the cluster sent you to {dead().address}" in said, f"{status} {said}")
 
 
 @case(needs=())
@@ -298,7 +299,7 @@ def nothing_comes():
 def producers_by_kafkas_names():
     """They accept any bytes, and are idempotent like Java's producer, unless the given properties exclude
     that."""
-    at = ["--bootstrap-server", f"PLAINTEXT://{bootstrap()}, 127.0.0.1:1"]
+    at = ["--bootstrap-server", f"PLAINTEXT://{bootstrap()}, {dead().address}"]
     with tempfile.TemporaryDirectory() as folder:
         ottla("install-kafka-names", folder)
         with open(f"{folder}/payloads", "wb") as f:

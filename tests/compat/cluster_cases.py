@@ -6,6 +6,7 @@ from configuration import settled
 from exchange import exchange
 from lib.broker import Broker
 from lib.case import case, check, main, wait_for
+from lib.dead_port import dead
 from lib.wire import versions
 
 UPGRADE, SAFE, UNSAFE = 1, 2, 3
@@ -109,7 +110,7 @@ def after_a_restart(peer):
     voters = answer["topics"][0]["partitions"][0]["currentVoters"]
     yield "voters", {"voters": [(v["replicaId"], v["replicaDirectoryId"] != "00" * 16) for v in voters]}
     directory = voters[0]["replicaDirectoryId"]
-    at = [{"name": "CONTROLLER", "host": "127.0.0.1", "port": 1}]
+    at = [{"name": "CONTROLLER", "host": "127.0.0.1", "port": dead().port}]
     for label, voter, where in (
         ("that votes", 1, directory),
         ("that votes, elsewhere", 1, "33" * 16),

@@ -7,6 +7,7 @@ from exchange import ZERO, exchange
 from lib import wire
 from lib.broker import Broker, reference
 from lib.case import case, check, equal, main
+from lib.dead_port import dead
 from lib.wire import APIS, versions
 
 # Offered by the reference with a plug-in for client metrics, and here while there is a subscription: another test's, perhaps.
@@ -132,7 +133,7 @@ def delegation_tokens_on_a_plain_listener(peer):
 
 def voters(peer, directory):
     """Every response to AddRaftVoter and RemoveRaftVoter that a quorum of one can give."""
-    at = [{"name": "CONTROLLER", "host": "127.0.0.1", "port": 1}]
+    at = [{"name": "CONTROLLER", "host": "127.0.0.1", "port": dead().port}]
     other = "11" * 16
     for v in versions("AddRaftVoter"):
         for label, fields in (

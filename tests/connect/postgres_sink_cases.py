@@ -11,6 +11,7 @@ import uuid
 
 from lib import pgwire
 from lib.case import case, check, equal, main, wait_for
+from lib.dead_port import dead
 from lib.connect import PATIENCE, ConnectNode
 from lib.postgres import Postgres
 
@@ -366,7 +367,7 @@ def check_validation(node, database):
     url = f"jdbc:postgresql://127.0.0.1:{database.port}"
     wrong = [
         ("connection.url", "jdbc:mysql://127.0.0.1/a", "Other databases"),
-        ("connection.url", f"{url},127.0.0.1:1/ottla", "one host"),
+        ("connection.url", f"{url},{dead().address}/ottla", "one host"),
         ("connection.url", f"{url}/ottla?password=secret", "parameter password"),
         ("connection.url", f"{url}/ottla?sslmode=secret", "sslmode must be"),
         ("connection.url", f"{url}/no%20such", '"no such" does not exist'),

@@ -10,6 +10,7 @@ import os
 import sys
 
 from lib.case import case, check, equal, main, wait_for
+from lib.dead_port import dead
 from lib.connect import PATIENCE, STRING, ConnectNode
 from lib.postgres import Postgres
 
@@ -18,7 +19,7 @@ from conversions import (
     array, decimal, mapping, optional, pipeline, record, run_ours, scalar, struct, typed,
 )  # fmt: skip
 
-AVRO = {"class": "io.confluent.connect.avro.AvroConverter", "schema.registry.url": "http://127.0.0.1:1"}
+AVRO = {"class": "io.confluent.connect.avro.AvroConverter", "schema.registry.url": f"http://{dead().address}"}
 PROTOBUF = {"class": "io.confluent.connect.protobuf.ProtobufConverter"}
 JSON_SCHEMA = {"class": "io.confluent.connect.json.JsonSchemaConverter"}
 

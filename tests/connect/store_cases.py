@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib.broker import Broker, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
+from lib.dead_port import dead
 from lib.connect import JSON, PATIENCE, STRINGS, Connect, ConnectNode, ConnectWeb, route
 
 RECORDS = pathlib.Path(__file__).with_name("store_records.json")
@@ -145,7 +146,7 @@ def compare_with_connect(kept):
 
 def write_at_once(three_webs, configs_topic):
     """One creation of a name succeeds, and no change of a key is lost."""
-    config = {"connector.class": "HttpSink", "http.api.url": "http://127.0.0.1:9/", "topics": "t", **STRINGS}
+    config = {"connector.class": "HttpSink", "http.api.url": f"http://{dead().address}/", "topics": "t", **STRINGS}
     keys = [f"consumer.override.{key}" for key in ("fetch.max.bytes", "fetch.min.bytes", "fetch.max.wait.ms", "request.timeout.ms",
                                                    "session.timeout.ms", "max.poll.records")]  # fmt: skip
     webs, names = three_webs * 2, [f"race-{i}" for i in range(5)]
@@ -226,7 +227,7 @@ def foreign_records_are_left_alone():
 
 @case(seconds=200, needs=())
 def wrong_settings_and_topics():
-    config = {"connector.class": "HttpSink", "http.api.url": "http://127.0.0.1:9/", "topics": "t"}
+    config = {"connector.class": "HttpSink", "http.api.url": f"http://{dead().address}/", "topics": "t"}
     with ConnectNode({"ottla.connect.grup.id": "a"}) as node:
         check("grup.id: there is no such setting" in node.expect(503, "GET", "/connectors")["message"], "a node's wrong key")
         run([ottla_binary(), "web", "-b", node.bootstrap, "--listen", "HTTP://127.0.0.1:0", "-X", "ottla.connect.run.tasks=no"], status=1)

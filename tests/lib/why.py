@@ -1,7 +1,6 @@
 """For tests of causes: `ottla why`, and members of groups that do only what a case tells them to."""
 
 import json
-import socket
 import struct
 import time
 
@@ -108,21 +107,6 @@ class Modern:
 
     def leave(self):
         self.c.call("ConsumerGroupHeartbeat", 1, groupId=self.group, memberId=self.id, memberEpoch=-1)
-
-
-class DeadPort:
-    """A port of this machine that the test holds, and at which every connection is refused."""
-
-    def __init__(self):
-        self.socket = socket.socket()
-        self.socket.bind(("127.0.0.1", 0))
-        self.address = f"127.0.0.1:{self.socket.getsockname()[1]}"
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.socket.close()
 
 
 def ask_for_leaders(c, topic, allow=True):

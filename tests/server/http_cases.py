@@ -17,6 +17,7 @@ import urllib.request
 from lib import wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Failure, Skip, case, check, equal, main, wait_for
+from lib.dead_port import dead
 from lib.records import batch
 
 
@@ -478,7 +479,7 @@ def listeners():
             with open(file, "w", encoding="utf-8") as f:
                 f.write(f"process.roles=broker,controller\nnode.id=1\nlog.dirs={folder}/data\n"
                         f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller_port}\n"
-                        "controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@127.0.0.1:1\n"
+                        f"controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@{dead().address}\n"
                         f"ottla.http.listeners={bad}\n")
             got = subprocess.run([ottla_binary(), "server", file], capture_output=True, text=True, timeout=20, check=False)
             equal(got.returncode, 1, f"status with {bad}")

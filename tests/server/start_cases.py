@@ -11,6 +11,7 @@ import tempfile
 from lib import wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, wait_for
+from lib.dead_port import dead
 from lib.records import batch
 
 NOT_LEADER_OR_FOLLOWER = 6
@@ -230,7 +231,7 @@ def server(*args, stdin=None, folder=None):
 def settings(folder, port, **more):
     keys = {"process.roles": "broker,controller", "node.id": 1, "controller.listener.names": "CONTROLLER", "log.dirs": f"{folder}/my data",
             "listeners": f"PLAINTEXT://localhost:{port},CONTROLLER://localhost:{free_port()}",
-            "controller.quorum.bootstrap.servers": "localhost:1", **more}
+            "controller.quorum.bootstrap.servers": dead().address, **more}
     return "".join(f"{key}={value}\n" for key, value in keys.items())
 
 

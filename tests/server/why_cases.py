@@ -15,10 +15,11 @@ import urllib.request
 from lib import bound, certificates, sasl, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, unique, wait_for
+from lib.dead_port import DeadPort
 from lib.health import check_healthy
 from lib.nodes import Nodes
 from lib.records import batch
-from lib.why import HOUR_MS, LONG_SESSIONS, Classic, DeadPort, Modern
+from lib.why import HOUR_MS, LONG_SESSIONS, Classic, Modern
 from lib.why import ask_for_leaders, causes, commit, coordinated, create, fill, produce, start_astray, why
 
 FEW = {"offsets.topic.num.partitions": 1}

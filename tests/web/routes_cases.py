@@ -10,6 +10,7 @@ from urllib.parse import parse_qs, quote
 from lib import bound
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
+from lib.dead_port import dead
 from lib.nodes import BOTH, Nodes
 from lib.sasl import Guarded
 from lib.web import AUTHORIZER, SCRAM, Web, allow
@@ -68,7 +69,7 @@ def requests(cluster, member):
         ("DELETE", "nodes/7", None, 400),
         ("GET", "links", None, 200),
         ("GET", "links/east", None, 404),
-        ("POST", "links", {"name": "no name", "from": "127.0.0.1:1"}, 400),
+        ("POST", "links", {"name": "no name", "from": dead().address}, 400),
         ("POST", "links/east/failover", {"execute": True}, 404),
         ("GET", "alerts", None, 200),
         ("GET", "alerts/rules", None, 200),

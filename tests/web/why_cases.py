@@ -3,8 +3,9 @@
 from lib import wire
 from lib.broker import Broker
 from lib.case import case, equal, main, wait_for
+from lib.dead_port import DeadPort
 from lib.web import Web
-from lib.why import LONG_SESSIONS, Classic, DeadPort, Modern, ask_for_leaders, commit, coordinated, create, fill, produce, start_astray, why
+from lib.why import LONG_SESSIONS, Classic, Modern, ask_for_leaders, commit, coordinated, create, fill, produce, start_astray, why
 
 HOSTILE = '<img src=x onerror="document.title=1">'
 SETTINGS = {**LONG_SESSIONS, "offsets.topic.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1,

@@ -1,4 +1,5 @@
 /* ottla's client: addresses, frames and versions without a cluster, then against fake_node.h. */
+#include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <cmocka.h>
 
 #include "client/client.h"
@@ -208,21 +210,43 @@ static void no_such_node(void **state) {
     assert_int_equal(server.requests[API_METADATA], 1);
 }
 
+/* The socket does not listen, so every connection is refused. */
+static int bind_dead_port(int *port) {
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof address;
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &size), 0);
+    *port = ntohs(address.sin_port);
+    return fd;
+}
+
 static void wrong_advertised_address(void **state) {
     char why[CLIENT_WHY_MAX];
-    assert_int_equal(ask_node(7, 1, why), OE_NOTFOUND);
-    assert_non_null(strstr(why, "the cluster sent you to 127.0.0.1:1, which this machine cannot connect to"));
+    char expected[CLIENT_WHY_MAX];
+    int port, dead = bind_dead_port(&port);
+    snprintf(expected, sizeof expected, "sent you to 127.0.0.1:%d, which this machine cannot connect to",
+             port);
+    assert_int_equal(ask_node(7, port, why), OE_NOTFOUND);
+    close(dead);
+    assert_non_null(strstr(why, expected));
     assert_non_null(strstr(why, "advertised.listeners of broker 7"));
 }
 
 static void nobody_there(void **state) {
-    struct client_options o = {"127.0.0.1:1", "test", 3600000, 1 << 20}; /* it must not wait that out */
+    char address[32], expected[64];
+    int port, dead = bind_dead_port(&port);
+    snprintf(address, sizeof address, "127.0.0.1:%d", port);
+    snprintf(expected, sizeof expected, "%s: cannot connect", address);
+
+    struct client_options o = {address, "test", 3600000, 1 << 20}; /* it must not wait that out */
     struct client *c;
     const int32_t *ids;
     int n;
     assert_int_equal(client_create(&o, &c), 0);
     assert_int_equal(client_nodes(c, &ids, &n), OE_CLOSED);
-    assert_non_null(strstr(client_why(c), "127.0.0.1:1: cannot connect"));
+    assert_non_null(strstr(client_why(c), expected));
+    close(dead);
     client_destroy(c);
 }
 
