@@ -4,6 +4,7 @@ Kafka. A start either keeps access to all existing data, or refuses and changes 
 import contextlib
 import glob
 import os
+import pathlib
 import shutil
 import subprocess
 
@@ -121,6 +122,23 @@ def without(path, key):
         lines = f.readlines()
     with open(path, "w", encoding="ascii") as f:
         f.writelines(line for line in lines if not line.startswith(key + "="))
+
+
+@case(needs=())
+def a_damaged_meta_properties_is_written_again():
+    with Node("data", "second", "third") as node:
+        node.format()
+        node.start()
+        node.fill()
+        node.stop()
+        files = [pathlib.Path(node.dir(name), "meta.properties") for name in ("second", "third")]
+        before = [sorted(line for line in file.read_text().splitlines() if "=" in line) for file in files]
+
+        files[0].unlink()
+        files[1].write_text(files[1].read_text().replace("node.id=1", "node.id=3"))
+        node.start()
+        node.wait_for_ends([1] * SPREAD, "the records")
+        equal([sorted(line for line in file.read_text().splitlines() if "=" in line) for file in files], before, "the files")
 
 
 @case(needs=())

@@ -155,11 +155,21 @@ static bool is_counted_on(const struct follow *f) {
     return (p->in_isr || p->eligible) && !is_rebuilt;
 }
 
-/* With the log's lock held, the log open, and no flush running. R-226 */
+/* With the log's lock held. True, and a warning, if the operator wants no log to be discarded. */
+static bool is_rebuild_held(const struct log *log) {
+    if (!log_config(log)->repairs_paused) return false;
+
+    LOG_LIMITED(LOG_WARN, "replica", "%s is not rebuilt, because " CONFIG_REPAIR_ENABLE " is false",
+                log_name(log));
+    return true;
+}
+
+/* With the log's lock held, the log open, and no flush running. R-226. OE_INVALID: try again later. */
 static int fetch_again(struct follow *f, const char *why) {
     struct log *log = f->replica->log;
     int64_t now_ms = loop_wall(f->fetcher->loop);
     ASSERT(still_follows(f) && !is_counted_on(f));
+    if (is_rebuild_held(log)) return OE_INVALID;
 
     LOG_WARN("replica", "%s: %s: rebuilding the log from broker %d", log_name(log), why, f->link->leader);
     log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
@@ -229,7 +239,7 @@ void follow_begin(struct follow *f) {
     if (follows && !err && f->checks_start)
         f->checks_start = may_lack_beginning(p->log) || role_missed_rewind(p);
     if (follows && !err && must_ask_for_rebuild(f)) f->checks_start = true;
-    bool is_held = follows && !err && log_must_rebuild(p->log) && log_config(p->log)->repairs_paused;
+    bool is_held = follows && !err && log_must_rebuild(p->log) && is_rebuild_held(p->log);
     bool is_repaired_first = follows && !err && awaits_repair(f);
     if (follows && !err && !f->checks_start && !is_repaired_first) {
         purges_begin_fetching(&f->evidence, p, f->link->losses);
@@ -240,14 +250,12 @@ void follow_begin(struct follow *f) {
     }
     log_unlock(p->log);
 
-    if (err) {
+    if (is_held || err == OE_INVALID) {
+        retry_after(f, HELD_MS);
+    } else if (err) {
         mark_failed(f, "its log cannot be opened", err);
     } else if (!follows) {
         follow_set(f, FOLLOW_FAILED);
-    } else if (is_held) {
-        LOG_LIMITED(LOG_WARN, "replica", "%s is not rebuilt, because " CONFIG_REPAIR_ENABLE " is false",
-                    log_name(p->log));
-        retry_after(f, HELD_MS);
     } else if (is_repaired_first) {
         retry_after(f, RECOVERY_MS);
     } else if (f->checks_start) {
@@ -307,6 +315,7 @@ static int truncate_confirmed(struct follow *f, int64_t to, int64_t confirmed, i
 
     bool cuts = to < log_end_offset(log), realigns = cuts && follows_rewinds(f);
     bool loses_keys = cuts && !realigns && !is_counted_on(f) && log_cut_may_lose_keys(log, to);
+    if (loses_keys && is_rebuild_held(log)) return OE_INVALID;
     if (realigns || (cuts && f->comparison.running)) to = compare_cut_offset(log, to);
 
     int64_t lost_from = confirmed > to ? confirmed : to;
@@ -693,6 +702,9 @@ static int check_start(struct follow *f, int64_t now_ms) {
 
     bool missed_rewind = role_missed_rewind(p);
     if (!missed_rewind && (!may_lack_beginning(log) || log_start_offset(log) <= f->leader_start)) return 0;
+
+    f->checks_start = !missed_rewind && is_rebuild_held(log);
+    if (f->checks_start) return OE_INVALID;
 
     if (!missed_rewind)
         LOG_WARN("replica", "%s: offsets %lld to %lld are missing: rebuilding the log from broker %d",

@@ -79,7 +79,7 @@ struct replica {
     bool begun;                           /* the same since it has its role */
     bool flushing;                        /* it waits for the journal, or for a flush job */
     bool verifying;                       /* a job verifies old records for a reader */
-    bool repair_failed;                   /* the last attempt has left damage */
+    bool repair_failed;                   /* the last attempt has left damage, or a check undecided */
     bool watched;                         /* its followers are checked from time to time */
     struct leading *leading;              /* its followers; NULL: there are none, or it does not lead */
     struct counter bytes_in, messages_in; /* bytes written while the node measures */

@@ -252,7 +252,7 @@ int log_open(struct log *l, int64_t now_ms) {
     l->unverified = l->must_be_read = l->noted = false;
     l->known = l->writes_are_whole = true;
     l->written = 0;
-    l->written_is_least = l->start_is_saved = false;
+    l->written_is_least = l->journal_is_current = false;
     l->latest_epoch = epochs_latest(&o->epochs);
     if (l->lacks_files) logdir_tell_damage(l->dir);
     write_marks_note(l);

@@ -62,7 +62,7 @@ struct segment {
     struct segment_sums sums;
     bool has_aborts;  /* there is a .txnindex, or there should be */
     bool unsaved;     /* checksums_touch */
-    bool is_changing; /* checksums_forget, checksums_begin_swap */
+    bool is_changing; /* its record in the checksum file must not be renewed yet */
     bool in_repair;   /* segment_begin_repair */
 };
 
@@ -111,7 +111,8 @@ struct log_open {
     struct log_place newest_from; /* and those from here on */
     int64_t newest_since_ms;      /* since then; monotonic */
     struct checksums checksums;
-    bool lost_checksums; /* the log had a checksum file, and this recovery cannot use it */
+    bool lost_checksums;    /* the log had a checksum file, and this recovery cannot use it */
+    bool damaged_checksums; /* and a full disk is not the reason */
     struct cond flushed;
     int flush_waiters;
     bool flushing, dir_unsynced, rolled;
@@ -166,7 +167,7 @@ struct log {
     bool misses_segments;      /* until it is opened: the write marks have more closed segments */
     bool writes_are_whole;     /* no power cut has come since it was last open */
     bool written_is_least;     /* `written` is from the journal: flushed records may follow */
-    bool start_is_saved;       /* with that: no other program can have deleted segments since */
+    bool journal_is_current;   /* with that: no other program has used the directory since */
     bool epochs_noted;         /* the files have the epochs of all records below `written` */
     bool has_gaps;             /* log_keep_gap */
     bool metadata;             /* partition.metadata is known to be there */

@@ -42,16 +42,17 @@
  *      | an empty one, or no file at all     | what the checkpoints say of its name is of another log
  *      | after a crash: the log was made     |
  *      | since the checkpoints were written  |
- *  15  | the checksums are lost              | as row 3, from the first segment on: nothing else proves
- *      |                                     | the indexes, and they alone had the newest epochs
+ *  15  | the checksums are lost              | 2: as row 3, because they alone had the newest epochs.
+ *      |                                     | Unless a full disk has cost them, the log is incomplete
+ *      |                                     | until a worker has read all of it
  *  16  | damage in what is read, or the log  | the range is noted, and reading goes on after it. The log
  *      | ends too early                      | keeps its end, and is incomplete (damage.h)
  *  17  | .ottla-incomplete                   | as row 3, from the offset that it names on. If that finds
  *      |                                     | no damage, the log is complete again
  *  18  | the first segment begins above the  | the log starts with that segment. A tiered one keeps its
- *      | log start, which is 0 if no         | start, and its leader corrects one that is too low
- *      | checkpoint names it                 | A log in the journal lacks files, unless a .deleted
- *      |                                     | explains it
+ *      | log start, which is 0 if no         | start, and its leader corrects one that is too low.
+ *      | checkpoint names it                 | A new one lacks files if the journal has had its first
+ *      |                                     | records, and no .deleted explains that
  *  19  | 10, there is none, and the earlier  | the log is incomplete until the snapshot has come from the
  *      | records are only in remote storage  | store (tiered.h)
  *  20  | 1 or 2, the active segment's        | as row 3 for that segment
@@ -61,6 +62,7 @@
  * Rows 2 and 4 rely on append.c's order of writes. After recovery the recovery point is where it was: what
  * was read from the page cache is not on disk yet; log_flush moves it. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/err.h"
@@ -652,6 +654,7 @@ static int reset_to_empty(struct log *l, int64_t now_ms) {
     char dir[LOG_PATH];
     log_path(l, dir);
     if (o->count) {
+        ASSERT(l->end < l->start);
         LOG_WARN("storage", "%s: all %d segments are deleted: they lie below the log start", l->name,
                  o->count);
         int err = logdir_begin_changes(l->dir);
@@ -703,7 +706,8 @@ static void drop_stray_snapshots(struct log *l) {
 static int64_t unreliable_from(const struct recovery *c) {
     const struct log *l = c->log;
     int64_t from = l->trust == TRUST_FLUSHED ? l->recovery_point - 1 : INT64_MAX;
-    if (l->open->lost_checksums) from = -1;
+    bool lacks_epochs = l->open->lost_checksums && l->trust == TRUST_WRITES; /* the newest were only there */
+    if (lacks_epochs) from = l->recovery_point - 1;
     if (c->found.incomplete && l->damage->incomplete < from) from = l->damage->incomplete;
     return from;
 }
@@ -714,6 +718,13 @@ static int has_wrong_aborts(struct log *l) {
     int count, wrong = segment_read_any_aborts(l, log_active(l), &entries, &count);
     free(entries);
     return wrong;
+}
+
+/* Row 18. Before a log's first flush, only the journal knows where it began. */
+static bool lacks_first_segment(const struct recovery *c) {
+    const struct log *l = c->log;
+    bool is_new = !c->found.checksums.lineage && !l->open->lost_checksums && !l->start;
+    return is_new && l->journal_is_current && !l->config->remote_storage && !c->found.deleted.n;
 }
 
 /* Finds the log's end, and everything else that its segments say. */
@@ -747,8 +758,7 @@ static int recover_segments(struct recovery *c) {
         if (l->config->remote_storage && l->remote_start < 0) l->remote_start = l->start;
         if (!l->config->remote_storage && o->lost_checksums && l->replicated)
             loss_note(l, "its checksums and its first segments are gone");
-        else if (!l->config->remote_storage && l->start_is_saved && !c->found.deleted.n)
-            loss_note(l, "its first segment is gone");
+        if (lacks_first_segment(c)) loss_note(l, "its first segment is gone");
         l->start = o->segments[0].base;
     }
     if (l->remote_start >= l->start) l->remote_start = -1;
@@ -764,6 +774,13 @@ static int recover_segments(struct recovery *c) {
     if (only_tail) return recover_producers(l, l->end, c->now_ms, l->trust == TRUST_WRITES);
     /* recover_from has rebuilt the producers. A crash must not cost the same work again. */
     return log_persist(l, true);
+}
+
+/* Row 15. Nothing proves the indexes, so row 17 rebuilds them all. That takes too long for a loop. The
+ * metadata log has no use for them. */
+static int distrust_indexes(struct log *l) {
+    if (!l->open->damaged_checksums || !l->size || l->lacks_files || !strcmp(l->name, METADATA_LOG)) return 0;
+    return damage_make_incomplete(l, l->open->segments[0].base);
 }
 
 /* Rows 16 and 17, when everything has been read. */
@@ -833,6 +850,7 @@ int recover_log(struct log *l, int64_t now_ms) {
     if (!err && c.found.incomplete) err = damage_load(l, &c.saved);
     if (!err) err = recover_segments(&c);
     if (!err) err = conclude_damage(&c);
+    if (!err && !c.found.incomplete) err = distrust_indexes(l);
     if (!err) err = save_findings(&c);
     conclude_missing(&c, err);
     vec_free(&c.saved);

@@ -189,6 +189,14 @@ static bool looks_damaged(const struct meta_properties *found, const struct meta
     return in_directory + count_differences(found->cluster_id, was->cluster_id) == 1;
 }
 
+static void take_identity(struct directory *x, const struct meta_properties *was) {
+    if (!x->err && !looks_damaged(&x->identity, was)) return;
+
+    x->identity = *was;
+    x->err = 0;
+    x->is_recalled = true;
+}
+
 /* With another cluster id the quorum would refuse this node, and with another directory id it would be no
  * voter. A node that formats its directories by itself has no quorum to return to. */
 static void recall_identity(const struct directories *d, struct directory *x) {
@@ -197,21 +205,33 @@ static void recall_identity(const struct directories *d, struct directory *x) {
 
     struct meta_properties was;
     if (promises_read_identity(d->fs, x->path, &was) || was.node_id != d->config->id) return;
-    if (!x->err && !looks_damaged(&x->identity, &was)) return;
+    take_identity(x, &was);
+}
 
-    x->identity = was;
-    x->err = 0;
-    x->is_recalled = true;
+/* Another directory of the node. Its manifest may be large, so it is read only if something is wrong. */
+static void recall_sibling(const struct directories *d, struct directory *x) {
+    const struct directory *metadata = &d->all[d->metadata];
+    bool is_gone = x->err == OE_NOTFOUND && !d->config->standalone;
+    if (metadata->err || (x->err && x->err != OE_MALFORMED && !is_gone)) return;
+
+    bool fits = !x->err && meta_properties_owner(&x->identity) == meta_properties_owner(&metadata->identity);
+    if (fits && !uuid_is_zero(&x->identity.directory_id)) return;
+
+    struct meta_properties was;
+    if (meta_properties_recall(d->fs, x->path, &metadata->identity, &was)) return;
+    take_identity(x, &was);
 }
 
 int directories_repair(const struct directories *d, char **why) {
-    const struct directory *x = &d->all[d->metadata];
-    if (!x->is_recalled) return 0;
+    for (const struct directory *x = d->all; x < d->all + d->n; x++) {
+        if (!x->is_recalled) continue;
 
-    LOG_WARN("kraft", "%s/meta.properties is damaged or missing, and is written again", x->path);
-    int err = meta_properties_write(d->fs, x->path, &x->identity);
-    if (err) *why = xasprintf("%s/meta.properties cannot be written: %s", x->path, oerr_text(err));
-    return err;
+        LOG_WARN("kraft", "%s/meta.properties is damaged or missing, and is written again", x->path);
+        int err = meta_properties_write(d->fs, x->path, &x->identity);
+        if (err) *why = xasprintf("%s/meta.properties cannot be written: %s", x->path, oerr_text(err));
+        if (err) return err;
+    }
+    return 0;
 }
 
 /* ---- all of them ---- */
@@ -237,8 +257,12 @@ int directories_look(struct directories *d, struct fs *fs, const struct config_n
             forget(own);
     }
     err = find_metadata(d, why);
-    if (!err) recall_identity(d, &d->all[d->metadata]);
-    return err;
+    if (err) return err;
+
+    recall_identity(d, &d->all[d->metadata]);
+    for (int32_t i = 0; i < d->n; i++)
+        if (i != d->metadata) recall_sibling(d, &d->all[i]);
+    return 0;
 }
 
 void directories_free(struct directories *d) {

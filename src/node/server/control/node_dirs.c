@@ -105,6 +105,7 @@ static int open_one(struct node *n, const struct directory *x, bool metadata, ch
     const struct logdir_options o = {.fs = fs_real(),
                                      .path = x->path,
                                      .config = n->dirs->default_settings,
+                                     .identity = &x->identity,
                                      .now_ms = clock_wall_ms(),
                                      .journal_bytes =
                                          files_are_ephemeral ? 0 : config_journal_bytes(n->config),

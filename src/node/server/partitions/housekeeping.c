@@ -147,7 +147,10 @@ static void work(struct job *j) {
     if (checkpoint) logdir_checkpoint(k->dir);
 
     /* Another program may take the blocks of each file that is replaced, and so drain the reserve. */
-    if (marks && logdir_accepts(k->dir, WRITE_COPIES)) logdir_checkpoint_marks(k->dir);
+    if (marks && logdir_accepts(k->dir, WRITE_COPIES))
+        logdir_checkpoint_marks(k->dir);
+    else if (marks)
+        logdir_update_manifest(k->dir);
     k->next_tick = logdir_tick(k->dir, now, now - IDLE_LOG_MS);
 }
 

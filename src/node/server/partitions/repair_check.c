@@ -4,6 +4,8 @@
 
 #include "base/log.h"
 #include "node/cluster/image/image.h"
+#include "node/replica/brokers.h"
+#include "node/replica/leader.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/partitions/copies.h"
@@ -80,10 +82,23 @@ static enum verdict find_verdict(struct replica *p, const struct partition *part
     return verdict;
 }
 
+/* With the log's lock. The digests have taken time, and by now this replica may be the only one in sync. */
+static bool can_take_over(const struct replica *p, int32_t broker, int32_t leader_epoch) {
+    if (p->leader_epoch != leader_epoch) return false;
+    if (!p->leads) return true;
+
+    for (int32_t i = 0; p->leading && i < p->leading->n; i++) {
+        const struct follower *f = &p->leading->followers[i];
+        if (f->broker->id == broker) return f->in_isr && !f->leaving;
+    }
+    return false;
+}
+
 /* With the log's lock. */
-static void act_on(struct replica *p, enum verdict verdict, int32_t broker) {
+static void act_on(struct replica *p, enum verdict verdict, int32_t broker, int32_t leader_epoch) {
     /* A replica that is behind can wait long for a clear verdict, and nobody counts on it yet. */
     if (verdict == OVERTAKEN) verdict = p->leads || p->in_isr || p->eligible ? NO_VERDICT : DIFFERENT;
+    if (verdict == DIFFERENT && !can_take_over(p, broker, leader_epoch)) verdict = NO_VERDICT;
 
     if (verdict == NO_DIGESTS)
         LOG_WARN("replica",
@@ -111,6 +126,6 @@ void repair_check(struct replica *p, const struct repair_round *round) {
 
     log_lock(p->log);
     if (partition->replicas_n == 1) log_end_check(p->log);
-    if (!p->deleted && log_needs_check(p->log)) act_on(p, verdict, broker);
+    if (!p->deleted && log_needs_check(p->log)) act_on(p, verdict, broker, partition->leader_epoch);
     log_unlock(p->log);
 }

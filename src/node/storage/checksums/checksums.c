@@ -136,7 +136,7 @@ bool checksums_file_is_replaced(const struct log *l) {
     return size && (err == OE_NOTFOUND || (!err && st.size != size));
 }
 
-/* Makes the file hold these bytes, without a sync. With none, it waits for the disk. */
+/* Makes the file hold these bytes, without a sync. With none, it is durably given up. */
 static int overwrite_file(struct log *l, const void *bytes, size_t n) {
     char path[LOG_PATH];
     struct file *file = NULL;
@@ -145,7 +145,8 @@ static int overwrite_file(struct log *l, const void *bytes, size_t n) {
     /* Not FS_TRUNC: ext4 would write even a new file to the disk when it is closed. */
     int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &file);
     if (!err && file_size(file)) err = file_truncate(file, 0);
-    if (!err) err = n ? file_pwrite(file, bytes, n, 0) : file_datasync(file);
+    if (!err) err = n ? file_pwrite(file, bytes, n, 0) : file_truncate(file, GIVEN_UP_BYTES);
+    if (!err && !n) err = file_datasync(file);
     file_unref(file);
     l->open->dir_unsynced = true;
     return err;
@@ -303,10 +304,11 @@ int checksums_end_swap(struct log *l, int64_t from, int64_t to) {
     struct checksums *checksums = &l->open->checksums;
     struct strbuf entries = no_entries();
     if (checksums->swap_to) checksum_file_add_forget(&entries, from, to);
-    checksums->swap_from = checksums->swap_to = 0;
-
     checksums_end_change(l, from, to);
-    return save_with(l, &entries);
+
+    int err = save_with(l, &entries);
+    if (!err) checksums->swap_from = checksums->swap_to = 0;
+    return err;
 }
 
 int checksums_allow_gap(struct log *l) {

@@ -47,6 +47,7 @@ int checksums_read(struct log *l, struct checksum_file *file) {
     uint32_t expected = l->writes_are_whole ? l->checksums_written : l->checksums_synced;
     bool counts = file->lineage == l->dir->lineage && !file->damaged && file->sequence >= expected;
     l->open->lost_checksums = !counts && expected;
+    l->open->damaged_checksums = l->open->lost_checksums && n != GIVEN_UP_BYTES;
     if (l->open->lost_checksums)
         LOG_WARN("storage", "%s: its checksum file is missing, damaged or out of date, and is made again",
                  l->name);

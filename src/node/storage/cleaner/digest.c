@@ -28,6 +28,7 @@
 #include "node/storage/cleaner/clean_txns.h"
 #include "node/storage/cleaner/offset_map.h"
 #include "node/storage/repair/damage.h"
+#include "node/storage/producers/eras.h"
 
 enum { STEP_BYTES = 1 << 20, PLAIN_LIMIT = 256 << 20 };
 
@@ -249,7 +250,7 @@ static int end_pass(struct digesting *d) {
 /* The cleaner works on closed segments, and uses all that is committed. [locked], and the log is open. */
 static bool may_be_overtaken(const struct digesting *d) {
     const struct log *l = d->log;
-    if (!d->request.by_key || l->high_watermark <= d->request.to || !l->open->count) return false;
+    if (!d->request.by_key || log_known_committed(l) <= d->request.to || !l->open->count) return false;
 
     int64_t needs_later = d->request.to;
     hashmap_each (const struct open_transaction, t, &d->open)

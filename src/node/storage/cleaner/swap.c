@@ -38,6 +38,18 @@ static int rename_all(struct log *l, const struct segment *s, const char *from, 
     return err;
 }
 
+/* Somebody may have removed one of them, to make room. */
+static bool has_all_files(struct log *l, const struct segment *s) {
+    char path[LOG_PATH], suffix[32];
+    struct fs_stat st;
+    for (int i = 0; i < (s->has_aborts ? 4 : 3); i++) {
+        snprintf(suffix, sizeof suffix, "%s.cleaned", kinds[i]);
+        log_file_path(l, s->base, suffix, path);
+        if (fs_stat(log_fs(l), path, &st) == OE_NOTFOUND) return false;
+    }
+    return true;
+}
+
 static int keep_time(struct log *l, const struct segment *s, int64_t mtime_ms) {
     char path[LOG_PATH];
     log_file_path(l, s->base, ".log.cleaned", path);
@@ -104,9 +116,7 @@ static int announce_swap(struct cleaning *c, int first, int count, const struct 
     return err ? err : checksums_sync(l);
 }
 
-static int save_checksums(struct cleaning *c, int first, int count) {
-    struct log *l = c->log;
-    int64_t from = c->sources[first].base, to = c->sources[first + count - 1].end;
+static int save_checksums(struct log *l, int64_t from, int64_t to) {
     log_lock(l);
     int err = l->open && !logdir_is_offline(l->dir) ? checksums_end_swap(l, from, to) : 0;
     log_unlock(l);
@@ -115,16 +125,32 @@ static int save_checksums(struct cleaning *c, int first, int count) {
     return err ? err : checksums_sync(l);
 }
 
+/* A lack of file descriptors may have kept it from ending. */
+static int end_earlier_swap(struct log *l, const char *dir) {
+    log_lock(l);
+    int64_t from = l->open ? l->open->checksums.swap_from : 0, to = l->open ? l->open->checksums.swap_to : 0;
+    log_unlock(l);
+    if (!to) return 0;
+
+    int err = fs_sync_dir(log_fs(l), dir);
+    return err ? err : save_checksums(l, from, to);
+}
+
 int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int64_t purged_end) {
     struct log *l = c->log;
     char dir[LOG_PATH], replaced[LOG_PATH];
     log_path(l, dir);
     log_file_path(l, s->base, ".log.deleted", replaced);
-    int err = announce_swap(c, first, count, s);
+    int err = end_earlier_swap(l, dir);
+    if (err) {
+        clean_segment_drop(c, s);
+        return err;
+    }
+    err = announce_swap(c, first, count, s);
 
     log_lock(l);
     ASSERT(l->cleaning);
-    int at = err ? -1 : find_place(c, first, count);
+    int at = err || !has_all_files(l, s) ? -1 : find_place(c, first, count);
     if (!err) err = at < 0 ? OE_AGAIN : swap(c, at, count, s, c->sources[first + count - 1].mtime_ms);
     if (at >= 0 && purged_end && c->options->purged) c->options->purged(c->options->owner, purged_end);
     log_unlock(l);
@@ -135,7 +161,13 @@ int clean_swap(struct cleaning *c, int first, int count, struct segment *s, int6
     if (!err) fs_unlink(log_fs(l), replaced); /* if that fails, it goes with the others */
     if (!err) err = fs_sync_dir(log_fs(l), dir);
 
-    int save_err = !err || at < 0 ? save_checksums(c, first, count) : 0;
+    bool is_settled = !err || at < 0;
+    int save_err =
+        is_settled ? save_checksums(l, c->sources[first].base, c->sources[first + count - 1].end) : 0;
     if (!err) err = save_err;
-    return err == OE_NOTFOUND && l->deleted ? OE_AGAIN : err;
+    if (err == OE_NOTFOUND && l->deleted) return OE_AGAIN;
+
+    /* Only a recovery can tell how far the swap has come. */
+    if (err && at >= 0) logdir_fail(l->dir, err);
+    return err;
 }

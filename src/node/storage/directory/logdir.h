@@ -25,11 +25,18 @@ struct meta_properties {
 int meta_properties_read(struct fs *fs, const char *dir,
                          struct meta_properties *m); /* OE_NOTFOUND, OE_MALFORMED, … */
 int meta_properties_write(struct fs *fs, const char *dir, const struct meta_properties *m);
+/* A checksum of the cluster id and the node id. */
+uint32_t meta_properties_owner(const struct meta_properties *m);
+/* What the directory's file has said, if its manifest shows that it belongs to the same node as `sibling`. 0,
+ * or OE_NOTFOUND. */
+int meta_properties_recall(struct fs *fs, const char *dir, const struct meta_properties *sibling,
+                           struct meta_properties *m);
 
 struct logdir_options {
     struct fs *fs;
-    const char *path;                /* copied */
-    const struct log_config *config; /* of logs until log_set_config; borrowed */
+    const char *path;                       /* copied */
+    const struct log_config *config;        /* of logs until log_set_config; borrowed */
+    const struct meta_properties *identity; /* for the manifest; may be NULL */
     int64_t now_ms;
     int64_t journal_bytes;    /* the most that its journal takes (journal.h); 0: it has none */
     struct open_files *files; /* shared by the directories of a node (open_files.h); NULL: its own */
@@ -128,6 +135,8 @@ int logdir_checkpoint(struct logdir *d);
  * harmless (R-238), and what a killed process has written is there. Also writes the manifest, if it lacks a
  * new log or log start. On a worker. */
 int logdir_checkpoint_marks(struct logdir *d);
+/* Only the latter, which needs no new blocks. An error takes the directory offline. On a worker. */
+void logdir_update_manifest(struct logdir *d);
 bool logdir_marks_moved(const struct logdir *d);
 /* Takes the directory offline if its files were deleted, or another disk was mounted over them: writes then
  * continue without an error, but nobody finds them afterwards. logdir_checkpoint_marks checks the logs that

@@ -159,6 +159,11 @@ static int update_manifest(struct logdir *d) {
     return err;
 }
 
+void logdir_update_manifest(struct logdir *d) {
+    int err = logdir_is_offline(d) || !atomic_load(&d->changing) ? 0 : update_manifest(d);
+    if (err) logdir_fail(d, err);
+}
+
 /* ---- high watermarks ---- */
 
 void logdir_mark_moved(struct logdir *d) { /* by every append: mostly it is known already */

@@ -305,6 +305,10 @@ static void judge_last_run(struct logdir *d, struct opening *o) {
 static int load_logs(struct logdir *d, struct opening *o, const struct logdir_options *options) {
     write_marks_load(d, &o->past);
     judge_last_run(d, o);
+    if (options->identity) {
+        d->manifest.directory_id = options->identity->directory_id;
+        d->manifest.owner = meta_properties_owner(options->identity);
+    }
     if (!d->was_clean && o->past.holds) distrust_failed_writes(d, &o->past, options->writes_failed);
 
     /* A marker beside a journal was left by another broker, which has recovered the logs its own way. */

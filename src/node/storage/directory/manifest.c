@@ -1,7 +1,8 @@
 /* See manifest.h. A copy, big-endian, followed by spare room:
  *
- *   header   "ottlaMF1" | CRC-32C of all that follows 4 | its length 4 | lineage 8 | generation 8 |
- *            broker epoch 8 | stopped 1 | CRCs of two checkpoints 8 | time of the second 8
+ *   header   "ottlaMF2" | CRC-32C of all that follows 4 | its length 4 | lineage 8 | generation 8 |
+ *            broker epoch 8 | stopped 1 | CRCs of two checkpoints 8 | time of the second 8 |
+ *            directory id 16 | owner 4
  *   entry    length of the name 1 | name | topic id 16 | flags 1 | eight numbers as signed varints, in the
  *            order of struct manifest_entry */
 #include "node/storage/directory/manifest.h"
@@ -17,9 +18,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 
-#define MAGIC "ottlaMF1"
+#define MAGIC "ottlaMF2"
 
-enum { AT_CRC = 8, AT_LENGTH = 12, AT_FIELDS = 16, HEADER_BYTES = 57, COPIES = 2, FILE_LIMIT = 1 << 30 };
+enum { AT_CRC = 8, AT_LENGTH = 12, AT_FIELDS = 16, HEADER_BYTES = 77, COPIES = 2, FILE_LIMIT = 1 << 30 };
 enum { NUMBERS = 8, ENTRY_MOST = 1 + 255 + 16 + 1 + NUMBERS * 10 };
 enum { START_INSIDE = 1, LACKS_FILES = 2 };
 enum { SPARE_BYTES = 16 << 10, SPARE_SHARE = 4 };
@@ -88,6 +89,8 @@ int manifest_write(struct fs *fs, const char *dir, const struct manifest_header 
     put_u32(p + 41, header->recovery_points_crc);
     put_u32(p + 45, header->log_starts_crc);
     put_i64(p + 49, header->log_starts_mtime_ms);
+    memcpy(p + 57, header->directory_id.b, sizeof header->directory_id.b);
+    put_u32(p + 73, header->owner);
     put_u32(p + AT_CRC, crc32c(0, p + AT_LENGTH, content->len - AT_LENGTH));
 
     int err = 0;
@@ -120,8 +123,15 @@ static int read_copy(struct fs *fs, const char *dir, int copy, struct manifest *
         free(p);
         return err == OE_NOMEM || err == OE_DESCRIPTORS ? err : 0;
     }
-    manifest->header = (struct manifest_header){get_u64(p + 16), get_i64(p + 24), get_i64(p + 32), p[40],
-                                                get_u32(p + 41), get_u32(p + 45), get_i64(p + 49)};
+    manifest->header = (struct manifest_header){.lineage = get_u64(p + 16),
+                                                .generation = get_i64(p + 24),
+                                                .broker_epoch = get_i64(p + 32),
+                                                .stopped = p[40],
+                                                .recovery_points_crc = get_u32(p + 41),
+                                                .log_starts_crc = get_u32(p + 45),
+                                                .log_starts_mtime_ms = get_i64(p + 49),
+                                                .owner = get_u32(p + 73)};
+    memcpy(manifest->header.directory_id.b, p + 57, sizeof manifest->header.directory_id.b);
     manifest->bytes = p;
     manifest->size = AT_FIELDS + (size_t)get_u32(p + AT_LENGTH);
     manifest->at = HEADER_BYTES;

@@ -24,6 +24,10 @@ struct manifest_header {
     int64_t broker_epoch;
     bool stopped; /* a clean stop has written it */
 
+    /* What meta.properties has said; both 0: not known. */
+    struct uuid directory_id;
+    uint32_t owner; /* meta_properties_owner */
+
     /* Kafka's checkpoints, as this node last wrote them. */
     uint32_t recovery_points_crc, log_starts_crc;
     int64_t log_starts_mtime_ms;

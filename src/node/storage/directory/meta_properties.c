@@ -4,10 +4,12 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/directory/manifest.h"
 
 enum { FILE_LIMIT = 64 << 10 };
 
@@ -74,6 +76,24 @@ int meta_properties_read(struct fs *fs, const char *dir, struct meta_properties 
     }
     free(bytes);
     return err ? err : m->node_id < 0 || !m->cluster_id[0] ? OE_MALFORMED : 0;
+}
+
+uint32_t meta_properties_owner(const struct meta_properties *m) {
+    return crc32c((uint32_t)m->node_id, m->cluster_id, strlen(m->cluster_id));
+}
+
+int meta_properties_recall(struct fs *fs, const char *dir, const struct meta_properties *sibling,
+                           struct meta_properties *m) {
+    struct manifest manifest;
+    int err = manifest_read(fs, dir, &manifest);
+    struct manifest_header was = manifest.header;
+    manifest_free(&manifest);
+    if (err || uuid_is_zero(&was.directory_id) || was.owner != meta_properties_owner(sibling))
+        return OE_NOTFOUND;
+
+    *m = *sibling;
+    m->directory_id = was.directory_id;
+    return 0;
 }
 
 int meta_properties_write(struct fs *fs, const char *dir, const struct meta_properties *m) {

@@ -301,7 +301,7 @@ void journal_tell_ends(struct logdir *d, struct journal_ends *ends, bool was_las
         if (l && l->trust == TRUST_FLUSHED && l->written < reached) {
             l->written = reached;
             l->written_is_least = true;
-            l->start_is_saved = was_last_user;
+            l->journal_is_current = was_last_user;
             l->epochs_noted = false;
         }
         free(end->name);

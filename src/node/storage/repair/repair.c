@@ -510,6 +510,7 @@ static int replace_tail(struct repair *r, int index, struct segment *s) {
     struct log *l = r->log;
     uint32_t position = r->range.position;
     int64_t size = position + (int64_t)r->batches.len;
+    ASSERT(position + r->range.size == s->size); /* no intact batch follows the range */
 
     /* Whole files may be missing, and their transaction indexes with them. */
     int err = r->has_records && size > s->size ? damage_make_incomplete(l, s->base) : 0;

@@ -389,6 +389,29 @@ static void sweep(bool compacted) {
 static void no_file_changes_the_answers_of_a_plain_log(void **state) { sweep(false); }
 static void no_file_changes_the_answers_of_a_compacted_log(void **state) { sweep(true); }
 
+/* Nothing proves the indexes then, so they must not be adopted. */
+static void no_index_changes_the_answers_when_the_checksums_are_lost(void **state) {
+    struct listing older;
+    struct truth *truth = xmalloc(sizeof *truth);
+    struct copy *c = used_copy(false, &older);
+    for (int i = 0; i < QUESTIONS; i++) assert_int_equal(ask(c, i, truth->answers[i]), 0);
+    truth->leader = NULL;
+
+    copy_stop(c, STOP_CLEAN);
+    struct listing files = list_files(c);
+    vec_each (file, &files) {
+        bool is_index = strstr(file->path, ".timeindex") || strstr(file->path, ".txnindex");
+        if (is_index || strstr(file->path, ".ottla-checksums-")) put_file(c, file->path, file->bytes, 0);
+    }
+
+    copy_start(c);
+    assert_int_equal(ask_all(c, truth, 0, "emptied indexes"), 0);
+    free_listing(&files);
+    free_listing(&older);
+    copy_destroy(c);
+    free(truth);
+}
+
 /* ---- base offsets in a compacted log ---- */
 
 static void a_single_copy_corrects_a_base_offset_in_a_gap(void **state) {
@@ -508,12 +531,14 @@ static void a_rebuild_leaves_no_file_of_an_older_folder(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(no_file_changes_the_answers_of_a_plain_log),
-                                       cmocka_unit_test(no_file_changes_the_answers_of_a_compacted_log),
-                                       cmocka_unit_test(a_single_copy_corrects_a_base_offset_in_a_gap),
-                                       cmocka_unit_test(a_restart_forgets_no_missing_segment),
-                                       cmocka_unit_test(a_segment_is_missed_right_after_its_cleaning),
-                                       cmocka_unit_test(an_emptied_folder_is_remembered_after_a_power_cut),
-                                       cmocka_unit_test(a_rebuild_leaves_no_file_of_an_older_folder)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_file_changes_the_answers_of_a_plain_log),
+        cmocka_unit_test(no_file_changes_the_answers_of_a_compacted_log),
+        cmocka_unit_test(no_index_changes_the_answers_when_the_checksums_are_lost),
+        cmocka_unit_test(a_single_copy_corrects_a_base_offset_in_a_gap),
+        cmocka_unit_test(a_restart_forgets_no_missing_segment),
+        cmocka_unit_test(a_segment_is_missed_right_after_its_cleaning),
+        cmocka_unit_test(an_emptied_folder_is_remembered_after_a_power_cut),
+        cmocka_unit_test(a_rebuild_leaves_no_file_of_an_older_folder)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
