@@ -3,6 +3,7 @@
 import contextlib
 import os
 import signal
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -123,6 +124,33 @@ def a_short_freeze_moves_nothing() -> None:
             disk.freeze(False)
             equal(error_of(c.receive()), 0, "the write that has waited")
         equal(nodes[2].partitions(topic)[0]["leaderEpoch"], 0, "the leader epoch")
+
+
+def keep_device_writing(disk: Disk, seconds: float) -> None:
+    """Linux counts a flush of the device's cache as a write, and it needs nothing of the frozen file system."""
+    disk.check_mounted()
+    with open(disk.device, "rb") as device:
+        for _ in range(int(seconds / 0.05)):
+            os.fsync(device.fileno())
+            time.sleep(0.05)
+
+
+@case(seconds=400, needs=())
+def a_busy_disk_moves_nothing() -> None:
+    """The node sees what it would behind a long queue: its own writes wait, while the device completes those of others."""
+    limit = 6  # seconds until a disk hangs: half a session
+    with Disk() as disk, cluster(disk, 2, **{"broker.session.timeout.ms": 2000 * limit}) as nodes, connect(nodes[1]) as c:
+        topic, _ = create_on_each_disk(nodes, disk, "t", [1, 2])
+        disk.freeze(True)
+        send_record(c, topic)
+        keep_device_writing(disk, 2 * limit)
+        disk.freeze(False)
+        check(not nodes[1].says("hangs"), "the busy disk is said to hang")
+        equal(error_of(c.receive()), 0, "the write that has waited")
+        equal((nodes[2].partitions(topic)[0]["leaderEpoch"], state(nodes, topic)), (0, (1, {1, 2})), "the epoch, leader and ISR")
+
+        disk.freeze(True)
+        wait_for(lambda: state(nodes, topic) == (2, {2}), "the partition to move when the device writes nothing", PATIENCE)
 
 
 @case(seconds=400, needs=())
