@@ -16,6 +16,8 @@ OF_FOLDERS = ["empty", "remove", "older"]
 # The fields of a batch that its CRC does not cover, by position and size. The low bytes have the values that look plausible.
 UNCOVERED = {"base offset": (7, 1), "base offset, high": (0, 7), "length": (8, 4), "epoch": (15, 1), "epoch, high": (12, 3), "magic": (16, 1)}
 FIELDS = [*UNCOVERED, "base offset", "epoch", "any", "any", "any"]
+# Where a bit flips. At the start of a log and at the end of a file, only one neighbor can contradict it.
+SPOTS = ["first", "last", "any"]
 
 
 def pattern_of(path):
@@ -69,13 +71,22 @@ def batch_positions(data):
     return positions
 
 
-def flip_bit(path, data, dice, place, random):
-    position = random.choice([random.randrange(len(data)), random.randrange(max(len(data) - 24, 0), len(data))])
+def first_batch(data, positions, log_start):
+    """The position of the batch that holds the log start. Deleted batches may come before it."""
+    headers = (fields for fields, _ in records.headers_of(data))
+    live = (at for at, fields in zip(positions, headers) if fields["baseOffset"] + fields["lastOffsetDelta"] >= log_start)
+    return next(live, positions[0])
+
+
+def flip_bit(path, data, dice, place, random, log_start):
+    spot = dice.pick("spot", SPOTS, place)
+    position = random.choice({"first": range(len(data))[:24], "last": range(len(data))[-24:], "any": range(len(data))}[spot])
     batches = batch_positions(data) if path.suffix in (".log", ".checkpoint") else []
     field = dice.pick("field", FIELDS, place) if batches else "any"
     if field != "any":
         first, size = UNCOVERED[field]
-        position = random.choice([batches[0], batches[-1], random.choice(batches)]) + first + random.randrange(size)
+        batch = {"first": first_batch(data, batches, log_start), "last": batches[-1], "any": random.choice(batches)}[spot]
+        position = batch + first + random.randrange(size)
 
     bit = random.choice([0, 1, 2, random.randrange(8)])  # a low bit turns a digit into another digit
     overwrite(path, position, bytes([data[position] ^ 1 << bit]))
@@ -97,7 +108,7 @@ def shorten(path, data, random):
     return f"is shortened from {len(data)} to {size} bytes"
 
 
-def harm_file(path, harm, older, dice, place):
+def harm_file(path, harm, older, dice, place, log_start):
     """Returns what it did, or None if that harm would change nothing."""
     random, whole = dice.stream(f"harm {place}"), path.read_bytes()
     data = whole.rstrip(b"\0")  # room that was allocated ahead is of no interest
@@ -111,7 +122,7 @@ def harm_file(path, harm, older, dice, place):
         return None
 
     if harm == "flip":
-        return flip_bit(path, data, dice, place, random)
+        return flip_bit(path, data, dice, place, random, log_start)
     if harm == "zero":
         return zero_block(path, data, random)
     if harm == "shorten":
@@ -157,10 +168,11 @@ def hide_write(path, before, read_back):
 
 
 class Harm:
-    """Damages the files of one node. older: earlier copies of its `disks`. places and kinds: of what was damaged."""
+    """Damages the files of one node. older: earlier copies of its `disks`. logs: what clients were told, by topic.
+    places and kinds: of what was damaged."""
 
-    def __init__(self, trial, node, older):
-        self.trial, self.dice, self.node, self.older = trial, trial.dice, node, older
+    def __init__(self, trial, node, older, logs):
+        self.trial, self.dice, self.node, self.older, self.logs = trial, trial.dice, node, older, logs
         self.places, self.kinds = set(), set()
 
     def strike(self, name="first"):
@@ -187,9 +199,10 @@ class Harm:
 
         for attempt in range(6):
             draw = f"{name} {place} {attempt}"
-            paths = {str(path.relative_to(self.node.disks)): path for path in kinds[kind]}
-            relative = self.dice.pick("file", sorted(paths), draw)
             harm = self.dice.pick("harm", OF_FOLDERS if kind.endswith("/") else OF_FILES, draw)
+            hits_log_start = harm == "flip" and kind.endswith("N.log") and self.dice.pick("spot", SPOTS, draw) == "first"
+            paths = {str(path.relative_to(self.node.disks)): path for path in kinds[kind][: 1 if hits_log_start else None]}
+            relative = self.dice.pick("file", sorted(paths), draw)
             with contextlib.suppress(FileNotFoundError):  # a running node has deleted it
                 if text := self.apply(paths[relative], harm, pathlib.Path(self.dice.stream(draw).choice(self.older), relative), draw):
                     self.trial.step(f"{self.node}: {relative} {text}")
@@ -202,7 +215,8 @@ class Harm:
             return harm_folder(path, harm, older)
 
         before = path.stat()
-        text = harm_file(path, harm, older, self.dice, draw)
+        log = self.logs.get(topic_of(path.parent))
+        text = harm_file(path, harm, older, self.dice, draw, log.start if log else 0)
         if text and harm in ("flip", "zero"):
             hide_write(path, before, read_back=self.dice.stream(f"read {draw}").random() < 0.5)
         return text

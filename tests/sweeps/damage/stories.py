@@ -107,7 +107,7 @@ class Stage:
 def damage(stage):
     """Files of the victim are damaged while it runs or while it is down. Another node may be behind, or fail during the repair."""
     dice, cluster, victim = stage.dice, stage.cluster, stage.victim
-    harm = stage.supervisor.harm = Harm(stage.trial, victim, stage.older)
+    harm = stage.supervisor.harm = Harm(stage.trial, victim, stage.older, stage.logs)
     stage.warm_up()
     behind = cluster.others(victim)[1] if dice.chance("one-behind", 3) else None
     if behind:
