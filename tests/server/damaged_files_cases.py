@@ -381,7 +381,8 @@ def a_folder_is_removed_under_a_running_node():
         with Nodes(BOTH, BOTH, BOTH, min_insync_replicas=2, replica_high_watermark_checkpoint_interval_ms=100, **FAST) as nodes:
             create(nodes, segment_bytes=1 << 20)
             write(nodes, RECORDS[:-1])
-            shutil.rmtree(folder(nodes[victim]), ignore_errors=True)  # the node may add a file meanwhile
+            # In one step: closed segments that go after the node has looked are missed only when they are read.
+            os.rename(folder(nodes[victim]), f"{nodes[victim].folder}/removed")
             write(nodes, RECORDS[-1:])
 
             wait_for(lambda n=nodes, v=victim: n[v].says("t-0 is complete again"), "the rebuilding", PATIENCE)

@@ -9,7 +9,7 @@ import shutil
 # (the damaged kinds of files, a pattern of the node's message, why it cannot go on)
 REFUSALS = [
     (
-        ("top/", "top/meta.properties"),
+        ("top/",),
         r"meta\.properties|not formatted|storage format",
         "the directory does not say whose it is: it may be another node's, or a mount point without its disk",
     ),

@@ -324,9 +324,15 @@ static int precedes_successor(struct verifier *v, const struct candidate *c) {
 
 /* ---- epochs, and the verdict ---- */
 
+/* -1: the list has none. It begins with the log start, which may lie within the batch. */
+static int32_t listed_epoch(const struct verifier *v, const struct candidate *c) {
+    if (c->first >= v->limits.epochs_end) return -1;
+    int32_t epoch = epochs_for_offset(v->limits.epochs, c->first);
+    return epoch < 0 && c->last < v->limits.epochs_end ? epochs_for_offset(v->limits.epochs, c->last) : epoch;
+}
+
 static bool has_expected_epoch(const struct verifier *v, const struct candidate *c) {
-    if (c->legacy || c->first >= v->limits.epochs_end) return true;
-    int32_t expected = epochs_for_offset(v->limits.epochs, c->first);
+    int32_t expected = c->legacy ? -1 : listed_epoch(v, c);
     return expected < 0 || batch_leader_epoch(c->head) == expected;
 }
 
@@ -342,7 +348,8 @@ static int is_epoch_spike(struct verifier *v, const struct candidate *c) {
 
     int found = read_successor(v, c, &successor);
     if (found <= 0) return found;
-    int32_t after = batch_leader_epoch(successor.head);
+    int32_t listed = listed_epoch(v, &successor),
+            after = listed < 0 ? batch_leader_epoch(successor.head) : listed;
     return after >= 0 && before <= after && after < own ? has_right_crc(v, &successor) : 0;
 }
 
@@ -350,8 +357,7 @@ static int is_epoch_spike(struct verifier *v, const struct candidate *c) {
  * with them. */
 static int has_credible_epoch(struct verifier *v, const struct candidate *c) {
     if (!v->limits.epochs) return 1;
-    bool is_listed = c->first < v->limits.epochs_end && epochs_for_offset(v->limits.epochs, c->first) >= 0;
-    if (!c->legacy && !is_listed) {
+    if (!c->legacy && listed_epoch(v, c) < 0) {
         int spike = is_epoch_spike(v, c);
         return spike < 0 ? spike : !spike;
     }

@@ -1040,6 +1040,47 @@ static void what_a_truncation_cuts_is_kept_for_two_weeks(void **state) {
     copy_destroy(c);
 }
 
+/* Three batches of four records, of epoch 2. The log starts within the second. */
+static struct copy *trimmed_within_a_batch(void) {
+    struct copy *c = copy_create(SEGMENT);
+    for (int64_t base = 0; base < 12; base += 4) {
+        struct batch_options options = BATCH_OPTIONS_NONE;
+        struct batch_builder builder;
+        struct log_append_result result;
+        struct log_append_args args = {.leader_epoch = 2, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
+        options.base_offset = base;
+        options.leader_epoch = 2;
+        batch_builder_init(&builder, &options, 1 << 20);
+        for (int i = 0; i < 4; i++)
+            assert_int_equal(batch_builder_add(&builder, COPY_NOW, "k", 1, "v", 1), 0);
+        assert_int_equal(batch_builder_finish(&builder, c->codec, &args.bytes, &args.len), 0);
+
+        log_lock(c->l);
+        assert_int_equal(log_append_follower(c->l, &args, &result), 0);
+        assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
+        log_set_high_watermark(c->l, base + 4);
+        if (base == 8) assert_int_equal(log_delete_records(c->l, 5), 0);
+        log_unlock(c->l);
+        batch_builder_free(&builder);
+    }
+    return c;
+}
+
+static void the_epoch_of_the_batch_with_the_log_start_is_repaired(void **state) {
+    struct copy *whole = trimmed_within_a_batch(), *c = trimmed_within_a_batch();
+    size_t second = (size_t)log_size(c->l) / 3;
+    copy_stop(c, STOP_CLEAN);
+    sim_disk_flip(c->disk, copy_path(0, ".log"), second + 15, 1);
+    copy_start(c);
+
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    copy_repair(c, whole);
+    assert_false(log_needs_repair(c->l));
+    assert_same_segment(c, whole, 0);
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_bit_is_repaired_from_another_copy),
@@ -1082,6 +1123,7 @@ int main(void) {
         cmocka_unit_test(records_of_another_leader_are_no_copy),
         cmocka_unit_test(an_epoch_that_began_within_the_damage_is_corrected),
         cmocka_unit_test(the_epoch_of_the_first_batch_is_repaired_once),
+        cmocka_unit_test(the_epoch_of_the_batch_with_the_log_start_is_repaired),
         cmocka_unit_test(epochs_that_lay_within_the_damage_come_from_a_replica_in_sync),
         cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),
         cmocka_unit_test(after_a_kill_failed_writes_are_not_trusted),

@@ -1403,7 +1403,7 @@ static void row_6_and_14_gap_after_a_cut(void **state) {
     struct env *e = *state;
     e->config.segment_bytes = 20000;
     fill(e, 50, 1, 1000);
-    const char *second = "rm $(ls *.log | sed -n 2p) .ottla-checksums-* && echo 18 > .ottla-cut";
+    const char *second = "rm $(ls *.log | sed -n 2p) ../.ottla-manifest-* && echo 18 > .ottla-cut";
     assert_int_equal(log_segment_count(e->l), 3);
     damage(e, true, second, 0, 18);
     assert_int_equal(log_segment_count(e->l), 1);
