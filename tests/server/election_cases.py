@@ -10,12 +10,12 @@ import subprocess
 
 from lib import wire
 from lib.broker import ottla_binary
+from lib.broker_rights import AUTHORIZER, keep_only_broker_rights
 from lib.case import case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.records import batch, headers_of, records_of
 
 PATIENCE = 90
-ALLOW, DESCRIBE, CLUSTER_ACTION = 3, 8, 9  # of ACLs
 LOST = 2  # enum summary_state
 VALUES = [b"value %d" % n for n in range(30)]
 FAST = {"broker_session_timeout_ms": 6000, "broker_heartbeat_interval_ms": 200}
@@ -154,6 +154,19 @@ def one_machine_stays_down():
 
         nodes[1].start()
         nodes[2].start()
+        equal(read(nodes, nodes[1]), VALUES, "the records")
+
+
+@case(seconds=240, needs=())
+def reports_need_no_more_than_a_brokers_rights():
+    with Nodes("broker", "broker", "broker", "controller", **FLUSHED, **AUTHORIZER) as nodes:
+        keep_only_broker_rights(nodes[1])
+        create(nodes, (3, 1, 2))
+        write(nodes, nodes[1], VALUES)
+        cut_power(*nodes.all)
+
+        for id in 4, 1, 2:
+            nodes[id].start()
         equal(read(nodes, nodes[1]), VALUES, "the records")
 
 
@@ -376,13 +389,10 @@ def the_command_ends_a_repair_that_waits_for_a_broker_that_is_down():
 
 @case(seconds=240, needs=())
 def accepting_a_loss_needs_the_right_to_alter_the_cluster():
-    open_to_all = {"authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow_everyone_if_no_acl_found": "true"}
-    with Nodes(BOTH, **open_to_all) as nodes:
+    with Nodes(BOTH, **AUTHORIZER) as nodes:
         create(nodes, (1,))
         write(nodes, nodes[1], VALUES)
-        rule = {"resourceType": 4, "resourceName": "kafka-cluster", "resourcePatternType": 3, "principal": "User:*", "host": "*"}
-        rules = [{**rule, "permissionType": ALLOW, "operation": operation} for operation in (DESCRIBE, CLUSTER_ACTION)]
-        equal(wire.errors_in(nodes[1].ask("CreateAcls", 3, creations=rules)), {0}, "the rules")
+        keep_only_broker_rights(nodes[1])
         restart_without_folder(nodes, (1,), (1,))
         wait_for_report_of_loss(nodes[1])
 

@@ -12,6 +12,7 @@ import urllib.request
 
 from lib import wire
 from lib.broker import free_port, ottla_binary
+from lib.broker_rights import AUTHORIZER, keep_only_broker_rights
 from lib.case import Skip, case, check, equal, main, run, wait_for
 from lib.nodes import Nodes
 from lib.records import batch, headers_of, records_of
@@ -225,7 +226,8 @@ def a_repair_brings_no_key_back_to_a_leader():
 
 @case(needs=(), seconds=120)
 def a_harmless_repair_from_a_cleaned_copy_needs_no_rebuild():
-    with cluster(log_cleaner_enable=("true", "true", "false", "true")) as nodes:
+    with cluster(log_cleaner_enable=("true", "true", "false", "true"), **AUTHORIZER) as nodes:
+        keep_only_broker_rights(nodes[1])
         repair_from_a_cleaned_copy(nodes, b"filler", leads=False)
         wait_for(lambda: nodes[3].says("it has the same keys as broker 1"), "the comparison", 60)
         check(not nodes[3].says("lacks records"), "the log was fetched again")
