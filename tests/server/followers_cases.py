@@ -208,7 +208,7 @@ def repair_from_a_cleaned_copy(nodes, lost_key, leads):
 def a_repair_brings_no_key_back(leads):
     with cluster(log_cleaner_enable=("true", "true", "false", "true")) as nodes:
         repair_from_a_cleaned_copy(nodes, b"deleted", leads)
-        wait_for(lambda: "is complete again" in pathlib.Path(nodes[3].log).read_text().partition("brought deleted keys back")[2], "the rebuild", 60)
+        wait_for(lambda: "is complete again" in pathlib.Path(nodes[3].log).read_text().partition("its keys differ")[2], "the rebuild", 60)
         await_isr(nodes[1], [1, 2, 3])
         elect(nodes[3])
         equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the repaired replica serves")
@@ -222,6 +222,22 @@ def a_repair_brings_no_key_back_to_a_follower():
 @case(needs=(), seconds=120)
 def a_repair_brings_no_key_back_to_a_leader():
     a_repair_brings_no_key_back(leads=True)
+
+
+@case(needs=(), seconds=120)
+def a_loss_passes_for_no_gap_without_the_checksums():
+    with cluster() as nodes:
+        create(nodes, [3, 1, 2], COMPACTED)
+        write(nodes[3], [(b"kept", b"1"), (b"filler", b"x")])
+        clean_until(nodes[3], lambda: all(offset != 1 for offset, _, _ in read(nodes[3])), "a gap")
+        stop(nodes[3])
+        for path in [*pathlib.Path(nodes[3].data, "t-0").glob(".ottla-checksums-*"), pathlib.Path(nodes[3].data, f"t-0/{0:020}.log")]:
+            path.write_bytes(b"")
+
+        nodes[3].start()
+        wait_for(lambda: nodes[3].says("its keys differ"), "the comparison", 60)
+        elect(nodes[3])
+        equal(keys(nodes[3]), {b"kept", b"filler"}, "the keys that the replica serves")
 
 
 @case(needs=(), seconds=120)

@@ -44,7 +44,8 @@
  *      | since the checkpoints were written  |
  *  15  | the checksums are lost              | 2: as row 3, because they alone had the newest epochs.
  *      |                                     | Unless a full disk has cost them, the log is incomplete
- *      |                                     | until a worker has read all of it
+ *      |                                     | until a worker has read all of it; a compacted one is
+ *      |                                     | then compared with another replica (damage.h)
  *  16  | damage in what is read, or the log  | the range is noted, and reading goes on after it. The log
  *      | ends too early                      | keeps its end, and is incomplete (damage.h)
  *  17  | .ottla-incomplete                   | as row 3, from the offset that it names on. If that finds
@@ -776,11 +777,16 @@ static int recover_segments(struct recovery *c) {
     return log_persist(l, true);
 }
 
-/* Row 15. Nothing proves the indexes, so row 17 rebuilds them all. That takes too long for a loop. The
- * metadata log has no use for them. */
-static int distrust_indexes(struct log *l) {
+/* Row 15. Nothing proves the indexes, so row 17 rebuilds them all; that takes too long for a loop. And only
+ * another replica can tell the gaps of a compacted log from a loss. The metadata log needs neither. */
+static int distrust_files(const struct recovery *c) {
+    struct log *l = c->log;
     if (!l->open->damaged_checksums || !l->size || l->lacks_files || !strcmp(l->name, METADATA_LOG)) return 0;
-    return damage_make_incomplete(l, l->open->segments[0].base);
+
+    bool has_gaps = l->config->cleanup_compact || l->has_gaps || l->clean_point > l->start;
+    if (has_gaps && log_active(l)->base > l->unchecked_end) l->unchecked_end = log_active(l)->base;
+    if (log_needs_check(l)) logdir_tell_damage(l->dir);
+    return c->found.incomplete ? 0 : damage_make_incomplete(l, l->open->segments[0].base);
 }
 
 /* Rows 16 and 17, when everything has been read. */
@@ -850,7 +856,7 @@ int recover_log(struct log *l, int64_t now_ms) {
     if (!err && c.found.incomplete) err = damage_load(l, &c.saved);
     if (!err) err = recover_segments(&c);
     if (!err) err = conclude_damage(&c);
-    if (!err && !c.found.incomplete) err = distrust_indexes(l);
+    if (!err) err = distrust_files(&c);
     if (!err) err = save_findings(&c);
     conclude_missing(&c, err);
     vec_free(&c.saved);

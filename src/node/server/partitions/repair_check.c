@@ -101,16 +101,17 @@ static void act_on(struct replica *p, enum verdict verdict, int32_t broker, int3
     if (verdict == DIFFERENT && !can_take_over(p, broker, leader_epoch)) verdict = NO_VERDICT;
 
     if (verdict == NO_DIGESTS)
-        LOG_WARN("replica",
-                 "%s was repaired from a copy that was compacted differently, so a deleted key may have come "
-                 "back. Broker %d cannot check that, because it is Apache Kafka or an older ottla",
-                 log_name(p->log), broker);
+        LOG_WARN(
+            "replica",
+            "%s: after its repair, keys may be missing or deleted ones may be back. Broker %d cannot check "
+            "that, because it is Apache Kafka or an older ottla",
+            log_name(p->log), broker);
     if (verdict == SAME)
         LOG_INFO("replica", "%s: after its repair it has the same keys as broker %d", log_name(p->log),
                  broker);
 
     if (verdict == DIFFERENT)
-        loss_note(p->log, "its repair may have brought deleted keys back");
+        loss_note(p->log, "after its repair, its keys differ from another replica's");
     else if (verdict != NO_VERDICT)
         log_end_check(p->log);
     p->repair_failed = log_needs_check(p->log);

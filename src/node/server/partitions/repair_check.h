@@ -2,7 +2,8 @@
  *
  * If one of the two cleaners was ahead by more than delete.retention.ms, the copy may lack a tombstone that
  * an older record here needs, or have a record whose tombstone is gone here. Either brings a deleted key
- * back. The same goes for markers and aborted records. Only the whole logs can tell. */
+ * back. The same goes for markers and aborted records. Only the whole logs can tell. Nor can anything else
+ * tell a gap from a loss in a log that has lost its checksums. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_REPAIR_CHECK_H
 #define OTTLA_NODE_SERVER_PARTITIONS_REPAIR_CHECK_H
 

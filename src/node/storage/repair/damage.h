@@ -32,10 +32,10 @@ struct damaged_range {
 /* Is it damaged, incomplete or suspected of damage, or does it lack files (loss.h)? Any thread, without the
  * lock. */
 bool log_needs_repair(const struct log *l);
-/* Was it repaired from a copy that was compacted differently, and not compared with another replica since?
- * That survives restarts. Any thread, without the lock. */
+/* Must it be compared with another replica? It is compacted, and has lost its checksums or was repaired from
+ * a copy that was compacted differently. That survives restarts. Any thread, without the lock. */
 bool log_needs_check(const struct log *l);
-/* The offset after the last such repair. [locked] */
+/* The comparison must cover the offsets below this one. [locked] */
 int64_t log_check_end(const struct log *l);
 /* It has been compared. [locked] */
 void log_end_check(struct log *l);
