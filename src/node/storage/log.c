@@ -141,7 +141,10 @@ struct logdir *log_dir(const struct log *l) {
 bool log_is_offline(const struct log *l) { return logdir_is_offline(l->dir); }
 bool log_is_future(const struct log *l) { return l->future; }
 bool log_must_be_read(const struct log *l) { return l->must_be_read; }
-void log_set_replicated(struct log *l, bool replicated) { l->replicated = replicated; }
+void log_set_replicated(struct log *l, bool replicated) {
+    if (atomic_exchange(&l->replicated, replicated) != replicated) logdir_update_manifest_soon(l->dir);
+}
+
 bool log_is_open(const struct log *l) { return l->open != NULL; }
 bool log_knows_end(struct log *l) {
     bool unseen = l->end_known && !l->known && !l->metadata && !uuid_is_zero(&l->topic_id);

@@ -61,7 +61,8 @@ bool log_is_of_topic(struct log *l, const struct uuid *id);
 /* Sets the topic id from the metadata, before the log is opened. If its files belong to another topic,
  * they are put aside, and the log starts over. */
 void log_set_topic_id(struct log *l, const struct uuid *id);
-/* Says whether other replicas exist, from which the log could be fetched again. [free] */
+/* Says whether other replicas exist, from which the log could be fetched again. [locked], once the log
+ * is in use */
 void log_set_replicated(struct log *l, bool replicated);
 /* The log is about to be deleted: a recovery that reads it ends soon (OE_OFFLINE), and another log of its
  * name may be created at once. Waits neither for the lock nor for the disk. [free] */

@@ -59,6 +59,8 @@
  *  20  | 1 or 2, the active segment's        | as row 3 for that segment
  *      | .txnindex differs from its sum      |
  *  21  | a segment is shorter than recorded  | the missing range is noted as damage
+ *  22  | 3, and the last batch alone has an  | in a log with replicas, it counts as torn
+ *      | epoch that the checksums lack       |
  *
  * Rows 2 and 4 rely on append.c's order of writes. After recovery the recovery point is where it was: what
  * was read from the page cache is not on disk yet; log_flush moves it. */
@@ -82,6 +84,7 @@ struct recovery {
     bool in_order;      /* of struct verify_limits */
     int64_t epochs_end; /* the epochs that were read are right below this offset */
     bool rebuild_epochs;
+    bool epochs_disagree; /* several batches in a row contradict them */
     struct found_files found;
     struct saved_damage saved; /* row 17: the damage that was known then */
     bool sums_were_cut;        /* the checksums describe bytes that are gone */
@@ -220,6 +223,19 @@ static int replay_batch(struct log *l, struct segment *s, const struct stretch *
     return 0;
 }
 
+/* Row 22. Elections go by the last batch's epoch, and no successor vouches for it. Had a flush covered a new
+ * epoch, the checksums would have it. So this batch was never durable, or its epoch is damaged. */
+static bool is_in_unproven_epoch(const struct recovery *c, const struct segment *s,
+                                 const struct stretch *batch) {
+    const struct log *l = c->log;
+    bool is_last = batch->position + batch->size == s->size && (s == log_active(l) || !s[1].size);
+    if (!is_last || !l->replicated || l->trust != TRUST_FLUSHED || l->writes_are_whole) return false;
+    if (!c->found.checksums.lineage || batch->from < c->written || batch_magic(batch->head) < 2) return false;
+
+    int32_t epoch = batch_leader_epoch(batch->head);
+    return epoch > epochs_latest(&c->found.checksums.epochs) && epoch > epochs_latest(&l->open->epochs);
+}
+
 /* Reads from a batch's position, where the offset `next` begins, to the segment's end. The indexes hold what
  * lies before it. */
 static int read_batches(struct recovery *c, struct segment *s, uint32_t position, int64_t next,
@@ -234,8 +250,13 @@ static int read_batches(struct recovery *c, struct segment *s, uint32_t position
     struct stretch found;
     r->size = s->size;
     r->torn = false;
+    int64_t end = next;
     verifier_start(&v, s->files->data, &limits, position, next);
     while (!err && (step = next_stretch(l, &v, &found)) != VERIFY_END) {
+        c->epochs_disagree |= !v.epoch_agreed;
+        if (step == VERIFY_BATCH && is_in_unproven_epoch(c, s, &found)) step = VERIFY_TORN;
+        if (step != VERIFY_TORN) end = v.next;
+
         if (step < 0) {
             err = step;
         } else if (step == VERIFY_TORN) {
@@ -253,7 +274,7 @@ static int read_batches(struct recovery *c, struct segment *s, uint32_t position
         }
     }
 
-    r->end = v.next;
+    r->end = r->torn ? end : v.next;
     c->rebuild_epochs |= s == log_active(l) && !v.epoch_agreed; /* the last batches contradict the list */
     if (v.contradicted) segment_note_contradiction(l, s);
     verifier_end(&v);
@@ -783,10 +804,20 @@ static int distrust_files(const struct recovery *c) {
     struct log *l = c->log;
     if (!l->open->damaged_checksums || !l->size || l->lacks_files || !strcmp(l->name, METADATA_LOG)) return 0;
 
+    l->epochs_unproven = true;
     bool has_gaps = l->config->cleanup_compact || l->has_gaps || l->clean_point > l->start;
     if (has_gaps && log_active(l)->base > l->unchecked_end) l->unchecked_end = log_active(l)->base;
     if (log_needs_check(l)) logdir_tell_damage(l->dir);
     return c->found.incomplete ? 0 : damage_make_incomplete(l, l->open->segments[0].base);
+}
+
+/* Row 15. Without the checksums, only the agreement of Kafka's file with the batches proves the epochs. */
+static void conclude_epochs(const struct recovery *c) {
+    struct log *l = c->log;
+    bool is_unproven = l->open->damaged_checksums || l->epochs_unproven;
+    if (is_unproven && l->replicated && (c->rebuild_epochs || c->epochs_disagree))
+        loss_note(l, "its checksums and its leader epochs are damaged");
+    if (c->found.incomplete && !damage_blocks_recovery(l)) l->epochs_unproven = false;
 }
 
 /* Rows 16 and 17, when everything has been read. */
@@ -798,13 +829,6 @@ static int conclude_damage(const struct recovery *c) {
     bool is_unproven = l->open->lost_checksums && log_is_incomplete(l) && !c->found.incomplete;
     if (is_unproven && l->config->cleanup_compact)
         loss_note(l, "its checksums and its last records are gone");
-
-    /* A repair adds epochs only next to an intact batch, so it would leave whole segments without theirs. */
-    const struct log_open *o = l->open;
-    bool lacks_epochs =
-        c->rebuild_epochs && o->count > 1 && epochs_for_offset(&o->epochs, o->segments[1].base) < 0;
-    if (is_unproven && lacks_epochs && l->replicated)
-        loss_note(l, "its checksums, its leader epochs and its first records are gone");
     if (c->found.incomplete && !damage_blocks_recovery(l)) return damage_make_complete(l);
 
     int err = damage_save(l);
@@ -855,6 +879,7 @@ int recover_log(struct log *l, int64_t now_ms) {
     if (!err) err = read_epochs(&c);
     if (!err && c.found.incomplete) err = damage_load(l, &c.saved);
     if (!err) err = recover_segments(&c);
+    if (!err) conclude_epochs(&c);
     if (!err) err = conclude_damage(&c);
     if (!err) err = distrust_files(&c);
     if (!err) err = save_findings(&c);

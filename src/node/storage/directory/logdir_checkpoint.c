@@ -94,7 +94,8 @@ static void add_manifest_entry(struct strbuf *content, const struct log *l) {
                                    .checksums_written = l->checksums_written,
                                    .checksums_synced = l->checksums_synced,
                                    .start_inside = l->start_inside || log_has_remote(l),
-                                   .lacks_files = l->lacks_files};
+                                   .lacks_files = l->lacks_files,
+                                   .replicated = l->replicated};
     memcpy(entry.name, l->name, strlen(l->name) + 1);
     manifest_add(content, &entry);
 }

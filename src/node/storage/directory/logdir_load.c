@@ -188,6 +188,7 @@ static void take_entry(struct log *l, const struct manifest_entry *entry) {
     l->start_inside = entry->start_inside;
     l->high_watermark = entry->high_watermark;
     l->clean_point = entry->clean_point;
+    l->replicated = entry->replicated; /* after a crash the log is recovered before it gets its role */
     if (l->dir->was_clean) l->oldest = entry->oldest;
 
     /* The write marks have the sequence of a log that was used. */

@@ -110,7 +110,7 @@ void copy_let_time_pass(struct copy *c) {
 void copy_forget_checksums(struct copy *c) {
     char id[UUID_TEXT], path[TEXT];
     snprintf(path, sizeof path, "/d/t-0/" CHECKSUMS_FILE "%s", uuid_format(&(struct uuid){{1}}, id));
-    sim_disk_remove(c->disk, path);
+    sim_disk_set_content(c->disk, path, "", GIVEN_UP_BYTES);
 }
 
 /* ---- files ---- */

@@ -38,7 +38,7 @@ bool copy_start_until_killed(struct copy *c, int n);
 
 /* As if everything had been written and verified long ago. */
 void copy_let_time_pass(struct copy *c);
-/* Removes the checksums of the stopped log, so that its files are adopted. */
+/* Takes the checksums of the stopped log as a full disk does, so that its files are adopted. */
 void copy_forget_checksums(struct copy *c);
 
 /* The path of a segment's file; valid until the next call. */

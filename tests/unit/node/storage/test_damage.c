@@ -1040,6 +1040,28 @@ static void what_a_truncation_cuts_is_kept_for_two_weeks(void **state) {
     copy_destroy(c);
 }
 
+/* The batch is flushed, but the recovery point was not saved. With that epoch the log would win an
+ * election. */
+static void a_raised_epoch_of_the_last_batch_is_not_believed(void **state) {
+    struct copy *c = filled();
+    assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+    assert_int_equal(logdir_checkpoint(c->d), 0);
+    copy_append(c, 4, 1);
+    copy_stop(c, STOP_POWER_CUT);
+    flip(c, BATCHES, 14, 1);
+
+    struct logdir_options o = {
+        .fs = sim_disk_fs(c->disk), .path = "/d", .config = &c->config, .now_ms = COPY_NOW};
+    assert_int_equal(logdir_open(&o, &c->d), 0);
+    c->l = logdir_find(c->d, "t-0"); /* only the manifest says that it has replicas */
+    log_lock(c->l);
+    assert_int_equal(log_open(c->l, COPY_NOW), 0);
+    assert_int_equal(log_latest_epoch(c->l), 4);
+    assert_int_equal(log_end_offset(c->l), BATCHES);
+    log_unlock(c->l);
+    copy_destroy(c);
+}
+
 /* Three batches of four records, of epoch 2. The log starts within the second. */
 static struct copy *trimmed_within_a_batch(void) {
     struct copy *c = copy_create(SEGMENT);
@@ -1123,6 +1145,7 @@ int main(void) {
         cmocka_unit_test(records_of_another_leader_are_no_copy),
         cmocka_unit_test(an_epoch_that_began_within_the_damage_is_corrected),
         cmocka_unit_test(the_epoch_of_the_first_batch_is_repaired_once),
+        cmocka_unit_test(a_raised_epoch_of_the_last_batch_is_not_believed),
         cmocka_unit_test(the_epoch_of_the_batch_with_the_log_start_is_repaired),
         cmocka_unit_test(epochs_that_lay_within_the_damage_come_from_a_replica_in_sync),
         cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),
