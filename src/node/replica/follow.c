@@ -384,16 +384,18 @@ static int append_records(struct follow *f, const struct krecords *records) {
 }
 
 /* The high watermark never goes back: what was committed stays so. */
-static void adopt_leader_offsets(struct follow *f, int64_t high_watermark, int64_t log_start) {
+static int adopt_leader_offsets(struct follow *f, int64_t high_watermark, int64_t log_start) {
     struct log *log = f->replica->log;
     int64_t old_watermark = log_high_watermark(log), old_start = log_start_offset(log);
 
     if (high_watermark > old_watermark) log_set_high_watermark(log, high_watermark);
-    if (log_start > old_start && log_start <= log_high_watermark(log)) log_delete_records(log, log_start);
+    bool deletes = log_start > old_start && log_start <= log_high_watermark(log);
+    int err = deletes ? log_delete_records(log, log_start) : 0;
     ASSERT(log_high_watermark(log) >= old_watermark && log_start_offset(log) >= old_start);
 
     bool moved = log_high_watermark(log) != old_watermark || log_start_offset(log) != old_start;
     if (moved) replica_wake(f->replica);
+    return err;
 }
 
 static void set_lag(struct follow *f, int64_t high_watermark) {
@@ -482,7 +484,8 @@ static int apply_to_log(struct follow *f, const struct fetch_response_partition_
         if (err) return err;
     }
 
-    adopt_leader_offsets(f, r->high_watermark, r->log_start_offset);
+    /* A session tells each log start once, unless the partition is named again. */
+    if (adopt_leader_offsets(f, r->high_watermark, r->log_start_offset)) return OE_INVALID;
     if (era_of(f->epoch)) enter_era(f, r->high_watermark);
 
     /* The next fetch could take it into the ISR. */

@@ -264,6 +264,10 @@ static void update_partition(struct follower_session *s, const struct uuid *topi
     f->last_epoch = p->last_fetched_epoch;
     f->offset = p->fetch_offset;
     f->log_start = p->log_start_offset;
+
+    /* It has not taken the log start from the last answer, perhaps because that had it truncate. Without the
+     * start it cannot join the ISR. */
+    if (f->log_start < f->said_start) f->said_start = -1;
     f->asked = true;
     activate(f);
 }

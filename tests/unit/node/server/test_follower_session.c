@@ -110,6 +110,21 @@ static void only_where_something_happened_is_looked_at(void **state) {
     assert_int_equal(answer(ask(f, id, 4, 1, 0)), 1); /* the request names it, so its offset has changed */
 }
 
+static void a_log_start_that_was_not_taken_is_told_again(void **state) {
+    struct fixture *f = *state;
+    int32_t id = make(f, 1);
+
+    /* The requests name a lower start than the answers. */
+    for (int32_t epoch = 1; epoch <= 2; epoch++) {
+        struct follower_session *s = ask(f, id, epoch, 1, 0);
+        follower_session_gather(s);
+        s->active->found.log_start = 5;
+        assert_int_not_equal(s->active->said_start, 5);
+        follower_session_settle(s, true);
+        follower_session_end(s);
+    }
+}
+
 static void a_session_has_one_request_at_a_time(void **state) {
     struct fixture *f = *state;
     int32_t id = make(f, 1);
@@ -170,9 +185,13 @@ static void very_many_partitions_are_let_go(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        TEST(only_where_something_happened_is_looked_at), TEST(a_session_has_one_request_at_a_time),
-        TEST(another_life_of_the_broker_begins_anew),     TEST(a_session_without_partitions_ends),
-        TEST(without_room_each_request_names_all),        TEST(very_many_partitions_are_let_go),
+        TEST(only_where_something_happened_is_looked_at),
+        TEST(a_session_has_one_request_at_a_time),
+        TEST(a_log_start_that_was_not_taken_is_told_again),
+        TEST(another_life_of_the_broker_begins_anew),
+        TEST(a_session_without_partitions_ends),
+        TEST(without_room_each_request_names_all),
+        TEST(very_many_partitions_are_let_go),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
