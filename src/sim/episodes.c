@@ -259,6 +259,7 @@ static void heal(struct episode *e) {
     if (e->harmed_running) {
         pass_time(e, (int64_t)below(e, SERVE_MS));
         end_member(e, e->victim, some_ending(e, true));
+        keep_running(e, e->victim); /* it may just have ended by itself */
         damage_note_harm(e->victim);
         e->harmed_running = false;
         serve_and_scrub(e);

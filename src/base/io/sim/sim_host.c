@@ -75,10 +75,8 @@ static void disk_takes(void *arg, bool sync) {
     sim_sleep_ns(ns);
 }
 
-static int64_t disk_clock(void *arg) {
-    host_of(arg);
-    return sim_wall_ms();
-}
+/* The conductor may ask, too, when it puts a file back. */
+static int64_t disk_clock(void *arg) { return sim_wall_ms(); }
 
 static bool disk_has_descriptor(void *arg) {
     int in_use;
