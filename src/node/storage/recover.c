@@ -223,13 +223,14 @@ static int replay_batch(struct log *l, struct segment *s, const struct stretch *
     return 0;
 }
 
-/* Row 22. Elections go by the last batch's epoch, and no successor vouches for it. Had a flush covered a new
- * epoch, the checksums would have it. So this batch was never durable, or its epoch is damaged. */
+/* Row 22. Elections go by the last batch's epoch, and no successor vouches for it. A new epoch is not
+ * durable without the checksums. So this batch was never durable, or its epoch is damaged. */
 static bool is_in_unproven_epoch(const struct recovery *c, const struct segment *s,
                                  const struct stretch *batch) {
     const struct log *l = c->log;
     bool is_last = batch->position + batch->size == s->size && (s == log_active(l) || !s[1].size);
     if (!is_last || !l->replicated || l->trust != TRUST_FLUSHED || l->writes_are_whole) return false;
+    if (!l->recovery_point) return false; /* the journal may have been all that made it durable */
     if (!c->found.checksums.lineage || batch->from < c->written || batch_magic(batch->head) < 2) return false;
 
     int32_t epoch = batch_leader_epoch(batch->head);

@@ -102,6 +102,7 @@ static void note_saved(struct log *l) {
     o->checksums.unsaved_from = unsaved_from;
     vec_free(&o->checksums.dropped);
     o->checksums.saved = offsets_now(l);
+    if (!o->epochs.saved) o->checksums.epochs_written = l->checksums_written;
     o->epochs.saved = true;
 }
 
@@ -230,6 +231,10 @@ int checksums_save_aborts(struct log *l, const struct segment *s) {
 }
 
 /* ---- durability ---- */
+
+bool checksums_have_durable_epochs(const struct log *l) {
+    return l->open->epochs.saved && l->checksums_synced >= l->open->checksums.epochs_written;
+}
 
 /* A file that is gone reports nothing wrongly. */
 static int sync_file(struct fs *fs, const char *path) {

@@ -36,6 +36,7 @@ struct checksums {
     int64_t unsaved_from; /* no segment with a lower base has changed since it was saved */
     VEC(int64_t) dropped; /* bases that it describes, and that a recovery has not found */
     struct offsets_record saved;
+    uint32_t epochs_written; /* the sequence with which it got the present epochs; 0: before this opening */
     int64_t swap_from, swap_to; /* it has a successor for the segments with such bases; 0, 0: none */
     bool gaps_ahead;            /* as in struct offsets_record */
     bool gap_was_written;       /* since the last checksums_close_gaps */
@@ -52,6 +53,9 @@ int checksums_save(struct log *l);
 int checksums_save_durably(struct log *l);
 /* Has somebody removed or replaced the file since it was last written? */
 bool checksums_file_is_replaced(const struct log *l);
+/* Would the file have all leader epochs after a power cut, provided that it had them when the log was
+ * opened? */
+bool checksums_have_durable_epochs(const struct log *l);
 /* Writes the sum of the segment's transaction index. */
 int checksums_save_aborts(struct log *l, const struct segment *s);
 /* Makes what was saved durable. The log need not be open. A failure takes the directory offline. [free] */

@@ -6,8 +6,9 @@
  * looks at the logs. A clean stop removes it, so that only Kafka's files remain.
  *
  * The journal holds only bytes of segments, and which logs are new. A write that depends on anything else,
- * such as the name of a later segment, is left out and waits for log_flush. So is a large one, which is
- * cheaper to flush than to write twice, and one that finds the journal full: nothing waits for a trim. */
+ * such as the name of a later segment or a new leader epoch, is left out and waits for log_flush. So is a
+ * large one, which is cheaper to flush than to write twice, and one that finds the journal full: nothing
+ * waits for a trim. */
 #ifndef OTTLA_NODE_STORAGE_JOURNAL_H
 #define OTTLA_NODE_STORAGE_JOURNAL_H
 

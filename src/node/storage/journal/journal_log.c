@@ -67,10 +67,14 @@ static void add_create(struct log *l) {
 }
 
 /* Would the write's bytes be enough after a power cut? Not if a name is needed to find them. Nor for an
- * abort: should its marker be damaged, only the transaction index tells it from a commit (lost_markers.h). */
+ * abort: should its marker be damaged, only the transaction index tells it from a commit (lost_markers.h).
+ * Nor in a new leader epoch, which a recovery believes only with the checksums (recover.c, row 22). */
 static bool bytes_are_enough(const struct log *l) {
     const struct log_open *o = l->open;
     bool names_are_durable = !o->dir_unsynced && !o->syncing_dir;
+    bool is_before_first_flush = !l->recovery_point && !o->flushing;
+    if (!is_before_first_flush && !checksums_have_durable_epochs(l)) return false;
+
     return !o->aborts.n && (names_are_durable || (l->journal->created && is_as_created(l)));
 }
 

@@ -76,13 +76,13 @@ static struct log *the_log(struct env *e, int partition) {
 }
 
 /* One record of such letters. */
-static void append(struct env *e, int partition, char letter) {
+static void append_in_epoch(struct env *e, int partition, char letter, int32_t epoch) {
     struct log *l = the_log(e, partition);
     struct batch_options o = BATCH_OPTIONS_NONE;
     struct batch_builder b;
     char *value = arena_alloc(&e->arena, e->value_bytes);
     struct log_append_args a = {
-        .leader_epoch = 1, .origin = APPEND_CLIENT, .now_ms = now, .arena = &e->arena, .codec = e->codec};
+        .leader_epoch = epoch, .origin = APPEND_CLIENT, .now_ms = now, .arena = &e->arena, .codec = e->codec};
     struct log_append_result r;
     memset(value, letter, e->value_bytes);
     batch_builder_init(&b, &o, 1 << 20);
@@ -95,6 +95,8 @@ static void append(struct env *e, int partition, char letter) {
     log_unlock(l);
     batch_builder_free(&b);
 }
+
+static void append(struct env *e, int partition, char letter) { append_in_epoch(e, partition, letter, 1); }
 
 /* Each letter is acknowledged before the next, as a replica does it. A log's first one is also flushed. */
 static void produce(struct env *e, int partition, const char *letters) {
@@ -226,6 +228,19 @@ static void records_from_before_the_setting_need_a_flush(void **state) {
     lose_segment_tail(e);
     assert_int_equal(open_dir(e), 0);
     assert_holds(e, 0, "a");
+}
+
+/* The journal is gone after one replay, and a second recovery cuts a batch whose epoch nothing proves. */
+static void the_first_write_of_an_epoch_needs_a_flush(void **state) {
+    struct env *e = *state;
+    struct log *l = the_log(e, 0);
+    produce(e, 0, "ab");
+    append_in_epoch(e, 0, 'c', 2);
+    assert_false(log_is_journaled(l));
+
+    assert_int_equal(log_flush(l, now), 0);
+    append_in_epoch(e, 0, 'd', 2);
+    assert_true(log_is_journaled(l));
 }
 
 static void a_full_journal_leaves_writes_to_flushes_until_it_is_trimmed(void **state) {
@@ -422,6 +437,7 @@ int main(void) {
         TEST(new_logs_need_no_sync_of_their_own),
         TEST(a_few_large_writes_are_flushed_instead),
         TEST(records_from_before_the_setting_need_a_flush),
+        TEST(the_first_write_of_an_epoch_needs_a_flush),
         TEST(a_full_journal_leaves_writes_to_flushes_until_it_is_trimmed),
         TEST(a_clean_stop_leaves_no_journal),
         TEST(a_start_without_a_journal_still_replays_the_old_one),
