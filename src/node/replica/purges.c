@@ -12,7 +12,6 @@
 #include "kafka/record/hole.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
-#include "node/replica/role.h"
 #include "node/storage/log.h"
 #include "node/storage/repair/loss.h"
 
@@ -125,11 +124,10 @@ enum gap_verdict purges_judge(struct purge_evidence *e, struct replica *p,
     struct purges leaders = {.end = INT64_MAX, .count = -1};
     bool told = read_purges(answer, &leaders);
 
-    /* Cleaners stay below the high watermark, and tiered topics are not compacted. But a crash may have set
-     * the high watermark back. A leader that tells its purges does so above it, too; with another one, a gap
-     * up there shows it, unless the gap is a mirror's. */
-    bool is_past_cleaner = !told && end >= answer->high_watermark &&
-                           (replica_is_mirror(p) || find_gaps_end(&answer->records, end, false) < 0);
+    /* Cleaners stay below the high watermark, and tiered topics are not compacted. A leader whose high
+     * watermark a crash has set back tells its purges above it, too. Other gaps up there are usual:
+     * validation leaves them, and mirrors copy them. */
+    bool is_past_cleaner = !told && end >= answer->high_watermark;
     if (is_past_cleaner && !p->gaps_in_doubt) e->first_copy = false;
     if (is_past_cleaner || log_config(log)->remote_storage) return GAPS_HARMLESS;
 

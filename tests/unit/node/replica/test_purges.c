@@ -128,7 +128,6 @@ static void a_purge_above_the_high_watermark_counts(void **state) {
     struct world *w = *state;
     begin_first_copy(w);
     purge(w, "a");
-    w->now_ms += RETENTION_MS;
 
     w->peers[0].config.min_insync_replicas = 3;
     replicas_reconfigure(w->peers[0].rs, w->image, NULL, true);
@@ -140,11 +139,6 @@ static void a_purge_above_the_high_watermark_counts(void **state) {
     assert_int_equal(log->high_watermark, 0);
     assert_int_equal(end_at(w, 3), end_at(w, 1));
     assert_false(has_offset(w, 3, 0));
-}
-
-static void so_it_does_under_a_leader_that_does_not_tell(void **state) {
-    ((struct world *)*state)->hides_purges = true;
-    a_purge_above_the_high_watermark_counts(state);
 }
 
 static void earlier_purges_do_not(void **state) {
@@ -406,7 +400,6 @@ int main(void) {
         TEST(a_purge_during_a_first_copy_starts_it_over),
         TEST(earlier_purges_do_not),
         TEST(a_purge_above_the_high_watermark_counts),
-        TEST(so_it_does_under_a_leader_that_does_not_tell),
         TEST(the_leader_holds_tombstones_while_a_follower_fetches),
         TEST(nothing_is_discarded_by_one_that_may_be_in_sync),
         TEST(a_new_leader_answers_for_what_it_has_copied),
