@@ -17,7 +17,7 @@
 #                            build/release/; a second file for SQL; MACHINE=aarch64: for arm64, with Debian's cross compiler
 #   make image               the same in a container image, for `docker load` and `podman load`: build/ottla-image.tar
 #   make deb                 Debian packages, with a systemd unit: build/deb/; make rpm: for Fedora, RHEL and SUSE: build/rpm/
-#   make packages            what tests in Java, Node and Go install (docs/testing.md): build/packages/
+#   make packages            what tests in Java, Node and Go install (docs/guides/develop/testing.md): build/packages/
 #   make bench               ottla, Apache Kafka and the floor under the same load, and the ratios; QUICK=1: a few short scenarios
 #   make bench-cluster       three nodes of ottla and three of Apache Kafka (bench/cluster)
 #   make sim                 the coordinators in a simulated world (tests/sim), SEEDS=1000 lives from SEED=1 in each, and whole nodes

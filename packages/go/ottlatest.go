@@ -4,7 +4,7 @@
 //	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.Bootstrap))
 //
 // It runs `ottla server --test`, which ends with the test, or with this process, even if that is killed: then the pipe to its
-// standard input is closed. The manual is docs/testing.md.
+// standard input is closed. The manual is docs/guides/develop/testing.md.
 package ottlatest
 
 import (
@@ -196,7 +196,7 @@ func program() (string, func(), error) {
 	}
 	path, err := exec.LookPath("ottla")
 	if err != nil {
-		err = errors.New("there is no program `ottla` in $PATH: install it, or name it in $OTTLA (docs/testing.md)")
+		err = errors.New("there is no program `ottla` in $PATH: install it, or name it in $OTTLA (docs/guides/develop/testing.md)")
 	}
 	return path, nothing, err
 }

@@ -1,5 +1,6 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- `mvn install` in this folder; docs/testing.md says how tests use it. The jar carries the program if `make release` has made it. -->
+  <!-- `mvn install` in this folder; docs/guides/develop/testing.md says how tests use it.
+       The jar carries the program if `make release` has made it. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>ottla</groupId>
   <artifactId>ottla-junit</artifactId>

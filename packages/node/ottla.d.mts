@@ -1,4 +1,4 @@
-/** A Kafka that belongs to a test. The manual is docs/testing.md. */
+/** A Kafka that belongs to a test. The manual is docs/guides/develop/testing.md. */
 export interface Kafka {
   /** The addresses for a client, with commas between them. */
   readonly bootstrap: string;

@@ -38,7 +38,7 @@ function program() {
   const machine = { x64: 'x86_64', arm64: 'aarch64' }[process.arch];
   const own = fileURLToPath(new URL(`ottla-${machine}`, import.meta.url));
   const found = [own, ...(process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, 'ottla'))].find(runs);
-  if (!found) throw new Error('there is no program `ottla` in $PATH: install it, or name it in $OTTLA (docs/testing.md)');
+  if (!found) throw new Error('there is no program `ottla` in $PATH: install it, or name it in $OTTLA (docs/guides/develop/testing.md)');
   return found;
 }
 

@@ -1,4 +1,4 @@
-# Three nodes and the console, without logins (docs/containers.md).
+# Three nodes and the console, without logins (docs/guides/deploy/containers.md).
 #
 #     docker compose -f packaging/compose/compose.yaml up --wait
 #

@@ -1,4 +1,4 @@
-"""ottla cluster balance on real nodes, as docs/balance.md describes it."""
+"""ottla cluster balance on real nodes, as docs/reference/operate/balance.md describes it."""
 
 import contextlib
 import glob

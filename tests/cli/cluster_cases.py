@@ -1,4 +1,4 @@
-"""Commands for clusters, with several ottla nodes: what operators do by docs/operations.md."""
+"""Commands for clusters, with several ottla nodes: what operators do by docs/guides/deploy/cluster.md."""
 import glob
 import json
 import os
@@ -13,7 +13,7 @@ from lib.dead_port import DeadPort
 from lib.health import check_healthy
 from lib.nodes import BOTH, Nodes as Configured
 
-with open(os.path.join(os.path.dirname(__file__), "../../docs/operations.md"), encoding="utf-8") as manual:
+with open(os.path.join(os.path.dirname(__file__), "../../docs/guides/deploy/cluster.md"), encoding="utf-8") as manual:
     MANUAL = manual.read()
 MORE = {"broker.session.timeout.ms": "3000", "default.replication.factor": "3", "min.insync.replicas": "2"}
 
@@ -255,7 +255,7 @@ def a_node_id_is_given_twice():
 
 
 class OfTheManual(Nodes):
-    """Sets up a cluster as docs/operations.md says, but on one host: node 1 begins, and the others join its
+    """Sets up a cluster as docs/guides/deploy/cluster.md says, but on one host: node 1 begins, and the others join its
     quorum."""
 
     def format(self):
@@ -397,7 +397,7 @@ def replicas_are_compared():
 
 @case(needs=())
 def the_manual():
-    """Every command in docs/operations.md exists and accepts the options given there."""
+    """Every command in docs/guides/deploy/cluster.md exists and accepts the options given there."""
     lines = re.findall(r"^    (ottla [^#>\n]+)|`(ottla [^`]+)`", MANUAL, re.M)
     commands = {(a or b).replace("$(cat plan)", "orders:0=1,2,3").strip() for a, b in lines}
     commands = [c.replace("--wait 600", "--wait 1").split()[1:] for c in commands if not re.match("ottla (server|web$|storage (format|info))", c)]

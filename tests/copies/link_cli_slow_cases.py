@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`ottla link` with sources that want TLS and logins, with ACLs and schemas, in a terminal, beside Apache Kafka, and as
-docs/disaster-recovery.md has it."""
+docs/guides/copies/disaster-recovery.md has it."""
 
 import os
 import pty
@@ -251,7 +251,7 @@ def the_rights_that_the_manual_names_are_enough():
     with running(Guarded(**AUTHORIZER), new_target()) as (source, target):
         create(source, "t", "a")
         command(source, "group", "reset", "g", "--topic", "t", "--to", "latest", "--execute")
-        for block in blocks_of("links.md")["Rights"]:
+        for block in blocks_of("reference/copies/links.md")["Rights"]:
             shell(block.replace("mirror ", "alice "), SOURCE=source.bootstrap)
 
         command(target, "link", "create", "dr", "--from", source.guarded, "--source-login", "alice", env={"OTTLA_SOURCE_PASSWORD": "secret"})
@@ -405,7 +405,7 @@ def committed(broker, group, topic):
 @case(needs=(), seconds=240)
 def the_day_when_a_data_centre_is_gone():
     """Runs every command of the page, in its order. Between its steps happens what the page says."""
-    page = {heading: blocks for heading, blocks in blocks_of("disaster-recovery.md").items() if blocks}
+    page = {heading: blocks for heading, blocks in blocks_of("guides/copies/disaster-recovery.md").items() if blocks}
 
     with running(Broker("ottla"), new_target(), Broker("ottla")) as (main_site, standby, spare):
         names = {"MAIN": main_site.bootstrap, "STANDBY": standby.bootstrap, "NEW": spare.bootstrap, "BACKUPS": f"{standby.folder}/backups"}

@@ -1,4 +1,4 @@
-"""Mirrors in whole nodes: the rules R-400 to R-409 of docs/replication.md."""
+"""Mirrors in whole nodes: the rules R-400 to R-409 of src/node/replication.md."""
 
 import mirroring
 from lib import records, wire

@@ -26,7 +26,7 @@ def every_variant_is_admitted() -> None:
         check(status == 403 and "restricted" in text, f"the profile is not enforced: {text}")
 
         cluster.add_volumes(4)
-        cluster.install(block("kubernetes.md", "secretName:"))
+        cluster.install(block("guides/deploy/kubernetes.md", "secretName:"))
         cluster.install("{replicas: 1, controllers: 1, podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}}", "single")
 
         longest_name = "a" * 47

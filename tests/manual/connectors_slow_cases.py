@@ -1,4 +1,4 @@
-"""The examples of docs/connectors.md and docs/connectors/."""
+"""The examples of docs/reference/data/connectors.md and the pages of the connectors."""
 
 from lib.case import case, main
 from lib.postgres import Postgres
@@ -15,7 +15,7 @@ def postgres_on_its_usual_port() -> Postgres:
 
 @page
 def first_connectors() -> None:
-    with Reader("connectors.md") as reader:
+    with Reader("reference/data/connectors.md") as reader:
         reader.types("mkdir -p", "hello", ends=False)
 
         reader.write("shop.json", """{"name": "shop", "config": {"connector.class": "FileStreamSource",
@@ -26,7 +26,7 @@ def first_connectors() -> None:
 
 @page
 def settings() -> None:
-    with Reader("connectors.md") as reader:
+    with Reader("reference/data/connectors.md") as reader:
         reader.shell("mkdir -p /etc/ottla/connect")
         reader.make_run(*reader.example("group.id=").split(), *reader.example("config.providers=").split())
         reader.waits_for("curl 127.0.0.1:8080/connectors", "[]")
@@ -34,19 +34,19 @@ def settings() -> None:
 
 @page
 def files() -> None:
-    with Reader("connectors/files.md") as reader:
+    with Reader("reference/data/connectors/files.md") as reader:
         reader.types("mkdir -p", "hello", ends=False)
 
 
 @page
 def converters() -> None:
-    with Reader("connectors/converters.md") as reader:
+    with Reader("reference/data/connectors/converters.md") as reader:
         reader.types("mkdir -p", '"subject":"lines-value"')
 
 
 @page
 def transformations() -> None:
-    with Reader("connectors/transformations.md") as reader:
+    with Reader("reference/data/connectors/transformations.md") as reader:
         reader.types("mkdir -p", '{"line":"hello","site":"eu"}', ends=False)
 
         reader.shell("""curl 127.0.0.1:8083/topics/cards -H 'Content-Type: application/vnd.kafka.json.v2+json' \
@@ -61,19 +61,19 @@ def transformations() -> None:
 
 @page
 def http() -> None:
-    with Reader("connectors/http.md") as reader:
+    with Reader("reference/data/connectors/http.md") as reader:
         reader.shell(reader.example("HttpSink") + "wait %1", "POST /orders")
 
 
 @page
 def objects() -> None:
-    with Reader("connectors/objects.md") as reader:
+    with Reader("reference/data/connectors/objects.md") as reader:
         reader.types("ObjectSink", '"id": 7')
 
 
 @page
 def postgres_sink() -> None:
-    with Reader("connectors/postgres-sink.md") as reader, postgres_on_its_usual_port() as server:
+    with Reader("reference/data/connectors/postgres-sink.md") as reader, postgres_on_its_usual_port() as server:
         server.rows("create user app password 'secret'")
         server.rows("create database shop owner app")
         reader.serve("ottla server --override ottla.web.listeners=HTTP://127.0.0.1:8083")
@@ -85,7 +85,7 @@ def postgres_sink() -> None:
 
 @page
 def postgres_source() -> None:
-    with Reader("connectors/postgres-source.md") as reader, postgres_on_its_usual_port() as server:
+    with Reader("reference/data/connectors/postgres-source.md") as reader, postgres_on_its_usual_port() as server:
         server.rows("create user postgres superuser password 'secret'")
         reader.types("PostgresConnector", '"item":"coffee"', ends=False)
 

@@ -25,7 +25,7 @@ def readme():
 
 @page
 def clients():
-    with Reader("clients.md") as reader:
+    with Reader("guides/develop/clients.md") as reader:
         reader.make_run()
         reader.write("order.avsc", ORDER % (ID + ', {"name": "price", "type": "double"}'))
         reader.types("topic create orders", "world")
@@ -35,7 +35,7 @@ def clients():
 
 @case(needs=("python",), seconds=300)
 def python():
-    with Reader("clients.md") as reader:
+    with Reader("guides/develop/clients.md") as reader:
         reader.make_run()
         reader.variables |= {"PYTHON": sys.executable, "PYTHONPATH": f"{ROOT}/packages/python"}
         reader.write("client.py", "".join(map(reader.example, ("import json", "producer.flush()", "for record in"))))
@@ -43,7 +43,7 @@ def python():
 
         # The pytest fixture `kafka` is such a server; tests/packages covers the plugin.
         imports = "import ottla\nfrom kafka import KafkaProducer\nfrom confluent_kafka.schema_registry import SchemaRegistryClient\n"
-        examples = "".join(block("testing.md", words) for words in ("def test_orders", "def test_avro", "ottla.Cluster(3)"))
+        examples = "".join(block("guides/develop/testing.md", words) for words in ("def test_orders", "def test_avro", "ottla.Cluster(3)"))
         reader.write("tests.py", imports + examples + "with ottla.Server() as kafka: test_orders(kafka); test_avro(kafka)")
         reader.shell('"$PYTHON" tests.py', "127.0.0.1:")
 
@@ -55,7 +55,7 @@ def java():
     except reference.Unavailable as e:
         raise Skip(f"unavailable: {e}") from None
 
-    with Reader("clients.md") as reader:
+    with Reader("guides/develop/clients.md") as reader:
         reader.serve("ottla server")
         reader.variables |= {"KAFKA_REF_HOME": reference.HOME, "CLASSPATH": f"{reference.LIBS}/*"}
         reader.write("Example.java", f"""import java.util.*; import org.apache.kafka.clients.producer.*;
@@ -73,15 +73,15 @@ def settings_history_and_audit():
         reader.make_run()
         reader.shell("ottla topic create orders")
         reader.types("config describe broker", "log.retention.ms")
-        reader.shell(block("history.md", "api/history"))
+        reader.shell(block("reference/operate/history.md", "api/history"))
 
         reader.shell("ottla topic delete orders --force")
-        reader.waits_for(block("audit.md", "--since 7d"), "User:ANONYMOUS")
+        reader.waits_for(block("reference/security/audit.md", "--since 7d"), "User:ANONYMOUS")
 
 
 @page
 def alerts():
-    with Reader("alerts.md") as reader, HttpMock(lambda _: response(200)) as alertmanager:
+    with Reader("reference/operate/alerting.md") as reader, HttpMock(lambda _: response(200)) as alertmanager:
         reader.placeholders["http://alertmanager:9093"] = alertmanager.url
         reader.make_run(*reader.example("alertmanagers=").split())
         reader.types("alert set NodeDown", "GroupBehind")
@@ -93,7 +93,7 @@ def alerts():
 
 @page
 def proxy():
-    with Reader("operations.md") as reader, HttpMock() as mock:
+    with Reader("guides/deploy/cluster.md") as reader, HttpMock() as mock:
         mock.tunnels_to = mock.port
         reader.placeholders["proxy.example.com:3128"] = f"127.0.0.1:{mock.port}"
         reader.serve("ottla server --override listeners=PLAINTEXT://h1:9092", "h1")
@@ -107,7 +107,7 @@ def proxy():
 
 @page
 def validation_and_replay():
-    with Reader("validation.md") as reader:
+    with Reader("reference/data/validation.md") as reader:
         reader.make_run()
         schema = ORDER % '{"name": "count", "type": "int"}, {"name": "email", "type": ["null", "string"]}'
         reader.placeholders['"…"'] = json.dumps(schema)
@@ -120,12 +120,12 @@ def validation_and_replay():
         reader.shell("""printf '{"count": %d, "email": "a"}\\n' 0 7 | ottla produce orders -s latest""")
         reader.shell("ottla consume orders -e -f json", '"count":7')
         reader.waits_for("ottla consume orders.dlq -e -f json", "positive")
-        reader.shell(block("messages.md", "orders.dlq/replay"), '"orders"')
+        reader.shell(block("reference/data/messages.md", "orders.dlq/replay"), '"orders"')
 
 
 @page
 def find():
-    with Reader("find.md") as reader:
+    with Reader("reference/data/find.md") as reader:
         reader.make_run()
         reader.write("key.avsc", ORDER % ID)
         reader.shell("""ottla topic create orders; ottla schema register orders-key key.avsc
@@ -141,7 +141,7 @@ def find():
 
 @page
 def rest():
-    with Reader("rest.md") as reader:
+    with Reader("reference/data/rest.md") as reader:
         reader.make_run()
         reader.types("v3/clusters |", '"error_code":200')
         reader.shell("ottla topic delete orders --force")
@@ -152,7 +152,7 @@ def rest():
 
 @page
 def schemas():
-    with Reader("schemas.md") as reader:
+    with Reader("reference/data/schemas.md") as reader:
         reader.make_run()
         reader.types("schemas/ids/1", "string")
         reader.write("serializer.properties", reader.example("schema.registry.url="))
@@ -168,19 +168,19 @@ def schemas():
 
 @page
 def sql():
-    with Reader("sql.md") as reader:
+    with Reader("reference/data/sql.md") as reader:
         reader.make_run()
         reader.types("ottla produce orders", "12.5")
         reader.types("psql -h", "12.5")
 
         reader.write("write.sql", reader.example("COPY orders") + "18,SE,7\n")
         reader.shell("psql -h 127.0.0.1 -v ON_ERROR_STOP=1 < write.sql", "COPY 1")
-        reader.shell(block("console.md", "api/sql"), '"3"')
+        reader.shell(block("reference/operate/console.md", "api/sql"), '"3"')
 
 
 @page
 def continuous_queries():
-    with Reader("continuous-queries.md") as reader:
+    with Reader("reference/data/continuous-queries.md") as reader:
         reader.make_run()
         order = """echo '{"country": "NO", "amount": 125}' | ottla produce orders"""
         reader.shell(order)
@@ -195,7 +195,7 @@ def continuous_queries():
 
 @page
 def collect():
-    with Reader("collect.md") as reader:
+    with Reader("reference/data/collect.md") as reader:
         reader.make_run()
         reader.types("--once", "the first line")
 
@@ -206,7 +206,7 @@ def collect():
 
 @page
 def collect_as_a_service():
-    with Reader("collect.md") as reader:
+    with Reader("reference/data/collect.md") as reader:
         reader.serve("ottla server --override listeners=PLAINTEXT://kafka-1:9092", "h1")
         reader.shell("ottla topic create logs -b kafka-1:9092")
         reader.write("var/log/nginx/access.log", "GET /\n")
@@ -216,15 +216,15 @@ def collect_as_a_service():
 
 @page
 def acls():
-    with Reader("collect.md") as reader:
+    with Reader("reference/data/collect.md") as reader:
         reader.make_run("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
         reader.types("acl add collect")
-        reader.shell(block("continuous-queries.md", "acl add runner"))
+        reader.shell(block("reference/data/continuous-queries.md", "acl add runner"))
 
 
 @page
 def console():
-    with Reader("console.md") as reader:
+    with Reader("reference/operate/console.md") as reader:
         reader.serve("ottla server")
         reader.serve("ottla server --override listeners=PLAINTEXT://kafka1:9092", "h1")
         reader.shell("ottla topic create near; ottla topic create far -b kafka1:9092")
@@ -238,7 +238,7 @@ def console():
         reader.types("east/failover", "orders")
 
         stop(near)
-        reader.start(block("console-access.md", "--read-only"))
+        reader.start(block("reference/security/console-access.md", "--read-only"))
         reader.waits_for("curl --no-fail -X DELETE 127.0.0.1:8080/subjects/far-value", "read-only")
 
 
@@ -250,7 +250,7 @@ def start_two_clusters(reader):
 
 @page
 def links():
-    with Reader("links.md") as reader:
+    with Reader("reference/copies/links.md") as reader:
         start_two_clusters(reader)
         reader.types("link promote dr")
         reader.shell("ottla consume orders -e -b h2:9092", "copied")
@@ -258,7 +258,7 @@ def links():
 
 @page
 def backup():
-    with Reader("backup.md") as reader, s3.S3Mock() as store:
+    with Reader("reference/copies/backup.md") as reader, s3.S3Mock() as store:
         start_two_clusters(reader)
         reader.variables |= s3.environment(store.url)
         reader.placeholders["//backups"] = f"//{s3.BUCKET}"
@@ -268,7 +268,7 @@ def backup():
 
 @page
 def tiered_storage():
-    with Reader("tiered-storage.md") as reader, s3.S3Mock() as store:
+    with Reader("reference/copies/tiered-storage.md") as reader, s3.S3Mock() as store:
         reader.variables |= s3.environment(store.url)
         reader.placeholders["my-bucket"] = s3.BUCKET
         reader.make_run(*reader.example("storage.url=").split())

@@ -1,4 +1,4 @@
-"""The life of a cluster by docs/operations.md, each node on a host of its own. Where an example calls systemctl, the case stops or
+"""The life of a cluster by docs/guides/deploy/cluster.md, each node on a host of its own. Where an example calls systemctl, the case stops or
 starts the node itself."""
 
 from lib.case import case, main, wait_for
@@ -40,7 +40,7 @@ def start_cluster(reader):
 
 @page
 def a_cluster_grows_and_shrinks():
-    with Reader("operations.md") as reader:
+    with Reader("guides/deploy/cluster.md") as reader:
         start_cluster(reader)
         reader.types("propose -r 3")
         reader.types("cluster health\n")
@@ -53,7 +53,7 @@ def a_cluster_grows_and_shrinks():
         fourth = start_voter(reader, 4)
         reader.types("propose >plan")
         reader.types("balance --throttle 50m")
-        reader.shell(block("balance.md", "--dry-run"))
+        reader.shell(block("reference/operate/balance.md", "--dry-run"))
 
         reader.types("cluster decommission 4")
         stop(fourth)
@@ -63,19 +63,19 @@ def a_cluster_grows_and_shrinks():
 
 @page
 def restarts_and_upgrades():
-    with Reader("operations.md") as reader:
+    with Reader("guides/deploy/cluster.md") as reader:
         nodes = start_cluster(reader)
         _, waits = reader.example("systemctl restart").splitlines()
         stop(nodes[1])
         reader.serve(SERVER, "h1")
         reader.shell(waits)
 
-        checks, _, waits = block("upgrades.md", "systemctl restart").splitlines()
+        checks, _, waits = block("guides/operate/upgrades.md", "systemctl restart").splitlines()
         reader.shell(f"install -Dt /etc/ottla server.properties; {checks}", host="h2")
         stop(nodes[2])
         reader.serve(SERVER, "h2")
         reader.shell(waits)
-        reader.shell(block("upgrades.md", "feature upgrade"))
+        reader.shell(block("guides/operate/upgrades.md", "feature upgrade"))
 
         # The node that leaves is ottla's too. tests/cluster replaces real ones of Apache Kafka.
         reader.types("storage info", host="h3")
@@ -88,7 +88,7 @@ def restarts_and_upgrades():
 
 @page
 def lost_disks():
-    with Reader("operations.md") as reader:
+    with Reader("guides/deploy/cluster.md") as reader:
         nodes = start_cluster(reader)
         _, formats, serves, waits = reader.example("--ignore-formatted").splitlines()
         stop(nodes[2])
@@ -105,7 +105,7 @@ def lost_disks():
 
 @page
 def partitions_without_a_leader():
-    with Reader("operations.md") as reader:
+    with Reader("guides/deploy/cluster.md") as reader:
         nodes = start_cluster(reader)
         write = "echo new | ottla produce orders --partition 3"
 
@@ -128,7 +128,7 @@ def partitions_without_a_leader():
 
 @page
 def ways_to_start_a_node():
-    with Reader("operations.md") as reader:
+    with Reader("guides/deploy/cluster.md") as reader:
         reader.placeholders["//ottla:"] = "//h1:"
         node = start_node(reader, 1, reader.example("INSIDE://") + reader.example("log.flush.interval"))
         reader.shell("ottla cluster describe -b h1:9092", reader.localize("h1"))

@@ -31,7 +31,7 @@ exec "$OTTLA" "$@"
 
 
 class Reader:
-    """with Reader("find.md") as reader: …"""
+    """with Reader("reference/data/find.md") as reader: …"""
 
     def __init__(self, page):
         try:

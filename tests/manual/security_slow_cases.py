@@ -1,4 +1,4 @@
-"""The commands and settings of docs/security.md, and those of other pages that need a secured node.
+"""The commands and settings of docs/guides/security/cluster.md, and those of other pages that need a secured node.
 
 Each block of settings starts a node, and a client gets in with the block for clients."""
 
@@ -50,7 +50,7 @@ def log_in(reader, *settings):
 
 @page
 def quick_start_and_acls():
-    with Reader("security.md") as reader:
+    with Reader("guides/security/cluster.md") as reader:
         said = reader.types("ottla secure h1", host="h1")
         reader.placeholders["-t ID"] = re.search(r"-t \S+", said)[0]
 
@@ -70,7 +70,7 @@ def quick_start_and_acls():
         reader.shell(f"echo her-password | ({reader.example('ottla user add alice')})", host="h1")
         reader.types("--deny app", host="h1")
 
-        table = text_of("security.md").partition("| `ottla acl` |")[2].partition("\n\n")[0]
+        table = text_of("guides/security/cluster.md").partition("| `ottla acl` |")[2].partition("\n\n")[0]
         rows = re.findall(r"^\| `([^`]+)`", table, re.M)
         check(len(rows) > 5, f"the table of ACLs has {len(rows)} rows")
         reader.shell("\n".join(f"ottla acl {row}" for row in rows), host="h1")
@@ -78,7 +78,7 @@ def quick_start_and_acls():
 
 @page
 def tls():
-    with Reader("security.md") as reader:
+    with Reader("guides/security/cluster.md") as reader:
         start_node(reader)
         reader.write("client.properties", reader.example("security.protocol=SSL\n"), "h1")
         reader.shell(LIST_TOPICS + "9094", host="h1")
@@ -87,7 +87,7 @@ def tls():
 
 @case(needs=("python",), seconds=300)
 def scram_and_delegation_tokens():
-    with Reader("security.md") as reader:
+    with Reader("guides/security/cluster.md") as reader:
         start_node(reader, reader.example("listeners=CLIENTS"), reader.example("token.secret.key"))
         log_in(reader)
 
@@ -105,7 +105,7 @@ def scram_and_delegation_tokens():
 
 @page
 def oauth():
-    with Reader("security.md") as reader:
+    with Reader("guides/security/cluster.md") as reader:
         provider = Provider(str(reader.folder), first="ES256")
         reader.write("etc/ottla/token", provider.token("first", iss="https://id.example.com"), "h1", localize=False)
         reader.write("etc/ottla/keys.json", text_of(provider.publish("first")), "h1", localize=False)
@@ -117,7 +117,7 @@ def oauth():
 
 @page
 def kerberos():
-    with Reader("security.md") as reader, Realm(str(reader.folder), reader.localize("kafka/h1")) as realm:
+    with Reader("guides/security/cluster.md") as reader, Realm(str(reader.folder), reader.localize("kafka/h1")) as realm:
         reader.variables["KRB5_CONFIG"] = realm.config
         reader.placeholders["EXAMPLE.COM"] = REALM
         reader.shell("mkdir -p /etc/ottla; cp ../keytab /etc/ottla/h1.keytab", host="h1")
@@ -128,7 +128,7 @@ def kerberos():
 
 @page
 def authorizer():
-    with Reader("security.md") as reader:
+    with Reader("guides/security/cluster.md") as reader:
         reader.placeholders["User:CN=ottla-node"] = "User:node"
         start_node(reader, reader.example("listeners=CLIENTS"), reader.example("super.users="))
         reader.variables["OTTLA_PASSWORD"] = "secret"
@@ -139,7 +139,7 @@ def authorizer():
 
 @page
 def revocation_lists():
-    with Reader("security.md") as reader:
+    with Reader("guides/security/cluster.md") as reader:
         authority = make_authority(reader)
         start_node(reader)
         reader.write("client.properties", reader.example("security.protocol=SSL\n") + "ssl.truststore.location=trust.pem\n", "h1")
@@ -153,17 +153,17 @@ def revocation_lists():
 
 @page
 def console_with_logins():
-    with Reader("security.md") as reader:
+    with Reader("guides/security/cluster.md") as reader:
         authority = make_authority(reader)
         start_node(reader, reader.example("listeners=CLIENTS"))
         reader.write("ca.pem", text_of(authority.certificate), localize=False)
         authority.sign("/CN=web", to=str(reader.folder / "web.pem"))
 
-        first = block("console.md", "--ca ca.pem")
+        first = block("reference/operate/console.md", "--ca ca.pem")
         reader.placeholders |= {"password=...": "password=secret", "...": first.removeprefix("ottla web").partition("--listen")[0]}
         for command, url in ((first, "http://127.0.0.1:8080/topics"),
-                             (block("console.md", "web.pem"), "https://127.0.0.1:8443/topics"),
-                             (block("schemas.md", "username=registry"), "http://127.0.0.1:8080/subjects")):  # fmt: skip
+                             (block("reference/operate/console.md", "web.pem"), "https://127.0.0.1:8443/topics"),
+                             (block("reference/data/schemas.md", "username=registry"), "http://127.0.0.1:8080/subjects")):  # fmt: skip
             web, _ = reader.start(f"exec {command}")
             reader.waits_for(f"curl --cacert ca.pem -u alice:secret {url}", "[]")
             reader.shell(f"! curl --cacert ca.pem {url}", "401")
@@ -172,7 +172,7 @@ def console_with_logins():
 
 @page
 def single_sign_on():
-    with Reader("security.md") as reader, patch.multiple(openid, CLIENT="ottla-console", SECRET="SECRET"):
+    with Reader("guides/security/cluster.md") as reader, patch.multiple(openid, CLIENT="ottla-console", SECRET="SECRET"):
         authority = make_authority(reader)
         provider = reader.cleanup.enter_context(openid.OpenIdProvider(str(reader.folder), authority.sign("/CN=provider")))
         reader.variables["SSL_CERT_FILE"] = authority.certificate  # the example relies on the system's authorities
@@ -181,9 +181,9 @@ def single_sign_on():
         reader.write("etc/ottla/keys.json", json.dumps(provider.keys), "h1", localize=False)
         reader.placeholders |= {"https://id.example.com/keys": "file:/etc/ottla/keys.json", "https://id.example.com": provider.issuer,
                                 "PASSWORD": "secret"}
-        start_node(reader, reader.example("listeners=CLIENTS"), block("console-access.md", "jwks.endpoint.url="))
-        reader.write("web.properties", block("console-access.md", "oidc.issuer="))
-        reader.start(block("console-access.md", "--config-file web.properties"))
+        start_node(reader, reader.example("listeners=CLIENTS"), block("reference/security/console-access.md", "jwks.endpoint.url="))
+        reader.write("web.properties", block("reference/security/console-access.md", "oidc.issuer="))
+        reader.start(block("reference/security/console-access.md", "--config-file web.properties"))
 
         browser = "curl -b cookies -c cookies -H 'Origin: https://kafka.example.com' localhost:8080"
         login = json.loads(reader.waits_for(f"{browser}/api/session/oidc -X POST", "authorize"))
@@ -194,7 +194,7 @@ def single_sign_on():
 
 @page
 def link_with_a_login():
-    with Reader("security.md") as reader:
+    with Reader("guides/security/cluster.md") as reader:
         start_node(reader, reader.example("listeners=CLIENTS"))
         log_in(reader, "bootstrap.servers=main1:9092\n")
         reader.shell("cp client.properties ..; cp /etc/ottla/authority.pem ../ca.pem", host="h1")
@@ -202,7 +202,7 @@ def link_with_a_login():
 
         reader.variables["OTTLA_SOURCE_PASSWORD"] = "secret"
         reader.placeholders["main1:9093"] = "main1:9092"
-        for alternative in block("links.md", "--source-ca").splitlines():
+        for alternative in block("reference/copies/links.md", "--source-ca").splitlines():
             reader.shell(alternative)
             reader.waits_for("ottla link describe dr -b standby1:9092", "running")
             reader.shell("ottla link delete dr --yes -b standby1:9092")

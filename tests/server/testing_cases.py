@@ -1,4 +1,4 @@
-"""`ottla server --test` (docs/testing.md): free ports, data that goes with it, its end with the test's process, and time that a test
+"""`ottla server --test` (docs/guides/develop/testing.md): free ports, data that goes with it, its end with the test's process, and time that a test
 moves."""
 
 import glob

@@ -1,4 +1,4 @@
-"""`ottla server --test` (docs/testing.md): its schema registry, and topics that outlive a node."""
+"""`ottla server --test` (docs/guides/develop/testing.md): its schema registry, and topics that outlive a node."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Causes: `ottla why` and `ottla doctor` (docs/why.md)."""
+"""Causes: `ottla why` and `ottla doctor` (docs/reference/operate/why.md)."""
 
 import contextlib
 import functools

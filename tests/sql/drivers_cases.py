@@ -87,7 +87,7 @@ def pgjdbc():
 
 @case(seconds=180, needs=["pgjdbc"])
 def jdbc_example_of_the_manual():
-    (example,) = re.findall(r"```java\n(.*?)```", pathlib.Path(ROOT, "docs", "sql.md").read_text(encoding="utf-8"), re.DOTALL)
+    (example,) = re.findall(r"```java\n(.*?)```", pathlib.Path(ROOT, "docs/reference/data/sql.md").read_text(encoding="utf-8"), re.DOTALL)
     sums = {}
     for order in (r.value for r in sample.orders() if isinstance(r.value, dict)):
         if (order["amount"] or 0) > 10:

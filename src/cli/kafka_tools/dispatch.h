@@ -1,6 +1,6 @@
 /* Kafka's command line tools under their own names: options, output and exit status are those of the tools of
  * Apache Kafka 4.3.1 (org.apache.kafka.tools, kafka.admin, kafka.tools), so that existing scripts work.
- * docs/kafka-names.md lists the differences. */
+ * docs/reference/develop/kafka-names.md lists the differences. */
 #ifndef OTTLA_CLI_KAFKA_TOOLS_DISPATCH_H
 #define OTTLA_CLI_KAFKA_TOOLS_DISPATCH_H
 

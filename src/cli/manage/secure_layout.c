@@ -1,6 +1,6 @@
-/* The layout is that of docs/operations.md: clients on 9092, controllers on 9093, and a dynamic quorum that
- * new controllers join by themselves. Brokers reach each other on 9094. The first three nodes are also the
- * controllers; a smaller cluster has one, because two voters survive no more than one does. */
+/* The layout is that of docs/guides/deploy/cluster.md: clients on 9092, controllers on 9093, and a dynamic
+ * quorum that new controllers join by themselves. Brokers reach each other on 9094. The first three nodes are
+ * also the controllers; a smaller cluster has one, because two voters survive no more than one does. */
 #include <string.h>
 
 #include "base/host_port.h"

@@ -30,7 +30,7 @@ struct audit_view {
 
 /* The request's controllerId is ignored. 0, also if nodes are missing, or ADMIN_FAILED. */
 int audit_ask(struct admin *a, const struct describe_audit_request *wanted, struct audit_view *view);
-/* One object, as docs/audit.md describes it. */
+/* One object, as docs/reference/security/audit.md describes it. */
 void audit_write(struct json *j, const struct audit_view *view);
 
 #endif

@@ -46,7 +46,7 @@ struct link_summary link_summarize(const struct describe_links_response_link *li
 
 /* ---- JSON ---- */
 
-/* One object, as docs/links.md shows it. What is not known is null. Offsets are strings. */
+/* One object, as docs/reference/copies/links.md shows it. What is not known is null. Offsets are strings. */
 void link_json(const struct describe_links_response_link *link, struct json *j);
 /* One object: what a verb did or, with validateOnly or needsForce, would do. */
 void link_outcome_json(const struct alter_link_request *request, const struct alter_link_response *answer,

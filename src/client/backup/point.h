@@ -1,7 +1,7 @@
 /* A point: everything that one run of a backup has seen, and the objects that hold its records. It is
- * complete in itself, though it shares objects with other points. Its text is JSON (docs/backup.md) that
- * begins with the SHA-256 of the rest, so damage to an offset or a name is noticed like damage to a record.
- * Pure. */
+ * complete in itself, though it shares objects with other points. Its text is JSON
+ * (docs/reference/copies/backup.md) that begins with the SHA-256 of the rest, so damage to an offset or a
+ * name is noticed like damage to a record. Pure. */
 #ifndef OTTLA_CLIENT_BACKUP_POINT_H
 #define OTTLA_CLIENT_BACKUP_POINT_H
 

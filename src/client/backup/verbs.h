@@ -1,4 +1,5 @@
-/* The verbs of `ottla backup` (docs/backup.md). Each returns a status (backup.h); the owner's thread. */
+/* The verbs of `ottla backup` (docs/reference/copies/backup.md). Each returns a status (backup.h); the
+ * owner's thread. */
 #ifndef OTTLA_CLIENT_BACKUP_VERBS_H
 #define OTTLA_CLIENT_BACKUP_VERBS_H
 

@@ -1,6 +1,7 @@
-/* Conditions in the Common Expression Language, as far as docs/validation.md lists it. They come from
- * strangers: their size is bounded, and so is the work of one evaluation. What lies outside the subset does
- * not compile. Pure. A compiled condition never changes: any number of threads may use it at once. */
+/* Conditions in the Common Expression Language, as far as docs/reference/data/validation.md lists it. They
+ * come from strangers: their size is bounded, and so is the work of one evaluation. What lies outside the
+ * subset does not compile. Pure. A compiled condition never changes: any number of threads may use it at
+ * once. */
 #ifndef OTTLA_DATA_CEL_CEL_H
 #define OTTLA_DATA_CEL_CEL_H
 

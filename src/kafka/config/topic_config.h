@@ -25,7 +25,7 @@ enum validation_level { VALIDATE_NONE, VALIDATE_ID, VALIDATE_SCHEMA, VALIDATE_RU
 enum subject_strategy { SUBJECT_BY_TOPIC, SUBJECT_BY_RECORD, SUBJECT_BY_TOPIC_AND_RECORD };
 enum record_part { PART_KEY, PART_VALUE, RECORD_PARTS };
 
-/* How the records of producers are checked against schemas (docs/validation.md). */
+/* How the records of producers are checked against schemas (docs/reference/data/validation.md). */
 struct validation_config {
     struct part_validation {
         enum validation_level level;

@@ -1,5 +1,5 @@
 /* A mirror: a replica whose log consists of another cluster's batches, with their offsets, epochs and bytes
- * (docs/replication.md, section "Mirrors"). Its leader writes no epoch of its own and takes nothing from
+ * (src/node/replication.md, section "Mirrors"). Its leader writes no epoch of its own and takes nothing from
  * producers. A link's copier, or a restore (FeedMirror), feeds it through the functions here, and its
  * followers follow it. The topic key `ottla.link` decides whether a replica is a mirror (kafka/link/state.h).
  *

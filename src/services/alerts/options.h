@@ -1,4 +1,4 @@
-/* The settings ottla.alerts.… of a web process, checked. docs/alerts.md lists them. */
+/* The settings ottla.alerts.… of a web process, checked. docs/reference/operate/alerting.md lists them. */
 #ifndef OTTLA_SERVICES_ALERTS_OPTIONS_H
 #define OTTLA_SERVICES_ALERTS_OPTIONS_H
 

@@ -1,5 +1,5 @@
 """Flink SQL (job.sql) joins two topics, sums by windows of the records' own times, and writes a topic exactly once, although it fails in
-the middle. docs/continuous-queries.md sends its readers here for what ottla's own SQL refuses."""
+the middle. docs/reference/data/continuous-queries.md sends its readers here for what ottla's own SQL refuses."""
 
 import collections
 import datetime

@@ -1,5 +1,5 @@
-/* Checks the safety rules of docs/replication.md, 1.1, from outside: with what hosts write, commit, answer
- * and elect. Keeps the first violation. */
+/* Checks the safety rules of src/node/replication.md, 1.1, from outside: with what hosts write, commit,
+ * answer and elect. Keeps the first violation. */
 #ifndef OTTLA_TESTS_SIM_RAFT_CHECK_H
 #define OTTLA_TESTS_SIM_RAFT_CHECK_H
 

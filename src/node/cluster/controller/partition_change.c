@@ -5,7 +5,7 @@
  * acceptable: active, with its directory online. If no replica is left, there is no leader, and the last one
  * is remembered. Where the replicas can be asked what they hold, recovery.c chooses the next one. Otherwise
  * the last leader may return, even after a crash. Both count as unclean. The rules are R-120 to R-127 and
- * R-140 to R-143 of docs/replication.md; comments mark where we are stricter than the reference.
+ * R-140 to R-143 of src/node/replication.md; comments mark where we are stricter than the reference.
  *
  * Invariants, which check_decision asserts. They follow from the decision alone, whatever the image holds:
  *   1. A leader that the record names is acceptable, and in the in-sync set.

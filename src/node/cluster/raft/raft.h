@@ -1,6 +1,6 @@
 /* The pure core of KRaft (KIP-595, 630, 853, 996): elections, replication, voters. It does no I/O, reads no
  * clock, and owns no log. An event goes in; a list of actions comes out, which the driver (cluster/log/, or a
- * simulator) carries out. The numbers R-n are those of docs/replication.md.
+ * simulator) carries out. The numbers R-n are those of src/node/replication.md.
  *
  * The rules for a driver:
  *

@@ -1,6 +1,6 @@
-/* Keeps bad records out of topics that ask for validation (docs/validation.md). Each batch of a Produce gets
- * a verdict before it is appended: at once, if its records are valid and quickly checked, or else after a
- * wait. On the request's loop; everything lives in the request's memory. */
+/* Keeps bad records out of topics that ask for validation (docs/reference/data/validation.md). Each batch of
+ * a Produce gets a verdict before it is appended: at once, if its records are valid and quickly checked, or
+ * else after a wait. On the request's loop; everything lives in the request's memory. */
 #ifndef OTTLA_NODE_SERVER_VALIDATION_SCREENING_H
 #define OTTLA_NODE_SERVER_VALIDATION_SCREENING_H
 

@@ -1,4 +1,5 @@
-/* The routes of Kafka Connect's REST API (docs/connectors.md). Its GET / is the web process's own. */
+/* The routes of Kafka Connect's REST API (docs/reference/data/connectors.md). Its GET / is the web process's
+ * own. */
 #ifndef OTTLA_SERVICES_CONNECT_API_ROUTES_H
 #define OTTLA_SERVICES_CONNECT_API_ROUTES_H
 

@@ -1,5 +1,6 @@
 /* POST /api/topics/T/copy and /replay: writes the records that the query finds (message_query.h) to another
- * topic, or each dead letter to the topic that it came from. docs/messages.md describes body and answer.
+ * topic, or each dead letter to the topic that it came from. docs/reference/data/messages.md describes body
+ * and answer.
  *
  * A request does one portion: it reads, finds each record's target, and then writes. The caller repeats it
  * with the answer's `after` and `before` until `done`.

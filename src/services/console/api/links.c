@@ -1,4 +1,5 @@
-/* Links to other clusters (docs/links.md). The answers are those of `ottla link … --json`. */
+/* Links to other clusters (docs/reference/copies/links.md). The answers are those of
+ * `ottla link … --json`. */
 #include "client/admin/links.h"
 
 #include "base/err.h"

@@ -1,4 +1,4 @@
-/* The keys that begin with ottla.rest.oidc. (docs/console-access.md). Pure. */
+/* The keys that begin with ottla.rest.oidc. (docs/reference/security/console-access.md). Pure. */
 #ifndef OTTLA_SERVICES_HOST_OIDC_SETTINGS_H
 #define OTTLA_SERVICES_HOST_OIDC_SETTINGS_H
 

@@ -1,5 +1,5 @@
-/* How a leader reacts to its followers' fetches and to metadata: the rules of docs/replication.md, chapter 3,
- * by number. Node 1 leads, 2 and 3 follow. */
+/* How a leader reacts to its followers' fetches and to metadata: the rules of src/node/replication.md,
+ * chapter 3, by number. Node 1 leads, 2 and 3 follow. */
 #include "world.h"
 
 #include <unistd.h>

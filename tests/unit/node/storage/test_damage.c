@@ -302,7 +302,7 @@ static void a_damaged_neighbour_does_not_vouch_for_an_offset(void **state) {
 
     for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++)
         for (size_t i = 0; i < sizeof offsets / sizeof *offsets; i++) {
-            /* Then nothing tells where the last batch must be: a limit in docs/reliability.md. */
+            /* Then nothing tells where the last batch must be: a limit in docs/reference/reliability.md. */
             if (how == STOP_POWER_CUT && offsets[i] == BATCHES - 2) continue;
 
             for (const struct bit *a = bits; a < end; a++)

@@ -1,4 +1,4 @@
-/* How the controller sees the life of brokers: rules of docs/replication.md. */
+/* How the controller sees the life of brokers: rules of src/node/replication.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

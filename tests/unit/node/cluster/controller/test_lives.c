@@ -1,6 +1,6 @@
 /* Random lives of a cluster: brokers crash, stop, come back, are slow; leaders ask for in-sync sets; replicas
  * are reassigned; another controller takes over. Every change is checked against the rules of chapter 2 of
- * docs/replication.md, and, with eligible leader replicas, against their purpose: a clean election never
+ * src/node/replication.md, and, with eligible leader replicas, against their purpose: a clean election never
  * chooses a broker that may lack a committed record (R-202).
  *
  * The data of a broker is only modelled. Records are committed while enough replicas are in sync, and the

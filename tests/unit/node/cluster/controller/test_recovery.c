@@ -1,5 +1,5 @@
-/* Elections that ask the replicas: rules R-160 to R-167 of docs/replication.md. The partition is on brokers
- * 2, 3 and 4, with min.insync.replicas=2. */
+/* Elections that ask the replicas: rules R-160 to R-167 of src/node/replication.md. The partition is on
+ * brokers 2, 3 and 4, with min.insync.replicas=2. */
 #include "api/assign_replicas_to_dirs.h"
 #include "api/elect_leaders.h"
 #include "api/report_replicas.h"

@@ -1,5 +1,5 @@
 /* How the controller manages partitions, AlterPartition and reassignments: rules R-120 to R-143 of
- * docs/replication.md. */
+ * src/node/replication.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* Golden traces: what one node of the quorum does when it gets certain messages. It is node 1 of the voters
- * 1, 2, 3, unless a story says otherwise. Rule numbers are those of docs/replication.md. */
+ * 1, 2, 3, unless a story says otherwise. Rule numbers are those of src/node/replication.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -23,7 +23,7 @@ import java.util.regex.Pattern;
 
 /**
  * A Kafka that belongs to a test: {@code try (var kafka = new OttlaServer().start()) { … kafka.bootstrap() … }}. For JUnit there is
- * {@link OttlaKafka}. The manual is docs/testing.md.
+ * {@link OttlaKafka}. The manual is docs/guides/develop/testing.md.
  *
  * <p>It runs {@code ottla server --test}, which ends with this process, even if that is killed: then the pipe to its standard input is
  * closed.
@@ -293,6 +293,6 @@ public class OttlaServer implements AutoCloseable {
             Path program = Path.of(folder, "ottla");
             if (Files.isExecutable(program)) return program.toString();
         }
-        throw new IllegalStateException("there is no program `ottla` in $PATH: install it, or name it in $OTTLA (docs/testing.md)");
+        throw new IllegalStateException("there is no program `ottla` in $PATH: install it, or name it in $OTTLA (docs/guides/develop/testing.md)");
     }
 }
