@@ -18,6 +18,16 @@ elif host_machine.cpu_family() == 'aarch64'
   add_project_arguments('-march=armv8-a+crc', language: 'c')
 endif
 
+# Hardening, as Debian 13 builds its packages (dpkg-buildflags with hardening=+all). Every build has it, so that the tests run what ships.
+hardening = ['-fstack-protector-strong', '-fstack-clash-protection']
+hardening += host_machine.cpu_family() == 'aarch64' ? '-mbranch-protection=standard' : '-fcf-protection'
+# The checked functions need an optimizer, and hide their accesses from sanitizers. A level that the compiler or a packager sets stays.
+if get_option('optimization') not in ['0', 'g'] and get_option('b_sanitize') == 'none' and cc.get_define('_FORTIFY_SOURCE', args: '-O2') == ''
+  hardening += '-D_FORTIFY_SOURCE=2'
+endif
+add_project_arguments(cc.get_supported_arguments(hardening), '-Wformat', '-Werror=format-security', language: ['c', 'cpp'])
+add_project_link_arguments('-Wl,-z,relro', '-Wl,-z,now', language: ['c', 'cpp'])
+
 # Lines and functions, for backtraces and profiles. Variables take a fifth of a build's time: --buildtype=debug has them, as do sanitizers.
 if get_option('buildtype') == 'debugoptimized' and get_option('b_sanitize') == 'none'
   add_project_arguments('-g1', language: ['c', 'cpp'])
