@@ -9,7 +9,7 @@
 #include "base/kstr.h"
 #include "base/strbuf.h"
 #include "base/vec.h"
-#include "client/admin/words.h"
+#include "client/text/words.h"
 
 /* Rows of text cells below headings. Each column is as wide as its widest cell. */
 struct table {

@@ -33,7 +33,7 @@ PATHS = {
     "collect": ("src/services/collect/", "src/cli/collect/", "src/client/", "src/base/io/"),
     "copies": ("src/client/", "src/cli/", *NODE),
     "cli": ("src/cli/", "src/client/"),
-    "incidents": ("src/services/alerts/", "src/services/health/", "src/client/admin/", "src/cli/manage/"),
+    "incidents": ("src/services/alerts/", "src/services/health/", "src/client/admin/", "src/client/diagnosis/", "src/cli/manage/"),
     "manual": ("docs/", "README.md", "src/cli/"),
     "sim": ("src/sim/", *NODE),
     "nodes": ("src/sim/", *NODE),

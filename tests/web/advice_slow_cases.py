@@ -22,7 +22,7 @@ def the_console_knows_each_kind() -> None:
         with open(f"{ROOT}/{path}", encoding="utf-8") as file:
             return set(re.findall(pattern, file.read(), re.MULTILINE))
 
-    kinds = found(r'\{"ottla [^"]+", "([a-z-]+)"', "src/client/admin/finding.c")
+    kinds = found(r'\{"ottla [^"]+", "([a-z-]+)"', "src/client/diagnosis/finding.c")
     buttons = found(r'^  "?([a-z-]+)"?: ', "src/services/console/pages/advice.js")
     equal(kinds ^ buttons, {"elect-unclean"}, "kinds without a button; this one loses records, and is left to the command")
 

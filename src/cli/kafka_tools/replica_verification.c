@@ -11,8 +11,8 @@
 #include "cli/kafka_tools/perf.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/records/kafka.h"
-#include "client/admin/fetch.h"
 #include "client/admin/offsets.h"
+#include "client/fetch/fetch.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 

@@ -4,7 +4,7 @@
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/group_tool.h"
 #include "cli/terminal.h"
-#include "client/admin/shares.h"
+#include "client/admin/groups/shares.h"
 #include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 

@@ -3,7 +3,7 @@
 #define OTTLA_CLI_MANAGE_ACL_H
 
 #include "cli/admin.h"
-#include "client/admin/acls.h"
+#include "client/admin/access/acls.h"
 
 enum { ACL_RULES_MAX = 64 }; /* of one command */
 

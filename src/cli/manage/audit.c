@@ -1,5 +1,5 @@
 /* ottla audit: who has changed what. */
-#include "client/admin/audit.h"
+#include "client/admin/access/audit.h"
 
 #include <stdio.h>
 

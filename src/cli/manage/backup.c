@@ -14,10 +14,10 @@
 #include "cli/admin.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
-#include "client/admin/units.h"
 #include "client/backup/catalog.h"
 #include "client/backup/latest.h"
 #include "client/backup/verbs.h"
+#include "client/text/units.h"
 
 enum { STORE_RETRY_MS = 60000, MACHINE_MAX = 96, PROCESS_MAX = 128 };
 

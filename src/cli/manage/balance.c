@@ -8,8 +8,8 @@
 #include "cli/admin.h"
 #include "cli/output.h"
 #include "cli/records/kafka.h"
-#include "client/admin/units.h"
 #include "client/balance/balancer.h"
+#include "client/text/units.h"
 
 enum {
     SECOND_MS = 1000,

@@ -13,7 +13,7 @@
 #include "client/admin/retention.h"
 #include "client/admin/send.h"
 #include "client/admin/sort.h"
-#include "client/admin/units.h"
+#include "client/text/units.h"
 #include "kafka/wire/kerr.h"
 
 static const struct {

@@ -10,9 +10,9 @@
 #include "base/io/clock.h"
 #include "cli/manage/cluster.h"
 #include "cli/output.h"
-#include "client/admin/moves.h"
-#include "client/admin/replica_logs.h"
+#include "client/admin/moves/moves.h"
 #include "client/admin/send.h"
+#include "client/diagnosis/replica_logs.h"
 #include "kafka/wire/kerr.h"
 
 enum { UNCLEAN = 1 }; /* ElectionType */

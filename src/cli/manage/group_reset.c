@@ -8,8 +8,8 @@
 #include "base/io/date.h"
 #include "cli/manage/group.h"
 #include "cli/output.h"
-#include "client/admin/reset.h"
-#include "client/admin/times.h"
+#include "client/admin/groups/reset.h"
+#include "client/text/times.h"
 #include "kafka/wire/kerr.h"
 
 const struct cli_option group_reset_options[] = {

@@ -1,10 +1,10 @@
-/* Moves of replicas (client/admin/moves.h) in a terminal. For `ottla reassign` and `ottla cluster
+/* Moves of replicas (client/admin/moves/moves.h) in a terminal. For `ottla reassign` and `ottla cluster
  * decommission`. */
 #ifndef OTTLA_CLI_MANAGE_MOVES_H
 #define OTTLA_CLI_MANAGE_MOVES_H
 
 #include "cli/admin.h"
-#include "client/admin/moves.h"
+#include "client/admin/moves/moves.h"
 
 /* Prints a line for each in the form that move_parse takes, or JSON. */
 void moves_show(const struct cli *c, const struct move_to *v, int32_t n);

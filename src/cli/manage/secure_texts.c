@@ -8,7 +8,7 @@
 
 #include "base/base64.h"
 #include "cli/manage/secure.h"
-#include "client/admin/words.h"
+#include "client/text/words.h"
 #include "kafka/config/properties.h"
 
 enum { ITERATIONS = 8192, SALT = 24, HASH = 64 };

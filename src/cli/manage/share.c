@@ -7,7 +7,7 @@
 #include "cli/manage/group.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
-#include "client/admin/shares.h"
+#include "client/admin/groups/shares.h"
 #include "kafka/wire/kerr.h"
 
 /* Shorter names for generated types. */

@@ -5,7 +5,7 @@
 #include "cli/confirm.h"
 #include "cli/manage/txn.h"
 #include "cli/output.h"
-#include "client/admin/transaction_survey.h"
+#include "client/diagnosis/transaction_survey.h"
 
 enum { MINUTE_MS = 60000 };
 

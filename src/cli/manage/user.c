@@ -7,7 +7,7 @@
 #include "cli/cli.h"
 #include "cli/input.h"
 #include "cli/output.h"
-#include "client/admin/users.h"
+#include "client/admin/access/users.h"
 #include "kafka/wire/kerr.h"
 
 /* *m 0: --mechanism was not given. */

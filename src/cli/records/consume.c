@@ -18,8 +18,8 @@
 #include "cli/records/consume_print.h"
 #include "cli/records/kafka.h"
 #include "cli/text.h"
-#include "client/admin/held_back.h"
-#include "client/admin/times.h"
+#include "client/diagnosis/held_back.h"
+#include "client/text/times.h"
 
 enum {
     POLL_MS = 100,

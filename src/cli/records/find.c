@@ -14,8 +14,8 @@
 #include "cli/records/consume_print.h"
 #include "cli/records/kafka.h"
 #include "cli/text.h"
-#include "client/admin/fetch.h"
-#include "client/admin/held_back.h"
+#include "client/diagnosis/held_back.h"
+#include "client/fetch/fetch.h"
 #include "client/scan/search.h"
 #include "kafka/wire/kerr.h"
 

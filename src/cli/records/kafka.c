@@ -12,7 +12,7 @@
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "cli/records/librdkafka_security.h"
-#include "client/admin/fetch.h"
+#include "client/fetch/fetch.h"
 #include "client/security.h"
 
 enum { TOPIC_PAUSE_MS = 50, CREATE_MS = 2000, SENTENCE_MAX = 8 << 10 };

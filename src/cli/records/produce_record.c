@@ -8,7 +8,7 @@
 #include "base/json/value.h"
 #include "cli/records/produce.h"
 #include "cli/values.h"
-#include "client/admin/times.h"
+#include "client/text/times.h"
 
 #define TREE_MAX ((size_t)PRODUCE_LINE_MAX * 64) /* bytes; more than any line needs */
 

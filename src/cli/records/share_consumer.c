@@ -11,7 +11,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/random.h"
-#include "client/admin/fetch.h"
+#include "client/fetch/fetch.h"
 #include "kafka/wire/kerr.h"
 
 #define FETCH_TOPIC struct share_fetch_request_fetch_topic

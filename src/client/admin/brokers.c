@@ -6,10 +6,10 @@
 #include "api/unregister_broker.h"
 #include "base/id_list.h"
 #include "client/admin/configs.h"
-#include "client/admin/moves.h"
+#include "client/admin/moves/moves.h"
 #include "client/admin/send.h"
 #include "client/admin/why.h"
-#include "client/admin/words.h"
+#include "client/text/words.h"
 #include "kafka/wire/kerr.h"
 
 enum { PATIENCE_MS = 2000 }; /* for a broker that may be down */

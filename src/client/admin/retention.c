@@ -8,7 +8,7 @@
 #include "base/io/clock.h"
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
-#include "client/admin/words.h"
+#include "client/text/words.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
 

@@ -5,8 +5,8 @@
 #include "api/create_topics.h"
 #include "base/io/clock.h"
 #include "base/json/value.h"
-#include "client/admin/replay.h"
 #include "client/admin/send.h"
+#include "client/fetch/replay.h"
 #include "client/producer/append.h"
 #include "kafka/wire/kerr.h"
 

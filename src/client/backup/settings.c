@@ -5,7 +5,7 @@
 #include "api/describe_acls.h"
 #include "api/list_groups.h"
 #include "api/offset_commit.h"
-#include "client/admin/groups.h"
+#include "client/admin/groups/groups.h"
 #include "kafka/wire/kerr.h"
 
 enum { COMMIT_BY_NAME = 9, ACLS_PER_REQUEST = 1000 };

@@ -11,7 +11,7 @@
 #include "base/io/clock.h"
 #include "base/java/regex.h"
 #include "client/admin/configs.h"
-#include "client/admin/groups.h"
+#include "client/admin/groups/groups.h"
 #include "client/admin/sort.h"
 #include "kafka/link/copied_configs.h"
 #include "kafka/wire/kerr.h"

@@ -12,8 +12,8 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/admin/words.h"
 #include "client/balance/throttle.h"
+#include "client/text/words.h"
 
 enum {
     PAUSE_MS = 500, /* between two looks, and for a change to reach all brokers */

@@ -3,7 +3,7 @@
 #ifndef OTTLA_CLIENT_BALANCE_SNAPSHOT_H
 #define OTTLA_CLIENT_BALANCE_SNAPSHOT_H
 
-#include "client/admin/moves.h"
+#include "client/admin/moves/moves.h"
 #include "client/balance/lock.h"
 #include "client/balance/planner.h"
 

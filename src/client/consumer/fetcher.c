@@ -5,7 +5,7 @@
 #include "api/fetch.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/admin/fetch.h"
+#include "client/fetch/fetch.h"
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 

@@ -24,8 +24,8 @@
 #include "base/mem.h"
 #include "base/vec.h"
 #include "client/admin/configs.h"
-#include "client/admin/fetch.h"
 #include "client/admin/offsets.h"
+#include "client/fetch/fetch.h"
 #include "client/scan/locate.h"
 #include "kafka/wire/kerr.h"
 

@@ -19,7 +19,7 @@
 #include "base/arena.h"
 #include "base/json/value.h"
 #include "base/mem.h"
-#include "client/admin/times.h"
+#include "client/text/times.h"
 
 enum { TEXT_MOST = 2048, DEPTH_MOST = 32, PATTERN_MOST = 256, JSON_MOST = 16 << 20, NUMBER_TEXT = 48 };
 enum { JSON_DEPTH_MOST = 2048 };

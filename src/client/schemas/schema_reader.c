@@ -19,7 +19,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "client/admin/offsets.h"
-#include "client/admin/replay.h"
+#include "client/fetch/replay.h"
 #include "client/schemas/schema_topic.h"
 #include "data/subjects/records.h"
 #include "kafka/record/batch.h"

@@ -6,7 +6,7 @@
 #define OTTLA_CLIENT_SCHEMAS_SCHEMA_TOPIC_H
 
 #include "client/admin/admin.h"
-#include "client/admin/fetch.h"
+#include "client/fetch/fetch.h"
 #include "data/subjects/answer.h"
 
 /* The producer id that all stores share: "ottla" in its highest bytes. A controller counts its ids from 0. */

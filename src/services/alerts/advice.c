@@ -2,7 +2,7 @@
 
 #include "base/number.h"
 #include "base/strbuf.h"
-#include "client/admin/words.h"
+#include "client/text/words.h"
 #include "services/alerts/rules.h"
 
 enum { TOPIC_MAX = 249 };

@@ -1,7 +1,7 @@
 /* The rules about what goes on in topics, on brokers and on their disks. See checks.h. */
 #include "services/alerts/checks.h"
 
-#include "client/admin/words.h"
+#include "client/text/words.h"
 #include "services/alerts/judge.h"
 #include "services/alerts/survey.h"
 #include "services/alerts/trend.h"

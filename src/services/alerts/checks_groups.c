@@ -1,5 +1,5 @@
 /* The rules about consumer groups, and the transactions that hold them up. See checks.h. */
-#include "client/admin/words.h"
+#include "client/text/words.h"
 #include "services/alerts/checks.h"
 #include "services/alerts/judge.h"
 #include "services/alerts/trend.h"

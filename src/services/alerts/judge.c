@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "client/admin/words.h"
+#include "client/text/words.h"
 #include "services/alerts/advice.h"
 
 enum {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "client/admin/words.h"
+#include "client/text/words.h"
 
 enum { TEXT_MAX = 2980 }; /* bytes; Slack refuses a block with more than 3,000 characters */
 

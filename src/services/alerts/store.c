@@ -4,7 +4,7 @@
 #include "api/describe_cluster.h"
 #include "base/io/clock.h"
 #include "base/log.h"
-#include "client/admin/replay.h"
+#include "client/fetch/replay.h"
 #include "client/producer/append.h"
 #include "kafka/wire/kerr.h"
 

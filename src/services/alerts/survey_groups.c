@@ -9,12 +9,12 @@
 #include "api/list_groups.h"
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
-#include "client/admin/lag.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/event.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/alert.h"
 #include "services/alerts/survey.h"
-#include "client/admin/sort.h"
+#include "client/diagnosis/lag.h"
 
 enum { BY_NAME = 9, GROUPS_A_REQUEST = 500, EXAMINED_MAX = 50, EXAMINING_MS = 5000 };
 

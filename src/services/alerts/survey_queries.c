@@ -2,7 +2,7 @@
  * services/sql/continuous/definitions.h describes the records. */
 #include "base/io/clock.h"
 #include "base/json/value.h"
-#include "client/admin/replay.h"
+#include "client/fetch/replay.h"
 #include "services/alerts/book.h"
 #include "services/alerts/survey.h"
 

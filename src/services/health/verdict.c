@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "client/admin/lag.h"
+#include "client/diagnosis/lag.h"
 
 /* What ties an effect to a cause. */
 enum tie { TIE_ALWAYS, TIE_NODE, TIE_NODE_OR_BLAME, TIE_BLAMED_NODE, TIE_TOPIC, TIE_GROUP, TIE_TRANSACTION };

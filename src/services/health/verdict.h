@@ -3,7 +3,7 @@
 #ifndef OTTLA_SERVICES_HEALTH_VERDICT_H
 #define OTTLA_SERVICES_HEALTH_VERDICT_H
 
-#include "client/admin/finding.h"
+#include "client/diagnosis/finding.h"
 #include "services/health/inspection.h"
 
 struct verdict {

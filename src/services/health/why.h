@@ -1,11 +1,11 @@
 /* The answers of `ottla why` and `ottla doctor`, which the console shows, too: the findings of the verdict
- * that concern one subject, with the details and events of client/admin/explain.h. Each function runs and
+ * that concern one subject, with the details and events of client/diagnosis/explain.h. Each function runs and
  * frees the inspection, of which the caller has set the first part, and returns 0 or ADMIN_FAILED. They
  * block. */
 #ifndef OTTLA_SERVICES_HEALTH_WHY_H
 #define OTTLA_SERVICES_HEALTH_WHY_H
 
-#include "client/admin/explain.h"
+#include "client/diagnosis/explain.h"
 #include "services/health/verdict.h"
 
 int why_of_cluster(struct inspection *in, struct explanation *x);

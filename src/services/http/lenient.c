@@ -8,7 +8,7 @@
 #include "base/base64.h"
 #include "base/number.h"
 #include "base/utf8.h"
-#include "client/admin/times.h"
+#include "client/text/times.h"
 
 enum { ESCAPE = sizeof "\\u0000" - 1, RESEMBLANCE_MIN = 3 /* letters */ };
 

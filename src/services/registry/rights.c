@@ -12,7 +12,7 @@
 #include "api/describe_cluster.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/admin/acls.h"
+#include "client/admin/access/acls.h"
 #include "data/subjects/subject.h"
 #include "kafka/wire/kerr.h"
 #include "services/registry/service.h"

@@ -2,7 +2,7 @@
 #include "api/incremental_alter_configs.h"
 #include "api/update_features.h"
 #include "base/io/thread.h"
-#include "client/admin/replay.h"
+#include "client/fetch/replay.h"
 #include "world.h"
 
 enum { TRANSACTION_MS = 60000, RECORDS = 12 };

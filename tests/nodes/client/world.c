@@ -10,8 +10,8 @@
 #include "base/io/sim/sim.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "client/admin/replay.h"
 #include "client/consumer/uplink.h"
+#include "client/fetch/replay.h"
 
 enum { HANG_S = 60, MEMORY_MAX = 64 << 20, VALUE_MAX = 200, LOOK_MS = 200 };
 

@@ -3,7 +3,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "client/admin/groups.h"
+#include "client/admin/groups/groups.h"
 #include "client/consumer/assignor.h"
 #include "client/consumer/member.h"
 #include "kafka/wire/kerr.h"

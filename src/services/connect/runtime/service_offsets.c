@@ -7,7 +7,7 @@
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
 #include "base/number.h"
-#include "client/admin/groups.h"
+#include "client/admin/groups/groups.h"
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 #include "services/connect/runtime/sink_reader.h"

@@ -1,6 +1,6 @@
 #include "services/connect/runtime/sink_gauge.h"
 
-#include "client/admin/groups.h"
+#include "client/admin/groups/groups.h"
 #include "services/connect/runtime/sink_reader.h"
 
 enum { MEASURE_MS = 2000 };

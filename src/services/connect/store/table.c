@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/admin/offsets.h"
-#include "client/admin/replay.h"
+#include "client/fetch/replay.h"
 #include "kafka/wire/kerr.h"
 
 enum {

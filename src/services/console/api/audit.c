@@ -1,5 +1,5 @@
 /* The audit log. Query: q (words, separated by spaces), from and to (times as in base/io/date.h), limit. */
-#include "client/admin/audit.h"
+#include "client/admin/access/audit.h"
 
 #include "services/console/api/period.h"
 #include "services/console/routes.h"

@@ -1,7 +1,7 @@
 /* Which cluster this is, for the console's header, and what has happened in it, for the charts. */
 #include "api/api_versions.h"
-#include "client/admin/events.h"
 #include "client/admin/send.h"
+#include "client/diagnosis/events.h"
 #include "kafka/features/version.h"
 #include "services/alerts/watch.h"
 #include "services/console/routes.h"

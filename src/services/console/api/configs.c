@@ -1,6 +1,6 @@
 /* What the console asks before it changes a configuration through REST v3. */
 #include "client/admin/retention.h"
-#include "client/admin/units.h"
+#include "client/text/units.h"
 #include "kafka/record/own_topics.h"
 #include "services/console/routes.h"
 

@@ -15,7 +15,7 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "client/admin/held_back.h"
+#include "client/diagnosis/held_back.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"

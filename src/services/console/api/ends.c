@@ -4,7 +4,7 @@
 
 #include "api/list_groups.h"
 #include "base/io/clock.h"
-#include "client/admin/groups.h"
+#include "client/admin/groups/groups.h"
 #include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
 

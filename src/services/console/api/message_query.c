@@ -3,7 +3,7 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "client/admin/times.h"
+#include "client/text/times.h"
 #include "services/rest/v3/v3.h"
 
 enum { LIMIT = 50, LIMIT_MAX = 1000000, KEY_MAX = 1 << 20 };

@@ -14,7 +14,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/admin/held_back.h"
+#include "client/diagnosis/held_back.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/api/dead_letter.h"

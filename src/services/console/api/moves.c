@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "client/admin/brokers.h"
-#include "client/admin/moves.h"
+#include "client/admin/moves/moves.h"
 #include "services/console/routes.h"
 
 enum { REPLICAS_MAX = INT16_MAX };

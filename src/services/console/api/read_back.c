@@ -2,8 +2,8 @@
 
 #include "base/io/clock.h"
 #include "client/admin/configs.h"
-#include "client/admin/fetch.h"
 #include "client/admin/sort.h"
+#include "client/fetch/fetch.h"
 #include "kafka/wire/acl.h"
 
 enum { FETCH_BYTES = 1 << 20, WAIT_MS = 200, PATIENCE_MS = 5000 };

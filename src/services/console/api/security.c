@@ -5,8 +5,8 @@
 #include "api/describe_client_quotas.h"
 #include "api/describe_user_scram_credentials.h"
 #include "base/io/socket.h"
-#include "client/admin/acls.h"
-#include "client/admin/users.h"
+#include "client/admin/access/acls.h"
+#include "client/admin/access/users.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/routes.h"
 

@@ -1,7 +1,7 @@
 /* The open transactions, and two ways to abort one: through its coordinator, or, if it hangs, in its
  * partition. Offsets and producer ids are texts, because JavaScript's numbers end at 2^53. */
 #include "base/io/clock.h"
-#include "client/admin/transaction_survey.h"
+#include "client/diagnosis/transaction_survey.h"
 #include "services/console/routes.h"
 
 typedef struct describe_transactions_response_transaction_state transaction;

@@ -15,15 +15,15 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
-#include "client/admin/groups.h"
-#include "client/security.h"
+#include "client/admin/groups/groups.h"
+#include "client/consumer/member.h"
 #include "kafka/config/alerts.h"
 #include "kafka/config/rest.h"
 #include "kafka/security/https.h"
 #include "kafka/security/tls_context.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/v2/login.h"
-#include "client/consumer/member.h"
+#include "client/security.h"
 
 enum { PLACES = 4096, ASK_MS = 10000, FAREWELL_MS = 500, SENTENCE = 2000, ANNOUNCEMENT = 700 };
 enum word { TAG, ID, SCHEME, HOST, PORT, EVERYWHERE, MACHINE, WORDS };

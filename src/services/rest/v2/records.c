@@ -6,7 +6,7 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "client/admin/fetch.h"
+#include "client/fetch/fetch.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/routes.h"
 #include "services/rest/v2/v2.h"

@@ -1,6 +1,6 @@
 /* Consumer groups: who is in them, what they read, and how far behind they are. */
 #include "api/list_groups.h"
-#include "client/admin/groups.h"
+#include "client/admin/groups/groups.h"
 #include "services/rest/routes.h"
 #include "services/rest/v2/peers.h"
 #include "services/rest/v3/v3.h"

@@ -3,7 +3,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/admin/groups.h"
+#include "client/admin/groups/groups.h"
 #include "services/sql/continuous/positions.h"
 #include "services/sql/continuous/rights.h"
 #include "services/sql/tables/bytes.h"

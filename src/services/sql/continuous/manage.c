@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
-#include "client/admin/groups.h"
+#include "client/admin/groups/groups.h"
 #include "client/security.h"
 #include "kafka/config/sql.h"
 #include "services/sql/compiler/node.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
-#include "client/admin/fetch.h"
+#include "client/fetch/fetch.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/tables/members.h"
 

@@ -7,7 +7,7 @@
 #include "api/list_groups.h"
 #include "base/mem.h"
 #include "client/admin/configs.h"
-#include "client/admin/shares.h"
+#include "client/admin/groups/shares.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/tables/bytes.h"
 

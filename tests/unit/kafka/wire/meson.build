@@ -1,1 +1,2 @@
 unit_tests += files('test_wire.c')
+unit_tests += files('test_cause.c')

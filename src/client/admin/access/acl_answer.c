@@ -1,0 +1,92 @@
+/* See acls.h. The decision is that of the brokers' own authorizer, filled with the rules that they list. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/admin/access/acls.h"
+#include "client/admin/configs.h"
+#include "kafka/security/authorizer.h"
+
+/* NULL: it is not set, or hidden. */
+static const char *value_of(struct admin *a, const struct describe_configs_response *r, const char *name,
+                            bool *hides) {
+    for (int32_t i = 0; r->results_n && i < r->results[0].configs_n; i++) {
+        struct kstr value = r->results[0].configs[i].value;
+        if (!kstr_is(r->results[0].configs[i].name, name)) continue;
+        *hides |= value.len < 0;
+        return value.len < 0 ? NULL : admin_cstr(a, value);
+    }
+    return NULL;
+}
+
+int acl_ask_settings(struct admin *a, struct acl_settings *s) {
+    struct describe_configs_response r;
+    const int32_t *ids;
+    int n;
+    char id[16];
+    bool ignored = false;
+    int status = admin_done(a, client_nodes(a->client, &ids, &n));
+    if (status) return status;
+    if (!n) return admin_fail(a, "the cluster names no broker");
+    snprintf(id, sizeof id, "%d", ids[0]);
+    struct kstr name = kstr_of(id);
+    status = config_ask(a, CONFIG_BROKER, &name, 1, false, &r);
+    if (!status && r.results_n && r.results[0].error_code)
+        status = admin_reject(a, "the brokers' configuration", r.results[0].error_code,
+                              r.results[0].error_message);
+    if (status) return status;
+    s->authorizer = value_of(a, &r, "authorizer.class.name", &ignored);
+    s->super_users = value_of(a, &r, ACL_SUPER_USERS, &s->hides);
+    const char *allows = value_of(a, &r, ACL_ALLOW_IF_NO_RULE, &s->hides);
+    s->allow_if_no_rule = authorizer_allows_everyone(allows);
+    return 0;
+}
+
+static struct acl_answer explain(struct admin *a, const struct acl_rule *asked, struct verdict v) {
+    static const char *const by[] = {
+        [VERDICT_SUPER_USER] = "super user", [VERDICT_RULE] = "rule", [VERDICT_DEFAULT] = "default"};
+    char text[ACL_TEXT];
+    struct acl_answer w = {.allowed = v.allowed, .by = by[v.by], .why = ""};
+    if (v.by == VERDICT_SUPER_USER) {
+        w.why = "super.users names this user";
+    } else if (v.by == VERDICT_RULE) {
+        const char *rule = acl_text(&v.rule, text);
+        w.why = arena_printf(&a->arena, "a rule %s it: %s", v.allowed ? "allows" : "denies", rule);
+        if (!v.allowed) w.change = arena_printf(&a->arena, "ottla acl remove --deny %s", rule);
+    } else if (v.allowed) {
+        w.why = "no rule covers this resource, and allow.everyone.if.no.acl.found is true";
+    } else {
+        w.why = v.is_reserved ? "ottla's services rely on it, so a rule must name it: * is not enough"
+                              : "no rule allows it";
+        w.change = arena_printf(&a->arena, "ottla acl add %s", acl_text(asked, text));
+    }
+    return w;
+}
+
+int acl_answer(struct admin *a, const struct acl_settings *s, const struct acl_rule *asked,
+               struct acl_answer *w) {
+    struct acl_rule *rules;
+    int32_t n;
+    if (!s->authorizer || !*s->authorizer) {
+        *w = (struct acl_answer){
+            .allowed = true,
+            .by = "default",
+            .why = "the brokers have no authorizer.class.name, so everybody may do everything"};
+        return 0;
+    }
+    int status = acl_ask(
+        a,
+        &(struct acl_rule){.type = ACL_ANY, .pattern = ACL_ANY, .operation = ACL_ANY, .permission = ACL_ANY},
+        &rules, &n);
+    if (status) return status;
+    struct authorizer *z = authorizer_of(s->super_users, s->allow_if_no_rule, rules, n);
+    const char *name = strchr(asked->principal, ':');
+    struct acl_question q = {
+        .who = {.type = {asked->principal, (int32_t)(name - asked->principal)}, .name = kstr_of(name + 1)},
+        .host = kstr_of(asked->host),
+        .operation = (enum acl_operation)asked->operation,
+        .type = (enum acl_resource)asked->type,
+        .name = kstr_of(asked->resource)};
+    *w = explain(a, asked, authorizer_decide(z, &q));
+    authorizer_unref(z);
+    return 0;
+}

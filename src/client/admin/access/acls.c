@@ -1,0 +1,89 @@
+#include "client/admin/access/acls.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "api/describe_acls.h"
+
+static const char *text_or_null(struct admin *a, struct kstr s) {
+    return s.len < 0 ? NULL : admin_cstr(a, s);
+}
+
+int acl_ask(struct admin *a, const struct acl_rule *filter, struct acl_rule **v, int32_t *n) {
+    struct describe_acls_request q = {.resource_type_filter = filter->type,
+                                      .resource_name_filter = kstr_of(filter->resource),
+                                      .pattern_type_filter = filter->pattern,
+                                      .principal_filter = kstr_of(filter->principal),
+                                      .host_filter = kstr_of(filter->host),
+                                      .operation = filter->operation,
+                                      .permission_type = filter->permission};
+    struct describe_acls_response r = {0};
+    int status = admin_ask(a, API_DESCRIBE_ACLS, &q, &r);
+    if (!status && r.error_code) status = admin_reject(a, "acl", r.error_code, r.error_message);
+    if (status) return status;
+    int32_t all = 0;
+    for (int32_t i = 0; i < r.resources_n; i++) all += r.resources[i].acls_n;
+    *n = 0;
+    *v = arena_calloc(&a->arena, (size_t)all + 1, sizeof **v);
+    if (!*v) return admin_fail(a, "too many rules");
+    for (int32_t i = 0; i < r.resources_n; i++)
+        for (int32_t k = 0; k < r.resources[i].acls_n; k++)
+            (*v)[(*n)++] = (struct acl_rule){.type = r.resources[i].resource_type,
+                                             .resource = text_or_null(a, r.resources[i].resource_name),
+                                             .pattern = r.resources[i].pattern_type,
+                                             .principal = text_or_null(a, r.resources[i].acls[k].principal),
+                                             .host = text_or_null(a, r.resources[i].acls[k].host),
+                                             .operation = r.resources[i].acls[k].operation,
+                                             .permission = r.resources[i].acls[k].permission_type};
+    return 0;
+}
+
+/* ---- words ---- */
+
+const char *acl_principal(struct admin *a, const char *user) {
+    size_t n = strcspn(user, ":=");
+    const char *text = user[n] == ':' ? user : arena_printf(&a->arena, "User:%s", user);
+    return text ? text : user;
+}
+
+const char *acl_word(const char *name, char text[ACL_WORD]) {
+    size_t n = 0;
+    for (; n < ACL_WORD - 1 && name[n]; n++)
+        text[n] = name[n] == '_' ? '-' : (char)tolower((unsigned char)name[n]);
+    text[n] = 0;
+    return text;
+}
+
+static void append(char text[ACL_TEXT], const char *more, size_t len) {
+    size_t n = strlen(text);
+    snprintf(text + n, ACL_TEXT - n, "%.*s", (int)len, more);
+}
+
+/* As a shell takes it: people paste these words, and a name may be anybody's choice. */
+static void add_word(char text[ACL_TEXT], const char *word, const char *end) {
+    bool quoted = *end || strpbrk(word, " \t\n*?[]{}()<>;&|$`!#~\\\"'");
+    append(text, " ", *text != 0);
+    append(text, "'", quoted);
+    for (size_t n; *word; word += n + (word[n] != 0)) {
+        n = strcspn(word, "'");
+        append(text, word, n);
+        if (word[n]) append(text, "'\\''", 4);
+    }
+    append(text, end, strlen(end));
+    append(text, "'", quoted);
+}
+
+const char *acl_text(const struct acl_rule *r, char text[ACL_TEXT]) {
+    char word[ACL_WORD];
+    *text = 0;
+    add_word(text, r->principal + (strncmp(r->principal, "User:", 5) ? 0 : 5), "");
+    add_word(text, acl_word(acl_operation_name(r->operation), word), "");
+    add_word(text, acl_word(acl_resource_name(r->type), word), "");
+    if (r->type != ACL_CLUSTER) add_word(text, r->resource, r->pattern == ACL_PREFIXED ? "*" : "");
+    if (strcmp(r->host, "*") != 0) {
+        add_word(text, "--host", "");
+        add_word(text, r->host, "");
+    }
+    return text;
+}

@@ -1,0 +1,49 @@
+/* The ACLs of a cluster: gets them, writes them as the words of `ottla acl`, and decides as a broker does.
+ * All memory is from the asker's arena. */
+#ifndef OTTLA_CLIENT_ADMIN_ACCESS_ACLS_H
+#define OTTLA_CLIENT_ADMIN_ACCESS_ACLS_H
+
+#include "client/admin/admin.h"
+#include "kafka/wire/acl.h"
+
+/* "DESCRIBE_CONFIGS" → "describe-configs". Returns text. */
+enum { ACL_WORD = 32 };
+const char *acl_word(const char *name, char text[ACL_WORD]);
+/* "alice" → "User:alice"; a text with a type stays. */
+const char *acl_principal(struct admin *a, const char *user);
+
+/* A rule as the words of `ottla acl`: "alice read topic orders-*". Returns text. */
+enum { ACL_TEXT = 1200 };
+const char *acl_text(const struct acl_rule *r, char text[ACL_TEXT]);
+
+/* All rules of the cluster that match the filter (codes ACL_ANY and texts NULL match all). 0 or
+ * ADMIN_FAILED. */
+int acl_ask(struct admin *a, const struct acl_rule *filter, struct acl_rule **v, int32_t *n);
+
+/* ---- may alice read orders? ---- */
+
+#define ACL_SUPER_USERS "super.users"
+#define ACL_ALLOW_IF_NO_RULE "allow.everyone.if.no.acl.found"
+
+/* What the brokers' configuration says. */
+struct acl_settings {
+    const char *authorizer, *super_users; /* NULL: not set, or hidden */
+    bool allow_if_no_rule;
+    bool hides; /* as in Apache Kafka, brokers do not show the authorizer's own settings */
+};
+
+struct acl_answer {
+    bool allowed;
+    const char *by;     /* "super user", "rule" or "default" */
+    const char *why;    /* for people */
+    const char *change; /* the command that would allow it, or NULL */
+};
+
+/* Gets the settings of the first broker; all should have the same. 0 or ADMIN_FAILED. */
+int acl_ask_settings(struct admin *a, struct acl_settings *s);
+/* Decides from the cluster's rules and these settings. asked: one operation on one literal resource, by a
+ * principal with its type. 0 or ADMIN_FAILED. */
+int acl_answer(struct admin *a, const struct acl_settings *s, const struct acl_rule *asked,
+               struct acl_answer *w);
+
+#endif

@@ -1,0 +1,1 @@
+sources += files('acl_answer.c', 'acls.c', 'audit.c', 'users.c')

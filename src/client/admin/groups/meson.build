@@ -1,0 +1,1 @@
+sources += files('groups.c', 'groups_streams.c', 'reset.c', 'shares.c')

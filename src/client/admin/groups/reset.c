@@ -1,0 +1,107 @@
+#include "client/admin/groups/reset.h"
+
+#include "api/offset_commit.h"
+#include "base/err.h"
+#include "kafka/wire/kerr.h"
+
+enum { OFFSET_COMMIT_BY_NAME = 9 };
+
+static int by_time(struct admin *a, const struct group_view *g, struct group_reset *p) {
+    struct offset_at *q = arena_calloc(&a->arena, (size_t)g->partitions_n + 1, sizeof *q);
+    if (!q) return admin_fail(a, "too many partitions");
+    for (int32_t i = 0; i < g->partitions_n; i++)
+        q[i] = (struct offset_at){.topic = g->partitions[i].topic,
+                                  .partition = g->partitions[i].partition,
+                                  .leader = g->partitions[i].leader,
+                                  .timestamp = p->value};
+    int status = offsets_ask(a, q, g->partitions_n, false);
+    for (int32_t i = 0; i < g->partitions_n && !status; i++) {
+        if (q[i].error) /* the end would be wrong: it would skip existing records */
+            return admin_reject(
+                a, arena_printf(&a->arena, "%.*s-%d", q[i].topic.len, q[i].topic.s, q[i].partition),
+                q[i].error, KSTR_NULL);
+        p->to[i] = q[i].offset < 0 ? g->partitions[i].end : q[i].offset;
+    }
+    return status;
+}
+
+int reset_plan(struct admin *a, const struct group_view *g, struct group_reset *p) {
+    p->to = arena_calloc(&a->arena, (size_t)g->partitions_n + 1, sizeof *p->to);
+    if (!p->to) return admin_fail(a, "too many partitions");
+    int status = p->target == RESET_TO_TIME ? by_time(a, g, p) : 0;
+    for (int32_t i = 0; i < g->partitions_n && !status; i++) {
+        const struct group_partition *k = &g->partitions[i];
+        if (k->end < 0 || k->start < 0)
+            return admin_fail(a, "%.*s-%d: its offsets are not known (no leader?)", k->topic.len, k->topic.s,
+                              k->partition);
+        if (p->target == RESET_TO_SHIFT && k->committed < 0)
+            return admin_fail(a, "%.*s-%d: the group has no offset to shift; use --to", k->topic.len,
+                              k->topic.s, k->partition);
+        switch (p->target) {
+        case RESET_TO_EARLIEST: p->to[i] = k->start; break;
+        case RESET_TO_LATEST: p->to[i] = k->end; break;
+        case RESET_TO_OFFSET: p->to[i] = p->value; break;
+        case RESET_TO_SHIFT: p->to[i] = k->committed + p->value; break;
+        case RESET_TO_TIME: break;
+        }
+        if (p->to[i] < k->start) p->to[i] = k->start;
+        if (p->to[i] > k->end) p->to[i] = k->end;
+    }
+    return status;
+}
+
+static int16_t commit_code(const void *response) {
+    const struct offset_commit_response *r = response;
+    return r->topics_n > 0 && r->topics[0].partitions_n > 0 ? r->topics[0].partitions[0].error_code : 0;
+}
+
+static int fill_commit(struct admin *a, const struct group_view *g, const int64_t *offsets,
+                       struct offset_commit_request *q) {
+    offset_commit_request_init(q);
+    q->group_id = g->name;
+    q->topics = arena_calloc(&a->arena, (size_t)g->partitions_n, sizeof *q->topics);
+    struct offset_commit_request_offset_commit_request_partition *to =
+        arena_calloc(&a->arena, (size_t)g->partitions_n, sizeof *to);
+    if (!q->topics || !to) return OE_LIMIT;
+    struct offset_commit_request_offset_commit_request_topic *t = NULL;
+    for (int32_t i = 0; i < g->partitions_n; i++, to++) {
+        if (!t || !kstr_equal(t->name, g->partitions[i].topic)) {
+            t = &q->topics[q->topics_n++];
+            *t = (struct offset_commit_request_offset_commit_request_topic){.name = g->partitions[i].topic,
+                                                                            .partitions = to};
+        }
+        offset_commit_request_offset_commit_request_partition_init(to);
+        to->partition_index = g->partitions[i].partition;
+        to->committed_offset = offsets[i];
+        t->partitions_n++;
+    }
+    return 0;
+}
+
+int group_commit(struct admin *a, const struct group_view *g, const int64_t *to, int16_t *code) {
+    struct offset_commit_request q;
+    struct offset_commit_response r;
+    *code = 0;
+    if (fill_commit(a, g, to, &q)) return admin_fail(a, "too many partitions");
+    int status = admin_call(a, &(struct client_call){.key = API_OFFSET_COMMIT,
+                                                     .at_most = OFFSET_COMMIT_BY_NAME,
+                                                     .target = CLIENT_GROUP,
+                                                     .name = g->name.s,
+                                                     .request = &q,
+                                                     .response = &r,
+                                                     .arena = &a->arena,
+                                                     .error = commit_code});
+    for (int32_t t = 0; !status && t < r.topics_n; t++)
+        for (int32_t i = 0; i < r.topics[t].partitions_n; i++)
+            if (!*code) *code = r.topics[t].partitions[i].error_code;
+    return status;
+}
+
+int reset_execute(struct admin *a, const struct group_view *g, const struct group_reset *p) {
+    int16_t code;
+    int status = group_commit(a, g, p->to, &code);
+    if (status || !code) return status;
+    if (code == KERR_UNKNOWN_MEMBER_ID || code == KERR_STALE_MEMBER_EPOCH)
+        return admin_fail(a, "%s has members; stop them first", g->name.s);
+    return admin_reject(a, g->name.s, code, KSTR_NULL);
+}

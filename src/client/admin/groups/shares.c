@@ -1,0 +1,96 @@
+#include "client/admin/groups/shares.h"
+
+#include "base/err.h"
+#include "client/admin/send.h"
+#include "kafka/wire/kerr.h"
+
+/* Shorter names for generated types. */
+#define ASKED_GROUP struct describe_share_group_offsets_request_describe_share_group_offsets_request_group
+#define ALTER_TOPIC struct alter_share_group_offsets_request_alter_share_group_offsets_request_topic
+#define ALTER_PARTITION struct alter_share_group_offsets_request_alter_share_group_offsets_request_partition
+#define DESCRIBED_TOPIC                                                                                      \
+    struct describe_share_group_offsets_response_describe_share_group_offsets_response_topic
+
+int share_ask_offsets(struct admin *a, const char *group, struct describe_share_group_offsets_response *r) {
+    struct describe_share_group_offsets_request q;
+    ASKED_GROUP one = {.group_id = kstr_of(group), .topics_n = -1};
+    describe_share_group_offsets_request_init(&q);
+    q.groups = &one;
+    q.groups_n = 1;
+    return admin_send_coordinator(a, group, API_DESCRIBE_SHARE_GROUP_OFFSETS, &q, r);
+}
+
+int share_ask_starts(struct admin *a, struct group_view *g) {
+    struct describe_share_group_offsets_response r;
+    int status = admin_done(a, share_ask_offsets(a, g->name.s, &r));
+    if (status) return status;
+    if (r.groups_n != 1) return admin_fail(a, "%s: the broker's answer does not name the group", g->name.s);
+    if (r.groups->error_code)
+        return admin_reject(a, g->name.s, r.groups->error_code, r.groups->error_message);
+    for (int32_t t = 0; t < r.groups->topics_n; t++) {
+        const DESCRIBED_TOPIC *topic = &r.groups->topics[t];
+        for (int32_t i = 0; i < topic->partitions_n; i++) {
+            struct group_partition *p =
+                group_partition(a, g, topic->topic_name, topic->partitions[i].partition_index);
+            if (!p) return admin_fail(a, "%s: the group is too large", g->name.s);
+            if (topic->partitions[i].error_code) continue;
+            p->committed = topic->partitions[i].start_offset;
+            p->unacknowledged = topic->partitions[i].lag;
+        }
+    }
+    return 0;
+}
+
+static int fill_alter(struct admin *a, const char *name, const struct offset_at *v, int n,
+                      struct alter_share_group_offsets_request *q) {
+    alter_share_group_offsets_request_init(q);
+    q->group_id = kstr_of(name);
+    q->topics = arena_calloc(&a->arena, (size_t)n + 1, sizeof *q->topics);
+    ALTER_PARTITION *to = arena_calloc(&a->arena, (size_t)n + 1, sizeof *to);
+    if (!q->topics || !to) return OE_LIMIT;
+    ALTER_TOPIC *t = NULL;
+    for (int i = 0; i < n; i++, to++) {
+        if (!t || !kstr_equal(t->topic_name, v[i].topic)) {
+            t = &q->topics[q->topics_n++];
+            *t = (ALTER_TOPIC){.topic_name = v[i].topic, .partitions = to};
+        }
+        to->partition_index = v[i].partition;
+        to->start_offset = v[i].offset;
+        t->partitions_n++;
+    }
+    return 0;
+}
+
+int share_alter_offsets(struct admin *a, const char *group, const struct offset_at *v, int n,
+                        struct alter_share_group_offsets_response *r) {
+    struct alter_share_group_offsets_request q;
+    int err = fill_alter(a, group, v, n, &q);
+    if (err) return err;
+    return admin_send_coordinator(a, group, API_ALTER_SHARE_GROUP_OFFSETS, &q, r);
+}
+
+int share_set_starts(struct admin *a, const char *name, const struct offset_at *v, int n) {
+    struct alter_share_group_offsets_response r;
+    int status = admin_done(a, share_alter_offsets(a, name, v, n, &r));
+    if (status) return status;
+    if (r.error_code == KERR_NON_EMPTY_GROUP) return admin_fail(a, "%s has members; stop them first", name);
+    if (r.error_code) return admin_reject(a, name, r.error_code, r.error_message);
+    for (int32_t t = 0; t < r.responses_n; t++)
+        for (int32_t i = 0; i < r.responses[t].partitions_n; i++)
+            if (r.responses[t].partitions[i].error_code)
+                return admin_reject(a, admin_cstr(a, r.responses[t].topic_name),
+                                    r.responses[t].partitions[i].error_code,
+                                    r.responses[t].partitions[i].error_message);
+    return 0;
+}
+
+int share_forget_offsets(struct admin *a, const char *group, const struct kstr *topics, int32_t n,
+                         struct delete_share_group_offsets_response *r) {
+    struct delete_share_group_offsets_request q;
+    delete_share_group_offsets_request_init(&q);
+    q.group_id = kstr_of(group);
+    q.topics = arena_calloc(&a->arena, (size_t)n + 1, sizeof *q.topics);
+    if (!q.topics) return OE_LIMIT;
+    for (; q.topics_n < n; q.topics_n++) q.topics[q.topics_n].topic_name = topics[q.topics_n];
+    return admin_send_coordinator(a, group, API_DELETE_SHARE_GROUP_OFFSETS, &q, r);
+}

@@ -1,0 +1,1 @@
+sources += files('moves.c', 'moves_begin.c', 'moves_plan.c', 'moves_progress.c', 'spread.c')

@@ -1,0 +1,44 @@
+/* How far a group is behind, in records and in time, and why (kafka/wire/cause.h). All memory is from the
+ * asker's arena. */
+#ifndef OTTLA_CLIENT_DIAGNOSIS_LAG_H
+#define OTTLA_CLIENT_DIAGNOSIS_LAG_H
+
+#include "client/admin/groups/groups.h"
+#include "kafka/wire/cause.h"
+
+struct held_back;
+
+struct group_lag {
+    struct group_view view; /* with its offsets and the ends of its partitions */
+    struct group_facts facts;
+    struct partition_facts *partitions; /* in the order of the view's */
+    struct lag_verdict verdict;         /* the result; its `worst` is an index into these */
+    /* NULL: the coordinator does not tell when offsets moved, as Apache Kafka does not. */
+    const struct describe_causes_response_progress *progress;
+    const struct held_back *held_back; /* lag_ask_transaction's; may be NULL */
+};
+
+/* Asks the coordinator and the leaders: a few requests to each. It needs the right to describe the group and
+ * its topics. From Apache Kafka it learns the age of a record only by fetching it, which it does for the 32
+ * partitions that are furthest behind, if it may read them. *missing: there is no such group, which is no
+ * error here. 0 or ADMIN_FAILED. */
+int lag_ask(struct admin *a, const char *group, struct group_lag *lag, bool *missing);
+/* If the group waits for an open transaction, asks which one that is, so that the words can name it. */
+void lag_ask_transaction(struct admin *a, struct group_lag *lag);
+/* For a coordinator that does not tell when offsets moved: judges again, knowing the same group as it was
+ * `ms` earlier. An offset that has stayed since then counts as stuck. */
+void lag_compare(struct group_lag *lag, const struct group_lag *earlier, int64_t ms);
+
+/* The records that wait; -1: not known, or not of all partitions. */
+int64_t lag_records(const struct group_lag *lag);
+
+/* The verdict as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
+const char *lag_sentence(struct admin *a, const struct group_lag *lag);
+const char *lag_mend(struct admin *a, const struct group_lag *lag);
+/* The sentence for a group that churns (group_churns), whatever its verdict. */
+const char *lag_churn_sentence(struct admin *a, const struct group_lag *lag);
+
+/* lag_sentence has these words if the group waits behind an open transaction. */
+#define LAG_IN_TRANSACTION "a transaction is still open there"
+
+#endif

@@ -1,0 +1,224 @@
+/* A group's verdict in words: what is so, and what to do. */
+#include "api/describe_causes.h"
+#include "client/diagnosis/held_back.h"
+#include "client/diagnosis/lag.h"
+#include "client/text/words.h"
+
+#define QUERY_GROUPS "ottla-sql-" /* the prefix of their names */
+
+enum { DAY_MS = 24 * 60 * 60 * 1000 };
+
+static const char *or_nothing(const char *text) { return text ? text : ""; }
+
+/* "orders:3" */
+static const char *place(struct admin *a, const struct group_lag *l) {
+    const struct group_partition *p = &l->view.partitions[l->verdict.worst];
+    return or_nothing(arena_printf(&a->arena, "%s:%d", admin_cstr(a, p->topic), p->partition));
+}
+
+/* ", read by billing-1 at 10.0.0.7", or nothing */
+static const char *reader(struct admin *a, const struct group_lag *l) {
+    int32_t member = l->view.partitions[l->verdict.worst].member;
+    if (member < 0) return "";
+    const struct group_member *m = &l->view.members[member];
+    return or_nothing(arena_printf(&a->arena, ", read by %s", format_client(&a->arena, m->client, m->host)));
+}
+
+/* ---- what is so ---- */
+
+const char *lag_churn_sentence(struct admin *a, const struct group_lag *l) {
+    char time[DURATION_TEXT];
+    return or_nothing(arena_printf(&a->arena, "it has rebalanced %s%d times in %s",
+                                   l->facts.recent_rebalances >= REBALANCES_COUNTED ? "at least " : "",
+                                   l->facts.recent_rebalances,
+                                   format_duration(time, RECENT_PATIENCES * l->facts.patience_ms)));
+}
+
+static const char *rebalancing(struct admin *a, const struct group_lag *l) {
+    if (group_churns(&l->facts)) return lag_churn_sentence(a, l);
+    if (!l->facts.rebalancing) return "it rebalances again and again, and reads little in between";
+    if (kstr_is(l->view.state, "NotReady"))
+        return "its topology is not ready: a topic is missing, or has the wrong number of partitions";
+    if (!l->progress || l->progress->awaited_n < 1) return "it is rebalancing";
+    const struct describe_causes_response_member *m = l->progress->awaited;
+    return arena_printf(&a->arena, "it is rebalancing, and waits for %s%s",
+                        format_client(&a->arena, m->client, m->host),
+                        l->progress->awaited_n > 1 ? " and others" : "");
+}
+
+/* "; a transaction is still open there: …", or nothing */
+static const char *transaction(struct admin *a, const struct group_lag *l) {
+    if (l->verdict.worst < 0 || !l->partitions[l->verdict.worst].in_transaction) return "";
+    if (!l->held_back) return "; " LAG_IN_TRANSACTION;
+    return or_nothing(
+        arena_printf(&a->arena, "; " LAG_IN_TRANSACTION ": %s", held_back_sentence(a, l->held_back)));
+}
+
+/* "; in all, 3 partitions have stalled", or nothing */
+static const char *others_stalled(struct admin *a, const struct group_lag *l) {
+    if (l->verdict.stalled < 2) return "";
+    return or_nothing(arena_printf(&a->arena, "; in all, %d partitions have stalled", l->verdict.stalled));
+}
+
+static const char *stuck(struct admin *a, const struct group_lag *l) {
+    char time[DURATION_TEXT];
+    return arena_printf(&a->arena, "its offset has stayed at %lld of %s for %s%s%s%s",
+                        (long long)l->view.partitions[l->verdict.worst].committed, place(a, l),
+                        format_duration(time, l->partitions[l->verdict.worst].still_ms), reader(a, l),
+                        transaction(a, l), others_stalled(a, l));
+}
+
+static const char *crashing(struct admin *a, const struct group_lag *l) {
+    char time[DURATION_TEXT];
+    return arena_printf(
+        &a->arena, "its consumers keep restarting, and none has got past offset %lld of %s for %s%s",
+        (long long)l->view.partitions[l->verdict.worst].committed, place(a, l),
+        format_duration(time, l->partitions[l->verdict.worst].still_ms), others_stalled(a, l));
+}
+
+static const char *gone(struct admin *a, const struct group_lag *l) {
+    char time[DURATION_TEXT];
+    if (l->facts.left_ms < 0) return "records are waiting, and it has no members";
+    return arena_printf(&a->arena, "records are waiting, and it has no members: the last one %s %s ago",
+                        l->facts.timed_out ? "timed out" : "left", format_duration(time, l->facts.left_ms));
+}
+
+static const char *lost(struct admin *a, const struct group_lag *l) {
+    const struct partition_facts *worst = &l->partitions[l->verdict.worst];
+    return arena_printf(&a->arena, "%lld records of %s%s were deleted before it read them%s",
+                        (long long)l->verdict.lost, place(a, l),
+                        lag_lost(&l->facts, worst) < l->verdict.lost ? " and other partitions" : "",
+                        lag_lost_ahead(&l->facts, worst) ? "" : ", and it has gone on without them");
+}
+
+static const char *keeps_up(struct admin *a, const struct group_lag *l) {
+    if (lag_records(l) < 0) return "its lag is not known";
+    if (l->held_back)
+        return arena_printf(&a->arena, "it keeps up, but %s", held_back_sentence(a, l->held_back));
+    return l->facts.members || l->verdict.worst >= 0 ? "it keeps up"
+                                                     : "it has no members, and nothing to read";
+}
+
+const char *lag_sentence(struct admin *a, const struct group_lag *l) {
+    const char *text = NULL;
+    switch (l->verdict.cause) {
+    case LAG_CAUSES:
+    case CAUSE_NONE: text = keeps_up(a, l); break;
+    case CAUSE_UNSUBSCRIBED:
+        text = arena_printf(&a->arena, "it keeps up, but has offsets of %s, which its members do not read",
+                            admin_cstr(a, l->view.partitions[l->verdict.worst].topic));
+        break;
+    case CAUSE_UNKNOWN:
+        text = arena_printf(&a->arena, "its lag is not known: %s has no leader that answers", place(a, l));
+        break;
+    case CAUSE_BEHIND:
+        text = arena_printf(&a->arena, "it is slow or stuck, most of all in %s%s%s", place(a, l),
+                            reader(a, l), transaction(a, l));
+        break;
+    case CAUSE_SLOW:
+        text = arena_printf(&a->arena, "it makes progress, but is behind, most of all in %s%s%s", place(a, l),
+                            reader(a, l), transaction(a, l));
+        break;
+    case CAUSE_NEVER_COMMITTED:
+        return "it has members, but has never committed an offset, so its position is not known";
+    case CAUSE_GONE: text = gone(a, l); break;
+    case CAUSE_STUCK: text = stuck(a, l); break;
+    case CAUSE_REBALANCING: text = rebalancing(a, l); break;
+    case CAUSE_CRASHING: text = crashing(a, l); break;
+    case CAUSE_LOST: text = lost(a, l); break;
+    }
+    return or_nothing(text);
+}
+
+/* ---- what to do ---- */
+
+/* A broker sees commits, not why they stop: the consumer may wait for a database, or fail on a later record
+ * of the same poll. So only its log can justify a skip, and with several suspects none is offered. */
+static const char *unstick(struct admin *a, const struct group_lag *l, const char *group) {
+    const struct group_partition *p = &l->view.partitions[l->verdict.worst];
+    const char *topic = format_shell_word(&a->arena, p->topic);
+    if (l->held_back) return held_back_mend(a, l->held_back);
+    if (l->partitions[l->verdict.worst].in_transaction)
+        return arena_printf(&a->arena,
+                            "consumers with read_committed wait until it ends; `ottla why topic %s` names it",
+                            topic);
+
+    const char *look = arena_printf(&a->arena,
+                                    "look at the consumer's log, and at the record: `ottla consume %s "
+                                    "--partition %d --from %lld --count 1`",
+                                    topic, p->partition, (long long)p->committed);
+    if (!look) return NULL;
+    if (l->verdict.stalled > 1)
+        return arena_printf(&a->arena, "%s; the cause may just as well be in another stalled partition",
+                            look);
+
+    return arena_printf(&a->arena,
+                        "%s; only if the log shows that it fails on this very record, and you can do without "
+                        "it, stop the members and run "
+                        "`ottla group reset %s --topic %s --to %lld --execute`",
+                        look, group, format_shell_word(&a->arena, kstr_of(place(a, l))),
+                        (long long)p->committed + 1);
+}
+
+/* A shift by 0 moves only the offsets that point to deleted records. */
+static const char *accept_loss(struct admin *a, const struct group_lag *l, const char *group) {
+    static const char prevent[] =
+        "have them produced again if they are needed, and raise the topic's retention.ms or retention.bytes";
+    if (!lag_lost_ahead(&l->facts, &l->partitions[l->verdict.worst])) return prevent;
+    return arena_printf(&a->arena,
+                        "%s; to go on with the oldest record that is left, %srun `ottla group reset %s "
+                        "--all-topics --shift 0 --execute`",
+                        prevent, l->facts.members ? "stop the members and " : "", group);
+}
+
+static const char *restart(struct admin *a, const struct group_lag *l, const char *group) {
+    const struct group_facts *g = &l->facts;
+    if (!strncmp(admin_cstr(a, l->view.name), QUERY_GROUPS, strlen(QUERY_GROUPS)))
+        return "it belongs to a continuous query: `ottla sql 'SELECT name, state, error FROM ottla.queries'`";
+
+    /* Deleting a group loses its position, so that is not offered for one that has just been at work. */
+    bool has_restarted = g->recent_rebalances > 2; /* more than one to join, and one to leave */
+    bool was_at_work = g->left_ms >= 0 && g->left_ms < DAY_MS && g->awake_ms - g->left_ms > CAUSE_PATIENCE_MS;
+    if (g->timed_out || has_restarted || was_at_work)
+        return "check its consumers' logs for why they exited or stopped polling, and start them again";
+    return arena_printf(&a->arena, "start its consumers; if it is no longer needed: `ottla group delete %s`",
+                        group);
+}
+
+const char *lag_mend(struct admin *a, const struct group_lag *l) {
+    const char *group = format_shell_word(&a->arena, l->view.name), *text = NULL;
+    switch (l->verdict.cause) {
+    case LAG_CAUSES:
+    case CAUSE_NONE: break;
+    case CAUSE_UNSUBSCRIBED:
+        text = arena_printf(&a->arena, "if it no longer needs them: `ottla %s delete %s --topic %s`",
+                            kstr_is(l->view.type, "share") ? "share" : "group", group,
+                            format_shell_word(&a->arena, l->view.partitions[l->verdict.worst].topic));
+        break;
+    case CAUSE_UNKNOWN: return "`ottla cluster health` says what is wrong";
+    case CAUSE_BEHIND:
+        text = arena_printf(&a->arena, "to see whether its offsets move: `ottla why group %s --watch 30`",
+                            group);
+        break;
+    case CAUSE_SLOW:
+        return l->facts.members && l->facts.members < l->view.partitions_n
+                   ? "if the lag does not shrink, add consumers, or make them faster"
+                   : "if the lag does not shrink, make the consumers faster, or add partitions and consumers";
+    case CAUSE_NEVER_COMMITTED:
+        return "unless it keeps its offsets elsewhere, set enable.auto.commit=true, or commit in the "
+               "application";
+    case CAUSE_GONE: text = restart(a, l, group); break;
+    case CAUSE_STUCK:
+    case CAUSE_CRASHING: text = unstick(a, l, group); break;
+    case CAUSE_LOST: text = accept_loss(a, l, group); break;
+    case CAUSE_REBALANCING:
+        if (l->verdict.unreachable)
+            return "a broker does not answer, which can hold up a rebalance; see `ottla cluster health`";
+        text = arena_printf(
+            &a->arena,
+            "`ottla why group %s` lists who came and left; a member must poll within max.poll.interval.ms",
+            group);
+        break;
+    }
+    return or_nothing(text);
+}

@@ -1,0 +1,189 @@
+/* Records of aborted transactions are left out as a consumer does it: the answer lists the transactions that
+ * were aborted, each with its producer and first offset; from there to the producer's next abort marker its
+ * batches do not count. */
+#include "client/fetch/fetch.h"
+
+#include "api/fetch.h"
+#include "client/admin/damage.h"
+#include "client/admin/offsets.h"
+#include "client/admin/sort.h"
+#include "kafka/record/hole.h"
+#include "kafka/wire/kerr.h"
+
+enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20, PATIENCE_MS = 2000 };
+
+typedef struct fetch_response_aborted_transaction aborted;
+
+/* Does the batch belong to an aborted transaction? Called for each batch in order; first_offset -1: this
+ * one's marker has been passed. */
+static bool is_aborted(aborted *v, int32_t n, const uint8_t *batch) {
+    if (batch_magic(batch) < 2 || !batch_is_transactional(batch)) return false;
+    for (int32_t i = 0; i < n && v[i].first_offset <= batch_last_offset(batch); i++) {
+        if (v[i].first_offset < 0 || v[i].producer_id != batch_producer_id(batch)) continue;
+        if (batch_is_control(batch)) v[i].first_offset = -1;
+        return true;
+    }
+    return false;
+}
+
+static bool read_batch(struct admin_fetch *f, struct codec *c, const uint8_t *batch, size_t n) {
+    struct record_iter it;
+    struct record r;
+    int more = record_iter_start(&it, c, batch, n, PLAIN_MAX);
+    if (!more)
+        while ((more = record_iter_next(&it, &r)) == 1)
+            if (r.offset >= f->from && r.offset < f->to) f->each(f->ctx, &r);
+    record_iter_end(&it);
+    return more >= 0;
+}
+
+static void note_damage(struct admin_fetch *f, int64_t offset) {
+    f->unreadable = true;
+    f->damaged_offset = offset;
+}
+
+/* The CRC does not cover the base offset. One that is wrong shows if it lies before the end of the batch
+ * before it, or beyond what a consumer may read. */
+static bool has_plausible_offset(const uint8_t *batch, int64_t least, int64_t high_watermark) {
+    int64_t base = batch_base_offset(batch);
+    return base >= least && (base < high_watermark || high_watermark <= 0);
+}
+
+/* Any field of a damaged batch may be wrong. A step that is too short only fetches the batch again, while one
+ * that is too long would pass over intact records. So the smaller of its two counts is taken. */
+static void step_over(struct admin_fetch *f, const uint8_t *batch, int64_t base) {
+    int64_t count = 1;
+    if (batch_magic(batch) >= 2) {
+        int64_t span = (int64_t)batch_last_offset_delta(batch) + 1;
+        count = span < batch_count(batch) ? span : batch_count(batch);
+    }
+
+    note_damage(f, base);
+    if (base > f->next) f->next = base;
+    int64_t left = count - (f->next - base);
+    if (left < 1) left = 1;
+    if (f->next <= INT64_MAX - left) f->next += left;
+}
+
+void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partition_data *p) {
+    struct codec *c = p->records.len > 0 ? codec_create() : NULL;
+    int32_t aborted_n = p->aborted_transactions_n > 0 ? p->aborted_transactions_n : 0;
+    sort_by(p->aborted_transactions, aborted_n, first_offset);
+    f->next = f->from;
+    f->unreadable = f->withheld = false;
+
+    for (int64_t at = 0, n; at < p->records.len && f->next < f->to && !f->unreadable; at += n) {
+        const uint8_t *batch = p->records.p + at;
+        n = batch_peek(batch, (size_t)(p->records.len - at));
+        if (n < 0) note_damage(f, f->next);
+        if (n <= 0 || n > p->records.len - at) break; /* or the answer ends within a batch */
+
+        bool is_placed = has_plausible_offset(batch, at ? f->next : 0, p->high_watermark);
+        if (!is_placed || batch_check(batch, (size_t)n)) {
+            step_over(f, batch, is_placed ? batch_base_offset(batch) : f->next);
+            break;
+        }
+
+        bool is_control = batch_magic(batch) >= 2 && batch_is_control(batch);
+        if (f->each_batch) f->each_batch(f->ctx, batch);
+        if (!is_aborted(p->aborted_transactions, aborted_n, batch) && !is_control &&
+            !read_batch(f, c, batch, (size_t)n))
+            note_damage(f, batch_base_offset(batch));
+        if (batch_is_hole(batch) && !f->passes_holes && batch_base_offset(batch) < f->to)
+            note_damage(f, batch_base_offset(batch));
+        f->next = batch_last_offset(batch) + 1;
+    }
+    if (c) codec_destroy(c);
+}
+
+static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
+    struct fetch_request_fetch_partition partition;
+    struct fetch_request_fetch_topic topic;
+    struct fetch_request request;
+    struct fetch_response r;
+    struct arena memory;
+    fetch_request_init(&request);
+    fetch_request_fetch_topic_init(&topic);
+    fetch_request_fetch_partition_init(&partition);
+    partition.partition = f->partition;
+    partition.fetch_offset = f->from;
+    partition.partition_max_bytes = request.max_bytes = f->bytes;
+    bool is_pinned = !uuid_is_zero(&f->topic_id);
+    if (is_pinned) partition.current_leader_epoch = f->leader_epoch;
+    topic.topic_id = f->topic_id;
+    topic.topic = f->topic;
+    topic.partitions = &partition;
+    request.topics = &topic;
+    topic.partitions_n = request.topics_n = 1;
+    request.min_bytes = 1;
+    request.max_wait_ms = wait_ms;
+    request.isolation_level = 1;
+    f->next = f->from;
+    arena_init(&memory, MEMORY_MAX);
+    int err = client_do(a->client, &(struct client_call){.key = API_FETCH,
+                                                         .at_most = is_pinned ? 0 : BY_NAME,
+                                                         .target = CLIENT_NODE,
+                                                         .node = f->leader,
+                                                         .request = &request,
+                                                         .response = &r,
+                                                         .arena = &memory});
+    const struct fetch_response_partition_data *p =
+        !err && r.responses_n == 1 && r.responses[0].partitions_n == 1 ? &r.responses[0].partitions[0] : NULL;
+    int16_t code = err            ? KERR_NETWORK_EXCEPTION
+                   : r.error_code ? r.error_code
+                   : p            ? p->error_code
+                                  : KERR_UNKNOWN_SERVER_ERROR;
+    f->throttled = !err && r.throttle_time_ms > 0;
+    if (!code) {
+        f->received = p->records.len > 0 ? p->records.len : 0;
+        f->log_start = p->log_start_offset;
+        f->last_stable = p->last_stable_offset;
+        admin_fetch_read(f, p);
+        /* The first batch of an answer is whole, however large it is (KIP-74), unless its length is wrong. */
+        if (f->received && f->next == f->from && f->from < f->to &&
+            batch_peek(p->records.p, (size_t)f->received) > f->received)
+            note_damage(f, f->from);
+    }
+    arena_free(&memory);
+    return code;
+}
+
+/* Has the answer no records, although the partition has some there? */
+static bool is_empty_too_early(const struct admin_fetch *f) {
+    return !f->received && !f->throttled && f->from < f->to && f->from < f->last_stable;
+}
+
+/* 0, or a retriable error. A broker that knows no remote storage refuses the question, or takes it for one
+ * about a time and names its first record. */
+static int16_t ask_whether_remote(const struct admin *a, const struct admin_fetch *f, bool *is_remote) {
+    struct admin brief = *a;
+    struct offset_at local = {f->topic, f->partition, f->leader, OFFSET_EARLIEST_LOCAL};
+    arena_init(&brief.arena, MEMORY_MAX);
+    int failed = offsets_try(&brief, &local, 1);
+    arena_free(&brief.arena);
+    if (failed) return KERR_NETWORK_EXCEPTION;
+
+    *is_remote = !local.error && f->from < local.offset;
+    return local.error && client_retriable(local.error) ? local.error : 0;
+}
+
+/* An answer with neither records nor an error must not pass for the end of the log. It has three causes:
+ *   - remote storage is slower than the fetch's wait, or its quota is used up;
+ *   - ottla lets a consumer wait at a damaged batch;
+ *   - on Apache Kafka's own disk, compaction has left no later batch. Only then the log does end there. */
+int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
+    int16_t code = fetch_once(a, f, f->wait_ms);
+    if (code || !is_empty_too_early(f)) return code;
+
+    bool is_remote;
+    if ((code = ask_whether_remote(a, f, &is_remote))) return code;
+    if (!is_remote && !damage_is_withheld(a, f->leader)) return 0;
+
+    code = fetch_once(a, f, a->timeout_ms / 2 < PATIENCE_MS ? a->timeout_ms / 2 : PATIENCE_MS);
+    if (code || !is_empty_too_early(f)) return code;
+    if (is_remote) return KERR_REQUEST_TIMED_OUT;
+
+    note_damage(f, f->from);
+    f->withheld = true;
+    return 0;
+}

@@ -1,0 +1,51 @@
+/* Reads records of a partition, as a consumer with read_committed does. */
+#ifndef OTTLA_CLIENT_FETCH_FETCH_H
+#define OTTLA_CLIENT_FETCH_FETCH_H
+
+#include "client/admin/admin.h"
+#include "kafka/record/record.h"
+
+struct admin_fetch {
+    struct kstr topic;
+    int32_t partition, leader;
+    int64_t from, to; /* offsets; to is not read any more */
+    int32_t bytes;    /* about as many */
+    int wait_ms;      /* for the first record */
+    /* Gets each record that is there, in order; without those of aborted transactions. */
+    void (*each)(void *ctx, const struct record *r);
+    void *ctx;
+    /* May be NULL. Gets each batch before its records, also markers and aborted ones, but no damaged
+     * one. */
+    void (*each_batch)(void *ctx, const uint8_t *batch);
+    /* Unless the id is zero, a broker refuses if it has another topic of that name, or another epoch. */
+    struct uuid topic_id;
+    int32_t leader_epoch;
+    /* In silence, as consumers do. Otherwise lost records (kafka/record/hole.h) count as damage. */
+    bool passes_holes;
+    /* the result */
+    int64_t next;     /* where to go on */
+    int32_t received; /* bytes */
+    /* Reading has stopped at a damaged batch. `next` lies behind its beginning, unless not even its size can
+     * be read. */
+    bool unreadable;
+    int64_t damaged_offset; /* where that batch begins, or as near before it as is known */
+    /* Of unreadable: the node sends nothing there until it has repaired the batch, and `next` is `from`. */
+    bool withheld;
+    bool throttled; /* by a quota: an answer without records does not mean that there are none */
+    int64_t log_start, last_stable; /* offsets of the partition */
+};
+
+/* One Fetch, or two if the records wait for a repair or for remote storage. 0, or Kafka's error code; a node
+ * that does not answer is KERR_NETWORK_EXCEPTION, and remote storage that has not is
+ * KERR_REQUEST_TIMED_OUT. */
+int16_t admin_fetch(struct admin *a, struct admin_fetch *f);
+/* For callers that fetch by themselves: reads a partition's answer, and sets `next` and the damage. `each`
+ * may lower `to`; `next` may then lie beyond it. */
+struct fetch_response_partition_data;
+void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partition_data *p);
+
+/* The sentence for a damaged batch; its arguments are the topic (a string), the partition (int) and the
+ * offset (long long). */
+#define ADMIN_DAMAGED "topic '%s', partition %d: the batch at offset %lld is damaged"
+
+#endif

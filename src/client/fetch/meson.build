@@ -1,0 +1,1 @@
+sources += files('fetch.c', 'replay.c')

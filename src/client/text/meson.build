@@ -1,0 +1,1 @@
+sources += files('times.c', 'units.c', 'words.c')
