@@ -1,7 +1,7 @@
 subdir('cluster')
 subdir('coordinator')
 subdir('quota')
+subdir('remote_segments')
 subdir('replica')
 subdir('server')
 subdir('storage')
-subdir('tier')

@@ -40,7 +40,7 @@ LAYERS = {
                  ["services/console"], ["services"]],
     "node": [
         ["node/storage", "node/quota", "node/cluster/image", "node/cluster/raft"],
-        ["node/tier"],
+        ["node/remote_segments"],
         ["node/cluster/log", "node/cluster/controller", "node/replica"],
         ["node/coordinator/group", "node/coordinator/share", "node/coordinator/txn"],
         ["node/coordinator/runtime"],

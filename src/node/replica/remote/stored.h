@@ -1,10 +1,10 @@
 /* Private to the remote reader: which remote segment has an offset of a replica's log. It puts the log's
- * lineage to node/tier/segments.h. With the log's lock held, and the log open. */
+ * lineage to node/remote_segments/segments.h. With the log's lock held, and the log open. */
 #ifndef OTTLA_NODE_REPLICA_REMOTE_STORED_H
 #define OTTLA_NODE_REPLICA_REMOTE_STORED_H
 
+#include "node/remote_segments/segments.h"
 #include "node/replica/remote/chunk.h"
-#include "node/tier/segments.h"
 
 struct replica;
 

@@ -20,9 +20,9 @@
 #include "base/random.h"
 #include "kafka/config/remote.h"
 #include "node/quota/pace.h"
+#include "node/remote_segments/segments.h"
 #include "node/server/tiering/report.h"
 #include "node/server/tiering/tiering.h"
-#include "node/tier/segments.h"
 
 struct peer_call;
 struct replica;

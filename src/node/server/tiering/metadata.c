@@ -1,5 +1,6 @@
 /* Reads and writes __remote_log_metadata. A *shard* is one of its partitions. A node reads those that have
- * its tiered replicas, and those that it leads, from their beginning into the cache (node/tier/segments.h).
+ * its tiered replicas, and those that it leads, from their beginning into the cache
+ * (node/remote_segments/segments.h).
  *
  * No thread follows the topic: a job that needs a shard up to date reads it to its end, and jobs that come
  * meanwhile share that read. The cache changes only in this way, also for the node's own records, so it has

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "node/tier/segments.h"
+#include "node/remote_segments/segments.h"
 
 #define EPOCHS(...)                                                                                          \
     (struct remote_epoch[]){__VA_ARGS__},                                                                    \

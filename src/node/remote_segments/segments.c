@@ -6,7 +6,7 @@
  *   copy started   | copy finished, delete started | pass it by
  *   copy finished  | delete started                | find it
  *   delete started | delete finished               | pass it by */
-#include "node/tier/segments.h"
+#include "node/remote_segments/segments.h"
 
 #include <stdio.h>
 

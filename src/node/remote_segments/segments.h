@@ -7,8 +7,8 @@
  * Any thread, also with a log's lock: no call does I/O or waits for long. Results are copies. Lookups return
  * 0, OE_NOTFOUND, or OE_AGAIN while the partition's records have not been read to their end. The cache is a
  * little behind the topic, so OE_NOTFOUND never proves that an offset is out of range. */
-#ifndef OTTLA_NODE_TIER_SEGMENTS_H
-#define OTTLA_NODE_TIER_SEGMENTS_H
+#ifndef OTTLA_NODE_REMOTE_SEGMENTS_SEGMENTS_H
+#define OTTLA_NODE_REMOTE_SEGMENTS_SEGMENTS_H
 
 #include "base/vec.h"
 #include "kafka/remote/segment.h"
