@@ -34,7 +34,7 @@ LAYERS = {
                  ["services/sql/values"], ["services/sql/libraries", "services/sql/functions"],
                  ["services/sql/compiler", "services/sql/tables"], ["services/sql/engine", "services/sql/catalog"],
                  ["services/sql/continuous"], ["services/sql/session"], ["services/sql/wire"], ["services/sql/continuous/run"],
-                 ["services/collect", "services/connect/data"], ["services/connect/config"], ["services/connect/plugin"],
+                 ["services/collect", "services/connect/data"], ["services/connect/config"], ["services/connect/interfaces"],
                  ["services/connect/converters", "services/connect/store"], ["services/connect/transforms"],
                  ["services/connect/connectors"], ["services/connect/plugins"], ["services/connect/runtime"], ["services/connect/api"],
                  ["services/console"], ["services"]],

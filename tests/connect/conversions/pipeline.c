@@ -2,8 +2,8 @@
 
 #include "base/mem.h"
 #include "services/connect/config/problems.h"
-#include "services/connect/plugin/converter.h"
-#include "services/connect/plugin/transform.h"
+#include "services/connect/interfaces/converter.h"
+#include "services/connect/interfaces/transform.h"
 #include "services/connect/plugins/find.h"
 
 enum { TRANSFORMS_MAX = 8, PARTS = CONVERTS_HEADERS + 1 };

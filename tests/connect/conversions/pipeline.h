@@ -8,7 +8,7 @@
 #define OTTLA_TESTS_CONNECT_CONVERSIONS_PIPELINE_H
 
 #include "base/json/value.h"
-#include "services/connect/plugin/task.h"
+#include "services/connect/interfaces/task.h"
 
 enum { PIPELINE_HEADERS_MAX = 64 };
 

@@ -6,7 +6,7 @@
 #include "services/connect/converters/envelope.h"
 #include "services/connect/data/json.h"
 #include "services/connect/data/memo.h"
-#include "services/connect/plugin/converter.h"
+#include "services/connect/interfaces/converter.h"
 
 enum { RECENT_HEADS = 8, RECENT_HEAD_MAX = 1 << 20, SCRATCH_INLINE = 32 << 10, DECIMALS_NUMERIC = 1 };
 

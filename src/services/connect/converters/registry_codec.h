@@ -4,7 +4,7 @@
 #define OTTLA_SERVICES_CONNECT_CONVERTERS_REGISTRY_CODEC_H
 
 #include "services/connect/converters/mapping.h"
-#include "services/connect/plugin/converter.h"
+#include "services/connect/interfaces/converter.h"
 
 enum subject_strategy { SUBJECT_BY_TOPIC, SUBJECT_BY_RECORD, SUBJECT_BY_TOPIC_AND_RECORD };
 

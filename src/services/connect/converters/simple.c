@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "services/connect/data/text.h"
-#include "services/connect/plugin/converter.h"
+#include "services/connect/interfaces/converter.h"
 
 struct simple_converter {
     enum connect_type type;

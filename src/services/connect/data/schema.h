@@ -26,7 +26,7 @@ enum connect_type {
     CONNECT_STRUCT,
     /* Only values without a schema have these. */
     CONNECT_NUMBER, /* JSON's digits, where int64 or float64 would change them */
-    CONNECT_JSON,   /* a whole key or value as checked JSON text, for a sink that takes it (plugin/sink.h) */
+    CONNECT_JSON,   /* a whole key or value as checked JSON text, if a sink takes it (interfaces/sink.h) */
 };
 
 /* Names of logical types. A value has the plain type: a decimal is the bytes of its unscaled number. */

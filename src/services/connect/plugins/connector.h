@@ -7,10 +7,10 @@
 #define OTTLA_SERVICES_CONNECT_PLUGINS_CONNECTOR_H
 
 #include "services/connect/config/policy.h"
-#include "services/connect/plugin/converter.h"
-#include "services/connect/plugin/sink.h"
-#include "services/connect/plugin/source.h"
-#include "services/connect/plugin/transform.h"
+#include "services/connect/interfaces/converter.h"
+#include "services/connect/interfaces/sink.h"
+#include "services/connect/interfaces/source.h"
+#include "services/connect/interfaces/transform.h"
 
 enum { CONNECT_CONVERTER_PARTS = CONVERTS_HEADERS + 1 };
 

@@ -2,7 +2,7 @@
 #ifndef OTTLA_SERVICES_CONNECT_PLUGINS_FIND_H
 #define OTTLA_SERVICES_CONNECT_PLUGINS_FIND_H
 
-#include "services/connect/plugin/plugin.h"
+#include "services/connect/interfaces/plugin.h"
 
 /* Sets of kinds have a bit (1 << enum connect_kind) for each. */
 enum { CONNECT_CONNECTORS = 1 << CONNECT_SOURCE | 1 << CONNECT_SINK, CONNECT_ALL_KINDS = 31 };

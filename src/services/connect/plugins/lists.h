@@ -2,10 +2,10 @@
 #ifndef OTTLA_SERVICES_CONNECT_PLUGINS_LISTS_H
 #define OTTLA_SERVICES_CONNECT_PLUGINS_LISTS_H
 
-#include "services/connect/plugin/converter.h"
-#include "services/connect/plugin/sink.h"
-#include "services/connect/plugin/source.h"
-#include "services/connect/plugin/transform.h"
+#include "services/connect/interfaces/converter.h"
+#include "services/connect/interfaces/sink.h"
+#include "services/connect/interfaces/source.h"
+#include "services/connect/interfaces/transform.h"
 
 /* clang-format off */
 #define CONNECT_PLUGINS(PLUGIN) \

@@ -8,7 +8,7 @@
 
 #include "services/connect/runtime/sink_reader.h"
 
-/* input: one of reader->inputs. The rest is as for look_ahead in plugin/sink.h. */
+/* input: one of reader->inputs. The rest is as for look_ahead in interfaces/sink.h. */
 int connect_look_ahead(struct connect_sink_reader *reader, const struct connect_input *input,
                        bool (*replaces)(void *context, const struct connect_record *later), void *context,
                        struct connect_error *error);

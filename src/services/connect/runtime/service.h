@@ -16,7 +16,7 @@
 #define OTTLA_SERVICES_CONNECT_RUNTIME_SERVICE_H
 
 #include "base/strbuf.h"
-#include "services/connect/plugin/source.h"
+#include "services/connect/interfaces/source.h"
 #include "services/connect/store/state.h"
 #include "services/host/users.h"
 

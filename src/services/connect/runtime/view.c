@@ -1,7 +1,7 @@
 #include "services/connect/runtime/view.h"
 
 #include "kafka/wire/kerr.h"
-#include "services/connect/plugin/sink.h"
+#include "services/connect/interfaces/sink.h"
 #include "services/connect/store/statuses.h"
 
 struct view {

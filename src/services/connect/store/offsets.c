@@ -2,7 +2,7 @@
 
 #include "base/io/clock.h"
 #include "kafka/wire/kerr.h"
-#include "services/connect/plugin/source.h"
+#include "services/connect/interfaces/source.h"
 
 /* The beginning of a connector's keys, with the comma. NULL: the arena is full. */
 static const char *prefix_of(const char *connector, struct arena *arena) {

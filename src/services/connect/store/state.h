@@ -24,7 +24,7 @@ struct connect_progress {
     int64_t skipped_at_ms;
     int64_t records_per_s;
     int64_t lag;                                 /* of a sink, in records */
-    int64_t behind_bytes, behind_ms, slot_bytes; /* of a source (plugin/task.h) */
+    int64_t behind_bytes, behind_ms, slot_bytes; /* of a source (interfaces/task.h) */
 };
 
 #define CONNECT_NO_PROGRESS ((struct connect_progress){-1, -1, -1, -1, -1, -1, -1, -1})

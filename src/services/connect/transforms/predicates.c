@@ -3,7 +3,7 @@
 
 #include "base/java/regex.h"
 #include "base/mem.h"
-#include "services/connect/plugin/transform.h"
+#include "services/connect/interfaces/transform.h"
 
 #define KAFKA_PREDICATES "org.apache.kafka.connect.transforms.predicates."
 

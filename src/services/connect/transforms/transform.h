@@ -14,7 +14,7 @@
 #include "base/vec.h"
 #include "services/connect/data/memo.h"
 #include "services/connect/data/value.h"
-#include "services/connect/plugin/transform.h"
+#include "services/connect/interfaces/transform.h"
 
 struct regex;
 struct transform;

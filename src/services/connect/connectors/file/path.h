@@ -3,7 +3,7 @@
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_FILE_PATH_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_FILE_PATH_H
 
-#include "services/connect/plugin/plugin.h"
+#include "services/connect/interfaces/plugin.h"
 
 /* For the members of these names in plugin.h, source.h and sink.h. */
 void file_path_validate(const struct connect_config *config, const struct connect_guards *guards,

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "services/connect/connectors/file/path.h"
 #include "services/connect/data/json.h"
-#include "services/connect/plugin/sink.h"
+#include "services/connect/interfaces/sink.h"
 
 enum {
     LINES_MAX = 1 << 30, /* bytes */

@@ -17,7 +17,7 @@
 #include "base/mem.h"
 #include "services/collect/files/files.h"
 #include "services/connect/connectors/file/path.h"
-#include "services/connect/plugin/source.h"
+#include "services/connect/interfaces/source.h"
 
 #define STATE_MEMBER "ottla"
 

@@ -5,7 +5,7 @@
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_HTTP_PROGRESS_H
 
 #include "base/vec.h"
-#include "services/connect/plugin/sink.h"
+#include "services/connect/interfaces/sink.h"
 
 /* All zeros at first, except for the task. */
 struct http_progress {

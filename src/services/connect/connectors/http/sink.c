@@ -18,7 +18,7 @@
 #include "services/connect/connectors/http/progress.h"
 #include "services/connect/connectors/http/settings.h"
 #include "services/connect/connectors/output/outbound.h"
-#include "services/connect/plugin/sink.h"
+#include "services/connect/interfaces/sink.h"
 
 enum { URL_MAX = 64 << 10, IDEMPOTENCY_KEY_MAX = 320 };
 

@@ -26,7 +26,7 @@
 #include "services/connect/connectors/objects/parquet_rows.h"
 #include "services/connect/connectors/objects/settings.h"
 #include "services/connect/connectors/output/outbound.h"
-#include "services/connect/plugin/sink.h"
+#include "services/connect/interfaces/sink.h"
 
 enum { CLOCK_CHECK_MS = 250, SENTENCE_MAX = 8192, TOPIC_MAX = 255 };
 

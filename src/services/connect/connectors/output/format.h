@@ -4,7 +4,7 @@
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_OUTPUT_FORMAT_H
 
 #include "base/strbuf.h"
-#include "services/connect/plugin/plugin.h"
+#include "services/connect/interfaces/plugin.h"
 
 enum { OUTPUT_RECORD_MAX = 64 << 20 }; /* bytes of one record as it is written */
 

@@ -4,7 +4,7 @@
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_OUTPUT_OUTBOUND_H
 
 #include "base/io/http_client.h"
-#include "services/connect/plugin/task.h"
+#include "services/connect/interfaces/task.h"
 
 /* clang-format off */
 #define OUTBOUND_KEYS \

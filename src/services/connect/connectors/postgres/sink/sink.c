@@ -19,7 +19,7 @@
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/sink/batch.h"
 #include "services/connect/connectors/postgres/sink/evolution.h"
-#include "services/connect/plugin/sink.h"
+#include "services/connect/interfaces/sink.h"
 
 enum {
     TABLES_KEPT_MAX = 4096,

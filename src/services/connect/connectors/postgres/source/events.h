@@ -7,7 +7,7 @@
 
 #include "services/connect/connectors/postgres/source/pgoutput.h"
 #include "services/connect/connectors/postgres/source/table.h"
-#include "services/connect/plugin/source.h"
+#include "services/connect/interfaces/source.h"
 
 enum { CDC_CONTEXT_HEADERS = 4, CDC_UUID_TEXT = 37 };
 

@@ -15,7 +15,7 @@
  * The other files of the folder, from the bottom up: pgoutput (parsing), times, types and values (columns),
  * table and events (records), position (offsets), catalog, publication and server (statements), snapshot,
  * changes and stream (the two phases). */
-#include "services/connect/plugin/source.h"
+#include "services/connect/interfaces/source.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* Turns a key, a value or a header into the bytes of a topic, and back. */
-#ifndef OTTLA_SERVICES_CONNECT_PLUGIN_CONVERTER_H
-#define OTTLA_SERVICES_CONNECT_PLUGIN_CONVERTER_H
+#ifndef OTTLA_SERVICES_CONNECT_INTERFACES_CONVERTER_H
+#define OTTLA_SERVICES_CONNECT_INTERFACES_CONVERTER_H
 
-#include "services/connect/plugin/task.h"
+#include "services/connect/interfaces/task.h"
 
 struct converter_use {
     enum converter_part { CONVERTS_KEYS, CONVERTS_VALUES, CONVERTS_HEADERS } part;

@@ -2,11 +2,11 @@
  *
  * The runtime writes each batch and its offsets in one transaction. If that fails, it stops the instance and
  * starts another, which finds the offsets that were committed. So an instance only ever goes forward. */
-#ifndef OTTLA_SERVICES_CONNECT_PLUGIN_SOURCE_H
-#define OTTLA_SERVICES_CONNECT_PLUGIN_SOURCE_H
+#ifndef OTTLA_SERVICES_CONNECT_INTERFACES_SOURCE_H
+#define OTTLA_SERVICES_CONNECT_INTERFACES_SOURCE_H
 
 #include "base/vec.h"
-#include "services/connect/plugin/task.h"
+#include "services/connect/interfaces/task.h"
 
 /* Where a source has got to: two JSON objects without blanks, written as the original connector writes them.
  * Partitions are told apart by their bytes. */

@@ -1,7 +1,7 @@
 /* What connectors, converters, transformations and predicates have in common. All are built in: the lists of
  * src/services/connect/plugins/ name them. */
-#ifndef OTTLA_SERVICES_CONNECT_PLUGIN_PLUGIN_H
-#define OTTLA_SERVICES_CONNECT_PLUGIN_PLUGIN_H
+#ifndef OTTLA_SERVICES_CONNECT_INTERFACES_PLUGIN_H
+#define OTTLA_SERVICES_CONNECT_INTERFACES_PLUGIN_H
 
 #include "services/connect/config/guards.h"
 #include "services/connect/config/key.h"

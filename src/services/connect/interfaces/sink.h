@@ -1,9 +1,9 @@
 /* A connector that takes records out. Its tasks are members of the group connect-NAME, and read committed
  * records. The runtime commits a record's offset after `put` has returned, unless the sink does that. */
-#ifndef OTTLA_SERVICES_CONNECT_PLUGIN_SINK_H
-#define OTTLA_SERVICES_CONNECT_PLUGIN_SINK_H
+#ifndef OTTLA_SERVICES_CONNECT_INTERFACES_SINK_H
+#define OTTLA_SERVICES_CONNECT_INTERFACES_SINK_H
 
-#include "services/connect/plugin/task.h"
+#include "services/connect/interfaces/task.h"
 
 struct sink_position {
     const char *topic;

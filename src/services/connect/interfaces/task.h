@@ -1,11 +1,11 @@
 /* What the runtime offers to the plug-ins of a running task. Each task has a thread, which makes all calls to
  * its plug-ins, and on which they make these. */
-#ifndef OTTLA_SERVICES_CONNECT_PLUGIN_TASK_H
-#define OTTLA_SERVICES_CONNECT_PLUGIN_TASK_H
+#ifndef OTTLA_SERVICES_CONNECT_INTERFACES_TASK_H
+#define OTTLA_SERVICES_CONNECT_INTERFACES_TASK_H
 
 #include <stdatomic.h>
 
-#include "services/connect/plugin/plugin.h"
+#include "services/connect/interfaces/plugin.h"
 
 struct config_outside;
 struct schema_store;

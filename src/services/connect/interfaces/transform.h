@@ -1,9 +1,9 @@
 /* Transformations, which change or drop one record at a time, and the predicates that say where they
  * apply. Neither blocks. */
-#ifndef OTTLA_SERVICES_CONNECT_PLUGIN_TRANSFORM_H
-#define OTTLA_SERVICES_CONNECT_PLUGIN_TRANSFORM_H
+#ifndef OTTLA_SERVICES_CONNECT_INTERFACES_TRANSFORM_H
+#define OTTLA_SERVICES_CONNECT_INTERFACES_TRANSFORM_H
 
-#include "services/connect/plugin/task.h"
+#include "services/connect/interfaces/task.h"
 
 struct connect_transform {
     struct connect_plugin plugin;
