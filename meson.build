@@ -74,13 +74,14 @@ cc.has_header('curl/curl.h', required: true)
 curl = cc.find_library('curl')
 curl_archive = run_command(cc.cmd_array(), get_option('c_link_args'), '-print-file-name=libcurl.a', check: true).stdout().strip()
 has_curl_in_itself = in_itself and curl_archive.startswith('/')
-deps += curl
+zlib = cc.find_library('z') # libcurl's and librdkafka's; ottla only asks for its version
+deps += [curl, zlib]
 if has_curl_in_itself
   own_deps += [cc.find_library('curl', static: true), cc.find_library('z', static: true)]
   own_sources += custom_target('curl_absent', input: ['gen/curl_absent.py', curl_archive], output: 'curl_absent.c',
     command: [python, '@INPUT@', '@OUTPUT@'])
 else
-  own_deps += curl
+  own_deps += [curl, zlib]
 endif
 
 foreach l : libraries

@@ -4,6 +4,7 @@
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/outside.h"
 #include "cli/terminal.h"
+#include "cli/version.h"
 
 #include <openssl/crypto.h>
 #include <signal.h>
@@ -43,10 +44,8 @@ int main(int argc, char **argv) {
         print_help(stdout);
         return CLI_DONE;
     }
-    if (!strcmp(name, "--version") || !strcmp(name, "-V") || !strcmp(name, "version")) {
-        puts("ottla " OTTLA_VERSION);
-        return CLI_DONE;
-    }
+    if (!strcmp(name, "--version") || !strcmp(name, "-V")) name = "version";
+    if (!strcmp(name, "--licenses")) return cli_print_licenses();
     terminal_guard(name);
     if (!strcmp(name, "install-kafka-names")) return kafka_tools_install(argc - 1, argv + 1);
     for (const struct cli_command *const *verb = cli_tables; *verb; verb++)

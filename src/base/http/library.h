@@ -20,6 +20,7 @@
     X(lookup_connection_value)                                                                               \
     X(get_connection_values)                                                                                 \
     X(get_connection_info)                                                                                   \
+    X(get_version)                                                                                           \
     X(get_reason_phrase_for)                                                                                 \
     X(add_connection)
 

@@ -1,4 +1,4 @@
-/* The release replaces this whole file (tools/releasing/linked.c), so it defines nothing but rdk(). */
+/* The release replaces this whole file (tools/releasing/linked.c), so it only loads the library. */
 #include "cli/records/librdkafka.h"
 
 #include <dlfcn.h>
@@ -25,6 +25,8 @@ static void load(struct librdkafka *l) {
     LIBRDKAFKA_FUNCTIONS(FIND)
 #undef FIND
 }
+
+bool rdk_is_installed(void) { return dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL) != NULL; }
 
 const struct librdkafka *rdk(void) {
     static struct librdkafka library;

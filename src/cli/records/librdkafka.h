@@ -6,6 +6,7 @@
 #define OTTLA_CLI_RECORDS_LIBRDKAFKA_H
 
 #include <librdkafka/rdkafka.h>
+#include <stdbool.h>
 
 #include "base/vec.h"
 
@@ -83,7 +84,8 @@
     F(topic_partition_list_destroy)                                                                          \
     F(topic_partition_list_find)                                                                             \
     F(topic_partition_list_new)                                                                              \
-    F(version)
+    F(version)                                                                                               \
+    F(version_str)
 
 struct librdkafka {
 #define FIELD(name) __typeof__(rd_kafka_##name) *name;
@@ -94,6 +96,8 @@ struct librdkafka {
 /* For one thread only. If the library cannot be loaded, prints one line and ends the process with
  * CLI_FAILED. */
 const struct librdkafka *rdk(void);
+/* Whether rdk() will find the library. */
+bool rdk_is_installed(void);
 
 struct record_header;
 struct message_headers {

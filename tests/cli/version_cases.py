@@ -1,0 +1,45 @@
+"""`ottla --version`, alone and with the versions of the libraries."""
+import ctypes
+import json
+import os
+import re
+
+from lib.case import case, check, equal, main, run
+
+
+def ottla(*words: str, status: int = 0) -> str:
+    return run([os.environ["OTTLA"], *words], status=status, env={"OTTLA_SQL_LIBRARIES": "/nonexistent"})
+
+
+@case(needs=())
+def the_plain_version_is_one_line() -> None:
+    for word in ("--version", "-V", "version"):
+        check(re.fullmatch(r"ottla \d+\.\d+\.\d+\n", ottla(word)), f"{word}: {ottla(word)}")
+
+
+@case(needs=())
+def libraries_have_their_versions() -> None:
+    said = json.loads(ottla("--version", "--json"))
+    versions = {library["name"]: library["version"] for library in said["libraries"]}
+    equal(f"ottla {said['version']}\n", ottla("--version"), "ottla's")
+
+    # The machine's shared libraries are from the same packages.
+    for name, file, function in (("lz4", "liblz4.so.1", "LZ4_versionString"), ("zstd", "libzstd.so.1", "ZSTD_versionString"),
+                                 ("librdkafka", "librdkafka.so.1", "rd_kafka_version_str"), ("zlib", "libz.so.1", "zlibVersion"),
+                                 ("libmicrohttpd", "libmicrohttpd.so.12", "MHD_get_version")):  # fmt: skip
+        equal(versions[name], ctypes.CFUNCTYPE(ctypes.c_char_p)((function, ctypes.CDLL(file)))().decode(), name)
+    for name, module in (("openssl", "libcrypto"), ("pcre2", "libpcre2-8"), ("curl", "libcurl"), ("xxhash", "libxxhash")):
+        equal(versions[name], run(["pkg-config", "--modversion", module]).strip(), name)
+    equal(versions["duckdb"], None, "a library that is not installed")
+
+    rows = [line.split()[:2] for line in ottla("--version", "--verbose").splitlines()[2:]]
+    equal(rows, [[name, version or "-"] for name, version in versions.items()], "the table")
+
+
+@case(needs=())
+def only_a_release_has_notices() -> None:
+    equal(ottla("--licenses", status=1), "", "what a build prints")
+
+
+if __name__ == "__main__":
+    main()
