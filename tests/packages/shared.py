@@ -100,6 +100,7 @@ def own_network(why_not: Callable[[], str | None]) -> None:
         if reason:
             print(reason)
             sys.exit(SKIPPED)
+        release()  # the first one fetches DuckDB's notices
         os.environ[INSIDE] = "1"
         os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
     run(["ip", "link", "set", "lo", "up"])

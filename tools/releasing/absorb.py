@@ -4,12 +4,15 @@ OpenSSL's module with old algorithms.
 Its segments are taken as they are, each into a section of its own. Code finds its data by distance, so a linker script places the
 sections as far from each other as they were, behind everything else. The relocations that the dynamic linker would apply
 are left to the linker. This is right for a library in C and assembler without constructors and thread-local variables; a
-relocation of another kind is an error here."""
+relocation of another kind is an error here.
+
+The dynamic linker makes only one range of a program read-only after relocating it (RELRO). The library's own range is noted in the
+section absorbed_relro, and linked.c protects it at the start."""
 import struct
 
 from .tools import fail
 
-PT_LOAD, PT_DYNAMIC = 1, 2
+PT_LOAD, PT_DYNAMIC, PT_GNU_RELRO = 1, 2, 0x6474E552
 DT_STRTAB, DT_SYMTAB, DT_RELA, DT_RELASZ, DT_JMPREL, DT_PLTRELSZ = 5, 6, 7, 8, 23, 2
 X86_64, AARCH64 = 62, 183
 RELATIVE = {X86_64: {8}, AARCH64: {1027}}
@@ -27,12 +30,15 @@ class Library:
         )
         self.machine, dynamic = machine, 0
         self.loads: list[tuple[int, int, int, int, int]] = []  # address, offset in the file, size there, size in memory, flags
+        self.relro: list[tuple[int, int]] = []  # address, size
         for i in range(count):
             kind, flags, offset, address, _, in_file, in_memory, _ = struct.unpack_from("<IIQQQQQQ", self.bytes, start + i * size)
             if kind == PT_LOAD:
                 self.loads.append((address, offset, in_file, in_memory, flags))
             elif kind == PT_DYNAMIC:
                 dynamic = offset
+            elif kind == PT_GNU_RELRO:
+                self.relro.append((address, in_memory))
         self.dynamic: dict[int, int] = {}
         while True:
             tag, value = struct.unpack_from("<QQ", self.bytes, dynamic)
@@ -101,5 +107,7 @@ def absorb(name: str, path: str, functions: list[str]) -> tuple[str, str]:
                       f".set {function}, {library.place(value)}"]
             wanted.remove(function)
         n += 1
+    lines += ['.section absorbed_relro,"aw",%progbits', ".balign 8"]
+    lines += [f".quad {library.place(address)}, {size}" for address, size in library.relro]
     lines.append('.section .note.GNU-stack,"",%progbits')
     return "\n".join(lines) + "\n", "\n".join(script) + "\n"

@@ -2,12 +2,9 @@
 They are unpacked into a folder of the build, so the system's own packages stay as they are."""
 import os
 import shutil
-import subprocess
 
-from .tools import fail
-
-# What Debian, Linux and the compiler call it.
-NAMES = {"aarch64": ("arm64", "aarch64-linux-gnu"), "x86_64": ("amd64", "x86_64-linux-gnu")}
+from .debian import NAMES, download_system
+from .tools import command, fail
 
 
 def wanted() -> list[str]:
@@ -19,52 +16,12 @@ def wanted() -> list[str]:
     return [name for name in names if name.startswith(("lib", "zlib")) and name not in ("libc6-dev", "libcmocka-dev")]
 
 
-def command(*words: str, **more: str) -> str:
-    got = subprocess.run(words, capture_output=True, text=True, check=False, env={**os.environ, **more})
-    if got.returncode:
-        last = "\n".join((got.stdout + got.stderr).splitlines()[-20:])
-        fail(f"{' '.join(words[:3])}: {last}")
-    return got.stdout
-
-
-def unpack(package: str, root: str) -> str:
-    """Unpacks a package without running its scripts, and notes its files. Returns its paragraph for the list of packages."""
-    command("dpkg-deb", "-x", package, root)
-    fields = command("dpkg-deb", "-f", package)
-    name = next(line.split()[1] for line in fields.splitlines() if line.startswith("Package:"))
-    same = "Multi-Arch: same" in fields
-    architecture = next(line.split()[1] for line in fields.splitlines() if line.startswith("Architecture:"))
-    files = [line.split(None, 5)[5].split(" -> ")[0].lstrip(".") for line in command("dpkg-deb", "-c", package).splitlines()]
-    with open(f"{root}/var/lib/dpkg/info/{name}{f':{architecture}' if same else ''}.list", "w", encoding="utf-8") as f:
-        f.write("".join(f"{file.rstrip('/') or '/.'}\n" for file in files))
-    return f"{fields.strip()}\nStatus: install ok installed\n\n"
-
-
 def system(machine: str, folder: str) -> str:
     """The root of a system of that architecture with the libraries, and with dpkg's list of what they are."""
-    root, apt, names = os.path.join(folder, "system"), os.path.join(folder, "apt"), wanted()
+    root = os.path.join(folder, "system")
     status = f"{root}/var/lib/dpkg/status"
-    if os.path.exists(status) and os.path.getmtime(status) > os.path.getmtime("packages.txt"):
-        return root
-    shutil.rmtree(root, ignore_errors=True)
-    for path in (f"{root}/var/lib/dpkg/info", f"{apt}/state/lists/partial", f"{apt}/cache/archives/partial"):
-        os.makedirs(path, exist_ok=True)
-    with open(f"{root}/var/lib/dpkg/info/format", "w", encoding="utf-8") as f:
-        f.write("1\n")
-    with open(f"{apt}/status", "w", encoding="utf-8"):
-        pass
-    with open(f"{apt}/apt.conf", "w", encoding="utf-8") as f:
-        f.write(f'''APT {{ Architecture "{NAMES[machine][0]}"; Architectures {{ "{NAMES[machine][0]}"; }};
-  Install-Recommends "false"; Sandbox::User ""; }};
-Dir {{ State "{apt}/state"; State::status "{apt}/status"; Cache "{apt}/cache"; }};
-''')
-    command("apt-get", "-q", "update", APT_CONFIG=f"{apt}/apt.conf")
-    command("apt-get", "-q", "install", "-y", "--download-only", *names, APT_CONFIG=f"{apt}/apt.conf")
-    packages = sorted(name for name in os.listdir(f"{apt}/cache/archives") if name.endswith(".deb"))
-    paragraphs = [unpack(f"{apt}/cache/archives/{name}", root) for name in packages]
-    with open(status, "w", encoding="utf-8") as f:
-        f.write("".join(paragraphs))
-    shutil.rmtree(apt)
+    if not os.path.exists(status) or os.path.getmtime(status) <= os.path.getmtime("packages.txt"):
+        download_system(machine, wanted(), root)
     return root
 
 

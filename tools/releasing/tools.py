@@ -1,13 +1,47 @@
-"""The compiler and its companions, run in a folder of their own."""
+"""What the makers of artefacts share: other programs, checksums and archives, and the compiler, run in a folder of its own."""
+import hashlib
 import os
 import re
 import subprocess
 import sys
 from typing import NoReturn
 
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
 
 def fail(why: str) -> NoReturn:
-    sys.exit(f"tools/release: {why}")
+    sys.exit(f"{os.path.relpath(sys.argv[0], ROOT)}: {why}")
+
+
+def command(*words: str, stdin: str = "", **variables: str) -> str:
+    """Returns what it prints, or fails with the last lines of that."""
+    got = subprocess.run(words, input=stdin, capture_output=True, text=True, check=False, env={**os.environ, **variables})
+    if got.returncode:
+        last = "\n".join((got.stdout + got.stderr).splitlines()[-20:])
+        fail(f"{' '.join(words[:3])}: {last}")
+    return got.stdout
+
+
+def checksum(path: str) -> str:
+    with open(path, "rb") as f:
+        return hashlib.sha256(f.read()).hexdigest()
+
+
+def cache_folder() -> str:
+    """Where downloads are kept."""
+    folder = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "ottla")
+    os.makedirs(folder, exist_ok=True)
+    return folder
+
+
+def pack(folder: str, names: list[str], archive: str, top: str = "") -> None:
+    """Makes a tar of these files and folders, below the folder `top` if there is one. The same files give the same bytes."""
+    options = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--mode=go=rX", "--mtime=2026-01-01 00:00Z"]
+    if top:
+        options.append(f"--transform=s,^,{top}/,S")
+    if archive.endswith("gz"):
+        options += ["-I", "gzip -n"]
+    command("tar", "-cf", archive, *options, "-C", folder, "--null", "-T", "-", stdin="".join(f"{name}\0" for name in sorted(names)))
 
 
 class Tools:

@@ -1,0 +1,60 @@
+"""The archives of source code that must be distributed beside the release and the image: the distribution's source packages, at the
+versions that went in. Downloads are kept in ~/.cache/ottla/sources."""
+import glob
+import os
+import shutil
+import sys
+import tempfile
+
+from . import notices
+from .debian import Apt
+from .parts import Part
+from .tools import ROOT, cache_folder, command, fail, pack
+
+UNPACKING = """The folder packages/ has source packages of the distribution on which this release was built, at the versions that it
+contains. Each includes the scripts that build it. On that distribution:
+
+    dpkg-source -x packages/NAME_VERSION.dsc source
+    cd source && apt-get build-dep . && dpkg-buildpackage -b -uc
+"""
+RELINKING = """
+To link ottla with a changed library, such as libmicrohttpd: change its source, build it as above, and install its packages with
+`dpkg -i ../*.deb`. Then unpack {ottla}, ottla's own source, and run `make release` there. The new program
+is in build/release/. packaging/README.md has the details.
+"""
+
+
+def download(apt: Apt, source: str) -> list[str]:
+    """The files of a source package, NAME=VERSION. apt checks them against the archive's signed lists, also those that are kept."""
+    folder = os.path.join(cache_folder(), "sources", source.replace(":", "%"))
+    os.makedirs(folder, exist_ok=True)
+    if error := apt.try_get("source", "--download-only", "--only-source", source, cwd=folder):
+        fail(f"the source package {source} cannot be had, and its binaries may not be distributed without it. If the distribution "
+             f"has replaced this version, run `apt-get update && apt-get upgrade`, and start again.\n{error}")  # fmt: skip
+    return glob.glob(f"{glob.escape(folder)}/*")
+
+
+def pack_ottla(version: str, archive: str) -> None:
+    """The files that git knows, as they are in the work tree, because the release was built from those."""
+    if command("git", "-C", ROOT, "status", "--porcelain"):
+        print("warning: the work tree has changes; the sources lack files that git does not know yet", file=sys.stderr)
+    names = [name for name in command("git", "-C", ROOT, "ls-files", "-z").split("\0") if name and os.path.lexists(f"{ROOT}/{name}")]
+    pack(ROOT, names, archive, f"ottla-{version}")
+
+
+def write(apt: Apt, parts: list[Part], archive: str, version: str, with_ottla: bool) -> None:
+    """with_ottla: the parts are linked statically, so the LGPL also demands what it takes to link the program again."""
+    with tempfile.TemporaryDirectory(dir=os.path.dirname(archive)) as folder:
+        os.mkdir(f"{folder}/packages")
+        for source in sorted({source for part in parts for source in part.sources}):
+            for path in download(apt, source):
+                shutil.copy(path, f"{folder}/packages")
+
+        text = f"Source code for ottla {version}\n\n{notices.table(parts)}{UNPACKING}"
+        if with_ottla:
+            pack_ottla(version, f"{folder}/ottla-{version}.tar.gz")
+            text += RELINKING.format(ottla=f"ottla-{version}.tar.gz")
+        with open(f"{folder}/README", "w", encoding="utf-8") as f:
+            f.write(text)
+
+        pack(folder, os.listdir(folder), archive, os.path.basename(archive).removesuffix(".tar"))
