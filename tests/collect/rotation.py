@@ -1,5 +1,7 @@
 """Logs with a writer each, which the real logrotate rotates in one of its modes."""
 
+import concurrent.futures
+import contextlib
 import fcntl
 import glob
 import gzip
@@ -31,6 +33,19 @@ MODES = {
 }
 KEPT = 60  # rotations
 BANNER = [b"the same beginning".ljust(63, b".")] * 20  # of each file that a writer finds empty
+CLOCK_REALTIME_COARSE = 5
+
+
+def logrotates_time():
+    """Seconds since 1970, as time(2) gives them. That clock lags behind Python's by up to a tick of the kernel."""
+    return int(time.clock_gettime(CLOCK_REALTIME_COARSE))
+
+
+@contextlib.contextmanager
+def locked(path):
+    with open(path, "ab") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
 
 
 class Log:
@@ -44,7 +59,6 @@ class Log:
         self.name = f"{mode}{'-racing' * races}.log"
         self.path = host.path(self.name)
         self.lock, self.told, self.config = (f"{host.state}-{self.name}.{ending}" for ending in ("lock", "told", "conf"))
-        self.lock_fd = os.open(self.lock, os.O_CREAT | os.O_RDWR)
         self.fd, self.lines, self.rotations, self.rotated_at = None, [], 0, 0
 
         directives = MODES[mode].split("; ") + [f"rotate {KEPT}", "missingok"]
@@ -56,8 +70,11 @@ class Log:
         self.write(first)
 
     def write(self, count):
+        with locked(self.lock):
+            self.write_unlocked(count)
+
+    def write_unlocked(self, count):
         """Lines have 64 bytes, so none lies across two pages, where a copy could end."""
-        fcntl.flock(self.lock_fd, fcntl.LOCK_EX)
         if os.path.exists(self.told):
             os.remove(self.told)
             os.close(self.fd)
@@ -69,11 +86,10 @@ class Log:
         lines += [f"{self.mode} {len(self.lines) + n}".encode().ljust(63) for n in range(count)]
         os.write(self.fd, b"".join(line + b"\n" for line in lines))
         self.lines += lines
-        fcntl.flock(self.lock_fd, fcntl.LOCK_UN)
 
     def may_rotate(self):
         """logrotate refuses a date that it has used."""
-        return self.rotations < KEPT and (self.mode != "dateext" or int(time.time()) > self.rotated_at)
+        return self.rotations < KEPT and (self.mode != "dateext" or logrotates_time() > self.rotated_at)
 
     def lines_on_disk(self):
         lines = set()
@@ -93,24 +109,24 @@ def compress(host, name):
 
 def rotate(logs):
     logs = [log for log in logs if log.may_rotate()]
-    paused = [os.open(log.lock, os.O_RDWR) for log in logs if log.mode.startswith("copytruncate") and not log.races]
-    for fd in paused:
-        fcntl.flock(fd, fcntl.LOCK_EX)
-    if logs:
-        run([LOGROTATE, "--force", "--state", "/dev/null", *(log.config for log in logs)], seconds=120)
-    for fd in paused:
-        os.close(fd)
+    with contextlib.ExitStack() as paused:
+        for log in logs:
+            if log.mode.startswith("copytruncate") and not log.races:
+                paused.enter_context(locked(log.lock))
+        if logs:
+            run([LOGROTATE, "--force", "--state", "/dev/null", *(log.config for log in logs)], seconds=120)
+
     for log in logs:
-        log.rotations, log.rotated_at = log.rotations + 1, int(time.time())
+        log.rotations, log.rotated_at = log.rotations + 1, logrotates_time()
 
 
 class Writers:
-    """Writes to the logs all the time, on a thread."""
+    """Writes to the logs all the time, on a thread. If that fails, so does the test."""
 
     def __init__(self, logs, pause):
         self.logs, self.pause = logs, pause
         self.ended = threading.Event()
-        self.thread = threading.Thread(target=self.run, daemon=True)
+        self.writing = None
 
     def run(self):
         while not self.ended.wait(self.pause):
@@ -118,9 +134,9 @@ class Writers:
                 log.write(2)
 
     def __enter__(self):
-        self.thread.start()
+        self.writing = concurrent.futures.ThreadPoolExecutor(1).submit(self.run)
         return self
 
     def __exit__(self, *_):
         self.ended.set()
-        self.thread.join()
+        self.writing.result()
