@@ -19,6 +19,7 @@ import functools
 import itertools
 import json
 import os
+import pathlib
 import random
 import signal
 import sys
@@ -63,6 +64,8 @@ class Client:
         self.count = itertools.count(1000 * int(life))
         self.phases = os.open(os.path.join(folder, "phase"), os.O_RDONLY)
         self.history = os.open(os.path.join(folder, f"history-{name}"), os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+        login = pathlib.Path(folder, "client.json")  # a secured cluster has one
+        self.login = json.loads(login.read_bytes()) if login.exists() else {}
 
     def work(self):
         raise NotImplementedError
@@ -100,6 +103,7 @@ class Client:
             "reconnect.backoff.max.ms": 1000,
             "socket.timeout.ms": 10000,
             "log_level": 0,
+            **self.login,
         }
 
     def consumer(self, group, **more):

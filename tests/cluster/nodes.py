@@ -20,6 +20,7 @@ from lib import bound, wire
 from lib.broker import ottla_binary, reference
 from lib.case import freeze, wait_for
 from net import call
+from security import Security
 
 FIRST_HOST = 10  # node 1 is 10.99.0.11
 CLIENT_PORT, CONTROLLER_PORT = 9092, 9093
@@ -149,7 +150,8 @@ class Node:
         """Formats the disks that need it, always with ottla: the reference accepts its directories, and no
         JVM must start."""
         path = reference.write_properties(self.folder, self.properties())
-        call(self.ottla(), "storage", "format", "-c", path, "-t", reference.CLUSTER_ID, "--no-initial-controllers", "--ignore-formatted")
+        users = self.cluster.security.format_words if self.cluster.security else []
+        call(self.ottla(), "storage", "format", "-c", path, "-t", reference.CLUSTER_ID, "--no-initial-controllers", "--ignore-formatted", *users)
 
     def command(self):
         path = os.path.join(self.folder, "server.properties")
@@ -169,7 +171,7 @@ class Node:
 
     def answers(self):
         try:
-            with wire.Connection(self.bootstrap, seconds=2) as connection:
+            with self.cluster.connect(self.bootstrap, seconds=2) as connection:
                 return not connection.call("ApiVersions", 0)["errorCode"]
         except (OSError, wire.Closed):
             return False
@@ -262,7 +264,7 @@ class Node:
 class Cluster:
     """nodes: kind, roles and, where it is not one, number of disks of each; they are numbered from 1 on. extra: more of server.properties."""
 
-    def __init__(self, net, nodes, extra=None):
+    def __init__(self, net, nodes, extra=None, secured=False):
         self.net, self.extra = net, extra or {}
         self.folder = tempfile.mkdtemp(prefix="ottla-cluster-")
         self.voters = ",".join(
@@ -271,6 +273,11 @@ class Cluster:
         self.nodes = [Node(self, i, *about) for i, about in enumerate(nodes, 1)]
         self.brokers = [n for n in self.nodes if n.is_broker]
         self.controllers = [n for n in self.nodes if n.is_controller]
+
+        self.security = Security(self.folder, [n.host.address for n in self.nodes]) if secured else None
+        self.connect = self.security.connect if secured else wire.Connection
+        if secured:
+            self.extra = self.extra | self.security.settings
 
     @property
     def bootstrap(self):
@@ -281,6 +288,8 @@ class Cluster:
             node.format()
             node.start()
         wait_for(self.complete, "all brokers in the metadata of all brokers", seconds, 0.3)
+        if self.security:
+            self.security.grant_rights(self)
 
     def ask(self, name, version, among=None, **fields):
         """The response of the first broker that has one, or None."""
@@ -288,7 +297,7 @@ class Cluster:
             if not node.alive() or node.paused:
                 continue
             try:
-                with wire.Connection(node.bootstrap, seconds=5) as connection:
+                with self.connect(node.bootstrap, seconds=5) as connection:
                     return connection.call(name, version, **fields)
             except (OSError, wire.Closed):
                 continue

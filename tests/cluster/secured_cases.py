@@ -21,6 +21,7 @@ from lib.load import Load
 from lib.nodes import BOTH, Nodes
 from lib.realm import REALM, Realm
 from lib.records import batch
+from mixtures_cases import mixture
 
 MECHANISMS = (*sasl.MECHANISMS, "OAUTHBEARER", "GSSAPI")
 WAYS = [("SSL", None), *((protocol, mechanism) for protocol in ("SASL_PLAINTEXT", "SASL_SSL") for mechanism in MECHANISMS)]
@@ -128,6 +129,12 @@ def register(protocol, mechanism, mixed):
 for mixed_ in (False, True):
     for way in WAYS:
         register(*way, mixed_)
+
+
+@case(seconds=900, needs=("python",), alone=True)
+def under_faults():
+    """Nodes are killed, cut off and lose disks, while clients work by their ACLs and a stranger tries without any."""
+    mixture("secured")
 
 
 # ---- from Apache Kafka to ottla, and back ----
