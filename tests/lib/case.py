@@ -7,6 +7,7 @@ that other cases use at the same time: topic and group names come from unique().
 """
 
 import contextlib
+import faulthandler
 import json
 import os
 import signal
@@ -14,6 +15,8 @@ import subprocess
 import sys
 import time
 import traceback
+
+from lib import diagnostics
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CASES = {}
@@ -26,6 +29,14 @@ class Skip(Exception):
 
 class Failure(Exception):
     """A check has failed."""
+
+
+class Timeout(Failure):
+    """Something has not happened in time. logs: the ends of the children's logs at that moment, before the test cleans up."""
+
+    def __init__(self, message):
+        super().__init__(message)
+        self.logs = diagnostics.logs_of_children()
 
 
 def case(seconds=60, needs=("broker",), alone=False):
@@ -71,7 +82,8 @@ def wait_for(condition, what, seconds=20.0, pause=0.05):
         got = condition()
         if got:
             return got
-        check(time.monotonic() < end, f"waited {seconds:g} s in vain: {what}")
+        if time.monotonic() >= end:
+            raise Timeout(f"waited {seconds:g} s in vain: {what}")
         time.sleep(pause)
 
 
@@ -120,9 +132,7 @@ def run(command, stdin=None, seconds=60, status=0, env=None, cwd=None):
         )
     except subprocess.TimeoutExpired as e:
         output = (e.stdout or b"") + (e.stderr or b"")
-        raise Failure(
-            f"{shown(command)}: no end after {seconds} s\n{output.decode(errors='replace')[-3000:]}"
-        ) from None
+        raise Timeout(f"{shown(command)}: no end after {seconds} s\n{output.decode(errors='replace')[-3000:]}") from None
     if status is not None and got.returncode != status:
         output = (got.stdout + got.stderr).decode(errors="replace")
         raise Failure(f"{shown(command)}: status {got.returncode}, wanted {status}\n{output[-3000:]}")
@@ -151,6 +161,9 @@ def main():
         sys.stdout.flush()
         os._exit(SKIPPED)
     except Exception as e:  # pylint: disable=broad-except
+        if isinstance(e, Timeout):
+            faulthandler.dump_traceback(sys.stdout)  # the other threads may be the reason
+            print(e.logs, end="")
         if isinstance(e, Failure):
             where = traceback.extract_tb(e.__traceback__)
             lines = [
