@@ -12,10 +12,10 @@ import threading
 from pathlib import Path
 
 from cluster import net
-from lib import bound
+from lib import bound, conda
 from lib.case import Skip, check, wait_for
 from lib.certificates import Authority
-from programs import CHART, NAMESPACE, RELEASE, Json, from_conda_forge, helm
+from programs import CHART, NAMESPACE, RELEASE, Json, helm
 
 PORT, NODES, PATIENCE = 6443, 6, 180
 ETCD = "http://127.0.0.1:2379"
@@ -28,8 +28,8 @@ class ControlPlane(contextlib.ExitStack):
     """The namespace enforces the restricted Pod Security profile. Helm has only the role `edit` in it."""
 
     def __enter__(self) -> "ControlPlane":
-        self.programs = from_conda_forge("kubernetes-server", "1.34.3")
-        self.etcd = from_conda_forge("etcd", "3.4.16") + "/etcd"
+        self.programs = conda.programs_of("kubernetes-server", "1.34.3")
+        self.etcd = conda.programs_of("etcd", "3.4.16") + "/etcd"
         self.helm_program = helm()
         try:
             net.enter()

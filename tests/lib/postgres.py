@@ -1,4 +1,4 @@
-"""A real PostgreSQL 15 on loopback, in a temporary folder."""
+"""A real PostgreSQL on loopback, in a temporary folder: Debian's 15, or the version that $POSTGRES names."""
 
 import contextlib
 import os
@@ -8,12 +8,25 @@ import signal
 import subprocess
 import tempfile
 
-from lib import pgwire
+from lib import conda, pgwire
 from lib.broker import free_port
-from lib.case import Skip, freeze, run, running, wait_for
+from lib.case import check, freeze, run, running, wait_for
 
-PROGRAMS = "/usr/lib/postgresql/15/bin"
+VERSION = os.environ.get("POSTGRES", "15")
 AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--"] if os.getuid() == 0 else []  # it refuses root
+
+
+def find_programs():
+    """The folder of the server's programs. A version that the distribution has not installed comes from conda-forge."""
+    installed = f"/usr/lib/postgresql/{VERSION}/bin"
+    if os.path.exists(f"{installed}/postgres"):
+        return installed
+
+    # The server does not run as root, so its programs cannot lie in root's home.
+    parent = os.path.join(tempfile.gettempdir(), f"ottla-test-programs-{os.getuid()}")
+    os.makedirs(parent, 0o755, exist_ok=True)
+    check(os.lstat(parent).st_uid == os.getuid(), f"{parent} belongs to another user: remove it")
+    return conda.programs_of("postgresql", VERSION, parent)
 
 
 def is_ready(port):
@@ -26,9 +39,7 @@ class Postgres:
     Unicode's cases."""
 
     def __init__(self, **settings):
-        if not os.path.exists(f"{PROGRAMS}/postgres"):
-            raise Skip("PostgreSQL 15 is missing: install the package postgresql-15")
-
+        self.programs = find_programs()
         self.port = free_port()
         self.settings = {"port": self.port, "listen_addresses": "127.0.0.1", "unix_socket_directories": "", "timezone": "UTC", **settings}
         self.folder = tempfile.mkdtemp(prefix="postgres-")
@@ -36,7 +47,7 @@ class Postgres:
 
     def start(self):
         options = [f"--{name}={value}" for name, value in self.settings.items()]
-        command = [*AS_NOBODY, f"{PROGRAMS}/postgres", "-D", self.folder, *options]
+        command = [*AS_NOBODY, f"{self.programs}/postgres", "-D", self.folder, *options]
         self.process = subprocess.Popen(command, stderr=subprocess.DEVNULL, cwd=self.folder)
         wait_for(lambda: is_ready(self.port), "PostgreSQL", seconds=60)
 
@@ -62,7 +73,7 @@ class Postgres:
             if AS_NOBODY:
                 shutil.chown(self.folder, 65534, 65534)
             options = ["--no-sync", "--auth=trust", "--username=ottla", "--encoding=UTF8", "--locale=C", "--lc-ctype=C.UTF-8"]
-            run([*AS_NOBODY, f"{PROGRAMS}/initdb", *options, self.folder], cwd=self.folder)
+            run([*AS_NOBODY, f"{self.programs}/initdb", *options, self.folder], cwd=self.folder)
             self.start()
             self.rows("create database ottla", "postgres")
             on_failure.pop_all()

@@ -4,7 +4,6 @@ Amazon's description, and shares nothing with ottla's."""
 import base64
 import collections
 import contextlib
-import fcntl
 import hashlib
 import hmac
 import json
@@ -20,9 +19,9 @@ from urllib.parse import parse_qsl, quote, unquote
 from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
-from lib import bound
+from lib import bound, conda
 from lib.broker import free_port
-from lib.case import Skip, wait_for
+from lib.case import wait_for
 from lib.http_mock import HttpMock, Last, response
 from lib.records import crc32c
 
@@ -297,19 +296,7 @@ def list_objects(url, prefix=""):
 
 def find_weed():
     """SeaweedFS's program. Debian does not have it, so the first call installs conda-forge's."""
-    folder = os.path.expanduser("~/.cache/ottla/seaweedfs-4.18")
-    if found := shutil.which("weed") or shutil.which(f"{folder}/bin/weed"):
-        return found
-    if not shutil.which("micromamba"):
-        raise Skip("neither SeaweedFS (weed) is installed, nor micromamba, which would get it")
-
-    os.makedirs(os.path.dirname(folder), exist_ok=True)
-    with open(f"{folder}.lock", "w", encoding="ascii") as lock:  # tests run side by side
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        command = ["micromamba", "create", "-qy", "-p", folder, "-c", "conda-forge", "seaweedfs=4.18"]
-        if not os.path.exists(f"{folder}/bin/weed") and subprocess.run(command, capture_output=True, check=False).returncode:
-            raise Skip("SeaweedFS cannot be had from conda-forge")
-    return f"{folder}/bin/weed"
+    return shutil.which("weed") or conda.programs_of("seaweedfs", "4.18") + "/weed"
 
 
 @contextlib.contextmanager

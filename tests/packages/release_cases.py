@@ -14,7 +14,7 @@ import tempfile
 import urllib.request
 from unittest import mock
 
-from lib import bound
+from lib import bound, conda
 from lib.broker import free_port
 from lib.case import ROOT, Failure, Skip, case, check, equal, main, run, wait_for
 from lib.certificates import Authority
@@ -119,14 +119,10 @@ def nothing_but_a_c_library() -> None:
 @case(seconds=300, needs=())
 def the_oldest_glibc() -> None:
     """2.28, which no distribution that is served here still has: conda-forge keeps it for compilers, and has a C++ library for it."""
-    if not shutil.which("micromamba"):
-        raise Skip("micromamba is not installed, which would get glibc 2.28")
     machine = os.uname().machine
     package = f"sysroot_linux-{'64' if machine == 'x86_64' else machine}=2.28"
     with tempfile.TemporaryDirectory() as folder:
-        command = ["micromamba", "create", "-qy", "-p", f"{folder}/all", "-c", "conda-forge", "--no-deps", package, "libstdcxx", "libgcc"]
-        if subprocess.run(command, capture_output=True, check=False).returncode:
-            raise Skip("glibc 2.28 cannot be had")
+        conda.install(f"{folder}/all", package, "libstdcxx", "libgcc", dependencies=False)
         root = f"{folder}/all/{machine}-conda-linux-gnu/sysroot"
         check(os.path.exists(f"{root}/lib64/libc-2.28.so"), "this is another glibc")
         shutil.copy(release(), f"{root}/ottla")
