@@ -4,17 +4,14 @@ import os
 import sys
 
 from lib.broker import ottla_binary
-from lib.case import ROOT, Skip, case, main, run
+from lib.case import ROOT, case, main, run
 
 sys.path.insert(0, os.path.join(ROOT, "tools"))
 import revision  # noqa: E402
 
 
 def play(seeds, *options):
-    commit = revision.commit_hash()
-    if not commit:
-        raise Skip("this is no git repository")
-    words = ["sim", *options, "--seed", str(int(commit[:7], 16)), "--seeds", str(seeds), "--seconds", "60"]
+    words = ["sim", *options, "--seed", str(revision.commit_seed()), "--seeds", str(seeds), "--seconds", "60"]
     run([ottla_binary(), *words, "--quiet"], seconds=600)
     print("played: ottla", *words)
 
@@ -27,6 +24,26 @@ def single_nodes():
 @case(seconds=600, needs=())
 def clusters():
     play(25)
+
+
+@case(seconds=600, needs=())
+def damaged_files():
+    play(10, "--files")
+
+
+@case(seconds=600, needs=())
+def tiering():
+    play(8, "--tiering")
+
+
+@case(seconds=600, needs=())
+def tiering_on_single_nodes():
+    play(15, "--tiering", "--nodes", "1")
+
+
+@case(seconds=600, needs=())
+def links():
+    play(5, "--links")
 
 
 main()

@@ -8,6 +8,7 @@ A sweep is a module sweeps/NAME/sweep.py with two functions:
 import collections
 import concurrent.futures
 import ctypes
+import glob
 import importlib
 import itertools
 import multiprocessing
@@ -22,6 +23,7 @@ import typing
 
 from sweeps.dice import Dice, Impossible
 
+NAMES = sorted(os.path.dirname(path) for path in glob.glob("*/sweep.py", root_dir=os.path.dirname(os.path.abspath(__file__))))
 PR_SET_PDEATHSIG = 1
 MOST_SHOWN = 6  # findings of one case
 
@@ -113,7 +115,7 @@ class Report:
             lines.append(f"! and {len(trial.findings) - MOST_SHOWN} more")
         print(*lines, f"replay: {self.replay_command(trial.dice.seed)}", sep="\n    ", flush=True)
 
-    def finish(self):
+    def finish(self, first_seed):
         """Returns whether the sweep has passed. One that has judged no case has not."""
         for symptom, seeds in sorted(self.symptoms.items(), key=lambda item: -len(item[1])):
             print(f"{len(seeds):5}  {symptom} (seeds {' '.join(map(str, seeds[:5]))})")
@@ -121,7 +123,7 @@ class Report:
             print(f"{count:5}  counted apart: {outcome}")
         if self.impossible:
             print(f"{self.impossible:5}  seeds do not offer the choices of --set")
-        print(f"{self.name}: {self.passed} cases passed, {self.failed} failed", flush=True)
+        print(f"{self.name}: {self.passed} cases passed, {self.failed} failed; seeds from {first_seed}", flush=True)
         return self.passed > 0 and not self.failed
 
 
@@ -144,7 +146,7 @@ def sweep(name, seed, minutes, cases=None, jobs=None, fixed=None, keep=None, ver
             for one in itertools.islice(seeds, free):
                 running.add(pool.submit(run_trial, name, prepared, Dice(one, fixed), os.path.join(folder, str(one)), keep))
             if not running:
-                return report.finish()
+                return report.finish(seed)
 
             done, running = concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED)
             for future in done:

@@ -1,19 +1,14 @@
-"""A minute of the sweep, and the proof that its judge can fail. `make sweep` runs it for longer, with fresh seeds."""
+"""The proof that the sweep's judge can fail."""
 
 import copy
 import os
 import tempfile
 
-from lib.case import case, check, equal, main
+from lib.case import case, equal, main
 from sweeps import runner
 from sweeps.damage import sweep
 from sweeps.damage.told import ABORTED, COMMITTED, Transaction
 from sweeps.dice import Dice
-
-
-@case(seconds=1500, needs=())
-def forty_cases():
-    check(runner.sweep("damage", seed=1, minutes=15, cases=40), "the sweep has found a fault")
 
 
 def mislead(told):

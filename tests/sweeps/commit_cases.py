@@ -1,0 +1,27 @@
+"""Every sweep, with seeds that follow from the commit. The sweeps share SWEEP_MINUTES (10). `make sweep` runs one for longer."""
+
+import os
+import sys
+
+from lib.case import ROOT, case, check, main
+from sweeps import runner
+
+sys.path.insert(0, os.path.join(ROOT, "tools"))
+import revision  # noqa: E402
+
+MINUTES = float(os.environ.get("SWEEP_MINUTES") or 10) / len(runner.NAMES)
+
+
+def register(name):
+    def sweep():
+        check(runner.sweep(name, revision.commit_seed(), MINUTES), "the sweep has found a fault")
+
+    sweep.__name__ = name
+    case(seconds=60 * MINUTES + 900, needs=())(sweep)
+
+
+for each in runner.NAMES:
+    register(each)
+
+if __name__ == "__main__":
+    main()
