@@ -8,11 +8,12 @@ import subprocess
 import sys
 
 from lib.case import ROOT
+from runner import lists
 
 TESTS = os.path.join(ROOT, "tests")
 GROUPS = (
     "formats", "server", "web", "sql", "connect", "collect", "copies", "clients", "compat", "cli",
-    "manual", "incidents", "deploy", "packages", "nodes", "apps", "cluster", "sweeps",
+    "manual", "incidents", "deploy", "packages", "nodes", "apps", "cluster", "sweeps", "sanitizers", "runner",
 )
 SLOWER = float(os.environ.get("SLOWER", 1))  # times the limits of Meson's tests: a sanitizer's programs are slow
 
@@ -66,12 +67,21 @@ def cases(program, path):
             for c in map(json.loads, listed.stdout.splitlines())]
 
 
+def with_postgres_18(tests):
+    """The tests of tests/lists/postgres18 once more, as a group of their own."""
+    names = lists.read_names("postgres18")
+    return [Test(f"postgres18/{t.name}", t.command, t.seconds, t.needs, t.alone, t.env | {"POSTGRES": "18"}, t.cwd)
+            for t in tests if t.is_among(names)]
+
+
 def find_tests(build, patterns):
     """The tests that match a pattern; all, if there is none. Exits if a pattern matches no test."""
+    prefixes = [p.removeprefix("postgres18/") for p in patterns] + (lists.read_names("postgres18") if "postgres18" in patterns else [])
     wanted = {name: path for group in GROUPS for name, path in programs(group).items()
-              if not patterns or any(f"{name}/".startswith(f"{p}/") or p.startswith(f"{name}/") for p in patterns)}
+              if not patterns or any(f"{name}/".startswith(f"{p}/") or p.startswith(f"{name}/") for p in prefixes)}
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         found = [*meson_tests(build), *(test for some in pool.map(cases, wanted, wanted.values()) for test in some)]
+    found += with_postgres_18(found)
 
     for pattern in patterns:
         if not any(test.is_among([pattern]) for test in found):

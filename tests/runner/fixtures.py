@@ -80,14 +80,12 @@ class Fixtures:
     def setup(self, name):
         """Asks tests/clients/setup for a client's program or packages; its last line has VARIABLE=VALUE."""
         with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
-            status, _ = self.processes.run(
-                [sys.executable, os.path.join(ROOT, "tests", "clients", "setup"), name], 600, output, {}
-            )
+            status = self.processes.run([sys.executable, os.path.join(ROOT, "tests", "clients", "setup"), name], 600, output, {}).status
             output.seek(0)
             lines = [line.strip() for line in output if line.strip()] or ["no output"]
         if status == 3:
             raise Unavailable(lines[-1])
-        if status:
+        if status != 0:
             raise RuntimeError(
                 f"tests/clients/setup {name} failed with status {status}:\n" + "\n".join(lines[-TAIL:])
             )

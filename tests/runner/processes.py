@@ -5,23 +5,30 @@ import select
 import signal
 import subprocess
 import threading
+import typing
 
-from lib import bound
+from lib import bound, diagnostics
 from lib.case import ROOT
 
 
-def wait_and_measure(process, seconds):
+class Ended(typing.NamedTuple):
+    status: int | None  # None: the time was over
+    cpu: float = 0.0  # seconds of processor time that the command and the children that it waited for have used
+    stacks_and_logs: str = ""  # if the time was over
+
+
+def wait_and_measure(process, seconds, output):
     handle = os.pidfd_open(process.pid)
     try:
         has_ended = select.select([handle], [], [], seconds)[0]
     finally:
         os.close(handle)
     if not has_ended:
-        return None, 0.0
+        return Ended(None, stacks_and_logs=diagnostics.examine_hung_test(process.pid, output.fileno()))
 
     _, status, used = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
-    return process.returncode, used.ru_utime + used.ru_stime
+    return Ended(process.returncode, used.ru_utime + used.ru_stime)
 
 
 class Processes:
@@ -31,8 +38,7 @@ class Processes:
         self.lock, self.running = threading.Lock(), set()
 
     def run(self, command, seconds, output, env, cwd=ROOT):
-        """Returns the exit status, or None if the time was over; and the seconds of processor time that the command and
-        the children that it waited for have used."""
+        """Runs the command for at most that long, and returns how it has Ended. output: the file that it prints into."""
         process = bound.popen(
             command,
             stdin=subprocess.DEVNULL,
@@ -45,7 +51,7 @@ class Processes:
         with self.lock:
             self.running.add(process)
         try:
-            return wait_and_measure(process, seconds)
+            return wait_and_measure(process, seconds, output)
         finally:
             self.end(process)
             with self.lock:

@@ -113,7 +113,7 @@ def run_tidy(tree: Tree, name: str, checks: str, most: int | None) -> Iterator[P
     clean = {p: k for p, k in keys.items() if cache.kept.get(p) == k}
     chosen = list(keys)
     if most and most < len(keys):
-        chosen = revision.todays_share(dict.fromkeys(keys, 1), revision.changed_paths(), most)
+        chosen = revision.by_priority(dict.fromkeys(keys, 1), [revision.changed_paths()], most, revision.commit_number())[:most]
         print(f"lint: {name} looks at {len(chosen)} of {len(keys)} files, changed ones and others in rotation; --analyzed 0: at all")
 
     said = set()

@@ -1,0 +1,83 @@
+"""What the runner makes of tests that hang, give up, are skipped, or find no time."""
+
+import argparse
+import contextlib
+import io
+import sys
+import tempfile
+
+from lib.case import case, check, equal, main
+from runner.catalog import Test
+from runner.run import Run
+
+# A test with a thread that never ends, and a node.
+WITH_A_NODE = """
+import threading
+from lib.broker import Broker
+from lib.case import case, main, wait_for
+
+def holds_the_lock():
+    threading.Event().wait()
+
+@case()
+def it():
+    with Broker("ottla") as broker:
+        broker.start().wait_for_log("INFO")
+        threading.Thread(target=holds_the_lock, daemon=True).start()
+        {then}
+
+main()
+"""
+
+
+def play(tests, **options):
+    """Returns the run and what it has printed."""
+    args = argparse.Namespace(**{"minutes": 10, "share": None, "strict_skips": False, "jobs": 2, "keep": False} | options)
+    run = Run(tests, args, None)
+    with contextlib.redirect_stdout(io.StringIO()) as printed:
+        run.run_all()
+    return run, printed.getvalue()
+
+
+def script(name, text, *words, seconds=60):
+    return Test(name, [sys.executable, "-c", text, *words], seconds)
+
+
+def shows(printed, *texts):
+    for text in texts:
+        check(text in printed, f"{text!r} is not in:\n{printed}")
+
+
+@case(seconds=300, needs=())
+def a_hung_test_shows_stacks_and_logs():
+    with tempfile.TemporaryDirectory() as folder:  # a killed test leaves its files behind
+        test = script("hangs", WITH_A_NODE.format(then="threading.Event().wait()"), "it", seconds=20)
+        test.env = {"TMPDIR": folder}
+        run, printed = play([test])
+    equal(run.failed, ["hangs"], "what has failed")
+    shows(printed, "no end after 20 s", "in holds_the_lock", "--- stacks of process", "--- log of process", " INFO ")
+
+
+@case(needs=())
+def a_test_that_gives_up_shows_threads_and_logs():
+    run, printed = play([script("waits", WITH_A_NODE.format(then="wait_for(bool, 'a miracle', 0)"), "it")])
+    equal(run.failed, ["waits"], "what has failed")
+    shows(printed, "in vain: a miracle", "in holds_the_lock", "--- log of process", " INFO ")
+
+
+@case(needs=())
+def ci_allows_only_listed_skips():
+    skips = "import sys; print(sys.argv[1]); sys.exit(77)"
+    listed = "this machine has no protection keys"
+    tests = [script("server/loops/listed", skips, listed), script("server/loops/other-reason", skips, "no clang"), script("other/test", skips, listed)]
+    equal(play(tests)[0].failed, [], "what fails outside CI")
+    equal(sorted(play(tests, strict_skips=True)[0].failed), ["other/test", "server/loops/other-reason"], "what fails in CI")
+
+
+@case(needs=())
+def a_share_leaves_out_what_would_not_end_in_time():
+    run, _ = play([script("long", "", seconds=4000), script("short", "", seconds=60)], share=5)
+    equal((run.left_out, run.passed, run.failed), (["long"], 1, []), "left out, passed and failed")
+
+
+main()

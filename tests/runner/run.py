@@ -1,0 +1,175 @@
+"""Runs tests side by side, and reports their results."""
+
+import collections
+import resource
+import sys
+import tempfile
+import threading
+import time
+
+from lib.case import SKIPPED
+from runner import lists, tiers, times
+from runner.catalog import Test
+from runner.fixtures import TAIL, Fixtures, SanitizerReports, Unavailable
+from runner.processes import Processes, Processors
+
+LONGEST = 12  # programs whose times are shown at the end
+PAUSE = 0.1  # seconds over which the processors' load is judged
+SHOW_LAST_LINE = ("nodes/commit", "sweeps/commit")  # it names their seeds
+
+
+class Run:
+    """Runs the tests in their order: those that must run alone come last.
+
+    progress: records each result, or is None. With args.share, a test that would not end in time is left out. Otherwise a test
+    that has not ended within args.minutes fails."""
+
+    def __init__(self, tests, args, progress):
+        self.tests, self.args, self.progress, self.processes = tests, args, progress, Processes()
+        self.fixtures, self.reports = Fixtures(args, self.processes), SanitizerReports()
+        self.print_lock = threading.Lock()
+        self.passed, self.failed, self.skipped, self.left_out = 0, [], {}, []
+        self.begin, self.times = time.monotonic(), {}
+        self.end = self.begin + args.minutes * 60
+        self.seconds_alone = sum(tiers.expected_seconds(test) for test in tests if test.alone)
+        self.is_interrupted = False
+
+    def record(self, result, test, seconds, text=""):
+        if result == "skip" and self.args.strict_skips and not lists.is_allowed_skip(test, text):
+            result, text = "FAIL", f"skipped, which tests/lists/allowed-skips does not allow: {text}"
+
+        with self.print_lock:
+            if self.is_interrupted:
+                return  # the test was killed, and has no result
+            if result == "ok":
+                self.passed += 1
+            elif result == "FAIL":
+                self.failed.append(test.name)
+            else:
+                self.skipped.setdefault(text, []).append(test.name)
+            if self.progress:
+                self.progress.append(result, [test.name])
+
+            print(f"{result:4}  {test.name} ({seconds:.1f} s)" + (f": {text}" if text and result != "FAIL" else ""))
+            if result == "FAIL":
+                print("      " + text.rstrip().replace("\n", "\n      "))
+            sys.stdout.flush()
+
+    def admit(self, test):
+        """Returns whether there is time to start the test. If not, it counts as left out or as failed."""
+        now = time.monotonic()
+        needed = tiers.expected_seconds(test) + (0 if test.alone else self.seconds_alone)
+        if self.args.share is not None and now + needed > self.begin + self.args.share * 60:
+            self.left_out.append(test.name)
+            return False
+        if now > self.end:
+            self.record("FAIL", test, 0, f"not run: the {self.args.minutes:g} minutes of the whole run are over")
+            return False
+        return True
+
+    def run_test(self, test):
+        start = time.monotonic()
+        try:
+            env = dict(test.env)
+            for name in test.needs:
+                env.update(self.fixtures.get(name))
+        except Unavailable as e:
+            self.record("skip", test, 0, str(e))
+            return
+        except Exception as e:  # pylint: disable=broad-except
+            self.record("FAIL", test, time.monotonic() - start, f"what it needs could not be made: {e}")
+            return
+
+        start, marks = time.monotonic(), self.fixtures.marks()
+        limit = min(test.seconds, max(1, self.end - start))
+        command = [env.get("TEST_PYTHON", test.command[0]), *test.command[1:]]
+        with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as output:
+            ended = self.processes.run(command, limit, output, env, test.cwd)
+            seconds = time.monotonic() - start
+            output.seek(0)
+            lines = output.readlines()
+
+        died = self.fixtures.died(test.needs)
+        if ended.status == 0 and not died:
+            self.times[test.name] = times.Time(seconds, ended.cpu)
+            self.record("ok", test, seconds, lines[-1].strip() if lines and test.is_among(SHOW_LAST_LINE) else "")
+        elif ended.status == SKIPPED and not died:
+            self.record("skip", test, seconds, (lines or ["no reason given"])[-1].strip())
+        else:
+            why = died or (f"no end after {limit:.0f} s" if ended.status is None else f"status {ended.status}")
+            parts = [why, "".join(lines[-TAIL:]), ended.stacks_and_logs, *self.fixtures.logs(test.needs, marks)]
+            self.record("FAIL", test, seconds, "\n".join(filter(None, parts)))
+
+    def side_by_side(self, tests):
+        """One test runs for each processor. Many tests mostly wait, so more are added while processors are idle."""
+        processors, waiting = Processors(), collections.deque(tests)
+        running, ended = set(), threading.Condition()
+
+        def run_on_thread(test):
+            try:
+                self.run_test(test)
+            except Exception as e:  # or the test would vanish from the count
+                self.record("FAIL", test, 0, f"the runner has failed: {e!r}")
+                raise
+            finally:
+                with ended:
+                    running.remove(test)
+                    ended.notify()
+
+        with ended:
+            judged = time.monotonic()
+            while waiting or running:
+                wanted = processors.count
+                if time.monotonic() - judged >= PAUSE:
+                    judged = time.monotonic()
+                    wanted = max(wanted, len(running) + (processors.idle() > 0.4))
+
+                while waiting and len(running) < min(wanted, self.args.jobs):
+                    if self.admit(test := waiting.popleft()):
+                        running.add(test)
+                        threading.Thread(target=run_on_thread, args=(test,), daemon=True).start()
+                ended.wait(PAUSE)
+
+    def stop_brokers(self):
+        """Stopping the broker that all tests have used is a test, too."""
+        for name, broker in self.fixtures.brokers.items():
+            if broker.alive():
+                start = time.monotonic()
+                clean = broker.stop()
+                if name == "broker":
+                    why = "" if clean else f"status {broker.process.returncode}\n{broker.log_tail()}"
+                    self.record("ok" if clean else "FAIL", Test("clients/broker-stop", [], 30), time.monotonic() - start, why)
+            if not self.args.keep:
+                broker.close()
+
+    def run_all(self):
+        try:
+            self.side_by_side(test for test in self.tests if not test.alone)
+            for test in self.tests:
+                if test.alone and self.admit(test):
+                    self.run_test(test)
+            self.stop_brokers()
+            if self.reports.used:
+                texts = self.reports.texts()
+                self.record("FAIL" if texts else "ok", Test("sanitizers/reports", [], 0), 0, "\n".join(texts))
+        except KeyboardInterrupt:
+            self.is_interrupted = True
+        finally:
+            self.processes.end_all()
+            for broker in self.fixtures.brokers.values():
+                broker.kill()
+
+    def print_summary(self):
+        programs = collections.Counter()
+        for name, took in self.times.items():
+            programs["/".join(name.split("/")[:2])] += took.cpu
+        longest = ", ".join(f"{name} {seconds:.0f} s" for name, seconds in programs.most_common(LONGEST))
+        used = resource.getrusage(resource.RUSAGE_CHILDREN)
+        print(f"{(time.monotonic() - self.begin) / 60:.1f} minutes, {(used.ru_utime + used.ru_stime) / 60:.1f} of a processor; most: {longest}")
+
+        for name in self.failed:
+            print(f"failed: {name}")
+        for reason, names in self.skipped.items():
+            print(f"skipped {len(names)}: {reason} ({', '.join(names)})")
+        print(f"{sum(len(n) for n in self.skipped.values())} skipped")
+        print(f"{self.passed} passed, {len(self.failed)} failed")
