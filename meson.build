@@ -28,9 +28,12 @@ endif
 add_project_arguments(cc.get_supported_arguments(hardening), '-Wformat', '-Werror=format-security', language: ['c', 'cpp'])
 add_project_link_arguments('-Wl,-z,relro', '-Wl,-z,now', language: ['c', 'cpp'])
 
-# Lines and functions, for backtraces and profiles. Variables take a fifth of a build's time: --buildtype=debug has them, as do sanitizers.
-if get_option('buildtype') == 'debugoptimized' and get_option('b_sanitize') == 'none'
+# Lines and functions, for backtraces and profiles. Variables take a fifth of a build's time: --buildtype=debug has them.
+if get_option('buildtype') == 'debugoptimized'
   add_project_arguments('-g1', language: ['c', 'cpp'])
+  if get_option('b_sanitize') != 'none'
+    add_project_arguments('-O1', language: ['c', 'cpp']) # the sanitizers' checks make -O2 slow to compile
+  endif
 endif
 
 # ASan looks for C++'s `throw` at the start, and aborts at DuckDB's first exception if libstdc++ has come only with DuckDB.
