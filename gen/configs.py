@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""spec/configs/{broker,topic,group,client-metrics} -> ids and tables of config/, and docs/reference/settings.md.
+"""spec/configs -> the ids and tables of kafka/config/.
 
-usage: configs.py ids  SOURCE... TARGET    enum cfg_id, tcfg_id, gcfg_id, mcfg_id (kafka/config/def.h)
-       configs.py rows SOURCE... TARGET    the tables of struct config_def (kafka/config/def.c)
-       configs.py docs SOURCE... TARGET    one Markdown page for users
+usage: configs.py ids  SOURCE... TARGET    enum cfg_id, tcfg_id, gcfg_id, mcfg_id (def.h), or enum own_id (own.h)
+       configs.py rows SOURCE... TARGET    the tables of struct config_def (def.c, own.c)
+       configs.py structs SOURCE TARGET    the structs of spec/configs/structs
 
 The notation is described at the top of spec/configs/broker. The order of names is the order of ids.
 """
@@ -11,10 +11,10 @@ import os
 import re
 import sys
 
-PREFIX = {"broker": "CFG", "topic": "TCFG", "group": "GCFG", "client-metrics": "MCFG"}
+PREFIX = {"broker": "CFG", "topic": "TCFG", "group": "GCFG", "client-metrics": "MCFG", "ottla": "OWN"}
 TYPES = ["BOOLEAN", "STRING", "INT", "SHORT", "LONG", "DOUBLE", "LIST", "CLASS", "PASSWORD"]
 MODES = ["read-only", "cluster", "broker", "dynamic"]
-FLAGS = ["internal", "dynamic-only", "ignored"]
+FLAGS = ["internal", "dynamic-only", "ignored", "web"]
 IMPORTANCE = ["high", "medium", "low"]
 NAMED_CHECKS = ["non-empty", "non-null", "gzip-level", "throttled-replicas", "share-reset", "voters",
                 "bootstrap-servers"]
@@ -28,7 +28,8 @@ class Key:
         self.name, self.type, default, self.importance, mode, *check = words
         self.mode, *self.flags = mode.split(",")
         self.required = default == "required"
-        self.default = None if default in ("null", "required") else "" if default == '""' else default
+        self.computed = default == "computed"
+        self.default = None if default in ("null", "required", "computed") else default.strip('"')
         self.check_text = check[0] if check else ""
         if len(check) > 1 or self.type not in TYPES or self.importance not in IMPORTANCE \
                 or self.mode not in MODES or not set(self.flags) <= set(FLAGS):
@@ -38,7 +39,8 @@ class Key:
         self.doc = ""
 
     def id(self, section):
-        return PREFIX[section] + "_" + re.sub(r"[^A-Z0-9]", "_", self.name.upper())
+        name = self.name.removeprefix("ottla.").replace("*", "any") if section == "ottla" else self.name
+        return PREFIX[section] + "_" + re.sub(r"[^A-Z0-9]", "_", name.upper())
 
 
 def parse_check(text):
@@ -81,7 +83,7 @@ def read(path):
                     doc.append(line.strip())
                 else:
                     end_paragraph()
-                    keys.append(Key(line.split(" ")))
+                    keys.append(Key(re.findall(r'"[^"]*"|[^ ]+', line)))
                     if len(keys) > 1 and keys[-2].name >= keys[-1].name:
                         raise ValueError(f"{keys[-1].name} is out of order")
             except ValueError as e:
@@ -109,7 +111,7 @@ def write_ids(sections, out):
 
 def write_rows(sections, out):
     out.write("/* From spec/configs by gen/configs.py. */\n")
-    broker = {key.name: key for key in sections["broker"]}
+    broker = {key.name: key for key in sections.get("broker", [])}
     for section, keys in sections.items():
         p = PREFIX[section].lower()
         for i, key in enumerate(keys):
@@ -136,11 +138,13 @@ def write_rows(sections, out):
                 fields.append(f".choices = {p}_choices_{i}")
             if key.synonyms:
                 fields.append(f".same = {p}_same_{i}, .same_n = {len(key.synonyms)}")
-            fields += [f".{flag.replace('-', '_')} = true" for flag in key.flags if flag != "ignored"]
+            fields += [f".{flag.replace('-', '_')} = true" for flag in key.flags if flag not in ("ignored", "web")]
             if key.required:
                 fields.append(".required = true")
             out.write(f"    [{key.id(section)}] = {{{', '.join(fields)}}},\n")
         out.write("};\n")
+        if for_web := [f"[{key.id(section)}] = true" for key in keys if "web" in key.flags]:
+            out.write(f"static const bool {p}_for_web[{PREFIX[section]}_COUNT] = {{{', '.join(for_web)}}};\n")
 
 
 MODE_TEXT = {"read-only": "with a restart", "cluster": "at run time, for all brokers or one",
@@ -249,4 +253,5 @@ def main(what, *paths):
         {"ids": write_ids, "rows": write_rows, "docs": write_docs}[what](sections, out)
 
 
-main(*sys.argv[1:])
+if __name__ == "__main__":
+    main(*sys.argv[1:])

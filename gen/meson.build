@@ -12,26 +12,20 @@ foreach what : ['ids', 'rows']
     output: ['config_' + what + '.h'],
     depend_files: ['configs.py'],
     command: [python, meson.current_source_dir() / 'configs.py', what, '@INPUT@', '@OUTPUT@'])
+  generated += custom_target('own_' + what,
+    input: files('../spec/configs/ottla'),
+    output: ['own_' + what + '.h'],
+    depend_files: ['configs.py'],
+    command: [python, meson.current_source_dir() / 'configs.py', what, '@INPUT@', '@OUTPUT@'])
 endforeach
 generated += custom_target('config_structs',
   input: ['configs.py', '../spec/configs/structs'],
   output: ['config_structs.h'],
   command: [python, '@INPUT0@', 'structs', '@INPUT1@', '@OUTPUT@'])
-custom_target('config_docs',
-  input: config_sources,
-  output: ['configuration.md'],
-  depend_files: ['configs.py'],
-  command: [python, meson.current_source_dir() / 'configs.py', 'docs', '@INPUT@', '@OUTPUT@'],
-  build_by_default: false)
 generated += custom_target('metric_list',
   input: ['metrics.py', '../spec/metrics'],
   output: ['metric_list.h'],
   command: [python, '@INPUT0@', 'list', '@INPUT1@', '@OUTPUT@'])
-custom_target('metric_docs',
-  input: ['metrics.py', '../spec/metrics', '../spec/metrics-absent'],
-  output: ['metrics.md'],
-  command: [python, '@INPUT0@', 'docs', '@INPUT1@', '@OUTPUT@', '@INPUT2@'],
-  build_by_default: false)
 console_files = []
 foreach name : [
     'advice.js',

@@ -242,8 +242,8 @@ def what_keeps_sql_from_serving():
         (("--sql", "PLAINTEXT://0.0.0.0:0"), "--open-to-all"),
         (("--sql", "HTTP://127.0.0.1:0"), "is not PLAINTEXT://host:port"),
         (("--sql", "SSL://127.0.0.1:0"), "ssl.keystore"),
-        ((*local, "-X", "ottla.sql.memory=1"), "ottla.sql.memory: there is no such setting"),
-        ((*local, "-X", "ottla.sql.statements.max=0"), "write a number from 1"),
+        ((*local, "-X", "ottla.sql.memory=1"), "ottla.sql.memory: unknown setting"),
+        ((*local, "-X", "ottla.sql.statements.max=0"), "statements.max=0: expected a number from 1"),
     ):
         said = web_says(*options)
         check(words in said, f"{options}: {said}")

@@ -183,7 +183,7 @@ def wrong_input_is_refused():
         for setting in ("ottla.history.enable=perhaps", "ottla.history.step.ms=1", "ottla.metrics.aliases=1"):
             command = [ottla_binary(), "server", broker.properties, "--override", setting]
             got = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=30, check=False)
-            check(got.returncode and f"{setting}: write" in got.stderr, f"{setting}: {got.stderr}")
+            check(got.returncode and f"{setting}: expected" in got.stderr, f"{setting}: {got.stderr}")
 
 
 @case(needs=(), seconds=120)

@@ -263,7 +263,7 @@ def a_server_hands_its_web_process_each_setting_as_it_is():
     settings = {"ottla.web.listeners": f"HTTP://127.0.0.1:{free_port()}", "ottla.rest.peers": "",
                 "ottla.rest.ssl.key.password": r"\ a\rottla.rest.injected=1", r"ottla.rest.time\ out": "1"}  # fmt: skip
     with Broker("ottla", extra=settings) as broker:
-        broker.start().wait_for_log("ottla.rest.time out: there is no such setting")
+        broker.start().wait_for_log("ottla.rest.time out: unknown setting")
 
 
 # ---- races ----

@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "base/strbuf.h"
 #include "kafka/config/internal.h"
-#include "kafka/config/repair.h"
 #include "kafka/config/text.h"
 
 static int fail(struct strbuf *error, const char *sentence) {
@@ -277,10 +276,7 @@ static int check_groups(const struct config *c, struct strbuf *error) {
 }
 
 int config_check(const struct config *c, struct strbuf *error) {
-    bool repairs;
     int err = check_times(c, error);
-    if (!err) err = config_own_bool(c, CONFIG_REPAIR_ENABLE, &repairs, error);
-    if (!err) err = config_check_own_times(c, error);
     if (!err) err = check_quorum(c, error);
     if (!err && config_node(c)->broker) err = check_broker_listeners(c, error);
     if (!err) err = check_security(c, error);

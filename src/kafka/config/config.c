@@ -7,7 +7,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/assert.h"
 #include "base/err.h"
@@ -17,11 +16,10 @@
 #include "base/strbuf.h"
 #include "kafka/config/alerts.h"
 #include "kafka/config/internal.h"
-#include "kafka/config/remote.h"
+#include "kafka/config/own.h"
 #include "kafka/config/properties.h"
 #include "kafka/config/providers.h"
 #include "kafka/config/connect.h"
-#include "kafka/config/repair.h"
 #include "kafka/config/rest.h"
 #include "kafka/config/sql.h"
 #include "kafka/config/text.h"
@@ -44,16 +42,7 @@ static const struct config_pair no_file_values[] = {
 };
 enum { NO_FILE_VALUES = sizeof no_file_values / sizeof *no_file_values };
 
-static const char listener_prefix[] = "listener.name.", http_listeners[] = "ottla.http.listeners",
-                  web_listeners[] = "ottla.web.listeners";
-
-static const char key_index_retention[] = "ottla.key.index.retention.ms";
-enum { KEY_INDEX_RETENTION_MS = 7 * 24 * 60 * 60 * 1000 };
-/* Further keys of ottla's own. The parts that they are for check their values. */
-static const char *const own_keys[] = {
-    "ottla.audit.max.bytes",     "ottla.history.enable",          "ottla.history.step.ms",
-    "ottla.initial.controllers", "ottla.links.allowed.locations", "ottla.metrics.aliases",
-    CONFIG_REMOTE_URL,           CONFIG_REMOTE_ENDPOINT,          CONFIG_REPAIR_ENABLE};
+static const char listener_prefix[] = "listener.name.";
 
 static struct config *config_new(bool no_file) {
     struct config *c = xcalloc(1, sizeof *c);
@@ -125,6 +114,7 @@ static int resolve(struct config *c, bool clamped, struct strbuf *error, const c
     *bad = NULL;
     int err = config_node_parse(c, error);
     if (!err) err = listeners_parse(c, &c->arena, &c->listeners, error);
+    if (!err) err = config_check_own(c, error, bad);
     if (!err) err = config_check(c, error);
     return err;
 }
@@ -199,17 +189,18 @@ int config_find_prefixed(const char *name) {
     return dot && id < 0 ? config_find(dot + 1) : id;
 }
 
+/* The keys of the web process are accepted by their prefix, because that process checks them. */
 static bool is_own(const char *name) {
-    for (size_t i = 0; i < sizeof own_keys / sizeof *own_keys; i++)
-        if (!strcmp(name, own_keys[i])) return true;
-    return false;
+    int id = own_find(name);
+    if (id == OWN_AUTHORIZER_LOG) return false; /* see is_authorizers */
+    return (id >= 0 && own_is_for_node((enum own_id)id)) || starts_with(name, CONFIG_ALERTS) ||
+           config_rest_name(name) || config_sql_name(name) || config_connect_name(name);
 }
 
 /* Warns of unknown keys. Those of plug-ins have the prefix with which the plug-in was configured. */
 static void warn_unknown(const struct config *c) {
     for (int32_t i = 0; i < c->fixed.n; i++) {
         const char *name = c->fixed.pairs[i].name;
-        if (config_is_own_time(name)) continue;
         int prefixed = config_find_prefixed(name), id = prefixed < 0 ? config_find(name) : prefixed;
         if (prefixed >= 0 && strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
             LOG_WARN("config", "%s has no effect: write the listener and the mechanism in lower case", name);
@@ -217,11 +208,8 @@ static void warn_unknown(const struct config *c) {
             LOG_WARN("config", "%s=%s names a Java class, which has no effect here", name,
                      c->fixed.pairs[i].value);
         if (id >= 0 && !config_def((enum cfg_id)id)->dynamic_only) continue;
-        if (!strcmp(name, key_index_retention)) continue;
-        if (is_own(name)) continue;
-        if (!strcmp(name, http_listeners) || !strcmp(name, web_listeners) || is_authorizers(c, name) ||
-            prefixed >= 0 || starts_with(name, "config.providers.") || starts_with(name, CONFIG_ALERTS) ||
-            config_rest_name(name) || config_sql_name(name) || config_connect_name(name) ||
+        if (is_own(name) || is_authorizers(c, name) || prefixed >= 0 ||
+            starts_with(name, "config.providers.") ||
             starts_with(name, config_string(c, CFG_REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX)) ||
             starts_with(name, config_string(c, CFG_REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX)))
             continue;
@@ -281,22 +269,6 @@ static int check_age(const struct config *c, struct strbuf *error) {
     return OE_INVALID;
 }
 
-/* Negative: it is not a valid number. */
-int64_t config_key_index_retention_ms(const struct config *c) {
-    const char *value = config_layer_get(c->fixed, key_index_retention);
-    char *end;
-    if (!value) return KEY_INDEX_RETENTION_MS;
-    int64_t ms = strtoll(value, &end, 10);
-    return end == value || end[strspn(end, " \t")] ? -1 : ms == -1 ? INT64_MAX : ms;
-}
-
-static int check_key_index(const struct config *c, struct strbuf *error, const char **bad) {
-    if (config_key_index_retention_ms(c) >= 0) return 0;
-    strbuf_addf(error, "%s: write a number of milliseconds, 0 for no key indexes, or -1 to keep them forever",
-                *bad = key_index_retention);
-    return OE_INVALID;
-}
-
 struct config *config_load(const struct properties *file, const char *const *overrides, int32_t n,
                            const struct config_outside *outside, struct strbuf *error) {
     struct config *c = config_new(!file);
@@ -308,7 +280,6 @@ struct config *config_load(const struct properties *file, const char *const *ove
     int err = collect(c, file, overrides, n, &c->fixed, &sentence);
     if (!err) err = check_age(c, &sentence);
     if (!err) err = providers_resolve(outside, &c->arena, &c->fixed, &sentence);
-    if (!err) err = check_key_index(c, &sentence, &bad);
     if (!err) err = fill_in_ids(c, &sentence, &bad);
     if (!err) err = resolve(c, false, &sentence, &bad);
     if (err) {
@@ -385,23 +356,13 @@ const char *config_raw(const struct config *c, const char *name) {
 const struct config_outside *config_outside(const struct config *c) { return c->outside; }
 
 const char *config_http_listeners(const struct config *c) {
-    const char *value = config_raw(c, http_listeners);
+    const char *value = config_raw(c, own_def(OWN_HTTP_LISTENERS)->name);
     return value ? value : "";
 }
 
 const char *config_web_listeners(const struct config *c) {
-    const char *value = config_raw(c, web_listeners);
+    const char *value = config_raw(c, own_def(OWN_WEB_LISTENERS)->name);
     return value ? value : "";
-}
-
-int config_own_bool(const struct config *c, const char *name, bool *value, struct strbuf *error) {
-    const char *text = config_raw(c, name);
-    if (text && strcasecmp(text, "true") != 0 && strcasecmp(text, "false") != 0) {
-        strbuf_addf(error, "%s=%s: write true or false", name, text);
-        return OE_INVALID;
-    }
-    if (text) *value = !strcasecmp(text, "true");
-    return 0;
 }
 
 const char *config_for_listener(const struct config *c, const char *listener, const char *mechanism,

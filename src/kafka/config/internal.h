@@ -26,9 +26,9 @@ int config_check(const struct config *c, struct strbuf *error);
 /* config.c: the key in listener.name.LISTENER.KEY or listener.name.LISTENER.MECHANISM.KEY; -1: the name has
  * neither form, or the key is unknown. */
 int config_find_prefixed(const char *name);
-/* times.c */
-bool config_is_own_time(const char *name);
-int config_check_own_times(const struct config *c, struct strbuf *error);
+/* own.c: checks the numbers and switches among ottla's own keys. 0, or OE_INVALID with a sentence, and the
+ * key in *bad. */
+int config_check_own(const struct config *c, struct strbuf *error, const char **bad);
 /* missing.c: does the value name classes of Java that ottla would have to run? */
 bool config_runs_java(enum cfg_id id, const char *value);
 /* dynamic.c: a copy of the pairs, in order of names, without what may not be there; each omission is a line

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/strbuf.h"
 #include "kafka/config/remote.h"
+#include "kafka/config/own.h"
 #include "kafka/config/repair.h"
 #include "kafka/config/text.h"
 
@@ -177,8 +178,8 @@ void topic_config_resolve(const struct config *c, const struct config_pair *over
     fill(l, values);
     l->producer_id_expiration_ms = config_int(c, CFG_PRODUCER_ID_EXPIRATION_MS);
 
-    bool repairs = true;
-    config_own_bool(c, CONFIG_REPAIR_ENABLE, &repairs, &error); /* config_check has seen the value */
+    bool repairs = own_default_number(OWN_REPAIR_ENABLE);
+    config_own_bool(c, CONFIG_REPAIR_ENABLE, &repairs, &error); /* config_check_own has seen it */
     l->repairs_paused = !repairs;
     strbuf_free(&error);
     arena_free(&a);

@@ -2,24 +2,19 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/number.h"
 #include "client/security.h"
+#include "kafka/config/own.h"
 #include "kafka/security/https.h"
-#include "services/alerts/pagerduty.h"
 
-enum { NAME_MAX_BYTES = 200, SENTENCE_MAX = 8 << 10, HOUR_MS = 60 * 60 * 1000, VALID_INTERVALS = 120 };
+enum { NAME_MAX_BYTES = 200, SENTENCE_MAX = 8 << 10, VALID_INTERVALS = 120 };
 
 /* By enum receiver_kind. */
 static const char *const lists[] = {"alertmanagers", "webhooks", "programs", "slack.webhooks",
                                     "pagerduty.keys"};
-static const char *const others[] = {"enable",         "interval.ms",      "timeout.ms",
-                                     "start.delay.ms", "topic.timeout.ms", "cluster.name",
-                                     "console.url",    "pagerduty.url",    "pagerduty.severity"};
 
 static const char *prefixed(const struct web_cluster *c, const char *prefix, const char *name) {
     char key[NAME_MAX_BYTES];
@@ -48,26 +43,26 @@ static int check_names(const struct config_layer *all, bool *has_client, struct 
         const char *name = key_after(all->pairs[i].name, CONFIG_ALERTS);
         if (!name) continue;
         *has_client |= key_after(name, "client.") != NULL;
-        if (!key_after(name, "client.") && !key_after(name, "ssl.") &&
-            alert_name_index(lists, sizeof lists / sizeof *lists, name) < 0 &&
-            alert_name_index(others, sizeof others / sizeof *others, name) < 0)
+        if (own_find(all->pairs[i].name) < 0)
             return reject_setting(error, name,
-                                  "there is no such setting; receivers are alertmanagers, webhooks, "
+                                  "unknown setting; the keys for receivers are alertmanagers, webhooks, "
                                   "programs, slack.webhooks and pagerduty.keys");
     }
     return 0;
 }
 
-static int read_ms(const struct web_cluster *c, const char *name, int64_t least, int64_t *v,
-                   struct strbuf *error) {
-    const char *text = own(c, name);
-    if (!text || !number_parse(kstr_of(text), least, HOUR_MS, v)) return 0;
-    strbuf_addf(error, CONFIG_ALERTS "%s: write a number from %lld to %d", name, (long long)least, HOUR_MS);
-    return OE_INVALID;
+/* The key's value, or else its default. */
+static const char *value_of(const struct web_cluster *c, enum own_id id) {
+    return c->get(c->from, own_def(id)->name) ?: own_default(id);
+}
+
+static int read_ms(const struct web_cluster *c, enum own_id id, int64_t *ms, struct strbuf *error) {
+    return own_parse_number(id, value_of(c, id), ms, error);
 }
 
 static int read_pagerduty_severity(struct alerts_options *o, struct strbuf *error) {
-    int least = alert_name_index(severity_names, SEVERITIES, own(o->cluster, "pagerduty.severity") ?: "info");
+    int least =
+        alert_name_index(severity_names, SEVERITIES, value_of(o->cluster, OWN_ALERTS_PAGERDUTY_SEVERITY));
     if (least < 0) return reject_setting(error, "pagerduty.severity", "write critical, warning or info");
 
     o->sending.least_paged = (enum severity)least;
@@ -85,7 +80,7 @@ static int read_receivers(struct alerts_options *o, enum receiver_kind kind, str
 
         const char *wrong;
         if (kind == RECEIVER_PAGERDUTY) {
-            const char *url = own(o->cluster, "pagerduty.url") ?: PAGERDUTY_URL;
+            const char *url = value_of(o->cluster, OWN_ALERTS_PAGERDUTY_URL);
             wrong = receiver_init(r, kind, url, strlen(url));
             if (wrong) return reject_setting(error, "pagerduty.url", wrong);
             wrong = receiver_set_key(r, p, n);
@@ -129,26 +124,20 @@ static int open_client(struct alerts_options *o, struct strbuf *error) {
 
 int alerts_options_read(struct alerts_options *o, const struct web_cluster *c, const struct config_layer *all,
                         bool users_log_in, const char *console, struct strbuf *error) {
-    const char *enable = own(c, "enable"), *url = own(c, "console.url");
+    const char *url = own(c, "console.url");
     const char *bootstrap = prefixed(c, "client.", "bootstrap.servers");
     bool has_client = false;
-    *o = (struct alerts_options){.enabled = !enable || !strcasecmp(enable, "true"),
-                                 .interval_ms = 2000,
-                                 .timeout_ms = 2000,
-                                 .start_delay_ms = 60000,
-                                 .has_fixed_delay = own(c, "start.delay.ms") != NULL,
-                                 .topic_timeout_ms = 15000,
+    *o = (struct alerts_options){.has_fixed_delay = own(c, "start.delay.ms") != NULL,
                                  .cluster_name = own(c, "cluster.name"),
                                  .bootstrap = bootstrap ? bootstrap : c->bootstrap,
                                  .sending.console = url ? url : console,
                                  .cluster = c};
     int err = check_names(all, &has_client, error);
-    if (!err && !o->enabled && strcasecmp(enable, "false") != 0)
-        err = reject_setting(error, "enable", "write true or false");
-    if (!err) err = read_ms(c, "interval.ms", 10, &o->interval_ms, error);
-    if (!err) err = read_ms(c, "timeout.ms", 100, &o->timeout_ms, error);
-    if (!err) err = read_ms(c, "topic.timeout.ms", 0, &o->topic_timeout_ms, error);
-    if (!err) err = read_ms(c, "start.delay.ms", 0, &o->start_delay_ms, error);
+    if (!err) err = own_parse_bool(OWN_ALERTS_ENABLE, own(c, "enable"), &o->enabled, error);
+    if (!err) err = read_ms(c, OWN_ALERTS_INTERVAL_MS, &o->interval_ms, error);
+    if (!err) err = read_ms(c, OWN_ALERTS_TIMEOUT_MS, &o->timeout_ms, error);
+    if (!err) err = read_ms(c, OWN_ALERTS_TOPIC_TIMEOUT_MS, &o->topic_timeout_ms, error);
+    if (!err) err = read_ms(c, OWN_ALERTS_START_DELAY_MS, &o->start_delay_ms, error);
     if (!err) err = read_pagerduty_severity(o, error);
     for (enum receiver_kind kind = 0; !err && kind < RECEIVER_NOBODY; kind++)
         err = read_receivers(o, kind, error);

@@ -4,7 +4,6 @@
 
 #include "services/alerts/receiver.h"
 
-#define PAGERDUTY_URL "https://events.pagerduty.com/v2/enqueue"
 enum { PAGERDUTY_KEY_LEN = 32 };
 
 /* Triggers or resolves the message's only alert. The body contains the key, which is a secret. */

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/io/socket.h"
 #include "base/number.h"
+#include "kafka/config/own.h"
 #include "kafka/config/text.h"
 
 enum { ADDRESS_BYTES = 16, ADDRESS_BITS = 128, IPV4_AT = 12, HOST_NAME_BYTES = 253 };
@@ -123,7 +124,7 @@ static bool parse_rule(char *item, struct host_rule *rule) {
 
 int allowed_hosts_parse(struct allowed_hosts *hosts, const char *text, struct arena *arena,
                         struct strbuf *error) {
-    struct config_list items = text_list(arena, text ? text : "127.0.0.0/8,::1");
+    struct config_list items = text_list(arena, text ? text : own_default(OWN_CONNECT_ALLOWED_HOSTS));
     struct host_rule *rules = text_alloc(arena, ((size_t)items.n + 1) * sizeof *rules);
 
     *hosts = (struct allowed_hosts){rules, items.n};

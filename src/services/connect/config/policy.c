@@ -3,13 +3,14 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "kafka/config/own.h"
 #include "kafka/config/text.h"
 #include "services/connect/config/allowed.h"
 #include "services/connect/config/providers.h"
 
 static const char own_prefix[] = "ottla.connect.";
 
-bool connect_policy_has_key(const char *name) {
+static bool is_policy_key(const char *name) {
     static const char *const families[] = {"config.providers", "key.converter", "value.converter",
                                            "header.converter"};
 
@@ -25,7 +26,7 @@ static void copy_own_settings(struct connect_policy *policy, const struct config
 
     for (int32_t i = 0; i < all->n; i++) {
         const char *name = connect_name_after(all->pairs[i].name, own_prefix);
-        if (!name || !connect_policy_has_key(name)) continue;
+        if (!name || !is_policy_key(name)) continue;
         own[policy->settings_n++] = (struct connect_setting){text_copy(&policy->arena, name),
                                                              text_trim(&policy->arena, all->pairs[i].value)};
     }
@@ -43,7 +44,7 @@ static const char *copy_topic_name(const struct config_layer *all, const char *k
 
 static void copy_topic_names(struct connect_policy *policy, const struct config_layer *all) {
     struct arena *arena = &policy->arena;
-    const char *usual = CONNECT_DEFAULT_CONFIGS_TOPIC;
+    const char *usual = own_default(OWN_CONNECT_CONFIG_STORAGE_TOPIC);
 
     policy->secret_topics[0] =
         kstr_of(copy_topic_name(all, "ottla.connect.config.storage.topic", usual, arena));

@@ -16,8 +16,6 @@
 #include "services/connect/config/guards.h"
 #include "services/connect/config/key.h"
 
-#define CONNECT_DEFAULT_CONFIGS_TOPIC "__ottla_connect_configs"
-
 enum { CONNECT_SECRET_TOPICS = 2 };
 
 struct connect_policy {
@@ -32,9 +30,6 @@ struct connect_policy {
     const char *offsets_topic, *statuses_topic; /* "": the default */
     struct arena arena;                         /* has all of that */
 };
-
-/* Is this key, without ottla.connect., one of those above? */
-bool connect_policy_has_key(const char *name);
 
 /* settings: all of the web process's, of which it copies its own. It reads no file. 0, or OE_INVALID with
  * one line in *error. */

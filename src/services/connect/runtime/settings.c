@@ -1,11 +1,11 @@
 #include "services/connect/runtime/settings.h"
 
-#include "base/number.h"
-#include "services/connect/config/policy.h"
+#include "base/err.h"
+#include "kafka/config/own.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
-enum { NAME_LEN_MAX = 249, SESSION_MS = 6000, SESSION_MS_LEAST = 1000, SESSION_MS_MOST = 30 * 60000 };
+enum { NAME_LEN_MAX = 249 };
 
 static int reject_setting(struct strbuf *error, const char *name, const char *advice) {
     strbuf_addf(error, CONFIG_CONNECT "%s: %s", name, advice);
@@ -30,8 +30,13 @@ static int read_share(struct connect_worker_settings *settings, const char *name
     return reject_setting(error, name, "write always, fallback or never");
 }
 
-static int read_setting(struct connect_worker_settings *settings, const char *name, const char *value,
+/* config/policy.c reads the keys that are not read here. */
+static int read_setting(struct connect_worker_settings *settings, const char *key, const char *value,
                         struct strbuf *error) {
+    int id = own_find(key);
+    if (id < 0) return own_reject_unknown(key, error);
+
+    const char *name = config_connect_name(key);
     const char **place = place_of_name(settings, name);
     if (place) {
         size_t len = strlen(value);
@@ -40,20 +45,14 @@ static int read_setting(struct connect_worker_settings *settings, const char *na
         return reject_setting(error, name, "write up to 249 letters, digits, dots, dashes and underscores");
     }
 
-    if (!strcmp(name, "session.timeout.ms")) {
+    if (id == OWN_CONNECT_SESSION_TIMEOUT_MS) {
         int64_t ms;
-        if (number_parse(kstr_of(value), SESSION_MS_LEAST, SESSION_MS_MOST, &ms))
-            return reject_setting(error, name, "write a number from 1000 to 1800000");
+        if (own_parse_number(OWN_CONNECT_SESSION_TIMEOUT_MS, value, &ms, error)) return OE_INVALID;
         settings->session_ms = (int)ms;
-        return 0;
     }
 
-    if (!strcmp(name, "run.tasks")) return read_share(settings, name, value, error);
-    if (!strncmp(name, "client.", strlen("client."))) {
-        settings->has_login = true;
-        return 0;
-    }
-    return connect_policy_has_key(name) ? 0 : reject_setting(error, name, "there is no such setting");
+    if (id == OWN_CONNECT_CLIENT_ANY) settings->has_login = true;
+    return id == OWN_CONNECT_RUN_TASKS ? read_share(settings, name, value, error) : 0;
 }
 
 /* Somebody who starts `ottla web` only to look at a cluster must not take tasks from its nodes. */
@@ -66,15 +65,16 @@ static enum connect_share default_share(const struct config_layer *all, bool is_
 /* The default names are not Kafka Connect's, so that a Connect cluster is never taken over by accident. */
 int connect_worker_settings_read(struct connect_worker_settings *settings, const struct config_layer *all,
                                  bool is_supervised, struct strbuf *error) {
-    *settings = (struct connect_worker_settings){.group = "ottla-connect",
-                                                 .configs_topic = CONNECT_DEFAULT_CONFIGS_TOPIC,
-                                                 .offsets_topic = "__ottla_connect_offsets",
-                                                 .statuses_topic = "__ottla_connect_status",
-                                                 .session_ms = SESSION_MS,
-                                                 .share = default_share(all, is_supervised)};
+    *settings = (struct connect_worker_settings){
+        .group = own_default(OWN_CONNECT_GROUP_ID),
+        .configs_topic = own_default(OWN_CONNECT_CONFIG_STORAGE_TOPIC),
+        .offsets_topic = own_default(OWN_CONNECT_OFFSET_STORAGE_TOPIC),
+        .statuses_topic = own_default(OWN_CONNECT_STATUS_STORAGE_TOPIC),
+        .session_ms = (int)own_default_number(OWN_CONNECT_SESSION_TIMEOUT_MS),
+        .share = default_share(all, is_supervised)};
     for (int32_t i = 0; i < all->n; i++) {
-        const char *name = config_connect_name(all->pairs[i].name), *value = all->pairs[i].value;
-        if (name && value && read_setting(settings, name, value, error)) return OE_INVALID;
+        const char *key = all->pairs[i].name, *value = all->pairs[i].value;
+        if (config_connect_name(key) && value && read_setting(settings, key, value, error)) return OE_INVALID;
     }
 
     if (!strcmp(settings->configs_topic, settings->offsets_topic) ||

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/io/connect.h"
 #include "base/io/http_client.h"
+#include "kafka/config/own.h"
 
 static int reject_key(const char *name, const char *advice, struct strbuf *error) {
     strbuf_addf(error, CONFIG_OIDC "%s: %s", name, advice);
@@ -83,18 +84,18 @@ int oidc_settings_finish(struct oidc_settings *settings, struct strbuf *error) {
                           "write the console's address without a path, like https://kafka.example.com/",
                           error);
 
-    if (!settings->scopes) settings->scopes = "openid profile email";
+    if (!settings->scopes) settings->scopes = own_default(OWN_REST_OIDC_SCOPES);
     if (!has_word(settings->scopes, "openid"))
         return reject_key("scopes", "include openid, and separate the scopes by spaces", error);
     if (settings->parameters && (!strchr(settings->parameters, '=') || strpbrk(settings->parameters, " #?")))
         return reject_key("parameters", "write them as in a URL, like audience=kafka&prompt=consent", error);
 
-    const char *token = settings->token ? settings->token : "access";
+    const char *token = settings->token ? settings->token : own_default(OWN_REST_OIDC_TOKEN);
     settings->uses_id_token = !strcmp(token, "id");
     if (!settings->uses_id_token && strcmp(token, "access") != 0)
         return reject_key("token", "write access or id", error);
 
-    const char *logout = settings->logout ? settings->logout : "provider";
+    const char *logout = settings->logout ? settings->logout : own_default(OWN_REST_OIDC_LOGOUT);
     settings->logs_out_at_provider = !strcmp(logout, "provider");
     if (!settings->logs_out_at_provider && strcmp(logout, "console") != 0)
         return reject_key("logout", "write provider or console", error);

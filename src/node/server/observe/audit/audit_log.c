@@ -18,10 +18,9 @@
 #include "base/json/json.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "kafka/config/text.h"
+#include "kafka/config/own.h"
 #include "node/server/node.h"
 
-enum { TOTAL_BYTES = 32 << 20, TOTAL_LEAST = 64 << 10, TOTAL_MOST = 256 << 20 };
 enum { WAITING_MAX = 16 << 20, GAP_BYTES = 256, CHUNK_BYTES = 64 << 10 };
 
 static const char *const file_names[AUDIT_FILES] = {".ottla-audit", ".ottla-audit-offsets"};
@@ -185,7 +184,7 @@ void audit_log_append(struct audit_log *log, enum audit_file file, const char *l
 static int read_file(const char *path, struct strbuf *lines) {
     uint8_t *bytes;
     size_t len;
-    int err = fs_read_all(fs_real(), path, TOTAL_MOST, &bytes, &len);
+    int err = fs_read_all(fs_real(), path, (size_t)own_def(OWN_AUDIT_MAX_BYTES)->high, &bytes, &len);
     if (err) return err == OE_NOTFOUND ? 0 : err;
 
     strbuf_add(lines, bytes, len);
@@ -215,13 +214,9 @@ int audit_log_read(struct audit_log *log, enum audit_file file, struct strbuf *l
 /* ---- life ---- */
 
 struct audit_log *audit_log_create(struct node *n, struct strbuf *error) {
-    static const char key[] = "ottla.audit.max.bytes";
-    const char *text = config_raw(n->config, key);
-    int64_t total = TOTAL_BYTES;
-    if (text && !text_integer(text, TOTAL_LEAST, TOTAL_MOST, &total)) {
-        strbuf_addf(error, "%s=%s: write a number from %d to %d", key, text, TOTAL_LEAST, TOTAL_MOST);
+    int64_t total;
+    if (own_parse_number(OWN_AUDIT_MAX_BYTES, config_raw(n->config, "ottla.audit.max.bytes"), &total, error))
         return NULL;
-    }
 
     struct audit_log *log = xcalloc(1, sizeof *log);
     log->node = n;

@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
+#include "kafka/config/own.h"
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/health.h"
 #include "node/server/observe/endpoints/scrape.h"
@@ -160,7 +161,7 @@ struct http *http_open(const struct config *c, struct strbuf *error) {
     struct http *h = xcalloc(1, sizeof *h);
     mutex_init(&h->turn);
     scrape_memory_init(&h->memory);
-    h->aliases = true;
+    h->aliases = own_default_number(OWN_METRICS_ALIASES);
     if (!config_own_bool(c, "ottla.metrics.aliases", &h->aliases, error))
         h->n = http_listeners_open(list, "ottla.http.listeners", false, h->listeners, error);
     for (int i = 0; i < h->n; i++) {

@@ -14,14 +14,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
-#include "kafka/config/text.h"
+#include "kafka/config/own.h"
 #include "node/cluster/log/node.h"
 #include "node/server/control/control.h"
 #include "node/server/node.h"
 #include "node/server/observe/history/sample.h"
 #include "node/storage/directory/logdir.h"
 
-enum { STEP_MS = 10000, STEP_MS_LEAST = 100, STEP_MS_MOST = 600000, STACK = 256 << 10 };
+enum { STACK = 256 << 10 };
 enum { RETRY_STEPS = 6 };    /* between two attempts to open the file */
 enum { ROOM = 40 << 20 };    /* on the disk, for a new file: the last room is needed to delete something */
 enum { PATIENCE_SHARE = 4 }; /* the sampler may wait for this part of a step */
@@ -143,18 +143,12 @@ static int start(struct recorder *r) {
 
 struct recorder *recorder_create(struct node *n, struct strbuf *error) {
     static const char enable[] = "ottla.history.enable";
-    const char *step = config_raw(n->config, "ottla.history.step.ms");
-    int64_t step_ms = STEP_MS;
     bool on = false;
     if (config_own_bool(n->config, enable, &on, error)) return NULL;
-    if (step && !text_integer(step, STEP_MS_LEAST, STEP_MS_MOST, &step_ms)) {
-        strbuf_addf(error, "ottla.history.step.ms=%s: write a number from %d to %d", step, STEP_MS_LEAST,
-                    STEP_MS_MOST);
-        return NULL;
-    }
+
     struct recorder *r = xcalloc(1, sizeof *r);
     r->node = n;
-    r->step_ms = step_ms;
+    r->step_ms = config_own_number(n->config, OWN_HISTORY_STEP_MS);
     if (config_raw(n->config, enable)) r->wish = on ? ALWAYS : NEVER;
     mutex_init(&r->lock);
     mutex_init(&r->open_lock);

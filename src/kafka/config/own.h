@@ -1,0 +1,32 @@
+/* The keys that ottla adds to a node and to `ottla web`. Their names, types, defaults and ranges come from
+ * spec/configs/ottla, as does their documentation. Pure; any thread. All returned texts are static. */
+#ifndef OTTLA_KAFKA_CONFIG_OWN_H
+#define OTTLA_KAFKA_CONFIG_OWN_H
+
+#include "kafka/config/def.h"
+#include "own_ids.h"
+
+struct config;
+
+const struct config_def *own_def(enum own_id id);
+/* The id of a key, or of the family that it belongs to, such as ottla.alerts.client.*; -1: there is none. */
+int own_find(const char *name);
+/* Whether the node itself reads the key from its configuration. */
+bool own_is_for_node(enum own_id id);
+
+/* The default as text; NULL if the key has none, or if its reader computes it. */
+const char *own_default(enum own_id id);
+/* The default of an INT, LONG or BOOLEAN (0 or 1) key; 0 if own_default is NULL. */
+int64_t own_default_number(enum own_id id);
+
+/* These parse a value. text NULL: the key is not set, and *value gets own_default_number. They return 0, or
+ * OE_INVALID with one line in *error that names the key. */
+int own_parse_number(enum own_id id, const char *text, int64_t *value, struct strbuf *error);
+int own_parse_bool(enum own_id id, const char *text, bool *value, struct strbuf *error);
+/* Adds "NAME: unknown setting", with the place to look it up, to *error. Returns OE_INVALID. */
+int own_reject_unknown(const char *name, struct strbuf *error);
+
+/* A number of the node, from its file or command line. config_load has checked it. */
+int64_t config_own_number(const struct config *c, enum own_id id);
+
+#endif
