@@ -285,6 +285,7 @@ static void add_route(struct web_request *q, const struct route *r) {
     json_open_member(j, keys[r->method], '{');
     json_text(j, "operationId", r->name);
     json_text(j, "summary", r->summary);
+    if (*r->right) json_text(j, "description", arena_printf(&q->admin.arena, "Needs %s.", r->right));
     if (r->flags & ROUTE_OPEN) add_literal(j, "security", "[]");
     json_open_member(j, "parameters", '[');
     for (const char *p = r->path; (p = strchr(p, '{')); p++)

@@ -10,8 +10,8 @@
 
 /* clang-format off */
 #define ROOT_ROUTES(ROUTE) \
-    ROUTE(GET, "/", web_root, 0, "version and cluster") \
-    ROUTE(GET, "/openapi.json", web_openapi, ROUTE_OPEN, "this list")
+    ROUTE(GET, "/", web_root, 0, "the version and the cluster id", "") \
+    ROUTE(GET, "/openapi.json", web_openapi, ROUTE_OPEN, "all routes, as an OpenAPI document", "")
 /* clang-format on */
 
 ROOT_ROUTES(ROUTE_DECLARE)

@@ -12,14 +12,15 @@
 
 /* clang-format off */
 #define LOGIN_ROUTES(ROUTE) \
-    ROUTE(GET, "/api/session", web_show_session, 0, "the logged-in user") \
+    ROUTE(GET, "/api/session", web_show_session, 0, "the logged-in user", "") \
     ROUTE(POST, "/api/session", web_log_in, ROUTE_OPEN | ROUTE_READS, \
-          "log in with a Kafka user name and password") \
-    ROUTE(GET, "/api/session/methods", web_show_login_methods, ROUTE_OPEN, "the ways to log in") \
-    ROUTE(POST, "/api/session/oidc", web_begin_oidc, ROUTE_OPEN | ROUTE_READS, "begin a single sign-on") \
+          "log in with a Kafka user name and password", "") \
+    ROUTE(GET, "/api/session/methods", web_show_login_methods, ROUTE_OPEN, \
+          "the available login methods", "") \
+    ROUTE(POST, "/api/session/oidc", web_begin_oidc, ROUTE_OPEN | ROUTE_READS, "begin a single sign-on", "") \
     ROUTE(PUT, "/api/session/oidc", web_finish_oidc, ROUTE_OPEN | ROUTE_READS, \
-          "finish it with the provider's code") \
-    ROUTE(DELETE, "/api/session", web_log_out, ROUTE_OPEN | ROUTE_READS, "log out")
+          "finish a single sign-on with the provider's code", "") \
+    ROUTE(DELETE, "/api/session", web_log_out, ROUTE_OPEN | ROUTE_READS, "log out", "")
 /* clang-format on */
 
 LOGIN_ROUTES(ROUTE_DECLARE)

@@ -1,9 +1,9 @@
 /* Which function answers which request. Each service lists its routes in its routes.h, as rows of
  *
- *     ROUTE(method, path, function, flags, summary)
+ *     ROUTE(method, path, function, flags, summary, right)
  *
  * A new route is such a row, which also declares the function, and void function(struct web_request *q).
- * services/routes.c joins the lists into one table. Pure. */
+ * services/routes.c joins the lists into one table, and `make reference` documents them. Pure. */
 #ifndef OTTLA_SERVICES_HTTP_ROUTE_H
 #define OTTLA_SERVICES_HTTP_ROUTE_H
 
@@ -32,12 +32,13 @@ struct route {
     unsigned flags;
     const char *name;    /* of the function */
     const char *summary; /* for people */
+    const char *right;   /* the ACLs that a user needs, for people: nothing is checked by it. "": none */
 };
 
 /* What a list of routes is expanded with. */
-#define ROUTE_DECLARE(method, path, function, flags, summary) void function(struct web_request *q);
-#define ROUTE_ENTRY(method, path, function, flags, summary)                                                  \
-    {WEB_##method, path, function, flags, #function, summary},
+#define ROUTE_DECLARE(method, path, function, flags, summary, right) void function(struct web_request *q);
+#define ROUTE_ENTRY(method, path, function, flags, summary, right)                                           \
+    {WEB_##method, path, function, flags, #function, summary, right},
 
 /* All that an HTTP server serves. It calls the services only through this. */
 struct web_site {
