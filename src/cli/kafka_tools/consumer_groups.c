@@ -62,7 +62,7 @@ static bool choose(struct tool_run *r, struct group_view *g) {
         return tool_usage(r, "One of the reset scopes should be defined: --all-topics, --topic.");
     for (int at = 0; (text = tool_next(r, "topic", &at));)
         if (!group_tool_partitions(r, text, &chosen)) return false;
-    group_tool_keep_committed(&chosen, g);
+    group_copy_known(&chosen, g);
     *g = chosen;
     return true;
 }

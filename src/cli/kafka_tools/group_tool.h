@@ -28,8 +28,8 @@ bool group_tool_act(struct tool_run *r, const struct group_kind *k, bool (*act)(
 bool group_tool_check(struct tool_run *r);
 /* The order in which the tools iterate over a map of the partitions (tool_hash_order). */
 const int32_t *group_tool_order(struct tool_run *r, const struct group_view *g, int32_t room);
-/* The time of --to-datetime or --by-duration, one of which must be given. */
-bool group_tool_time(struct tool_run *r, int64_t *ms);
+/* Sets the target by the option for the new offsets; the earliest if there is none, and for --from-file. */
+bool group_tool_target(struct tool_run *r, struct group_reset *reset);
 /* Rejects more than one option for the new offsets. */
 bool group_tool_check_scenarios(struct tool_run *r);
 /* Prints a line to stdout that begins with " Error: ". */
@@ -73,8 +73,6 @@ bool group_tool_delete(struct tool_run *r, const struct group_kind *k);
 /* --delete-offsets, with OffsetDelete. g: the partitions; NULL: those that the kind's option `topic`
  * names. */
 bool group_tool_forget(struct tool_run *r, const struct group_kind *k, struct group_view *g);
-/* For a kind's `choose`: copies the committed offsets to the chosen partitions. */
-void group_tool_keep_committed(struct group_view *chosen, const struct group_view *all);
 /* A kind's `commit`, with OffsetCommit. */
 bool group_tool_commit(struct tool_run *r, const struct group_view *g, const int64_t *to);
 /* Checks that every partition of g exists. g must be sorted. */

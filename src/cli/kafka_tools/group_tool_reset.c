@@ -1,5 +1,5 @@
-/* --reset-offsets: org.apache.kafka.tools.OffsetsUtils. Refuses groups that have members. An offset outside a
- * partition's log becomes its first or last offset. */
+/* --reset-offsets: org.apache.kafka.tools.OffsetsUtils. Refuses groups that have members. This file has the
+ * tool's options and output; client/admin/groups/reset.h plans the offsets. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -13,10 +13,10 @@
 
 enum { CSV_MAX_BYTES = 64 << 20, QUOTE_FROM = 25, STREAMS_WIDTH = 30 };
 
-/* The new offsets of a group: to[i] for group.partitions[i]. */
+/* The new offsets of a group. */
 struct plan {
     struct group_view group;
-    int64_t *to;
+    struct group_reset reset;
     const int32_t *order; /* the order for printing */
 };
 
@@ -77,14 +77,6 @@ static bool parse_duration(struct tool_run *r, const char *text, int64_t *ms) {
     return true;
 wrong:
     return tool_fail(r, "Text cannot be parsed to a Duration");
-}
-
-bool group_tool_time(struct tool_run *r, int64_t *ms) {
-    int64_t duration = 0;
-    if (tool_has(r, "to-datetime")) return parse_datetime(r, tool_get(r, "to-datetime"), ms);
-    if (!parse_duration(r, tool_get(r, "by-duration"), &duration)) return false;
-    *ms = clock_wall_ms() - duration;
-    return true;
 }
 
 /* ---- CSV ---- */
@@ -195,14 +187,6 @@ bool group_tool_check_exist(struct tool_run *r, const struct group_view *g) {
     return !at || tool_fail(r, "The partitions \"%s\" do not exist", missing);
 }
 
-void group_tool_keep_committed(struct group_view *chosen, const struct group_view *all) {
-    for (int32_t i = 0; i < chosen->partitions_n; i++)
-        for (int32_t k = 0; k < all->partitions_n; k++)
-            if (chosen->partitions[i].partition == all->partitions[k].partition &&
-                kstr_equal(chosen->partitions[i].topic, all->partitions[k].topic))
-                chosen->partitions[i] = all->partitions[k];
-}
-
 bool group_tool_commit(struct tool_run *r, const struct group_view *g, const int64_t *to) {
     int16_t code;
     if (!tool_done(r, group_commit(&r->admin, g, to, &code))) return false;
@@ -211,54 +195,41 @@ bool group_tool_commit(struct tool_run *r, const struct group_view *g, const int
 
 /* ---- where to ---- */
 
-static bool to_time(struct tool_run *r, struct plan *p, int64_t ms) {
-    struct group_view *g = &p->group;
-    struct offset_at *q = tool_array(r, g->partitions_n, sizeof *q);
-    for (int32_t i = 0; i < g->partitions_n; i++)
-        q[i] = (struct offset_at){.topic = g->partitions[i].topic,
-                                  .partition = g->partitions[i].partition,
-                                  .leader = g->partitions[i].leader,
-                                  .timestamp = ms};
-    if (!tool_done(r, offsets_ask(&r->admin, q, g->partitions_n, false))) return false;
+bool group_tool_target(struct tool_run *r, struct group_reset *reset) {
+    *reset = (struct group_reset){.target = RESET_TO_EARLIEST};
+    if (tool_has(r, "to-latest")) reset->target = RESET_TO_LATEST;
+    if (tool_has(r, "to-current")) reset->target = RESET_TO_CURRENT;
+    if (tool_has(r, "to-offset"))
+        *reset = (struct group_reset){RESET_TO_OFFSET, tool_number(r, "to-offset", 0)};
+    if (tool_has(r, "shift-by")) *reset = (struct group_reset){RESET_TO_SHIFT, tool_number(r, "shift-by", 0)};
 
-    /* A search that has failed, as in remote storage, must not pass for one that has found no record. */
-    for (int32_t i = 0; i < g->partitions_n; i++)
-        if (q[i].error)
-            return tool_done(
-                r, admin_reject(&r->admin, admin_cstr(&r->admin, q[i].topic), q[i].error, KSTR_NULL));
-
-    for (int32_t k = 0; k < g->partitions_n; k++) {
-        int32_t i = p->order[k];
-        p->to[i] = q[i].offset;
-        if (q[i].offset >= 0) continue;
-        p->to[i] = g->partitions[i].end;
-        print_escaped("\nWarn: Partition %d from topic %.*s is empty. Falling back to latest known offset.\n",
-                      q[i].partition, q[i].topic.len, q[i].topic.s);
+    if (tool_has(r, "to-datetime")) {
+        reset->target = RESET_TO_TIME;
+        return parse_datetime(r, tool_get(r, "to-datetime"), &reset->value);
+    }
+    if (tool_has(r, "by-duration")) {
+        int64_t duration_ms = 0;
+        if (!parse_duration(r, tool_get(r, "by-duration"), &duration_ms)) return false;
+        *reset = (struct group_reset){RESET_TO_TIME, clock_wall_ms() - duration_ms};
     }
     return true;
 }
 
-static int64_t within(const struct group_partition *p, int64_t offset) {
-    return offset > p->end ? p->end : offset < p->start ? p->start : offset;
-}
-
-static bool by_offsets(struct tool_run *r, struct plan *p) {
-    int64_t shift = tool_number(r, "shift-by", 0);
-    for (int32_t i = 0; i < p->group.partitions_n; i++) {
+/* The planner refuses the same, but not in the words of Kafka's tool. */
+static bool check_plannable(struct tool_run *r, const struct plan *p) {
+    const char *leaderless = "";
+    for (int32_t i = 0; i < p->group.partitions_n && strlen(leaderless) < FIELD_MAX; i++) {
         const struct group_partition *k = &p->group.partitions[i];
-        if (tool_has(r, "to-offset"))
-            p->to[i] = within(k, tool_number(r, "to-offset", 0));
-        else if (tool_has(r, "to-earliest"))
-            p->to[i] = k->start;
-        else if (tool_has(r, "to-latest"))
-            p->to[i] = k->end;
-        else if (tool_has(r, "from-file"))
-            p->to[i] = within(k, k->committed);
-        else if (tool_has(r, "to-current"))
-            p->to[i] = k->committed < 0 ? k->end : k->committed;
-        else if (k->committed >= 0)
-            p->to[i] = within(k, k->committed + shift);
-        else
+        if (k->leader >= 0) continue;
+        leaderless = arena_printf(&r->admin.arena, "%s%s%.*s-%d", leaderless, *leaderless ? "," : "",
+                                  k->topic.len, k->topic.s, k->partition);
+        if (!leaderless) return tool_fail(r, "too many partitions");
+    }
+    if (*leaderless) return tool_fail(r, "The partitions \"%s\" have no leader", leaderless);
+
+    for (int32_t i = 0; i < p->group.partitions_n && p->reset.target == RESET_TO_SHIFT; i++) {
+        const struct group_partition *k = &p->group.partitions[i];
+        if (k->committed < 0)
             return tool_usage(
                 r, "Cannot shift offset for partition %.*s-%d since there is no current committed offset",
                 k->topic.len, k->topic.s, k->partition);
@@ -266,12 +237,20 @@ static bool by_offsets(struct tool_run *r, struct plan *p) {
     return true;
 }
 
-static bool where_to(struct tool_run *r, struct plan *p) {
-    int64_t ms;
-    p->to = tool_array(r, p->group.partitions_n, sizeof *p->to);
-    if (tool_has(r, "to-datetime") || tool_has(r, "by-duration"))
-        return group_tool_time(r, &ms) && to_time(r, p, ms);
-    return by_offsets(r, p);
+static bool plan_offsets(struct tool_run *r, struct plan *p) {
+    const struct group_view *g = &p->group;
+    if (!group_tool_target(r, &p->reset) || !check_plannable(r, p)) return false;
+    if (!tool_done(r, reset_plan(&r->admin, g, &p->reset))) return false;
+
+    for (int32_t k = 0; k < g->partitions_n; k++) {
+        int32_t i = p->order[k];
+        if (tool_has(r, "from-file")) reset_place(g, &p->reset, i, g->partitions[i].committed);
+        if (p->reset.target == RESET_TO_TIME && p->reset.wanted[i] < 0)
+            print_escaped(
+                "\nWarn: Partition %d from topic %.*s is empty. Falling back to latest known offset.\n",
+                g->partitions[i].partition, g->partitions[i].topic.len, g->partitions[i].topic.s);
+    }
+    return true;
 }
 
 static const char *const scenarios[] = {"to-offset",   "shift-by",  "to-datetime", "by-duration",
@@ -318,12 +297,14 @@ static bool reset_one(struct tool_run *r, const struct group_kind *k, struct kst
     if (tool_has(r, "from-file")) {
         p->group = (struct group_view){.name = name};
         if (!read_plan(r, &p->group)) return false;
+        group_sort(&p->group);
+        if (!group_tool_check_exist(r, &p->group)) return false;
     }
     if (!tool_done(r, group_ask_ends(&r->admin, &p->group))) return false;
     p->order = group_tool_order(r, &p->group, 0);
-    if (!where_to(r, p)) return false;
+    if (!plan_offsets(r, p)) return false;
     if (!tool_has(r, "execute")) return true;
-    return (!p->group.partitions_n || k->commit(r, &p->group, p->to)) &&
+    return (!p->group.partitions_n || k->commit(r, &p->group, p->reset.to)) &&
            (missing || !k->after || k->after(r, name));
 }
 
@@ -336,7 +317,7 @@ static void print_csv(const struct plan *plans, int32_t n, bool single) {
                 putchar(',');
             }
             csv_print(p->topic);
-            printf(",%d,%lld\n", p->partition, (long long)plans[k].to[plans[k].order[i]]);
+            printf(",%d,%lld\n", p->partition, (long long)plans[k].reset.to[plans[k].order[i]]);
         }
     putchar('\n');
 }
@@ -356,7 +337,7 @@ static void print_plans(const struct group_kind *k, const struct plan *plans, in
         for (int32_t at = 0; at < plans[i].group.partitions_n; at++) {
             const struct group_partition *p = &plans[i].group.partitions[plans[i].order[at]];
             print_escaped("\n%-*s %-*.*s %-10d %-*lld", group, plans[i].group.name.s, topic, p->topic.len,
-                          p->topic.s, p->partition, offset, (long long)plans[i].to[plans[i].order[at]]);
+                          p->topic.s, p->partition, offset, (long long)plans[i].reset.to[plans[i].order[at]]);
         }
     putchar('\n');
 }

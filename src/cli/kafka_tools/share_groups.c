@@ -267,11 +267,7 @@ static bool refused(struct tool_run *r, const struct group_view *g,
 
 static bool commit(struct tool_run *r, const struct group_view *g, const int64_t *to) {
     struct alter_share_group_offsets_response a;
-    struct offset_at *v = tool_array(r, g->partitions_n, sizeof *v);
-    for (int32_t i = 0; i < g->partitions_n; i++)
-        v[i] = (struct offset_at){
-            .topic = g->partitions[i].topic, .partition = g->partitions[i].partition, .offset = to[i]};
-    if (!tool_done(r, share_alter_offsets(&r->admin, g->name.s, v, g->partitions_n, &a))) return false;
+    if (!tool_done(r, share_alter_offsets(&r->admin, g, to, &a))) return false;
     for (int32_t i = 0; i < g->partitions_n; i++)
         if (partition_code(&a, &g->partitions[i])) return refused(r, g, &a);
     return true;

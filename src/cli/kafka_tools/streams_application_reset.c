@@ -21,7 +21,7 @@ struct list {
 /* The input topics, or the intermediate ones: their partitions and new offsets. */
 struct half {
     struct group_view view;
-    int64_t *to;
+    struct group_reset reset;
     const int32_t *order;
 };
 
@@ -96,48 +96,17 @@ static bool check_members(struct tool_run *r, const struct reset *x) {
 
 /* ---- where to ---- */
 
-static int64_t within(const struct group_partition *p, int64_t offset) {
-    int64_t to = offset < p->end && offset > p->start ? offset : offset < p->end ? p->start : p->end;
-    if (offset >= p->end)
-        printf("New offset (%lld) is higher than latest offset. Value will be set to %lld\n",
-               (long long)offset, (long long)to);
-    else if (offset <= p->start)
-        printf("New offset (%lld) is lower than earliest offset. Value will be set to %lld\n",
-               (long long)offset, (long long)to);
-    return to;
-}
-
-static bool to_time(struct tool_run *r, struct half *h) {
-    struct offset_at *q = tool_array(r, h->view.partitions_n, sizeof *q);
-    int64_t ms;
-    if (!group_tool_time(r, &ms)) return false;
-    for (int32_t i = 0; i < h->view.partitions_n; i++)
-        q[i] = (struct offset_at){.topic = h->view.partitions[i].topic,
-                                  .partition = h->view.partitions[i].partition,
-                                  .leader = h->view.partitions[i].leader,
-                                  .timestamp = ms};
-    if (!tool_done(r, offsets_ask(&r->admin, q, h->view.partitions_n, false))) return false;
-
-    /* A search that has failed, as in remote storage, must not pass for one that has found no record. */
-    for (int32_t i = 0; i < h->view.partitions_n; i++)
-        if (q[i].error)
-            return tool_done(
-                r, admin_reject(&r->admin, admin_cstr(&r->admin, q[i].topic), q[i].error, KSTR_NULL));
-
-    for (int32_t k = 0; k < h->view.partitions_n; k++) {
-        int32_t i = h->order[k];
-        h->to[i] = q[i].offset < 0 ? h->view.partitions[i].end : q[i].offset;
-        if (q[i].offset < 0)
-            printf(
-                "Partition %d from topic %.*s is empty, without a committed record. Falling back to latest "
-                "known offset.\n",
-                q[i].partition, q[i].topic.len, q[i].topic.s);
-    }
-    return true;
+/* Prints a line if the offset that was wanted for partition i is not strictly inside its log. */
+static void say_if_outside(const struct half *h, int32_t i) {
+    long long wanted = h->reset.wanted[i], to = h->reset.to[i];
+    if (wanted >= h->view.partitions[i].end)
+        printf("New offset (%lld) is higher than latest offset. Value will be set to %lld\n", wanted, to);
+    else if (wanted <= h->view.partitions[i].start)
+        printf("New offset (%lld) is lower than earliest offset. Value will be set to %lld\n", wanted, to);
 }
 
 /* Reads "topic,partition,offset" lines, one for each partition. */
-static bool to_plan(struct tool_run *r, struct half *h) {
+static bool place_by_file(struct tool_run *r, struct half *h) {
     const char *path = tool_get(r, "from-file");
     struct group_view plan = {0};
     uint8_t *bytes = NULL;
@@ -163,22 +132,32 @@ static bool to_plan(struct tool_run *r, struct half *h) {
         const struct group_partition *p = &plan.partitions[order[k]], *own = &h->view.partitions[order[k]];
         if (p->partition != own->partition || !kstr_equal(p->topic, own->topic))
             return tool_fail(r, "the plan names a partition that is not one of the input topics");
-        h->to[order[k]] = within(own, p->committed);
+        reset_place(&h->view, &h->reset, order[k], p->committed);
+        say_if_outside(h, order[k]);
     }
     return true;
 }
 
-static bool to_offsets(struct tool_run *r, struct half *h) {
-    bool offset = tool_has(r, "to-offset"), shift = tool_has(r, "shift-by");
+static bool plan_inputs(struct tool_run *r, struct half *h) {
+    /* This tool shifts from where a new consumer would begin. */
     int32_t n = h->view.partitions_n;
-    const int32_t *order = group_tool_order(r, &h->view, n);
-    for (int32_t k = 0; k < n; k++) {
-        const struct group_partition *p = &h->view.partitions[order[k]];
-        int64_t at = p->committed < 0 ? p->end : p->committed;
-        h->to[order[k]] = offset                     ? within(p, tool_number(r, "to-offset", 0))
-                          : shift                    ? within(p, at + tool_number(r, "shift-by", 0))
-                          : tool_has(r, "to-latest") ? p->end
-                                                     : p->start;
+    for (struct group_partition *p = h->view.partitions; p < h->view.partitions + n; p++)
+        if (p->committed < 0) p->committed = p->end;
+    if (!group_tool_target(r, &h->reset) || !tool_done(r, reset_plan(&r->admin, &h->view, &h->reset)))
+        return false;
+    if (tool_has(r, "from-file")) return place_by_file(r, h);
+
+    if (h->reset.target == RESET_TO_OFFSET || h->reset.target == RESET_TO_SHIFT) {
+        const int32_t *order = group_tool_order(r, &h->view, n);
+        for (int32_t k = 0; k < n; k++) say_if_outside(h, order[k]);
+    }
+    for (int32_t k = 0; k < n && h->reset.target == RESET_TO_TIME; k++) {
+        const struct group_partition *p = &h->view.partitions[h->order[k]];
+        if (h->reset.wanted[h->order[k]] < 0)
+            printf(
+                "Partition %d from topic %.*s is empty, without a committed record. Falling back to latest "
+                "known offset.\n",
+                p->partition, p->topic.len, p->topic.s);
     }
     return true;
 }
@@ -186,27 +165,27 @@ static bool to_offsets(struct tool_run *r, struct half *h) {
 static bool reset_inputs(struct tool_run *r, const struct reset *x, struct half *h) {
     if (!h->view.partitions_n) return true;
     printf("Following input topics offsets will be reset to (for consumer group %s)\n", x->group.s);
-    if (!(tool_has(r, "to-datetime") || tool_has(r, "by-duration") ? to_time
-          : tool_has(r, "from-file")                               ? to_plan
-                                                                   : to_offsets)(r, h))
-        return false;
+    if (!plan_inputs(r, h)) return false;
     for (int32_t k = 0; k < h->view.partitions_n; k++) {
         const struct group_partition *p = &h->view.partitions[h->order[k]];
         printf("Topic: %.*s Partition: %d Offset: %lld\n", p->topic.len, p->topic.s, p->partition,
-               (long long)h->to[h->order[k]]);
+               (long long)h->reset.to[h->order[k]]);
     }
     return true;
 }
 
-static void seek_to_end(const struct reset *x, struct half *h) {
-    if (!h->view.partitions_n) return;
+static bool seek_to_end(struct tool_run *r, const struct reset *x, struct half *h) {
+    if (!h->view.partitions_n) return true;
+    h->reset.target = RESET_TO_LATEST;
+    if (!tool_done(r, reset_plan(&r->admin, &h->view, &h->reset))) return false;
+
     printf("Following intermediate topics offsets will be reset to end (for consumer group %s)\n",
            x->group.s);
     for (int32_t k = 0; k < h->view.partitions_n; k++) {
         const struct group_partition *p = &h->view.partitions[h->order[k]];
         printf("Topic: %.*s\n", p->topic.len, p->topic.s);
-        h->to[h->order[k]] = p->end;
     }
+    return true;
 }
 
 /* ---- offsets ---- */
@@ -236,9 +215,8 @@ static bool load(struct tool_run *r, const struct reset *x, const struct list *l
     }
     group_sort(&h->view);
     if (!tool_done(r, group_ask_committed(&r->admin, &committed))) return false;
-    group_tool_keep_committed(&h->view, &committed);
+    group_copy_known(&h->view, &committed);
     if (!tool_done(r, group_ask_ends(&r->admin, &h->view))) return false;
-    h->to = tool_array(r, h->view.partitions_n, sizeof *h->to);
     h->order = group_tool_order(r, &h->view, 0);
     return true;
 }
@@ -258,11 +236,10 @@ static bool reset_offsets(struct tool_run *r, struct reset *x) {
     if (!load(r, x, &x->inputs, NULL, &inputs) || !load(r, x, &x->intermediates, &x->inputs, &ends))
         return false;
     if (!inputs.view.partitions_n && !ends.view.partitions_n) return true;
-    if (!reset_inputs(r, x, &inputs)) return false;
-    seek_to_end(x, &ends);
+    if (!reset_inputs(r, x, &inputs) || !seek_to_end(r, x, &ends)) return false;
     if (!tool_has(r, "dry-run")) {
-        if (inputs.view.partitions_n && !group_tool_commit(r, &inputs.view, inputs.to)) return false;
-        if (ends.view.partitions_n && !group_tool_commit(r, &ends.view, ends.to)) return false;
+        if (inputs.view.partitions_n && !group_tool_commit(r, &inputs.view, inputs.reset.to)) return false;
+        if (ends.view.partitions_n && !group_tool_commit(r, &ends.view, ends.reset.to)) return false;
     }
     puts("Done.");
     return true;

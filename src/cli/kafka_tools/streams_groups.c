@@ -50,7 +50,7 @@ static bool choose(struct tool_run *r, struct group_view *g) {
     group_sort(g);
     if (!group_tool_check_exist(r, g)) return false;
     if (!tool_done(r, group_ask_committed(&r->admin, &all))) return false;
-    group_tool_keep_committed(g, &all);
+    group_copy_known(g, &all);
     for (int32_t i = 0; i < g->partitions_n; i++)
         if (g->partitions[i].committed < 0) {
             group_tool_error("One or more topics are not part of the group '%s'.", g->name.s);

@@ -121,7 +121,7 @@ static bool ask_offsets(struct tool_run *r, const STREAMS_GROUP *d, struct group
         for (int32_t i = 0; i < d->members[m].assignment.active_tasks_n; i++)
             if (!add_tasks(r, d, g, &d->members[m].assignment.active_tasks[i])) return false;
     if (!tool_done(r, group_ask_committed(&r->admin, &committed))) return false;
-    group_tool_keep_committed(g, &committed);
+    group_copy_known(g, &committed);
     return tool_done(r, group_ask_ends(&r->admin, g));
 }
 

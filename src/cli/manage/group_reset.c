@@ -24,18 +24,24 @@ const struct cli_option group_reset_options[] = {
     {0},
 };
 
+int group_reset_parse_place(const char *to, struct group_reset *p) {
+    enum cli_place place;
+    if (cli_parse_place(to, 0, &place, &p->value))
+        return cli_wrong_usage("--to %s: it must be earliest, latest or an offset", to);
+
+    p->target = RESET_TO_OFFSET;
+    if (place == PLACE_START) p->target = RESET_TO_EARLIEST;
+    if (place == PLACE_END) p->target = RESET_TO_LATEST;
+    return 0;
+}
+
 static int parse_target(struct cli *c, struct group_reset *p) {
     const char *to = cli_get(c, "to"), *time = cli_get(c, "to-time"), *shift = cli_get(c, "shift");
     if (!!to + !!time + !!shift != 1)
         return cli_wrong_usage("group reset: give one of --to, --to-time, --shift");
-    if (to) {
-        enum cli_place place;
-        if (cli_parse_place(to, 0, &place, &p->value))
-            return cli_wrong_usage("--to %s: it must be earliest, latest or an offset", to);
-        p->target = place == PLACE_START ? RESET_TO_EARLIEST
-                    : place == PLACE_END ? RESET_TO_LATEST
-                                         : RESET_TO_OFFSET;
-    } else if (time) {
+    if (to) return group_reset_parse_place(to, p);
+
+    if (time) {
         p->target = RESET_TO_TIME;
         if (times_parse_since(time, clock_wall_ms(), &p->value))
             return cli_wrong_usage("--to-time %s: write 2026-01-31T12:00:00, milliseconds since 1970, or 2h",
@@ -47,8 +53,7 @@ static int parse_target(struct cli *c, struct group_reset *p) {
     return c->failed;
 }
 
-/* Adds the partitions that one --topic names: some of a topic, or all. */
-static int add_topic(struct admin *a, struct group_view *g, const char *text) {
+int group_reset_add_topic(struct admin *a, struct group_view *g, const char *text) {
     struct metadata_response meta;
     const char *colon = strchr(text, ':');
     char *name = arena_strndup(&a->arena, text, colon ? (size_t)(colon - text) : strlen(text));
@@ -80,14 +85,10 @@ static int choose(struct cli *c, struct admin *a, struct group_view *g) {
     chosen.partitions = NULL;
     chosen.partitions_n = chosen.partitions_cap = 0;
     while ((text = cli_next(c, "topic", &at))) {
-        int status = add_topic(a, &chosen, text);
+        int status = group_reset_add_topic(a, &chosen, text);
         if (status) return status;
     }
-    for (int32_t i = 0; i < chosen.partitions_n; i++)
-        for (int32_t k = 0; k < g->partitions_n; k++)
-            if (chosen.partitions[i].partition == g->partitions[k].partition &&
-                kstr_equal(chosen.partitions[i].topic, g->partitions[k].topic))
-                chosen.partitions[i].committed = g->partitions[k].committed;
+    group_copy_known(&chosen, g);
     *g = chosen;
     return 0;
 }

@@ -92,54 +92,24 @@ static int share_describe(struct cli *c, struct admin *a) {
 
 /* ---- reset ---- */
 
-/* The partitions that --topic names, with their leaders; *n: how many. */
-static int choose(struct cli *c, struct admin *a, int64_t at, struct offset_at **v, int *n) {
-    const char *text;
-    struct metadata_response meta;
-    char **names = arena_calloc(&a->arena, (size_t)c->settings_n + 1, sizeof *names);
-    int topics = 0;
-    if (!names) return cli_fail("out of memory");
-    for (int k = 0; (text = cli_next(c, "topic", &k));)
-        names[topics++] = arena_strndup(&a->arena, text, strlen(text));
-    if (!topics) return cli_wrong_usage("share reset: give the topics with --topic");
-    int status = admin_metadata(a, names, topics, &meta);
-    if (status) return status;
-    for (int32_t i = 0; i < meta.topics_n; i++)
-        if (meta.topics[i].error_code)
-            return admin_refused(admin_cstr(a, meta.topics[i].name), meta.topics[i].error_code, KSTR_NULL);
-    *v = offsets_of_topics(a, &meta, at, n);
-    return *v ? 0 : cli_fail("too many partitions");
-}
-
-static int parse_target(struct cli *c, int64_t *at, int64_t *fixed) {
-    const char *to = cli_get(c, "to");
-    *fixed = -1;
-    if (!to) return cli_wrong_usage("share reset: give --to: earliest, latest or an offset");
-    enum cli_place place;
-    if (cli_parse_place(to, 0, &place, fixed))
-        return cli_wrong_usage("--to %s: it must be earliest, latest or an offset", to);
-    *at = place == PLACE_END ? OFFSET_LATEST : OFFSET_EARLIEST;
-    return 0;
-}
-
-static void show_plan(struct cli *c, const char *name, const struct offset_at *v, int n, bool executed) {
+static void show_plan(struct cli *c, const struct group_view *g, const int64_t *to, bool executed) {
     static const char *const headings[] = {"TOPIC", "-PARTITION", "-NEW"};
     struct table t;
     struct json j;
     table_init(&t, headings, 3);
     json_init(&j);
     json_open(&j, '{');
-    json_text(&j, "group", name);
+    json_str(&j, "group", g->name);
     json_bool(&j, "executed", executed);
     json_open_member(&j, "partitions", '[');
-    for (int i = 0; i < n; i++) {
-        table_adds(&t, v[i].topic);
-        table_add(&t, "%d", v[i].partition);
-        table_add(&t, "%lld", (long long)v[i].offset);
+    for (int32_t i = 0; i < g->partitions_n; i++) {
+        table_adds(&t, g->partitions[i].topic);
+        table_add(&t, "%d", g->partitions[i].partition);
+        table_add(&t, "%lld", (long long)to[i]);
         json_open(&j, '{');
-        json_str(&j, "topic", v[i].topic);
-        json_int(&j, "partition", v[i].partition);
-        json_int(&j, "new", v[i].offset);
+        json_str(&j, "topic", g->partitions[i].topic);
+        json_int(&j, "partition", g->partitions[i].partition);
+        json_int(&j, "new", to[i]);
         json_close(&j, '}');
     }
     json_close(&j, ']');
@@ -149,21 +119,24 @@ static void show_plan(struct cli *c, const char *name, const struct offset_at *v
 }
 
 static int share_reset(struct cli *c) {
-    struct admin a;
-    struct offset_at *v = NULL;
-    int64_t at = OFFSET_EARLIEST, fixed = -1;
-    int n = 0, status = parse_target(c, &at, &fixed);
+    const char *to = cli_get(c, "to"), *topic;
+    if (!to) return cli_wrong_usage("share reset: give --to: earliest, latest or an offset");
+    if (!cli_has(c, "topic")) return cli_wrong_usage("share reset: give the topics with --topic");
+    struct group_reset plan = {0};
+    int status = group_reset_parse_place(to, &plan);
     if (status) return status;
+
+    struct admin a;
+    struct group_view g = {.name = kstr_of(c->args[0])};
     status = admin_begin(c, &a);
-    if (!status) status = choose(c, &a, at, &v, &n);
-    if (!status) status = offsets_ask(&a, v, n, false);
-    for (int i = 0; !status && i < n; i++) {
-        if (v[i].error) status = admin_refused(admin_cstr(&a, v[i].topic), v[i].error, KSTR_NULL);
-        if (fixed >= 0) v[i].offset = fixed;
-    }
+    for (int at = 0; !status && (topic = cli_next(c, "topic", &at));)
+        status = group_reset_add_topic(&a, &g, topic);
+    if (!status) status = group_ask_ends(&a, &g);
+    if (!status) status = reset_plan(&a, &g, &plan);
+
     bool executes = cli_has(c, "execute");
-    if (!status && executes) status = share_set_starts(&a, c->args[0], v, n);
-    if (!status) show_plan(c, c->args[0], v, n, executes);
+    if (!status && executes) status = share_set_starts(&a, &g, plan.to);
+    if (!status) show_plan(c, &g, plan.to, executes);
     admin_end(&a);
     return status;
 }

@@ -299,6 +299,15 @@ struct group_partition *group_find_partition(const struct group_view *g, struct 
     return bsearch(&key, g->partitions, (size_t)g->partitions_n, sizeof key, compare_partitions);
 }
 
+void group_copy_known(struct group_view *chosen, struct group_view *all) {
+    group_sort(all);
+    for (int32_t i = 0; i < chosen->partitions_n; i++) {
+        struct group_partition *p = &chosen->partitions[i];
+        const struct group_partition *known = group_find_partition(all, p->topic, p->partition);
+        if (known) *p = *known;
+    }
+}
+
 int64_t group_partition_lag(const struct group_partition *p) {
     int64_t next = p->committed > p->start ? p->committed : p->start;
     if (p->committed < 0 || p->end < 0) return -1;

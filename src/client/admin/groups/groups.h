@@ -68,6 +68,9 @@ struct group_partition *group_partition(struct admin *a, struct group_view *g, s
 /* Finds it in a sorted view; NULL: it is not there. */
 struct group_partition *group_find_partition(const struct group_view *g, struct kstr topic,
                                              int32_t partition);
+/* Copies to the partitions of `chosen` what `all` knows of them, such as their committed offsets. Sorts
+ * `all`. */
+void group_copy_known(struct group_view *chosen, struct group_view *all);
 /* The records that wait; those that retention has deleted do not. -1: not known. */
 int64_t group_partition_lag(const struct group_partition *p);
 

@@ -6,49 +6,78 @@
 
 enum { OFFSET_COMMIT_BY_NAME = 9 };
 
-static int by_time(struct admin *a, const struct group_view *g, struct group_reset *p) {
+/* ---- the plan ---- */
+
+void reset_place(const struct group_view *g, struct group_reset *p, int32_t i, int64_t wanted) {
+    const struct group_partition *partition = &g->partitions[i];
+    p->wanted[i] = p->to[i] = wanted;
+    if (p->to[i] < partition->start) p->to[i] = partition->start;
+    if (p->to[i] > partition->end) p->to[i] = partition->end;
+}
+
+static int plan_by_time(struct admin *a, const struct group_view *g, struct group_reset *p) {
     struct offset_at *q = arena_calloc(&a->arena, (size_t)g->partitions_n + 1, sizeof *q);
     if (!q) return admin_fail(a, "too many partitions");
+
+    /* To ListOffsets a negative number is no time: -1 asks for the end of the log. */
+    int64_t since_ms = p->value < 0 ? 0 : p->value;
     for (int32_t i = 0; i < g->partitions_n; i++)
         q[i] = (struct offset_at){.topic = g->partitions[i].topic,
                                   .partition = g->partitions[i].partition,
                                   .leader = g->partitions[i].leader,
-                                  .timestamp = p->value};
+                                  .timestamp = since_ms};
     int status = offsets_ask(a, q, g->partitions_n, false);
+
     for (int32_t i = 0; i < g->partitions_n && !status; i++) {
-        if (q[i].error) /* the end would be wrong: it would skip existing records */
+        /* A search that has failed, as in remote storage, must not pass for one that has found no record: the
+         * end would skip existing records. */
+        if (q[i].error)
             return admin_reject(
                 a, arena_printf(&a->arena, "%.*s-%d", q[i].topic.len, q[i].topic.s, q[i].partition),
                 q[i].error, KSTR_NULL);
-        p->to[i] = q[i].offset < 0 ? g->partitions[i].end : q[i].offset;
+        reset_place(g, p, i, q[i].offset);
+        if (q[i].offset < 0) p->to[i] = g->partitions[i].end;
     }
     return status;
 }
 
+/* For all targets but a time. */
+static int64_t wanted_offset(const struct group_reset *p, const struct group_partition *partition) {
+    int64_t committed = partition->committed;
+    switch (p->target) {
+    case RESET_TO_EARLIEST: return partition->start;
+    case RESET_TO_OFFSET: return p->value;
+    case RESET_TO_SHIFT: return p->value > INT64_MAX - committed ? INT64_MAX : committed + p->value;
+    case RESET_TO_CURRENT: return committed < 0 ? partition->end : committed;
+    default: return partition->end;
+    }
+}
+
 int reset_plan(struct admin *a, const struct group_view *g, struct group_reset *p) {
+    p->wanted = arena_calloc(&a->arena, (size_t)g->partitions_n + 1, sizeof *p->wanted);
     p->to = arena_calloc(&a->arena, (size_t)g->partitions_n + 1, sizeof *p->to);
-    if (!p->to) return admin_fail(a, "too many partitions");
-    int status = p->target == RESET_TO_TIME ? by_time(a, g, p) : 0;
-    for (int32_t i = 0; i < g->partitions_n && !status; i++) {
+    if (!p->wanted || !p->to) return admin_fail(a, "too many partitions");
+
+    for (int32_t i = 0; i < g->partitions_n; i++) {
         const struct group_partition *k = &g->partitions[i];
+        /* The plan would be offset -1, and to commit that makes the group forget where it was. */
         if (k->end < 0 || k->start < 0)
             return admin_fail(a, "%.*s-%d: its offsets are not known (no leader?)", k->topic.len, k->topic.s,
                               k->partition);
         if (p->target == RESET_TO_SHIFT && k->committed < 0)
             return admin_fail(a, "%.*s-%d: the group has no offset to shift; use --to", k->topic.len,
                               k->topic.s, k->partition);
-        switch (p->target) {
-        case RESET_TO_EARLIEST: p->to[i] = k->start; break;
-        case RESET_TO_LATEST: p->to[i] = k->end; break;
-        case RESET_TO_OFFSET: p->to[i] = p->value; break;
-        case RESET_TO_SHIFT: p->to[i] = k->committed + p->value; break;
-        case RESET_TO_TIME: break;
-        }
-        if (p->to[i] < k->start) p->to[i] = k->start;
-        if (p->to[i] > k->end) p->to[i] = k->end;
     }
-    return status;
+    if (p->target == RESET_TO_TIME) return plan_by_time(a, g, p);
+
+    for (int32_t i = 0; i < g->partitions_n; i++) {
+        reset_place(g, p, i, wanted_offset(p, &g->partitions[i]));
+        if (p->target == RESET_TO_CURRENT) p->to[i] = p->wanted[i];
+    }
+    return 0;
 }
+
+/* ---- the change ---- */
 
 static int16_t commit_code(const void *response) {
     const struct offset_commit_response *r = response;

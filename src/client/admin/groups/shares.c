@@ -41,37 +41,39 @@ int share_ask_starts(struct admin *a, struct group_view *g) {
     return 0;
 }
 
-static int fill_alter(struct admin *a, const char *name, const struct offset_at *v, int n,
+static int fill_alter(struct admin *a, const struct group_view *g, const int64_t *to,
                       struct alter_share_group_offsets_request *q) {
     alter_share_group_offsets_request_init(q);
-    q->group_id = kstr_of(name);
-    q->topics = arena_calloc(&a->arena, (size_t)n + 1, sizeof *q->topics);
-    ALTER_PARTITION *to = arena_calloc(&a->arena, (size_t)n + 1, sizeof *to);
-    if (!q->topics || !to) return OE_LIMIT;
+    q->group_id = g->name;
+    q->topics = arena_calloc(&a->arena, (size_t)g->partitions_n + 1, sizeof *q->topics);
+    ALTER_PARTITION *asked = arena_calloc(&a->arena, (size_t)g->partitions_n + 1, sizeof *asked);
+    if (!q->topics || !asked) return OE_LIMIT;
+
     ALTER_TOPIC *t = NULL;
-    for (int i = 0; i < n; i++, to++) {
-        if (!t || !kstr_equal(t->topic_name, v[i].topic)) {
+    for (int32_t i = 0; i < g->partitions_n; i++, asked++) {
+        if (!t || !kstr_equal(t->topic_name, g->partitions[i].topic)) {
             t = &q->topics[q->topics_n++];
-            *t = (ALTER_TOPIC){.topic_name = v[i].topic, .partitions = to};
+            *t = (ALTER_TOPIC){.topic_name = g->partitions[i].topic, .partitions = asked};
         }
-        to->partition_index = v[i].partition;
-        to->start_offset = v[i].offset;
+        asked->partition_index = g->partitions[i].partition;
+        asked->start_offset = to[i];
         t->partitions_n++;
     }
     return 0;
 }
 
-int share_alter_offsets(struct admin *a, const char *group, const struct offset_at *v, int n,
+int share_alter_offsets(struct admin *a, const struct group_view *g, const int64_t *to,
                         struct alter_share_group_offsets_response *r) {
     struct alter_share_group_offsets_request q;
-    int err = fill_alter(a, group, v, n, &q);
+    int err = fill_alter(a, g, to, &q);
     if (err) return err;
-    return admin_send_coordinator(a, group, API_ALTER_SHARE_GROUP_OFFSETS, &q, r);
+    return admin_send_coordinator(a, g->name.s, API_ALTER_SHARE_GROUP_OFFSETS, &q, r);
 }
 
-int share_set_starts(struct admin *a, const char *name, const struct offset_at *v, int n) {
+int share_set_starts(struct admin *a, const struct group_view *g, const int64_t *to) {
     struct alter_share_group_offsets_response r;
-    int status = admin_done(a, share_alter_offsets(a, name, v, n, &r));
+    const char *name = g->name.s;
+    int status = admin_done(a, share_alter_offsets(a, g, to, &r));
     if (status) return status;
     if (r.error_code == KERR_NON_EMPTY_GROUP) return admin_fail(a, "%s has members; stop them first", name);
     if (r.error_code) return admin_reject(a, name, r.error_code, r.error_message);

@@ -11,14 +11,14 @@
 int share_ask_offsets(struct admin *a, const char *group, struct describe_share_group_offsets_response *r);
 int share_forget_offsets(struct admin *a, const char *group, const struct kstr *topics, int32_t n,
                          struct delete_share_group_offsets_response *r);
-/* v must be sorted by topic. */
-int share_alter_offsets(struct admin *a, const char *group, const struct offset_at *v, int n,
+/* to[i] is for partition i of the view, which must be sorted. */
+int share_alter_offsets(struct admin *a, const struct group_view *g, const int64_t *to,
                         struct alter_share_group_offsets_response *r);
 
 /* Adds to the view of a share group where its partitions start, as `committed`, and how many records are not
  * acknowledged. 0 or ADMIN_FAILED. */
 int share_ask_starts(struct admin *a, struct group_view *g);
-/* Lets the group start at these offsets; it must have no members. v as above. 0 or ADMIN_FAILED. */
-int share_set_starts(struct admin *a, const char *group, const struct offset_at *v, int n);
+/* Lets the group start at these offsets; it must have no members. `to` as above. 0 or ADMIN_FAILED. */
+int share_set_starts(struct admin *a, const struct group_view *g, const int64_t *to);
 
 #endif

@@ -224,11 +224,7 @@ static bool choose(struct web_request *q, const struct jvalue *body, const struc
         group_partition(&q->admin, &chosen, at.topic, at.partition);
     }
 
-    group_sort(g);
-    for (struct group_partition *p = chosen.partitions; p != chosen.partitions + chosen.partitions_n; p++) {
-        const struct group_partition *old = group_find_partition(g, p->topic, p->partition);
-        if (old) p->committed = old->committed;
-    }
+    group_copy_known(&chosen, g);
     *g = chosen;
     return true;
 }
@@ -240,24 +236,13 @@ static void take_offsets(struct web_request *q, const struct jvalue *offsets, co
         struct offset_at at;
         if (!read_offset(q, &offsets->items[i], &at)) continue;
         const struct group_partition *p = group_find_partition(g, at.topic, at.partition);
-        if (!p) continue;
-
-        if (at.offset < p->start)
-            at.offset = p->start;
-        else if (at.offset > p->end)
-            at.offset = p->end;
-        r->to[p - g->partitions] = at.offset;
+        if (p) reset_place(g, r, (int32_t)(p - g->partitions), at.offset);
     }
 }
 
 static int set_offsets(struct admin *a, const struct group_view *g, const struct group_reset *r) {
-    if (!kstr_is(g->type, "share")) return reset_execute(a, g, r);
-    struct offset_at *v = arena_calloc(&a->arena, (size_t)g->partitions_n, sizeof *v);
-    if (!v) return admin_fail(a, "too many partitions");
-    for (int32_t i = 0; i < g->partitions_n; i++)
-        v[i] = (struct offset_at){
-            .topic = g->partitions[i].topic, .partition = g->partitions[i].partition, .offset = r->to[i]};
-    return share_set_starts(a, g->name.s, v, g->partitions_n);
+    if (kstr_is(g->type, "share")) return share_set_starts(a, g, r->to);
+    return reset_execute(a, g, r);
 }
 
 void api_reset_group(struct web_request *q) {
