@@ -633,7 +633,8 @@ def shapes(files):
     """name -> the request and the response whose structs all APIs of this shape share."""
     alike = {}
     for m in (m for messages in files.values() for m in messages if shared(m)):
-        alike.setdefault(m.api.like, {}).setdefault(m.kind, []).append(m)
+        if schema.snake(m.api.like) not in files:  # otherwise that API declares the structs
+            alike.setdefault(m.api.like, {}).setdefault(m.kind, []).append(m)
     return {schema.snake(name): [schema.merged(ms, name) for ms in kinds.values()] for name, kinds in alike.items()}
 
 

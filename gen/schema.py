@@ -3,7 +3,8 @@
     api KEY NAME [listeners=a,b] [unstable] [like=NAME]
                                                 the request and response below belong to this API; `unstable`:
                                                 its last version is not advertised; `like`: APIs of one shape,
-                                                which share their structs in C
+                                                which share their structs in C. If NAME is an API that has all
+                                                the fields of this one, its structs are used
     request|response VERSIONS [flexible=VERSIONS]
     header|data NAME VERSIONS [flexible=...]    a message that is found by its name
     record|key|value TYPE NAME VERSIONS [...]   a record that is found by its family (the file), kind and type
@@ -87,6 +88,8 @@ class Api:
 
     def shared_name(self, struct):
         """ReadStateSummaryData of ReadShareGroupStateSummary, like ShareGroupState, is StateData."""
+        if self.like not in self.name:
+            return struct
         for part in filter(None, self.name.split(self.like)):
             struct = struct.replace(part, "")
         return struct

@@ -1,7 +1,7 @@
 /* The APIs that are served, in the order of their keys:
  *   API(KEY of enum api_key, name of the messages, flags): by handle_<name>() of handlers/<name>.c. To add
  *     one: a row, the file, its line in meson.build
- *   ALSO(KEY, name, flags): by the handler of an API above, whose messages have the same shape
+ *   ALSO(KEY, name, flags): by the handler of another API, whose messages have the same shape
  *   ASKED(KEY): by the active controller; a broker passes the request on (control/ask_controller.h)
  *   CONTROLLER(KEY, ask_controller or ask_quorum): by the listeners of controllers, alone or in another way
  *     than by brokers. There the later row of a key counts. */
@@ -34,7 +34,7 @@ API(DESCRIBE_ACLS, describe_acls, API_EVERYWHERE | API_OFF_LOOP)
 API(CREATE_ACLS, create_acls, API_EVERYWHERE)
 API(DELETE_ACLS, delete_acls, API_EVERYWHERE)
 API(DESCRIBE_CONFIGS, describe_configs, API_EVERYWHERE | API_OFF_LOOP)
-API(ALTER_CONFIGS, alter_configs, API_EVERYWHERE)
+ALSO(ALTER_CONFIGS, incremental_alter_configs, API_EVERYWHERE)
 API(ALTER_REPLICA_LOG_DIRS, alter_replica_log_dirs, 0)
 API(DESCRIBE_LOG_DIRS, describe_log_dirs, 0)
 API(SASL_AUTHENTICATE, sasl_authenticate, API_EVERYWHERE)

@@ -1,7 +1,6 @@
 /* IncrementalAlterConfigs and AlterConfigs (ConfigurationControlManager; the duplicates that ControllerApis
  * looks for). A resource changes as a whole or not at all. Which keys and values are allowed, the hooks say.
  */
-#include "api/alter_configs.h"
 #include "api/incremental_alter_configs.h"
 #include "base/hashmap.h"
 #include "base/id_list.h"
@@ -363,8 +362,8 @@ struct api_error configs_change(struct controller *c, const struct controller_co
  * for the keys of links, which clients cannot see. */
 static struct api_error configs_replace(struct controller *c, const struct controller_context *x,
                                         enum config_resource type, const char *resource,
-                                        const struct alter_configs_request_alterable_config *configs,
-                                        int32_t n, struct record_list *records) {
+                                        const struct config_change_op *configs, int32_t n,
+                                        struct record_list *records) {
     struct edit e = {.c = c, .x = x, .type = type, .resource = resource};
     if (n > MAX_RECORDS_PER_OP) return API_EXCESSIVE;
     if (!edit_begin(&e, n)) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
@@ -428,10 +427,11 @@ static struct api_error finish(struct record_list *records, bool validate_only) 
     return too_large ? API_EXCESSIVE : failed ? api_error_of(KERR_UNKNOWN_SERVER_ERROR) : API_OK;
 }
 
-void controller_incremental_alter_configs(struct controller *c, const struct controller_context *x,
-                                          const struct incremental_alter_configs_request *request,
-                                          struct incremental_alter_configs_response *response,
-                                          struct record_list *records) {
+/* replace: the items of a resource are its whole configuration. */
+static void alter_resources(struct controller *c, const struct controller_context *x, bool replace,
+                            const struct incremental_alter_configs_request *request,
+                            struct incremental_alter_configs_response *response,
+                            struct record_list *records) {
     incremental_alter_configs_response_init(response);
     int32_t n = request->resources_n;
     response->responses = arena_calloc(x->arena, (size_t)n, sizeof *response->responses);
@@ -453,9 +453,14 @@ void controller_incremental_alter_configs(struct controller *c, const struct con
         for (int32_t m = 0; ops && m < r->configs_n; m++)
             ops[m] = (struct config_change_op){(enum config_op)r->configs[m].config_operation,
                                                r->configs[m].name, r->configs[m].value};
-        if (!api_failed(e))
-            e = configs_change(c, x, (enum config_resource)r->resource_type, keys[k] + 1, ops, r->configs_n,
-                               false, records, NULL, NULL);
+
+        enum config_resource type = (enum config_resource)r->resource_type;
+        const char *name = keys[k] + 1;
+        if (!api_failed(e) && replace)
+            e = configs_replace(c, x, type, name, ops, r->configs_n, records);
+        else if (!api_failed(e))
+            e = configs_change(c, x, type, name, ops, r->configs_n, false, records, NULL, NULL);
+
         struct incremental_alter_configs_response_alter_configs_resource_response *to =
             &response->responses[response->responses_n++];
         *to = (struct incremental_alter_configs_response_alter_configs_resource_response){
@@ -472,40 +477,16 @@ void controller_incremental_alter_configs(struct controller *c, const struct con
     }
 }
 
+void controller_incremental_alter_configs(struct controller *c, const struct controller_context *x,
+                                          const struct incremental_alter_configs_request *request,
+                                          struct incremental_alter_configs_response *response,
+                                          struct record_list *records) {
+    alter_resources(c, x, false, request, response, records);
+}
+
 void controller_alter_configs(struct controller *c, const struct controller_context *x,
-                              const struct alter_configs_request *request,
-                              struct alter_configs_response *response, struct record_list *records) {
-    alter_configs_response_init(response);
-    int32_t n = request->resources_n;
-    response->responses = arena_calloc(x->arena, (size_t)n, sizeof *response->responses);
-    char **keys = arena_calloc(x->arena, (size_t)n, sizeof *keys);
-    if (n <= 0 || !response->responses || !keys) return;
-    struct hashmap seen;
-    hashmap_init(&seen, random_u64(&c->random));
-    bool room = true;
-    for (int32_t k = 0; k < n && room; k++)
-        room = count_resource(&seen, x->arena, request->resources[k].resource_type,
-                              request->resources[k].resource_name, &keys[k]);
-    for (int32_t k = 0; k < n && room; k++) {
-        const struct alter_configs_request_alter_configs_resource *r = &request->resources[k];
-        uintptr_t times = (uintptr_t)hashmap_del(&seen, keys[k], (size_t)r->resource_name.len + 1);
-        if (times == 0) continue;
-        struct api_error e = resource_gate(x, r->resource_type, r->resource_name, times);
-        if (!api_failed(e))
-            e = configs_replace(c, x, (enum config_resource)r->resource_type, keys[k] + 1, r->configs,
-                                r->configs_n, records);
-        struct alter_configs_response_alter_configs_resource_response *to =
-            &response->responses[response->responses_n++];
-        *to = (struct alter_configs_response_alter_configs_resource_response){
-            .error_code = e.code,
-            .error_message = kstr_of(e.message),
-            .resource_type = r->resource_type,
-            .resource_name = r->resource_name};
-    }
-    hashmap_free(&seen);
-    struct api_error all = finish(records, request->validate_only);
-    for (int32_t k = 0; api_failed(all) && k < response->responses_n; k++) {
-        response->responses[k].error_code = all.code;
-        response->responses[k].error_message = kstr_of(all.message);
-    }
+                              const struct incremental_alter_configs_request *request,
+                              struct incremental_alter_configs_response *response,
+                              struct record_list *records) {
+    alter_resources(c, x, true, request, response, records);
 }

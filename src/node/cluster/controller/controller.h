@@ -49,8 +49,6 @@ struct incremental_alter_configs_request;
 struct incremental_alter_configs_response;
 struct alter_client_quotas_request;
 struct alter_client_quotas_response;
-struct alter_configs_request;
-struct alter_configs_response;
 struct broker_registration_request;
 struct broker_registration_response;
 struct controller_registration_request;
@@ -209,8 +207,9 @@ void controller_incremental_alter_configs(struct controller *c, const struct con
                                           struct incremental_alter_configs_response *response,
                                           struct record_list *records);
 void controller_alter_configs(struct controller *c, const struct controller_context *x,
-                              const struct alter_configs_request *request,
-                              struct alter_configs_response *response, struct record_list *records);
+                              const struct incremental_alter_configs_request *request,
+                              struct incremental_alter_configs_response *response,
+                              struct record_list *records);
 void controller_alter_client_quotas(struct controller *c, const struct controller_context *x,
                                     const struct alter_client_quotas_request *request,
                                     struct alter_client_quotas_response *response,

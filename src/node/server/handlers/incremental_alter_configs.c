@@ -1,5 +1,6 @@
-/* IncrementalAlterConfigs: checked here (node/server/control/alter.h), changed by the controller.
- * KafkaApis.handleIncrementalAlterConfigsRequest. */
+/* IncrementalAlterConfigs and AlterConfigs: checked here (node/server/control/alter.h), changed by the
+ * controller. AlterConfigs has the same structs: each of its items is a SET, and together they replace the
+ * whole configuration. KafkaApis.handleIncrementalAlterConfigsRequest, handleAlterConfigsRequest. */
 #include "node/server/handlers/handlers.h"
 
 #include "api/incremental_alter_configs.h"
@@ -73,7 +74,8 @@ static bool read_resource(struct request *r,
     return items != NULL;
 }
 
-static bool prepare(struct request *r, const struct incremental_alter_configs_request *in, struct state *s) {
+static bool prepare(struct request *r, const struct incremental_alter_configs_request *in, bool replace,
+                    struct state *s) {
     size_t n = (size_t)in->resources_n;
     incremental_alter_configs_response_init(&s->out);
     s->resources = request_array(r, n, sizeof *s->resources);
@@ -83,7 +85,7 @@ static bool prepare(struct request *r, const struct incremental_alter_configs_re
     s->rest.validate_only = in->validate_only;
     for (; s->n < in->resources_n; s->n++)
         if (!read_resource(r, &in->resources[s->n], &s->resources[s->n])) return false;
-    if (!alter_check(r, false, in->validate_only, s->resources, s->n)) return false;
+    if (!alter_check(r, replace, in->validate_only, s->resources, s->n)) return false;
     for (int32_t i = 0; i < s->n; i++)
         if (!s->resources[i].answered) s->rest.resources[s->rest.resources_n++] = in->resources[i];
     return true;
@@ -91,10 +93,14 @@ static bool prepare(struct request *r, const struct incremental_alter_configs_re
 
 void handle_incremental_alter_configs(struct request *r, const struct incremental_alter_configs_request *in) {
     struct state *s = request_alloc(r, sizeof *s);
-    void (*end)(struct request *) = r->handler->listener == API_CONTROLLER ? finish_own : finish;
+    bool replace = r->handler->key == API_ALTER_CONFIGS, on_controller = r->handler->listener == API_CONTROLLER;
+    void (*end)(struct request *) = on_controller ? finish_own : finish;
     r->state = s;
-    if (!prepare(r, in, s))
+
+    if (!prepare(r, in, replace, s))
         request_fail(r, "the answer is too large for its memory");
+    else if (replace && on_controller)
+        ask_controller(r, in); /* AlterConfigs cannot change loggers, so the controller answers it all */
     else if (s->rest.resources_n)
         ask_controller_for(r, &s->rest, &s->from_controller, end);
     else

@@ -1,5 +1,5 @@
 sources += files(
-  'add_offsets_to_txn.c', 'add_partitions_to_txn.c', 'alter_client_quotas.c', 'alter_configs.c',
+  'add_offsets_to_txn.c', 'add_partitions_to_txn.c', 'alter_client_quotas.c', 
   'alter_replica_log_dirs.c', 'alter_share_group_offsets.c', 'api_versions.c', 'consumer_group_heartbeat.c',
   'create_acls.c', 'create_delegation_token.c', 'delete_acls.c', 'delete_groups.c', 'delete_records.c',
   'delete_share_group_offsets.c', 'describe_acls.c', 'describe_audit.c', 'describe_causes.c', 'describe_client_quotas.c',

@@ -344,13 +344,14 @@ static void the_old_way_replaces_all(void **state) {
     ALTER set[] = {{KSTR("segment.ms"), 0, KSTR("1")}, {KSTR("retention.ms"), 0, KSTR("2")}};
     alter(w, CONFIG_TOPIC, "t", set, 2);
     commit(w);
-    struct alter_configs_request_alterable_config configs[] = {{KSTR("retention.ms"), KSTR("2")},
-                                                               {KSTR("flush.ms"), KSTR("3")}};
-    struct alter_configs_request_alter_configs_resource r[] = {{CONFIG_TOPIC, KSTR("t"), configs, 2},
-                                                               {CONFIG_TOPIC, KSTR("x"), configs, 2},
-                                                               {CONFIG_TOPIC, KSTR("x"), configs, 2}};
-    struct alter_configs_request q = {.resources = r, .resources_n = 3};
-    struct alter_configs_response a;
+    struct incremental_alter_configs_request_alterable_config configs[] = {
+        {KSTR("retention.ms"), .value = KSTR("2")}, {KSTR("flush.ms"), .value = KSTR("3")}};
+    struct incremental_alter_configs_request_alter_configs_resource r[] = {
+        {CONFIG_TOPIC, KSTR("t"), configs, 2},
+        {CONFIG_TOPIC, KSTR("x"), configs, 2},
+        {CONFIG_TOPIC, KSTR("x"), configs, 2}};
+    struct incremental_alter_configs_request q = {.resources = r, .resources_n = 3};
+    struct incremental_alter_configs_response a;
     controller_alter_configs(w->c, &w->x, &q, &a, &w->records);
     assert_int_equal(a.responses_n, 2);
     assert_int_equal(a.responses[0].error_code, 0);
