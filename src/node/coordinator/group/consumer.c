@@ -388,33 +388,6 @@ static int replay_member(struct group_shard *s, struct consumer *c, struct kstr 
     return 0;
 }
 
-static int replay_target(struct group_shard *s, struct consumer *c, struct kstr id, struct reader *r) {
-    struct consumer_group_target_assignment_member_value v;
-    if (!r) {
-        modern_target_drop(&c->m, id);
-        return 0;
-    }
-    if (consumer_group_target_assignment_member_value_decode(&v, r, read_i16(r), &s->decoding))
-        return OE_CORRUPT;
-    struct assigned_builder b = assigned_begin(&s->decoding);
-    for (int32_t i = 0; i < v.topic_partitions_n; i++)
-        assigned_add_topic(&b, &v.topic_partitions[i].topic_id, v.topic_partitions[i].partitions,
-                           v.topic_partitions[i].partitions_n, NULL, 0);
-    struct assigned *a = assigned_finish(&b, true);
-    if (b.failed) return OE_NOMEM;
-    modern_target_set(&c->m, id, a);
-    return 0;
-}
-
-static int replay_target_epoch(struct group_shard *s, struct consumer *c, struct reader *r) {
-    struct consumer_group_target_assignment_metadata_value v = {.assignment_epoch = -1};
-    if (r && consumer_group_target_assignment_metadata_value_decode(&v, r, read_i16(r), &s->decoding))
-        return OE_CORRUPT;
-    c->m.assignment_epoch = v.assignment_epoch;
-    c->m.assignment_ms = v.assignment_timestamp;
-    return 0;
-}
-
 /* Before KIP-1251 a partition had no epoch of its own: the member's counts. */
 static struct assigned *read_current(
     struct group_shard *s, const struct consumer_group_current_member_assignment_value_topic_partitions *v,
@@ -490,8 +463,8 @@ static int replay(struct group_shard *s, struct modern *m, int16_t type, struct 
     case GROUP_CONSUMER_GROUP_METADATA: return replay_epoch(s, c, r);
     case GROUP_CONSUMER_GROUP_PARTITION_METADATA: c->has_partition_metadata = r; return 0;
     case GROUP_CONSUMER_GROUP_MEMBER_METADATA: return replay_member(s, c, second, r);
-    case GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA: return replay_target_epoch(s, c, r);
-    case GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER: return replay_target(s, c, second, r);
+    case GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA: return modern_replay_target_epoch(s, m, r);
+    case GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER: return modern_replay_target(s, m, second, r);
     case GROUP_CONSUMER_GROUP_CURRENT_MEMBER_ASSIGNMENT: return replay_current(s, c, second, r);
     default: ASSERT(type == GROUP_CONSUMER_GROUP_REGULAR_EXPRESSION); return replay_regex(s, c, second, r);
     }
@@ -503,9 +476,9 @@ static void record(struct group_shard *s, const struct modern *m, int16_t type, 
     if (type == GROUP_CONSUMER_GROUP_METADATA)
         record_consumer_epoch(s, m->id, m->epoch, m->metadata_hash);
     else if (type == GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA)
-        record_consumer_target_epoch(s, m->id, m->assignment_epoch, m->assignment_ms);
+        modern_record_target_epoch(s, m, m->assignment_epoch, m->assignment_ms);
     else if (type == GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER && t)
-        record_consumer_target(s, m->id, second, t->partitions);
+        modern_record_target(s, m, second, t->partitions);
     else if (type == GROUP_CONSUMER_GROUP_MEMBER_METADATA && member)
         record_consumer_member(s, m->id, member);
     else if (type == GROUP_CONSUMER_GROUP_CURRENT_MEMBER_ASSIGNMENT && member)
@@ -529,6 +502,10 @@ static void loaded(struct group_shard *s, struct modern *m) {
 const struct modern_kind consumer_kind = {
     .type = GROUP_KIND_CONSUMER,
     .protocol_type = "consumer",
+    .records = {.member = GROUP_CONSUMER_GROUP_MEMBER_METADATA,
+                .current = GROUP_CONSUMER_GROUP_CURRENT_MEMBER_ASSIGNMENT,
+                .target = GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER,
+                .target_epoch = GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA},
     .create = create,
     .free = free_modern,
     .replay = replay,

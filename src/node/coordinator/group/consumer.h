@@ -86,13 +86,8 @@ void consumer_check(const struct consumer *c);
 
 void record_consumer_member(struct group_shard *s, struct kstr group, const struct consumer_member *m);
 void record_consumer_epoch(struct group_shard *s, struct kstr group, int32_t epoch, int64_t metadata_hash);
-void record_consumer_target(struct group_shard *s, struct kstr group, struct kstr member,
-                            const struct assigned *target);
-void record_consumer_target_epoch(struct group_shard *s, struct kstr group, int32_t epoch, int64_t ms);
 void record_consumer_current(struct group_shard *s, struct kstr group, const struct consumer_member *m);
 void record_consumer_regex(struct group_shard *s, struct kstr group, const struct resolved *r);
-/* The three records of a member. */
-void record_consumer_member_gone(struct group_shard *s, struct kstr group, struct kstr member);
 /* All records of the group. Records of the same step call the member `leaving` by the name `joining` (or both
  * are null). */
 void record_consumer_gone(struct group_shard *s, const struct consumer *c, struct kstr leaving,

@@ -40,28 +40,6 @@ void record_consumer_epoch(struct group_shard *s, struct kstr group, int32_t epo
     RECORD_ADD(s, GROUP_CONSUMER_GROUP_METADATA, group, KSTR_NULL, consumer_group_metadata_value, &v, 0);
 }
 
-void record_consumer_target(struct group_shard *s, struct kstr group, struct kstr member,
-                            const struct assigned *target) {
-    struct consumer_group_target_assignment_member_value v = {.topic_partitions_n = assigned_topics(target)};
-    v.topic_partitions = step_scratch(s, v.topic_partitions_n, sizeof *v.topic_partitions);
-    if (!v.topic_partitions) return;
-
-    for (int32_t i = 0; i < v.topic_partitions_n; i++) {
-        v.topic_partitions[i].topic_id = target->topics[i].id;
-        v.topic_partitions[i].partitions = target->topics[i].partitions;
-        v.topic_partitions[i].partitions_n = target->topics[i].n;
-    }
-    RECORD_ADD(s, GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER, group, member,
-               consumer_group_target_assignment_member_value, &v, 0);
-}
-
-void record_consumer_target_epoch(struct group_shard *s, struct kstr group, int32_t epoch, int64_t ms) {
-    struct consumer_group_target_assignment_metadata_value v = {.assignment_epoch = epoch,
-                                                                .assignment_timestamp = ms};
-    RECORD_ADD(s, GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA, group, KSTR_NULL,
-               consumer_group_target_assignment_metadata_value, &v, 0);
-}
-
 static struct consumer_group_current_member_assignment_value_topic_partitions *current_part(
     struct group_shard *s, const struct assigned *a) {
     struct consumer_group_current_member_assignment_value_topic_partitions *v =
@@ -97,28 +75,10 @@ void record_consumer_regex(struct group_shard *s, struct kstr group, const struc
                consumer_group_regular_expression_value, &v, 0);
 }
 
-void record_consumer_member_gone(struct group_shard *s, struct kstr group, struct kstr member) {
-    record_tombstone(s, GROUP_CONSUMER_GROUP_CURRENT_MEMBER_ASSIGNMENT, group, member);
-    record_tombstone(s, GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER, group, member);
-    record_tombstone(s, GROUP_CONSUMER_GROUP_MEMBER_METADATA, group, member);
-}
-
-static void members_gone(struct group_shard *s, const struct consumer *c, int16_t type, struct kstr leaving,
-                         struct kstr joining) {
-    hashmap_each (const struct modern_member, member, &c->m.members) {
-        struct kstr id = member->id;
-        record_tombstone(s, type, c->m.id, leaving.len >= 0 && kstr_equal(id, leaving) ? joining : id);
-    }
-}
-
-/* The reference replays them one by one and refuses to drop what still has something: members after what is
- * assigned to them, the group last. */
+/* The group's own record comes last: Apache Kafka refuses to drop a group that still has something. */
 void record_consumer_gone(struct group_shard *s, const struct consumer *c, struct kstr leaving,
                           struct kstr joining) {
-    members_gone(s, c, GROUP_CONSUMER_GROUP_CURRENT_MEMBER_ASSIGNMENT, leaving, joining);
-    members_gone(s, c, GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER, leaving, joining);
-    record_tombstone(s, GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA, c->m.id, KSTR_NULL);
-    members_gone(s, c, GROUP_CONSUMER_GROUP_MEMBER_METADATA, leaving, joining);
+    modern_record_members_gone(s, &c->m, leaving, joining);
     hashmap_each (const struct resolved, resolved, &c->resolved)
         record_tombstone(s, GROUP_CONSUMER_GROUP_REGULAR_EXPRESSION, c->m.id, resolved->regex);
     record_tombstone(s, GROUP_CONSUMER_GROUP_PARTITION_METADATA, c->m.id, KSTR_NULL);
@@ -131,9 +91,9 @@ void record_consumer_all(struct group_shard *s, const struct consumer *c) {
 
     hashmap_each (const struct modern_member, m, &c->m.members) {
         const struct target *t = modern_target(&c->m, m->id);
-        record_consumer_target(s, c->m.id, m->id, t ? t->partitions : NULL);
+        modern_record_target(s, &c->m, m->id, t ? t->partitions : NULL);
     }
-    record_consumer_target_epoch(s, c->m.id, c->m.assignment_epoch, c->m.assignment_ms);
+    modern_record_target_epoch(s, &c->m, c->m.assignment_epoch, c->m.assignment_ms);
 
     hashmap_each (const struct consumer_member, m, &c->m.members) record_consumer_current(s, c->m.id, m);
 }

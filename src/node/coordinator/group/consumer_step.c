@@ -112,10 +112,10 @@ static void replace(struct consumer_step *st, const struct consumer_member *befo
     m.m.epoch = m.m.previous_epoch = 0;
     set_member(st, &m);
     /* Under its own id it would lose the timer of its session with the tombstones. */
-    if (!kstr_equal(before->m.id, id)) record_consumer_member_gone(st->s, st->c->m.id, before->m.id);
+    if (!kstr_equal(before->m.id, id)) modern_record_member_gone(st->s, &st->c->m, before->m.id);
     record_consumer_member(st->s, st->c->m.id, &m);
     const struct target *t = modern_target(&st->c->m, before->m.id);
-    record_consumer_target(st->s, st->c->m.id, id, t ? t->partitions : NULL);
+    modern_record_target(st->s, &st->c->m, id, t ? t->partitions : NULL);
     record_consumer_current(st->s, st->c->m.id, &m);
 }
 
@@ -336,7 +336,7 @@ void consumer_fence(struct group_shard *s, struct consumer *c, struct consumer_m
     ASSERT((size_t)n <= c->m.members.count);
     for (int32_t i = 0; i < n; i++) {
         ASSERT(consumer_member(c, members[i]->m.id) == members[i]);
-        record_consumer_member_gone(s, c->m.id, members[i]->m.id);
+        modern_record_member_gone(s, &c->m, members[i]->m.id);
     }
     record_consumer_epoch(s, c->m.id, c->m.epoch + 1, hash_without(s, c, members, n));
     LOG_INFO("group", "%.*s: epoch %d (%d members are gone)", KSTR_ARG(c->m.id), c->m.epoch + 1, n);

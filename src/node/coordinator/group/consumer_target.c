@@ -36,8 +36,7 @@ static struct target_member *members_of(struct consumer_step *st, int32_t *n) {
 
 static void write_target(struct group_shard *s, const struct consumer *c, const struct assign_input *in,
                          int32_t epoch) {
-    target_write(s, &c->m, in, epoch, record_consumer_target);
-    record_consumer_target_epoch(s, c->m.id, epoch, s->now.wall);
+    target_write(s, &c->m, in, epoch);
 }
 
 static bool assign(const struct image *image, struct assign_input *in, const struct target_member *members,

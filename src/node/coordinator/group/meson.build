@@ -3,7 +3,7 @@ sources += files(
   'classic.c', 'consumer.c', 'consumer_classic.c', 'consumer_convert.c', 'consumer_heartbeat.c',
   'consumer_offsets.c', 'consumer_reconcile.c', 'consumer_record.c', 'consumer_regex.c', 'consumer_step.c',
   'consumer_target.c', 'embedded.c', 'error.c', 'join.c', 'metadata_hash.c', 'modern.c', 'modern_describe.c',
-  'names.c', 'offset_steps.c', 'offsets.c', 'progress.c', 'rebalance.c', 'record.c', 'session.c', 'shard.c',
+  'modern_record.c', 'names.c', 'offset_steps.c', 'offsets.c', 'progress.c', 'rebalance.c', 'record.c', 'session.c', 'shard.c',
   'share_group.c', 'share_heartbeat.c', 'share_offsets.c', 'share_record.c', 'share_states.c', 'share_target.c',
   'story.c', 'streams.c', 'streams_answer.c', 'streams_heartbeat.c', 'streams_offsets.c', 'streams_reconcile.c',
   'streams_record.c', 'streams_request.c', 'streams_target.c', 'target.c', 'target_job.c', 'task_assignor.c', 'tasks.c',

@@ -201,11 +201,6 @@ const char *modern_state(const struct modern *m) {
     return "Stable";
 }
 
-void modern_record_tombstones(struct group_shard *s, const struct modern *m, int16_t type) {
-    hashmap_each (const struct modern_member, member, &m->members)
-        record_tombstone(s, type, m->id, member->id);
-}
-
 bool modern_is_rebalancing(const struct modern *m) {
     return m->members.count && strcmp(m->kind->state(m), "Stable");
 }

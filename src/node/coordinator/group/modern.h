@@ -84,6 +84,9 @@ enum member_timer { MEMBER_SESSION, MEMBER_REBALANCE, MEMBER_JOIN, MEMBER_SYNC, 
 struct modern_kind {
     enum group_kind type;
     const char *protocol_type;
+    struct {
+        int16_t member, current, target, target_epoch;
+    } records; /* its types of the records that all kinds have */
     struct modern *(*create)(struct group_shard *s, struct kstr id);
     void (*free)(struct modern *m); /* frees everything; begins or ends with modern_free_parts */
     /* A record whose key belongs to this kind. second: the part of the key after the group: a member or an
@@ -142,8 +145,6 @@ static inline bool modern_reads(const struct modern *m, struct kstr topic) {
 }
 /* The state's name, by the epochs of the group and its members. */
 const char *modern_state(const struct modern *m);
-/* Writes a tombstone of this type of record for each member. */
-void modern_record_tombstones(struct group_shard *s, const struct modern *m, int16_t type);
 bool modern_is_rebalancing(const struct modern *m);
 bool member_reconciled(const struct modern_member *m, int32_t assignment_epoch);
 
@@ -173,6 +174,23 @@ const struct target *modern_target(const struct modern *m, struct kstr member);
 /* partitions: taken over, owned; NULL: empty. */
 void modern_target_set(struct modern *m, struct kstr member, struct assigned *partitions);
 void modern_target_drop(struct modern *m, struct kstr member);
+
+/* ---- records that the kinds have in common (modern_record.c) ---- */
+
+/* For the kinds that assign partitions. target NULL: none. */
+void modern_record_target(struct group_shard *s, const struct modern *m, struct kstr member,
+                          const struct assigned *target);
+/* ms: when the assignment was computed; wall clock. */
+void modern_record_target_epoch(struct group_shard *s, const struct modern *m, int32_t epoch, int64_t ms);
+/* Writes tombstones for the three records of a member. */
+void modern_record_member_gone(struct group_shard *s, const struct modern *m, struct kstr member);
+/* The same for all members, and for the target's epoch. Records of the same step call the member `leaving` by
+ * the name `joining` (or both are null). */
+void modern_record_members_gone(struct group_shard *s, const struct modern *m, struct kstr leaving,
+                                struct kstr joining);
+/* value NULL: a tombstone. 0, OE_CORRUPT or OE_NOMEM. */
+int modern_replay_target(struct group_shard *s, struct modern *m, struct kstr member, struct reader *value);
+int modern_replay_target_epoch(struct group_shard *s, struct modern *m, struct reader *value);
 
 /* ---- metadata of topics (metadata_hash.c) ---- */
 

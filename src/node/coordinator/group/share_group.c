@@ -99,33 +99,6 @@ static int replay_epoch(struct group_shard *s, struct share_group *g, struct rea
     return 0;
 }
 
-static int replay_target(struct group_shard *s, struct share_group *g, struct kstr id, struct reader *r) {
-    struct share_group_target_assignment_member_value v;
-    struct assigned_builder b = assigned_begin(&s->decoding);
-    if (!r) {
-        modern_target_drop(&g->m, id);
-        return 0;
-    }
-    if (share_group_target_assignment_member_value_decode(&v, r, read_i16(r), &s->decoding))
-        return OE_CORRUPT;
-    for (int32_t i = 0; i < v.topic_partitions_n; i++)
-        assigned_add_topic(&b, &v.topic_partitions[i].topic_id, v.topic_partitions[i].partitions,
-                           v.topic_partitions[i].partitions_n, NULL, 0);
-    struct assigned *a = assigned_finish(&b, true);
-    if (b.failed) return OE_NOMEM;
-    modern_target_set(&g->m, id, a);
-    return 0;
-}
-
-static int replay_target_epoch(struct group_shard *s, struct share_group *g, struct reader *r) {
-    struct share_group_target_assignment_metadata_value v = {.assignment_epoch = -1};
-    if (r && share_group_target_assignment_metadata_value_decode(&v, r, read_i16(r), &s->decoding))
-        return OE_CORRUPT;
-    g->m.assignment_epoch = v.assignment_epoch;
-    g->m.assignment_ms = v.assignment_timestamp;
-    return 0;
-}
-
 static int replay_current(struct group_shard *s, struct share_group *g, struct kstr id, struct reader *r) {
     struct share_group_current_member_assignment_value v = {.member_epoch = EPOCH_LEAVE,
                                                             .previous_member_epoch = EPOCH_LEAVE};
@@ -189,8 +162,8 @@ static int replay(struct group_shard *s, struct modern *m, int16_t type, struct 
     switch (type) {
     case GROUP_SHARE_GROUP_METADATA: return replay_epoch(s, g, r);
     case GROUP_SHARE_GROUP_MEMBER_METADATA: return replay_member(s, g, second, r);
-    case GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_METADATA: return replay_target_epoch(s, g, r);
-    case GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER: return replay_target(s, g, second, r);
+    case GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_METADATA: return modern_replay_target_epoch(s, m, r);
+    case GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER: return modern_replay_target(s, m, second, r);
     case GROUP_SHARE_GROUP_CURRENT_MEMBER_ASSIGNMENT: return replay_current(s, g, second, r);
     default: ASSERT(type == GROUP_SHARE_GROUP_STATE_PARTITION_METADATA); return replay_states(s, g, r);
     }
@@ -202,9 +175,9 @@ static void record(struct group_shard *s, const struct modern *m, int16_t type, 
     if (type == GROUP_SHARE_GROUP_METADATA)
         record_share_epoch(s, m->id, m->epoch, m->metadata_hash);
     else if (type == GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_METADATA)
-        record_share_target_epoch(s, m->id, m->assignment_epoch, m->assignment_ms);
+        modern_record_target_epoch(s, m, m->assignment_epoch, m->assignment_ms);
     else if (type == GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER && t)
-        record_share_target(s, m->id, second, t->partitions);
+        modern_record_target(s, m, second, t->partitions);
     else if (type == GROUP_SHARE_GROUP_MEMBER_METADATA && member)
         record_share_member(s, m->id, member);
     else if (type == GROUP_SHARE_GROUP_CURRENT_MEMBER_ASSIGNMENT && member)
@@ -213,10 +186,7 @@ static void record(struct group_shard *s, const struct modern *m, int16_t type, 
 
 static void delete_records(struct group_shard *s, const struct modern *m) {
     struct kstr none = KSTR_NULL;
-    modern_record_tombstones(s, m, GROUP_SHARE_GROUP_CURRENT_MEMBER_ASSIGNMENT);
-    modern_record_tombstones(s, m, GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER);
-    record_tombstone(s, GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_METADATA, m->id, none);
-    modern_record_tombstones(s, m, GROUP_SHARE_GROUP_MEMBER_METADATA);
+    modern_record_members_gone(s, m, none, none);
     record_tombstone(s, GROUP_SHARE_GROUP_STATE_PARTITION_METADATA, m->id, none);
     record_tombstone(s, GROUP_SHARE_GROUP_METADATA, m->id, none);
 }
@@ -229,6 +199,10 @@ static void loaded(struct group_shard *s, struct modern *m) {
 const struct modern_kind share_kind = {
     .type = GROUP_KIND_SHARE,
     .protocol_type = "share",
+    .records = {.member = GROUP_SHARE_GROUP_MEMBER_METADATA,
+                .current = GROUP_SHARE_GROUP_CURRENT_MEMBER_ASSIGNMENT,
+                .target = GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER,
+                .target_epoch = GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_METADATA},
     .create = create,
     .free = free_modern,
     .replay = replay,

@@ -54,15 +54,11 @@ bool share_member_equal(const struct share_member *a, const struct share_member 
 
 void record_share_member(struct group_shard *s, struct kstr group, const struct share_member *m);
 void record_share_epoch(struct group_shard *s, struct kstr group, int32_t epoch, int64_t metadata_hash);
-void record_share_target(struct group_shard *s, struct kstr group, struct kstr member,
-                         const struct assigned *target);
-void record_share_target_epoch(struct group_shard *s, struct kstr group, int32_t epoch, int64_t ms);
 void record_share_current(struct group_shard *s, struct kstr group, const struct share_member *m);
 /* The states of share partitions; names come from the metadata, or else from `old`. */
 void record_share_states(struct group_shard *s, const struct share_group *old, struct kstr group,
                          const struct assigned *initializing, const struct assigned *initialized,
                          const struct uuid *deleting, int32_t deleting_n);
-void record_share_member_gone(struct group_shard *s, struct kstr group, struct kstr member);
 
 /* ---- the target (share_target.c) ---- */
 

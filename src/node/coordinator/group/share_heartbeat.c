@@ -372,7 +372,7 @@ static void beat(struct share_step *st, const struct share_group_heartbeat_reque
 static void fence(struct group_shard *s, struct share_group *g, const struct share_member *m) {
     struct hashmap topics = subscriptions_copy(&g->m.topics);
     subscriptions_of(&topics, &m->m.topics, -1);
-    record_share_member_gone(s, g->m.id, m->m.id);
+    modern_record_member_gone(s, &g->m, m->m.id);
     record_share_epoch(s, g->m.id, g->m.epoch + 1, metadata_hash(s, &topics));
     LOG_INFO("group", "%.*s: epoch %d (a member is gone)", KSTR_ARG(g->m.id), g->m.epoch + 1);
     hashmap_free_with_values(&topics);

@@ -21,28 +21,6 @@ void record_share_epoch(struct group_shard *s, struct kstr group, int32_t epoch,
     RECORD_ADD(s, GROUP_SHARE_GROUP_METADATA, group, KSTR_NULL, share_group_metadata_value, &v, 0);
 }
 
-void record_share_target(struct group_shard *s, struct kstr group, struct kstr member,
-                         const struct assigned *target) {
-    struct share_group_target_assignment_member_value v = {.topic_partitions_n = assigned_topics(target)};
-    v.topic_partitions = step_scratch(s, v.topic_partitions_n, sizeof *v.topic_partitions);
-    if (!v.topic_partitions) return;
-
-    for (int32_t i = 0; i < v.topic_partitions_n; i++) {
-        v.topic_partitions[i].topic_id = target->topics[i].id;
-        v.topic_partitions[i].partitions = target->topics[i].partitions;
-        v.topic_partitions[i].partitions_n = target->topics[i].n;
-    }
-    RECORD_ADD(s, GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER, group, member,
-               share_group_target_assignment_member_value, &v, 0);
-}
-
-void record_share_target_epoch(struct group_shard *s, struct kstr group, int32_t epoch, int64_t ms) {
-    struct share_group_target_assignment_metadata_value v = {.assignment_epoch = epoch,
-                                                             .assignment_timestamp = ms};
-    RECORD_ADD(s, GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_METADATA, group, KSTR_NULL,
-               share_group_target_assignment_metadata_value, &v, 0);
-}
-
 void record_share_current(struct group_shard *s, struct kstr group, const struct share_member *m) {
     struct share_group_current_member_assignment_value v = {
         .member_epoch = m->m.epoch,
@@ -112,10 +90,4 @@ void record_share_states(struct group_shard *s, const struct share_group *old, s
     }
     RECORD_ADD(s, GROUP_SHARE_GROUP_STATE_PARTITION_METADATA, group, KSTR_NULL,
                share_group_state_partition_metadata_value, &v, 0);
-}
-
-void record_share_member_gone(struct group_shard *s, struct kstr group, struct kstr member) {
-    record_tombstone(s, GROUP_SHARE_GROUP_CURRENT_MEMBER_ASSIGNMENT, group, member);
-    record_tombstone(s, GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER, group, member);
-    record_tombstone(s, GROUP_SHARE_GROUP_MEMBER_METADATA, group, member);
 }

@@ -42,12 +42,6 @@ static bool assign(const struct image *image, struct share_input *input) {
            assign_simple(&input->in, input->assignable);
 }
 
-static void write_target(struct group_shard *s, const struct modern *g, const struct assign_input *in,
-                         int32_t epoch) {
-    target_write(s, g, in, epoch, record_share_target);
-    record_share_target_epoch(s, g->id, epoch, s->now.wall);
-}
-
 /* ---- on a worker, for a large group ---- */
 
 static bool assign_in_job(struct target_job *job) {
@@ -61,7 +55,7 @@ static void write_from_job(struct group_shard *s, struct modern *g, struct targe
         if (modern_member(g, in->members[i].id)) in->members[kept++] = in->members[i];
     in->members_n = kept;
 
-    write_target(s, g, in, job->epoch);
+    target_write(s, g, in, job->epoch);
 }
 
 static void start_job(const struct share_assigning *a, const struct share_input *input) {
@@ -92,7 +86,7 @@ enum target_outcome share_assign(const struct share_assigning *a, const struct a
     }
 
     if (!assign(a->s->image, &input)) return TARGET_FAILED;
-    write_target(a->s, g, &input.in, a->epoch);
+    target_write(a->s, g, &input.in, a->epoch);
     *mine = target_result(&input.in, a->now->id);
     return TARGET_WRITTEN;
 }

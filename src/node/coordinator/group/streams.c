@@ -274,15 +274,6 @@ static int replay_target(struct group_shard *s, struct streams *g, struct kstr i
     return 0;
 }
 
-static int replay_target_epoch(struct group_shard *s, struct streams *g, struct reader *r) {
-    struct streams_group_target_assignment_metadata_value v = {.assignment_epoch = -1};
-    if (r && streams_group_target_assignment_metadata_value_decode(&v, r, read_i16(r), &s->decoding))
-        return OE_CORRUPT;
-    g->m.assignment_epoch = v.assignment_epoch;
-    g->m.assignment_ms = v.assignment_timestamp;
-    return 0;
-}
-
 /* Before tasks had an epoch of their own the member's counts. */
 static bool read_current_role(struct group_shard *s,
                               const struct streams_group_current_member_assignment_value_task_ids *v,
@@ -352,7 +343,7 @@ static int replay(struct group_shard *s, struct modern *m, int16_t type, struct 
     case GROUP_STREAMS_GROUP_METADATA: return replay_epoch(s, g, r);
     case GROUP_STREAMS_GROUP_TOPOLOGY: return replay_topology(s, g, r);
     case GROUP_STREAMS_GROUP_MEMBER_METADATA: return replay_member(s, g, second, r);
-    case GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_METADATA: return replay_target_epoch(s, g, r);
+    case GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_METADATA: return modern_replay_target_epoch(s, m, r);
     case GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_MEMBER: return replay_target(s, g, second, r);
     default:
         ASSERT(type == GROUP_STREAMS_GROUP_CURRENT_MEMBER_ASSIGNMENT);
@@ -373,7 +364,7 @@ static void record(struct group_shard *s, const struct modern *m, int16_t type, 
     else if (type == GROUP_STREAMS_GROUP_TOPOLOGY && g->topology)
         record_streams_topology(s, m->id, &g->topology->v);
     else if (type == GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_METADATA)
-        record_streams_target_epoch(s, m->id, m->assignment_epoch, m->assignment_ms);
+        modern_record_target_epoch(s, m, m->assignment_epoch, m->assignment_ms);
     else if (type == GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_MEMBER && t)
         record_streams_target(s, m->id, second, &t->tasks);
     else if (type == GROUP_STREAMS_GROUP_MEMBER_METADATA && member)
@@ -399,6 +390,10 @@ static void loaded(struct group_shard *s, struct modern *m) {
 const struct modern_kind streams_kind = {
     .type = GROUP_KIND_STREAMS,
     .protocol_type = "streams",
+    .records = {.member = GROUP_STREAMS_GROUP_MEMBER_METADATA,
+                .current = GROUP_STREAMS_GROUP_CURRENT_MEMBER_ASSIGNMENT,
+                .target = GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_MEMBER,
+                .target_epoch = GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_METADATA},
     .create = create,
     .free = free_modern,
     .replay = replay,

@@ -87,10 +87,8 @@ void record_streams_topology(struct group_shard *s, struct kstr group,
                              const struct streams_group_topology_value *v);
 void record_streams_target(struct group_shard *s, struct kstr group, struct kstr member,
                            const struct tasks *target);
-void record_streams_target_epoch(struct group_shard *s, struct kstr group, int32_t epoch, int64_t ms);
 void record_streams_current(struct group_shard *s, struct kstr group, const struct streams_member *m);
 /* The three of a member. */
-void record_streams_member_gone(struct group_shard *s, struct kstr group, struct kstr member);
 void record_streams_gone(struct group_shard *s, const struct streams *g); /* all of the group */
 
 /* ---- offsets (streams_offsets.c) ---- */

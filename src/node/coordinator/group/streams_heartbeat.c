@@ -326,7 +326,7 @@ static void beat(struct streams_step *st) {
 
 /* A member is gone: the group gets a new epoch. */
 static void fence(struct group_shard *s, const struct streams *g, struct kstr member) {
-    record_streams_member_gone(s, g->m.id, member);
+    modern_record_member_gone(s, &g->m, member);
     record_streams_epoch(s, g->m.id,
                          &(struct streams_epoch){.epoch = g->m.epoch + 1,
                                                  .validated_epoch = g->validated_epoch,

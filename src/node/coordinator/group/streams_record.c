@@ -85,13 +85,6 @@ void record_streams_target(struct group_shard *s, struct kstr group, struct kstr
                streams_group_target_assignment_member_value, &v, 0);
 }
 
-void record_streams_target_epoch(struct group_shard *s, struct kstr group, int32_t epoch, int64_t ms) {
-    struct streams_group_target_assignment_metadata_value v = {.assignment_epoch = epoch,
-                                                               .assignment_timestamp = ms};
-    RECORD_ADD(s, GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_METADATA, group, KSTR_NULL,
-               streams_group_target_assignment_metadata_value, &v, 0);
-}
-
 static struct streams_group_current_member_assignment_value_task_ids *current_part(struct group_shard *s,
                                                                                    const struct task_list *l,
                                                                                    bool with_epochs,
@@ -130,18 +123,9 @@ void record_streams_current(struct group_shard *s, struct kstr group, const stru
                streams_group_current_member_assignment_value, &v, 0);
 }
 
-void record_streams_member_gone(struct group_shard *s, struct kstr group, struct kstr member) {
-    record_tombstone(s, GROUP_STREAMS_GROUP_CURRENT_MEMBER_ASSIGNMENT, group, member);
-    record_tombstone(s, GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_MEMBER, group, member);
-    record_tombstone(s, GROUP_STREAMS_GROUP_MEMBER_METADATA, group, member);
-}
-
 /* The reference replays them one by one and refuses to drop what still has something. */
 void record_streams_gone(struct group_shard *s, const struct streams *g) {
-    modern_record_tombstones(s, &g->m, GROUP_STREAMS_GROUP_CURRENT_MEMBER_ASSIGNMENT);
-    modern_record_tombstones(s, &g->m, GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_MEMBER);
-    record_tombstone(s, GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_METADATA, g->m.id, KSTR_NULL);
-    modern_record_tombstones(s, &g->m, GROUP_STREAMS_GROUP_MEMBER_METADATA);
+    modern_record_members_gone(s, &g->m, KSTR_NULL, KSTR_NULL);
     record_tombstone(s, GROUP_STREAMS_GROUP_METADATA, g->m.id, KSTR_NULL);
     record_tombstone(s, GROUP_STREAMS_GROUP_TOPOLOGY, g->m.id, KSTR_NULL);
 }

@@ -58,7 +58,7 @@ static void write_target(struct group_shard *s, const struct streams *g, const s
         record_streams_target(s, g->m.id, m->id, &m->after);
         changed++;
     }
-    record_streams_target_epoch(s, g->m.id, epoch, s->now.wall);
+    modern_record_target_epoch(s, &g->m, epoch, s->now.wall);
     LOG_INFO(
         "group",
         "%.*s: target assignment of epoch %d: %d members, %d subtopologies, %d members get different tasks",

@@ -144,17 +144,19 @@ const struct assigned *target_result(const struct assign_input *in, struct kstr 
     return NULL;
 }
 
-void target_write(struct group_shard *s, const struct modern *g, const struct assign_input *in, int32_t epoch,
-                  target_recorder *record) {
+void target_write(struct group_shard *s, const struct modern *g, const struct assign_input *in,
+                  int32_t epoch) {
     ASSERT(epoch > g->assignment_epoch); /* it never goes back */
 
     int32_t changed = 0;
     for (int32_t m = 0; m < in->members_n; m++) {
         const struct target *before = modern_target(g, in->members[m].id);
         if (before && assigned_equal(before->partitions, in->members[m].result, false)) continue;
-        record(s, g->id, in->members[m].id, in->members[m].result);
+        modern_record_target(s, g, in->members[m].id, in->members[m].result);
         changed++;
     }
+    modern_record_target_epoch(s, g, epoch, s->now.wall);
+
     LOG_INFO(
         "group",
         "%.*s: target assignment of epoch %d: %d members, %d topics, %d members get different partitions",

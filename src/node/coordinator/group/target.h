@@ -27,10 +27,8 @@ bool target_input(const struct image *image, struct assign_input *in, const stru
 /* What the assignor has given to the member; NULL: nothing. */
 const struct assigned *target_result(const struct assign_input *in, struct kstr member);
 
-/* Calls `record` for each member whose target differs from the group's. The caller then writes the epoch. */
-typedef void target_recorder(struct group_shard *s, struct kstr group, struct kstr member,
-                             const struct assigned *target);
-void target_write(struct group_shard *s, const struct modern *g, const struct assign_input *in, int32_t epoch,
-                  target_recorder *record);
+/* Writes the record of each member whose target differs from the group's, and then that of the epoch. */
+void target_write(struct group_shard *s, const struct modern *g, const struct assign_input *in,
+                  int32_t epoch);
 
 #endif
