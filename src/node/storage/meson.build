@@ -4,9 +4,9 @@ subdir('directory')
 subdir('journal')
 subdir('keys')
 subdir('producers')
+subdir('recovery')
 subdir('repair')
 sources += files(
   'aborts.c', 'append.c', 'change.c', 'epochs.c', 'export.c', 'flush.c', 'identity.c', 'index.c', 'log.c', 'lookup.c',
-  'open_files.c', 'read.c', 'recover.c', 'recover_files.c', 'rewinds.c', 'segment.c',
-  'segment_aborts.c', 'tiered.c', 'writeback.c',
+  'open_files.c', 'read.c', 'rewinds.c', 'segment.c', 'segment_aborts.c', 'tiered.c', 'writeback.c',
 )

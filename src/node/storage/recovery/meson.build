@@ -1,0 +1,1 @@
+sources += files('recover.c', 'recover_files.c')
