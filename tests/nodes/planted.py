@@ -37,7 +37,7 @@ PLANTED = {
     "the cleaner drops the newest record of a key, too": (
         "src/node/storage/cleaner/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
     "what a failed sync gave up is read from the cache": (
-        "src/node/storage/recovery/recover.c", "    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);", "", "H"),
+        "src/node/storage/recovery/recover_segments.c", "    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);", "", "H"),
     "a disk that has failed is trusted after a restart": (
         "src/node/storage/directory/logdir.c", "    write_marks_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
 }
@@ -75,8 +75,8 @@ CLUSTER = {
     "nobody misses files that were removed": (
         "src/node/storage/directory/write_marks.c", "!is_whole(l, before)", "0", ""),
     "recovery cuts a log at its damage": (
-        "src/node/storage/recovery/recover.c", "    if (!err) err = read_epochs(&c);",
-        "    c.written = 0;\n    c.in_order = false;\n    if (!err) err = read_epochs(&c);", "C"),
+        "src/node/storage/recovery/recover.c", "    if (!err) err = recovery_read_epochs(&c);",
+        "    c.written = 0;\n    c.in_order = false;\n    if (!err) err = recovery_read_epochs(&c);", "C"),
     "an open connection keeps the rights that it had": (
         "src/node/server/network/access.c", "if (c->version != atomic_load_explicit(&a->version, memory_order_acquire)) {", "if (!c->version) {",
         "H15"),

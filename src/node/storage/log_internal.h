@@ -352,6 +352,7 @@ int recover_files(struct log *l, struct found_files *found);
 int recover_drop_deleted(struct log *l, const struct segment_bases *deleted);
 /* recover.c */
 int recover_log(struct log *l, int64_t now_ms);
+/* recover_producers.c */
 int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts);
 /* identity.c */
 /* Records the log's topic id, before anything else is in its directory. [locked] */
