@@ -220,8 +220,7 @@ static const char *judge_digests(struct replica_set *set, int32_t voters) {
         has_gaps |= m->answer.has_gaps;
     }
 
-    int first = 0;
-    while (first < DIGEST_PARTS && digest_part_start(set->from, set->to, first) < start) first++;
+    int first = digest_first_whole_part(set->from, set->to, start);
     if (digest_part_start(set->from, set->to, first) == set->to)
         return "its records are deleted before all replicas have read them";
 

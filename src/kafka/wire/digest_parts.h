@@ -20,4 +20,12 @@ static inline int64_t digest_part_start(int64_t from, int64_t to, int part) {
     return part > (to - from - 1) / width ? to : from + part * width;
 }
 
+/* The first part that can be compared, if one of the logs starts at `start` by now: retention has reached
+ * those before it. DIGEST_PARTS: there is none. */
+static inline int digest_first_whole_part(int64_t from, int64_t to, int64_t start) {
+    int part = 0;
+    while (part < DIGEST_PARTS && digest_part_start(from, to, part) < start) part++;
+    return part;
+}
+
 #endif

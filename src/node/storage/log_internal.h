@@ -226,6 +226,11 @@ static inline struct segment *log_active(const struct log *l) {
     return &l->open->segments[l->open->count - 1];
 }
 struct segment *log_floor(const struct log *l, int64_t offset); /* NULL: below the first */
+/* The segment that begins exactly at this offset; NULL: there is none. */
+static inline struct segment *log_find_segment(const struct log *l, int64_t base) {
+    struct segment *s = log_floor(l, base);
+    return s && s->base == base ? s : NULL;
+}
 /* Where the segment's offsets end: the next one's base or the log end. */
 int64_t log_segment_end(const struct log *l, const struct segment *s);
 struct segment *log_add_segment(struct log *l, int64_t base);

@@ -266,9 +266,9 @@ int64_t log_segment_written_ms(const struct log *l, int64_t base) {
 }
 
 int log_segment_is_older(struct log *l, int64_t base, int64_t before_ms, bool by_file, int64_t now_ms) {
-    struct segment *s = log_floor(l, base);
+    struct segment *s = log_find_segment(l, base);
     int err = 0;
-    ASSERT(s && s->base == base);
+    ASSERT(s);
     if (log_is_incomplete(l)) return 0; /* the batches that it lacks may be younger */
 
     int64_t newest = segment_largest_timestamp(l, s, &err);

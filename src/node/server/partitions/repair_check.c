@@ -36,8 +36,7 @@ static bool digest_own(struct log *log, const struct digest_request *request,
 static enum verdict compare_digests(const struct digest_request *request, const struct log_digest *own,
                                     const struct log_digest *other) {
     int64_t start = own->start > other->start ? own->start : other->start;
-    for (int part = 0; part < DIGEST_PARTS; part++) {
-        if (digest_part_start(request->from, request->to, part) < start) continue;
+    for (int part = digest_first_whole_part(request->from, request->to, start); part < DIGEST_PARTS; part++) {
         if (own->parts[part] != other->parts[part])
             return own->overtaken || other->overtaken ? OVERTAKEN : DIFFERENT;
     }

@@ -96,11 +96,6 @@ const struct segment_record *checksums_find_record(const struct checksum_file *f
 
 /* ---- a swap that was interrupted ---- */
 
-static const struct segment *find_segment(const struct log *l, int64_t base) {
-    const struct segment *s = log_floor(l, base);
-    return s && s->base == base ? s : NULL;
-}
-
 static int crc_of_segment(struct log *l, const struct segment *s, uint32_t *crc) {
     char path[LOG_PATH];
     struct file *file = NULL;
@@ -125,7 +120,7 @@ static void take_successor(struct log *l, struct checksum_file *file) {
 
     for (int i = file->segments.n - 1; i >= 0; i--) {
         int64_t base = file->segments.at[i].base;
-        if (base <= from || base >= to || find_segment(l, base)) continue;
+        if (base <= from || base >= to || log_find_segment(l, base)) continue;
         vec_push(&l->open->checksums.dropped, base);
         checksum_file_forget(file, base, base + 1);
     }
@@ -134,7 +129,7 @@ static void take_successor(struct log *l, struct checksum_file *file) {
 static int settle_swap(struct log *l, struct checksum_file *file) {
     const struct successor_record *successor = &file->successor;
     int64_t base = successor->segment.base, to = successor->to;
-    const struct segment *s = find_segment(l, base);
+    const struct segment *s = log_find_segment(l, base);
     const struct segment_record *old = checksums_find_record(file, base);
     vec_push(&l->open->checksums.dropped, base); /* that ends the successor's entry */
 
@@ -200,7 +195,7 @@ static int replace_missing(struct log *l, const struct checksum_file *file,
                            const struct segment_bases *deleted) {
     for (int i = 0; i < file->segments.n; i++) {
         const struct segment_record *record = &file->segments.at[i];
-        if (find_segment(l, record->base)) continue;
+        if (log_find_segment(l, record->base)) continue;
 
         bool missed = is_missed(l, file, record, deleted);
         if (missed)

@@ -122,11 +122,6 @@ static bool is_expired(const struct key_index *k, const struct key_step *step) {
     return !step->keep_ms || step->now_ms - k->asked_ms > step->keep_ms;
 }
 
-static bool has_segment(const struct log *l, int64_t base) {
-    const struct segment *s = log_floor(l, base);
-    return s && s->base == base;
-}
-
 /* Removes the files of segments that are gone, as Apache Kafka leaves them; of an expired index, all files.
  * Releases the lock in between. */
 static void sweep(struct log *l, const struct key_step *step) {
@@ -137,7 +132,7 @@ static void sweep(struct log *l, const struct key_step *step) {
     fs_list(log_fs(l), dir, see_name, &all);
     log_lock(l);
     for (int i = 0; i < all.n && is_usable(l); i++) {
-        if (is_expired(l->keys, step) || (l->open && !has_segment(l, all.at[i])))
+        if (is_expired(l->keys, step) || (l->open && !log_find_segment(l, all.at[i])))
             key_index_drop(l, all.at[i]);
         if (i % 16 == 15) log_let_others(l);
     }

@@ -189,11 +189,6 @@ static int settle_leftovers(struct log *l, struct names *all, const struct check
 
 /* ---- the segments that are there ---- */
 
-static struct segment *with_base(struct log *l, int64_t base) {
-    struct segment *s = log_floor(l, base);
-    return s && s->base == base ? s : NULL;
-}
-
 static int add_segments(struct log *l, struct names *all) {
     struct log_open *o = l->open;
     int err = 0;
@@ -218,7 +213,7 @@ static int match_indexes(struct log *l, struct names *all, const struct checksum
     for (int i = all->n - 1; i >= 0 && !err; i--) {
         const struct name *n = &all->at[i];
         if (n->kind == LOG || n->kind == SNAPSHOT) continue;
-        struct segment *s = with_base(l, n->base);
+        struct segment *s = log_find_segment(l, n->base);
         if (!s) {
             err = delete_name(l, all, i);
         } else if (n->kind == TXNINDEX) {

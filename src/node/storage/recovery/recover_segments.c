@@ -335,8 +335,8 @@ int recovery_find_short_segments(const struct recovery *c) {
     struct log *l = c->log;
     for (int i = 0; i < c->found.checksums.segments.n; i++) {
         const struct segment_record *record = &c->found.checksums.segments.at[i];
-        struct segment *s = log_floor(l, record->base);
-        bool is_closed = s && s->base == record->base && s != log_active(l);
+        struct segment *s = log_find_segment(l, record->base);
+        bool is_closed = s && s != log_active(l);
         if (!is_closed || s[1].base <= l->start || s->sums.reach <= s->base) continue;
 
         /* An earlier recovery may have recorded the short size, but the sums still tell what is due. */

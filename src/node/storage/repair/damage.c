@@ -228,8 +228,8 @@ static bool is_damaged(const struct log *l, const struct segment *s) { return da
 int segment_end_repair(struct log *l, int64_t base) {
     log_lock(l);
     int err = l->deleted ? OE_OFFLINE : log_open(l, l->last_used);
-    struct segment *s = err ? NULL : log_floor(l, base);
-    bool is_done = s && s->base == base && !is_damaged(l, s);
+    struct segment *s = err ? NULL : log_find_segment(l, base);
+    bool is_done = s && !is_damaged(l, s);
     if (is_done) {
         /* The other replica may have compacted the segment's last batches away. */
         s->sums.reach = 0;

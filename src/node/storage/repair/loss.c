@@ -170,8 +170,7 @@ static void note_stranger(void *to, const char *name, bool is_dir) {
     if (is_dir || suffix - name != BASE_DIGITS || *suffix != '.' || strchr(suffix + 1, '.')) return;
 
     int64_t base = strtoll(name, NULL, 10);
-    const struct segment *s = log_floor(found->log, base);
-    if (s && s->base == base && strcmp(suffix, ".snapshot") != 0) return;
+    if (log_find_segment(found->log, base) && strcmp(suffix, ".snapshot") != 0) return;
     vec_push(&found->names, xstrdup(name));
     found->has_segment |= !strcmp(suffix, ".log");
 }
