@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "cli/cli.h"
 #include "cli/disk/log.h"
+#include "node/storage/repair/verify.h"
 
 #define SEGMENT "00000000000000000100"
 
@@ -206,6 +207,104 @@ static void indexes(void **state) {
     assert_non_null(strstr(text, "beyond the end of the segment"));
 }
 
+/* ---- the command and the node's verifier are two programs, and must give the same verdict ---- */
+
+/* As a scrub judges a closed segment. Its sums say that the batches leave no offset out. */
+static bool node_finds_damage(size_t size) {
+    struct epochs epochs = {0};
+    for (int i = 0; i < BATCHES; i++) epochs_assign(&epochs, i, FIRST + i * RECORDS);
+    int64_t end = FIRST + BATCHES * RECORDS;
+    struct offset_sums sums = {.size = (uint32_t)here.size, .end = BATCHES * RECORDS};
+    struct verify_limits limits = {.base = FIRST,
+                                   .size = (uint32_t)size,
+                                   .end = end,
+                                   .written = end,
+                                   .in_order = true,
+                                   .contiguous = true,
+                                   .is_closed = true,
+                                   .sums = &sums,
+                                   .epochs = &epochs,
+                                   .epochs_end = end};
+    char *path = path_of(".log");
+    struct file *file;
+    assert_int_equal(fs_open(fs_real(), path, FS_READ, &file), 0);
+
+    struct verifier v;
+    struct stretch found;
+    verifier_start(&v, file, &limits, 0, FIRST);
+    int step = VERIFY_BATCH;
+    while (step == VERIFY_BATCH) step = verifier_next(&v, &found);
+    assert_true(step >= 0);
+
+    verifier_end(&v);
+    file_unref(file);
+    free(path);
+    epochs_free(&epochs);
+    return step != VERIFY_END;
+}
+
+static void expect_verdicts(const uint8_t *bytes, size_t size, bool by_node, bool by_command,
+                            const char *change, size_t at) {
+    char text[8192];
+    put_file(".log", bytes, size);
+    bool node = node_finds_damage(size), command = verify(text) != CLI_DONE;
+    if (node != by_node || command != by_command)
+        fail_msg("%s at %zu: damage by the node: %d, by the command: %d\n%s", change, at, node, command,
+                 text);
+}
+
+/* The command knows only that epochs do not descend. The node also has the list of the log's epochs. */
+static bool has_other_epochs_in_order(const uint8_t *bytes) {
+    bool differs = false;
+    int32_t before = -1;
+    for (int i = 0; i < BATCHES; i++) {
+        int32_t epoch = batch_leader_epoch(bytes + here.at[i]);
+        if (epoch < before) return false;
+        differs |= epoch != i;
+        before = epoch;
+    }
+    return differs;
+}
+
+static void both_checkers_find_a_flipped_bit(void **state) {
+    expect_verdicts(here.bytes, here.size, false, false, "no change", 0);
+    for (size_t at = 0; at < here.size; at++)
+        for (int bit = 0; bit < 8; bit += 7) {
+            here.bytes[at] ^= 1 << bit;
+            expect_verdicts(here.bytes, here.size, true, !has_other_epochs_in_order(here.bytes),
+                            "a flipped bit", at);
+            here.bytes[at] ^= 1 << bit;
+        }
+}
+
+static void both_checkers_find_missing_and_added_bytes(void **state) {
+    uint8_t bytes[2 * sizeof here.bytes];
+    for (size_t at = 0; at < here.size; at += 5) {
+        expect_verdicts(here.bytes, at, true, true, "the file's end", at);
+
+        memset(bytes, 0, here.size);
+        memcpy(bytes, here.bytes, at);
+        if (memcmp(bytes, here.bytes, here.size) != 0)
+            expect_verdicts(bytes, here.size, true, true, "zeros", at);
+
+        bytes[at] = 0xEE;
+        memcpy(bytes + at + 1, here.bytes + at, here.size - at);
+        expect_verdicts(bytes, here.size + 1, true, true, "an added byte", at);
+    }
+
+    for (int i = 0; i < BATCHES; i++) {
+        size_t from = here.at[i], to = here.at[i + 1];
+        memcpy(bytes, here.bytes, to);
+        memcpy(bytes + to, here.bytes + from, here.size - from);
+        expect_verdicts(bytes, here.size + to - from, true, true, "a repeated batch", from);
+
+        memcpy(bytes + from, here.bytes + to, here.size - to);
+        expect_verdicts(bytes, here.size - (to - from), true, true, "a missing batch", from);
+    }
+}
+
+/* ---- other files, and dump ---- */
+
 static void producer_snapshot(void **state) {
     char text[8192];
     uint8_t s[SNAPSHOT_HEADER + SNAPSHOT_ENTRY] = {0};
@@ -277,6 +376,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(order, set_up, tear_down),
         cmocka_unit_test_setup_teardown(reserved_space, set_up, tear_down),
         cmocka_unit_test_setup_teardown(indexes, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(both_checkers_find_a_flipped_bit, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(both_checkers_find_missing_and_added_bytes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(producer_snapshot, set_up, tear_down),
         cmocka_unit_test_setup_teardown(dump, set_up, tear_down),
         cmocka_unit_test(kinds),
