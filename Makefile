@@ -125,7 +125,7 @@ test-share: build sql-if-possible deps-test
 test-all: build sql-if-possible deps-test
 	@CLUSTER_MINUTES=$(CLUSTER_MINUTES) tests/run --build $(B) --minutes 1440 --all
 
-cluster: build
+cluster: program sql-if-possible
 	@tools/cluster $(B)/ottla
 
 # Each mixture has a limit of its own, which follows CLUSTER_MINUTES.
