@@ -1,20 +1,20 @@
-"""Commands for clusters, with several ottla nodes: what operators do by docs/guides/deploy/cluster.md."""
+"""Commands for clusters, with several ottla nodes: what operators do by the guides."""
 import glob
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
 import subprocess
 
 from lib.broker import Broker, reference
-from lib.case import Failure, case, check, equal, main, run, wait_for
+from lib.case import ROOT, Failure, case, check, equal, main, run, wait_for
 from lib.dead_port import DeadPort
 from lib.health import check_healthy
 from lib.nodes import BOTH, Nodes as Configured
 
-with open(os.path.join(os.path.dirname(__file__), "../../docs/guides/deploy/cluster.md"), encoding="utf-8") as manual:
-    MANUAL = manual.read()
+DOCS = pathlib.Path(ROOT, "docs")
 MORE = {"broker.session.timeout.ms": "3000", "default.replication.factor": "3", "min.insync.replicas": "2"}
 
 SKIP_PAUSES = {"OTTLA_TEST_SKIP_PAUSES": "1"}
@@ -259,7 +259,7 @@ class OfTheManual(Nodes):
     quorum."""
 
     def format(self):
-        text = re.search(r"(?:^    \w[\w.]+=.*\n){5,}", MANUAL, re.M)[0].replace("    ", "")
+        text = re.search(r"```properties\n(.*?)```", (DOCS / "guides/deploy/cluster.md").read_text(encoding="utf-8"), re.S)[1]
         for i, node in self.nodes.items():
             own = re.sub("(?<=^advertised.listeners=).*", lambda m, i=i: m[0].replace("h1", f"h{i}"), text, flags=re.M)
             own = own.replace("node.id=1", f"node.id={i}").replace("://:", f"://h{i}:").replace("/srv", node.data)
@@ -397,10 +397,13 @@ def replicas_are_compared():
 
 @case(needs=())
 def the_manual():
-    """Every command in docs/guides/deploy/cluster.md exists and accepts the options given there."""
-    lines = re.findall(r"^    (ottla [^#>\n]+)|`(ottla [^`]+)`", MANUAL, re.M)
+    """Every command in the guides for operators is complete, and accepts the options given there."""
+    pages = ("deploy/cluster", "operate/monitoring", "operate/nodes", "operate/disks", "operate/damage", "operate/troubleshooting")
+    manual = "".join((DOCS / f"guides/{page}.md").read_text(encoding="utf-8") for page in pages)
+    lines = re.findall(r"^(ottla [^#>\n]+)|`(ottla [^`]+)`", manual, re.M)
     commands = {(a or b).replace("$(cat plan)", "orders:0=1,2,3").strip() for a, b in lines}
-    commands = [c.replace("--wait 600", "--wait 1").split()[1:] for c in commands if not re.match("ottla (server|web$|storage (format|info))", c)]
+    commands = [c.replace("--wait 600", "--wait 1").replace(" -b HOST:PORT", "").split()[1:] for c in commands
+                if not re.match("ottla (server|web$|log dump|storage (format|info))", c)]
     check(len(commands) > 25, f"{len(commands)} commands")
     with DeadPort() as dead:
         for words in commands:

@@ -1,5 +1,5 @@
 """Moves a running cluster from Apache Kafka, or from a released ottla, to this one on the same directories, and back, node by node and
-under load, with the commands that docs/guides/deploy/cluster.md and docs/guides/operate/upgrades.md give."""
+under load, with the commands that docs/guides/deploy/from-kafka.md and docs/guides/operate/upgrades.md give."""
 
 import os
 import subprocess

@@ -114,7 +114,7 @@ class Trouble:
         return node
 
     def lose_disk(self):
-        """One of several that a node has fails, and is replaced as docs/guides/deploy/cluster.md says. Nothing else is wrong meanwhile:
+        """One of several that a node has fails, and is replaced as docs/guides/operate/disks.md says. Nothing else is wrong meanwhile:
         with two replicas that must be in sync, the loss of one alone is promised to be harmless.
 
         Only ottla's: an Apache Kafka broker answers producers UNKNOWN_SERVER_ERROR, upon which librdkafka gives the records up,

@@ -32,7 +32,7 @@ def install_once(folder: Path, *commands: list[str]) -> None:
 def from_conda_forge(package: str, version: str) -> str:
     """Returns the folder of its programs."""
     if not shutil.which("micromamba"):
-        raise Skip(f"install micromamba, which gets {package} {version} from conda-forge (docs/guides/deploy/kubernetes.md#what-is-tested)")
+        raise Skip(f"install micromamba, which gets {package} {version} from conda-forge (packaging/helm/README.md)")
 
     folder = CACHE / f"{package}-{version}"
     install_once(folder, ["micromamba", "create", "-qy", "-p", str(folder), "-c", "conda-forge", f"{package}={version}"])

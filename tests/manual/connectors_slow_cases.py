@@ -1,4 +1,4 @@
-"""The examples of docs/reference/data/connectors.md and the pages of the connectors."""
+"""The examples of the pages about connectors."""
 
 from lib.case import case, main
 from lib.postgres import Postgres
@@ -11,6 +11,15 @@ def postgres_on_its_usual_port() -> Postgres:
     server = Postgres(wal_level="logical")
     server.port = server.settings["port"] = 5432
     return server
+
+
+@page
+def guide() -> None:
+    with Reader("guides/data/connectors.md") as reader:
+        reader.types("mkdir -p", "Kafka Server started", ends=False)
+        reader.waits_for("curl 127.0.0.1:8080/connectors", "[]")
+        reader.types("connector create", "RUNNING")
+        reader.waits_for("ottla consume lines -e", "hello")
 
 
 @page

@@ -5,7 +5,7 @@ import sys
 
 from lib import s3
 from lib.broker import reference
-from lib.case import ROOT, Skip, case, check, main, wait_for
+from lib.case import ROOT, Skip, case, check, equal, main, wait_for
 from lib.http_mock import HttpMock, response
 from pages import block
 from reader import PATIENCE, Reader, stop
@@ -18,8 +18,9 @@ ID = '{"name": "id", "type": "int"}'
 @page
 def readme():
     with Reader("../README.md") as reader:
-        reader.make_run()
-        reader.shell("ln -s bin build")
+        reader.works_in_a_clone()
+        reader.types("make run", "Kafka Server started", ends=False)
+        reader.waits_for("curl -H 'Accept: text/html' 127.0.0.1:8080/", "<title>")
         reader.types("topic create hello", "world")
 
 
@@ -27,10 +28,41 @@ def readme():
 def clients():
     with Reader("guides/develop/clients.md") as reader:
         reader.make_run()
-        reader.write("order.avsc", ORDER % (ID + ', {"name": "price", "type": "double"}'))
         reader.types("topic create orders", "world")
-        reader.types("schema register", '"valueSchemaId":1')
         reader.types("kcat -b", "some-key some value")
+        reader.types("group list", "lag 0")
+        reader.types("group reset")
+        reader.shell("ottla group describe billing", "lag 2")
+
+
+@page
+def topics():
+    with Reader("guides/develop/topics.md") as reader:
+        reader.serve("ottla server")
+        reader.types("topic create orders", "6 partitions")
+        reader.types("--partitions 12")
+        reader.types("retention.ms=3d")
+        reader.types("--validate-only")
+        reader.types("max.message.bytes=4m", "259200000")
+        reader.types("broker default")
+
+        reader.types("topic create prices", "value   5")
+        reader.types("--empty-is-null")
+        reader.shell("ottla find prices --key cake", "tombstone")
+        reader.shell("ottla consume prices -e -f key-value | grep -c tea", "2")
+
+        reader.types("topic delete")
+        equal(reader.shell("ottla topic list"), "prices\n", "the topics")
+
+
+@page
+def quotas_and_bench():
+    with Reader("guides/operate/quotas.md", "guides/deploy/sizing.md") as reader:
+        reader.serve("ottla server")
+        reader.types("bench produce")
+        reader.types("quota set --user alice", "alice")
+        reader.types("--default-user")
+        reader.types("quota delete")
 
 
 @case(needs=("python",), seconds=300)
@@ -38,7 +70,7 @@ def python():
     with Reader("guides/develop/clients.md") as reader:
         reader.make_run()
         reader.variables |= {"PYTHON": sys.executable, "PYTHONPATH": f"{ROOT}/packages/python"}
-        reader.write("client.py", "".join(map(reader.example, ("import json", "producer.flush()", "for record in"))))
+        reader.write("client.py", reader.example("import json"))
         reader.shell('"$PYTHON" client.py', "0 0 {'id': 1, 'paid': True}")
 
         # The pytest fixture `kafka` is such a server; tests/packages covers the plugin.
@@ -76,12 +108,12 @@ def settings_history_and_audit():
         reader.shell(block("reference/operate/history.md", "api/history"))
 
         reader.shell("ottla topic delete orders --force")
-        reader.waits_for(block("reference/security/audit.md", "--since 7d"), "User:ANONYMOUS")
+        reader.waits_for(block("guides/security/audit.md", "--since 7d"), "User:ANONYMOUS")
 
 
 @page
 def alerts():
-    with Reader("reference/operate/alerting.md") as reader, HttpMock(lambda _: response(200)) as alertmanager:
+    with Reader("guides/operate/alerts.md") as reader, HttpMock(lambda _: response(200)) as alertmanager:
         reader.placeholders["http://alertmanager:9093"] = alertmanager.url
         reader.make_run(*reader.example("alertmanagers=").split())
         reader.types("alert set NodeDown", "GroupBehind")
@@ -93,7 +125,7 @@ def alerts():
 
 @page
 def proxy():
-    with Reader("guides/deploy/cluster.md") as reader, HttpMock() as mock:
+    with Reader("reference/operate/node.md") as reader, HttpMock() as mock:
         mock.tunnels_to = mock.port
         reader.placeholders["proxy.example.com:3128"] = f"127.0.0.1:{mock.port}"
         reader.serve("ottla server --override listeners=PLAINTEXT://h1:9092", "h1")
@@ -107,7 +139,7 @@ def proxy():
 
 @page
 def validation_and_replay():
-    with Reader("reference/data/validation.md") as reader:
+    with Reader("guides/data/validation.md", "reference/data/validation.md") as reader:
         reader.make_run()
         schema = ORDER % '{"name": "count", "type": "int"}, {"name": "email", "type": ["null", "string"]}'
         reader.placeholders['"…"'] = json.dumps(schema)
@@ -115,6 +147,7 @@ def validation_and_replay():
         reader.shell("""ottla topic create orders
                         curl localhost:8080/subjects/orders-value/versions -H 'Content-Type: application/json' -d @contract.json""")
         reader.types("value.validation=schema")
+        reader.types("records=dead-letter")
         reader.shell("ottla config set topic orders ottla.value.validation=rules")
 
         reader.shell("""printf '{"count": %d, "email": "a"}\\n' 0 7 | ottla produce orders -s latest""")
@@ -125,7 +158,7 @@ def validation_and_replay():
 
 @page
 def find():
-    with Reader("reference/data/find.md") as reader:
+    with Reader("guides/data/find.md", "reference/data/find.md") as reader:
         reader.make_run()
         reader.write("key.avsc", ORDER % ID)
         reader.shell("""ottla topic create orders; ottla schema register orders-key key.avsc
@@ -141,7 +174,7 @@ def find():
 
 @page
 def rest():
-    with Reader("reference/data/rest.md") as reader:
+    with Reader("guides/data/rest.md", "reference/data/rest.md") as reader:
         reader.make_run()
         reader.types("v3/clusters |", '"error_code":200')
         reader.shell("ottla topic delete orders --force")
@@ -152,9 +185,13 @@ def rest():
 
 @page
 def schemas():
-    with Reader("reference/data/schemas.md") as reader:
+    with Reader("guides/data/schemas.md", "reference/data/schemas.md") as reader:
         reader.make_run()
-        reader.types("schemas/ids/1", "string")
+        reader.write("order.avsc", reader.example('"name": "price"'))
+        reader.types("schema register", '"value":{"id":7,"price":12.5},"valueSchemaId":1')
+        reader.shell("ottla schema delete orders-value")
+
+        reader.types("schemas/ids/1", "price")
         reader.write("serializer.properties", reader.example("schema.registry.url="))
         reader.shell("curl $(cut -d= -f2 serializer.properties)/subjects", "orders-value")
 
@@ -168,7 +205,7 @@ def schemas():
 
 @page
 def sql():
-    with Reader("reference/data/sql.md") as reader:
+    with Reader("guides/data/sql.md", "reference/data/sql.md") as reader:
         reader.make_run()
         reader.types("ottla produce orders", "12.5")
         reader.types("psql -h", "12.5")
@@ -180,7 +217,7 @@ def sql():
 
 @page
 def continuous_queries():
-    with Reader("reference/data/continuous-queries.md") as reader:
+    with Reader("guides/data/sql.md", "reference/data/continuous-queries.md") as reader:
         reader.make_run()
         order = """echo '{"country": "NO", "amount": 125}' | ottla produce orders"""
         reader.shell(order)
@@ -195,7 +232,7 @@ def continuous_queries():
 
 @page
 def collect():
-    with Reader("reference/data/collect.md") as reader:
+    with Reader("guides/data/collect.md", "reference/data/collect.md") as reader:
         reader.make_run()
         reader.types("--once", "the first line")
 
@@ -206,7 +243,7 @@ def collect():
 
 @page
 def collect_as_a_service():
-    with Reader("reference/data/collect.md") as reader:
+    with Reader("guides/data/collect.md", "reference/data/collect.md") as reader:
         reader.serve("ottla server --override listeners=PLAINTEXT://kafka-1:9092", "h1")
         reader.shell("ottla topic create logs -b kafka-1:9092")
         reader.write("var/log/nginx/access.log", "GET /\n")
@@ -216,7 +253,7 @@ def collect_as_a_service():
 
 @page
 def acls():
-    with Reader("reference/data/collect.md") as reader:
+    with Reader("guides/data/collect.md", "reference/data/collect.md") as reader:
         reader.make_run("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
         reader.types("acl add collect")
         reader.shell(block("reference/data/continuous-queries.md", "acl add runner"))
@@ -224,7 +261,7 @@ def acls():
 
 @page
 def console():
-    with Reader("reference/operate/console.md") as reader:
+    with Reader("guides/operate/console.md", "reference/operate/console.md") as reader:
         reader.serve("ottla server")
         reader.serve("ottla server --override listeners=PLAINTEXT://kafka1:9092", "h1")
         reader.shell("ottla topic create near; ottla topic create far -b kafka1:9092")
@@ -238,7 +275,7 @@ def console():
         reader.types("east/failover", "orders")
 
         stop(near)
-        reader.start(block("reference/security/console-access.md", "--read-only"))
+        reader.start(block("guides/security/console-access.md", "--read-only"))
         reader.waits_for("curl --no-fail -X DELETE 127.0.0.1:8080/subjects/far-value", "read-only")
 
 
@@ -250,25 +287,34 @@ def start_two_clusters(reader):
 
 @page
 def links():
-    with Reader("reference/copies/links.md") as reader:
+    with Reader("guides/copies/links.md") as reader:
         start_two_clusters(reader)
+        reader.types("link create dr", "running")
         reader.types("link promote dr")
         reader.shell("ottla consume orders -e -b h2:9092", "copied")
+
+        reader.shell("ottla link delete dr --yes -b h2:9092; ottla topic create more -b h1:9092")
+        reader.types("link create dr")
+        reader.waits_for("ottla link describe dr -b h2:9092", "following")
+        reader.types("link failover dr")
+        reader.shell("echo writable | ottla produce more -b h2:9092")
 
 
 @page
 def backup():
-    with Reader("reference/copies/backup.md") as reader, s3.S3Mock() as store:
+    with Reader("guides/copies/backup.md") as reader, s3.S3Mock() as store:
         start_two_clusters(reader)
         reader.variables |= s3.environment(store.url)
         reader.placeholders["//backups"] = f"//{s3.BUCKET}"
         reader.types("backup create")
+        reader.types("backup prune")
+        reader.types("backup restore")
         reader.shell("ottla consume orders -e -b h2:9092", "copied")
 
 
 @page
 def tiered_storage():
-    with Reader("reference/copies/tiered-storage.md") as reader, s3.S3Mock() as store:
+    with Reader("guides/copies/tiered-storage.md") as reader, s3.S3Mock() as store:
         reader.variables |= s3.environment(store.url)
         reader.placeholders["my-bucket"] = s3.BUCKET
         reader.make_run(*reader.example("storage.url=").split())

@@ -1,4 +1,4 @@
-"""The life of a cluster by docs/guides/deploy/cluster.md, each node on a host of its own. Where an example calls systemctl, the case stops or
+"""The life of a cluster by the guides, each node on a host of its own. Where an example calls systemctl, the case stops or
 starts the node itself."""
 
 from lib.case import case, main, wait_for
@@ -6,6 +6,8 @@ from pages import block
 from reader import PATIENCE, Reader, stop
 
 page = case(needs=(), seconds=400)
+PAGES = ("guides/deploy/cluster.md", "guides/deploy/from-kafka.md", "guides/operate/monitoring.md", "guides/operate/nodes.md",
+         "guides/operate/disks.md", "guides/operate/damage.md", "guides/operate/troubleshooting.md")
 WAIT = "ottla cluster health --wait 100"
 SERVER = "ottla server server.properties"
 
@@ -22,6 +24,8 @@ def start_node(reader, number, more=""):
     if number == 1:
         reader.placeholders["-t ID"] = "-t " + reader.shell(makes_id).strip()
         reader.variables["OTTLA_BOOTSTRAP"] = reader.shell(reader.example("export OTTLA_BOOTSTRAP") + "printf $OTTLA_BOOTSTRAP")
+    if number > 3:
+        joins, serves = block("guides/operate/nodes.md", "storage format").splitlines()
     reader.shell(founds if number == 1 else joins, host=host)
     return reader.serve(serves, host)
 
@@ -40,20 +44,23 @@ def start_cluster(reader):
 
 @page
 def a_cluster_grows_and_shrinks():
-    with Reader("guides/deploy/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         start_cluster(reader)
-        reader.types("propose -r 3")
+        reader.shell(block("guides/develop/topics.md", "propose -r 3"))
+        reader.shell(WAIT)
+        reader.types("ottla doctor", "voter")
         reader.types("cluster health\n")
+        reader.shell("ottla consume orders -e --group billing")
+        reader.types("why group billing", "billing")
         reader.types("cluster leaders", "orders")
         reader.types("config describe logger")
         reader.types("log scrub")
-        reader.types("retention.ms=3d")
+        reader.types("retention.ms=1d")
         reader.types("cordoned.log.dirs=", host="h2")
 
         fourth = start_voter(reader, 4)
         reader.types("propose >plan")
         reader.types("balance --throttle 50m")
-        reader.shell(block("reference/operate/balance.md", "--dry-run"))
 
         reader.types("cluster decommission 4")
         stop(fourth)
@@ -63,13 +70,8 @@ def a_cluster_grows_and_shrinks():
 
 @page
 def restarts_and_upgrades():
-    with Reader("guides/deploy/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         nodes = start_cluster(reader)
-        _, waits = reader.example("systemctl restart").splitlines()
-        stop(nodes[1])
-        reader.serve(SERVER, "h1")
-        reader.shell(waits)
-
         checks, _, waits = block("guides/operate/upgrades.md", "systemctl restart").splitlines()
         reader.shell(f"install -Dt /etc/ottla server.properties; {checks}", host="h2")
         stop(nodes[2])
@@ -88,7 +90,7 @@ def restarts_and_upgrades():
 
 @page
 def lost_disks():
-    with Reader("guides/deploy/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         nodes = start_cluster(reader)
         _, formats, serves, waits = reader.example("--ignore-formatted").splitlines()
         stop(nodes[2])
@@ -105,7 +107,7 @@ def lost_disks():
 
 @page
 def partitions_without_a_leader():
-    with Reader("guides/deploy/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         nodes = start_cluster(reader)
         write = "echo new | ottla produce orders --partition 3"
 
@@ -128,9 +130,10 @@ def partitions_without_a_leader():
 
 @page
 def ways_to_start_a_node():
-    with Reader("guides/deploy/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         reader.placeholders["//ottla:"] = "//h1:"
-        node = start_node(reader, 1, reader.example("INSIDE://") + reader.example("log.flush.interval"))
+        node = start_node(reader, 1, "".join(map(reader.example, ("INSIDE://", "log.flush.interval", "ottla.http.listeners"))))
+        reader.types("9644/metrics", "kafka_controller_kafkacontroller_offlinepartitionscount")
         reader.shell("ottla cluster describe -b h1:9092", reader.localize("h1"))
         reader.shell("ottla cluster describe -b localhost:9094", "localhost", host="h1")
         stop(node)

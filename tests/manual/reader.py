@@ -7,6 +7,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -15,8 +16,8 @@ from cluster import net
 from inventory import lines_due
 from lib import bound
 from lib.broker import ottla_binary
-from lib.case import Failure, Skip, check, wait_for
-from pages import block
+from lib.case import ROOT, Failure, Skip, check, wait_for
+from pages import blocks_of
 
 PATIENCE = 120  # seconds
 HOSTS = {"h1": 11, "h2": 12, "h3": 13, "h4": 14, "main1": 11, "standby1": 12, "broker:": 11, "new-broker:": 12,
@@ -29,17 +30,22 @@ case " $* " in *" -b "*) ;; *) if "$OTTLA" "$@" --help 2>&1 | grep -q '^  -b, ';
 exec "$OTTLA" "$@"
 """
 
+# `make` in the reader's path. The program under test is built already.
+MAKE = f"""#!/bin/sh
+exec {shutil.which("make")} --no-print-directory -f {ROOT}/Makefile -o program -o sql-if-possible "$@"
+"""
+
 
 class Reader:
-    """with Reader("reference/data/find.md") as reader: …"""
+    """with Reader("guides/data/find.md", "reference/data/find.md") as reader: …"""
 
-    def __init__(self, page):
+    def __init__(self, *pages):
         try:
             net.enter()
         except net.Unavailable as e:
             raise Skip(f"unavailable: {e}") from None
 
-        self.page, self.hosts = page, {}
+        self.pages, self.hosts = pages, {}
         self.placeholders = {}  # printed text: what the reader puts in its place
         self.used = []  # scripts and files, as printed
         self.cleanup = contextlib.ExitStack()
@@ -75,7 +81,16 @@ class Reader:
         return path
 
     def example(self, words):
-        return block(self.page, words)
+        """The first block of the reader's pages that has these words."""
+        found = [text for page in self.pages for text in blocks_of(page) if words in text]
+        check(found, f"no example has {words!r} in {self.pages}")
+        return found[0]
+
+    @staticmethod
+    def gives_time(condition, pause=0.5):
+        """Waits until it holds, or long enough. The caller then checks, and so can say what it has got instead."""
+        with contextlib.suppress(Failure):
+            wait_for(condition, "it", PATIENCE, pause)
 
     def start(self, script, host=""):
         """Returns its process, and a function that gives its output so far. What it leaves running ends with the reader."""
@@ -94,11 +109,10 @@ class Reader:
     def shell(self, script, shows="", host="", ends=True):
         """Fails unless all its commands succeed, and print `shows`. ends=False: the last one goes on until Ctrl-C."""
         process, output = self.start(script, host)
-        with contextlib.suppress(Failure):
-            wait_for(lambda: process.poll() is not None or (not ends and shows in output()), "its end", PATIENCE)
+        self.gives_time(lambda: process.poll() is not None or (not ends and shows in output()), 0.05)
 
         succeeded = process.returncode == 0 or (not ends and process.returncode is None)
-        check(succeeded and shows in output(), lambda: f"{self.page}:\n{script}\nstatus {process.returncode}, wanted {shows!r}:\n{output()[-3000:]}")
+        check(succeeded and shows in output(), lambda: f"{script}\nstatus {process.returncode}, wanted {shows!r}:\n{output()[-3000:]}")
         return output()
 
     def types(self, words, shows="", **how):
@@ -107,18 +121,22 @@ class Reader:
 
     def waits_for(self, script, shows, host=""):
         """Repeats it until it prints `shows`."""
-        with contextlib.suppress(Failure):
-            wait_for(lambda: shows in self.shell(f"({script}\n) || true", host=host), shows, PATIENCE, 0.5)
+        self.gives_time(lambda: shows in self.shell(f"({script}\n) || true", host=host))
         return self.shell(script, shows, host)
 
     def serve(self, command, host="", waits=True):
         """Starts a node, which must know all its settings. Returns its process."""
         process, log = self.start(f"exec {command}", host)
         if waits:
-            with contextlib.suppress(Failure):
-                wait_for(lambda: "Kafka Server started" in log() or process.poll() is not None, "the node", PATIENCE)
-            check("Kafka Server started" in log() and "no effect" not in log(), lambda: f"{self.page}: the node says\n{log()[-3000:]}")
+            self.gives_time(lambda: "Kafka Server started" in log() or process.poll() is not None, 0.05)
+            check("Kafka Server started" in log() and "no effect" not in log(), lambda: f"the node says\n{log()[-3000:]}")
         return process
+
+    def works_in_a_clone(self):
+        """Lets `make run`, `make cluster` and build/ottla work in the reader's folder."""
+        self.write("bin/make", MAKE, localize=False).chmod(0o755)
+        (self.folder / "build").symlink_to("bin")
+        (self.folder / "tools").symlink_to(f"{ROOT}/tools")
 
     def make_run(self, *settings):
         """A node with a console and SQL."""

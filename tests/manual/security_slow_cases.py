@@ -1,4 +1,4 @@
-"""The commands and settings of docs/guides/security/cluster.md, and those of other pages that need a secured node.
+"""The commands and settings of docs/guides/security/, and those of other pages that need a secured node.
 
 Each block of settings starts a node, and a client gets in with the block for clients."""
 
@@ -17,6 +17,9 @@ from pages import block, text_of
 from reader import Reader, stop
 
 page = case(needs=(), seconds=300)
+PAGES = ("guides/security/cluster.md", "guides/security/tls.md", "guides/security/logins.md", "reference/security/acls.md",
+         "reference/security/jvm-options.md")
+CONSOLE = "guides/security/console-access.md"
 NODE = "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.bootstrap.servers=h1:9093\nlog.dirs=/srv/a\n"
 USERS = ("node", "alice", "admin", "console", "registry", "mirror")
 LIST_TOPICS = "ottla topic list --config-file client.properties -b h1:"
@@ -50,7 +53,7 @@ def log_in(reader, *settings):
 
 @page
 def quick_start_and_acls():
-    with Reader("guides/security/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         said = reader.types("ottla secure h1", host="h1")
         reader.placeholders["-t ID"] = re.search(r"-t \S+", said)[0]
 
@@ -78,7 +81,7 @@ def quick_start_and_acls():
 
 @page
 def tls():
-    with Reader("guides/security/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         start_node(reader)
         reader.write("client.properties", reader.example("security.protocol=SSL\n"), "h1")
         reader.shell(LIST_TOPICS + "9094", host="h1")
@@ -87,7 +90,7 @@ def tls():
 
 @case(needs=("python",), seconds=300)
 def scram_and_delegation_tokens():
-    with Reader("guides/security/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         start_node(reader, reader.example("listeners=CLIENTS"), reader.example("token.secret.key"))
         log_in(reader)
 
@@ -105,7 +108,7 @@ def scram_and_delegation_tokens():
 
 @page
 def oauth():
-    with Reader("guides/security/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         provider = Provider(str(reader.folder), first="ES256")
         reader.write("etc/ottla/token", provider.token("first", iss="https://id.example.com"), "h1", localize=False)
         reader.write("etc/ottla/keys.json", text_of(provider.publish("first")), "h1", localize=False)
@@ -117,7 +120,7 @@ def oauth():
 
 @page
 def kerberos():
-    with Reader("guides/security/cluster.md") as reader, Realm(str(reader.folder), reader.localize("kafka/h1")) as realm:
+    with Reader(*PAGES) as reader, Realm(str(reader.folder), reader.localize("kafka/h1")) as realm:
         reader.variables["KRB5_CONFIG"] = realm.config
         reader.placeholders["EXAMPLE.COM"] = REALM
         reader.shell("mkdir -p /etc/ottla; cp ../keytab /etc/ottla/h1.keytab", host="h1")
@@ -128,7 +131,7 @@ def kerberos():
 
 @page
 def authorizer():
-    with Reader("guides/security/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         reader.placeholders["User:CN=ottla-node"] = "User:node"
         start_node(reader, reader.example("listeners=CLIENTS"), reader.example("super.users="))
         reader.variables["OTTLA_PASSWORD"] = "secret"
@@ -139,7 +142,7 @@ def authorizer():
 
 @page
 def revocation_lists():
-    with Reader("guides/security/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         authority = make_authority(reader)
         start_node(reader)
         reader.write("client.properties", reader.example("security.protocol=SSL\n") + "ssl.truststore.location=trust.pem\n", "h1")
@@ -153,16 +156,16 @@ def revocation_lists():
 
 @page
 def console_with_logins():
-    with Reader("guides/security/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         authority = make_authority(reader)
         start_node(reader, reader.example("listeners=CLIENTS"))
         reader.write("ca.pem", text_of(authority.certificate), localize=False)
         authority.sign("/CN=web", to=str(reader.folder / "web.pem"))
 
-        first = block("reference/operate/console.md", "--ca ca.pem")
+        first = block(CONSOLE, "--ca ca.pem")
         reader.placeholders |= {"password=...": "password=secret", "...": first.removeprefix("ottla web").partition("--listen")[0]}
         for command, url in ((first, "http://127.0.0.1:8080/topics"),
-                             (block("reference/operate/console.md", "web.pem"), "https://127.0.0.1:8443/topics"),
+                             (block(CONSOLE, "web.pem"), "https://127.0.0.1:8443/topics"),
                              (block("reference/data/schemas.md", "username=registry"), "http://127.0.0.1:8080/subjects")):  # fmt: skip
             web, _ = reader.start(f"exec {command}")
             reader.waits_for(f"curl --cacert ca.pem -u alice:secret {url}", "[]")
@@ -172,7 +175,7 @@ def console_with_logins():
 
 @page
 def single_sign_on():
-    with Reader("guides/security/cluster.md") as reader, patch.multiple(openid, CLIENT="ottla-console", SECRET="SECRET"):
+    with Reader(*PAGES) as reader, patch.multiple(openid, CLIENT="ottla-console", SECRET="SECRET"):
         authority = make_authority(reader)
         provider = reader.cleanup.enter_context(openid.OpenIdProvider(str(reader.folder), authority.sign("/CN=provider")))
         reader.variables["SSL_CERT_FILE"] = authority.certificate  # the example relies on the system's authorities
@@ -181,9 +184,9 @@ def single_sign_on():
         reader.write("etc/ottla/keys.json", json.dumps(provider.keys), "h1", localize=False)
         reader.placeholders |= {"https://id.example.com/keys": "file:/etc/ottla/keys.json", "https://id.example.com": provider.issuer,
                                 "PASSWORD": "secret"}
-        start_node(reader, reader.example("listeners=CLIENTS"), block("reference/security/console-access.md", "jwks.endpoint.url="))
-        reader.write("web.properties", block("reference/security/console-access.md", "oidc.issuer="))
-        reader.start(block("reference/security/console-access.md", "--config-file web.properties"))
+        start_node(reader, reader.example("listeners=CLIENTS"), block(CONSOLE, "jwks.endpoint.url="))
+        reader.write("web.properties", block(CONSOLE, "oidc.issuer="))
+        reader.start(block(CONSOLE, "--config-file web.properties"))
 
         browser = "curl -b cookies -c cookies -H 'Origin: https://kafka.example.com' localhost:8080"
         login = json.loads(reader.waits_for(f"{browser}/api/session/oidc -X POST", "authorize"))
@@ -194,7 +197,7 @@ def single_sign_on():
 
 @page
 def link_with_a_login():
-    with Reader("guides/security/cluster.md") as reader:
+    with Reader(*PAGES) as reader:
         start_node(reader, reader.example("listeners=CLIENTS"))
         log_in(reader, "bootstrap.servers=main1:9092\n")
         reader.shell("cp client.properties ..; cp /etc/ottla/authority.pem ../ca.pem", host="h1")

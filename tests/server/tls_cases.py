@@ -469,7 +469,7 @@ def change_to_tls(protocol="SSL", **how):
 
 @case(seconds=150, needs=())
 def a_running_cluster_changes_to_tls():
-    """The rounds of docs/guides/security/cluster.md, one node at a time, while clients write: no line is lost or comes twice."""
+    """The rounds of docs/guides/security/tls.md, one node at a time, while clients write: no line is lost or comes twice."""
     change_to_tls(joins=True)
 
 

@@ -1,4 +1,4 @@
-# docs/guides/deploy/kubernetes.md explains these. "Fixed" means that a value cannot change after the installation.
+# docs/reference/deploy/helm-chart.md explains these. "Fixed" means that a value cannot change after the installation.
 
 image:
   repository: "" # required: where you have pushed the image of `make image`

@@ -1,6 +1,6 @@
 /* Records from CSV (RFC 4180), as the console exports it and as spreadsheets save it.
- * docs/guides/develop/clients.md has the rules; the console's import (services/console/pages/csv.js) follows
- * the same. One owner. */
+ * docs/reference/develop/records.md has the rules; the console's import (services/console/pages/csv.js)
+ * follows the same. One owner. */
 #ifndef OTTLA_CLI_RECORDS_PRODUCE_CSV_H
 #define OTTLA_CLI_RECORDS_PRODUCE_CSV_H
 
