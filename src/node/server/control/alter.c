@@ -1,4 +1,4 @@
-/* Called by handlers/alter_configs and handlers/incremental_alter_configs. What passes here goes on to
+/* Called by handlers/incremental_alter_configs.c, for both APIs. What passes here goes on to
  * controller/configs. */
 #include "kafka/link/state.h"
 #include "node/server/control/alter.h"
