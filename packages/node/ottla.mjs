@@ -53,6 +53,8 @@ function fleeting() {
 }
 
 export class Kafka {
+  /** @type {string} set by start(), as are `http` and `nodes` */
+  bootstrap;
   #process;
   #answers;
   #ended;

@@ -1,6 +1,7 @@
-"""Checks of what is not C: Python by ruff and mypy, shell by ShellCheck, JavaScript by oxlint. The Python checkers are installed into
-build/checkers at their first use, and npm fetches oxlint."""
+"""Checks of what is not C: Python by ruff and mypy, shell by ShellCheck, JavaScript by oxlint and TypeScript's compiler. At their first
+use the Python checkers are installed into build/checkers and TypeScript into build/typescript, and npm fetches oxlint."""
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -12,7 +13,14 @@ from .tree import Problem, Tree, check
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKERS = os.path.join(os.path.dirname(os.path.dirname(HERE)), "build", "checkers")
+TYPESCRIPT = os.path.join(os.path.dirname(CHECKERS), "typescript")
 OXLINT = "oxlint@1.99.0"
+TYPESCRIPT_PACKAGES = ["typescript@7.1.2", "@types/node@18.19.130"]  # the types are those of the oldest Node in package.json
+# Where JavaScript ships, and what it may use there.
+JS_PLATFORMS = {
+    "src/": ["--module", "esnext", "--moduleResolution", "bundler", "--lib", "esnext,dom"],
+    "packages/": ["--module", "nodenext", "--lib", "es2022", "--types", "node", "--typeRoots", f"{TYPESCRIPT}/node_modules/@types"],
+}
 TYPED_TESTS = ("tests/incidents/nodes_", "tests/incidents/partitions_", "tests/lib/incidents.py", "tests/deploy/")
 IMPORTED_FROM = ["tools", "gen", "tests", "tests/reference", "packages/python"]  # what scripts add to sys.path
 
@@ -66,3 +74,43 @@ def js(tree: Tree) -> Iterator[Problem]:
         yield Problem("lint", 0, "npm is not installed (make deps): JavaScript is not checked", warning=True)
     elif sources := tree.named(".js", ".mjs", ".mts"):
         yield from findings(tree, ["npm", "exec", "--yes", "--prefer-offline", OXLINT, "--", "--deny-warnings", "--format=unix", *sources])
+
+
+def install_typescript(tree: Tree) -> Iterator[Problem]:
+    """Does nothing if the pinned versions are installed."""
+    installed, wanted = pathlib.Path(TYPESCRIPT, "installed"), " ".join(TYPESCRIPT_PACKAGES)
+    if installed.exists() and installed.read_text() == wanted:
+        return
+    os.makedirs(TYPESCRIPT, exist_ok=True)
+    options = ["--prefix", TYPESCRIPT, "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"]
+    if failed := list(findings(tree, ["npm", "install", *options, *TYPESCRIPT_PACKAGES])):
+        yield from failed
+    else:
+        installed.write_text(wanted)
+
+
+@check("jstypes", "tsc --checkJs finds nothing in the console and in packages/; JSDoc comments give the types", slow=True)
+def js_types(tree: Tree) -> Iterator[Problem]:
+    if not shutil.which("npm"):
+        yield absent("npm")
+        return
+    for folder, platform in JS_PLATFORMS.items():
+        sources = tree.named(".js", ".mjs", ".cjs", ".mts", ".ts", under=folder)
+        if not sources:
+            continue
+        if failed := list(install_typescript(tree)):
+            yield from failed
+            return
+
+        # Without --strict, a parameter needs no annotation and a value may be null. Everything else is checked.
+        rules = ["--allowJs", "--checkJs", "--noEmit", "--strict", "false", "--target", "es2022", "--pretty", "false"]
+        got = subprocess.run([f"{TYPESCRIPT}/node_modules/.bin/tsc", *rules, *platform, *sources], cwd=tree.root, capture_output=True,
+                             text=True, check=False)
+        found = re.findall(r"^(\S+?)\((\d+),\d+\): error (.*)$", got.stdout, re.M)
+        yield from (Problem(path, int(line), text) for path, line, text in found if not tree.excepted("jstypes", path))
+        if got.returncode and not found:
+            yield Problem("lint", 0, f"tsc failed: {(got.stdout + got.stderr).strip()[-400:]}")
+
+        for path in sources:
+            if "@ts-nocheck" in tree.text(path):
+                yield Problem(path, 0, "@ts-nocheck turns the check off: fix the types")

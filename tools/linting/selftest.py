@@ -16,6 +16,8 @@ GOOD = {
     ".clang-tidy": "Checks: '-*,bugprone-infinite-loop,clang-analyzer-core.*'\nWarningsAsErrors: '*'\n",
 }
 A = 'int a_twice(int x) {\n    return x + x;\n}\n'
+MISSPELLED = {"src/x.js": "/** @param {string} text */\nexport const size = (text) => text.lenght;\n"}
+JS_EXCEPTED = {"tools/lint-exceptions": "jstypes src/x.js because this is a test\n"}
 
 
 def including(folder: str, other: str, header: str = "c.h") -> dict[str, str]:
@@ -63,6 +65,10 @@ BAD = [
     ("types", {"tools/x.py": "def f() -> int:\n    return ''\n"}, "Incompatible return value"),
     ("shell", {"tools/x.sh": "#!/bin/sh\nif true; then\n"}, "SC1073"),
     ("js", {"src/services/console/pages/x.js": "const unused = 1;\nexport {};\n"}, "never used"),
+    ("jstypes", MISSPELLED, "'lenght' does not exist"),
+    ("jstypes", {"packages/x.mjs": "import { readFileSync } from 'node:fs';\nreadFileSync();\n"}, "Expected 1-2 arguments"),
+    ("jstypes", {"src/x.js": "// @ts-nocheck\nexport {};\n"}, "turns the check off"),
+    ("jstypes", {"src/x.js": "export {};\n", **JS_EXCEPTED}, "needs no exception"),
     ("headers", {"src/base/c.h": "struct thing x(void);\nint y(uint8_t z);\n"}, "does not compile alone"),
     ("globals", {"src/base/b.c": "static int calls;\nint b(void);\nint b(void) { return ++calls; }\n"}, "calls is state"),
     ("globals", {"src/base/b.c": "int b(void);\nint b(void) { static _Thread_local int n = 3; return ++n; }\n"}, "n is state"),
@@ -132,5 +138,7 @@ def run():
         expect(False, f"{name} has no bad example", [])
     expect(not complaints("banned", EXCEPTED), "an exception is respected", complaints("banned", EXCEPTED))
     expect(any("needs no exception" in s for s in complaints("banned", UNUSED)), "an unused exception is a problem", [])
-    print(f"lint self-test: {len(CHECKS) + len(BAD) + 2 - failed} passed, {failed} failed")
+    said = complaints("jstypes", {**MISSPELLED, **JS_EXCEPTED})
+    expect(not said, "a listed file of JavaScript may have wrong types", said)
+    print(f"lint self-test: {len(CHECKS) + len(BAD) + 3 - failed} passed, {failed} failed")
     return 1 if failed else 0

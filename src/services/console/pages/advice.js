@@ -51,7 +51,7 @@ function actionButton({ action, labels }) {
   return h("button", { ...needs(operation, "cluster"), onclick: () => confirm(action.arguments) }, action.label);
 }
 
-/** @param {MouseEvent} event of the button after a command */
+/** @param {MouseEvent & {target: HTMLElement}} event of the button after a command */
 function copyCommand({ target }) {
   const code = target.previousSibling;
   if (navigator.clipboard) return attempt(() => navigator.clipboard.writeText(code.textContent), "The command is copied");

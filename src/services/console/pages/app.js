@@ -97,7 +97,7 @@ async function show(focus) {
   const [path, query] = location.hash.replace(/^#\/?/, "").split("?");
   const [first, ...rest] = path.split("/").filter(Boolean).map(decode);
   const { name, at, draw } = screens.find((s) => [s.at, s.formerly].includes(first ?? "")) ?? screens[0];
-  for (const a of document.querySelectorAll("#nav a")) a.ariaCurrent = a.hash === `#/${at}` ? "page" : null;
+  for (const a of document.getElementById("nav").querySelectorAll("a")) a.ariaCurrent = a.hash === `#/${at}` ? "page" : null;
   setTitle(rest[0] ?? name);
   refreshHeader();
   leave?.();
@@ -133,8 +133,9 @@ function keys() {
   box.showModal();
 }
 
-document.addEventListener("keydown", (event) => {
+document.addEventListener("keydown", (/** @type {KeyboardEvent & {target: Element}} */ event) => {
   if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input:not([type=checkbox]), select, textarea, dialog")) return;
+  /** @type {?HTMLElement} */
   const search = document.querySelector("main input[type=search]");
   const screen = screens.find((s) => s.key === event.key);
   if (event.key === "/" && search) {

@@ -36,9 +36,9 @@ export async function audit(left) {
   /** @param {number} limit */
   async function show(limit) {
     const mine = ++searches;
-    const [from, to] = ["from", "to"].map((name) => absolute(typed(name)) || typed(name).trim());
+    const query = async () => new URLSearchParams({ q: typed("q"), from: absolute(typed("from")), to: absolute(typed("to")), limit: String(limit) });
     /** @type {Found | Error} */
-    const found = await ask(`/api/audit?${new URLSearchParams({ q: typed("q"), from, to, limit: String(limit) })}`, "GET", undefined, left).catch((e) => e);
+    const found = await query().then((parameters) => ask(`/api/audit?${parameters}`, "GET", undefined, left)).catch((e) => e);
     if (mine !== searches) return;
 
     list.box.hidden = below.hidden = found instanceof Error;

@@ -93,7 +93,7 @@ export async function connectorForm(config, left, stored) {
   async function check() {
     const errors = await validate(true, true);
     if (errors !== null) say(errors ? "error" : "good", errors ? `The configuration has ${count(errors, "error")}.` : "The configuration is valid.");
-    document.querySelector("main [aria-invalid]")?.focus();
+    /** @type {?HTMLElement} */ (document.querySelector("main [aria-invalid]"))?.focus();
     return errors;
   }
 

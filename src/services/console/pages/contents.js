@@ -36,7 +36,7 @@ export const size = (n, isPartial) => (isPartial && n >= 0 ? h("span", { title: 
 export function records(contents) {
   const title = "Counted by offsets, which include transaction markers, records that compaction has removed, and invalid ones that became dead letters.";
   const hasGaps = isCompacted(contents) || contents.configs["ottla.invalid.records"] === "dead-letter";
-  return h("span", { title }, hasGaps && contents.records > 0 && "≤ ", number(contents.records));
+  return h("span", { title }, hasGaps && Number(contents.records) > 0 && "≤ ", number(contents.records));
 }
 
 /**
@@ -45,7 +45,7 @@ export function records(contents) {
  */
 export function retentionMs({ configs }) {
   if (!("retention.ms" in configs)) return -1;
-  return configs["cleanup.policy"].includes("delete") && configs["retention.ms"] >= 0 ? Number(configs["retention.ms"]) : Infinity;
+  return configs["cleanup.policy"].includes("delete") && Number(configs["retention.ms"]) >= 0 ? Number(configs["retention.ms"]) : Infinity;
 }
 
 /** @param {Contents} contents */
@@ -55,7 +55,7 @@ export function retention(contents) {
 
   const limits = [];
   if (ms < Infinity) limits.push(ms < 1000 ? `${ms} ms` : duration(ms / 1000));
-  if (policy.includes("delete") && most >= 0) limits.push(`${bytes(Number(most))} per partition`);
+  if (policy.includes("delete") && Number(most) >= 0) limits.push(`${bytes(Number(most))} per partition`);
   return [isCompacted(contents) && "compacted", limits.join(" or ")].filter(Boolean).join(", ") || "forever";
 }
 

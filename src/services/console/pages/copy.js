@@ -20,7 +20,7 @@ const LAST_OFFSET = "9223372036854775807";
  */
 export function offsetRange(partition, first, last, query = {}) {
   const others = "0.".repeat(partition);
-  return { query: { ...query, partition }, after: others + first, before: others + (BigInt(last) + 1n) };
+  return { query: { ...query, partition: String(partition) }, after: others + first, before: others + (BigInt(last) + 1n) };
 }
 
 /** @type {(list: Object[], member: string) => number} */
@@ -55,6 +55,14 @@ class Run {
   returned = 0;
   otherTopics = 0;
   isDamaged = false;
+  /** @type {?Range} all that the run covers, from its first answer */
+  whole = null;
+  /** @type {?string} the first of each kind of remark that an answer had */
+  heldBack = null;
+  /** @type {?string} */
+  replaysUnknown = null;
+  /** @type {?string} */
+  notRecorded = null;
 
   /**
    * @param {string} path of the route
@@ -127,13 +135,18 @@ class CopyDialog {
    * @param {Node[]} fields
    */
   constructor(topic, verb, scopes, fields) {
-    Object.assign(this, { topic, verb, scopes, path: `/api/topics/${url(topic)}/${verb.toLowerCase()}` });
+    this.topic = topic;
+    this.verb = verb;
+    this.scopes = scopes;
+    this.path = `/api/topics/${url(topic)}/${verb.toLowerCase()}`;
     this.inputs = h("fieldset", { class: "fields", oninput: () => this.#reset() }, choice("Records", "scope", scopes.map(([label], i) => [i, label])), fields);
 
     const title = verb === "Copy" ? "Copy to another topic" : "Replay dead letters";
     this.box = dialog(title, "Preview", [this.inputs, this.#output], (form) => this.#next(form).then(() => false));
     this.box.addEventListener("close", () => (this.#isStopped = true));
-    [this.cancel, this.main] = this.box.querySelectorAll("form > .bar > button");
+    const buttons = this.box.querySelectorAll("form > .bar > button");
+    this.cancel = buttons[0];
+    this.main = buttons[1];
     this.main.before(this.#second);
     this.main.onclick = (event) => event.detail < 2; // a double click on Preview must not write
     this.#reset();
@@ -163,10 +176,10 @@ class CopyDialog {
 
   /** @param {FormData} form */
   async #preview(form) {
-    const options = { to: form.get("to")?.trim(), label: new Date().toISOString() };
+    const options = { to: form.get("to")?.toString().trim(), label: new Date().toISOString() };
     for (const name of ["keep_partitions", "keep_timestamps", "include_returned"]) options[name] = form.has(name);
     options.include_replayed = !form.has("only_new");
-    const run = new Run(this.path, options, this.scopes[form.get("scope")][1]);
+    const run = new Run(this.path, options, this.scopes[Number(form.get("scope"))][1]);
 
     // The focus leaves the main button, so that a second Enter does not write before the preview has been read.
     this.cancel.focus();

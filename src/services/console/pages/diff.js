@@ -20,7 +20,7 @@ function edits(a, b) {
       let way = "";
       for (; d; d--) {
         const added = fromAbove(rounds[d - 1], d, k), from = rounds[d - 1][k + d - (added ? 0 : 2)];
-        way = (added ? "+" : "-") + " ".repeat(x - from - !added) + way;
+        way = (added ? "+" : "-") + " ".repeat(x - from - Number(!added)) + way;
         x = from;
         k += added ? 1 : -1;
       }
@@ -53,7 +53,7 @@ export function difference(before, after) {
   const bare = (text) => text.replace(/,$/, ""); // a new last member gives the one before it a comma
   const way = edits(a.map(bare), b.map(bare));
   let i = 0, k = 0;
-  const lines = Array.from(way, (mark) => [mark, mark === "-" ? a[i++] : ((i += mark === " "), b[k++])]);
+  const lines = Array.from(way, (mark) => [mark, mark === "-" ? a[i++] : ((i += Number(mark === " ")), b[k++])]);
   const runs = Array.from(way.matchAll(/ +|[-+]+/g), ({ 0: run, index }) => {
     const some = lines.slice(index, index + run.length);
     const first = index ? AROUND : 0, end = some.length - (index + run.length < way.length ? AROUND : 0);

@@ -7,10 +7,11 @@ import { ask, capital, groupBy, h, number, redraw, url } from "./ui.js";
 const SHOWN = 5, LINES_MAX = 100; // before the reader opens the list, and after
 
 /**
- * @param {object} e an item of /api/events
+ * @param {Record<string, any>} e an item of /api/events
  * @returns {ClusterEvent[]}
  */
 function ofBrokers(e) {
+  /** @type {Omit<ClusterEvent, "ms" | "count">} */
   const event = "group" in e
     ? { kind: "rebalance", text: `Group ${e.group} rebalanced`, href: `#/groups/${url(e.group)}`, labels: { group: e.group } }
     : { kind: e.cause === "up" ? "up" : "down", text: capital(e.text), href: `#/nodes/${e.broker}/why`, labels: { node: String(e.broker) } };

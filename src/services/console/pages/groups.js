@@ -124,11 +124,11 @@ function reset(g) {
   }
 
   async function plan() {
-    const mine = ++turn, f = new FormData(form), how = f.get("how"), value = f.get("value").trim();
+    const mine = ++turn, f = new FormData(form), how = String(f.get("how")), value = String(f.get("value")).trim();
     const isOpen = how === "now" || (["at", "shift"].includes(how) && !value);
     form.elements.value.parentElement.hidden = !["at", "shift"].includes(how);
-    const wish = isOpen ? { to: "end" } : how === "shift" ? { shift: /^[-+]?\d+$/.test(value) ? Number(value) : value } : { to: how === "at" ? absolute(value) : how };
-    const found = await ask(path, "POST", { ...wish, topics: topicsIn(f) }).catch((e) => e);
+    const wish = async () => isOpen ? { to: "end" } : how === "shift" ? { shift: /^[-+]?\d+$/.test(value) ? Number(value) : value } : { to: how === "at" ? absolute(value) : how };
+    const found = await wish().then((target) => ask(path, "POST", { ...target, topics: topicsIn(f) })).catch((e) => e);
     if (mine !== turn) return;
     shown = mine;
     rows = (found.partitions ?? []).map((r) => (isOpen ? { ...r, new: r.now === "-1" ? "" : r.now } : r));
@@ -149,7 +149,7 @@ function reset(g) {
 
 /**
  * The newest first, each with the number of rebalances that had the same reasons.
- * @param {{events: {cause: string, client: ?string}[]}[]} all the oldest first
+ * @param {{events: {cause: string, client: ?string, host: ?string}[]}[]} all the oldest first
  */
 function foldRebalances(all) {
   const alike = groupBy(all.toReversed(), (r) => JSON.stringify(r.events.map((e) => [e.cause, e.client, e.host])));

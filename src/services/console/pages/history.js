@@ -15,7 +15,7 @@ const of = (...pairs) => (found) => pairs.map(([name, series]) => ({ name, value
 /** One line for each node; of many, the highest and the lowest. */
 const byNode = (series) => (found) => {
   const all = found.nodes.filter((n) => n.series[series]).map((n) => ({ name: `Node ${n.id}`, values: n.series[series] }));
-  const edge = (name, pick) => ({ name, values: all[0].values.map((_, i) => all.reduce((a, { values: { [i]: v } }) => (a === null || v === null ? a ?? v : pick(a, v)), null)) });
+  const edge = (name, pick) => ({ name, values: all[0].values.map((_, i) => all.map((line) => line.values[i]).reduce((a, v) => (a === null || v === null ? a ?? v : pick(a, v)), null)) });
   return all.length > LINES_MOST ? [edge("Highest", Math.max), edge("Lowest", Math.min)] : all;
 };
 
@@ -68,7 +68,7 @@ function remarks(found, kind) {
 function range() {
   const [text, n, unit] = /^([1-9]\d{0,6})([smhd])$/.exec(recalled().get("range")) ?? [RANGES[0], 15, "m"];
   const end = Number(recalled().get("end"));
-  return { text, span: Math.min(n * MS[unit], 366 * MS.d), end: Number.isSafeInteger(end) && end > 0 && end < 1e14 ? end : 0 };
+  return { text, span: Math.min(Number(n) * MS[unit], 366 * MS.d), end: Number.isSafeInteger(end) && end > 0 && end < 1e14 ? end : 0 };
 }
 
 /** kind: "cluster", "node", "topic" or "group"; name: of the latter three. left: the signal that the reader has left the screen.

@@ -27,7 +27,7 @@ const states = (l) => [(l.state !== "running" || !l.stopped || isFailing(l)) && 
 /** Seconds of a lag. What is not 0 never reads as 0. */
 const age = (s) => (s > 0 && s < 0.1 ? "< 0.1 s" : duration(s));
 /** A column whose figure may be unknown; those rows are the worst. */
-const figure = (name, key, format, applies = () => true) => ({ name, number: true, sort: (x) => (applies(x) ? x[key] ?? Infinity : -1), cell: (x) => (!applies(x) ? "–" : x[key] === null ? unknown() : format(x[key])) });
+const figure = (name, key, format, applies = (_x) => true) => ({ name, number: true, sort: (x) => (applies(x) ? x[key] ?? Infinity : -1), cell: (x) => (!applies(x) ? "–" : x[key] === null ? unknown() : format(x[key])) });
 const lags = [figure("Behind", "lag_seconds", age, hasLag), figure("Records behind", "lag", number, hasLag)];
 
 // ---- verbs ----
@@ -142,7 +142,7 @@ export async function link(name, left) {
   let now;
   const head = h("div", { class: "bar" }), about = h("div"), figures = h("div");
   const isWell = (t) => TONES[doing(now, t)] !== "bad";
-  const shown = () => now.topics.filter((t) => words.fits(`${t.name} ${doing(now, t)}`)).sort((a, b) => isWell(a) - isWell(b));
+  const shown = () => now.topics.filter((t) => words.fits(`${t.name} ${doing(now, t)}`)).sort((a, b) => Number(isWell(a)) - Number(isWell(b)));
   const words = search("Search the topics", () => list.show(shown()));
   const list = table("Topics", [
     { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => h("a", { href: `#/topics/${url(t.name)}` }, t.name) },

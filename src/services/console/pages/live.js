@@ -27,7 +27,8 @@ function tell(look, trouble) {
 
 /**
  * Calls step() now, and again and again until the signal `left` comes. Resolves after the first call, and fails if that does. After a later failure
- * the old figures stay, under a warning. pause: ms between calls, or a function that gives them.
+ * the old figures stay, under a warning.
+ * @param {number | (() => number)} pause ms between calls
  */
 export async function live(left, step, pause = PAUSE) {
   let timer, busy = false, wanted = false;
@@ -61,7 +62,10 @@ export async function live(left, step, pause = PAUSE) {
   plan(began);
 }
 
-/** A live part of a screen that comes when it is ready, and fails by itself. step() fills `content`. */
+/**
+ * A live part of a screen that comes when it is ready, and fails by itself. step() fills `content`.
+ * @param {number | (() => number)} pause as for live()
+ */
 export function panel(left, content, step, pause = PAUSE) {
   const instead = h("div", { class: "scroll empty busy" }, "Asking the cluster…");
   const inside = h("div", { hidden: true }, content);

@@ -13,7 +13,7 @@ const REQUEST_LIMIT = 1000000; // records; the API gives no more in one answer
  */
 async function readAll(topic, query, signal, each) {
   for (let position = {}; ; ) {
-    const parameters = new URLSearchParams({ ...query, ...position, paged: true, limit: REQUEST_LIMIT });
+    const parameters = new URLSearchParams({ ...query, ...position, paged: "true", limit: String(REQUEST_LIMIT) });
     let last = {};
     await lines(`/api/topics/${url(topic)}/messages?${parameters}`, signal, (line, length) => each((last = line), length));
 

@@ -6,7 +6,7 @@ import { members, values } from "./typed.js";
  * A key, a value or a header's value, as /api/topics/T/messages gives it. With `size`, the text or base64 is only its beginning.
  * @typedef {?{text?: string, base64?: string, size?: number, decoded?: string, undecoded?: string, schema?: Object}} Part
  * @typedef {{partition: number, offset: string, timestamp: number, key: Part, value: Part, headers: {name: string, value: Part}[],
- *   dead_letter?: {topic: string, reason: ?string, returned: boolean, leader_epoch: number, added_headers: number[]}}} KafkaRecord
+ *   dead_letter?: {topic: string, reason: ?string, returned: boolean, replayed?: boolean, leader_epoch: number, added_headers: number[]}}} KafkaRecord
  */
 
 const FIELDS_MAX = 200, DEPTH_MAX = 6, SAMPLE = 200; // of the fields that are offered; any other can be typed
@@ -14,6 +14,7 @@ const STEP = /\.([\p{L}\d_]+)|\."((?:[^"]|"")*)"|\[(\d+)\]/gu;
 const FIELD = new RegExp(`(key|value|header)(?:${STEP.source})+`, "gu");
 
 /** The decoders of the API, each with its label. Numbers also have their size in bytes, and the type by which a DataView knows them. */
+/** @type {[name: string, label: string, size?: number, type?: string][]} */
 export const DECODERS = [
   ["", "Automatic"], ["text", "Text"], ["json", "JSON"], ["schema", "Schema"], ["hex", "Hex"],
   ["int16", "Int16", 2, "Int16"], ["int32", "Int32", 4, "Int32"], ["int64", "Int64", 8, "BigInt64"],

@@ -9,8 +9,8 @@ import { bytes, h, number, time, url, zone } from "./ui.js";
  * @typedef {import("./message_fields.js").KafkaRecord} KafkaRecord
  * @typedef {Object} View how the screen shows records, and what it lets the user do with them
  * @property {string[]} columns fields
- * @property {{key: string, value: string}} decoders
- * @property {boolean} isColoured whether rows have colours, which take many elements
+ * @property {{key: string, value: string}} [decoders] set by each search
+ * @property {boolean} [isColoured] whether rows have colours, which take many elements
  * @property {(record: KafkaRecord) => Node[]} actions
  * @property {(path: string) => void} toggleColumn
  * @property {(condition: string) => void} addCondition
@@ -87,7 +87,7 @@ function content(name, part, view) {
 function section(title, part, view) {
   if (part === null) return [h("h2", {}, title), h("p", { class: "quiet" }, "none (null)")];
 
-  const { schema } = part, name = title.toLowerCase(), isCut = part.size && !part.decoded;
+  const { schema } = part, name = title === "Key" ? "key" : "value", isCut = part.size && !part.decoded;
   const about = schema && [" · ", h("a", { href: link(schema.subject, schema.version) }, `${shown(schema.subject)}, version ${schema.version}`),
     schema.message && `, message ${schema.message}`, `, schema id ${schema.id}`];
   return [h("h2", {}, title, " ", h("small", {}, bytes(part.size ?? bytesOf(part).length), about)),

@@ -58,7 +58,7 @@ function parseChip(text) {
   const wrong = (what) => new Error(`${name}: needs ${what}, like ${name}:${FILTERS.get(name)[1]}`);
 
   if (!value) throw wrong("a value");
-  if (["since", "until"].includes(name) && !absolute(value)) throw wrong("a time that exists");
+  if (["since", "until"].includes(name)) absolute(value); // throws for a time that does not exist
   if (!["partition", "offset"].includes(name)) return { name, value };
 
   // An offset may be pasted from the list, with its separators.
@@ -90,7 +90,7 @@ export function chipsOf(query) {
  */
 export function queryOf(chips) {
   const query = Object.fromEntries(chips.map(({ name, value }) => [FILTERS.get(name)[0], value]));
-  for (const name of ["since", "until"]) if (query[name]) query[name] = absolute(query[name]) || query[name];
+  for (const name of ["since", "until"]) if (query[name]) query[name] = absolute(query[name]);
 
   const conditions = chips.filter((chip) => chip.name === "where").map((chip) => chip.value);
   const where = conditions.map((text) => (conditions.length > 1 && /\bor\b/i.test(text) ? `(${text})` : text)).join(" AND ");

@@ -18,6 +18,22 @@ import { ask, attempt, count, dialog, field, foldOnPhone, h, lines, number, reme
  * @typedef {{before?: string, after?: string, now?: string}} Turn where a page begins; {} is the first page
  */
 
+/**
+ * @typedef {Object} Result of a search
+ * @property {Object<string, string>} filters
+ * @property {KafkaRecord[]} records in the order of their arrival
+ * @property {?string[]} [fields] of the records, once they have been asked for
+ * @property {number[]} [sizes] of the records, in characters
+ * @property {number} [held] their sum
+ * @property {number} [total] records to be searched
+ * @property {Object<string, string>} [query] of the request
+ * @property {AbortController} [search]
+ * @property {Turn} [turn]
+ * @property {boolean} [isReversed]
+ * @property {boolean} [hasEnded]
+ * @property {{start: string, end: string, now: string, older: boolean, newer: boolean}} [page] once it is complete
+ */
+
 const SHOWN = 5000; // more are not drawn; a live view forgets the oldest
 const COLOURED = 200; // larger pages have plain rows
 const KEPT = 256 << 20; // characters that a page holds
@@ -68,7 +84,7 @@ function keyVerdict(query, found, end) {
 }
 
 class MessagesScreen {
-  /** The search in view: its filters, the records in the order of their arrival with their sizes, and its page once that is complete. */
+  /** @type {Result} the search in view */
   #result = { filters: {}, records: [] };
 
   #notes = h("div", { role: "status" });
@@ -94,7 +110,8 @@ class MessagesScreen {
    * @param {boolean} isWritable
    */
   constructor(topic, query, left, isWritable) {
-    Object.assign(this, { topic, isWritable });
+    this.topic = topic;
+    this.isWritable = isWritable;
     /** @type {import("./message_record.js").View} */
     this.view = {
       columns: parseFields(query.columns ?? ""),
@@ -182,7 +199,8 @@ class MessagesScreen {
   async #search(turn = {}) {
     if (this.box.input.value.trim()) turn = {}; // it is another search
     this.#result.search?.abort();
-    const result = (this.#result = { search: new AbortController(), turn, records: [], sizes: [], held: 0, total: 0 });
+    this.#result = { search: new AbortController(), turn, filters: {}, records: [], sizes: [], held: 0, total: 0 };
+    const result = this.#result;
     this.#notes.replaceChildren();
     this.#state.textContent = "";
     this.#copy.hidden = this.#replay.hidden = this.#progress.hidden = true;
@@ -284,7 +302,7 @@ class MessagesScreen {
       h("button", { class: "plain", onclick: checkAll }, "Check every record"));
   }
 
-  /** @param {Error} error */
+  /** @param {Error & {status?: number}} error */
   #showFailure(error) {
     if (error.name === "AbortError") {
       this.#state.textContent = `${count(this.#result.records.length, "record")}; stopped`;
@@ -302,13 +320,14 @@ class MessagesScreen {
 
   #drawPager() {
     const { page, turn } = this.#result;
-    const older = ["Older", page?.older && { before: page.start, now: page.now }], newer = ["Newer", page?.newer && { after: page.end, now: page.now }];
+    const older = { label: "Older", to: page?.older && { before: page.start, now: page.now } };
+    const newer = { label: "Newer", to: page?.newer && { after: page.end, now: page.now } };
     const [previous, next] = this.order.value === "start" ? [older, newer] : [newer, older];
 
     this.#pager.hidden = ["live", "newest"].includes(this.order.value);
-    this.#previous.textContent = `‹ ${previous[0]}`;
-    this.#next.textContent = `${next[0]} ›`;
-    this.#turns = new Map([[this.#first, (turn.before || turn.after) && {}], [this.#previous, previous[1]], [this.#next, next[1]]]);
+    this.#previous.textContent = `‹ ${previous.label}`;
+    this.#next.textContent = `${next.label} ›`;
+    this.#turns = new Map().set(this.#first, turn.before || turn.after ? {} : null).set(this.#previous, previous.to).set(this.#next, next.to);
     for (const [button, to] of this.#turns) button.ariaDisabled = to ? null : "true"; // a disabled button would lose the focus
   }
 
@@ -317,7 +336,7 @@ class MessagesScreen {
     if (this.#turns.get(button)) this.#search(this.#turns.get(button));
   }
 
-  /** @param {KeyboardEvent} event */
+  /** @param {KeyboardEvent & {target: HTMLElement}} event */
   #moveInRows(event) {
     const sibling = { ArrowDown: "nextElementSibling", ArrowUp: "previousElementSibling" }[event.key];
     if (!sibling || !event.target.matches("summary")) return;
@@ -365,6 +384,7 @@ class MessagesScreen {
   #scopes() {
     const { filters, page, records } = this.#result, query = withoutEmpty({ ...filters, now: page?.now });
     const isFiltered = Object.keys(filters).some((name) => !name.endsWith("_decoder"));
+    /** @type {[string, import("./copy.js").Range]} */
     const all = [isFiltered ? "All that match the search" : `All of ${this.topic}`, { query }];
     return page ? [all, [`Only the ${number(records.length)} on this page`, { query, after: page.start, before: page.end }]] : [all];
   }
@@ -420,6 +440,7 @@ class MessagesScreen {
   /** @param {KafkaRecord} record */
   #actions(record) {
     const { topic } = this, { key, partition, offset, dead_letter: letter } = record;
+    /** @type {[string, import("./copy.js").Range][]} */
     const scopes = [[`Partition ${partition}, offset ${number(offset)}`, offsetRange(partition, offset, offset)]];
     const place = withoutEmpty({ partition: String(partition), from: offset, key_decoder: this.view.decoders.key, value_decoder: this.view.decoders.value });
     const editLetter = () => sendAgain(letter.topic, { ...record, headers: record.headers.filter((_, i) => !letter.added_headers.includes(i)) });

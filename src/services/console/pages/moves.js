@@ -49,7 +49,7 @@ function preview(plan, brokers, gone, started) {
   const effects = brokers.map((b) => ({
     ...b,
     replicasThen: b.replicas + sum(plan, (m) => comes(m, b.id) - goes(m, b.id)),
-    preferredThen: b.preferred + sum(plan, (m) => (m.to[0] === b.id) - (m.from[0] === b.id)),
+    preferredThen: b.preferred + sum(plan, (m) => Number(m.to[0] === b.id) - Number(m.from[0] === b.id)),
     grows: sum(plan, (m) => m.size * (comes(m, b.id) - goes(m, b.id))),
     free: b.directories?.some((d) => d.total > 0) ? sum(b.directories, (d) => Math.max(d.free, 0)) : Infinity,
   }));
@@ -99,7 +99,7 @@ function planner(query, brokers) {
   const plan = async () => {
     const f = new FormData(form), mine = ++turn;
     const gone = f.get("goal") === "" ? undefined : Number(f.get("goal"));
-    const wish = { brokers: f.getAll("brokers").map(Number), topics: f.get("topics").match(/[^\s,]+/g) ?? [], replication_factor: Number(f.get("replicas")) || null };
+    const wish = { brokers: f.getAll("brokers").map(Number), topics: String(f.get("topics")).match(/[^\s,]+/g) ?? [], replication_factor: Number(f.get("replicas")) || null };
     remember({ decommission: f.get("goal"), balance: gone === undefined && wish.brokers.join(), topics: gone === undefined && wish.topics.join(), replicas: gone === undefined && f.get("replicas") });
     result.replaceChildren(h("div", { class: "empty busy" }, "Planning…"));
     const shown = await ask("/api/moves/plan", "POST", gone === undefined ? wish : { decommission: gone })

@@ -69,7 +69,7 @@ export async function nodes(left) {
   });
   const voters = panel(left, quorum.box, async () => {
     const q = await ask("/api/quorum");
-    quorum.update(q.nodes.sort((a, b) => (a.role === "observer") - (b.role === "observer") || a.id - b.id));
+    quorum.update(q.nodes.sort((a, b) => Number(a.role === "observer") - Number(b.role === "observer") || a.id - b.id));
     redraw(epoch, `epoch ${number(q.epoch)}`);
   });
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Nodes ", about), h("button", { ...needs("Alter", "cluster"), onclick: elect }, "Elect preferred leaders"), h("a", { class: "button", ...needsToLook(["Describe", "cluster"]), href: "#/reassignments" }, "Balance")),
@@ -116,7 +116,7 @@ export function leaving(b) {
     ". If it is also a controller, take it out of the quorum:", h("code", {}, `ottla cluster remove-voter ${b.id}`)];
 }
 
-/** Each tab: its name, its place in the address, and (id, left) => content. */
+/** @type {import("./ui.js").Tab[]} with (id, left) => content */
 const parts = [
   ["Logs", "logs", logs],
   ["History", "history", async (id, left) => history("node", id, left)],

@@ -98,7 +98,7 @@ export function setNeeds(element, operation, kind, names) {
  * @param {(form: FormData) => string[]} namesIn
  */
 export function guardDialog(box, operation, kind, namesIn) {
-  const form = box.querySelector("form"), button = form.querySelector(":scope > .bar > .main");
+  const form = box.querySelector("form"), button = /** @type {HTMLElement} */ (form.querySelector(":scope > .bar > .main"));
   let names = namesIn(new FormData(form)), timer;
   const check = () => setNeeds(button, operation, kind, names);
 
@@ -116,7 +116,7 @@ export function guardDialog(box, operation, kind, namesIn) {
 }
 
 function markAll() {
-  for (const element of document.querySelectorAll("[data-needs]")) {
+  for (const element of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-needs]"))) {
     const reason = obstacle(JSON.parse(element.dataset.needs));
     if ((reason ?? "") === element.title) continue;
 
@@ -133,7 +133,8 @@ function markAll() {
 new MutationObserver(markAll).observe(document.body, { childList: true, subtree: true });
 
 // Enter in a form clicks its button, so this stops that too.
-document.addEventListener("click", (event) => {
+document.addEventListener("click", (/** @type {MouseEvent & {target: Element}} */ event) => {
+  /** @type {?HTMLElement} */
   const element = event.target.closest("[aria-disabled][title]");
   if (!element) return;
 

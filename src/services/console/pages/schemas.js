@@ -99,7 +99,7 @@ export function register(from) {
     if (form.reportValidity()) check(new FormData(form)).catch((e) => result.replaceChildren(h("div", { class: "note error" }, e.message)));
   };
   box.classList.add("broad");
-  if (!from) guardDialog(box, "Write", "subject", (data) => [data.get("subject").trim()].filter(Boolean));
+  if (!from) guardDialog(box, "Write", "subject", (data) => [String(data.get("subject")).trim()].filter(Boolean));
   form.oninput = () => {
     edits++;
     result.replaceChildren();

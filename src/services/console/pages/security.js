@@ -75,7 +75,7 @@ async function check(_left, query) {
     field("Name", { name: "resource_name", placeholder: "orders", value: query.resource_name ?? "" }),
     field("Host", { name: "host", placeholder: "any", value: query.host ?? "" }), h("button", { class: "main", ...needsToLook(["Describe", "cluster"], ["DescribeConfigs", "cluster"]) }, "Check"));
   const run = async () => {
-    const question = Object.fromEntries(new FormData(form));
+    const question = /** @type {Record<string, string>} */ (Object.fromEntries(new FormData(form)));
     remember(question);
     redraw(answer, await ask(`/api/acl/test?${new URLSearchParams(question)}`).then((a) => [
       h("div", { class: a.allowed ? "note good" : "note warning" }, h("b", {}, a.allowed ? "Yes" : "No"), `: ${a.why}.`),
@@ -164,6 +164,7 @@ async function quotas(left) {
   return [h("div", { class: "bar" }, h("span", { class: "grow" }), h("button", { class: "main", ...needs("AlterConfigs", "cluster"), onclick: () => limit() }, "Set quotas")), list.box];
 }
 
+/** @type {import("./ui.js").Tab[]} with (left, query) => content */
 const parts = [["ACLs", "acls", (left) => acls(left)], ["Check access", "check", check], ["Users", "users", users], ["Quotas", "quotas", quotas], ["Refusals", "refusals", clients]];
 
 export async function security(part, query, left) {

@@ -78,7 +78,7 @@ function recordLinks(columns, tables) {
   const isClear = partitions.length === 1 && offsets.length === 1 && partitions[0].table === offsets[0].table;
   const topic = isClear && tables.find((t) => t.oid === offsets[0].table);
   const [p, o] = [partitions[0], offsets[0]].map((c) => columns.indexOf(c));
-  return (row) => topic && row[p] !== null && row[o] !== null && `#/topics/${url(topic.name)}/messages?${new URLSearchParams({ partition: row[p], from: row[o], limit: 1 })}`;
+  return (row) => topic && row[p] !== null && row[o] !== null && `#/topics/${url(topic.name)}/messages?${new URLSearchParams({ partition: row[p], from: row[o], limit: "1" })}`;
 }
 
 function grid(columns, tables) {
@@ -89,6 +89,7 @@ function grid(columns, tables) {
   })), [], "No rows.");
 }
 
+/** @type {(kind: string, said: {message: string, detail?: string, hint?: string, state?: string}, place?: string) => HTMLElement} */
 const report = (kind, { message, detail, hint, state }, place = "") => h("div", { class: `note ${kind}` }, `${place}${message}`, state && state !== "00000" && ` (${state})`,
   [detail, hint].map((text) => text && h("div", { class: "mend" }, text)));
 
@@ -146,7 +147,9 @@ function editing(asked, left, typed) {
     const statement = text.chosen(), began = performance.now();
     if (!statement.text.trim()) return text.input.focus();
     running?.abort();
-    const mine = (running = new AbortController()), own = (result = { rows: [] });
+    const mine = (running = new AbortController());
+    /** @type {{rows: unknown[][], columns?: ?{name: string, type: string}[], error?: Object, end?: string}} */
+    const own = (result = { rows: [] });
     let rowsDrawn = 0;
 
     const say = (what) => (state.textContent = `${what}, ${((performance.now() - began) / 1000).toFixed(2)} s`);

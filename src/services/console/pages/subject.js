@@ -20,7 +20,7 @@ function versionChoice(label, name, versions, now) {
   e.onchange = async ({ target }) => {
     remember({ [name]: target.value });
     await again();
-    document.querySelector(`main select[name=${name}]`)?.focus();
+    /** @type {?HTMLElement} */ (document.querySelector(`main select[name=${name}]`))?.focus();
   };
   return e;
 }
@@ -57,7 +57,7 @@ async function relatives(s) {
       ids.length > USERS_MOST && h("p", { class: "quiet" }, `And by ${count(ids.length - USERS_MOST, "more schema")}.`)));
 }
 
-/** Each tab: its name, its place in the address, and (version, all versions, query) => content. */
+/** @type {import("./ui.js").Tab[]} with (version, all versions, query) => content */
 const parts = [["Schema", "schema", async (s) => text(s)], ["Changes", "changes", changes], ["References", "references", relatives]];
 
 export async function subject([name, part], query, left) {

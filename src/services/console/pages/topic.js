@@ -71,7 +71,7 @@ async function readers(name, left) {
   return [list.box, more];
 }
 
-/** Each tab: its name, its place in the address, and (topic, query, left, isWritable) => content. */
+/** @type {import("./ui.js").Tab[]} with (topic, query, left, isWritable) => content */
 const parts = [
   ["Messages", "messages", messages],
   ["Produce", "write", (name, _, left) => produce(name, left)],

@@ -71,7 +71,7 @@ export async function create(like) {
     note(`Created ${name}`);
     location.hash = `#/topics/${url(name)}`;
   });
-  guardDialog(box, "Create", "new-topic", (form) => [form.get("name")].filter(Boolean));
+  guardDialog(box, "Create", "new-topic", (form) => [String(form.get("name"))].filter(Boolean));
 }
 
 /** Asks whether to delete these topics; gone(name) is called for each that was. One that is refused does not stop the others. internal: it is one internal topic. */

@@ -84,7 +84,9 @@ export class ExportFile {
    * @param {string[]} columns the fields of decoded CSV; without any, those of the first keys and values
    */
   constructor(topic, format, columns) {
-    Object.assign(this, { topic, format, fields: columns.length ? columns : null });
+    this.topic = topic;
+    this.format = format;
+    this.fields = columns.length ? columns : null;
   }
 
   /**
@@ -163,8 +165,14 @@ function headersOf(json) {
 function timeOf(text) {
   if (/^\d+(\.0+)?$/.test(text)) return Number(text);
   const parts = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$/.exec(text);
-  if (!parts || !absolute(parts[1])) return NaN; // Date.parse makes March of February 31
-  const [, day, time = "00:00", zone = ""] = parts;
+  if (!parts) return NaN;
+  const [, day, time = "00:00", zone] = parts;
+  try {
+    if (!zone) return Date.parse(absolute(text));
+    absolute(day); // Date.parse makes March of February 31
+  } catch {
+    return NaN;
+  }
   return Date.parse(`${day}T${time.replace(",", ".")}${zone.replace(/UTC|GMT/, "Z").replace(/^[+-]\d\d$/, "$&:00")}`);
 }
 

@@ -165,14 +165,33 @@ export function time(ms) {
 
 export const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
-/** The reader's input for the server. A time without a zone is the reader's, as time() shows it; the server would take it for its own. */
+const MINUTE = 60000, DAY = 86400000;
+
+/**
+ * The reader's input for the server. A time without a zone is the reader's, as time() shows it; the server would take it for its own. Like the
+ * server, this throws an Error for a day that does not exist, and for a time that the clocks skip or show twice.
+ * @param {string} at
+ */
 export function absolute(at) {
-  const parts = /^(\d{4})-(\d\d?)-(\d\d?)(?:[Tt\s]+(\d\d?):(\d\d?)(?::(\d\d?)(\.\d+)?)?)?$/.exec(at.trim().replace(",", "."));
+  const parts = /^(\d{4})-(\d\d?)-(\d\d?)(?:[Tt\s]+(\d\d?):(\d\d?)(?::(\d\d?)(?:[.,](\d+))?)?)?$/.exec(at.trim());
   if (!parts) return at.trim();
-  const [year, month, day, hour, minute, second, fraction] = parts.slice(1).map((part) => Number(part ?? 0));
-  const local = new Date(year, month - 1, day, hour, minute, second, Math.round(fraction * 1000));
-  const exists = local.getMonth() === month - 1 && local.getDate() === day && minute < 60 && second < 60;
-  return exists ? local.toISOString() : "";
+  const [year, month, day, hour, minute, second] = parts.slice(1).map((part) => Number(part ?? 0));
+  const wrong = (why) => new Error(`${at.trim()}: ${why}`);
+
+  const shown = new Date(0); // what the reader's clock shows, as if that were UTC
+  shown.setUTCFullYear(year, month - 1, day);
+  if (shown.getUTCMonth() !== month - 1) throw wrong("there is no such day; write year-month-day: 2026-01-31");
+  if (hour > 23 || minute > 59 || second > 59) throw wrong("there is no such time of day; write one from 00:00:00 to 23:59:59");
+  const local = shown.setUTCHours(hour, minute, second, Number((parts[7] ?? "").padEnd(3, "0").slice(0, 3)));
+
+  const behind = (ms) => Math.round(new Date(ms).getTimezoneOffset() * MINUTE);
+  const candidates = [...new Set([local + behind(local - DAY), local + behind(local + DAY)])];
+  const moments = candidates.filter((ms) => ms - behind(ms) === local);
+  if (parts[4] && moments.length !== 1) {
+    const why = moments.length ? "occurs twice, because the clocks go back" : "does not exist, because the clocks go forward";
+    throw wrong(`that local time ${why} then; write it in UTC with Z, or add an offset such as +01:00`);
+  }
+  return new Date(moments[0] ?? candidates[0]).toISOString();
 }
 
 export const count = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one : many}`;
@@ -225,6 +244,8 @@ export function refusal(e) {
   return h("p", { class: e.status === 403 ? "note warning" : "note error" }, e.status === 403 ? `Your ACLs do not let you see this. ${e.message}` : e.message);
 }
 
+/** @typedef {[name: string, address: string, content: (...context: any[]) => Promise<unknown>]} Tab */
+
 export function tabs(all, now) {
   const bar = h("nav", { class: "tabs", "aria-label": "Parts" }, all.map(([name, href]) => h("a", { href, "aria-current": name === now && "page" }, name)));
 
@@ -253,7 +274,7 @@ export function foldOnPhone(label, ...elements) {
  * The main figures at the top of a page.
  * @param {([term: string, value: unknown, tone?: string | false] | false)[]} all
  */
-export const facts = (all) => h("dl", { class: "card facts" }, all.filter(Boolean).map(([term, value, tone]) => h("div", {}, h("dt", {}, term), h("dd", { class: tone }, value))));
+export const facts = (all) => h("dl", { class: "card facts" }, all.filter((fact) => Array.isArray(fact)).map(([term, value, tone]) => h("div", {}, h("dt", {}, term), h("dd", { class: tone }, value))));
 
 /** A bar that is filled to `part`, from 0 to 1. */
 export function meter(part, label, bad = false) {

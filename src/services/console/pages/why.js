@@ -5,7 +5,7 @@ import { ask, capital, h, number, redraw, search, table, time, url } from "./ui.
 /** Seconds in the unit that a person would choose. */
 export function duration(s) {
   if (s === null || s === undefined) return "–";
-  const [size, unit] = [[86400, "d"], [3600, "h"], [60, "min"]].find(([n]) => s >= 2 * n) ?? [1, "s"];
+  const [unit, size] = Object.entries({ d: 86400, h: 3600, min: 60 }).find(([, n]) => s >= 2 * n) ?? ["s", 1];
   return `${number(s / size < 10 ? Math.floor((10 * s) / size) / 10 : Math.floor(s / size))} ${unit}`;
 }
 
