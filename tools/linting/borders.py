@@ -25,7 +25,7 @@ OUTER = {
 
 # Inside these, a subfolder includes only those on the lines above its own. A subfolder that is not named counts as its parent.
 LAYERS = {
-    "base": [["base"], ["base/java", "base/json", "base/metrics"], ["base/io"], ["base/http"]],
+    "base": [["base"], ["base/java", "base/json", "base/metrics", "base/time"], ["base/io"], ["base/http"]],
     "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/link", "kafka/remote", "kafka/security"]],
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
     "client": [["client", "client/text"], ["client/admin"], ["client/diagnosis", "client/fetch"],
@@ -62,8 +62,8 @@ LAYER = {folder: n for layers in LAYERS.values() for n, layer in enumerate(layer
 # Protocol logic does no I/O and reads no clock. Of the node, it sees only the image of the metadata.
 PURE = {"data/formats", "data/cel", "node/cluster/image", "node/cluster/raft", "node/cluster/controller",
         "node/coordinator/group", "node/coordinator/share", "node/coordinator/txn"}
-SEEN_BY_PURE = {"base", "base/java", "base/json", "base/metrics", "kafka/wire", "kafka/features", "kafka/record", "kafka/config",
-                "kafka/link", "data/formats", "node/cluster/image"}
+SEEN_BY_PURE = {"base", "base/java", "base/json", "base/metrics", "base/time", "kafka/wire", "kafka/features", "kafka/record",
+                "kafka/config", "kafka/link", "data/formats", "node/cluster/image"}
 
 # Only base/io calls the operating system, so that everything above it runs in the simulator. The commands may see the terminal.
 SYSTEM_HEADERS = re.compile(r"pthread\.h|threads\.h|ucontext\.h|sys/(?!uio|types)\w+\.h|"

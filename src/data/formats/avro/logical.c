@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/time/calendar.h"
 
 enum {
-    DAY_SECONDS = 86400,
     FIRST_DAY = -719162, /* 0001-01-01, in days since 1970 */
     LAST_DAY = 2932896,  /* 9999-12-31 */
     UUID_BYTES = 16,
@@ -88,30 +88,16 @@ static int64_t ticks_per_second(const struct avro_type *t) {
     return t->scale == 3 ? 1000 : t->scale == 6 ? 1000000 : 1000000000;
 }
 
-/* Days since 1970 of the first of a month. year: from 1; month: 1 to 13. */
-static int64_t first_of(int64_t year, int month) {
-    static const int16_t before[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
-    int64_t leap_years = month > 2 ? year : year - 1;
-    return FIRST_DAY + 365 * (year - 1) + leap_years / 4 - leap_years / 100 + leap_years / 400 +
-           before[month - 1];
-}
-
-static void show_date(int64_t day, struct strbuf *out) {
-    int64_t year = 1 + (day - FIRST_DAY) / 366;
-    int month = 1;
-    while (first_of(year + 1, 1) <= day) year++;
-    while (first_of(year, month + 1) <= day) month++;
-    strbuf_addf(out, "%04d-%02d-%02d", (int)year, month, (int)(day - first_of(year, month)) + 1);
+static void show_date(int64_t days, struct strbuf *out) {
+    struct date date = calendar_date_of(days);
+    strbuf_addf(out, "%04d-%02d-%02d", date.year, date.month, date.day);
 }
 
 bool logical_show_time(const struct avro_type *t, int64_t value, struct strbuf *out) {
     if (!t->logical) return false;
-    int64_t second = ticks_per_second(t), whole_day = t->logical == LOGICAL_DATE ? 1 : second * DAY_SECONDS;
-    int64_t day = value / whole_day, ticks = value % whole_day;
-    if (ticks < 0) {
-        ticks += whole_day;
-        day--;
-    }
+    int64_t second = ticks_per_second(t),
+            whole_day = t->logical == LOGICAL_DATE ? 1 : second * CALENDAR_DAY_SECONDS;
+    int64_t day = floor_div(value, whole_day), ticks = floor_mod(value, whole_day);
     if (t->logical == LOGICAL_TIME ? day != 0 : day < FIRST_DAY || day > LAST_DAY) return false;
     strbuf_adds(out, "\"");
     if (t->logical != LOGICAL_TIME) show_date(day, out);
@@ -139,12 +125,12 @@ static bool take_number(const char **p, int digits, int least, int most, int *va
 }
 
 static bool take_date(const char **p, int64_t *days) {
-    int year, month, day;
-    if (!take_number(p, 4, 1, 9999, &year) || !take(p, "-") || !take_number(p, 2, 1, 12, &month) ||
-        !take(p, "-") || !take_number(p, 2, 1, 31, &day))
+    struct date date;
+    if (!take_number(p, 4, 1, 9999, &date.year) || !take(p, "-") || !take_number(p, 2, 1, 12, &date.month) ||
+        !take(p, "-") || !take_number(p, 2, 1, 31, &date.day))
         return false;
-    *days = first_of(year, month) + day - 1;
-    return *days < first_of(year, month + 1);
+    *days = calendar_days_of(date);
+    return calendar_has(date);
 }
 
 static bool take_hours_and_minutes(const char **p, int *seconds) {
@@ -180,7 +166,7 @@ bool logical_read_time(const struct avro_type *t, const struct jvalue *string, i
         if (!take(&p, "+-") || !take_hours_and_minutes(&p, &offset)) return false;
         ticks -= second * sign * offset;
     }
-    __int128 all = (__int128)day * DAY_SECONDS * second + ticks;
+    __int128 all = (__int128)day * CALENDAR_DAY_SECONDS * second + ticks;
     *value = (int64_t)all;
     return p == end && all == *value;
 }

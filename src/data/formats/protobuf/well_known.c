@@ -5,7 +5,9 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-enum { NANOS = 1000000000, DAY = 86400 };
+#include "base/time/calendar.h"
+
+enum { NANOS = 1000000000 };
 static const int64_t year_1 = -62135596800, year_10000 = 253402300800, longest = 315576000000;
 
 static bool in_range(enum pb_special kind, struct pb_time t) {
@@ -15,20 +17,11 @@ static bool in_range(enum pb_special kind, struct pb_time t) {
            t.nanos < (t.seconds < 0 ? 1 : NANOS);
 }
 
-/* From 0001-01-01 to the first of the month, which may be the 13th. */
-static int days_before(int year, int month) {
-    static const short starts[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
-    int leaps_until = month > 2 ? year : year - 1;
-    return 365 * (year - 1) + leaps_until / 4 - leaps_until / 100 + leaps_until / 400 + starts[month - 1];
-}
-
 static void print_moment(int64_t seconds, struct strbuf *out) {
-    int day = (int)((seconds - year_1) / DAY), time = (int)((seconds - year_1) % DAY), year = day / 365 + 1,
-        month = 12;
-    while (days_before(year, 1) > day) year--;
-    while (days_before(year, month) > day) month--;
-    strbuf_addf(out, "%04d-%02d-%02dT%02d:%02d:%02d", year, month, day - days_before(year, month) + 1,
-                time / 3600, time / 60 % 60, time % 60);
+    struct date date = calendar_date_of(floor_div(seconds, CALENDAR_DAY_SECONDS));
+    int time = (int)floor_mod(seconds, CALENDAR_DAY_SECONDS);
+    strbuf_addf(out, "%04d-%02d-%02dT%02d:%02d:%02d", date.year, date.month, date.day, time / 3600,
+                time / 60 % 60, time % 60);
 }
 
 bool pb_time_print(enum pb_special kind, struct pb_time t, struct strbuf *out) {
@@ -70,10 +63,9 @@ static const char *read_fraction(const char *text, int32_t *nanos) {
 static bool parse_timestamp(const char *text, struct pb_time *t) {
     int n[6] = {0}, zone[2] = {0};
     if (!(text = match(text, "0000-00-00T00:00:00", n))) return false;
-    if (n[0] < 1 || n[1] < 1 || n[1] > 12 || n[2] < 1 || n[3] > 23 || n[4] > 59 || n[5] > 59) return false;
-    int day = days_before(n[0], n[1]) + n[2] - 1;
-    if (day >= days_before(n[0], n[1] + 1)) return false;
-    t->seconds = year_1 + (int64_t)day * DAY + (n[3] * 3600 + n[4] * 60 + n[5]);
+    struct date date = {n[0], n[1], n[2]};
+    if (date.year < 1 || !calendar_has(date) || n[3] > 23 || n[4] > 59 || n[5] > 59) return false;
+    t->seconds = calendar_days_of(date) * CALENDAR_DAY_SECONDS + (n[3] * 3600 + n[4] * 60 + n[5]);
     text = read_fraction(text, &t->nanos);
     char sign = *text++;
     if (sign == '+' || sign == '-')

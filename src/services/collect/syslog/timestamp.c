@@ -9,9 +9,10 @@
 
 #include <stdlib.h>
 
+#include "base/time/calendar.h"
 #include "services/collect/syslog/scan.h"
 
-enum { DAY_S = 86400, YEAR_S = 31556952, YEAR_LEAST = 1900, YEAR_MOST = 2999, FRACTION_DIGITS = 6 };
+enum { YEAR_LEAST = 1900, YEAR_MOST = 2999, FRACTION_DIGITS = 6 };
 
 struct written_time {
     int year; /* 0: none */
@@ -33,11 +34,8 @@ static bool read_year(struct kstr *text, int *year) {
 }
 
 static bool read_month_name(struct kstr *text, int *month) {
-    static const char names[12][4] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                      "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-
     for (int i = 0; i < 12; i++) {
-        if (!scan_literal(text, (struct kstr){names[i], 3})) continue;
+        if (!scan_literal(text, (struct kstr){calendar_month_names[i], 3})) continue;
         *month = i + 1;
         return true;
     }
@@ -119,25 +117,19 @@ static bool read_written_time(struct kstr *text, struct written_time *time) {
 
 /* ---- the calendar ---- */
 
-static int count_leap_years(int up_to) { return up_to / 4 - up_to / 100 + up_to / 400; }
-
 /* The seconds since 1970, if the time were in UTC. false: that year has no such day. */
 static bool count_seconds(const struct written_time *time, int year, int64_t *seconds) {
-    static const int days_before[13] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
-    int month = time->month, leap_day = count_leap_years(year) - count_leap_years(year - 1);
+    struct date date = {year, time->month, time->day};
+    if (!calendar_has(date)) return false;
 
-    if (month < 1 || month > 12 || time->day < 1) return false;
-    if (time->day > days_before[month] - days_before[month - 1] + (month == 2 ? leap_day : 0)) return false;
-
-    int64_t days = (int64_t)(year - 1970) * 365 + count_leap_years(year - 1) - count_leap_years(1969);
-    days += days_before[month - 1] + (month > 2 ? leap_day : 0) + time->day - 1;
+    int64_t days = calendar_days_of(date);
     *seconds = ((days * 24 + time->hour) * 60 + time->minute) * 60 + time->second;
     return true;
 }
 
 /* A message from the 31st of December may arrive in January, and a sender's clock may be ahead. */
 static bool count_seconds_in_nearest_year(const struct written_time *time, int64_t now, int64_t *seconds) {
-    int this_year = 1970 + (int)(now / YEAR_S);
+    int this_year = calendar_date_of(floor_div(now, CALENDAR_DAY_SECONDS)).year;
     bool is_found = false;
 
     for (int year = this_year - 1; year <= this_year + 1; year++) {
@@ -151,13 +143,10 @@ static bool count_seconds_in_nearest_year(const struct written_time *time, int64
 
 /* When summer time ends, an hour comes twice. The one that is nearer to now is meant. */
 static int64_t local_to_utc(int64_t local, const struct syslog_clock *clock) {
-    int64_t before = local - clock->zone_offset(local - DAY_S);
-    int64_t after = local - clock->zone_offset(local + DAY_S);
+    struct local_moments moments = calendar_find_local(local, clock->zone_offset);
     int64_t now = clock->now_ms / 1000;
 
-    if (before == after || after + clock->zone_offset(after) != local) return before;
-    if (before + clock->zone_offset(before) != local) return after;
-    return llabs(before - now) <= llabs(after - now) ? before : after;
+    return llabs(moments.first - now) <= llabs(moments.last - now) ? moments.first : moments.last;
 }
 
 bool syslog_timestamp_read(struct kstr *text, const struct syslog_clock *clock, int64_t *time_us) {

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "base/number.h"
+#include "base/time/calendar.h"
 #include "data/formats/protobuf/items.h"
 #include "data/formats/protobuf/scalar.h"
 #include "services/connect/converters/mapping.h"
-#include "services/connect/data/calendar.h"
 #include "services/connect/data/decimal.h"
 
 enum {
@@ -263,12 +263,12 @@ static int read_time(const struct mapping *mapping, const struct connect_schema 
     bool fits;
 
     if (schema->logical == CONNECT_AS_DATE) {
-        fits = llabs(first) < YEAR_MAX && second >= 1 && second <= 12;
-        number = fits ? connect_date_days((struct connect_date){first, (int)second, (int)(third % 64)}) : 0;
-        fits = fits && connect_date_of(number).day == third;
+        struct date date = {(int)first, (int)second, (int)third};
+        fits = llabs(first) < YEAR_MAX && calendar_has(date);
+        number = fits ? calendar_days_of(date) : 0;
     } else if (schema->logical == CONNECT_AS_TIME) {
         number = ((first * 60 + second) * 60 + third) * 1000 + find_int32(parts, 4) / MS_NANOS;
-        fits = number >= 0 && number <= CONNECT_DAY_MS;
+        fits = number >= 0 && number <= CALENDAR_DAY_MS;
     } else {
         fits = !__builtin_mul_overflow((int64_t)find_last(parts, PB_TAG(1, PB_VARINT)).n, 1000, &number) &&
                !__builtin_add_overflow(number, second / MS_NANOS, &number);

@@ -2,10 +2,10 @@
  * types are declared within it. A map is a repeated message of a key and a value. A whole that is no struct
  * is one of Google's wrappers. Decimals and times are the messages that Confluent's ProtobufData uses. */
 #include "base/number.h"
+#include "base/time/calendar.h"
 #include "base/vec.h"
 #include "data/formats/protobuf/scalar.h"
 #include "services/connect/converters/mapping.h"
-#include "services/connect/data/calendar.h"
 #include "services/connect/data/decimal.h"
 
 enum { NESTED_MAX = 2000 /* types in one message */, MS_NANOS = 1000000 };
@@ -267,11 +267,11 @@ static void write_decimal(const struct connect_data *data, struct strbuf *out) {
 }
 
 static void write_time(const struct connect_data *data, struct strbuf *out) {
-    int64_t number = data->value.integer, seconds = connect_floor_divide(number, 1000);
-    int64_t nanos = connect_floor_rest(number, 1000) * MS_NANOS;
+    int64_t number = data->value.integer, seconds = floor_div(number, 1000);
+    int64_t nanos = floor_mod(number, 1000) * MS_NANOS;
 
     if (data->schema->logical == CONNECT_AS_DATE) {
-        struct connect_date date = connect_date_of(number);
+        struct date date = calendar_date_of(number);
         write_integer(out, 1, date.year);
         write_integer(out, 2, date.month);
         write_integer(out, 3, date.day);

@@ -4,9 +4,10 @@
 
 #include "base/base64.h"
 #include "base/number.h"
-#include "services/connect/data/calendar.h"
+#include "base/time/calendar.h"
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/json.h"
+#include "services/connect/data/time_text.h"
 
 /* ---- writing ---- */
 
@@ -28,7 +29,7 @@ static void write_integer(const struct connect_schema *schema, int64_t integer, 
     if (schema->logical == CONNECT_AS_TIME) strbuf_add(out, "Z", 1);
 
     /* Java shows midnight as its date. */
-    if (schema->logical == CONNECT_AS_TIMESTAMP && integer > 0 && integer % CONNECT_DAY_MS == 0 &&
+    if (schema->logical == CONNECT_AS_TIMESTAMP && integer > 0 && integer % CALENDAR_DAY_MS == 0 &&
         strbuf_ok(out)) {
         out->len -= strlen("T00:00:00.000Z");
         out->s[out->len] = '\0';
@@ -135,8 +136,7 @@ static int64_t digits_at(const char *text, int32_t n) {
 
 static int64_t guess_days(const char *date) {
     int month = (int)digits_at(date + 5, 2);
-    return connect_date_days(
-        (struct connect_date){digits_at(date, 4), month % 13, (int)digits_at(date + 8, 2)});
+    return calendar_days_of((struct date){(int)digits_at(date, 4), month % 13, (int)digits_at(date + 8, 2)});
 }
 
 static int64_t guess_ms(const char *time) {
@@ -156,7 +156,7 @@ static bool guess_time(struct kstr text, struct connect_schemas *pool, struct co
     } else if (text.len == TIMESTAMP_LEN && text.s[DATE_LEN] == 'T') {
         out->schema = connect_schema_logical(pool, CONNECT_AS_TIMESTAMP, 0);
         out->value = connect_integer(CONNECT_INT64,
-                                     guess_days(text.s) * CONNECT_DAY_MS + guess_ms(text.s + DATE_LEN + 1));
+                                     guess_days(text.s) * CALENDAR_DAY_MS + guess_ms(text.s + DATE_LEN + 1));
     } else {
         return false;
     }

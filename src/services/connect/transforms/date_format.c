@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "base/io/clock.h"
-#include "services/connect/data/calendar.h"
+#include "base/time/calendar.h"
 
 /* A run of one letter, or one byte of literal text. */
 struct date_part {
@@ -16,11 +16,7 @@ struct date_part {
 
 enum { PATTERN_MAX = 1000, SHORT_NAME = 3, HOUR_MS = 3600000, MINUTE_MS = 60000 };
 
-static const char months[][10] = {"January", "February", "March",     "April",   "May",      "June",
-                                  "July",    "August",   "September", "October", "November", "December"};
-static const char weekdays[][10] = {"Sunday",   "Monday", "Tuesday", "Wednesday",
-                                    "Thursday", "Friday", "Saturday"};
-static const char halves[][10] = {"AM", "PM"}, eras[][10] = {"BC", "AD"};
+static const char *const halves[] = {"AM", "PM"}, *const eras[] = {"BC", "AD"};
 
 /* ---- compiling ---- */
 
@@ -31,7 +27,7 @@ const char *date_format_compile(const char *pattern, struct arena *arena, struct
     struct date_part *parts = len <= PATTERN_MAX ? arena_calloc(arena, len, sizeof *parts) : NULL;
     if (!parts) return "The pattern is too long.";
 
-    int64_t this_year = connect_date_of(clock_wall_ms() / CONNECT_DAY_MS).year;
+    int64_t this_year = calendar_date_of(clock_wall_ms() / CALENDAR_DAY_MS).year;
     *out = (struct date_format){parts, .can_parse = true, .earliest_year = this_year - 80};
 
     bool is_quoted = false;
@@ -65,12 +61,12 @@ const char *date_format_compile(const char *pattern, struct arena *arena, struct
 
 struct moment {
     int64_t days;
-    struct connect_date date;
+    struct date date;
     int weekday; /* from Sunday, which begins a week */
     int ms;      /* of the day */
 };
 
-static int64_t new_year(int64_t year) { return connect_date_days((struct connect_date){year, 1, 1}); }
+static int64_t new_year(int year) { return calendar_days_of((struct date){year, 1, 1}); }
 
 /* A week belongs to the year of its last day. */
 static int64_t saturday_of(const struct moment *moment) { return moment->days + 6 - moment->weekday; }
@@ -83,8 +79,8 @@ static int64_t number_for(char letter, const struct moment *moment) {
 
     switch (letter) {
     case 'y': return year_of_era(moment->date.year);
-    case 'Y': return year_of_era(connect_date_of(saturday).year);
-    case 'w': return (saturday - new_year(connect_date_of(saturday).year)) / 7 + 1;
+    case 'Y': return year_of_era(calendar_date_of(saturday).year);
+    case 'w': return (saturday - new_year(calendar_date_of(saturday).year)) / 7 + 1;
     case 'W': return (moment->date.day + 5 - moment->weekday) / 7 + 1;
     case 'D': return moment->days - new_year(moment->date.year) + 1;
     case 'd': return moment->date.day;
@@ -122,7 +118,8 @@ static void print_number(const struct date_part *part, int64_t number, struct st
 
 static void print_name(const struct date_part *part, const struct moment *moment, struct strbuf *out) {
     bool is_long = part->count > SHORT_NAME;
-    const char *name = part->letter == 'E' ? weekdays[moment->weekday] : months[moment->date.month - 1];
+    const char *name = part->letter == 'E' ? calendar_weekday_names[moment->weekday]
+                                           : calendar_month_names[moment->date.month - 1];
 
     switch (part->letter) {
     case 'G': strbuf_adds(out, eras[moment->date.year > 0]); break;
@@ -135,9 +132,9 @@ static void print_name(const struct date_part *part, const struct moment *moment
 }
 
 void date_format_print(const struct date_format *format, int64_t ms, struct strbuf *out) {
-    int64_t days = connect_floor_divide(ms, CONNECT_DAY_MS);
-    const struct moment moment = {days, connect_date_of(days), (int)connect_floor_rest(days + 4, 7),
-                                  (int)connect_floor_rest(ms, CONNECT_DAY_MS)};
+    int64_t days = floor_div(ms, CALENDAR_DAY_MS);
+    const struct moment moment = {days, calendar_date_of(days), calendar_weekday(days),
+                                  (int)floor_mod(ms, CALENDAR_DAY_MS)};
 
     for (int i = 0; i < format->parts_n; i++) {
         const struct date_part *part = &format->parts[i];
@@ -155,7 +152,7 @@ void date_format_print(const struct date_format *format, int64_t ms, struct strb
 
 struct date_parser {
     const char *at, *end;
-    struct connect_date date;
+    struct date date;
     int day_of_year; /* 0: not given */
     int era, half;   /* indexes of their names */
     int hour, minute, second, ms;
@@ -170,7 +167,7 @@ static bool take_word(struct date_parser *parser, const char *word, size_t len) 
     return true;
 }
 
-static bool take_name(struct date_parser *parser, const char names[][10], int n, int *index) {
+static bool take_name(struct date_parser *parser, const char *const *names, int n, int *index) {
     for (*index = 0; *index < n; ++*index) {
         size_t len = strlen(names[*index]);
         if (take_word(parser, names[*index], len)) return true;
@@ -211,10 +208,10 @@ static bool parse_name(struct date_parser *parser, char letter) {
     switch (letter) {
     case 'G': return take_name(parser, eras, 2, &parser->era);
     case 'a': return take_name(parser, halves, 2, &parser->half);
-    case 'E': return take_name(parser, weekdays, 7, &index);
+    case 'E': return take_name(parser, calendar_weekday_names, 7, &index);
     case 'M':
     case 'L':
-        if (!take_name(parser, months, 12, &index)) return false;
+        if (!take_name(parser, calendar_month_names, 12, &index)) return false;
         parser->date.month = index + 1;
         return true;
     default: return take_zone(parser);
@@ -254,17 +251,17 @@ static bool parse_number(struct date_parser *parser, const struct date_format *f
         for (; digits < 3; digits++) number *= 10;
         for (; digits > 3; digits--) number /= 10;
     } else if (part->letter == 'y' && part->count <= 2 && digits == 2) {
-        number = (int)(format->earliest_year + connect_floor_rest(number - format->earliest_year, 100));
+        number = (int)(format->earliest_year + floor_mod(number - format->earliest_year, 100));
     }
     return store_number(parser, part->letter, number);
 }
 
 static bool find_days(struct date_parser *parser, int64_t *days) {
-    struct connect_date *date = &parser->date;
+    struct date *date = &parser->date;
     if (!parser->era) date->year = 1 - date->year;
 
-    *days = parser->day_of_year ? new_year(date->year) + parser->day_of_year - 1 : connect_date_days(*date);
-    struct connect_date found = connect_date_of(*days);
+    *days = parser->day_of_year ? new_year(date->year) + parser->day_of_year - 1 : calendar_days_of(*date);
+    struct date found = calendar_date_of(*days);
     return found.year == date->year && (parser->day_of_year || found.month == date->month);
 }
 
@@ -289,6 +286,6 @@ bool date_format_parse(const struct date_format *format, struct kstr text, int64
     if (parser.half && !parser.has_full_hour && parser.hour < 12) parser.hour += 12;
 
     int within_day = parser.hour * HOUR_MS + parser.minute * MINUTE_MS + parser.second * 1000 + parser.ms;
-    *ms = days * CONNECT_DAY_MS + within_day - parser.offset_ms;
+    *ms = days * CALENDAR_DAY_MS + within_day - parser.offset_ms;
     return true;
 }

@@ -1,6 +1,7 @@
 /* TimestampConverter. Every time goes by way of ms since 1970. Without a schema, Java makes an object of a
  * Date, a Time or a Timestamp that no converter can write. Here that is its text in ISO 8601. */
-#include "services/connect/data/calendar.h"
+#include "base/time/calendar.h"
+#include "services/connect/data/time_text.h"
 #include "services/connect/transforms/date_format.h"
 #include "services/connect/transforms/transform.h"
 
@@ -81,7 +82,7 @@ static int read_time(struct timestamp_converter *converter, const struct connect
     struct connect_error *error = converter->base.error;
 
     if (connect_schema_is_time(data->schema)) {
-        *ms = value->integer * (data->schema->logical == CONNECT_AS_DATE ? CONNECT_DAY_MS : 1);
+        *ms = value->integer * (data->schema->logical == CONNECT_AS_DATE ? CALENDAR_DAY_MS : 1);
         return 0;
     }
     if (value->type == CONNECT_INT64) {
@@ -116,8 +117,8 @@ static int convert_time(struct timestamp_converter *converter, struct connect_da
     if (!err && converter->target == TO_UNIX)
         err = rescale(converter, IN_MILLISECONDS, converter->precision, &time);
     if (err) return err;
-    if (converter->target == TO_DATE) time = connect_floor_divide(time, CONNECT_DAY_MS);
-    if (converter->target == TO_TIME) time = connect_floor_rest(time, CONNECT_DAY_MS);
+    if (converter->target == TO_DATE) time = floor_div(time, CALENDAR_DAY_MS);
+    if (converter->target == TO_TIME) time = floor_mod(time, CALENDAR_DAY_MS);
 
     if (converter->target == TO_UNIX || (converter->target != TO_STRING && data.schema)) {
         *out = connect_integer(schema->type, time);

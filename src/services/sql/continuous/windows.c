@@ -61,7 +61,7 @@ struct sql_span sql_windows_at(struct sql_windows *windows, int64_t us) {
     if (!sql_timestamp_is_finite(us)) return span;
 
     if (windows->slide_us) {
-        int64_t slide = windows->slide_us, since_last = sql_floor_mod(us, slide);
+        int64_t slide = windows->slide_us, since_last = floor_mod(us, slide);
         int64_t since_first = since_last + (windows->size_us - since_last - 1) / slide * slide;
         if (__builtin_sub_overflow(us, since_first, &span.first_us)) return (struct sql_span){us, us};
         span.last_us = us - since_last;

@@ -3,9 +3,10 @@
 #include <stdlib.h>
 
 #include "base/json/json.h"
-#include "services/connect/data/calendar.h"
+#include "base/time/calendar.h"
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/json.h"
+#include "services/connect/data/time_text.h"
 #include "services/connect/data/value.h"
 
 enum { FIRST_DAY = -719162 /* 0001-01-01 */, LAST_DAY = 2932896 /* 9999-12-31 */ };
@@ -65,9 +66,9 @@ static int write_time(const struct connect_data *data, struct strbuf *out, struc
 
     if (schema->logical == CONNECT_AS_DATE || schema->logical == CONNECT_AS_DEBEZIUM_DATE) day = number;
     if (schema->logical == CONNECT_AS_TIMESTAMP || schema->logical == CONNECT_AS_DEBEZIUM_TIMESTAMP) {
-        int64_t per_day = CONNECT_DAY_MS / 1000;
+        int64_t per_day = CALENDAR_DAY_MS / 1000;
         for (int i = 0; i < schema->scale; i++) per_day *= 10;
-        day = connect_floor_divide(number, per_day);
+        day = floor_div(number, per_day);
     }
 
     /* PostgreSQL's infinities come as the ends of the integer's range. */
@@ -223,7 +224,7 @@ static int write_field(const struct connect_record *record, enum output_field fi
     default: break;
     }
 
-    if (field == OUTPUT_TIMESTAMP && record->timestamp / CONNECT_DAY_MS > LAST_DAY)
+    if (field == OUTPUT_TIMESTAMP && record->timestamp / CALENDAR_DAY_MS > LAST_DAY)
         return connect_fail(error, OE_MALFORMED,
                             "For Parquet, a record's timestamp must be before the year 10000.");
     return output_write_field(record, field, out, error);

@@ -6,7 +6,7 @@
 #include "base/io/objects/store.h"
 #include "base/json/value.h"
 #include "base/mem.h"
-#include "services/connect/data/calendar.h"
+#include "base/time/calendar.h"
 
 enum { HOUR_MS = 3600000, DAY_HOURS = 24, INTENT_ARENA_MAX = 64 << 10 };
 
@@ -22,7 +22,7 @@ static const char *const period_names[] = {
 static int64_t period_of(const struct range *range, const struct connect_record *record) {
     enum object_period period = range->held.layout.period;
     if (period == PERIOD_NONE || record->timestamp < 0) return 0;
-    return record->timestamp / (period == PERIOD_DAY ? CONNECT_DAY_MS : HOUR_MS);
+    return record->timestamp / (period == PERIOD_DAY ? CALENDAR_DAY_MS : HOUR_MS);
 }
 
 struct range_object *range_find_object(struct range *range, const struct connect_record *record) {
@@ -71,8 +71,8 @@ char *range_name_object(const struct range *range, const struct range_object *ob
 
     if (layout->period != PERIOD_NONE) {
         bool has_hours = layout->period == PERIOD_HOUR;
-        struct connect_date date = connect_date_of(has_hours ? object->period / DAY_HOURS : object->period);
-        snprintf(day, sizeof day, "dt=%04" PRId64 "-%02d-%02d/", date.year, date.month, date.day);
+        struct date date = calendar_date_of(has_hours ? object->period / DAY_HOURS : object->period);
+        snprintf(day, sizeof day, "dt=%04d-%02d-%02d/", date.year, date.month, date.day);
         if (has_hours) snprintf(hour, sizeof hour, "hour=%02d/", (int)(object->period % DAY_HOURS));
     }
     return xasprintf("%.*s%s%s/%s%s%s+%d+%010" PRId64 ".%s", prefix.len, prefix.s, prefix.len ? "/" : "",

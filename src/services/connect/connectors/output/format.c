@@ -1,8 +1,8 @@
 #include "services/connect/connectors/output/format.h"
 
 #include "base/json/json.h"
-#include "services/connect/data/calendar.h"
 #include "services/connect/data/json.h"
+#include "services/connect/data/time_text.h"
 
 enum { FIELDS_TEXT_MAX = 1 << 20 };
 

@@ -46,7 +46,7 @@ static int time_and_interval(struct sql_call *call, const struct sql_value *argu
     int time = index_of(call, SQL_TIME);
     int64_t us = arguments[1 - time].interval.us % SQL_DAY_US;
 
-    result->integer = sql_floor_mod(arguments[time].integer + (is_subtraction(call) ? -us : us), SQL_DAY_US);
+    result->integer = floor_mod(arguments[time].integer + (is_subtraction(call) ? -us : us), SQL_DAY_US);
     return 0;
 }
 
@@ -98,7 +98,7 @@ static int age(struct sql_call *call, const struct sql_value *arguments, struct 
 
     if (call->arguments_n == 1) {
         int64_t now = sql_to_local(sql_session_zone(call->context), call->context->transaction_us);
-        to = sql_to_utc(zone, now - sql_floor_mod(now, SQL_DAY_US));
+        to = sql_to_utc(zone, now - floor_mod(now, SQL_DAY_US));
     }
     /* PostgreSQL 15 takes infinity for the greatest number, and gives an age of 292,000 years. */
     if (!sql_timestamp_is_finite(to) || !sql_timestamp_is_finite(from))
@@ -106,16 +106,15 @@ static int age(struct sql_call *call, const struct sql_value *arguments, struct 
 
     int sign = to < from ? -1 : 1;
     int64_t late = sql_to_local(zone, sign > 0 ? to : from), early = sql_to_local(zone, sign > 0 ? from : to);
-    struct sql_date last = sql_date_of(sql_floor_div(late, SQL_DAY_US));
-    struct sql_date first = sql_date_of(sql_floor_div(early, SQL_DAY_US));
+    struct date last = calendar_date_of(floor_div(late, SQL_DAY_US));
+    struct date first = calendar_date_of(floor_div(early, SQL_DAY_US));
 
-    int64_t us = sql_floor_mod(late, SQL_DAY_US) - sql_floor_mod(early, SQL_DAY_US);
+    int64_t us = floor_mod(late, SQL_DAY_US) - floor_mod(early, SQL_DAY_US);
     int days = last.day - first.day - (us < 0);
     int months = (last.year - first.year) * 12 + last.month - first.month;
-    for (; days < 0; months--) days += sql_month_length(first.year, first.month);
+    for (; days < 0; months--) days += calendar_month_length(first.year, first.month);
 
-    result->interval =
-        (struct sql_interval){sign * months, sign * days, sign * sql_floor_mod(us, SQL_DAY_US)};
+    result->interval = (struct sql_interval){sign * months, sign * days, sign * floor_mod(us, SQL_DAY_US)};
     return 0;
 }
 
@@ -145,7 +144,7 @@ static int make_span(struct sql_call *call, const struct sql_value *arguments, i
 
         b = a;
         if (!a.is_null && types[0] == SQL_TIME)
-            b.integer = sql_floor_mod(a.integer + length.us % SQL_DAY_US, SQL_DAY_US);
+            b.integer = floor_mod(a.integer + length.us % SQL_DAY_US, SQL_DAY_US);
         else if (!a.is_null &&
                  sql_timestamp_add(&b.integer, length, sql_zone_of_type(call, types[0]), call->error))
             return OE_INVALID;
@@ -185,7 +184,7 @@ static int walk_series(struct sql_call *call, const struct sql_value *arguments,
     struct sql_interval step = arguments[2].interval;
     int64_t last = arguments[1].integer;
 
-    int64_t days = (int64_t)step.months * SQL_MONTH_DAYS + step.days + sql_floor_div(step.us, SQL_DAY_US);
+    int64_t days = (int64_t)step.months * SQL_MONTH_DAYS + step.days + floor_div(step.us, SQL_DAY_US);
     if (days == 0 && step.us % SQL_DAY_US == 0)
         return sql_fail(call->error, "22023", "step size cannot equal zero");
 

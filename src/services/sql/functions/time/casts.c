@@ -39,7 +39,7 @@ static int timestamp_to_date(struct sql_call *call, const struct sql_value *argu
     struct sql_zone_spec zone = sql_zone_of_type(call, call->function->arguments[0]);
 
     if (sql_timestamp_is_finite(us))
-        result->integer = sql_floor_div(sql_to_local(zone, us), SQL_DAY_US);
+        result->integer = floor_div(sql_to_local(zone, us), SQL_DAY_US);
     else
         result->integer = us > 0 ? SQL_DATE_INFINITY : -SQL_DATE_INFINITY;
     return 0;
@@ -53,7 +53,7 @@ static int timestamp_to_time(struct sql_call *call, const struct sql_value *argu
     }
 
     struct sql_zone_spec zone = sql_zone_of_type(call, call->function->arguments[0]);
-    result->integer = sql_floor_mod(sql_to_local(zone, arguments[0].integer), SQL_DAY_US);
+    result->integer = floor_mod(sql_to_local(zone, arguments[0].integer), SQL_DAY_US);
     return sql_time_apply_modifier(call->result, result, call->error);
 }
 
@@ -65,7 +65,7 @@ static int time_to_interval(struct sql_call *call, const struct sql_value *argum
 
 static int interval_to_time(struct sql_call *call, const struct sql_value *arguments,
                             struct sql_value *result) {
-    result->integer = sql_floor_mod(arguments[0].interval.us, SQL_DAY_US);
+    result->integer = floor_mod(arguments[0].interval.us, SQL_DAY_US);
     return sql_time_apply_modifier(call->result, result, call->error);
 }
 

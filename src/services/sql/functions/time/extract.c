@@ -94,26 +94,26 @@ static int extract_from_clock(struct sql_call *call, enum sql_unit unit, int64_t
 
 /* Years, centuries and millennia have no 0: before the first comes -1. */
 static int64_t count_from_one(int year, int span) {
-    int64_t index = sql_floor_div(year - 1, span);
+    int64_t index = floor_div(year - 1, span);
     return index + (index >= 0);
 }
 
 static int64_t field_of_day(enum sql_unit unit, int64_t days) {
-    struct sql_date date = sql_date_of(days);
+    struct date date = calendar_date_of(days);
 
     switch (unit) {
     case SQL_UNIT_DAY: return date.day;
-    case SQL_UNIT_WEEK: return sql_week_of(days).week;
+    case SQL_UNIT_WEEK: return calendar_week_of(days).week;
     case SQL_UNIT_MONTH: return date.month;
     case SQL_UNIT_QUARTER: return (date.month + 2) / 3;
     case SQL_UNIT_YEAR: return count_from_one(date.year, 1);
-    case SQL_UNIT_DECADE: return sql_floor_div(date.year, 10);
+    case SQL_UNIT_DECADE: return floor_div(date.year, 10);
     case SQL_UNIT_CENTURY: return count_from_one(date.year, 100);
     case SQL_UNIT_MILLENNIUM: return count_from_one(date.year, 1000);
-    case SQL_UNIT_DOW: return sql_weekday(days);
-    case SQL_UNIT_ISODOW: return days - sql_monday_of(days) + 1;
-    case SQL_UNIT_DOY: return sql_day_of_year(date);
-    case SQL_UNIT_ISOYEAR: return count_from_one(sql_week_of(days).year, 1);
+    case SQL_UNIT_DOW: return calendar_weekday(days);
+    case SQL_UNIT_ISODOW: return days - calendar_monday_of(days) + 1;
+    case SQL_UNIT_DOY: return calendar_day_of_year(date);
+    case SQL_UNIT_ISOYEAR: return count_from_one(calendar_week_of(days).year, 1);
     case SQL_UNIT_JULIAN: return days + SQL_JULIAN_1970;
     default: return days * SQL_DAY_SECONDS;
     }
@@ -150,7 +150,7 @@ static int extract_from_local(struct sql_call *call, struct kstr name, int64_t u
     if (unit == SQL_UNIT_EPOCH) return give_seconds(call, us, result);
 
     int64_t local = sql_to_local(sql_zone_of_type(call, type), us);
-    int64_t days = sql_floor_div(local, SQL_DAY_US), time = sql_floor_mod(local, SQL_DAY_US);
+    int64_t days = floor_div(local, SQL_DAY_US), time = floor_mod(local, SQL_DAY_US);
     if (is_of_clock(unit)) return extract_from_clock(call, unit, time, result);
     if (unit == SQL_UNIT_JULIAN) return give_julian(call, days + SQL_JULIAN_1970, time, result);
     if (!is_of_zone(unit)) return give_integer(call, field_of_day(unit, days), result);

@@ -6,16 +6,16 @@
 
 /* From year, month and day. A negative year is BC, and there is no year 0. */
 static int days_of_arguments(struct sql_call *call, const struct sql_value *arguments, int64_t *days) {
-    struct sql_date date = {(int)arguments[0].integer, (int)arguments[1].integer, (int)arguments[2].integer};
+    struct date date = {(int)arguments[0].integer, (int)arguments[1].integer, (int)arguments[2].integer};
     bool has_year = date.year != 0;
 
     if (date.year < 0) date.year++;
     if (!has_year || date.month < 1 || date.month > 12 || date.day < 1 ||
-        date.day > sql_month_length(date.year, date.month))
+        date.day > calendar_month_length(date.year, date.month))
         return sql_fail(call->error, "22008", "date field value out of range: %d-%02d-%02d",
                         (int)arguments[0].integer, date.month, date.day);
 
-    *days = sql_days_of(date);
+    *days = calendar_days_of(date);
     return sql_date_in_range(*days) ? 0 : sql_fail_time_range(call->error, "date");
 }
 

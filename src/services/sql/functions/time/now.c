@@ -32,14 +32,14 @@ static int clock_time(struct sql_call *call, const struct sql_value *arguments, 
 static int time_of_day(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
     int64_t now = read_clock(call);
     const struct sql_offset *offset = sql_zone_offset(call->context->zone, now);
-    int64_t local = now + offset->seconds * SQL_SECOND_US, days = sql_floor_div(local, SQL_DAY_US);
-    struct sql_date date = sql_date_of(days);
-    struct sql_clock clock = sql_clock_of(sql_floor_mod(local, SQL_DAY_US));
+    int64_t local = now + offset->seconds * SQL_SECOND_US, days = floor_div(local, SQL_DAY_US);
+    struct date date = calendar_date_of(days);
+    struct sql_clock clock = sql_clock_of(floor_mod(local, SQL_DAY_US));
 
-    result->text = kstr_of(arena_printf(call->arena, "%.3s %.3s %02d %02d:%02d:%02d.%06d %d %s",
-                                        sql_weekday_names[sql_weekday(days)], sql_month_names[date.month - 1],
-                                        date.day, (int)clock.hour, clock.minute, clock.second, clock.us,
-                                        date.year, offset->abbreviation));
+    result->text = kstr_of(arena_printf(
+        call->arena, "%.3s %.3s %02d %02d:%02d:%02d.%06d %d %s",
+        calendar_weekday_names[calendar_weekday(days)], calendar_month_names[date.month - 1], date.day,
+        (int)clock.hour, clock.minute, clock.second, clock.us, date.year, offset->abbreviation));
     return result->text.s ? 0 : sql_fail_memory(call->error);
 }
 

@@ -13,22 +13,22 @@ int sql_date_to_timestamp(int64_t days, struct sql_zone_spec zone, int64_t *us, 
 
 /* A day that the new month does not have becomes its last. */
 static int64_t add_months(int64_t days, int32_t months) {
-    struct sql_date date = sql_date_of(days);
+    struct date date = calendar_date_of(days);
     int64_t total = date.year * INT64_C(12) + date.month - 1 + months;
 
-    date.year = (int)sql_floor_div(total, 12);
-    date.month = (int)sql_floor_mod(total, 12) + 1;
-    if (date.day > sql_month_length(date.year, date.month))
-        date.day = sql_month_length(date.year, date.month);
-    return sql_days_of(date);
+    date.year = (int)floor_div(total, 12);
+    date.month = (int)floor_mod(total, 12) + 1;
+    if (date.day > calendar_month_length(date.year, date.month))
+        date.day = calendar_month_length(date.year, date.month);
+    return calendar_days_of(date);
 }
 
 static bool move_in_calendar(int64_t *us, int32_t months, int32_t days, struct sql_zone_spec zone) {
     int64_t local = sql_to_local(zone, *us);
-    int64_t day = sql_floor_div(local, SQL_DAY_US);
+    int64_t day = floor_div(local, SQL_DAY_US);
 
     if (months) day = add_months(day, months);
-    return sql_timestamp_of(zone, day + days, sql_floor_mod(local, SQL_DAY_US), us);
+    return sql_timestamp_of(zone, day + days, floor_mod(local, SQL_DAY_US), us);
 }
 
 int sql_timestamp_add(int64_t *us, struct sql_interval interval, struct sql_zone_spec zone,

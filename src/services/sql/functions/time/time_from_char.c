@@ -213,8 +213,9 @@ static int read_field(struct reading *r, const struct sql_template_item *item) {
         r->has_12_hours = true;
         return read_name(r, item, meridiems[item->width == 4], 2, item->pattern, 0);
     case SQL_PATTERN_ERA: return read_name(r, item, eras[item->width == 4], 2, item->pattern, 0);
-    case SQL_PATTERN_MONTH_NAME: return read_name(r, item, sql_month_names, 12, SQL_PATTERN_MONTH, 1);
-    case SQL_PATTERN_WEEKDAY_NAME: return read_name(r, item, sql_weekday_names, 7, SQL_PATTERN_WEEKDAY, 1);
+    case SQL_PATTERN_MONTH_NAME: return read_name(r, item, calendar_month_names, 12, SQL_PATTERN_MONTH, 1);
+    case SQL_PATTERN_WEEKDAY_NAME:
+        return read_name(r, item, calendar_weekday_names, 7, SQL_PATTERN_WEEKDAY, 1);
     case SQL_PATTERN_ROMAN_MONTH: return read_roman_month(r, item);
     case SQL_PATTERN_YEAR_WITH_COMMA: return read_year_with_comma(r, item);
     case SQL_PATTERN_OFFSET_HOUR: return read_offset_hour(r, item);
@@ -274,17 +275,17 @@ static int64_t year_of(const struct reading *r) {
 }
 
 /* A day of the year gives the month and the day where they are still 1. */
-static int apply_day_of_year(struct reading *r, int64_t day_of_year, struct sql_date *date) {
+static int apply_day_of_year(struct reading *r, int64_t day_of_year, struct date *date) {
     if (!day_of_year || (date->month > 1 && date->day > 1)) return 0;
     if (!date->year && !r->values[SQL_PATTERN_ERA])
         return sql_fail(r->call->error, "22007", "cannot calculate day of year without year information");
 
     if (r->week_kind == ISO) {
-        *date = sql_date_of(sql_days_of_week((struct sql_week){date->year, 1}) + day_of_year - 1);
+        *date = calendar_date_of(calendar_days_of_week((struct iso_week){date->year, 1}) + day_of_year - 1);
         return 0;
     }
 
-    struct sql_date found = sql_date_of(sql_days_of((struct sql_date){date->year, 1, 0}) + day_of_year);
+    struct date found = calendar_date_of(calendar_days_of((struct date){date->year, 1, 0}) + day_of_year);
     if (found.year != date->year) return fail_range(r);
     if (date->month <= 1) date->month = found.month;
     if (date->day <= 1) date->day = found.day;
@@ -302,12 +303,13 @@ static int settle_date(struct reading *r, int64_t *days) {
     if (llabs(year) > YEAR_MAX || llabs(week) > WEEK_MAX || llabs(week_of_month) > WEEK_MAX)
         return fail_range(r);
 
-    struct sql_date date = {(int)year, 1, 1};
-    if (values[SQL_PATTERN_JULIAN]) date = sql_date_of((int64_t)values[SQL_PATTERN_JULIAN] - SQL_JULIAN_1970);
+    struct date date = {(int)year, 1, 1};
+    if (values[SQL_PATTERN_JULIAN])
+        date = calendar_date_of((int64_t)values[SQL_PATTERN_JULIAN] - SQL_JULIAN_1970);
     if (week && r->week_kind == ISO) {
         int64_t weekday = values[SQL_PATTERN_WEEKDAY] ? values[SQL_PATTERN_WEEKDAY] : 2; /* 1 is Sunday */
-        date = sql_date_of(sql_days_of_week((struct sql_week){date.year, week}) +
-                           (weekday > 1 ? weekday - 2 : 6));
+        date = calendar_date_of(calendar_days_of_week((struct iso_week){date.year, week}) +
+                                (weekday > 1 ? weekday - 2 : 6));
     } else if (week) {
         day_of_year = (week - 1) * 7 + 1;
     }
@@ -318,9 +320,9 @@ static int settle_date(struct reading *r, int64_t *days) {
     if (apply_day_of_year(r, day_of_year, &date)) return OE_INVALID;
 
     if (date.month < 1 || date.month > 12 || date.day < 1 ||
-        date.day > sql_month_length(date.year, date.month))
+        date.day > calendar_month_length(date.year, date.month))
         return fail_range(r);
-    *days = sql_days_of(date);
+    *days = calendar_days_of(date);
     return 0;
 }
 

@@ -10,7 +10,7 @@ enum { ITEM_MAX = 32 }; /* bytes that an item can give */
 struct fields {
     bool is_interval;
     int64_t days;
-    struct sql_date date;
+    struct date date;
     struct sql_clock clock;
     struct sql_offset offset;
 };
@@ -49,7 +49,7 @@ static int64_t shown_year(const struct fields *f, int year) {
 }
 
 static int64_t day_of_year(const struct fields *f) {
-    if (!f->is_interval) return sql_day_of_year(f->date);
+    if (!f->is_interval) return calendar_day_of_year(f->date);
     return ((int64_t)f->date.year * 12 + f->date.month) * SQL_MONTH_DAYS + f->date.day;
 }
 
@@ -77,16 +77,16 @@ static int64_t number_of(const struct fields *f, const struct sql_template_item 
     case SQL_PATTERN_WEEK_OF_MONTH: return ((int64_t)f->date.day - 1) / 7 + 1;
     case SQL_PATTERN_WEEK: return (day_of_year(f) - 1) / 7 + 1;
     case SQL_PATTERN_JULIAN: return f->days + SQL_JULIAN_1970;
-    case SQL_PATTERN_ISO_WEEK: return sql_week_of(f->days).week;
+    case SQL_PATTERN_ISO_WEEK: return calendar_week_of(f->days).week;
     case SQL_PATTERN_ISO_DAY_OF_YEAR:
-        return f->days - sql_days_of_week((struct sql_week){sql_week_of(f->days).year, 1}) + 1;
-    case SQL_PATTERN_ISO_WEEKDAY: return f->days - sql_monday_of(f->days) + 1;
-    case SQL_PATTERN_WEEKDAY: return sql_weekday(f->days) + 1;
+        return f->days - calendar_days_of_week((struct iso_week){calendar_week_of(f->days).year, 1}) + 1;
+    case SQL_PATTERN_ISO_WEEKDAY: return f->days - calendar_monday_of(f->days) + 1;
+    case SQL_PATTERN_WEEKDAY: return calendar_weekday(f->days) + 1;
     default: break;
     }
 
     int64_t year =
-        shown_year(f, item->pattern == SQL_PATTERN_ISO_YEAR ? sql_week_of(f->days).year : f->date.year);
+        shown_year(f, item->pattern == SQL_PATTERN_ISO_YEAR ? calendar_week_of(f->days).year : f->date.year);
     return item->width < 4 ? year % powers[item->width] : year;
 }
 
@@ -163,8 +163,9 @@ static char *print_item(char *at, const struct fields *f, const struct sql_templ
     case SQL_PATTERN_MERIDIEM:
         return print_name(at, meridiems[item->width == 4][f->clock.hour % 24 >= 12], item);
     case SQL_PATTERN_ERA: return print_name(at, eras[item->width == 4][f->date.year <= 0], item);
-    case SQL_PATTERN_WEEKDAY_NAME: return print_name(at, sql_weekday_names[sql_weekday(f->days)], item);
-    case SQL_PATTERN_MONTH_NAME: return print_name(at, sql_month_names[f->date.month - 1], item);
+    case SQL_PATTERN_WEEKDAY_NAME:
+        return print_name(at, calendar_weekday_names[calendar_weekday(f->days)], item);
+    case SQL_PATTERN_MONTH_NAME: return print_name(at, calendar_month_names[f->date.month - 1], item);
     case SQL_PATTERN_ROMAN_MONTH: return print_roman_month(at, f, item);
     case SQL_PATTERN_ZONE_NAME: return print_name(at, f->offset.abbreviation, item);
     case SQL_PATTERN_OFFSET:
@@ -214,9 +215,9 @@ static int timestamp_to_char(struct sql_call *call, const struct sql_value *argu
     struct fields f = {0};
     if (call->function->arguments[0] == SQL_TIMESTAMPTZ) f.offset = *sql_zone_offset(call->context->zone, us);
     us += f.offset.seconds * SQL_SECOND_US;
-    f.days = sql_floor_div(us, SQL_DAY_US);
-    f.date = sql_date_of(f.days);
-    f.clock = sql_clock_of(sql_floor_mod(us, SQL_DAY_US));
+    f.days = floor_div(us, SQL_DAY_US);
+    f.date = calendar_date_of(f.days);
+    f.clock = sql_clock_of(floor_mod(us, SQL_DAY_US));
     return print_fields(call, &f, arguments[1].text, result);
 }
 

@@ -24,18 +24,18 @@ static int64_t remainder_below(int64_t us, enum sql_unit unit) {
 /* Centuries and millennia begin with a year 1, decades with a year 0. */
 static int64_t first_day_of(int64_t days, enum sql_unit unit) {
     if (unit == SQL_UNIT_DAY) return days;
-    if (unit == SQL_UNIT_WEEK) return sql_monday_of(days);
+    if (unit == SQL_UNIT_WEEK) return calendar_monday_of(days);
 
-    struct sql_date date = sql_date_of(days), first = {date.year, 1, 1};
+    struct date date = calendar_date_of(days), first = {date.year, 1, 1};
     switch (unit) {
     case SQL_UNIT_MONTH: return days - date.day + 1;
     case SQL_UNIT_QUARTER: first.month = date.month - (date.month - 1) % 3; break;
-    case SQL_UNIT_DECADE: first.year -= (int)sql_floor_mod(date.year, 10); break;
-    case SQL_UNIT_CENTURY: first.year -= (int)sql_floor_mod(date.year - 1, 100); break;
-    case SQL_UNIT_MILLENNIUM: first.year -= (int)sql_floor_mod(date.year - 1, 1000); break;
+    case SQL_UNIT_DECADE: first.year -= (int)floor_mod(date.year, 10); break;
+    case SQL_UNIT_CENTURY: first.year -= (int)floor_mod(date.year - 1, 100); break;
+    case SQL_UNIT_MILLENNIUM: first.year -= (int)floor_mod(date.year - 1, 1000); break;
     default: break;
     }
-    return sql_days_of(first);
+    return calendar_days_of(first);
 }
 
 static int truncate_timestamp(struct sql_call *call, const struct sql_value *arguments,
@@ -54,11 +54,11 @@ static int truncate_timestamp(struct sql_call *call, const struct sql_value *arg
     /* Within a day the offset stays, so an hour that a change repeats makes two groups. */
     int64_t local = sql_to_local(zone, us);
     if (unit < SQL_UNIT_DAY) {
-        result->integer -= remainder_below(sql_floor_mod(local, SQL_HOUR_US), unit);
+        result->integer -= remainder_below(floor_mod(local, SQL_HOUR_US), unit);
         return 0;
     }
 
-    int64_t first = first_day_of(sql_floor_div(local, SQL_DAY_US), unit);
+    int64_t first = first_day_of(floor_div(local, SQL_DAY_US), unit);
     return sql_timestamp_of(zone, first, 0, &result->integer) ? 0
                                                               : sql_fail_time_range(call->error, "timestamp");
 }
@@ -101,7 +101,7 @@ static int date_bin(struct sql_call *call, const struct sql_value *arguments, st
     if (length <= 0) return sql_fail(call->error, "22008", "stride must be greater than zero");
     if (__builtin_sub_overflow(us, origin, &distance)) return sql_fail_time_range(call->error, "interval");
 
-    if (__builtin_sub_overflow(us, sql_floor_mod(distance, length), &result->integer) ||
+    if (__builtin_sub_overflow(us, floor_mod(distance, length), &result->integer) ||
         !sql_timestamp_in_range(result->integer))
         return sql_fail_time_range(call->error, "timestamp");
     return 0;
@@ -131,7 +131,7 @@ static int hop(struct sql_call *call, const struct sql_value *arguments, struct 
 
     int64_t first = us, n = 1;
     if (sql_timestamp_is_finite(us)) {
-        int64_t since_last = sql_floor_mod(us, slide);
+        int64_t since_last = floor_mod(us, slide);
         n = (size - since_last - 1) / slide + 1;
         if (__builtin_sub_overflow(us, since_last + (n - 1) * slide, &first) ||
             !sql_timestamp_in_range(first))

@@ -1,9 +1,10 @@
-/* The Gregorian calendar, also before it was introduced, and the ranges of the types. Pure.
+/* The units and ranges of the types of time, on the calendar of base/time/calendar.h. Pure.
  *
- * Days and µs count from 1970-01-01. Years are astronomical: 0 is 1 BC, and -1 is 2 BC. */
+ * Days and µs count from 1970-01-01. */
 #ifndef OTTLA_SERVICES_SQL_VALUES_TIME_CALENDAR_H
 #define OTTLA_SERVICES_SQL_VALUES_TIME_CALENDAR_H
 
+#include "base/time/calendar.h"
 #include "services/sql/values/value.h"
 
 #define SQL_SECOND_US INT64_C(1000000)
@@ -23,38 +24,11 @@ enum {
     SQL_LAST_TIMESTAMP_DAY = 106751981,
 };
 
-struct sql_date {
-    int year, month, day; /* month and day from 1 */
-};
-
 /* What a clock shows; of an interval, all have its sign. */
 struct sql_clock {
     int64_t hour;
     int minute, second, us;
 };
-
-/* ISO 8601's: a week begins on Monday, and belongs to the year that has its Thursday. */
-struct sql_week {
-    int year, week;
-};
-
-/* b > 0. Both round towards minus infinity. */
-static inline int64_t sql_floor_div(int64_t a, int64_t b) { return a / b - (a % b < 0); }
-static inline int64_t sql_floor_mod(int64_t a, int64_t b) { return a % b < 0 ? a % b + b : a % b; }
-
-/* A day beyond the month's end counts on into the next months. */
-int64_t sql_days_of(struct sql_date date);
-/* days: within a few thousand million of 1970. */
-struct sql_date sql_date_of(int64_t days);
-int sql_month_length(int year, int month);
-/* 0 is Sunday. */
-static inline int sql_weekday(int64_t days) { return (int)sql_floor_mod(days + 4, 7); }
-static inline int64_t sql_monday_of(int64_t days) { return days - sql_floor_mod(days + 3, 7); }
-/* From 1. */
-int sql_day_of_year(struct sql_date date);
-struct sql_week sql_week_of(int64_t days);
-/* Its Monday. */
-int64_t sql_days_of_week(struct sql_week week);
 
 static inline struct sql_clock sql_clock_of(int64_t us) {
     return (struct sql_clock){us / SQL_HOUR_US, (int)(us / SQL_MINUTE_US % 60),
@@ -62,9 +36,6 @@ static inline struct sql_clock sql_clock_of(int64_t us) {
 }
 /* The µs since midnight. false: the clock shows no time from 00:00:00 to 24:00:00. A second may be 60. */
 bool sql_time_of(struct sql_clock clock, int64_t *us);
-
-/* In English, from January and from Sunday. */
-extern const char *const sql_month_names[12], *const sql_weekday_names[7];
 
 /* ---- ranges ---- */
 

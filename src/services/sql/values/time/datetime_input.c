@@ -26,7 +26,7 @@ struct reading {
     unsigned given;
     enum sql_word_kind announced; /* SQL_WORD_T or SQL_WORD_JULIAN, until its number has come */
 
-    struct sql_date date;
+    struct date date;
     int day_of_year; /* instead of month and day */
     bool has_month_name, has_short_year, is_bc;
     bool is_computed; /* the date is valid, and its year astronomical */
@@ -42,7 +42,7 @@ static enum sql_input_fault give(struct reading *r, unsigned fields) {
 }
 
 static enum sql_input_fault give_days(struct reading *r, int64_t days) {
-    r->date = sql_date_of(days);
+    r->date = calendar_date_of(days);
     r->is_computed = true;
     return give(r, DATE);
 }
@@ -75,7 +75,7 @@ static enum sql_input_fault read_packed_date(struct reading *r, const char *text
     if (!sql_parse_digits(&end, INT32_MAX * INT64_C(10000), &number)) return SQL_INPUT_FIELD;
     if (*end) return SQL_INPUT_SYNTAX;
 
-    r->date = (struct sql_date){(int)(number / 10000), (int)(number / 100 % 100), (int)(number % 100)};
+    r->date = (struct date){(int)(number / 10000), (int)(number / 100 % 100), (int)(number % 100)};
     r->has_short_year = end - text == 6;
     return give(r, DATE);
 }
@@ -210,12 +210,12 @@ static enum sql_input_fault read_relative(struct reading *r, struct sql_word wor
     int64_t now = r->context->transaction_us;
     int64_t local = sql_to_local(sql_session_zone(r->context), now);
     if (word.kind == SQL_WORD_NOW) {
-        r->clock = sql_clock_of(sql_floor_mod(local, SQL_DAY_US));
+        r->clock = sql_clock_of(floor_mod(local, SQL_DAY_US));
         r->zone.offset = (int32_t)((local - now) / SQL_SECOND_US);
         if (r->is_time) return give(r, CLOCK);
         if (give(r, CLOCK | ZONE)) return SQL_INPUT_SYNTAX;
     }
-    return give_days(r, sql_floor_div(local, SQL_DAY_US) + word.value);
+    return give_days(r, floor_div(local, SQL_DAY_US) + word.value);
 }
 
 static enum sql_input_fault read_word(struct reading *r, const char *text) {
@@ -278,7 +278,7 @@ static enum sql_input_fault read_token(struct reading *r, const struct sql_time_
 
 /* Also checks a date that is not complete, since a field out of range is reported first. */
 static bool settle_date(struct reading *r) {
-    struct sql_date *date = &r->date;
+    struct date *date = &r->date;
     if (r->is_computed) return !r->is_bc;
 
     if (r->given & YEAR) {
@@ -288,12 +288,12 @@ static bool settle_date(struct reading *r) {
     }
     if (r->day_of_year) {
         if (date->year > INT32_MAX / 2) return false;
-        *date = sql_date_of(sql_days_of((struct sql_date){date->year, 1, r->day_of_year}));
+        *date = calendar_date_of(calendar_days_of((struct date){date->year, 1, r->day_of_year}));
     }
 
     if (r->given & MONTH && (date->month < 1 || date->month > 12)) return false;
     if (r->given & DAY && (date->day < 1 || date->day > 31)) return false;
-    return (r->given & DATE) != DATE || date->day <= sql_month_length(date->year, date->month);
+    return (r->given & DATE) != DATE || date->day <= calendar_month_length(date->year, date->month);
 }
 
 static enum sql_input_fault finish_time(const struct reading *r, int64_t *out) {
@@ -312,7 +312,7 @@ static enum sql_input_fault finish_date_or_timestamp(const struct reading *r, ui
     }
     if ((r->given & DATE) != DATE) return SQL_INPUT_SYNTAX;
 
-    int64_t days = sql_days_of(r->date);
+    int64_t days = calendar_days_of(r->date);
     if (type == SQL_DATE) {
         *out = days;
         return sql_date_in_range(days) ? SQL_INPUT_OK : SQL_INPUT_RANGE;

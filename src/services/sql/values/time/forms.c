@@ -149,17 +149,16 @@ static char *print_date_or_timestamp(char *at, uint32_t type, int64_t value,
 
     int32_t offset =
         type == SQL_TIMESTAMPTZ ? sql_zone_offset(sql_session_zone(context).zone, value)->seconds : 0;
-    int64_t time = sql_floor_mod(value, SQL_DAY_US) + offset * SQL_SECOND_US;
-    int64_t days =
-        type == SQL_DATE ? value : sql_floor_div(value, SQL_DAY_US) + sql_floor_div(time, SQL_DAY_US);
-    struct sql_date date = sql_date_of(days);
+    int64_t time = floor_mod(value, SQL_DAY_US) + offset * SQL_SECOND_US;
+    int64_t days = type == SQL_DATE ? value : floor_div(value, SQL_DAY_US) + floor_div(time, SQL_DAY_US);
+    struct date date = calendar_date_of(days);
 
     at = print_number(at, date.year > 0 ? date.year : 1 - date.year, 4);
     at = print_field(at, '-', date.month);
     at = print_field(at, '-', date.day);
     if (type != SQL_DATE) {
         *at++ = ' ';
-        at = print_clock(at, sql_floor_mod(time, SQL_DAY_US));
+        at = print_clock(at, floor_mod(time, SQL_DAY_US));
     }
     if (type == SQL_TIMESTAMPTZ) at = print_offset(at, offset);
     return date.year > 0 ? at : print_text(at, " BC");

@@ -272,8 +272,8 @@ struct sql_word sql_word_find(const char *text) {
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (words[i].text[0] == text[0] && !strcmp(words[i].text, text)) return words[i].word;
     for (int i = 0; i < 12; i++)
-        if (is_name(text, sql_month_names[i])) return (struct sql_word){SQL_WORD_MONTH, i + 1};
+        if (is_name(text, calendar_month_names[i])) return (struct sql_word){SQL_WORD_MONTH, i + 1};
     for (int i = 0; i < 7; i++)
-        if (is_name(text, sql_weekday_names[i])) return (struct sql_word){SQL_WORD_WEEKDAY};
+        if (is_name(text, calendar_weekday_names[i])) return (struct sql_word){SQL_WORD_WEEKDAY};
     return (struct sql_word){SQL_WORD_UNKNOWN};
 }

@@ -263,7 +263,7 @@ const struct sql_offset *sql_zone_offset(const struct sql_zone *zone, int64_t ut
     if (!zone) zone = &built_in[0];
     if (sql_zone_is_fixed(zone)) return &zone->rules.standard;
 
-    return sql_zone_rules_period(&zone->rules, sql_floor_div(utc_us, SQL_SECOND_US)).offset;
+    return sql_zone_rules_period(&zone->rules, floor_div(utc_us, SQL_SECOND_US)).offset;
 }
 
 /* `offset` is the zone's own at that time. */
@@ -278,8 +278,7 @@ int64_t sql_to_local(struct sql_zone_spec spec, int64_t utc_us) {
     if (!spec.zone) return utc_us + spec.offset * SQL_SECOND_US;
 
     int32_t offset = sql_zone_offset(spec.zone, utc_us)->seconds;
-    return utc_us +
-           offset_by_abbreviation(spec, sql_floor_div(utc_us, SQL_SECOND_US), offset) * SQL_SECOND_US;
+    return utc_us + offset_by_abbreviation(spec, floor_div(utc_us, SQL_SECOND_US), offset) * SQL_SECOND_US;
 }
 
 int64_t sql_to_utc(struct sql_zone_spec spec, int64_t local_us) {
@@ -287,7 +286,7 @@ int64_t sql_to_utc(struct sql_zone_spec spec, int64_t local_us) {
 
     /* Offsets are less than a day, and two changes lie at least two days apart. So only the first change
      * after the day before can matter, and it does if the time, read by the new offset, is not before it. */
-    int64_t local = sql_floor_div(local_us, SQL_SECOND_US);
+    int64_t local = floor_div(local_us, SQL_SECOND_US);
     struct sql_period period = sql_zone_rules_period(&spec.zone->rules, local - SQL_DAY_SECONDS);
     int32_t offset = period.offset->seconds;
     if (period.end <= local + 7 * SQL_DAY_SECONDS) {

@@ -97,15 +97,15 @@ bool sql_zone_rules_parse(const char *text, struct sql_zone_rules *rules) {
 
 static int64_t day_of_change(const struct sql_yearly_change *change, int year) {
     if (change->form == 'M') {
-        int64_t first = sql_days_of((struct sql_date){year, change->month, 1});
-        int64_t after = sql_floor_mod(change->day - sql_weekday(first), 7) + (change->week - 1) * 7;
+        int64_t first = calendar_days_of((struct date){year, change->month, 1});
+        int64_t after = floor_mod(change->day - calendar_weekday(first), 7) + (change->week - 1) * 7;
 
         /* Week 5 is the last one, which may be the fourth. */
-        return first + (after < sql_month_length(year, change->month) ? after : after - 7);
+        return first + (after < calendar_month_length(year, change->month) ? after : after - 7);
     }
-    if (change->form != 'J') return sql_days_of((struct sql_date){year, 1, change->day + 1});
-    if (change->day < 60) return sql_days_of((struct sql_date){year, 1, change->day});
-    return sql_days_of((struct sql_date){year, 3, change->day - 59});
+    if (change->form != 'J') return calendar_days_of((struct date){year, 1, change->day + 1});
+    if (change->day < 60) return calendar_days_of((struct date){year, 1, change->day});
+    return calendar_days_of((struct date){year, 3, change->day - 59});
 }
 
 static struct sql_period period_by_rule(const struct sql_zone_rules *rules, int64_t time) {
@@ -113,7 +113,7 @@ static struct sql_period period_by_rule(const struct sql_zone_rules *rules, int6
     if (!rules->has_daylight) return period;
 
     /* The changes nearest to the time may belong to the year before or after. */
-    int this_year = sql_date_of(sql_floor_div(time, SQL_DAY_SECONDS)).year;
+    int this_year = calendar_date_of(floor_div(time, SQL_DAY_SECONDS)).year;
     int64_t latest = INT64_MIN;
     for (int i = 0; i < 6; i++) {
         bool is_begin = i % 2 == 0;

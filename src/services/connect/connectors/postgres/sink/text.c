@@ -13,7 +13,7 @@
 #include "base/base64.h"
 #include "base/json/value.h"
 #include "base/number.h"
-#include "services/connect/data/calendar.h"
+#include "base/time/calendar.h"
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/json.h"
 
@@ -97,7 +97,7 @@ static const char *add_year(struct strbuf *out, int64_t year) {
 }
 
 static const char *add_day(struct strbuf *out, int64_t days) {
-    struct connect_date date = connect_date_of(days);
+    struct date date = calendar_date_of(days);
     const char *era = add_year(out, date.year);
     strbuf_adds(out, "-");
     add_digits(out, (uint64_t)date.month, 2);
@@ -123,9 +123,9 @@ static void add_timestamp(struct strbuf *out, int64_t count, int decimals) {
     }
 
     int64_t day = DAY_SECONDS * units_per_second(decimals);
-    const char *era = add_day(out, connect_floor_divide(count, day));
+    const char *era = add_day(out, floor_div(count, day));
     strbuf_adds(out, " ");
-    add_clock(out, connect_floor_rest(count, day), decimals);
+    add_clock(out, floor_mod(count, day), decimals);
     strbuf_adds(out, era);
 }
 

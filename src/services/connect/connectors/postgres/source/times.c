@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "services/connect/data/calendar.h"
+#include "base/time/calendar.h"
 
 enum { SECOND_US = 1000000, FRACTION_DIGITS = 6, MONTH_SECONDS = 2629800 };
 
@@ -62,12 +62,12 @@ static void scan_zone(struct scanner *s, struct cdc_time *time) {
     else
         return;
 
-    time->days += connect_floor_divide(time->us, CDC_DAY_US);
-    time->us = connect_floor_rest(time->us, CDC_DAY_US);
+    time->days += floor_div(time->us, CDC_DAY_US);
+    time->us = floor_mod(time->us, CDC_DAY_US);
 }
 
-static struct connect_date scan_date(struct scanner *s) {
-    struct connect_date date = {.year = scan_number(s, 7)};
+static struct date scan_date(struct scanner *s) {
+    struct date date = {.year = (int)scan_number(s, 7)};
     expect(s, '-');
     date.month = (int)scan_number(s, 2);
     expect(s, '-');
@@ -78,7 +78,7 @@ static struct connect_date scan_date(struct scanner *s) {
 }
 
 /* The era comes last, after a time and its zone. */
-static bool finish_date(struct scanner *s, struct connect_date date, struct cdc_time *time) {
+static bool finish_date(struct scanner *s, struct date date, struct cdc_time *time) {
     if (skip(s, ' ')) {
         expect(s, 'B');
         expect(s, 'C');
@@ -86,7 +86,7 @@ static bool finish_date(struct scanner *s, struct connect_date date, struct cdc_
     }
     if (!is_whole(s)) return false;
 
-    time->days += connect_date_days(date);
+    time->days += calendar_days_of(date);
     return true;
 }
 
@@ -105,7 +105,7 @@ bool cdc_time_read(struct kstr text, struct cdc_time *time) {
 
 bool cdc_timestamp_read(struct kstr text, struct cdc_time *time) {
     struct scanner s = scan(text);
-    struct connect_date date = scan_date(&s);
+    struct date date = scan_date(&s);
     expect(&s, ' ');
 
     *time = (struct cdc_time){.us = scan_clock_us(&s)};
@@ -178,13 +178,13 @@ static char *put_clock(char *out, int64_t us, int digits) {
 }
 
 int cdc_timestamp_print(struct cdc_time time, int digits, char out[CDC_TIME_TEXT]) {
-    struct connect_date date = connect_date_of(time.days);
+    struct date date = calendar_date_of(time.days);
     char *at = out;
 
     if (date.year >= 0 && date.year <= 9999)
         at = put_digits(at, date.year, 4, '-');
     else
-        at += snprintf(at, CDC_TIME_TEXT, "%+05" PRId64 "-", date.year);
+        at += snprintf(at, CDC_TIME_TEXT, "%+05d-", date.year);
     at = put_digits(at, date.month, 2, '-');
     at = put_digits(at, date.day, 2, 'T');
     return (int)(put_clock(at, time.us, digits) - out);
