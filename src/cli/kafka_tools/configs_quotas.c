@@ -9,6 +9,7 @@
 #include "api/alter_user_scram_credentials.h"
 #include "api/describe_client_quotas.h"
 #include "api/describe_user_scram_credentials.h"
+#include "base/real_text.h"
 #include "cli/kafka_tools/configs.h"
 #include "cli/terminal.h"
 #include "kafka/wire/kerr.h"
@@ -46,24 +47,6 @@ static bool describe_quotas(struct tool_run *r, const struct entities *e,
     return tool_ask(r, API_DESCRIBE_CLIENT_QUOTAS, &q, a) && tool_check(r, a->error_code, a->error_message);
 }
 
-/* Prints a number as Java's Double.toString() does. */
-static void print_double(double v) {
-    char text[40];
-    if (v == floor(v) && fabs(v) < 1e7) {
-        printf("%.1f", v);
-        return;
-    }
-    int digits = 1;
-    do snprintf(text, sizeof text, "%.*e", digits - 1, v);
-    while (strtod(text, NULL) != v && digits++ < 17);
-    int exponent = (int)strtol(strchr(text, 'e') + 1, NULL, 10);
-    if (exponent >= -3 && exponent < 7) {
-        printf("%.*f", digits - 1 - exponent > 1 ? digits - 1 - exponent : 1, v);
-        return;
-    }
-    printf("%.*s%sE%d", (int)strcspn(text, "e"), text, digits == 1 ? ".0" : "", exponent);
-}
-
 static void print_entry(struct tool_run *r, const struct describe_client_quotas_response_entry_data *e) {
     static const char *const types[][2] = {
         {"user", "user-principal"}, {"client-id", "client-id"}, {"ip", "ip"}};
@@ -83,7 +66,8 @@ static void print_entry(struct tool_run *r, const struct describe_client_quotas_
     tool_sort_by(r, e->values, e->values_n, key, e->values_n);
     for (int32_t i = 0; i < e->values_n; i++) {
         print_escaped("%s%.*s=", i ? ", " : "", e->values[i].key.len, e->values[i].key.s);
-        print_double(e->values[i].value);
+        char value[REAL_TEXT];
+        fputs(real_text_java(e->values[i].value, REAL_DOUBLE, value), stdout);
     }
     putchar('\n');
 }

@@ -11,10 +11,11 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/real_text.h"
 #include "base/strbuf.h"
+#include "config_rows.h"
 #include "kafka/config/quorum.h"
 #include "kafka/config/text.h"
-#include "config_rows.h"
 
 const struct config_def *config_def(enum cfg_id id) {
     ASSERT((unsigned)id < CFG_COUNT);
@@ -51,41 +52,7 @@ int topic_config_find(const char *name) { return find(tcfg_defs, TCFG_COUNT, nam
 int group_config_find(const char *name) { return find(gcfg_defs, GCFG_COUNT, name); }
 int client_metrics_find(const char *name) { return find(mcfg_defs, MCFG_COUNT, name); }
 
-/* Java's Double.toString: the fewest digits that read back as the same number, in its own notation. */
-void config_double_text(double d, char *to) {
-    char digits[32];
-    if (isnan(d) || isinf(d)) {
-        snprintf(to, 10, "%s", isnan(d) ? "NaN" : d > 0 ? "Infinity" : "-Infinity");
-        return;
-    }
-    for (int precision = 0; precision <= 17; precision++) {
-        snprintf(digits, sizeof digits, "%.*e", precision, d);
-        if (strtod(digits, NULL) == d) break;
-    }
-    char *e = strchr(digits, 'e');
-    int exponent = (int)strtol(e + 1, NULL, 10);
-    bool negative = digits[0] == '-';
-    *e = 0;
-    char mantissa[32]; /* the digits alone */
-    int n = 0;
-    for (char *p = digits + negative; *p; p++)
-        if (*p != '.') mantissa[n++] = *p;
-    while (n > 1 && mantissa[n - 1] == '0') n--;
-    mantissa[n] = 0;
-    if (negative) *to++ = '-';
-    if (d == 0) {
-        memcpy(to, "0.0", 4);
-    } else if (exponent >= -3 && exponent < 7) {
-        for (int i = exponent < 0 ? exponent : 0; i <= exponent || i < n; i++) {
-            *to++ = i < 0 || i >= n ? '0' : mantissa[i];
-            if (i == (exponent < 0 ? exponent : exponent)) *to++ = '.';
-        }
-        if (to[-1] == '.') *to++ = '0';
-        *to = 0;
-    } else {
-        snprintf(to, 34, "%c.%.17sE%d", mantissa[0], n > 1 ? mantissa + 1 : "0", exponent);
-    }
-}
+void config_double_text(double d, char *to) { real_text_java(d, REAL_DOUBLE, to); }
 
 static const char *const type_names[] = {"UNKNOWN", "BOOLEAN", "STRING", "INT",   "SHORT",
                                          "LONG",    "DOUBLE",  "LIST",   "CLASS", "PASSWORD"};

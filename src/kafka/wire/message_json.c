@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/json/json.h"
+#include "base/real_text.h"
 #include "kafka/wire/message.h"
 
 static int32_t field_count(const struct field *f, const void *x) {
@@ -54,21 +55,11 @@ bool field_is_default(const struct field *f, const void *x) {
     }
 }
 
-/* The shortest decimal that reads back as d, with a point, as Java prints it in the usual range. */
+/* As Jackson prints it. */
 static void add_double(struct strbuf *out, double d) {
-    char text[40];
-    if (!isfinite(d)) {
-        strbuf_adds(out, isnan(d) ? "\"NaN\"" : d > 0 ? "\"Infinity\"" : "\"-Infinity\"");
-        return;
-    }
-    for (int digits = 1; digits <= 17; digits++) {
-        snprintf(text, sizeof text, "%.*g", digits, d);
-        double back;
-        if (sscanf(text, "%lf", &back) == 1 && back == d) break;
-    }
-    if (fabs(d) < 1e7 && strchr(text, 'e')) snprintf(text, sizeof text, "%.1f", d);
-    strbuf_adds(out, text);
-    if (!strpbrk(text, ".e")) strbuf_adds(out, ".0");
+    char text[REAL_TEXT];
+    const char *quote = isfinite(d) ? "" : "\"";
+    strbuf_addf(out, "%s%s%s", quote, real_text_java(d, REAL_DOUBLE, text), quote);
 }
 
 static void write_struct(struct json *j, const struct shape *s, const void *x, int16_t version);

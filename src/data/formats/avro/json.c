@@ -45,39 +45,13 @@ const char *avro_json_kind(const struct jvalue *v) {
 
 /* ---- printing ---- */
 
-/* Writes the significant digits of a positive value, and returns the power of ten of the first. */
-static int shortest_digits(double value, bool single, char digits[static 32]) {
-    /* Any value with up to 6 or 15 digits survives, so fewer need no trial unless it is subnormal. */
-    bool normal = single ? isnormal((float)value) : isnormal(value);
-    for (int count = !normal ? 2 : single ? 6 : 15; count <= 17; count++) {
-        snprintf(digits, 32, "%.*e", count - 1, value);
-        if (single ? strtof(digits, NULL) == (float)value : strtod(digits, NULL) == value) break;
-    }
-    char *end = strchr(digits, 'e');
-    int exponent = (int)strtol(end + 1, NULL, 10);
-    while (end[-1] == '0') end--;
-    *end = '\0';
-    memmove(digits + 1, digits + 2, (size_t)(end - digits) - 1);
-    return exponent;
-}
-
-void avro_print_real(double value, unsigned style, struct strbuf *out) {
-    if (!isfinite(value)) {
-        strbuf_adds(out, isnan(value) ? "\"NaN\"" : value < 0 ? "\"-Infinity\"" : "\"Infinity\"");
-        return;
-    }
-    static const char zeros[] = "00000000000000000000";
-    char digits[32];
-    int exponent = shortest_digits(fabs(value), style & REAL_FLOAT, digits), count = (int)strlen(digits);
-    if (signbit(value)) strbuf_add(out, "-", 1);
-    if (style & REAL_SPELLED ? exponent < -7 || exponent >= 21 : exponent < -3 || exponent >= 7)
-        strbuf_addf(out, "%c.%sE%d", digits[0], count > 1 ? digits + 1 : "0", exponent);
-    else if (exponent < 0)
-        strbuf_addf(out, "0.%.*s%s", -exponent - 1, zeros, digits);
-    else if (count > exponent + 1)
-        strbuf_addf(out, "%.*s.%s", exponent + 1, digits, digits + exponent + 1);
+void avro_print_real(double value, unsigned flags, struct strbuf *out) {
+    char text[REAL_TEXT];
+    real_text_java(value, flags, text);
+    if (isfinite(value))
+        strbuf_adds(out, text);
     else
-        strbuf_addf(out, "%s%.*s.0", digits, exponent + 1 - count, zeros);
+        strbuf_addf(out, "\"%s\"", text);
 }
 
 void avro_json_write(struct json *j, const struct jvalue *v, bool sorted) {

@@ -4,6 +4,7 @@
 #define OTTLA_DATA_FORMATS_AVRO_JSON_H
 
 #include "base/json/value.h"
+#include "base/real_text.h"
 #include "data/formats/schema.h"
 
 enum { TREE_BYTES_MAX = 128 << 20 }; /* the limit for an arena that holds a tree */
@@ -21,13 +22,7 @@ const char *avro_json_kind(const struct jvalue *v);
 void avro_json_write(struct json *j, const struct jvalue *v, bool sorted);
 void avro_json_write_member(struct json *j, const struct jmember *m, bool sorted);
 
-enum real_style {
-    REAL_DOUBLE = 0,
-    REAL_FLOAT = 1,  /* as many digits as a float needs */
-    REAL_SPELLED = 2 /* no exponent from 1e-7 to 1e21; otherwise as in Java, from 1e-3 to 1e7 */
-};
-
-/* The fewest digits that give the same value again, or "NaN", "Infinity" or "-Infinity" in quotes. */
-void avro_print_real(double value, unsigned style, struct strbuf *out);
+/* As real_text_java, or "NaN", "Infinity" or "-Infinity" in quotes. */
+void avro_print_real(double value, unsigned flags, struct strbuf *out);
 
 #endif

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/real_text.h"
+
 enum pb_wire pb_wire_of(enum pb_type type) {
     switch (type) {
     case PB_DOUBLE:
@@ -93,10 +95,11 @@ const char *pb_number_text(enum pb_type type, uint64_t n, char text[PB_NUMBER_TE
     }
     double x = pb_real_from_wire(type, n);
     if (isnan(x)) return "nan";
-    for (int digits = type == PB_FLOAT ? 6 : 15; digits <= 17; digits++) {
-        if (snprintf(text, PB_NUMBER_TEXT, "%.*g", digits, x) >= PB_NUMBER_TEXT) break;
-        if (pb_real_to_wire(type, strtod(text, NULL)) == pb_real_to_wire(type, x)) break;
-    }
+    if (isinf(x)) return x < 0 ? "-inf" : "inf";
+    real_text_c(x, type == PB_FLOAT ? REAL_FLOAT : REAL_DOUBLE, text);
+
+    /* Protobuf reads a float by way of a double. That rounds twice, which changes 7.038531e-26. */
+    if (type == PB_FLOAT && (float)strtod(text, NULL) != x) snprintf(text, PB_NUMBER_TEXT, "%.8g", x);
     return text;
 }
 

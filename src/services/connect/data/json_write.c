@@ -7,8 +7,8 @@
 #include "base/base64.h"
 #include "base/json/value.h"
 #include "data/formats/avro/json.h"
-#include "services/connect/data/calendar.h"
 #include "services/connect/data/decimal.h"
+#include "services/connect/data/time_text.h"
 
 struct json_writer {
     struct strbuf *out; /* lacks its NUL until the end */
@@ -53,8 +53,9 @@ static void put_integer(struct strbuf *out, int64_t integer) {
     }
 }
 
-/* Most reals were typed with a few decimals. A division of two exact numbers is rounded as a parser rounds,
- * so it shows whether those decimals give the real again. */
+/* A shortcut past base/real_text.h, with the same result. Most reals were typed with a few decimals. A
+ * division of two exact numbers is rounded as a parser rounds, so it shows whether those decimals give the
+ * real again. */
 static bool write_short_real(double real, bool is_float32, struct strbuf *out) {
     double size = fabs(real), most = is_float32 ? 1e7 : 1e15;
     if (!(size >= 1e-3 && size < 1e7)) return false;

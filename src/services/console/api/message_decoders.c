@@ -1,12 +1,12 @@
 #include "services/console/api/message_decoders.h"
 
-#include <float.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/bytes.h"
+#include "base/real_text.h"
 #include "kafka/wire/message.h"
 
 enum { DECODED_MAX = 4 << 20 };
@@ -110,14 +110,8 @@ static void print_float(struct strbuf *out, struct kbytes bytes) {
     if (isinf(number)) strbuf_adds(out, number < 0 ? "\"-Infinity\"" : "\"Infinity\"");
     if (!isfinite(number)) return;
 
-    /* With no more digits than it takes to get the same number back: 0.1, not 0.100000001. */
-    bool is_narrow = bytes.len == sizeof(float);
-    char text[32];
-    for (int digits = is_narrow ? FLT_DIG : DBL_DIG; digits <= DBL_DECIMAL_DIG; digits++) {
-        snprintf(text, sizeof text, "%.*g", digits, number);
-        if ((is_narrow ? (double)strtof(text, NULL) : strtod(text, NULL)) == number) break;
-    }
-    strbuf_adds(out, text);
+    char text[REAL_TEXT];
+    strbuf_adds(out, real_text_c(number, bytes.len == sizeof(float) ? REAL_FLOAT : REAL_DOUBLE, text));
 }
 
 /* A key begins with the record's type and a value with its version, in two bytes each. false: it is not such
