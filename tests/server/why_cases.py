@@ -560,6 +560,20 @@ def a_real_client_that_never_arrives():
                 kcat.kill()
 
 
+@case(needs=())
+def both_loopbacks_are_one_client():
+    with DeadPort() as dead, Broker("ottla", extra=FEW) as broker:
+        with open(broker.properties, encoding="utf-8") as f:
+            settings = f.read().replace(f"PLAINTEXT://{broker.bootstrap}", f"PLAINTEXT://localhost:{broker.port}")
+        with open(broker.properties, "w", encoding="utf-8") as f:
+            f.write(settings)
+
+        with start_astray(broker, dead), wire.Connection(f"::1:{broker.port}") as six, wire.Connection(broker.bootstrap) as four:
+            wait_for(lambda: ask_for_leaders(six, "t") and "::1" in absentees(broker), "a client that keeps asking", 40)
+            produce(four, "t", [b"x"])
+            equal(absentees(broker), {}, "after it has arrived from the other address")
+
+
 @case(needs=(), seconds=120)
 def other_brokers_are_asked():
     with Nodes("broker,controller", "broker", ottla_arrival_timeout_ms=300) as nodes:

@@ -22,6 +22,7 @@ static int parse(const char *s, size_t n, struct http_listener *l) {
     return 0;
 }
 
+/* Returns how many sockets it has put at `l`, or an error. */
 static int open_one(const char *s, size_t n, const char *key, bool secure, struct http_listener *l,
                     struct strbuf *error) {
     const char *why = NULL;
@@ -31,25 +32,36 @@ static int open_one(const char *s, size_t n, const char *key, bool secure, struc
                     secure ? " or HTTPS://host:port" : "");
         return OE_MALFORMED;
     }
-    l->fd = socket_listen(l->host, &l->port, BACKLOG, &why);
-    if (l->fd >= 0) return 0;
-    strbuf_addf(error, "cannot listen on %s:%d (%s): %s", l->host, l->port, key, why);
-    return OE_IO;
+
+    struct listen_sockets sockets;
+    if (listen_open(socket_listen, l->host, &l->port, BACKLOG, &sockets, &why)) {
+        strbuf_addf(error, "cannot listen on %s:%d (%s): %s", l->host, l->port, key, why);
+        return OE_IO;
+    }
+    for (int i = 0; i < sockets.n; i++) {
+        l[i] = l[0];
+        l[i].fd = sockets.fd[i];
+        l[i].is_twin = i > 0;
+    }
+    return sockets.n;
 }
 
 int http_listeners_open(const char *list, const char *key, bool secure,
                         struct http_listener v[HTTP_LISTENERS], struct strbuf *error) {
     static const char between[] = ", ";
-    int n = 0, err = 0;
+    int n = 0, listed = 0, err = 0;
     size_t len;
     for (const char *p = list + strspn(list, between); *p && !err; p += len, p += strspn(p, between)) {
         len = strcspn(p, between);
-        if (n == HTTP_LISTENERS) {
-            strbuf_addf(error, "%s: more than %d listeners", key, HTTP_LISTENERS);
+        if (listed++ == HTTP_LIST_MAX) {
+            strbuf_addf(error, "%s: more than %d listeners", key, HTTP_LIST_MAX);
             err = OE_LIMIT;
         } else {
-            err = open_one(p, len, key, secure, &v[n], error);
-            n += !err;
+            int opened = open_one(p, len, key, secure, &v[n], error);
+            if (opened < 0)
+                err = opened;
+            else
+                n += opened;
         }
     }
     if (err) http_listeners_close(v, n);

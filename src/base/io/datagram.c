@@ -51,9 +51,10 @@ static int bind_at(const char *host, int port, const char **why) {
     while (first->ai_family != AF_INET && first->ai_next) first = first->ai_next;
     if (first->ai_family != AF_INET) first = found;
 
-    int fd = bind_to(first->ai_addr, first->ai_addrlen);
-    if (fd < 0) *why = strerror(errno);
+    int fd = bind_to(first->ai_addr, first->ai_addrlen), cause = errno;
+    if (fd < 0) *why = strerror(cause);
     freeaddrinfo(found);
+    errno = cause; /* for listen_open */
     return fd;
 }
 

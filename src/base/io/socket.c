@@ -53,9 +53,10 @@ static int listen_at(const char *host, int port, int backlog, const char **why) 
     const struct addrinfo *first = found;
     while (first && first->ai_family != AF_INET) first = first->ai_next;
     if (!first) first = found;
-    int fd = listen_on(first->ai_addr, first->ai_addrlen, backlog);
-    if (fd < 0) *why = strerror(errno);
+    int fd = listen_on(first->ai_addr, first->ai_addrlen, backlog), cause = errno;
+    if (fd < 0) *why = strerror(cause);
     freeaddrinfo(found);
+    errno = cause; /* for listen_open */
     return fd;
 }
 

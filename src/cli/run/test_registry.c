@@ -42,7 +42,7 @@ static int spawn_web(struct test_registry *registry, const char *bootstrap) {
     /* With -b and a file, a developer's $OTTLA_BOOTSTRAP and $OTTLA_CONFIG cannot lead it to a real
      * cluster. */
     char listen[32];
-    snprintf(listen, sizeof listen, "HTTP://127.0.0.1:%d", registry->port);
+    snprintf(listen, sizeof listen, "HTTP://localhost:%d", registry->port);
     char *argv[] = {"ottla",         "web",       "--kept",   "-b",   (char *)bootstrap,
                     "--config-file", "/dev/fd/3", "--listen", listen, NULL};
 

@@ -7,9 +7,7 @@
  * them, too (SO_REUSEADDR), also after it was killed. */
 #include "cli/run/test_server.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -22,10 +20,13 @@
 #include <unistd.h>
 
 #include "api/delete_topics.h"
+#include "base/err.h"
 #include "base/io/ahead.h"
 #include "base/io/clock.h"
 #include "base/io/ephemeral_dir.h"
 #include "base/io/file.h"
+#include "base/io/listen.h"
+#include "base/io/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/random.h"
@@ -133,7 +134,7 @@ static int cluster_settings(const struct test *t, const struct member *m, char *
                  t->members[i].id, t->members[i].ports[PORT_CONTROLLER]);
     v[n++] = xasprintf("node.id=%d", m->id);
     v[n++] = xasprintf("controller.quorum.voters=%s", voters);
-    v[n++] = xasprintf("listeners=PLAINTEXT://%s,CONTROLLER://127.0.0.1:%d", m->address,
+    v[n++] = xasprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://127.0.0.1:%d", m->ports[PORT_BROKER],
                        m->ports[PORT_CONTROLLER]);
     v[n++] = xasprintf("default.replication.factor=%d", copies);
     v[n++] = xasprintf("offsets.topic.replication.factor=%d", copies);
@@ -148,11 +149,12 @@ static struct config *configure(const struct test *t, const struct member *m) {
     char **v = xcalloc((size_t)t->settings_n + OWN_SETTINGS, sizeof *v);
     int n = 0;
     v[n++] = xasprintf("log.dirs=%s/%d", t->folder, m->id);
-    v[n++] = xasprintf("ottla.http.listeners=HTTP://127.0.0.1:%d", m->ports[PORT_HTTP]);
+    v[n++] = xasprintf("ottla.http.listeners=HTTP://localhost:%d", m->ports[PORT_HTTP]);
     if (t->n > 1)
         n += cluster_settings(t, m, v + n);
     else
-        v[n++] = xasprintf("listeners=PLAINTEXT://%s", m->address);
+        v[n++] = xasprintf("listeners=PLAINTEXT://localhost:%d", m->ports[PORT_BROKER]);
+    if (!has_setting(t, "listeners")) v[n++] = xasprintf("advertised.listeners=PLAINTEXT://%s", m->address);
     int own = n;
     for (int i = 0; i < t->settings_n; i++) v[n++] = t->settings[i];
     struct config *c = input_config(NULL, (const char *const *)v, n);
@@ -163,14 +165,35 @@ static struct config *configure(const struct test *t, const struct member *m) {
 
 /* ---- places ---- */
 
-static int hold_port(int *port) {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t size = sizeof at;
-    int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+/* A listen_binder that does not listen. */
+static int bind_only(const char *host, int *port, int queue_size, const char **why) {
+    struct socket_peer at = {.port = *port};
+    struct sockaddr_storage address;
+    snprintf(at.host, sizeof at.host, "%s", host);
+    socklen_t size = socket_peer_pack(&at, &address);
+
+    int one = 1, fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) ||
-        bind(fd, (struct sockaddr *)&at, size) || getsockname(fd, (struct sockaddr *)&at, &size))
-        return cli_fail("there is no free port: %s", strerror(errno));
-    *port = ntohs(at.sin_port);
+        bind(fd, (struct sockaddr *)&address, size)) {
+        int cause = errno;
+        *why = strerror(cause);
+        if (fd >= 0) close(fd);
+        errno = cause;
+        return OE_IO;
+    }
+
+    socket_local(fd, &at);
+    *port = at.port;
+    return fd;
+}
+
+/* Chooses a port, and holds it until the process ends. */
+static int hold_port(int *port) {
+    struct listen_sockets held;
+    const char *why;
+    *port = 0;
+    if (listen_open(bind_only, "localhost", port, 0, &held, &why))
+        return cli_fail("there is no free port: %s", why);
     return 0;
 }
 

@@ -134,7 +134,7 @@ static int run(struct cli *c) {
 
     struct client_config *f;
     const char *listen = cli_get(c, "listen");
-    if (!listen && !cli_has(c, "kept")) listen = "HTTP://127.0.0.1:8080";
+    if (!listen && !cli_has(c, "kept")) listen = "HTTP://localhost:8080";
     int status = cli_check_jvm_options(false);
     if (!status) status = client_config_of(c, &f);
     if (status) return status;
@@ -164,7 +164,7 @@ static int run(struct cli *c) {
 
 static const struct cli_option options[] = {
     {0, "listen", "ADDRESSES",
-     "HTTP:// or HTTPS://HOST:PORT, or several separated by commas (default: HTTP://127.0.0.1:8080)"},
+     "HTTP:// or HTTPS://HOST:PORT, or several separated by commas (default: HTTP://localhost:8080)"},
     {0, "sql", "ADDRESSES",
      "also serve SQL to PostgreSQL's clients: PLAINTEXT:// or SSL://HOST:PORT, or several"},
     {0, "certificate", "FILE", "for HTTPS:// and SSL://: the certificate with its chain and key, as PEM",
@@ -178,7 +178,7 @@ static const struct cli_option options[] = {
     {0, "open-to-all", NULL, "serve other machines even though visitors do not log in"},
     {0}};
 static const struct cli_example examples[] = {
-    {"ottla web", "the console of the node on this machine, at http://127.0.0.1:8080/"},
+    {"ottla web", "the console of the node on this machine, at http://localhost:8080/"},
     {"ottla web -b kafka1:9092 --listen HTTP://127.0.0.1:8000",
      "for another cluster, which may run Apache Kafka"},
     {"ottla web --sql PLAINTEXT://127.0.0.1:5432", "also let psql and JDBC programs query the topics"},

@@ -29,7 +29,8 @@
 static const struct config_pair no_file_values[] = {
     {"process.roles", "broker,controller"},
     {"node.id", "1"},
-    {"listeners", "PLAINTEXT://127.0.0.1:9092"},
+    {"listeners", "PLAINTEXT://localhost:9092"},
+    {"advertised.listeners", "PLAINTEXT://127.0.0.1:9092"}, /* the address that every machine has */
     {"controller.listener.names", "CONTROLLER"},
     {"log.dirs", "./data"},
     {"offsets.topic.replication.factor", "1"},
@@ -135,7 +136,7 @@ static bool parse_override(struct arena *a, const char *text, struct config_pair
 }
 
 /* The file or its stand-in, then the overrides, in that order. What an override says in other words (log.dir,
- * broker.id) takes the place of the stand-in. */
+ * broker.id) takes the place of the stand-in, and its advertised address goes with its listener. */
 static int collect(struct config *c, const struct properties *file, const char *const *overrides, int32_t n,
                    struct config_layer *to, struct strbuf *error) {
     int32_t base = file ? file->n : NO_FILE_VALUES, count = 0;
@@ -150,6 +151,7 @@ static int collect(struct config *c, const struct properties *file, const char *
         struct config_pair p =
             file ? (struct config_pair){file->items[i].name, file->items[i].value} : no_file_values[i];
         bool replaced = !file && ((!strcmp(p.name, "log.dirs") && has(over, n, "log.dir")) ||
+                                  (!strcmp(p.name, "advertised.listeners") && has(over, n, "listeners")) ||
                                   (!strcmp(p.name, "node.id") && has(over, n, "broker.id")));
         if (!replaced) pairs[count++] = p;
     }

@@ -15,8 +15,8 @@ struct exporter {
     struct microhttpd library;
     struct http_listener listeners[HTTP_LISTENERS];
     int listeners_n;
-    struct lobby lobby;
-    struct mutex lock; /* of the text */
+    struct lobby lobbies[HTTP_LISTENERS]; /* one for each listener */
+    struct mutex lock;                    /* of the text */
     struct strbuf text;
 };
 
@@ -70,27 +70,32 @@ static void on_trouble(void *exporter, const char *format, va_list args) {
 
 /* ---- the agent's thread ---- */
 
+static bool start_daemon(struct exporter *e, struct http_listener *listener, struct lobby *lobby) {
+    listener->daemon = e->library.start_daemon(
+        MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG, 0, NULL, NULL, on_request, e,
+        MHD_OPTION_EXTERNAL_LOGGER, on_trouble, e, MHD_OPTION_LISTEN_SOCKET, listener->fd,
+        MHD_OPTION_CONNECTION_LIMIT, lobby_connection_limit(lobby), MHD_OPTION_NOTIFY_CONNECTION,
+        lobby_on_connection, lobby, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_SECONDS, MHD_OPTION_END);
+    if (!listener->daemon) return false;
+
+    listener->fd = -1; /* the server's now */
+    if (!listener->is_twin)
+        LOG_INFO("collect", "metrics on http://%s:%d/metrics", listener->host, listener->port);
+    return true;
+}
+
 static bool start_server(struct exporter *e, struct strbuf *error) {
-    struct http_listener *listener = e->listeners;
     const char *why = microhttpd_load(&e->library);
     if (why) {
         strbuf_addf(error, "--metrics: %s", why);
         return false;
     }
 
-    listener->daemon = e->library.start_daemon(
-        MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG, 0, NULL, NULL, on_request, e,
-        MHD_OPTION_EXTERNAL_LOGGER, on_trouble, e, MHD_OPTION_LISTEN_SOCKET, listener->fd,
-        MHD_OPTION_CONNECTION_LIMIT, lobby_connection_limit(&e->lobby), MHD_OPTION_NOTIFY_CONNECTION,
-        lobby_on_connection, &e->lobby, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_SECONDS,
-        MHD_OPTION_END);
-    if (!listener->daemon) {
+    for (int i = 0; i < e->listeners_n; i++) {
+        if (start_daemon(e, &e->listeners[i], &e->lobbies[i])) continue;
         strbuf_adds(error, "--metrics: the HTTP server cannot be started");
         return false;
     }
-
-    listener->fd = -1; /* the server's now */
-    LOG_INFO("collect", "metrics on http://%s:%d/metrics", listener->host, listener->port);
     return true;
 }
 
@@ -98,12 +103,12 @@ struct exporter *exporter_start(const char *address, struct strbuf *error) {
     struct exporter *e = xcalloc(1, sizeof *e);
     mutex_init(&e->lock);
     strbuf_init(&e->text, TEXT_MAX);
-    lobby_init(&e->lobby, &e->library, CONNECTIONS);
 
     char *list = xasprintf("HTTP://%s", address);
     int n = http_listeners_open(list, "--metrics", false, e->listeners, error);
     free(list);
     if (n > 0) e->listeners_n = n;
+    for (int i = 0; i < n; i++) lobby_init(&e->lobbies[i], &e->library, CONNECTIONS);
 
     if (n > 0 && start_server(e, error)) return e;
     exporter_stop(e);
@@ -120,9 +125,11 @@ void exporter_update(struct exporter *e, struct agent_status *status) {
 void exporter_stop(struct exporter *e) {
     if (!e) return;
 
-    if (e->listeners->daemon) e->library.stop_daemon(e->listeners->daemon);
+    for (int i = 0; i < e->listeners_n; i++) {
+        if (e->listeners[i].daemon) e->library.stop_daemon(e->listeners[i].daemon);
+        lobby_free(&e->lobbies[i]);
+    }
     http_listeners_close(e->listeners, e->listeners_n);
-    lobby_free(&e->lobby);
     mutex_destroy(&e->lock);
     strbuf_free(&e->text);
     free(e);

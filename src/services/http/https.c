@@ -6,6 +6,7 @@
 
 #include "base/container_of.h"
 #include "base/err.h"
+#include "base/http/listeners.h"
 #include "base/io/loop.h"
 #include "base/io/stream.h"
 #include "base/io/thread.h"
@@ -14,7 +15,6 @@
 #include "services/host/certificate.h"
 
 enum {
-    LISTENERS = 8,
     PIECE = 16 << 10,
     HANDSHAKE_MS = 10000,
     REST_MS = 60000,
@@ -56,7 +56,7 @@ struct https {
     struct loop *loop;
     struct thread thread;
     bool runs;
-    struct listening listeners[LISTENERS];
+    struct listening listeners[HTTP_LISTENERS];
     int n;
     struct tunnel *tunnels; /* the newest first */
     int tunnels_n;          /* without those that are evicted */

@@ -26,10 +26,11 @@ enum {
 
 struct web_server {
     struct exchanges all;
-    int listeners_n; /* of the next three */
+    int listeners_n; /* of the next two */
     struct http_listener listeners[HTTP_LISTENERS];
     struct exchange_listener contexts[HTTP_LISTENERS];
-    char addresses[HTTP_LISTENERS][ADDRESS];
+    int addresses_n;
+    char addresses[HTTP_LIST_MAX][ADDRESS];
     struct https *https; /* NULL: no listener of that kind */
     char machine[MACHINE_NAME], full_name[RESOLVE_NAME];
     char *extra_names; /* a copy of the option, with NULs between the names */
@@ -83,7 +84,7 @@ static int allow_host_names(struct web_server *server, const char *extra_names, 
 }
 
 const char *web_server_address(const struct web_server *server, int i) {
-    return i < server->listeners_n ? server->addresses[i] : NULL;
+    return i < server->addresses_n ? server->addresses[i] : NULL;
 }
 
 /* Best is a listener that other machines can reach, and among those HTTPS. On loopback HTTP is better. */
@@ -113,7 +114,8 @@ static int bind_listeners(struct web_server *server, const char *list, struct st
     }
 
     server->listeners_n = n;
-    for (int i = 0; i < n; i++) format_address(&server->listeners[i], server->addresses[i]);
+    for (const struct http_listener *l = server->listeners; l < server->listeners + n; l++)
+        if (!l->is_twin) format_address(l, server->addresses[server->addresses_n++]);
     return 0;
 }
 
@@ -121,10 +123,13 @@ static int bind_listeners(struct web_server *server, const char *list, struct st
 static int require_loopback(const struct web_server *server, struct strbuf *error) {
     for (int i = 0; i < server->listeners_n; i++) {
         if (connect_is_loopback(server->listeners[i].host)) continue;
+
+        char address[ADDRESS];
+        format_address(&server->listeners[i], address);
         strbuf_addf(error,
                     "visitors do not log in, so anyone who can reach %s could change the cluster; listen on "
                     "127.0.0.1, or pass --open-to-all",
-                    server->addresses[i]);
+                    address);
         return OE_INVALID;
     }
     return 0;

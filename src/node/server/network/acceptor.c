@@ -67,19 +67,27 @@ bool acceptor_yields(const struct acceptor *a, struct connection_limits *limits)
     return a->limits == limits && !is_protected(a);
 }
 
-/* ---- looking at the socket, and away ---- */
+/* ---- looking at the sockets, and away ---- */
 
-static void watch_socket_later(struct acceptor *l) {
+static void watch_sockets_later(struct acceptor *l) {
     loop_timer_set(home(l->all), &l->retry, now_of(l->all) + RETRY_MS);
 }
 
-static void watch_socket(struct acceptor *l) {
-    if (loop_add(home(l->all), &l->io, LOOP_READ)) watch_socket_later(l);
+/* Watches all of them, or none. */
+static void watch_sockets(struct acceptor *l) {
+    int watched = 0;
+    while (watched < l->sockets_n && !loop_add(home(l->all), &l->sockets[watched].io, LOOP_READ)) watched++;
+    if (watched == l->sockets_n) return;
+
+    while (watched) loop_remove(home(l->all), &l->sockets[--watched].io);
+    watch_sockets_later(l);
 }
 
-static void look_away(struct acceptor *l) { loop_remove(home(l->all), &l->io); }
+static void look_away(struct acceptor *l) {
+    for (int i = 0; i < l->sockets_n; i++) loop_remove(home(l->all), &l->sockets[i].io);
+}
 
-static void on_retry(struct timer *t) { watch_socket(container_of(t, struct acceptor, retry)); }
+static void on_retry(struct timer *t) { watch_sockets(container_of(t, struct acceptor, retry)); }
 
 /* ---- room ---- */
 
@@ -109,7 +117,7 @@ static void on_wake(struct mail *m) {
             continue;
         }
         end_waiting(p);
-        watch_socket(l);
+        watch_sockets(l);
     }
 }
 
@@ -247,7 +255,7 @@ static void on_slow(struct timer *t) {
     struct acceptor *l = container_of(t, struct acceptor, slow);
     int fd = l->slow_fd;
     l->slow_fd = -1;
-    watch_socket(l);
+    watch_sockets(l);
     admit(l, fd, &l->slow_peer);
 }
 
@@ -263,9 +271,9 @@ static void slow_down(struct acceptor *l, int fd, const struct socket_peer *peer
 /* ---- accepting ---- */
 
 /* The last descriptors are not for connections. Files of segments are closed first: they can be reopened. */
-static int accept_next(struct acceptor *a, struct socket_peer *peer) {
-    int fd = socket_accept(a->io.fd, peer);
-    if (fd == OE_DESCRIPTORS && fs_close_some(fs_real())) fd = socket_accept(a->io.fd, peer);
+static int accept_next(int listener, struct socket_peer *peer) {
+    int fd = socket_accept(listener, peer);
+    if (fd == OE_DESCRIPTORS && fs_close_some(fs_real())) fd = socket_accept(listener, peer);
     if (fd < 0 || !descriptor_is_reserved(fd, FOR_CONNECTION)) return fd;
     if (fs_close_some(fs_real())) return descriptor_lower(fd);
     socket_close(fd);
@@ -273,16 +281,16 @@ static int accept_next(struct acceptor *a, struct socket_peer *peer) {
 }
 
 static void on_accept(struct loop_fd *f, uint32_t events) {
-    struct acceptor *l = container_of(f, struct acceptor, io);
+    struct acceptor *l = container_of(f, struct acceptor_socket, io)->acceptor;
     for (int i = 0; i < ACCEPTED_AT_ONCE && room(l); i++) {
         struct socket_peer peer;
-        int fd = accept_next(l, &peer);
+        int fd = accept_next(f->fd, &peer);
         if (fd == OE_AGAIN) return;
         if (fd == OE_LIMIT ||
             fd == OE_DESCRIPTORS) { /* stays ready until something closes: ignore it for a moment */
             LOG_LIMITED(LOG_ERROR, "server", "%s: connections wait", oerr_text(fd));
             look_away(l);
-            watch_socket_later(l);
+            watch_sockets_later(l);
             return;
         }
         if (fd < 0) continue;
@@ -299,16 +307,16 @@ static void on_accept(struct loop_fd *f, uint32_t events) {
 
 static void on_begin(struct mail *m) {
     struct acceptor *l = container_of(m, struct acceptor, begin);
-    if (l->io.fd < 0 || l->accepting) return;
+    if (!l->sockets_n || l->accepting) return;
     l->accepting = true;
-    watch_socket(l);
+    watch_sockets(l);
 }
 
 void acceptor_begin(struct acceptor *l) { loop_post(home(l->all), &l->begin); }
 
 void acceptor_close(struct acceptor *l) {
     struct acceptors *a = l->all;
-    if (l->io.fd < 0) return;
+    if (!l->sockets_n) return;
     bool looks = l->accepting && !l->waiting && !heap_has(&l->retry.node) && l->slow_fd < 0;
     loop_timer_cancel(home(a), &l->retry);
     loop_timer_cancel(home(a), &l->slow);
@@ -320,8 +328,7 @@ void acceptor_close(struct acceptor *l) {
         while (*p != l) p = &(*p)->next_waiting;
         end_waiting(p);
     }
-    socket_close(l->io.fd);
-    l->io.fd = -1;
+    while (l->sockets_n) socket_close(l->sockets[--l->sockets_n].io.fd);
 }
 
 struct farewell {
@@ -360,18 +367,20 @@ struct acceptor *acceptor_open(struct acceptors *a, const struct listener *l, co
     struct tls_listener *tls = NULL;
     struct sasl_listener *sasl = NULL;
     const char *why;
-    int fd = -1;
+    struct listen_sockets sockets = {0};
     if (!tls_listener_open(config, l, &tls, error) && !sasl_listener_open(config, l, &sasl, error)) {
-        fd = socket_listen(l->host, port, a->backlog, &why);
-        if (fd < 0) strbuf_addf(error, "cannot listen on %s:%d: %s", l->host, l->port, why);
+        if (listen_open(socket_listen, l->host, port, a->backlog, &sockets, &why))
+            strbuf_addf(error, "cannot listen on %s:%d: %s", l->host, l->port, why);
     }
-    if (fd < 0) {
+    if (!sockets.n) {
         tls_listener_free(tls);
         sasl_listener_free(sasl);
         return NULL;
     }
     struct acceptor *n = xcalloc(1, sizeof *n);
-    n->io = (struct loop_fd){.on_events = on_accept, .fd = fd};
+    n->sockets_n = sockets.n;
+    for (int i = 0; i < sockets.n; i++)
+        n->sockets[i] = (struct acceptor_socket){{on_accept, sockets.fd[i]}, n};
     n->begin.deliver = on_begin;
     n->end.deliver = on_end;
     n->retry.on_due = on_retry;

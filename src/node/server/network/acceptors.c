@@ -184,7 +184,7 @@ void acceptors_close(struct acceptors *a) {
 void acceptors_destroy(struct acceptors *a) {
     for (struct acceptor *l = a->first, *next; l; l = next) {
         next = l->next;
-        if (l->io.fd >= 0) socket_close(l->io.fd);
+        for (int i = 0; i < l->sockets_n; i++) socket_close(l->sockets[i].io.fd);
         acceptor_unref(l);
     }
     for (int i = 0; i < KINDS; i++) connection_limits_free(&a->limits[i]);

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#include "base/io/listen.h"
 #include "base/io/loop.h"
 #include "base/io/socket.h"
 #include "base/io/thread.h"
@@ -20,8 +21,14 @@ struct connection_source;
 struct evictor;
 struct refused;
 
-struct acceptor {
+struct acceptor_socket {
     struct loop_fd io;
+    struct acceptor *acceptor;
+};
+
+struct acceptor {
+    struct acceptor_socket sockets[LISTEN_SOCKETS]; /* they share all limits, and are watched together */
+    int sockets_n;                                  /* 0: closed */
     struct acceptors *all;
     struct acceptor *next;
     struct timer retry;
@@ -73,7 +80,7 @@ struct acceptor *acceptor_open(struct acceptors *a, const struct listener *l, co
 void acceptor_begin(struct acceptor *l);
 /* Any thread, when it is in no list any more: closes its socket and its connections, and gives it back. */
 void acceptor_end(struct acceptor *l);
-/* The accepting loop, or when it has ended: closes the listening socket. */
+/* The accepting loop, or when it has ended: closes the listening sockets. */
 void acceptor_close(struct acceptor *l);
 /* Any thread: there may be room. */
 void acceptors_look_for_room(struct acceptors *a);

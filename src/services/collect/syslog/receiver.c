@@ -10,6 +10,7 @@
 #include "base/io/clock.h"
 #include "base/io/datagram.h"
 #include "base/io/descriptors.h"
+#include "base/io/listen.h"
 #include "base/io/loop.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -37,18 +38,25 @@ struct connection {
     int32_t unfinished_len;
 };
 
+/* A socket that listens for connections or receives datagrams. */
+struct listener {
+    struct loop_fd socket;
+    struct syslog_receiver *receiver;
+    struct timer accept_timer; /* TCP */
+};
+
 struct syslog_receiver {
     struct syslog_queue *queue;
     struct thread thread;
     struct loop *loop;
-    struct loop_fd socket;
+    struct listener listeners[LISTEN_SOCKETS];
+    int listeners_n;
     bool is_tcp;
 
     /* TCP */
     VEC(struct connection *) connections;
     int connections_max;
     char *stream; /* a connection's unfinished message, and one read */
-    struct timer accept_timer;
     atomic_bool is_crowded;
 
     /* UDP */
@@ -59,11 +67,12 @@ struct syslog_receiver {
 /* ---- UDP ---- */
 
 /* Returns whether there may be more. */
-static bool receive_datagrams(struct syslog_receiver *receiver) {
+static bool receive_datagrams(struct listener *listener) {
+    struct syslog_receiver *receiver = listener->receiver;
     const struct datagrams *datagrams = receiver->datagrams;
     if (!syslog_queue_wait_for_room(receiver->queue)) return false;
 
-    int n = datagram_receive(receiver->socket.fd, receiver->datagrams);
+    int n = datagram_receive(listener->socket.fd, receiver->datagrams);
     struct syslog_arrival arrival = {.at_ms = clock_wall_ms()};
 
     for (int i = 0; i < n; i++) {
@@ -75,7 +84,7 @@ static bool receive_datagrams(struct syslog_receiver *receiver) {
 }
 
 static void on_datagrams(struct loop_fd *socket, uint32_t events) {
-    receive_datagrams(container_of(socket, struct syslog_receiver, socket));
+    receive_datagrams(container_of(socket, struct listener, socket));
 }
 
 /* ---- TCP ---- */
@@ -128,11 +137,12 @@ static void on_connection_events(struct loop_fd *socket, uint32_t events) {
 
 /* 0, also if only this connection has failed; OE_AGAIN: none is waiting; otherwise there is no room for
  * it. */
-static int accept_connection(struct syslog_receiver *receiver) {
+static int accept_connection(struct listener *listener) {
+    struct syslog_receiver *receiver = listener->receiver;
     struct socket_peer peer;
     if (receiver->connections.n >= receiver->connections_max) return OE_LIMIT;
 
-    int fd = socket_accept(receiver->socket.fd, &peer);
+    int fd = socket_accept(listener->socket.fd, &peer);
     if (fd < 0) return fd == OE_CLOSED ? 0 : fd;
 
     struct connection *connection = xmalloc(sizeof *connection);
@@ -149,9 +159,10 @@ static int accept_connection(struct syslog_receiver *receiver) {
 }
 
 static void on_listener_events(struct loop_fd *socket, uint32_t events) {
-    struct syslog_receiver *receiver = container_of(socket, struct syslog_receiver, socket);
+    struct listener *listener = container_of(socket, struct listener, socket);
+    struct syslog_receiver *receiver = listener->receiver;
 
-    int err = accept_connection(receiver);
+    int err = accept_connection(listener);
     bool is_crowded = err && err != OE_AGAIN,
          was_crowded = atomic_exchange(&receiver->is_crowded, is_crowded);
     if (!is_crowded) return;
@@ -161,12 +172,12 @@ static void on_listener_events(struct loop_fd *socket, uint32_t events) {
                     receiver->connections.n);
 
     loop_change(receiver->loop, socket, 0);
-    loop_timer_set(receiver->loop, &receiver->accept_timer, loop_now(receiver->loop) + ACCEPT_PAUSE_MS);
+    loop_timer_set(receiver->loop, &listener->accept_timer, loop_now(receiver->loop) + ACCEPT_PAUSE_MS);
 }
 
 static void on_accept_timer(struct timer *timer) {
-    struct syslog_receiver *receiver = container_of(timer, struct syslog_receiver, accept_timer);
-    loop_change(receiver->loop, &receiver->socket, LOOP_READ);
+    struct listener *listener = container_of(timer, struct listener, accept_timer);
+    loop_change(listener->receiver->loop, &listener->socket, LOOP_READ);
 }
 
 static void drain_open_connections(struct syslog_receiver *receiver) {
@@ -178,9 +189,10 @@ static void drain_open_connections(struct syslog_receiver *receiver) {
 }
 
 /* A sender counts as delivered what the kernel has acknowledged, also on a connection in the backlog. */
-static void drain_connections(struct syslog_receiver *receiver) {
+static void drain_connections(struct listener *listener) {
+    struct syslog_receiver *receiver = listener->receiver;
     drain_open_connections(receiver);
-    for (int i = 0; i <= BACKLOG && !accept_connection(receiver); i++) drain_open_connections(receiver);
+    for (int i = 0; i <= BACKLOG && !accept_connection(listener); i++) drain_open_connections(receiver);
 }
 
 /* ---- the thread ---- */
@@ -189,10 +201,13 @@ static void *run_receiver(void *context) {
     struct syslog_receiver *receiver = context;
 
     loop_run(receiver->loop);
-    if (receiver->is_tcp)
-        drain_connections(receiver);
-    else
-        for (int i = 0; i < LAST_UDP_READS && receive_datagrams(receiver);) i++;
+    for (int i = 0; i < receiver->listeners_n; i++) {
+        struct listener *listener = &receiver->listeners[i];
+        if (receiver->is_tcp)
+            drain_connections(listener);
+        else
+            for (int reads = 0; reads < LAST_UDP_READS && receive_datagrams(listener);) reads++;
+    }
 
     syslog_queue_end(receiver->queue);
     return NULL;
@@ -200,7 +215,7 @@ static void *run_receiver(void *context) {
 
 static void free_receiver(struct syslog_receiver *receiver) {
     loop_destroy(receiver->loop);
-    socket_close(receiver->socket.fd);
+    for (int i = 0; i < receiver->listeners_n; i++) socket_close(receiver->listeners[i].socket.fd);
     vec_free(&receiver->connections);
     free(receiver->stream);
     free(receiver->datagrams);
@@ -209,28 +224,35 @@ static void free_receiver(struct syslog_receiver *receiver) {
 
 struct syslog_receiver *syslog_receiver_start(bool is_tcp, const char *host, int *port,
                                               struct syslog_queue *queue, const char **why) {
-    int fd =
-        is_tcp ? socket_listen(host, port, BACKLOG, why) : datagram_listen(host, port, UDP_BUFFER_BYTES, why);
-    if (fd < 0) return NULL;
+    struct listen_sockets sockets;
+    int err = is_tcp ? listen_open(socket_listen, host, port, BACKLOG, &sockets, why)
+                     : listen_open(datagram_listen, host, port, UDP_BUFFER_BYTES, &sockets, why);
+    if (err) return NULL;
 
     struct syslog_receiver *receiver = xcalloc(1, sizeof *receiver);
     receiver->queue = queue;
     receiver->loop = loop_create();
-    receiver->socket = (struct loop_fd){is_tcp ? on_listener_events : on_datagrams, fd};
     receiver->is_tcp = is_tcp;
+
+    receiver->listeners_n = sockets.n;
+    for (int i = 0; i < sockets.n; i++) {
+        struct listener *listener = &receiver->listeners[i];
+        listener->socket = (struct loop_fd){is_tcp ? on_listener_events : on_datagrams, sockets.fd[i]};
+        listener->receiver = receiver;
+        listener->accept_timer.on_due = on_accept_timer;
+        if (!err) err = loop_add(receiver->loop, &listener->socket, LOOP_READ);
+    }
 
     if (is_tcp) {
         /* Files may take half of the descriptors. */
         int share = descriptors_limit() / 4;
         receiver->connections_max = share < CONNECTIONS_MAX ? share : CONNECTIONS_MAX;
         receiver->stream = xmalloc(SYSLOG_FRAME_MAX + READ_BYTES);
-        receiver->accept_timer.on_due = on_accept_timer;
     } else {
         receiver->datagrams = xmalloc(sizeof *receiver->datagrams);
     }
 
-    if (loop_add(receiver->loop, &receiver->socket, LOOP_READ) ||
-        thread_start(&receiver->thread, "syslog", 0, run_receiver, receiver)) {
+    if (err || thread_start(&receiver->thread, "syslog", 0, run_receiver, receiver)) {
         *why = "The system has no room for another thread";
         free_receiver(receiver);
         return NULL;
@@ -248,9 +270,12 @@ void syslog_receiver_destroy(struct syslog_receiver *receiver) {
 }
 
 int64_t syslog_receiver_count_dropped(struct syslog_receiver *receiver) {
-    if (!receiver->is_tcp)
-        receiver->dropped +=
-            (uint32_t)(datagram_count_dropped(receiver->socket.fd) - (uint32_t)receiver->dropped);
+    if (receiver->is_tcp) return 0;
+
+    uint32_t counted = 0; /* it wraps around */
+    for (int i = 0; i < receiver->listeners_n; i++)
+        counted += datagram_count_dropped(receiver->listeners[i].socket.fd);
+    receiver->dropped += (uint32_t)(counted - (uint32_t)receiver->dropped);
     return receiver->dropped;
 }
 

@@ -7,7 +7,7 @@
 
 struct syslog_receiver;
 
-/* The host and the port are as for socket_listen. The queue outlives the receiver. NULL: see `why`, a static
+/* The host and the port are as for listen_open. The queue outlives the receiver. NULL: see `why`, a static
  * text. */
 struct syslog_receiver *syslog_receiver_start(bool is_tcp, const char *host, int *port,
                                               struct syslog_queue *queue, const char **why);

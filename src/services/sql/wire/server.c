@@ -6,6 +6,7 @@
 #include "base/container_of.h"
 #include "base/host_port.h"
 #include "base/io/connect.h"
+#include "base/io/listen.h"
 #include "base/io/machine.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -34,7 +35,6 @@ struct listener_socket {
     char host[HOST_MAX];
     int port;
     bool is_secure;
-    char address[HOST_MAX + 64];
     struct loop_fd event;
     struct timer retry; /* while it is set, the loop does not watch the socket */
 };
@@ -55,8 +55,10 @@ struct sql_server {
     struct sql_authority authority;
     atomic_int checks;                   /* the authority's */
     struct web_certificate *certificate; /* NULL: no listener needs one */
-    struct listener_socket listeners[LISTENERS_MAX];
+    struct listener_socket listeners[LISTENERS_MAX * LISTEN_SOCKETS];
     int listeners_n;
+    char addresses[LISTENERS_MAX][HOST_MAX + 64];
+    int addresses_n;
 
     struct loop *loop;
     struct thread thread;
@@ -270,24 +272,27 @@ static int prepare_listener(struct sql_server *server, const struct listener_soc
 
 static void bind_listener(struct sql_server *server, const struct listener_socket *wanted) {
     const char *why;
-    int port = wanted->port, fd = socket_listen(wanted->host, &port, BACKLOG, &why);
-    if (fd < 0) {
+    struct listen_sockets sockets;
+    int port = wanted->port;
+    if (listen_open(socket_listen, wanted->host, &port, BACKLOG, &sockets, &why)) {
         LOG_ERROR("sql", "cannot listen on %s:%d (" CONFIG_SQL_LISTENERS "): %s; going on without it",
                   wanted->host, wanted->port, why);
         return;
     }
 
-    struct listener_socket *listener = &server->listeners[server->listeners_n++];
-    *listener = (struct listener_socket){.server = server,
-                                         .is_secure = wanted->is_secure,
-                                         .event = {on_accept, fd},
-                                         .retry.on_due = watch_listener};
+    for (int i = 0; i < sockets.n; i++)
+        server->listeners[server->listeners_n++] =
+            (struct listener_socket){.server = server,
+                                     .is_secure = wanted->is_secure,
+                                     .event = {on_accept, sockets.fd[i]},
+                                     .retry.on_due = watch_listener};
 
     bool is_everywhere = !*wanted->host || !strcmp(wanted->host, "0.0.0.0") || !strcmp(wanted->host, "::");
     const char *host = is_everywhere ? "localhost" : wanted->host;
     bool is_six = strchr(host, ':');
-    snprintf(listener->address, sizeof listener->address, "postgresql://%s%s%s:%d/ottla%s", is_six ? "[" : "",
-             host, is_six ? "]" : "", port, wanted->is_secure ? "?sslmode=require" : "");
+    snprintf(server->addresses[server->addresses_n++], sizeof *server->addresses,
+             "postgresql://%s%s%s:%d/ottla%s", is_six ? "[" : "", host, is_six ? "]" : "", port,
+             wanted->is_secure ? "?sslmode=require" : "");
 }
 
 static int open_listeners(struct sql_server *server, struct strbuf *error) {
@@ -302,7 +307,7 @@ static int open_listeners(struct sql_server *server, struct strbuf *error) {
 }
 
 const char *sql_server_address(const struct sql_server *server, int i) {
-    return i < server->listeners_n ? server->listeners[i].address : NULL;
+    return i < server->addresses_n ? server->addresses[i] : NULL;
 }
 
 /* ---- opening and closing ---- */

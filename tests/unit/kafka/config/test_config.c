@@ -356,7 +356,7 @@ static void without_a_file(void **state) {
     assert_null(node->metadata_log_dir);
     const struct listeners *l = config_listeners(c);
     assert_int_equal(l->n, 1);
-    assert_string_equal(l->items[0].host, "127.0.0.1");
+    assert_string_equal(l->items[0].host, "localhost");
     assert_int_equal(l->items[0].port, 9092);
     assert_string_equal(l->items[0].advertised_host, "127.0.0.1");
     assert_true(l->items[0].inter_broker && l->items[0].advertised && !l->items[0].controller);
