@@ -53,6 +53,11 @@ fi
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl --no-reload disable --now ottla ottla-collect; fi
 
+%postun
+if [ "$1" = 0 ] && [ -n "$(ls -A /var/lib/ottla 2> /dev/null)" ]; then
+    echo "ottla: the node's topics and other data are kept in /var/lib/ottla. To delete them for good: rm -rf /var/lib/ottla"
+fi
+
 %files
 %config(noreplace) /etc/ottla/server.properties
 %config(noreplace) /etc/ottla/collect.properties

@@ -149,7 +149,7 @@ def debian() -> Iterator[System]:
 
 @case(seconds=400, needs=())
 def life() -> None:
-    """Installed, used, changed, upgraded, removed, installed again, purged."""
+    """Installed, used, changed, upgraded, removed, installed again, purged, installed again."""
     with tempfile.TemporaryDirectory() as folder, debian() as machine:
         one = build(folder, VERSION="1.0")
         two = build(folder, VERSION="1.1")
@@ -181,8 +181,12 @@ def life() -> None:
         machine.install(two[0])
         with machine.node():
             equal(topics(), ["orders"], "topics after it was installed again")
-        machine.do("apt-get", "-y", "purge", "ottla")
-        check(not os.path.exists(machine.path("/etc/ottla")) and not os.path.exists(machine.path(DATA)), "a purge leaves something")
+        said = machine.do("apt-get", "-y", "purge", "ottla")
+        check(not os.path.exists(machine.path("/etc/ottla")), "a purge leaves settings")
+        check(f"rm -rf {DATA}" in said, f"a purge does not say how to delete the data: {said}")
+        check("continues with the data" in machine.install(two[0]), "nothing is said of the old data")
+        with machine.node():
+            equal(topics(), ["orders"], "topics after a purge")
 
 
 @case(seconds=500, needs=())

@@ -40,7 +40,8 @@ def life() -> None:
             check("num.partitions=7" in f.read(), "the upgrade has lost what the administrator changed")
         with machine.node():
             equal(run([os.environ["OTTLA"], "topic", "list", "-b", "127.0.0.1:9092"]).split(), ["orders"], "topics after the upgrade")
-        run([*rpm, "-e", "ottla", "ottla-kafka-names"])
+        said = run([*rpm, "-e", "ottla", "ottla-kafka-names"])
+        check(f"rm -rf {DATA}" in said, f"a removal does not say how to delete the data: {said}")
         check(not glob.glob(machine.path("/usr/bin/*kafka*")) and not os.path.exists(machine.path("/usr/bin/ottla")), "programs stay")
         check(os.path.exists(machine.path(CONFIG) + ".rpmsave") and os.listdir(machine.path(DATA)), "settings and data are gone")
 
