@@ -39,7 +39,7 @@ services:
   ottla-1:
     <<: *node
     hostname: ottla-1
-    ports: ["127.0.0.1:19092:9094"]
+    ports: ["127.0.0.1:19092:9094", "[::1]:19092:9094"]
     volumes: ["data-1:/var/lib/kafka/data"]
     environment:
       <<: *settings
@@ -49,7 +49,7 @@ services:
   ottla-2:
     <<: *node
     hostname: ottla-2
-    ports: ["127.0.0.1:29092:9094"]
+    ports: ["127.0.0.1:29092:9094", "[::1]:29092:9094"]
     volumes: ["data-2:/var/lib/kafka/data"]
     environment:
       <<: *settings
@@ -59,7 +59,7 @@ services:
   ottla-3:
     <<: *node
     hostname: ottla-3
-    ports: ["127.0.0.1:39092:9094"]
+    ports: ["127.0.0.1:39092:9094", "[::1]:39092:9094"]
     volumes: ["data-3:/var/lib/kafka/data"]
     environment:
       <<: *settings
@@ -70,7 +70,7 @@ services:
     <<: *image
     hostname: console
     command: ottla web -b ottla-1:9092,ottla-2:9092,ottla-3:9092 --listen HTTP://0.0.0.0:8080 --name console --open-to-all
-    ports: ["127.0.0.1:8080:8080"]
+    ports: ["127.0.0.1:8080:8080", "[::1]:8080:8080"]
     healthcheck:
       test: [CMD, wget, -Y, "off", -q, -O, /dev/null, "http://127.0.0.1:8080/"]
       interval: 2s

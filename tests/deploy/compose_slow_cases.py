@@ -1,8 +1,10 @@
 """The services of the compose file, as Docker Compose reads them, and the image's defaults. The case's own network is the host."""
 import json
 import os
+import shutil
 import subprocess
 import urllib.request
+from pathlib import Path
 
 import programs
 from engine import PATIENCE, Container, Engine, running_engine
@@ -11,6 +13,7 @@ from lib.case import ROOT, case, check, equal, main, run, wait_for
 from programs import Json
 
 FROM_HOST = "localhost:19092,localhost:29092,localhost:39092"
+DATA = "/var/lib/kafka/data"
 
 
 class Service(Container):
@@ -21,7 +24,8 @@ class Service(Container):
         self.start(*(spec["command"] or ["/etc/kafka/docker/run"]))
 
         self.health_check = spec["healthcheck"]["test"][1:]
-        (port,) = spec["ports"]
+        equal([port["host_ip"] for port in spec["ports"]], ["127.0.0.1", "::1"], f"the addresses at which {name} is published")
+        port = spec["ports"][0]
         forward = ["busybox", "nc", self.host.address, str(port["target"])]
         self.proxy = bound.popen(["busybox", "nc", "-ll", "-p", port["published"], "-e", *forward])
 
@@ -81,7 +85,6 @@ def defaults_of_the_image() -> None:
         volume = "/var/lib/kafka/data"
         for variables, old in (({}, "/tmp/kraft-combined-logs"), ({"KAFKA_NODE_ID": "2"}, "/tmp/kafka-logs")):
             equal(setting("log.dirs", volume, **variables), f"{volume}/kafka-logs", "by default")
-            equal(setting("log.dirs", **variables), old, "with a volume that cannot be written")
             equal(setting("log.dirs", volume, "/tmp", **variables), old, "with a mount at /tmp")
             os.mkdir(f"{engine.root}{old}")
             equal(setting("log.dirs", volume, old, **variables), old, "with a mount at the old path")
@@ -91,7 +94,7 @@ def defaults_of_the_image() -> None:
         for closed in ({"KAFKA_LISTENERS": "SASL_SSL://:9092"}, {"KAFKA_LISTENERS": "PLAINTEXT://localhost:9092"},
                        {"KAFKA_LISTENERS": "SSL://:9092,CONTROLLER://:9093"}, {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:SSL"},
                        {"KAFKA_AUTHORIZER_CLASS_NAME": "any"}):  # fmt: skip
-            equal(setting("ottla.http.listeners", **closed), "HTTP://127.0.0.1:9644", f"with {closed}")
+            equal(setting("ottla.http.listeners", **closed), "HTTP://localhost:9644", f"with {closed}")
 
 
 @case(seconds=120, needs=())
@@ -107,12 +110,60 @@ def data_reaches_the_volume_or_the_log_says_why() -> None:
         (config / "server.properties").write_text(node.exec("cat", "/etc/kafka/docker/server.properties"))
         check(in_volume in run(command), "a copy of the default file misses the volume")
 
-        os.chown(volume, 0, 0)  # as Docker creates the folder of a bind mount
-        volume.chmod(0o755)
-        check("cannot write to the volume" in run(command), "no warning of a volume that belongs to root")
         (volume / "kafka-logs").mkdir()
         (config / "server.properties").write_text("node.id=1\n")
         check("has no log.dirs" in run(command), "no warning of data that is left behind")
+
+
+@case(seconds=200, needs=())
+def any_user_and_a_read_only_root() -> None:
+    """Only the volume can be written, and it has the mode that an engine copies from the image."""
+    with running_engine() as engine:
+        peers = {"OTTLA_PEERS": "node", "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_NODE_ID": "1",
+                 "KAFKA_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+                 "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "node:9093"}  # fmt: skip
+        for variables in ({}, peers):
+            volume, memory = engine.volume(), engine.volume()
+            shutil.copymode(f"{engine.root}{DATA}", volume)
+            memory.chmod(0o1777)
+            node = Container(engine, "node", variables, {DATA: volume, "/dev/shm": memory}, ("node",))
+            node.user = 1234
+            node.start("/etc/kafka/docker/run")
+            wait_until_healthy(node)
+            equal((volume / "kafka-logs/meta.properties").stat().st_uid, 1234, "the owner of the data")
+            check("warning: the data" not in node.log.read_text(), "a warning although the data is in the volume")
+            equal(node.stop(), 0, "the exit status")
+            node.remove()
+
+
+def wait_until_healthy(node: Container) -> None:
+    def is_healthy() -> bool:
+        node.check_running()
+        return subprocess.run(node.command("/etc/kafka/docker/health"), check=False, timeout=PATIENCE).returncode == 0
+
+    wait_for(is_healthy, "a healthy node", PATIENCE, pause=0.3)
+
+
+@case(seconds=120, needs=())
+def unsafe_places_are_explained() -> None:
+    with running_engine() as engine:
+
+        def refusal(mounts: dict[str, Path], **variables: str) -> str:
+            return Container(engine, "node", variables, mounts).exec("sh", "-c", "/etc/kafka/docker/run 2>&1", status=1)
+
+        of_root = engine.volume()
+        os.chown(of_root, 0, 0)  # as Docker creates the folder of a bind mount
+        of_root.chmod(0o755)
+        check("chown -R 1000:1000" in refusal({DATA: of_root}), "no advice for a volume that belongs to root")
+        check("/srv/data is on a read-only file system" in refusal({}, KAFKA_LOG_DIRS="/srv/data"), "no advice for a read-only folder")
+        (of_root / "server.properties").write_text("num.partitions=2\n")
+        check("/mnt/shared/config" in refusal({"/opt/kafka/config": of_root}), "settings at the wrong place are ignored")
+
+        script = "/etc/kafka/docker/settings > /dev/shm/settings && /etc/kafka/docker/check-data /dev/shm/settings 2>&1"
+        command = Container(engine, "node", {"KAFKA_LOG_DIRS": "/home/appuser/my data,/dev/shm/data"}, {}).command("sh", "-c", script)
+        command[command.index("--ro-bind")] = "--bind"
+        said = run(command)
+        check("/my data is not in a volume" in said and "/dev/shm/data is in memory" in said, f"warnings of data that is lost: {said}")
 
 
 if __name__ == "__main__":

@@ -70,6 +70,7 @@ class Container:
         self.host = net.Host(engine.network, str(number), number)
         self.log = engine.folder / f"{number:03}-{hostname}.log"
         self.process: subprocess.Popen[bytes] | None = None
+        self.user = USER
         engine.containers.append(self)
         engine.publish_names()
 
@@ -81,7 +82,7 @@ class Container:
             options += ["--bind", str(folder), path]
         for name, value in ({"PATH": "/usr/bin:/bin:/opt/kafka/bin"} | self.variables).items():
             options += ["--setenv", name, value]
-        return self.host.inside("setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups", "bwrap", *options, "--", *words)
+        return self.host.inside("setpriv", f"--reuid={self.user}", f"--regid={self.user}", "--clear-groups", "bwrap", *options, "--", *words)
 
     def start(self, *words: str) -> subprocess.Popen[bytes]:
         with open(self.log, "ab") as log:

@@ -271,7 +271,7 @@ def variables_and_files() -> None:
         equal(got[:2], ["node.id=7", "num.partitions=2"], "the file comes first")
         wanted = {"num.partitions=5", "a-b_c.d=x=y z", "ssl.endpoint.identification.algorithm=", "ssl.keystore.location=/etc/kafka/secrets/k.jks",
                   "ssl.keystore.password=secret", "listeners=SSL://0.0.0.0:9093,B://0.0.0.0:9094", "advertised.listeners=SSL://h1:9093,B://h2:9094",
-                  "ottla.http.listeners=HTTP://127.0.0.1:9644"}  # fmt: skip
+                  "ottla.http.listeners=HTTP://localhost:9644"}  # fmt: skip
         equal(set(got[2:]) - {""}, wanted, "what variables say")
         one.inside("/etc/kafka/docker/run", "KAFKA_SSL_KEY_CREDENTIALS=missing", "KAFKA_ADVERTISED_LISTENERS=SSL://h:9093", status=1)
 

@@ -88,9 +88,8 @@ function default_log_dir(in_tmp) {
     }
     if (is_directory(VOLUME "/kafka-logs")) return VOLUME "/kafka-logs"
 
-    if (tmp_is_volume()) warn_of_log_dir(in_tmp, "/tmp is a volume")
-    else if (system("touch " VOLUME " 2> /dev/null") != 0) warn_of_log_dir(in_tmp, "the container's user cannot write to the volume")
-    else return VOLUME "/kafka-logs"
+    if (!tmp_is_volume()) return VOLUME "/kafka-logs"
+    warn_of_log_dir(in_tmp, "/tmp is a volume")
     return in_tmp
 }
 
@@ -187,7 +186,7 @@ function add_controller_listener(  name, voters, port, i) {
 # The health port also serves metrics, with the names of topics and groups. So other machines reach it only if they may read
 # everything anyway: through a listener on all interfaces that has neither TLS, logins nor ACLs.
 function health_host(  items, name, protocols, i) {
-    if (effective("authorizer.class.name") != "") return "127.0.0.1"
+    if (effective("authorizer.class.name") != "") return "localhost"
 
     protocols = "," effective("listener.security.protocol.map") ","
     gsub(/[ \t\r\n\\]/, "", protocols)
@@ -197,7 +196,7 @@ function health_host(  items, name, protocols, i) {
         if (index(name, effective("controller.listener.names") "://") == 1) continue
         if (sub(/:\/\/(0\.0\.0\.0)?:[0-9]+$/, "", name) && index(protocols, "," name ":PLAINTEXT,")) return "0.0.0.0"
     }
-    return "127.0.0.1"
+    return "localhost"
 }
 
 # ---- a single node ----
