@@ -17,7 +17,7 @@ RELEASE, NAMESPACE = "kafka", "shop"
 KUBE_VERSION = "--kube-version=1.25.0"  # the oldest that the chart allows; Helm's default depends on how it was built
 
 
-def install_once(folder: Path, *commands: list[str]) -> None:
+def install_once(folder: Path, *commands: list[str], seconds: int = 300) -> None:
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(f"{folder}.lock", "w", encoding="ascii") as lock:  # tests run side by side
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -25,7 +25,7 @@ def install_once(folder: Path, *commands: list[str]) -> None:
             return
         shutil.rmtree(folder, ignore_errors=True)
         for command in commands:
-            run(command, seconds=300)
+            run(command, seconds=seconds)
         (folder / "installed").touch()
 
 
