@@ -15,7 +15,7 @@ enum {
 
 bool uplink_open(struct uplink *l, struct login who, const char *client_id, struct kstr host, int32_t port) {
     struct client_address to = {.port = port};
-    client_connection_init(&l->connection, client_id, RESPONSE_MAX, who.ops->security(who.user));
+    client_connection_init(&l->connection, client_id, RESPONSE_MAX, who.pool->options.security);
     if (host.len <= 0 || host.len >= CLIENT_HOST_MAX) return false;
     memcpy(to.host, host.s, (size_t)host.len);
     if (client_connection_open(&l->connection, &to, clock_mono_ms() + BRIEF_MS)) {
@@ -30,7 +30,7 @@ void uplink_close(struct uplink *l) {
     if (!uplink_is_open(l)) return;
     client_connection_close(&l->connection);
     login_release(l->login);
-    l->login.user = NULL;
+    l->login.pool = NULL;
 }
 
 bool uplink_send(struct uplink *l, int16_t key, int16_t at_most, const void *request, int64_t late_ms) {
@@ -58,12 +58,12 @@ static void ignore(struct admin *a, const char *line) {}
 
 void login_borrow(struct login who, struct admin *a) {
     *a = (struct admin){
-        .client = who.ops->borrow_client(who.users, who.user), .timeout_ms = BRIEF_MS, .fail = ignore};
+        .client = client_pool_take(who.pool), .timeout_ms = BRIEF_MS, .fail = ignore};
     arena_init(&a->arena, MEMORY_MAX);
 }
 
 void login_return(struct login who, struct admin *a) {
-    who.ops->return_client(who.users, who.user, a->client);
+    client_pool_return(who.pool, a->client);
     arena_free(&a->arena);
 }
 

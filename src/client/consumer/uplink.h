@@ -4,34 +4,33 @@
 #ifndef OTTLA_CLIENT_CONSUMER_UPLINK_H
 #define OTTLA_CLIENT_CONSUMER_UPLINK_H
 
-#include "client/admin/admin.h"
+#include "client/admin/pool.h"
 
-/* What a consumer needs of the owner of its users. Any thread may call these. */
+/* For an owner whose users come and go. A user is counted, and its pool lives until the last release. Any
+ * thread may call these. */
 struct login_ops {
-    /* A user is counted, and its settings live until the last release. */
     void (*hold)(void *users, void *user);
     void (*release)(void *users, void *user);
-    struct client_security *(*security)(void *user); /* NULL: in the clear */
-    /* A client that is logged in as the user, for one thread until it is given back. */
-    struct client *(*borrow_client)(void *users, void *user);
-    void (*return_client)(void *users, void *user, struct client *client);
 };
 
 /* Whose requests they are. */
 struct login {
-    const struct login_ops *ops;
+    struct client_pool *pool;
+    const struct login_ops *ops; /* NULL: the pool outlives all who use the login */
     void *users, *user;
 };
 
 static inline struct login login_hold(struct login who) {
-    who.ops->hold(who.users, who.user);
+    if (who.ops) who.ops->hold(who.users, who.user);
     return who;
 }
 
-static inline void login_release(struct login who) { who.ops->release(who.users, who.user); }
+static inline void login_release(struct login who) {
+    if (who.ops) who.ops->release(who.users, who.user);
+}
 
 struct uplink {
-    struct login login; /* held while it is open; user NULL: it is closed */
+    struct login login; /* held while it is open; pool NULL: it is closed */
     struct client_connection connection;
     int64_t until_ms; /* for the answer */
 };
@@ -39,7 +38,7 @@ struct uplink {
 /* Blocks for a few seconds at most. client_id outlives the link. false: connection.why says why. */
 bool uplink_open(struct uplink *l, struct login who, const char *client_id, struct kstr host, int32_t port);
 void uplink_close(struct uplink *l);
-static inline bool uplink_is_open(const struct uplink *l) { return l->login.user != NULL; }
+static inline bool uplink_is_open(const struct uplink *l) { return l->login.pool != NULL; }
 /* A request is out. */
 static inline bool uplink_is_busy(const struct uplink *l) {
     return uplink_is_open(l) && l->connection.pending_n;

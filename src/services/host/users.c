@@ -19,8 +19,8 @@
 #include "base/mem.h"
 #include "base/secret.h"
 #include "base/siphash.h"
+#include "client/admin/pool.h"
 #include "client/bearer.h"
-#include "client/client.h"
 #include "client/known_brokers.h"
 #include "client/security.h"
 #include "kafka/security/jwt.h"
@@ -35,7 +35,6 @@ enum {
     SESSIONS = 10000,
     REPETITIONS = 4,     /* at a time */
     IDLE_CLIENTS = 32,   /* one for each worker */
-    IDLE_MS = 60 * 1000, /* then a client's connections are closed */
     CALL_MS = 15 * 1000,
     RESPONSE_MAX = 256 << 20,
 };
@@ -48,11 +47,8 @@ struct web_user {
     struct oidc_grant *grant; /* of single sign-on, or NULL. Its newer tokens are in security->bearer */
     const struct web_cluster *cluster;
     struct client_security *security; /* NULL: in the clear */
-    struct idle {
-        struct client *client;
-        int64_t since_ms;
-    } idle[IDLE_CLIENTS]; /* the last one is taken first */
-    int idle_n, held;
+    struct client_pool pool;
+    int held;
     int64_t checked_ms; /* when the last check began, or the login */
     int checks;         /* that are going on */
     bool is_revoked;    /* a check has failed, for good */
@@ -96,7 +92,7 @@ static const char *setting(const void *from, const char *name) {
 }
 
 static void free_user(struct web_user *u) {
-    for (int i = 0; i < u->idle_n; i++) client_destroy(u->idle[i].client);
+    client_pool_free(&u->pool);
     client_security_free(u->security);
     oidc_grant_free(u->grant);
     if (u->password) explicit_bzero(u->password, strlen(u->password));
@@ -106,7 +102,7 @@ static void free_user(struct web_user *u) {
 }
 
 /* name and password NULL: the web process's own login. */
-static int new_user(const struct web_users *all, const char *name, const char *password,
+static int new_user(struct web_users *all, const char *name, const char *password,
                     struct web_user **out, struct strbuf *why) {
     struct web_user *u = xcalloc(1, sizeof *u);
     u->cluster = &all->cluster;
@@ -114,6 +110,14 @@ static int new_user(const struct web_users *all, const char *name, const char *p
     u->password = name ? xstrdup(password) : NULL;
     u->held = 1;
     int err = client_security_read_sharing(&u->security, setting, u, all->cluster.outside, all->points, why);
+
+    struct client_options options = {.bootstrap = all->cluster.bootstrap,
+                                     .client_id = "ottla-web",
+                                     .timeout_ms = CALL_MS,
+                                     .max_response = RESPONSE_MAX,
+                                     .security = u->security,
+                                     .known = &all->brokers};
+    client_pool_init(&u->pool, &options, IDLE_CLIENTS);
     *out = err ? NULL : u;
     if (err) free_user(u);
     return err;
@@ -190,65 +194,6 @@ char *web_user_copy_secret(const struct web_user *user) {
     return copy;
 }
 
-static struct client *new_client(struct web_users *u, struct web_user *user, int timeout_ms) {
-    struct client *c;
-    int err = client_create(&(struct client_options){.bootstrap = u->cluster.bootstrap,
-                                                     .client_id = "ottla-web",
-                                                     .timeout_ms = timeout_ms,
-                                                     .max_response = RESPONSE_MAX,
-                                                     .security = user->security,
-                                                     .known = &u->brokers},
-                            &c);
-    if (!err) return c;
-    client_destroy(c);
-    return NULL; /* not a list of addresses: web_users_create has looked */
-}
-
-struct client *web_user_client(struct web_users *u, struct web_user *user) {
-    mutex_lock(&u->lock);
-    struct client *c = user->idle_n ? user->idle[--user->idle_n].client : NULL;
-    mutex_unlock(&u->lock);
-    return c ? c : new_client(u, user, CALL_MS);
-}
-
-/* With the lock: takes clients that have been idle for long, of this user. */
-static int take_idle(struct web_user *user, struct client **v, int room) {
-    int n = 0, most = user->idle_n < room ? user->idle_n : room;
-    while (n < most && clock_mono_ms() - user->idle[n].since_ms > IDLE_MS) {
-        v[n] = user->idle[n].client;
-        n++;
-    }
-    user->idle_n -= n;
-    memmove(user->idle, user->idle + n, sizeof *user->idle * (size_t)user->idle_n);
-    return n;
-}
-
-/* Now and then, for all users: a user who has closed the browser keeps no connections to the cluster. */
-static void end_idle(struct web_users *u) {
-    struct client *old[256];
-    struct hashmap_entry *e;
-    int n = 0, room = sizeof old / sizeof *old;
-    mutex_lock(&u->lock);
-    if (clock_mono_ms() >= u->look_ms) {
-        if (u->everybody) n = take_idle(u->everybody, old, room);
-        for (size_t i = 0; (e = hashmap_next(&u->sessions, &i));)
-            n += take_idle(((struct session *)e->value)->user, old + n, room - n);
-        for (size_t i = 0; (e = hashmap_next(&u->by_login, &i));) n += take_idle(e->value, old + n, room - n);
-        u->look_ms = clock_mono_ms() + (n < room ? IDLE_MS : 0);
-    }
-    mutex_unlock(&u->lock);
-    for (int i = 0; i < n; i++) client_destroy(old[i]);
-}
-
-void web_user_return(struct web_users *u, struct web_user *user, struct client *c) {
-    mutex_lock(&u->lock);
-    bool keep = user->idle_n < IDLE_CLIENTS && !user->is_revoked && client_is_reached(c);
-    if (keep) user->idle[user->idle_n++] = (struct idle){c, clock_mono_ms()};
-    mutex_unlock(&u->lock);
-    if (!keep) client_destroy(c);
-    end_idle(u);
-}
-
 void web_user_release(struct web_users *u, struct web_user *user) {
     if (!user) return;
     mutex_lock(&u->lock);
@@ -269,6 +214,34 @@ struct web_user *web_user_hold(struct web_users *u, struct web_user *user) {
     return user;
 }
 
+/* ---- clients ---- */
+
+struct client_pool *web_user_pool(struct web_user *user) { return &user->pool; }
+
+/* Now and then, for all users: a user who has closed the browser keeps no connections to the cluster. */
+static void close_old_clients(struct web_users *u) {
+    VEC(struct web_user *) users = {0};
+    mutex_lock(&u->lock);
+    if (clock_mono_ms() >= u->look_ms) {
+        if (u->everybody) vec_push(&users, hold(u->everybody));
+        hashmap_each (struct session, session, &u->sessions) vec_push(&users, hold(session->user));
+        hashmap_each (struct web_user, user, &u->by_login) vec_push(&users, hold(user));
+        u->look_ms = clock_mono_ms() + CLIENT_POOL_IDLE_MS;
+    }
+    mutex_unlock(&u->lock);
+
+    vec_each (user, &users) {
+        client_pool_close_idle(&(*user)->pool, CLIENT_POOL_IDLE_MS);
+        web_user_release(u, *user);
+    }
+    vec_free(&users);
+}
+
+void web_user_return(struct web_users *u, struct web_user *user, struct client *c) {
+    client_pool_return(&user->pool, c);
+    close_old_clients(u);
+}
+
 /* ---- checking a login again ---- */
 
 /* With the lock. While one request checks, the others go on, so that a busy program has no pause. */
@@ -280,26 +253,22 @@ static bool is_check_due(const struct web_users *u, const struct web_user *user,
     return overdue_ms >= (user->checks ? CHECK_MS : 0);
 }
 
-static void close_idle_clients(struct web_users *u, struct web_user *user) {
-    struct client *old[IDLE_CLIENTS];
-    int old_n = 0;
-
-    mutex_lock(&u->lock);
-    while (user->idle_n) old[old_n++] = user->idle[--user->idle_n].client;
-    mutex_unlock(&u->lock);
-
-    for (int i = 0; i < old_n; i++) client_destroy(old[i]);
-}
-
 /* If the cluster does not answer, the user stays logged in and can see what is wrong. But the old connections
  * are closed then, too, so that nothing reaches the cluster without a new login. */
 static void check_login(struct web_users *u, struct web_user *user) {
-    struct client *c = new_client(u, user, CHECK_MS);
+    struct client_options options = user->pool.options;
+    struct client *c;
+    options.timeout_ms = CHECK_MS;
+    client_create(&options, &c); /* web_users_create has checked the addresses */
+
     int64_t began_ms = clock_mono_ms();
     const int32_t *ids;
     int brokers, err = client_nodes(c, &ids, &brokers);
     client_destroy(c);
-    if (err) close_idle_clients(u, user);
+    if (err == OE_INVALID)
+        client_pool_close(&user->pool);
+    else if (err)
+        client_pool_close_idle(&user->pool, 0);
 
     mutex_lock(&u->lock);
     user->checks--;
@@ -317,7 +286,7 @@ static int refresh_token(struct web_users *u, struct web_user *user, enum web_pr
     /* The cluster will close the connections of the old token. Clients that are in use then connect again. */
     bool is_replaced;
     int err = oidc_grant_refresh(user->grant, user->security->bearer, &is_replaced);
-    if (is_replaced) close_idle_clients(u, user);
+    if (is_replaced) client_pool_close_idle(&user->pool, 0);
     return err;
 }
 
@@ -390,7 +359,7 @@ static int try_login(struct web_users *u, struct kstr name, struct kstr password
     const int32_t *ids;
     int n, err = new_user(u, name.s, password.s, out, why);
     if (err) return err;
-    struct client *c = new_client(u, *out, CALL_MS);
+    struct client *c = client_pool_take(&(*out)->pool);
     (*out)->checked_ms = clock_mono_ms();
     err = client_nodes(c, &ids, &n);
     if (err) strbuf_adds(why, client_why(c));

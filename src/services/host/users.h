@@ -15,6 +15,7 @@
 #include "base/strbuf.h"
 
 struct client;
+struct client_pool;
 struct client_security;
 struct config_outside;
 struct oidc_grant;
@@ -103,8 +104,9 @@ void web_session_begin(struct web_users *u, struct web_user *user, char token[WE
 /* Returns its user, who is held; NULL: there is no such session. */
 struct web_user *web_session_end(struct web_users *u, const char *token);
 
-/* A client of the cluster that is logged in as the user; give it back. NULL with one line in *why. */
-struct client *web_user_client(struct web_users *u, struct web_user *user);
+/* Clients of the cluster that are logged in as this user, and as no other. It lives as long as the user. */
+struct client_pool *web_user_pool(struct web_user *user);
+/* Like client_pool_return. Now and then it closes the old connections of all users. */
 void web_user_return(struct web_users *u, struct web_user *user, struct client *c);
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/io/clock.h"
 #include "base/io/socket.h"
 #include "base/mem.h"
+#include "client/admin/pool.h"
 #include "services/http/lenient.h"
 #include "services/http/login.h"
 
@@ -209,7 +210,7 @@ static bool admit_body(struct exchange *x, enum web_proof proof) {
 static void take_client(struct web_request *q) {
     bool is_of_console = q->by_script || (q->target.parts_n > 0 && kstr_is(q->target.parts[0], "api"));
 
-    q->admin.client = web_user_client(q->users, q->user);
+    q->admin.client = client_pool_take(web_user_pool(q->user));
     client_set_probing(q->admin.client, is_of_console && q->method == WEB_GET);
 
     /* For the audit log, since the cluster sees only this process. Consumers' commits are no changes. */
@@ -238,8 +239,6 @@ static void call_route(struct exchange *x) {
 static void return_client(struct web_request *q) {
     if (!q->admin.client) return;
 
-    client_set_probing(q->admin.client, false);
-    client_set_origin(q->admin.client, NULL);
     web_user_return(q->users, q->user, q->admin.client);
     q->admin.client = NULL;
 }

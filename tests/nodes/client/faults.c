@@ -128,7 +128,7 @@ static void *run_follower(void *arg) {
 
 struct copier {
     struct scene *scene;
-    VEC(struct client *) idle_clients;
+    struct client_pool pool;
     struct login login;
     struct waiting *waiting;
     struct admin admin;
@@ -137,19 +137,6 @@ struct copier {
     struct producer_record records[POLL_RECORDS];
     int numbers[POLL_RECORDS], records_n;
 };
-
-static void count_user(void *users, void *user) {}
-static struct client_security *no_security(void *user) { return NULL; }
-
-static struct client *borrow_client(void *users, void *user) {
-    struct copier *c = user;
-    return c->idle_clients.n ? c->idle_clients.at[--c->idle_clients.n] : world_client(c->scene->world);
-}
-
-static void return_client(void *users, void *user, struct client *client) {
-    struct copier *c = user;
-    vec_push(&c->idle_clients, client);
-}
 
 /* A copy keeps the number, and drops the rest of the value. */
 static bool copy_record(struct fetcher_poll *poll, const struct position *at, const struct record *record) {
@@ -208,12 +195,12 @@ static bool copy_in_transaction(struct copier *c, struct producer *p) {
 
 /* Its process ends if it is fenced, and is started again like one that was killed. */
 static void run_copier(struct scene *s, const char *transactional_id) {
-    static const struct login_ops ops = {count_user, count_user, no_security, borrow_client, return_client};
     struct copier *c = xcalloc(1, sizeof *c);
     c->scene = s;
-    c->login = (struct login){&ops, NULL, c};
     c->waiting = waiting_create();
     c->admin = world_admin(s->world);
+    client_pool_init(&c->pool, client_options_of(c->admin.client), 2);
+    c->login = (struct login){&c->pool};
 
     consumer_init(&c->consumer, "copiers", MEMORY_MAX, NULL);
     c->consumer.member = member_begin(&(struct member_options){.workers = workers_create(1),

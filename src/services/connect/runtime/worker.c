@@ -31,7 +31,6 @@ int connect_worker_init(struct connect_worker *worker, const struct connect_serv
     mutex_init(&worker->lock);
     cond_init(&worker->woken);
     hashmap_init(&worker->failures, clock_entropy());
-    connect_cluster_init(&worker->cluster);
 
     int err = read_settings(worker, options, options->settings, error);
     if (err && options->is_supervised) {
@@ -110,6 +109,7 @@ static int set_up_login(struct connect_worker *worker, struct connect_error *err
         err =
             client_security_read(&cluster->security, client_setting, worker, worker->visitors.outside, &why);
     if (err) connect_fail(error, OE_AGAIN, "The login of connectors cannot be set up: %s", strbuf_str(&why));
+    if (!err) connect_cluster_open(cluster);
 
     client_destroy(trial);
     strbuf_free(&why);

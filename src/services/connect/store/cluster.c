@@ -8,59 +8,25 @@
 
 enum { IDLE_MAX = 8, RESPONSE_MAX = 128 << 20, REPLICAS = 3 };
 
-void connect_cluster_init(struct connect_cluster *cluster) {
-    *cluster = (struct connect_cluster){0};
-    known_brokers_init(&cluster->known);
-    mutex_init(&cluster->lock);
+/* ---- the pool ---- */
+
+void connect_cluster_open(struct connect_cluster *cluster) {
+    struct client_options options = {.bootstrap = cluster->bootstrap,
+                                     .client_id = "ottla-connect",
+                                     .timeout_ms = CONNECT_CALL_MS,
+                                     .max_response = RESPONSE_MAX,
+                                     .security = cluster->security};
+    client_pool_init(&cluster->pool, &options, IDLE_MAX);
+    cluster->is_open = true;
 }
 
 void connect_cluster_free(struct connect_cluster *cluster) {
-    vec_each (client, &cluster->idle) client_destroy(*client);
-    vec_free(&cluster->idle);
-    mutex_destroy(&cluster->lock);
-    known_brokers_destroy(&cluster->known);
-}
-
-/* ---- the pool ---- */
-
-/* The one user lives as long as the cluster, so it needs no count. */
-static void keep_user(void *users, void *user) {}
-
-static struct client_security *security_of(void *user) {
-    const struct connect_cluster *cluster = user;
-    return cluster->security;
-}
-
-static struct client *borrow_client(void *users, void *user) {
-    struct connect_cluster *cluster = user;
-    mutex_lock(&cluster->lock);
-    struct client *client = cluster->idle.n ? cluster->idle.at[--cluster->idle.n] : NULL;
-    mutex_unlock(&cluster->lock);
-    if (client) return client;
-
-    int err = client_create(&(struct client_options){.bootstrap = cluster->bootstrap,
-                                                     .client_id = "ottla-connect",
-                                                     .timeout_ms = CONNECT_CALL_MS,
-                                                     .max_response = RESPONSE_MAX,
-                                                     .security = cluster->security,
-                                                     .known = &cluster->known},
-                            &client);
-    ASSERT(!err);
-    return client;
-}
-
-static void return_client(void *users, void *user, struct client *client) {
-    struct connect_cluster *cluster = user;
-    mutex_lock(&cluster->lock);
-    bool is_kept = cluster->idle.n < IDLE_MAX;
-    if (is_kept) vec_push(&cluster->idle, client);
-    mutex_unlock(&cluster->lock);
-    if (!is_kept) client_destroy(client);
+    if (cluster->is_open) client_pool_free(&cluster->pool);
 }
 
 struct login connect_cluster_login(struct connect_cluster *cluster) {
-    static const struct login_ops ops = {keep_user, keep_user, security_of, borrow_client, return_client};
-    return (struct login){&ops, NULL, cluster};
+    ASSERT(cluster->is_open);
+    return (struct login){&cluster->pool};
 }
 
 void connect_cluster_borrow(struct connect_cluster *cluster, struct admin *admin) {

@@ -3,9 +3,7 @@
 #define OTTLA_SERVICES_CONNECT_STORE_CLUSTER_H
 
 #include "api/create_topics.h"
-#include "base/vec.h"
 #include "client/consumer/uplink.h"
-#include "client/known_brokers.h"
 #include "services/connect/data/error.h"
 
 enum { CONNECT_CALL_MS = 5000 }; /* for one request, with its attempts */
@@ -13,13 +11,13 @@ enum { CONNECT_CALL_MS = 5000 }; /* for one request, with its attempts */
 struct connect_cluster {
     const char *bootstrap;            /* a valid list */
     struct client_security *security; /* NULL: in the clear */
-    struct known_brokers known;
-    struct mutex lock; /* of `idle` */
-    VEC(struct client *) idle;
+    struct client_pool pool;          /* once it is open */
+    bool is_open;
 };
 
-/* The owner sets `bootstrap` and `security` before the first client is borrowed, and frees them. */
-void connect_cluster_init(struct connect_cluster *cluster);
+/* Begins as zeros. The owner sets `bootstrap` and `security`, and opens it before the first client is
+ * borrowed. It frees these two itself. */
+void connect_cluster_open(struct connect_cluster *cluster);
 void connect_cluster_free(struct connect_cluster *cluster);
 
 /* For members and fetchers. */

@@ -281,12 +281,12 @@ int sql_definitions_read(struct sql_definitions *definitions, struct sql_error *
 /* ---- writing ---- */
 
 /* Small segments keep the part short that is not compacted yet, and that every reader has to read. */
-static int create_topic(struct sql_link *link, struct sql_error *error) {
+static int create_topic(struct pooled_client *pooled, struct sql_error *error) {
     struct describe_cluster_request all;
     struct describe_cluster_response cluster;
     describe_cluster_request_init(&all);
     all.include_fenced_brokers = true;
-    if (admin_ask(&link->admin, API_DESCRIBE_CLUSTER, &all, &cluster)) return sql_link_fail(link, error);
+    if (admin_ask(&pooled->admin, API_DESCRIBE_CLUSTER, &all, &cluster)) return sql_fail_client(pooled, error);
 
     struct create_topics_request_creatable_topic_config configs[] = {
         {KSTR("cleanup.policy"), KSTR("compact")},
@@ -299,18 +299,18 @@ static int create_topic(struct sql_link *link, struct sql_error *error) {
         .configs = configs,
         .configs_n = sizeof configs / sizeof *configs};
     struct create_topics_request request = {
-        .topics = &topic, .topics_n = 1, .timeout_ms = link->admin.timeout_ms};
+        .topics = &topic, .topics_n = 1, .timeout_ms = pooled->admin.timeout_ms};
     struct create_topics_response response;
-    if (admin_ask(&link->admin, API_CREATE_TOPICS, &request, &response)) return sql_link_fail(link, error);
+    if (admin_ask(&pooled->admin, API_CREATE_TOPICS, &request, &response)) return sql_fail_client(pooled, error);
 
     int16_t code = response.topics_n == 1 ? response.topics->error_code : KERR_UNKNOWN_SERVER_ERROR;
     return !code || code == KERR_TOPIC_ALREADY_EXISTS
                ? 0
-               : sql_fail_topic(error, code, SQL_QUERIES_TOPIC, link->admin.client);
+               : sql_fail_topic(error, code, SQL_QUERIES_TOPIC, pooled->admin.client);
 }
 
 /* A broker may not have heard yet of a topic that has just been created. */
-static int append_record(struct sql_link *link, const char *key, const char *value, struct sql_error *error) {
+static int append_record(struct pooled_client *pooled, const char *key, const char *value, struct sql_error *error) {
     enum { PAUSE_MS = 50 };
     struct producer_records records = {0};
     producer_records_add_text(&records, key, value);
@@ -318,18 +318,18 @@ static int append_record(struct sql_link *link, const char *key, const char *val
     struct producer_write write = {.topic = KSTR(SQL_QUERIES_TOPIC),
                                    .records = records.at,
                                    .records_n = 1,
-                                   .arena = &link->admin.arena,
-                                   .request_timeout_ms = link->admin.timeout_ms,
-                                   .retry_ms = link->admin.timeout_ms};
+                                   .arena = &pooled->admin.arena,
+                                   .request_timeout_ms = pooled->admin.timeout_ms,
+                                   .retry_ms = pooled->admin.timeout_ms};
 
-    int64_t until_ms = clock_mono_ms() + link->admin.timeout_ms;
+    int64_t until_ms = clock_mono_ms() + pooled->admin.timeout_ms;
     int16_t code;
-    while ((code = producer_write(producer_of_client(link->admin.client), &write)) ==
+    while ((code = producer_write(producer_of_client(pooled->admin.client), &write)) ==
                KERR_UNKNOWN_TOPIC_OR_PARTITION &&
            clock_mono_ms() < until_ms)
         clock_sleep_ms(PAUSE_MS);
     vec_free(&records);
-    return code ? sql_fail_topic(error, code, SQL_QUERIES_TOPIC, link->admin.client) : 0;
+    return code ? sql_fail_topic(error, code, SQL_QUERIES_TOPIC, pooled->admin.client) : 0;
 }
 
 /* value NULL: a tombstone. Otherwise it is ended and freed. */
@@ -339,11 +339,11 @@ static int write_record(struct sql_definitions *definitions, const char *prefix,
     snprintf(key, sizeof key, "%s%s", prefix, id);
     if (value) json_close(value, '}');
 
-    struct sql_link *link = sql_link_take(definitions->cluster);
+    struct pooled_client *pooled = pooled_client_take(&definitions->cluster->pool);
     int err = value && !strbuf_ok(&value->out) ? sql_fail_memory(error) : 0;
-    if (!err && !definitions->has_topic) err = create_topic(link, error);
-    if (!err) err = append_record(link, key, value ? strbuf_str(&value->out) : NULL, error);
-    sql_link_return(definitions->cluster, link);
+    if (!err && !definitions->has_topic) err = create_topic(pooled, error);
+    if (!err) err = append_record(pooled, key, value ? strbuf_str(&value->out) : NULL, error);
+    pooled_client_return(pooled);
     if (value) strbuf_free(&value->out);
     return err;
 }

@@ -117,22 +117,22 @@ static void set_nodes(struct row *row, const struct group_view *group) {
 
 static int ask_group(struct row *row, struct sql_cluster *cluster, const char *name,
                      struct sql_error *error) {
-    struct sql_link *link = sql_link_take(cluster);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
     struct group_view group;
     bool is_missing = false;
-    int status = group_ask(&link->admin, name, &group, &is_missing);
+    int status = group_ask(&pooled->admin, name, &group, &is_missing);
     if (!status && !is_missing)
-        status = group_ask_committed(&link->admin, &group) ?: group_ask_ends(&link->admin, &group);
+        status = group_ask_committed(&pooled->admin, &group) ?: group_ask_ends(&pooled->admin, &group);
 
     int err = 0;
     if (status) {
-        sql_link_fail(link, error);
+        sql_fail_client(pooled, error);
         err = strcmp(error->state, "42501") ? OE_INVALID : 0;
     } else {
         if (!is_missing) set_figures(row, &group);
         set_nodes(row, &group);
     }
-    sql_link_return(cluster, link);
+    pooled_client_return(pooled);
     return err;
 }
 

@@ -70,10 +70,10 @@ static void revoke_old_tokens(const struct change *change) {
 }
 
 static void delete_group(const struct change *change, const char *group) {
-    struct sql_link *link = sql_link_take(change->cluster);
+    struct pooled_client *pooled = pooled_client_take(&change->cluster->pool);
     int16_t code;
-    group_try_delete(&link->admin, group, &code); /* otherwise its offsets expire */
-    sql_link_return(change->cluster, link);
+    group_try_delete(&pooled->admin, group, &code); /* otherwise its offsets expire */
+    pooled_client_return(pooled);
 }
 
 /* ---- CREATE: the body ---- */
@@ -310,21 +310,21 @@ static int fail_missing(const struct change *change) {
 
 /* A process leaves the group after its last transaction. */
 static void wait_until_stopped(const struct change *change, const char *group) {
-    struct sql_link *link = sql_link_take(change->cluster);
+    struct pooled_client *pooled = pooled_client_take(&change->cluster->pool);
     int64_t until_ms = clock_mono_ms() + WAIT_MS;
     bool has_stopped = false;
 
     for (struct sql_error ignored; !has_stopped && clock_mono_ms() < until_ms;) {
         struct group_view view;
         bool is_missing;
-        arena_reset(&link->admin.arena);
+        arena_reset(&pooled->admin.arena);
         if (sql_check_cancelled(change->cluster->is_cancelled, &ignored) ||
-            group_ask(&link->admin, group, &view, &is_missing))
+            group_ask(&pooled->admin, group, &view, &is_missing))
             break;
         has_stopped = is_missing || !view.members_n;
         if (!has_stopped) clock_sleep_ms(PAUSE_MS);
     }
-    sql_link_return(change->cluster, link);
+    pooled_client_return(pooled);
     if (!has_stopped)
         sql_fail(change->command->notice, "00000", "continuous query \"%s\" may go on for a moment",
                  change->name);

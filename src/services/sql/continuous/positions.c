@@ -228,8 +228,8 @@ int sql_stream_restore(struct sql_stream *stream, const char *group, int partiti
             vec_push(&positions, (struct position){kstr_of(stream->topic->name), i});
 
     struct sql_cluster *cluster = sql_tables_cluster(stream->query.tables);
-    struct sql_link *link = sql_link_take(cluster);
-    int16_t code = positions_ask_committed(&link->admin, group, positions.at, positions.n);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
+    int16_t code = positions_ask_committed(&pooled->admin, group, positions.at, positions.n);
     int err = 0;
     if (code)
         err = sql_fail(error, code == KERR_UNSTABLE_OFFSET_COMMIT ? "55000" : sql_state_of_code(code),
@@ -241,7 +241,7 @@ int sql_stream_restore(struct sql_stream *stream, const char *group, int partiti
             err = fail_lost(stream, group, position->partition, error);
         restore_place(stream, position);
     }
-    sql_link_return(cluster, link);
+    pooled_client_return(pooled);
     vec_free(&positions);
     return err;
 }

@@ -24,15 +24,15 @@ int sql_cluster_has_authorizer(struct sql_cluster *cluster, bool *has, struct sq
     struct describe_acls_request request = {
         ACL_TOPIC, KSTR(SQL_QUERIES_TOPIC), ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
     struct describe_acls_response response;
-    struct sql_link *link = sql_link_take(cluster);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
 
-    client_set_probing(link->admin.client, true);
+    client_set_probing(pooled->admin.client, true);
     int err =
-        admin_ask(&link->admin, API_DESCRIBE_ACLS, &request, &response) ? sql_link_fail(link, error) : 0;
-    client_set_probing(link->admin.client, false);
+        admin_ask(&pooled->admin, API_DESCRIBE_ACLS, &request, &response) ? sql_fail_client(pooled, error) : 0;
+    client_set_probing(pooled->admin.client, false);
 
     *has = err || response.error_code != KERR_SECURITY_DISABLED;
-    sql_link_return(cluster, link);
+    pooled_client_return(pooled);
     return err;
 }
 
@@ -41,12 +41,12 @@ int sql_cluster_may_alter(struct sql_cluster *cluster, bool *may, struct sql_err
     struct describe_cluster_response response;
     describe_cluster_request_init(&request);
     request.include_cluster_authorized_operations = true;
-    struct sql_link *link = sql_link_take(cluster);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
 
     int err =
-        admin_ask(&link->admin, API_DESCRIBE_CLUSTER, &request, &response) ? sql_link_fail(link, error) : 0;
+        admin_ask(&pooled->admin, API_DESCRIBE_CLUSTER, &request, &response) ? sql_fail_client(pooled, error) : 0;
     *may = !err && (response.cluster_authorized_operations & 1 << ACL_ALTER);
-    sql_link_return(cluster, link);
+    pooled_client_return(pooled);
     return err;
 }
 
@@ -90,17 +90,17 @@ int sql_delegation_create(struct sql_cluster *cluster, const char *owner, const 
     struct create_delegation_token_request request = {owner ? KSTR(USER_TYPE) : KSTR_NULL, kstr_of(owner),
                                                       &who, 1, -1};
     struct create_delegation_token_response response;
-    struct sql_link *link = sql_link_take(cluster);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
 
     int err;
-    if (admin_ask(&link->admin, API_CREATE_DELEGATION_TOKEN, &request, &response))
-        err = sql_link_fail(link, error);
+    if (admin_ask(&pooled->admin, API_CREATE_DELEGATION_TOKEN, &request, &response))
+        err = sql_fail_client(pooled, error);
     else if (response.error_code)
         err = fail_token(response.error_code, "create", error);
     else
         err = keep_token(response.token_id, response.principal_name, response.hmac,
                          response.issue_timestamp_ms, response.max_timestamp_ms, out, error);
-    sql_link_return(cluster, link);
+    pooled_client_return(pooled);
     return err;
 }
 
@@ -156,12 +156,12 @@ int sql_delegation_find(struct sql_cluster *cluster, const struct sql_definition
         KSTR(USER_TYPE), kstr_of(definition->body.owner)};
     struct describe_delegation_token_request request = {&owner, 1};
     struct describe_delegation_token_response response;
-    struct sql_link *link = sql_link_take(cluster);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
 
-    int err = admin_ask(&link->admin, API_DESCRIBE_DELEGATION_TOKEN, &request, &response)
-                  ? sql_link_fail(link, error)
+    int err = admin_ask(&pooled->admin, API_DESCRIBE_DELEGATION_TOKEN, &request, &response)
+                  ? sql_fail_client(pooled, error)
                   : pick_token(&response, definition, grant, out, error);
-    sql_link_return(cluster, link);
+    pooled_client_return(pooled);
     return err;
 }
 
@@ -169,25 +169,25 @@ int sql_delegation_renew(struct sql_cluster *cluster, const struct sql_delegatio
                          struct sql_error *error) {
     struct renew_delegation_token_request request = {{token->hmac, token->hmac_len}, -1};
     struct renew_delegation_token_response response;
-    struct sql_link *link = sql_link_take(cluster);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
 
     int err = 0;
-    if (admin_ask(&link->admin, API_RENEW_DELEGATION_TOKEN, &request, &response))
-        err = sql_link_fail(link, error);
+    if (admin_ask(&pooled->admin, API_RENEW_DELEGATION_TOKEN, &request, &response))
+        err = sql_fail_client(pooled, error);
     else if (response.error_code)
         err = fail_token(response.error_code, "renew", error);
     else
         *expires_ms = response.expiry_timestamp_ms;
-    sql_link_return(cluster, link);
+    pooled_client_return(pooled);
     return err;
 }
 
 void sql_delegation_revoke(struct sql_cluster *cluster, const struct sql_delegation *token) {
     struct expire_delegation_token_request request = {{token->hmac, token->hmac_len}, -1};
     struct expire_delegation_token_response response;
-    struct sql_link *link = sql_link_take(cluster);
-    admin_ask(&link->admin, API_EXPIRE_DELEGATION_TOKEN, &request, &response);
-    sql_link_return(cluster, link);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
+    admin_ask(&pooled->admin, API_EXPIRE_DELEGATION_TOKEN, &request, &response);
+    pooled_client_return(pooled);
 }
 
 void sql_delegation_wipe(struct sql_delegation *token) { explicit_bzero(token, sizeof *token); }

@@ -50,22 +50,22 @@ static int check_setting(const struct sql_stream *stream, struct kstr name, stru
 /* The topic is the state of its windows, so it must keep their records. */
 static int check_configuration(struct sql_stream *stream, struct sql_error *error) {
     struct sql_cluster *cluster = sql_tables_cluster(stream->query.tables);
-    struct sql_link *link = sql_link_take(cluster);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
     struct kstr name = kstr_of(stream->topic->name);
     struct describe_configs_response response = {0};
 
     int err =
-        config_ask(&link->admin, CONFIG_TOPIC, &name, 1, false, &response) ? sql_link_fail(link, error) : 0;
+        config_ask(&pooled->admin, CONFIG_TOPIC, &name, 1, false, &response) ? sql_fail_client(pooled, error) : 0;
     for (int32_t r = 0; r < response.results_n && !err; r++) {
         const struct describe_configs_response_describe_configs_result *result = &response.results[r];
-        if (result->error_code) err = sql_fail_topic(error, result->error_code, name.s, link->admin.client);
+        if (result->error_code) err = sql_fail_topic(error, result->error_code, name.s, pooled->admin.client);
         if (result->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
             sql_add_hint(error, "A query with windows needs the right DescribeConfigs on its topic.");
 
         for (int32_t i = 0; i < result->configs_n && !err; i++)
             err = check_setting(stream, result->configs[i].name, result->configs[i].value, error);
     }
-    sql_link_return(cluster, link);
+    pooled_client_return(pooled);
     if (!err) stream->checked_ms = clock_mono_ms();
     return err;
 }

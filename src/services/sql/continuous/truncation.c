@@ -4,7 +4,7 @@
 #include "kafka/wire/kerr.h"
 
 /* 0 or Kafka's error code. */
-static int16_t ask_leader(struct sql_link *link, const struct offset_at *partition, int32_t epoch,
+static int16_t ask_leader(struct pooled_client *pooled, const struct offset_at *partition, int32_t epoch,
                           int64_t *end) {
     struct offset_for_leader_epoch_request_offset_for_leader_partition asked = {partition->partition,
                                                                                 NO_LEADER_EPOCH, epoch};
@@ -13,12 +13,12 @@ static int16_t ask_leader(struct sql_link *link, const struct offset_at *partiti
     struct offset_for_leader_epoch_response response;
     if (partition->leader < 0) return KERR_LEADER_NOT_AVAILABLE;
 
-    if (admin_call(&link->admin, &(struct client_call){.key = API_OFFSET_FOR_LEADER_EPOCH,
+    if (admin_call(&pooled->admin, &(struct client_call){.key = API_OFFSET_FOR_LEADER_EPOCH,
                                                        .target = CLIENT_NODE,
                                                        .node = partition->leader,
                                                        .request = &request,
                                                        .response = &response,
-                                                       .arena = &link->admin.arena}))
+                                                       .arena = &pooled->admin.arena}))
         return KERR_NETWORK_EXCEPTION;
     if (response.topics_n != 1 || response.topics->partitions_n != 1) return KERR_UNKNOWN_SERVER_ERROR;
 
@@ -33,12 +33,12 @@ static int ask_end_of_epoch(const struct sql_reader *reader, int32_t epoch, int6
     struct offset_at partition = {kstr_of(topic->name), reader->partition,
                                   topic->partitions[reader->partition].leader};
     struct sql_retry retry = {reader->cluster, topic, reader->is_cancelled};
-    struct sql_link *link = sql_link_take(reader->cluster);
+    struct pooled_client *pooled = pooled_client_take(&reader->cluster->pool);
 
     int err = 0;
-    for (int16_t code; !err && (code = ask_leader(link, &partition, epoch, end));)
-        err = sql_retry_prepare(&retry, link, code, &partition, 1, error);
-    sql_link_return(reader->cluster, link);
+    for (int16_t code; !err && (code = ask_leader(pooled, &partition, epoch, end));)
+        err = sql_retry_prepare(&retry, pooled, code, &partition, 1, error);
+    pooled_client_return(pooled);
     return err;
 }
 

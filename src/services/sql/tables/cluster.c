@@ -1,9 +1,7 @@
 #include "services/sql/tables/cluster.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
-#include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
@@ -13,6 +11,7 @@
 enum {
     CALL_MS = 10000, /* for one request, so that a silent leader leaves time to find the next */
     PAUSE_MS = 50,
+    IDLE_CLIENTS = 256, /* one for each thread of a scan */
     RESPONSE_MAX = 256 << 20,
     TOPIC_NAME_MAX = 249,
 };
@@ -22,54 +21,13 @@ typedef struct metadata_response_metadata_response_topic described_topic;
 void sql_cluster_init(struct sql_cluster *cluster, const struct client_options *options) {
     *cluster = (struct sql_cluster){.options = *options};
     cluster->options.max_response = RESPONSE_MAX;
-    mutex_init(&cluster->lock);
+
+    struct client_options pooled = cluster->options;
+    if (pooled.timeout_ms > CALL_MS) pooled.timeout_ms = CALL_MS;
+    client_pool_init(&cluster->pool, &pooled, IDLE_CLIENTS);
 }
 
-void sql_cluster_free(struct sql_cluster *cluster) {
-    for (struct sql_link *link = cluster->idle, *next; link; link = next) {
-        next = link->next;
-        client_destroy(link->admin.client);
-        arena_free(&link->admin.arena);
-        free(link);
-    }
-    mutex_destroy(&cluster->lock);
-}
-
-/* ---- links ---- */
-
-static void keep_failure(struct admin *admin, const char *line) {
-    struct sql_link *link = (struct sql_link *)admin;
-    link->why = admin_why();
-    /* The line for a failed connection ends with advice about options of the commands. */
-    snprintf(link->line, sizeof link->line, "%s", link->why.err ? client_why(admin->client) : line);
-}
-
-struct sql_link *sql_link_take(struct sql_cluster *cluster) {
-    mutex_lock(&cluster->lock);
-    struct sql_link *link = cluster->idle;
-    if (link) cluster->idle = link->next;
-    mutex_unlock(&cluster->lock);
-    if (link) return link;
-
-    struct client_options options = cluster->options;
-    if (options.timeout_ms > CALL_MS) options.timeout_ms = CALL_MS;
-    link = xcalloc(1, sizeof *link);
-    link->admin =
-        (struct admin){.security = options.security, .timeout_ms = options.timeout_ms, .fail = keep_failure};
-    arena_init(&link->admin.arena, RESPONSE_MAX);
-    int err = client_create(&options, &link->admin.client);
-    ASSERT(!err); /* the service has checked the addresses */
-    return link;
-}
-
-void sql_link_return(struct sql_cluster *cluster, struct sql_link *link) {
-    arena_reset(&link->admin.arena);
-
-    mutex_lock(&cluster->lock);
-    link->next = cluster->idle;
-    cluster->idle = link;
-    mutex_unlock(&cluster->lock);
-}
+void sql_cluster_free(struct sql_cluster *cluster) { client_pool_free(&cluster->pool); }
 
 /* ---- errors ---- */
 
@@ -94,10 +52,10 @@ const char *sql_state_of_code(int16_t code) {
     }
 }
 
-int sql_link_fail(const struct sql_link *link, struct sql_error *error) {
-    int16_t code = link->why.code;
-    if (link->why.err) code = client_refusal(link->admin.client) ?: KERR_NETWORK_EXCEPTION;
-    return sql_fail(error, sql_state_of_code(code), "could not ask the cluster: %s", link->line);
+int sql_fail_client(const struct pooled_client *pooled, struct sql_error *error) {
+    int16_t code = pooled->why.code;
+    if (pooled->why.err) code = client_refusal(pooled->admin.client) ?: KERR_NETWORK_EXCEPTION;
+    return sql_fail(error, sql_state_of_code(code), "could not ask the cluster: %s", pooled->failure);
 }
 
 int sql_fail_topic(struct sql_error *error, int16_t code, const char *topic, const struct client *client) {
@@ -117,14 +75,14 @@ int sql_check_cancelled(const atomic_bool *is_cancelled, struct sql_error *error
 
 /* ---- topics ---- */
 
-/* The answer lies in the link's arena. 0 or Kafka's error code. */
-static int16_t describe_topic(struct sql_link *link, const char *name, const described_topic **out) {
+/* The answer lies in the client's arena. 0 or Kafka's error code. */
+static int16_t describe_topic(struct pooled_client *pooled, const char *name, const described_topic **out) {
     struct metadata_request_metadata_request_topic topic = {.name = kstr_of(name)};
     struct metadata_request request = {
         .topics = &topic, .topics_n = 1, .include_topic_authorized_operations = true};
     struct metadata_response response;
 
-    if (admin_ask(&link->admin, API_METADATA, &request, &response)) return KERR_NETWORK_EXCEPTION;
+    if (admin_ask(&pooled->admin, API_METADATA, &request, &response)) return KERR_NETWORK_EXCEPTION;
     if (response.topics_n != 1) return KERR_UNKNOWN_SERVER_ERROR;
     *out = response.topics;
     return response.topics->error_code;
@@ -139,7 +97,7 @@ static int32_t leader_of(const described_topic *topic, int32_t partition) {
     return -1;
 }
 
-int sql_retry_prepare(struct sql_retry *retry, struct sql_link *link, int16_t code,
+int sql_retry_prepare(struct sql_retry *retry, struct pooled_client *pooled, int16_t code,
                       struct offset_at *partitions, int n, struct sql_error *error) {
     const struct sql_topic *topic = retry->topic;
     int64_t now = clock_mono_ms();
@@ -147,13 +105,13 @@ int sql_retry_prepare(struct sql_retry *retry, struct sql_link *link, int16_t co
     if (is_first) retry->until_ms = now + retry->cluster->options.timeout_ms;
 
     if (!client_retriable(code) || now >= retry->until_ms)
-        return sql_fail_topic(error, code, topic->name, link->admin.client);
+        return sql_fail_topic(error, code, topic->name, pooled->admin.client);
     if (sql_check_cancelled(retry->is_cancelled, error)) return OE_INVALID;
     if (!is_first) clock_sleep_ms(PAUSE_MS);
 
     const described_topic *described = NULL;
-    arena_reset(&link->admin.arena);
-    code = describe_topic(link, topic->name, &described);
+    arena_reset(&pooled->admin.arena);
+    code = describe_topic(pooled, topic->name, &described);
     if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION || (!code && !uuid_equal(&described->topic_id, &topic->id)))
         return sql_fail(error, "42P01", "topic \"%s\" has been deleted", topic->name);
 
@@ -163,17 +121,17 @@ int sql_retry_prepare(struct sql_retry *retry, struct sql_link *link, int16_t co
 
 int sql_topic_ask_offsets(struct sql_retry *retry, struct offset_at *queries, int n,
                           struct sql_error *error) {
-    struct sql_link *link = sql_link_take(retry->cluster);
+    struct pooled_client *pooled = pooled_client_take(&retry->cluster->pool);
     int err = 0;
 
     while (!err) {
         int16_t code =
-            offsets_ask(&link->admin, queries, n, !retry->counts_uncommitted) ? KERR_NETWORK_EXCEPTION : 0;
+            offsets_ask(&pooled->admin, queries, n, !retry->counts_uncommitted) ? KERR_NETWORK_EXCEPTION : 0;
         for (int i = 0; i < n && !code; i++) code = queries[i].error;
         if (!code) break;
-        err = sql_retry_prepare(retry, link, code, queries, n, error);
+        err = sql_retry_prepare(retry, pooled, code, queries, n, error);
     }
-    sql_link_return(retry->cluster, link);
+    pooled_client_return(pooled);
     return err;
 }
 
@@ -229,19 +187,19 @@ int sql_topic_find(struct sql_cluster *cluster, const char *name, struct arena *
     *out = NULL;
     if (!is_topic_name(name)) return 0;
 
-    struct sql_link *link = sql_link_take(cluster);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
     const described_topic *described = NULL;
     struct sql_topic *topic = NULL;
-    int16_t code = describe_topic(link, name, &described);
+    int16_t code = describe_topic(pooled, name, &described);
     int err = 0;
 
     if (!code) {
         topic = copy_topic(described, name, arena);
         if (!topic) err = sql_fail_memory(error);
     } else if (code != KERR_UNKNOWN_TOPIC_OR_PARTITION && code != KERR_INVALID_TOPIC_EXCEPTION) {
-        err = sql_fail_topic(error, code, name, link->admin.client);
+        err = sql_fail_topic(error, code, name, pooled->admin.client);
     }
-    sql_link_return(cluster, link);
+    pooled_client_return(pooled);
 
     if (topic) err = ask_extent(cluster, topic, error);
     if (!err) *out = topic;

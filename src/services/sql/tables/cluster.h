@@ -3,35 +3,22 @@
 #ifndef OTTLA_SERVICES_SQL_TABLES_CLUSTER_H
 #define OTTLA_SERVICES_SQL_TABLES_CLUSTER_H
 
-#include "base/io/thread.h"
 #include "client/admin/offsets.h"
-#include "client/admin/why.h"
+#include "client/admin/pool.h"
 #include "services/sql/values/context.h"
 #include "services/sql/values/error.h"
-
-/* A client, which one thread uses at a time. */
-struct sql_link {
-    struct admin admin; /* first */
-    struct sql_link *next;
-    char line[CLIENT_WHY_MAX]; /* the last failure of `admin` */
-    struct admin_why why;
-};
 
 struct sql_cluster {
     struct client_options options;
     const atomic_bool *is_cancelled; /* may be NULL */
-    struct mutex lock;
-    struct sql_link *idle;
+    struct client_pool pool;
 };
 
 void sql_cluster_init(struct sql_cluster *cluster, const struct client_options *options);
-void sql_cluster_free(struct sql_cluster *cluster); /* when all links are back */
+void sql_cluster_free(struct sql_cluster *cluster); /* when all pooled clients are back */
 
-struct sql_link *sql_link_take(struct sql_cluster *cluster);
-/* Frees what is in its arena. */
-void sql_link_return(struct sql_cluster *cluster, struct sql_link *link);
-/* Reports the last failure of its `admin`. */
-int sql_link_fail(const struct sql_link *link, struct sql_error *error);
+/* Reports the last failure of the client's `admin`. */
+int sql_fail_client(const struct pooled_client *pooled, struct sql_error *error);
 
 /* The SQLSTATE for an error code of Kafka's. */
 const char *sql_state_of_code(int16_t code);
@@ -71,7 +58,7 @@ struct sql_retry {
 
 /* After an attempt has failed with Kafka's `code`: waits a moment, and looks up the leaders of the n
  * partitions. Fails if trying again is of no use, or has taken the client's whole timeout. */
-int sql_retry_prepare(struct sql_retry *retry, struct sql_link *link, int16_t code,
+int sql_retry_prepare(struct sql_retry *retry, struct pooled_client *pooled, int16_t code,
                       struct offset_at *partitions, int n, struct sql_error *error);
 /* Gets the committed offsets that the n queries ask for, and follows leaders that move. */
 int sql_topic_ask_offsets(struct sql_retry *retry, struct offset_at *queries, int n, struct sql_error *error);

@@ -26,7 +26,7 @@ struct topic_write {
 
 struct commit {
     struct sql_committer *committer;
-    struct sql_link *link; /* its arena has the topics' metadata */
+    struct pooled_client *pooled; /* its arena has the topics' metadata */
     struct topic_write *writes;
     int writes_n;
     struct arena arena;
@@ -134,14 +134,14 @@ static bool group_rows(struct commit *commit, const struct sql_pending_row *newe
 static int describe_topics(struct commit *commit) {
     for (int i = 0; i < commit->writes_n; i++) {
         struct topic_write *write = &commit->writes[i];
-        if (admin_metadata(&commit->link->admin, (char *const *)&write->topic, 1, &write->metadata))
-            return sql_link_fail(commit->link, commit->error);
+        if (admin_metadata(&commit->pooled->admin, (char *const *)&write->topic, 1, &write->metadata))
+            return sql_fail_client(commit->pooled, commit->error);
 
         int16_t code =
             write->metadata.topics_n == 1 ? write->metadata.topics->error_code : KERR_UNKNOWN_SERVER_ERROR;
         if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
             return sql_fail(commit->error, "42P01", "topic \"%s\" has been deleted", write->topic);
-        if (code) return sql_fail_topic(commit->error, code, write->topic, commit->link->admin.client);
+        if (code) return sql_fail_topic(commit->error, code, write->topic, commit->pooled->admin.client);
     }
     return 0;
 }
@@ -343,7 +343,7 @@ int sql_committer_store(struct sql_committer *committer, const struct sql_pendin
         return sql_fail(error, "55000", "the transactional id \"%s\" is not claimed",
                         progress->transactional_id);
 
-    struct commit commit = {committer, sql_link_take(committer->cluster), .error = error};
+    struct commit commit = {committer, pooled_client_take(&committer->cluster->pool), .error = error};
     arena_init(&commit.arena, MEMORY_MAX);
     int err = group_rows(&commit, newest) ? describe_topics(&commit) : sql_fail_memory(error);
     if (!err) err = sql_check_cancelled(committer->cluster->is_cancelled, error);
@@ -351,6 +351,6 @@ int sql_committer_store(struct sql_committer *committer, const struct sql_pendin
     if (err && progress) drop_producer(&committer->claimed);
 
     arena_free(&commit.arena);
-    sql_link_return(committer->cluster, commit.link);
+    pooled_client_return(commit.pooled);
     return err;
 }

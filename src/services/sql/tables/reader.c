@@ -129,7 +129,7 @@ static int16_t advance(struct sql_reader *reader, const struct admin_fetch *fetc
     return 0;
 }
 
-static int fetch_with(struct sql_reader *reader, struct sql_link *link, struct sql_error *error) {
+static int fetch_with(struct sql_reader *reader, struct pooled_client *pooled, struct sql_error *error) {
     const struct sql_topic *topic = reader->topic;
     struct sql_retry retry = {reader->cluster, topic, reader->is_cancelled};
 
@@ -148,7 +148,7 @@ static int fetch_with(struct sql_reader *reader, struct sql_link *link, struct s
                                              .leader_epoch = NO_LEADER_EPOCH};
         const struct admin_fetch *fetch = &attempt.fetch;
         int16_t code = KERR_LEADER_NOT_AVAILABLE;
-        if (reader->leader >= 0) code = admin_fetch(&link->admin, &attempt.fetch);
+        if (reader->leader >= 0) code = admin_fetch(&pooled->admin, &attempt.fetch);
 
         if (attempt.lacks_memory) return sql_fail_memory(error);
         if (code == KERR_OFFSET_OUT_OF_RANGE)
@@ -160,7 +160,7 @@ static int fetch_with(struct sql_reader *reader, struct sql_link *link, struct s
         if (!code) return 0;
 
         struct offset_at partition = {.partition = reader->partition, .leader = reader->leader};
-        if (sql_retry_prepare(&retry, link, code, &partition, 1, error)) return OE_INVALID;
+        if (sql_retry_prepare(&retry, pooled, code, &partition, 1, error)) return OE_INVALID;
         reader->leader = partition.leader;
     }
 }
@@ -173,8 +173,8 @@ int sql_reader_fetch(struct sql_reader *reader, struct sql_error *error) {
     forget_records(reader);
     if (sql_check_cancelled(reader->is_cancelled, error)) return OE_INVALID;
 
-    struct sql_link *link = sql_link_take(reader->cluster);
-    int err = fetch_with(reader, link, error);
-    sql_link_return(reader->cluster, link);
+    struct pooled_client *pooled = pooled_client_take(&reader->cluster->pool);
+    int err = fetch_with(reader, pooled, error);
+    pooled_client_return(pooled);
     return err;
 }

@@ -200,7 +200,7 @@ static int compare_ranges(const void *a, const void *b) {
 /* Adds the places where one key may be to found[partition], in no order. Each partition has at most one range
  * in the selection. Returns whether an index has answered. */
 static bool locate_one_key(const struct sql_selection *selection, const struct sql_topic *topic,
-                           struct sql_link *link, struct kstr key, struct sql_ranges *found) {
+                           struct pooled_client *pooled, struct kstr key, struct sql_ranges *found) {
     struct located *partitions = xcalloc((size_t)topic->partitions_n + 1, sizeof *partitions);
     struct located **open = xcalloc((size_t)topic->partitions_n + 1, sizeof(struct located *));
     bool has_index = false;
@@ -215,7 +215,7 @@ static bool locate_one_key(const struct sql_selection *selection, const struct s
 
     /* An answer may cover only the beginning of what was asked. */
     while (open_n) {
-        locate_key(&link->admin, kstr_of(topic->name), key, false, open, open_n);
+        locate_key(&pooled->admin, kstr_of(topic->name), key, false, open, open_n);
         int left = 0;
         for (int i = 0; i < open_n; i++) {
             struct located *one = open[i];
@@ -241,14 +241,14 @@ static bool locate_one_key(const struct sql_selection *selection, const struct s
 static int cut_by_keys(struct sql_selection *selection, const struct sql_table *table,
                        const atomic_bool *is_cancelled, struct sql_error *error) {
     struct sql_ranges *found = xcalloc((size_t)selection->partitions_n + 1, sizeof *found);
-    struct sql_link *link = sql_link_take(table->cluster);
+    struct pooled_client *pooled = pooled_client_take(&table->cluster->pool);
     int err = 0;
 
     for (int i = 0; i < selection->keys_n && !err; i++) {
-        selection->uses_key_index |= locate_one_key(selection, table->topic, link, selection->keys[i], found);
+        selection->uses_key_index |= locate_one_key(selection, table->topic, pooled, selection->keys[i], found);
         err = sql_check_cancelled(is_cancelled, error);
     }
-    sql_link_return(table->cluster, link);
+    pooled_client_return(pooled);
 
     for (int i = 0; i < selection->partitions_n; i++) {
         if (found[i].n) qsort(found[i].at, (size_t)found[i].n, sizeof *found[i].at, compare_ranges);

@@ -22,7 +22,7 @@ struct system_scan {
     struct sql_scan base;
     const struct sql_system_table *table;
     const struct sql_scan_request *request;
-    struct sql_link *link; /* while it asks */
+    struct pooled_client *pooled; /* while it asks */
     bool has_asked, lacks_memory;
     struct row *first, **last;
     struct arena arena; /* of the rows */
@@ -81,7 +81,7 @@ typedef void group_adder(struct system_scan *scan, const struct group_view *grou
 
 /* A group that has gone, or that the user may list but not describe, has no rows. */
 static int add_group(struct system_scan *scan, struct kstr name, group_adder *add, struct sql_error *error) {
-    struct admin *admin = &scan->link->admin;
+    struct admin *admin = &scan->pooled->admin;
     struct group_view group;
     bool is_missing;
 
@@ -96,23 +96,23 @@ static int add_group(struct system_scan *scan, struct kstr name, group_adder *ad
         add(scan, &group);
         return 0;
     }
-    sql_link_fail(scan->link, error);
+    sql_fail_client(scan->pooled, error);
     return strcmp(error->state, "42501") ? OE_INVALID : 0;
 }
 
 static int add_groups(struct system_scan *scan, group_adder *add, struct sql_error *error) {
     struct list_groups_response_listed_group *groups;
     int32_t n;
-    if (group_ask_list(&scan->link->admin, &groups, &n)) return sql_link_fail(scan->link, error);
+    if (group_ask_list(&scan->pooled->admin, &groups, &n)) return sql_fail_client(scan->pooled, error);
 
     /* The list must outlive the answers about each group, which are freed one by one. */
-    struct arena list = scan->link->admin.arena;
-    arena_init(&scan->link->admin.arena, list.limit);
+    struct arena list = scan->pooled->admin.arena;
+    arena_init(&scan->pooled->admin.arena, list.limit);
     int err = 0;
     for (int32_t i = 0; i < n && !err; i++) {
         if (is_wanted(scan, groups[i].group_id)) err = add_group(scan, groups[i].group_id, add, error);
         if (!err) err = sql_check_cancelled(scan->request->context->is_cancelled, error);
-        arena_reset(&scan->link->admin.arena);
+        arena_reset(&scan->pooled->admin.arena);
     }
     arena_free(&list);
     return err;
@@ -175,9 +175,9 @@ static const struct sql_column partition_columns[] = {
 
 /* The offsets of a partition whose leader does not answer are NULL. */
 static int ask_partitions(struct system_scan *scan, struct sql_error *error) {
-    struct admin *admin = &scan->link->admin;
+    struct admin *admin = &scan->pooled->admin;
     struct metadata_response metadata;
-    if (admin_metadata(admin, NULL, 0, &metadata)) return sql_link_fail(scan->link, error);
+    if (admin_metadata(admin, NULL, 0, &metadata)) return sql_fail_client(scan->pooled, error);
 
     int kept = 0, n;
     for (int32_t i = 0; i < metadata.topics_n; i++)
@@ -187,7 +187,7 @@ static int ask_partitions(struct system_scan *scan, struct sql_error *error) {
     struct offset_at *start = offsets_of_topics(admin, &metadata, OFFSET_EARLIEST, &n);
     struct offset_at *end = offsets_of_topics(admin, &metadata, OFFSET_LATEST, &n);
     if (!start || !end) return sql_fail_memory(error);
-    if (offsets_try(admin, start, n) || offsets_try(admin, end, n)) return sql_link_fail(scan->link, error);
+    if (offsets_try(admin, start, n) || offsets_try(admin, end, n)) return sql_fail_client(scan->pooled, error);
 
     for (int32_t t = 0; t < metadata.topics_n; t++) {
         struct sql_value name = text_value(scan, metadata.topics[t].name);
@@ -226,8 +226,8 @@ static const char *source_name(int8_t source) {
 static int add_configs(struct system_scan *scan, enum config_type type, const struct kstr *names, int n,
                        struct sql_error *error) {
     struct describe_configs_response response;
-    if (config_ask(&scan->link->admin, type, names, n, false, &response))
-        return sql_link_fail(scan->link, error);
+    if (config_ask(&scan->pooled->admin, type, names, n, false, &response))
+        return sql_fail_client(scan->pooled, error);
 
     struct sql_value kind = {.text = kstr_of(type == CONFIG_TOPIC ? "topic" : "broker")};
     for (int32_t r = 0; r < response.results_n; r++) {
@@ -253,9 +253,9 @@ static int add_configs(struct system_scan *scan, enum config_type type, const st
 }
 
 static int ask_configs(struct system_scan *scan, struct sql_error *error) {
-    struct admin *admin = &scan->link->admin;
+    struct admin *admin = &scan->pooled->admin;
     struct metadata_response metadata;
-    if (admin_metadata(admin, NULL, 0, &metadata)) return sql_link_fail(scan->link, error);
+    if (admin_metadata(admin, NULL, 0, &metadata)) return sql_fail_client(scan->pooled, error);
 
     for (int32_t i = 0; i < metadata.brokers_n; i++) {
         struct kstr id = kstr_of(arena_printf(&admin->arena, "%d", metadata.brokers[i].node_id));
@@ -304,9 +304,9 @@ static int read_rows(struct sql_scan *base, int part, struct sql_rows *rows, str
     struct system_scan *scan = (struct system_scan *)base;
     if (!scan->has_asked) {
         scan->has_asked = true;
-        scan->link = sql_link_take(scan->table->cluster);
+        scan->pooled = pooled_client_take(&scan->table->cluster->pool);
         int err = definitions[scan->table->number].ask(scan, error);
-        sql_link_return(scan->table->cluster, scan->link);
+        pooled_client_return(scan->pooled);
         if (err || scan->lacks_memory) return err ?: sql_fail_memory(error);
     }
 

@@ -163,12 +163,12 @@ static int keep_names(struct sql_snapshot *snapshot, const struct metadata_respo
 static int list_topics(struct sql_snapshot *snapshot, struct sql_error *error) {
     if (snapshot->names) return 0;
 
-    struct sql_link *link = sql_link_take(&snapshot->tables->cluster);
+    struct pooled_client *pooled = pooled_client_take(&snapshot->tables->cluster.pool);
     struct metadata_request all = {.topics_n = -1, .include_topic_authorized_operations = true};
     struct metadata_response metadata;
-    int err = admin_ask(&link->admin, API_METADATA, &all, &metadata) ? sql_link_fail(link, error)
+    int err = admin_ask(&pooled->admin, API_METADATA, &all, &metadata) ? sql_fail_client(pooled, error)
                                                                      : keep_names(snapshot, &metadata, error);
-    sql_link_return(&snapshot->tables->cluster, link);
+    pooled_client_return(pooled);
     return err;
 }
 

@@ -151,24 +151,9 @@ static int open_query(struct worker *worker, struct sql_error *error) {
 
 /* ---- the group ---- */
 
-/* The worker outlives its member, so nothing is counted. */
-static void ignore_hold(void *users, void *user) {}
-
-static struct client_security *security_of(void *user) { return ((struct worker *)user)->security; }
-
-/* The member has one step at a time, so one link is enough. `users` is that. */
-static struct client *borrow_client(void *users, void *user) {
-    return ((struct sql_link *)users)->admin.client;
-}
-
-static void return_client(void *users, void *user, struct client *client) {}
-
-static const struct login_ops login_ops = {ignore_hold, ignore_hold, security_of, borrow_client,
-                                           return_client};
-
 /* Partitions are dealt out in the order of the client ids. The hash gives each query another order, so that
  * those with windows do not all run on one node. */
-static int join_group(struct worker *worker, struct sql_link *link, struct sql_error *error) {
+static int join_group(struct worker *worker, struct sql_error *error) {
     char client_id[SQL_NODE_SIZE + 32];
     uint64_t seed = hash_bytes(worker->body.id, strlen(worker->body.id), 0);
     snprintf(client_id, sizeof client_id, "ottla-sql-%04x@%s",
@@ -182,7 +167,7 @@ static int join_group(struct worker *worker, struct sql_link *link, struct sql_e
     worker->consumer.member =
         member_begin(&(struct member_options){.workers = worker->jobs,
                                               .waiting = worker->waiting,
-                                              .login = {&login_ops, link, worker},
+                                              .login = {&sql_tables_cluster(worker->tables)->pool},
                                               .group = worker->group,
                                               .client_id = client_id,
                                               .protocol_type = "consumer",
@@ -196,9 +181,9 @@ static int join_group(struct worker *worker, struct sql_link *link, struct sql_e
 
 static void leave_group(struct worker *worker) {
     struct sql_cluster *cluster = sql_tables_cluster(worker->tables);
-    struct sql_link *link = sql_link_take(cluster);
-    consumer_leave(&worker->consumer, &link->admin);
-    sql_link_return(cluster, link);
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
+    consumer_leave(&worker->consumer, &pooled->admin);
+    pooled_client_return(pooled);
 
     waiting_close(worker->waiting);
     if (worker->jobs) workers_destroy(worker->jobs);
@@ -326,15 +311,13 @@ static int run_query(struct worker *worker, const char *bootstrap, struct sql_er
                                                                 .security = worker->security});
     sql_tables_cancel_by(worker->tables, &worker->is_stopping);
     consumer_init(&worker->consumer, worker->group, MEMORY_MAX, NULL);
-    struct sql_link *link = sql_link_take(sql_tables_cluster(worker->tables));
 
     int err = open_query(worker, error);
-    if (!err) err = join_group(worker, link, error);
+    if (!err) err = join_group(worker, error);
     if (!err) err = keep_stepping(worker, error);
 
     leave_group(worker);
     consumer_close(&worker->consumer);
-    sql_link_return(sql_tables_cluster(worker->tables), link);
     sql_stream_close(&worker->stream);
     sql_sink_free(&worker->sink);
     sql_tables_destroy(worker->tables);
