@@ -173,6 +173,10 @@ const struct client_options *client_options_of(const struct client *c) { return 
 
 static int64_t sooner(int64_t a, int64_t b) { return a < b ? a : b; }
 
+static bool same_address(const struct client_address *a, const struct client_address *b) {
+    return a->port == b->port && !strcmp(a->host, b->host);
+}
+
 /* ---- connections ---- */
 
 static int open_connection(struct client *c, struct client_connection *k, const struct client_address *to,
@@ -275,6 +279,14 @@ void client_move_on(struct client *c) {
     c->prefers_nodes = c->is_stale = true;
 }
 
+void client_prefer_node(struct client *c, int32_t id) {
+    const struct node *n = find_node(c, id);
+    if (!n || (client_connection_is_open(&c->first) && same_address(&n->address, &c->first.address))) return;
+
+    c->node_at = (int)(n - c->nodes) - 1; /* open_next_node begins after it */
+    client_move_on(c);
+}
+
 void client_set_origin(struct client *c, const char *address) {
     free(c->origin_id);
     c->origin_id = address ? xasprintf("%s" CLIENT_ORIGIN_MARK "%s", c->client_id, address) : NULL;
@@ -313,10 +325,6 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
 static int compare_nodes(const void *a, const void *b) {
     int32_t x = ((const struct node *)a)->id, y = ((const struct node *)b)->id;
     return (x > y) - (x < y);
-}
-
-static bool same_address(const struct client_address *a, const struct client_address *b) {
-    return a->port == b->port && !strcmp(a->host, b->host);
 }
 
 /* What a cluster says of its nodes, while it is read. */

@@ -10,6 +10,8 @@ int client_connect_node(struct client *c, int32_t id, int64_t deadline_ms);
 struct client_connection *client_node_connection(struct client *c, int32_t id);
 /* After a connection has failed: the nodes' addresses are looked up again before the next one is opened. */
 void client_forget_addresses(struct client *c);
+/* Like client_move_on, to this node, unless requests to any node go there already. */
+void client_prefer_node(struct client *c, int32_t id);
 /* Counts the requests of client_do that got no response. Any of them may still reach its broker. */
 uint64_t client_unanswered(const struct client *c);
 

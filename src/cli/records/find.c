@@ -159,6 +159,7 @@ static int conclude(const struct cli *c, struct admin *a, struct search *s, enum
     for (int32_t p; (p = search_next_missing(s, &at)) >= 0;)
         status = cli_fail("%s:%d was not searched: its leader does not answer (ottla cluster health)",
                           c->args[0], p);
+    if (r.unconfirmed) status = cli_fail("%s (ottla cluster health)", r.unconfirmed);
     if (r.unreadable)
         status = cli_fail(ADMIN_DAMAGED
                           "; what cannot be read was left out (ottla cluster health, ottla log verify)",

@@ -77,8 +77,8 @@ static bool waits_for_store(struct offset_at *const *q, int n) {
     return false;
 }
 
-static int ask(struct admin *a, struct offset_at *q, int n, enum latest latest, bool all_must_answer) {
-    int timeout_ms = all_must_answer || a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS;
+static int ask_within(struct admin *a, struct offset_at *q, int n, enum latest latest, bool all_must_answer,
+                      int timeout_ms) {
     struct offset_at **sorted = arena_calloc(&a->arena, (size_t)n + 1, sizeof *sorted);
     int err = 0;
     if (!sorted) return OE_LIMIT;
@@ -96,6 +96,21 @@ static int ask(struct admin *a, struct offset_at *q, int n, enum latest latest, 
         if (err != OE_LIMIT && !all_must_answer) err = 0;
     }
     return err;
+}
+
+static int ask(struct admin *a, struct offset_at *q, int n, enum latest latest, bool all_must_answer) {
+    int timeout_ms = all_must_answer || a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS;
+    return ask_within(a, q, n, latest, all_must_answer, timeout_ms);
+}
+
+void offsets_try_within(struct admin *a, struct offset_at *q, int n, bool committed, int timeout_ms) {
+    int err = ask_within(a, q, n, committed ? LAST_STABLE : HIGH_WATERMARK, false, timeout_ms);
+    for (int i = 0; i < n; i++) {
+        if (err)
+            q[i].error = KERR_UNKNOWN_SERVER_ERROR;
+        else if (q[i].error == KERR_LEADER_NOT_AVAILABLE && q[i].leader >= 0)
+            q[i].error = KERR_NETWORK_EXCEPTION;
+    }
 }
 
 int offsets_ask(struct admin *a, struct offset_at *q, int n, bool committed) {

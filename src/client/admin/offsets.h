@@ -26,6 +26,10 @@ int offsets_try_stable(struct admin *a, struct offset_at *q, int n);
  * with a replica. */
 int offsets_try_written(struct admin *a, struct offset_at *q, int n);
 
+/* For a caller that retries: it waits so long for each leader, and reports nothing. The partitions of a leader
+ * that does not answer get KERR_NETWORK_EXCEPTION. */
+void offsets_try_within(struct admin *a, struct offset_at *q, int n, bool committed, int timeout_ms);
+
 /* Lists the partitions of a Metadata response, without topics that have an error. From the arena. NULL: no
  * memory. */
 struct offset_at *offsets_of_topics(struct admin *a, const struct metadata_response *r, int64_t timestamp,

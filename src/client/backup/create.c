@@ -95,10 +95,23 @@ static int publish(struct backup *backup, const struct run *run, struct point *p
     return status;
 }
 
+/* The point stays, because it may be all that is left of a cluster. The next backup adds what it lacks. */
+static int check_leaders_confirmed(struct backup *backup, struct leader_list *leaders) {
+    vec_each (leader, leaders) {
+        if (!leader->is_unconfirmed) continue;
+        return backup_fail(
+            backup,
+            "the restore point was created, but may lack the newest records: " LEADER_UNCONFIRMED
+            ". Run the backup again when `ottla cluster health` shows all brokers",
+            LEADER_UNCONFIRMED_ARGS(leader));
+    }
+    return 0;
+}
+
 int backup_create(struct backup *backup, const struct backup_selection *selection,
                   struct backup_created *created) {
     struct catalog catalog = {0};
-    struct leaders leaders = {0};
+    struct leader_list leaders = {0};
     struct point base, point;
     struct run run;
     point_init(&base);
@@ -119,6 +132,7 @@ int backup_create(struct backup *backup, const struct backup_selection *selectio
     if (!status) status = save_records(backup, &run, &base, &point, &leaders, created);
     if (!status) status = publish(backup, &run, &point);
     run_end(backup, &run);
+    if (!status) status = check_leaders_confirmed(backup, &leaders);
     if (status) goto out;
 
     created->time_ms = point.time_ms;

@@ -33,7 +33,7 @@ int feed_check(struct backup *backup, const struct plan *plan) {
 static int send_batches(struct backup_worker *worker, struct plan_log *log, uint8_t *bytes, int64_t len,
                         int64_t end) {
     struct feed_mirror_response response;
-    struct feed_mirror_request request = {.topic = kstr_of(log->leader.topic),
+    struct feed_mirror_request request = {.topic = log->leader.topic,
                                           .topic_id = log->leader.topic_id,
                                           .timeout_ms = worker->admin.timeout_ms / 2,
                                           .partitions_n = 1};
@@ -43,8 +43,8 @@ static int send_batches(struct backup_worker *worker, struct plan_log *log, uint
                                        .records = {.len = len ? (int32_t)len : -1, .file = bytes}};
     request.partitions = &fed;
 
-    for (struct attempts attempts = {0};;) {
-        int16_t code = leader_call(worker, &log->leader,
+    for (struct leaders leaders = backup_leaders(worker, &log->leader, 1);;) {
+        int16_t code = leader_call(&worker->admin, &log->leader,
                                    (struct client_call){.key = API_FEED_MIRROR,
                                                         .request = &request,
                                                         .response = &response,
@@ -53,15 +53,15 @@ static int send_batches(struct backup_worker *worker, struct plan_log *log, uint
         const char *why = code ? NULL : admin_cstr(&worker->admin, response.partitions->error_message);
         if (!code) code = response.partitions->error_code;
         if (!code) break;
-        if (leader_retry(worker, &log->leader, &attempts, code, "restore its records", why))
-            return BACKUP_FAILED;
+        if (leaders_retry(&leaders, code))
+            return backup_fail_at_leader(&leaders, code, "restore its records", why);
     }
 
     log->fed_end = end;
     if (response.partitions->log_end_offset == end) return 0;
     return backup_fail(
         worker->backup, "topic '%s', partition %d: the log ends at offset %lld instead of %lld",
-        log->leader.topic, log->partition, (long long)response.partitions->log_end_offset, (long long)end);
+        log->leader.topic.s, log->partition, (long long)response.partitions->log_end_offset, (long long)end);
 }
 
 static void feed_piece(struct backup_worker *worker, const struct plan *plan, struct plan_piece *piece) {
@@ -110,7 +110,7 @@ static int16_t ask_if_ready(struct backup_worker *worker, const struct plan_log 
     fetch_request_fetch_partition_init(&asked);
     asked.fetch_offset = log->end;
     asked.current_leader_epoch = log->leader.epoch;
-    int16_t code = leader_fetch(worker, &log->leader, &asked, &worker->admin.arena, &answer);
+    int16_t code = backup_fetch(worker, &log->leader, &asked, &worker->admin.arena, &answer);
 
     /* The restored ACLs may exclude this user, and retention may have moved the start already. */
     if (code == KERR_TOPIC_AUTHORIZATION_FAILED || code == KERR_OFFSET_OUT_OF_RANGE) return 0;
@@ -120,10 +120,17 @@ static int16_t ask_if_ready(struct backup_worker *worker, const struct plan_log 
 
 static void await_leader(struct backup_worker *worker, void *arg, int index) {
     struct plan_log *log = &((struct plan_log *)arg)[index];
-    struct attempts attempts = {0};
-    for (int16_t code; !attempts.is_hidden && (code = ask_if_ready(worker, log));)
-        if (leader_retry(worker, &log->leader, &attempts, code, "be read yet, though it is restored", NULL))
-            return;
+    struct leaders leaders = backup_leaders(worker, &log->leader, 1);
+
+    /* The restored ACLs may hide the topic from this user. */
+    while (leaders.lookup_error != KERR_TOPIC_AUTHORIZATION_FAILED) {
+        int16_t code = ask_if_ready(worker, log);
+        if (!code) break;
+        if (!leaders_retry(&leaders, code)) continue;
+
+        backup_fail_at_leader(&leaders, code, "be read yet, though it is restored", NULL);
+        return;
+    }
     worker->backup->done++;
 }
 

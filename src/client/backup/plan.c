@@ -169,7 +169,8 @@ int plan_choose(struct backup *backup, const struct restore_options *options, st
     point_each (topic, &plan->topics) {
         topic->logs = log;
         for (int32_t i = 0; i < topic->saved->partitions.n; i++, log++) {
-            *log = (struct plan_log){topic->saved, i, .leader = {topic->name, .partition = i, .node = -1}};
+            *log = (struct plan_log){topic->saved, i,
+                                     .leader = leader_unknown(kstr_of(topic->name), topic->id, i)};
             plan_log(backup, plan, log);
             if (era_next(log->leader_epoch) < 0)
                 return backup_fail(backup, "topic '%s', partition %d: no leader epoch is left after %d",

@@ -205,8 +205,7 @@ static int find_leaders(struct backup *backup, const struct plan *plan, bool has
                 if ((uint32_t)partition->partition_index >= (uint32_t)topic->saved->partitions.n) continue;
 
                 struct plan_log *log = &topic->logs[partition->partition_index];
-                log->leader.node = partition->leader_id;
-                log->leader.epoch = partition->leader_epoch;
+                log->leader = leader_described(log->leader.topic, listed[i], partition);
                 unknown += has_ended && era_of(log->leader.epoch) <= era_of(log->leader_epoch);
             }
         }

@@ -26,8 +26,6 @@
 
 enum {
     MERGED_OBJECTS = 16,
-    DELETED_AFTER =
-        10, /* answers in a row without the topic: they take seconds, and come from several brokers */
     COMPACTED_GROWTH = 4,
     COMPACTED_MIN = 64 << 20, /* bytes below which growth does not matter */
 };
@@ -88,8 +86,8 @@ static int fetch_batches(struct backup_worker *worker, struct copy *copy, int64_
                     2 * (size_t)POINT_OBJECT_MAX);
     fetched->len = 0;
 
-    for (struct attempts attempts = {0};;) {
-        if (attempts.without_topic >= DELETED_AFTER) *copy->is_deleted = true;
+    for (struct leaders leaders = backup_leaders(worker, &copy->leader, 1);;) {
+        if (leaders.lookup_error == KERR_UNKNOWN_TOPIC_OR_PARTITION) *copy->is_deleted = true;
         if (*copy->is_deleted) return 0;
 
         /* A new leader is asked whether it has what the old one has sent. */
@@ -97,11 +95,11 @@ static int fetch_batches(struct backup_worker *worker, struct copy *copy, int64_
         fetch_request_fetch_partition_init(&asked);
         asked.fetch_offset = offset;
         asked.partition_max_bytes = size;
-        if (attempts.count) asked.last_fetched_epoch = copy->fetched_epoch;
+        if (leaders.attempts) asked.last_fetched_epoch = copy->fetched_epoch;
 
         const struct fetch_response_partition_data *answer = NULL;
         arena_reset(&fetched->arena);
-        int16_t code = leader_fetch(worker, &copy->leader, &asked, &fetched->arena, &answer);
+        int16_t code = backup_fetch(worker, &copy->leader, &asked, &fetched->arena, &answer);
         if (code == KERR_OFFSET_OUT_OF_RANGE || (!code && answer->diverging_epoch.epoch >= 0)) return 0;
         if (code == KERR_THROTTLING_QUOTA_EXCEEDED && !worker->backup->failed) continue;
 
@@ -124,13 +122,16 @@ static int fetch_batches(struct backup_worker *worker, struct copy *copy, int64_
         }
 
         /* Any other empty answer must not pass for the end of the log. */
+        const char *why = NULL;
+        if (!code) {
+            code = KERR_OFFSET_NOT_AVAILABLE;
+            why = "the leader sends no records there: a batch is damaged, or its remote store is slow";
+        }
+        if (!leaders_retry(&leaders, code)) continue;
+
         char what[64];
         snprintf(what, sizeof what, "read offset %lld", (long long)offset);
-        if (leader_retry(
-                worker, &copy->leader, &attempts, code ? code : KERR_OFFSET_NOT_AVAILABLE, what,
-                code ? NULL
-                     : "the leader sends no records there: a batch is damaged, or its remote store is slow"))
-            return BACKUP_FAILED;
+        return backup_fail_at_leader(&leaders, code, what, why);
     }
 }
 
@@ -253,8 +254,12 @@ static int fail_copy(struct save *save, const struct copy *copy, const char *pro
 
 /* Retention has overtaken the backup, or the log has been cut. */
 static int follow_start(struct backup_worker *worker, struct save *save, struct copy *copy) {
-    int64_t start;
-    if (leader_ask_offset(worker, &copy->leader, OFFSET_EARLIEST, &start)) return BACKUP_FAILED;
+    struct leaders leaders = backup_leaders(worker, &copy->leader, 1);
+    struct offset_at first = {.timestamp = OFFSET_EARLIEST};
+    int16_t code = leaders_ask_offsets(&leaders, &first, false);
+    if (code) return backup_fail_at_leader(&leaders, code, "get its offsets", NULL);
+
+    int64_t start = first.offset;
     if (start <= copy->next)
         return fail_copy(save, copy, "the cluster has lost these records during the backup; run it again");
 
@@ -467,7 +472,7 @@ static void drop_deleted_topics(struct save *save) {
 }
 
 int save_records(struct backup *backup, const struct run *run, const struct point *base, struct point *point,
-                 const struct leaders *leaders, struct backup_created *created) {
+                 const struct leader_list *leaders, struct backup_created *created) {
     struct save save = {backup, run, base, point};
     save.is_deleted = xcalloc((size_t)point->topics.n + 1, sizeof *save.is_deleted);
     point_each (topic, &point->topics) add_copies(&save, topic, &leaders->at[save.copies.n]);

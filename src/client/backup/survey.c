@@ -10,6 +10,7 @@
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
 #include "base/java/regex.h"
+#include "base/mem.h"
 #include "client/admin/configs.h"
 #include "client/admin/groups/groups.h"
 #include "client/admin/sort.h"
@@ -56,7 +57,7 @@ static bool lacks_a_leader(const struct metadata_response_metadata_response_topi
 }
 
 static int note_topics(struct backup *backup, const struct backup_selection *selection, struct point *point,
-                       struct leaders *leaders) {
+                       struct leader_list *leaders) {
     struct admin *admin = &backup->main.admin;
     struct metadata_response response;
     if (admin_metadata(admin, NULL, 0, &response)) return BACKUP_FAILED;
@@ -77,10 +78,8 @@ static int note_topics(struct backup *backup, const struct backup_selection *sel
         struct point_topic topic = {.name = point_keep(point, listed->name), .id = listed->topic_id};
         sort_by(listed->partitions, listed->partitions_n, partition_index);
         for (int32_t k = 0; k < listed->partitions_n; k++) {
-            int32_t epoch = listed->partitions[k].leader_epoch;
-            vec_push(leaders,
-                     (struct leader){topic.name, topic.id, k, listed->partitions[k].leader_id, epoch});
-            vec_push(&topic.partitions, (struct point_partition){.leader_epoch = epoch, .last = {-1, -1}});
+            vec_push(leaders, leader_described(kstr_of(topic.name), listed, &listed->partitions[k]));
+            vec_push(&topic.partitions, (struct point_partition){.leader_epoch = -1, .last = {-1, -1}});
         }
         vec_push(&point->topics, topic);
     }
@@ -121,25 +120,31 @@ static int note_configs(struct backup *backup, struct point *point, int first, i
     return 0;
 }
 
-/* One request to each leader; a partition that it fails for is then followed by itself. */
-static int note_offsets(struct backup *backup, struct point *point, struct leaders *leaders, int64_t which) {
-    VEC(struct offset_at) asked = {0};
-    point_each (leader, leaders)
-        vec_push(&asked, (struct offset_at){kstr_of(leader->topic), leader->partition, leader->node, which});
-    int status = offsets_try(&backup->main.admin, asked.at, asked.n);
+/* A follower that has just died keeps its leader unconfirmed until the controller has fenced it. */
+static void confirm_leaders(struct backup *backup, struct leader_list *list) {
+    struct leaders leaders = backup_leaders(&backup->main, list->at, list->n);
+    leaders_confirm(&leaders);
+    while (leaders_first_unconfirmed(&leaders) && !leaders_retry(&leaders, KERR_LEADER_NOT_AVAILABLE))
+        continue;
+}
+
+static int note_offsets(struct backup *backup, struct point *point, struct leader_list *list, int64_t which) {
+    struct leaders leaders = backup_leaders(&backup->main, list->at, list->n);
+    struct offset_at *asked = xcalloc((size_t)list->n + 1, sizeof *asked);
+    for (int i = 0; i < list->n; i++) asked[i].timestamp = which;
+    int16_t code = leaders_ask_offsets(&leaders, asked, false);
 
     int index = 0;
     point_each (topic, &point->topics)
         point_each (partition, &topic->partitions) {
-            int64_t *offset = which == OFFSET_LATEST ? &partition->end : &partition->start;
-            *offset = asked.at[index].offset;
-            if (!status && (asked.at[index].error || *offset < 0))
-                status = leader_ask_offset(&backup->main, &leaders->at[index], which, offset);
+            *(which == OFFSET_LATEST ? &partition->end : &partition->start) = asked[index].offset;
             if (partition->end < partition->start) partition->end = partition->start;
+            if (partition->leader_epoch < list->at[index].epoch)
+                partition->leader_epoch = list->at[index].epoch;
             index++;
         }
-    vec_free(&asked);
-    return status;
+    free(asked);
+    return code ? backup_fail_at_leader(&leaders, code, "get its offsets", NULL) : 0;
 }
 
 /* ---- groups ---- */
@@ -289,7 +294,10 @@ static int note_quotas(struct backup_worker *worker, struct point *point) {
 }
 
 int survey_cluster(struct backup *backup, const struct backup_selection *selection, struct point *point,
-                   struct leaders *leaders) {
+                   struct leader_list *leaders) {
+    /* A broker that is cut off would leave out the topics and partitions that have been created since. */
+    leaders_avoid_cut_off_broker(&backup->main.admin);
+
     int status = check_sees_all_topics(backup, selection);
     if (!status) status = note_topics(backup, selection, point, leaders);
     for (int first = 0; first < point->topics.n && !status; first += TOPICS_PER_REQUEST) {
@@ -301,6 +309,7 @@ int survey_cluster(struct backup *backup, const struct backup_selection *selecti
     if (!status && !(selection->without & BACKUP_QUOTAS)) status = note_quotas(&backup->main, point);
     if (!status && !(selection->without & BACKUP_GROUPS)) status = note_groups(backup, selection, point);
 
+    if (!status) confirm_leaders(backup, leaders);
     if (!status) status = note_offsets(backup, point, leaders, OFFSET_EARLIEST);
     if (!status) status = note_offsets(backup, point, leaders, OFFSET_LATEST);
     point->time_ms = clock_wall_ms();

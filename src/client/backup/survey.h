@@ -5,13 +5,14 @@
 #include "client/backup/leader.h"
 #include "client/backup/verbs.h"
 
-struct leaders {
+struct leader_list {
     VEC_OF(struct leader);
 };
 
 /* Fills a fresh point, whose partitions then have a start and an end but no objects. *leaders gets one entry
- * for each partition, in the point's order. Whatever cannot be read is a failure. */
+ * for each partition, in the point's order. Whatever cannot be read is a failure. A leader that stays
+ * unconfirmed is none: what it has is worth saving. */
 int survey_cluster(struct backup *backup, const struct backup_selection *selection, struct point *point,
-                   struct leaders *leaders);
+                   struct leader_list *leaders);
 
 #endif

@@ -138,6 +138,7 @@ static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
         f->received = p->records.len > 0 ? p->records.len : 0;
         f->log_start = p->log_start_offset;
         f->last_stable = p->last_stable_offset;
+        f->high_watermark = p->high_watermark;
         admin_fetch_read(f, p);
         /* The first batch of an answer is whole, however large it is (KIP-74), unless its length is wrong. */
         if (f->received && f->next == f->from && f->from < f->to &&

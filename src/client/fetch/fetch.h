@@ -32,7 +32,7 @@ struct admin_fetch {
     /* Of unreadable: the node sends nothing there until it has repaired the batch, and `next` is `from`. */
     bool withheld;
     bool throttled; /* by a quota: an answer without records does not mean that there are none */
-    int64_t log_start, last_stable; /* offsets of the partition */
+    int64_t log_start, last_stable, high_watermark; /* offsets of the partition */
 };
 
 /* One Fetch, or two if the records wait for a repair or for remote storage. 0, or Kafka's error code; a node

@@ -1,1 +1,1 @@
-sources += files('fetch.c', 'replay.c')
+sources += files('fetch.c', 'leaders.c', 'replay.c')

@@ -17,6 +17,7 @@
  * request to each leader tells which partitions have something new. */
 #include "client/scan/search.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,6 +27,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/offsets.h"
 #include "client/fetch/fetch.h"
+#include "client/fetch/leaders.h"
 #include "client/scan/locate.h"
 #include "kafka/wire/kerr.h"
 
@@ -40,8 +42,9 @@ enum {
     MEMORY_MAX = 64 << 20,    /* for questions about leaders and offsets */
     SCAN_BYTES = 32 << 20,    /* without an index; less is read in a moment */
     LOCATE_AGAIN_MS = 500,
-    PATIENCE_MS = 30000, /* for a leader */
-    METADATA_MS = 2000,
+    RETRY_MS = 30000,     /* for a leader */
+    FIND_AGAIN_MS = 5000, /* live: so soon it notices a leader that is cut off */
+    SENTENCE_MAX = 512,
 };
 
 enum { FAILED = KERR_UNKNOWN_SERVER_ERROR - 1 }; /* in the place of Kafka's error: SEARCH_FAILED */
@@ -52,7 +55,8 @@ struct line {
 };
 
 struct cursor {
-    int32_t partition, leader;
+    int32_t partition;
+    const struct leader *leader;
     int64_t at, end;     /* forwards: reads [at, end) */
     int64_t low, window; /* backwards: what is below `at` and not below low is left */
     int64_t until;       /* of the window [at, until) that is being read, up to `end` so far; -1: none */
@@ -78,11 +82,13 @@ struct search {
     struct strbuf *out;
     int n, turn;
     bool back;
-    bool by_index;      /* cursors follow `located` */
-    bool narrowed;      /* see narrow */
-    bool trimmed;       /* a partition has lost its first records */
-    size_t share;       /* of WAITING_MAX */
-    int64_t trouble_ms; /* since when a leader is waited for; 0: none is */
+    bool by_index;          /* cursors follow `located` */
+    bool narrowed;          /* see narrow */
+    bool trimmed;           /* a partition has lost its first records */
+    size_t share;           /* of WAITING_MAX */
+    struct leaders leaders; /* one for each cursor */
+    int64_t found_ms;       /* monotonic time when they were last confirmed */
+    char unconfirmed[SENTENCE_MAX];
 };
 
 static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
@@ -115,7 +121,7 @@ static void return_memory(struct search *s, struct arena kept) {
 static struct offset_at *ask_offsets(struct search *s, const struct cursor *c, int n, int64_t timestamp) {
     struct offset_at *v = xcalloc((size_t)n, sizeof *v);
     for (int i = 0; i < n; i++)
-        v[i] = (struct offset_at){s->topic, c[i].partition, c[i].leader, timestamp, 0, 0};
+        v[i] = (struct offset_at){s->topic, c[i].partition, c[i].leader->node, timestamp, 0, 0};
     struct arena kept = borrow_memory(s);
     int failed = s->o.resumable ? offsets_try_stable(s->admin, v, n) : offsets_try(s->admin, v, n);
     return_memory(s, kept);
@@ -124,23 +130,27 @@ static struct offset_at *ask_offsets(struct search *s, const struct cursor *c, i
     return NULL;
 }
 
-/* A leader has moved, or is away. */
-static void find_leaders(struct search *s) {
-    struct metadata_request_metadata_request_topic one = {.name = s->topic};
-    struct metadata_request q = {.topics = &one, .topics_n = 1};
-    struct metadata_response m;
-    struct arena kept = borrow_memory(s);
-    struct client_call call = {.key = API_METADATA,
-                               .request = &q,
-                               .response = &m,
-                               .arena = &s->admin->arena,
-                               .timeout_ms = METADATA_MS};
-    if (!client_do(s->admin->client, &call) && m.topics_n == 1)
-        for (int32_t i = 0; i < m.topics[0].partitions_n; i++)
-            for (int k = 0; k < s->n; k++)
-                if (s->cursors[k].partition == m.topics[0].partitions[i].partition_index)
-                    s->cursors[k].leader = m.topics[0].partitions[i].leader_id;
-    return_memory(s, kept);
+/* A search goes on in a topic that has been deleted and created again. */
+static void accept_new_topic(struct search *s, int16_t lookup_error) {
+    if (lookup_error != KERR_UNKNOWN_TOPIC_OR_PARTITION) return;
+    for (int i = 0; i < s->n; i++) s->leaders.at[i].topic_id = (struct uuid){0};
+}
+
+/* Before it is decided where the partitions end. */
+static void confirm_leaders(struct search *s) {
+    leaders_confirm(&s->leaders);
+    s->found_ms = clock_mono_ms();
+
+    const struct leader *doubted = leaders_first_unconfirmed(&s->leaders);
+    if (doubted)
+        snprintf(s->unconfirmed, sizeof s->unconfirmed,
+                 "the newest records may be missing: " LEADER_UNCONFIRMED, LEADER_UNCONFIRMED_ARGS(doubted));
+    else if (s->o.partition < 0 && s->leaders.at->partitions_n > s->n)
+        snprintf(s->unconfirmed, sizeof s->unconfirmed,
+                 "the topic has %d partitions, but the broker that was asked knows only %d; search again, "
+                 "or ask another broker",
+                 s->leaders.at->partitions_n, s->n);
+    if (*s->unconfirmed) s->report.unconfirmed = s->unconfirmed;
 }
 
 /* ---- the index ---- */
@@ -193,7 +203,7 @@ static void locate(struct search *s, int64_t now) {
     for (struct cursor *c = s->cursors; c < s->cursors + s->n; c++) {
         if (!needs_locating(s, c, now)) continue;
         c->located.partition = c->partition;
-        c->located.leader = c->leader;
+        c->located.leader = c->leader->node;
         c->located.from = s->back ? c->low : c->at;
         c->located.to = s->back ? c->at : c->end;
         c->located_ms = -1;
@@ -382,7 +392,7 @@ static int16_t read_some(struct search *s, struct cursor *c) {
     }
     struct admin_fetch f = {.topic = s->topic,
                             .partition = c->partition,
-                            .leader = c->leader,
+                            .leader = c->leader->node,
                             .from = s->back ? c->end : c->at,
                             .to = s->back ? c->until
                                   : r     ? least(r->to_offset, c->end)
@@ -403,6 +413,12 @@ static int16_t read_some(struct search *s, struct cursor *c) {
         s->report.damaged_offset = f.damaged_offset;
     }
     bool stands = f.next == f.from && !f.throttled; /* at an open transaction, or at damage */
+    if (stands && !f.unreadable && f.high_watermark < f.to) {
+        /* A new leader does not know at once how much is committed. */
+        if (!s->o.live) return KERR_OFFSET_NOT_AVAILABLE;
+        c->end = c->at; /* look_for_more moves it again */
+    }
+
     if (s->back) {
         c->end = f.next;
         c->bytes += f.received;
@@ -428,7 +444,11 @@ static bool look_for_more(struct search *s) {
         c->end = v[i].offset;
     }
     free(v);
-    if (is_away) find_leaders(s);
+
+    if (is_away || clock_mono_ms() >= s->found_ms + FIND_AGAIN_MS) {
+        accept_new_topic(s, leaders_find(&s->leaders));
+        s->found_ms = clock_mono_ms();
+    }
     return true;
 }
 
@@ -439,16 +459,6 @@ static struct cursor *next_cursor(struct search *s) {
         if (!is_over(s, c)) return c;
     }
     return NULL;
-}
-
-/* The search goes on when the leader is back. False: it takes too long. */
-static bool wait_for_leader(struct search *s, int16_t code) {
-    int64_t now = clock_mono_ms();
-    if (!client_retriable(code)) return false;
-    if (!s->trouble_ms) s->trouble_ms = now;
-    if (now - s->trouble_ms > PATIENCE_MS) return false;
-    find_leaders(s);
-    return true;
 }
 
 enum search_state search_step(struct search *s, struct strbuf *out) {
@@ -465,11 +475,16 @@ enum search_state search_step(struct search *s, struct strbuf *out) {
     jump(s, c);
     if (code == FAILED || !show_found(s)) return SEARCH_FAILED;
     if (!code) {
-        s->trouble_ms = 0;
+        s->leaders.attempts = s->leaders.lookup_error = 0;
         return SEARCH_GOES_ON;
     }
-    if (wait_for_leader(s, code)) return SEARCH_WAITS;
+
+    if (!leaders_retry(&s->leaders, code)) {
+        accept_new_topic(s, s->leaders.lookup_error);
+        return SEARCH_WAITS;
+    }
     s->report.error = code;
+    if (s->leaders.lookup_error == KERR_UNKNOWN_TOPIC_OR_PARTITION) s->report.error = s->leaders.lookup_error;
     return SEARCH_BROKEN;
 }
 
@@ -526,6 +541,7 @@ static bool is_whole_history(const struct search *s) {
     int at = 0;
     others.key = KSTR_NULL;
     if (s->o.since_ms || s->o.end_ms || s->o.after.offsets || s->o.before.offsets) return false;
+    if (s->report.unconfirmed) return false;
     return s->by_index && !s->report.unreadable && !filter_is_set(&others) && s->o.partition < 0 &&
            s->o.from <= SEARCH_START && search_next_missing(s, &at) < 0;
 }
@@ -627,19 +643,28 @@ struct search *search_begin(struct admin *a, const struct metadata_response_meta
                          .cursors = xcalloc((size_t)topic->partitions_n + 1, sizeof *s->cursors),
                          .back = o->from == SEARCH_END && !o->live,
                          .by_index = o->filter.key.len >= 0};
+    s->leaders = (struct leaders){a, xcalloc((size_t)topic->partitions_n + 1, sizeof(struct leader)),
+                                  .retry_ms = RETRY_MS, .caller_pauses = true};
     if (o->newest) s->o.limit = 1;
+
     for (int32_t i = 0; i < topic->partitions_n; i++) {
         const struct metadata_response_metadata_response_partition *p = &topic->partitions[i];
         if (o->partition >= 0 && p->partition_index != o->partition) continue;
+        struct leader *leader = &s->leaders.at[s->leaders.n++];
+        *leader = leader_described(topic->name, topic, p);
         struct cursor *c = &s->cursors[s->n++];
         *c = (struct cursor){.partition = p->partition_index,
-                             .leader = p->leader_id,
+                             .leader = leader,
                              .until = -1,
                              .reached_ms = -1,
                              .window = filter_is_set(&o->filter) ? SEARCH_WINDOW : least(s->o.limit, WINDOW)};
         strbuf_init(&c->found, SIZE_MAX);
     }
-    if (!s->n) admin_reject(a, "partition", KERR_UNKNOWN_TOPIC_OR_PARTITION, KSTR_NULL);
+
+    if (s->n)
+        confirm_leaders(s);
+    else
+        admin_reject(a, "partition", KERR_UNKNOWN_TOPIC_OR_PARTITION, KSTR_NULL);
     if (!s->n || !place_cursors(s)) {
         search_end(s);
         return NULL;
@@ -655,6 +680,7 @@ void search_end(struct search *s) {
         vec_free(&s->cursors[i].lines);
         free(s->cursors[i].located.ranges);
     }
+    free(s->leaders.at);
     free(s->cursors);
     free(s);
 }

@@ -58,6 +58,8 @@ struct search_report {
     bool unreadable;           /* damaged batches were left out */
     int32_t damaged_partition; /* of the first of them */
     int64_t damaged_offset;
+    /* A sentence on why the newest records may be missing, which lives as long as the search; or NULL. */
+    const char *unconfirmed;
     /* with a key: */
     bool scanned;     /* much had to be read that no index covers */
     bool not_offered; /* a leader has no key indexes */

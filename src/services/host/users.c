@@ -33,8 +33,8 @@ enum {
     LOGIN_MS = 60 * 1000,
     CHECK_MS = 3000, /* for the cluster's answer to a check, for which a request waits */
     SESSIONS = 10000,
-    REPETITIONS = 4,     /* at a time */
-    IDLE_CLIENTS = 32,   /* one for each worker */
+    REPETITIONS = 4,   /* at a time */
+    IDLE_CLIENTS = 32, /* one for each worker */
     CALL_MS = 15 * 1000,
     RESPONSE_MAX = 256 << 20,
 };
@@ -102,8 +102,8 @@ static void free_user(struct web_user *u) {
 }
 
 /* name and password NULL: the web process's own login. */
-static int new_user(struct web_users *all, const char *name, const char *password,
-                    struct web_user **out, struct strbuf *why) {
+static int new_user(struct web_users *all, const char *name, const char *password, struct web_user **out,
+                    struct strbuf *why) {
     struct web_user *u = xcalloc(1, sizeof *u);
     u->cluster = &all->cluster;
     u->name = name ? xstrdup(name) : NULL;
@@ -216,7 +216,9 @@ struct web_user *web_user_hold(struct web_users *u, struct web_user *user) {
 
 /* ---- clients ---- */
 
-struct client_pool *web_user_pool(struct web_user *user) { return &user->pool; }
+struct client_pool *web_user_pool(struct web_user *user) {
+    return &user->pool;
+}
 
 /* Now and then, for all users: a user who has closed the browser keeps no connections to the cluster. */
 static void close_old_clients(struct web_users *u) {

@@ -233,9 +233,12 @@ static bool begin_search(struct copy *copy) {
 
     int at = 0;
     int32_t missing = search_next_missing(copy->search, &at);
+    const char *unconfirmed = search_report(copy->search).unconfirmed;
     if (missing >= 0)
         web_refuse(copy->q, 503, 0, "partition %d cannot be read now: its leader does not answer", missing);
-    return missing < 0;
+    else if (unconfirmed)
+        web_refuse(copy->q, 503, 0, "%s", unconfirmed);
+    return missing < 0 && !unconfirmed;
 }
 
 static bool read_portion(struct copy *copy) {

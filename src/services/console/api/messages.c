@@ -211,6 +211,7 @@ static void add_end(struct json *j, const struct messages *m, enum search_state 
         for (; missing >= 0; missing = search_next_missing(m->search, &at)) json_int(j, NULL, missing);
         json_close(j, ']');
     }
+    if (r.unconfirmed) json_text(j, "unconfirmed", r.unconfirmed);
     if (m->held_back) json_text(j, "held_back", m->held_back);
     if (m->query.options.resumable && !m->query.is_crowded) add_page(j, m);
     if (state == SEARCH_ALL && !m->query.is_crowded && search_losses(m->search, &losses)) {

@@ -286,7 +286,8 @@ static int create_topic(struct pooled_client *pooled, struct sql_error *error) {
     struct describe_cluster_response cluster;
     describe_cluster_request_init(&all);
     all.include_fenced_brokers = true;
-    if (admin_ask(&pooled->admin, API_DESCRIBE_CLUSTER, &all, &cluster)) return sql_fail_client(pooled, error);
+    if (admin_ask(&pooled->admin, API_DESCRIBE_CLUSTER, &all, &cluster))
+        return sql_fail_client(pooled, error);
 
     struct create_topics_request_creatable_topic_config configs[] = {
         {KSTR("cleanup.policy"), KSTR("compact")},
@@ -301,7 +302,8 @@ static int create_topic(struct pooled_client *pooled, struct sql_error *error) {
     struct create_topics_request request = {
         .topics = &topic, .topics_n = 1, .timeout_ms = pooled->admin.timeout_ms};
     struct create_topics_response response;
-    if (admin_ask(&pooled->admin, API_CREATE_TOPICS, &request, &response)) return sql_fail_client(pooled, error);
+    if (admin_ask(&pooled->admin, API_CREATE_TOPICS, &request, &response))
+        return sql_fail_client(pooled, error);
 
     int16_t code = response.topics_n == 1 ? response.topics->error_code : KERR_UNKNOWN_SERVER_ERROR;
     return !code || code == KERR_TOPIC_ALREADY_EXISTS
@@ -310,7 +312,8 @@ static int create_topic(struct pooled_client *pooled, struct sql_error *error) {
 }
 
 /* A broker may not have heard yet of a topic that has just been created. */
-static int append_record(struct pooled_client *pooled, const char *key, const char *value, struct sql_error *error) {
+static int append_record(struct pooled_client *pooled, const char *key, const char *value,
+                         struct sql_error *error) {
     enum { PAUSE_MS = 50 };
     struct producer_records records = {0};
     producer_records_add_text(&records, key, value);

@@ -74,8 +74,7 @@ static int find_offsets(struct sql_stream *stream, const struct sql_table *table
 
     struct offset_at *queries = xcalloc((size_t)n + 1, sizeof *queries);
     for (int32_t i = 0; i < n; i++)
-        queries[i] =
-            (struct offset_at){kstr_of(topic->name), i, topic->partitions[i].leader, (us - 1) / 1000 + 1};
+        queries[i] = (struct offset_at){kstr_of(topic->name), i, topic->leaders[i].node, (us - 1) / 1000 + 1};
     struct sql_retry retry = {table->cluster, topic, table->cluster->is_cancelled};
     int err = sql_topic_ask_offsets(&retry, queries, n, error);
 

@@ -27,8 +27,9 @@ int sql_cluster_has_authorizer(struct sql_cluster *cluster, bool *has, struct sq
     struct pooled_client *pooled = pooled_client_take(&cluster->pool);
 
     client_set_probing(pooled->admin.client, true);
-    int err =
-        admin_ask(&pooled->admin, API_DESCRIBE_ACLS, &request, &response) ? sql_fail_client(pooled, error) : 0;
+    int err = admin_ask(&pooled->admin, API_DESCRIBE_ACLS, &request, &response)
+                  ? sql_fail_client(pooled, error)
+                  : 0;
     client_set_probing(pooled->admin.client, false);
 
     *has = err || response.error_code != KERR_SECURITY_DISABLED;
@@ -43,8 +44,9 @@ int sql_cluster_may_alter(struct sql_cluster *cluster, bool *may, struct sql_err
     request.include_cluster_authorized_operations = true;
     struct pooled_client *pooled = pooled_client_take(&cluster->pool);
 
-    int err =
-        admin_ask(&pooled->admin, API_DESCRIBE_CLUSTER, &request, &response) ? sql_fail_client(pooled, error) : 0;
+    int err = admin_ask(&pooled->admin, API_DESCRIBE_CLUSTER, &request, &response)
+                  ? sql_fail_client(pooled, error)
+                  : 0;
     *may = !err && (response.cluster_authorized_operations & 1 << ACL_ALTER);
     pooled_client_return(pooled);
     return err;

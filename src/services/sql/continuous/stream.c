@@ -54,8 +54,9 @@ static int check_configuration(struct sql_stream *stream, struct sql_error *erro
     struct kstr name = kstr_of(stream->topic->name);
     struct describe_configs_response response = {0};
 
-    int err =
-        config_ask(&pooled->admin, CONFIG_TOPIC, &name, 1, false, &response) ? sql_fail_client(pooled, error) : 0;
+    int err = config_ask(&pooled->admin, CONFIG_TOPIC, &name, 1, false, &response)
+                  ? sql_fail_client(pooled, error)
+                  : 0;
     for (int32_t r = 0; r < response.results_n && !err; r++) {
         const struct describe_configs_response_describe_configs_result *result = &response.results[r];
         if (result->error_code) err = sql_fail_topic(error, result->error_code, name.s, pooled->admin.client);
@@ -268,6 +269,12 @@ static int64_t vouch(struct attempt *attempt, const struct offset_at *high, int6
     struct sql_place *place = &attempt->stream->places.at[high->partition];
     int64_t now_us = attempt->step.context.statement_us; /* from before any offset was asked for */
 
+    /* A leader that may have been replaced cannot tell that nothing more has been written. */
+    if (attempt->table->topic->leaders[high->partition].is_unconfirmed) {
+        attempt->is_held_back = true;
+        return -SQL_TIMESTAMP_INFINITY;
+    }
+
     /* Records in or behind an open transaction have been written, but cannot be read yet. */
     if (place->next >= place->awaited_offset) {
         place->complete_us = place->awaited_us;
@@ -447,7 +454,7 @@ static int find_topic(struct attempt *attempt, struct sql_error *error) {
     for (int32_t i = 0; i < topic->partitions_n; i++)
         if (stream->places.at[i].is_owned)
             vec_push(&stream->ends, (struct offset_at){kstr_of(stream->topic->name), i,
-                                                       topic->partitions[i].leader, OFFSET_LATEST});
+                                                       topic->leaders[i].node, OFFSET_LATEST});
     attempt->owned = stream->ends.n;
 
     attempt->ranges =

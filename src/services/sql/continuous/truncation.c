@@ -4,22 +4,19 @@
 #include "kafka/wire/kerr.h"
 
 /* 0 or Kafka's error code. */
-static int16_t ask_leader(struct pooled_client *pooled, const struct offset_at *partition, int32_t epoch,
-                          int64_t *end) {
-    struct offset_for_leader_epoch_request_offset_for_leader_partition asked = {partition->partition,
+static int16_t ask_leader(struct admin *admin, const struct leader *leader, int32_t epoch, int64_t *end) {
+    struct offset_for_leader_epoch_request_offset_for_leader_partition asked = {leader->partition,
                                                                                 NO_LEADER_EPOCH, epoch};
-    struct offset_for_leader_epoch_request_offset_for_leader_topic topic = {partition->topic, &asked, 1};
+    struct offset_for_leader_epoch_request_offset_for_leader_topic topic = {leader->topic, &asked, 1};
     struct offset_for_leader_epoch_request request = {.replica_id = -1, .topics = &topic, .topics_n = 1};
     struct offset_for_leader_epoch_response response;
-    if (partition->leader < 0) return KERR_LEADER_NOT_AVAILABLE;
 
-    if (admin_call(&pooled->admin, &(struct client_call){.key = API_OFFSET_FOR_LEADER_EPOCH,
-                                                       .target = CLIENT_NODE,
-                                                       .node = partition->leader,
-                                                       .request = &request,
-                                                       .response = &response,
-                                                       .arena = &pooled->admin.arena}))
-        return KERR_NETWORK_EXCEPTION;
+    int16_t code = leader_call(admin, leader,
+                               (struct client_call){.key = API_OFFSET_FOR_LEADER_EPOCH,
+                                                    .request = &request,
+                                                    .response = &response,
+                                                    .arena = &admin->arena});
+    if (code) return code;
     if (response.topics_n != 1 || response.topics->partitions_n != 1) return KERR_UNKNOWN_SERVER_ERROR;
 
     *end = response.topics->partitions->end_offset;
@@ -29,15 +26,14 @@ static int16_t ask_leader(struct pooled_client *pooled, const struct offset_at *
 /* *end: -1 if the leader does not know. */
 static int ask_end_of_epoch(const struct sql_reader *reader, int32_t epoch, int64_t *end,
                             struct sql_error *error) {
-    const struct sql_topic *topic = reader->topic;
-    struct offset_at partition = {kstr_of(topic->name), reader->partition,
-                                  topic->partitions[reader->partition].leader};
-    struct sql_retry retry = {reader->cluster, topic, reader->is_cancelled};
+    struct leader leader = reader->topic->leaders[reader->partition];
     struct pooled_client *pooled = pooled_client_take(&reader->cluster->pool);
+    struct leaders leaders = sql_leaders(reader->cluster, pooled, reader->is_cancelled, &leader, 1);
 
-    int err = 0;
-    for (int16_t code; !err && (code = ask_leader(pooled, &partition, epoch, end));)
-        err = sql_retry_prepare(&retry, pooled, code, &partition, 1, error);
+    int16_t code;
+    while ((code = ask_leader(&pooled->admin, &leader, epoch, end)) && !leaders_retry(&leaders, code))
+        continue;
+    int err = code ? sql_fail_at_leader(&leaders, code, error) : 0;
     pooled_client_return(pooled);
     return err;
 }

@@ -188,6 +188,11 @@ int sql_select_compile(struct sql_select *select, const struct jvalue *members,
 
 int sql_select_start(struct sql_select *select, struct sql_error *error) {
     for (int i = 0; i < select->plan.scans_n; i++) {
+        const char *warning = sql_relation_warning(select->plan.scans[i].relation);
+        if (warning) sql_session_warn(select->portal->session, "01000", warning);
+    }
+
+    for (int i = 0; i < select->plan.scans_n; i++) {
         const char *schema = select->plan.scans[i].relation->schema;
         if (schema && (!strcmp(schema, "public") || !strcmp(schema, "latest")))
             return sql_transaction_note_read(select->portal->session, error);

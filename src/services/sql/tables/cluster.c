@@ -2,15 +2,13 @@
 
 #include <stdlib.h>
 
-#include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/admin/admin.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
 
 enum {
-    CALL_MS = 10000, /* for one request, so that a silent leader leaves time to find the next */
-    PAUSE_MS = 50,
+    CALL_MS = 10000,    /* for one request, so that a silent leader leaves time to find the next */
     IDLE_CLIENTS = 256, /* one for each thread of a scan */
     RESPONSE_MAX = 256 << 20,
     TOPIC_NAME_MAX = 249,
@@ -73,6 +71,48 @@ int sql_check_cancelled(const atomic_bool *is_cancelled, struct sql_error *error
     return sql_fail(error, "57014", "canceling statement due to user request");
 }
 
+/* ---- leaders ---- */
+
+static bool is_hopeless(void *is_cancelled, const struct leaders *leaders) {
+    if (leaders->lookup_error == KERR_UNKNOWN_TOPIC_OR_PARTITION) return true;
+    return is_cancelled && atomic_load((const atomic_bool *)is_cancelled);
+}
+
+struct leaders sql_leaders(const struct sql_cluster *cluster, struct pooled_client *pooled,
+                           const atomic_bool *is_cancelled, struct leader *at, int n) {
+    return (struct leaders){&pooled->admin,
+                            at,
+                            n,
+                            .retry_ms = cluster->options.timeout_ms,
+                            .gives_up = is_hopeless,
+                            .ctx = (void *)is_cancelled};
+}
+
+int sql_fail_at_leader(const struct leaders *leaders, int16_t code, struct sql_error *error) {
+    const char *topic = leaders->at->topic.s;
+    if (leaders->lookup_error == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+        return sql_fail(error, "42P01", "topic \"%s\" has been deleted", topic);
+    if (sql_check_cancelled(leaders->ctx, error)) return OE_INVALID;
+    return sql_fail_topic(error, code, topic, leaders->admin->client);
+}
+
+int sql_topic_ask_offsets(struct sql_retry *retry, struct offset_at *queries, int n,
+                          struct sql_error *error) {
+    struct leader *at = xcalloc((size_t)n + 1, sizeof *at);
+    for (int i = 0; i < n; i++) {
+        at[i] = leader_unknown(kstr_of(retry->topic->name), retry->topic->id, queries[i].partition);
+        at[i].node = queries[i].leader;
+    }
+
+    struct pooled_client *pooled = pooled_client_take(&retry->cluster->pool);
+    struct leaders leaders = sql_leaders(retry->cluster, pooled, retry->is_cancelled, at, n);
+    int16_t code = leaders_ask_offsets(&leaders, queries, !retry->counts_uncommitted);
+    int err = code ? sql_fail_at_leader(&leaders, code, error) : 0;
+    pooled_client_return(pooled);
+    free(at);
+    return err;
+}
+
 /* ---- topics ---- */
 
 /* The answer lies in the client's arena. 0 or Kafka's error code. */
@@ -88,78 +128,29 @@ static int16_t describe_topic(struct pooled_client *pooled, const char *name, co
     return response.topics->error_code;
 }
 
-static int32_t leader_of(const described_topic *topic, int32_t partition) {
-    if (partition < topic->partitions_n && topic->partitions[partition].partition_index == partition)
-        return topic->partitions[partition].leader_id;
-
-    for (int32_t i = 0; i < topic->partitions_n; i++)
-        if (topic->partitions[i].partition_index == partition) return topic->partitions[i].leader_id;
-    return -1;
-}
-
-int sql_retry_prepare(struct sql_retry *retry, struct pooled_client *pooled, int16_t code,
-                      struct offset_at *partitions, int n, struct sql_error *error) {
-    const struct sql_topic *topic = retry->topic;
-    int64_t now = clock_mono_ms();
-    bool is_first = !retry->until_ms;
-    if (is_first) retry->until_ms = now + retry->cluster->options.timeout_ms;
-
-    if (!client_retriable(code) || now >= retry->until_ms)
-        return sql_fail_topic(error, code, topic->name, pooled->admin.client);
-    if (sql_check_cancelled(retry->is_cancelled, error)) return OE_INVALID;
-    if (!is_first) clock_sleep_ms(PAUSE_MS);
-
-    const described_topic *described = NULL;
-    arena_reset(&pooled->admin.arena);
-    code = describe_topic(pooled, topic->name, &described);
-    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION || (!code && !uuid_equal(&described->topic_id, &topic->id)))
-        return sql_fail(error, "42P01", "topic \"%s\" has been deleted", topic->name);
-
-    for (int i = 0; i < n && !code; i++) partitions[i].leader = leader_of(described, partitions[i].partition);
-    return 0;
-}
-
-int sql_topic_ask_offsets(struct sql_retry *retry, struct offset_at *queries, int n,
-                          struct sql_error *error) {
-    struct pooled_client *pooled = pooled_client_take(&retry->cluster->pool);
-    int err = 0;
-
-    while (!err) {
-        int16_t code =
-            offsets_ask(&pooled->admin, queries, n, !retry->counts_uncommitted) ? KERR_NETWORK_EXCEPTION : 0;
-        for (int i = 0; i < n && !code; i++) code = queries[i].error;
-        if (!code) break;
-        err = sql_retry_prepare(retry, pooled, code, queries, n, error);
-    }
-    pooled_client_return(pooled);
-    return err;
-}
-
 /* The ends first, so that they are as near to the statement's start as can be. */
-static int ask_extent(struct sql_cluster *cluster, struct sql_topic *topic, struct sql_error *error) {
-    struct sql_retry retry = {cluster, topic, cluster->is_cancelled};
+static int ask_extent(struct leaders *leaders, struct sql_topic *topic, struct sql_error *error) {
     int n = topic->partitions_n;
     struct offset_at *queries = xcalloc((size_t)n + 1, sizeof *queries);
-    for (int i = 0; i < n; i++)
-        queries[i] = (struct offset_at){kstr_of(topic->name), i, topic->partitions[i].leader, OFFSET_LATEST};
+    for (int i = 0; i < n; i++) queries[i].timestamp = OFFSET_LATEST;
 
-    int err = sql_topic_ask_offsets(&retry, queries, n, error);
+    int16_t code = leaders_ask_offsets(leaders, queries, true);
     for (int i = 0; i < n; i++) {
         topic->partitions[i].end = queries[i].offset;
         queries[i].timestamp = OFFSET_EARLIEST;
     }
 
-    if (!err) err = sql_topic_ask_offsets(&retry, queries, n, error);
+    if (!code) code = leaders_ask_offsets(leaders, queries, true);
     for (int i = 0; i < n; i++) {
         struct sql_partition *partition = &topic->partitions[i];
-        partition->leader = queries[i].leader;
         partition->start = queries[i].offset;
         if (partition->end < partition->start) partition->end = partition->start;
     }
     free(queries);
-    return err;
+    return code ? sql_fail_at_leader(leaders, code, error) : 0;
 }
 
+/* NULL: the arena is full. */
 static struct sql_topic *copy_topic(const described_topic *described, const char *name, struct arena *arena) {
     struct sql_topic *topic = arena_calloc(arena, 1, sizeof *topic);
     if (!topic) return NULL;
@@ -171,9 +162,16 @@ static struct sql_topic *copy_topic(const described_topic *described, const char
     topic->name = arena_strndup(arena, name, strlen(name));
     topic->partitions_n = described->partitions_n;
     topic->partitions = arena_calloc(arena, (size_t)topic->partitions_n, sizeof *topic->partitions);
-    if (!topic->name || !topic->partitions) return NULL;
+    topic->leaders = arena_calloc(arena, (size_t)topic->partitions_n, sizeof *topic->leaders);
+    if (!topic->name || !topic->partitions || !topic->leaders) return NULL;
 
-    for (int i = 0; i < topic->partitions_n; i++) topic->partitions[i].leader = leader_of(described, i);
+    sort_by(described->partitions, described->partitions_n, partition_index);
+    for (int i = 0; i < topic->partitions_n; i++) {
+        bool is_listed = described->partitions[i].partition_index == i;
+        topic->leaders[i] = is_listed
+                                ? leader_described(kstr_of(topic->name), described, &described->partitions[i])
+                                : leader_unknown(kstr_of(topic->name), topic->id, i);
+    }
     return topic;
 }
 
@@ -182,26 +180,47 @@ static bool is_topic_name(const char *name) {
     return length > 0 && length <= TOPIC_NAME_MAX && !name[length];
 }
 
+/* As one broker has it, without offsets. *out NULL: there is no such topic. */
+static int look_up_topic(struct pooled_client *pooled, const char *name, struct arena *arena,
+                         struct sql_topic **out, struct sql_error *error) {
+    const described_topic *described = NULL;
+    int16_t code = describe_topic(pooled, name, &described);
+    *out = NULL;
+    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION || code == KERR_INVALID_TOPIC_EXCEPTION) return 0;
+    if (code) return sql_fail_topic(error, code, name, pooled->admin.client);
+
+    *out = copy_topic(described, name, arena);
+    return *out ? 0 : sql_fail_memory(error);
+}
+
+static int find_topic(struct sql_cluster *cluster, struct pooled_client *pooled, const char *name,
+                      struct arena *arena, struct sql_topic **out, struct sql_error *error) {
+    struct leaders leaders;
+    for (bool is_first = true;; is_first = false) {
+        int err = look_up_topic(pooled, name, arena, out, error);
+        if (err || !*out) return err;
+
+        /* If the broker's news was old, the topic may have more partitions too. The client asks another now. */
+        leaders = sql_leaders(cluster, pooled, cluster->is_cancelled, (*out)->leaders, (*out)->partitions_n);
+        if (!leaders_confirm(&leaders) || !is_first) break;
+    }
+    if (ask_extent(&leaders, *out, error)) return OE_INVALID;
+
+    const struct leader *doubted = leaders_first_unconfirmed(&leaders);
+    if (!doubted) return 0;
+    (*out)->warning = arena_printf(arena, "the newest rows may be missing: " LEADER_UNCONFIRMED,
+                                   LEADER_UNCONFIRMED_ARGS(doubted));
+    return (*out)->warning ? 0 : sql_fail_memory(error);
+}
+
 int sql_topic_find(struct sql_cluster *cluster, const char *name, struct arena *arena, struct sql_topic **out,
                    struct sql_error *error) {
     *out = NULL;
     if (!is_topic_name(name)) return 0;
 
     struct pooled_client *pooled = pooled_client_take(&cluster->pool);
-    const described_topic *described = NULL;
-    struct sql_topic *topic = NULL;
-    int16_t code = describe_topic(pooled, name, &described);
-    int err = 0;
-
-    if (!code) {
-        topic = copy_topic(described, name, arena);
-        if (!topic) err = sql_fail_memory(error);
-    } else if (code != KERR_UNKNOWN_TOPIC_OR_PARTITION && code != KERR_INVALID_TOPIC_EXCEPTION) {
-        err = sql_fail_topic(error, code, name, pooled->admin.client);
-    }
+    int err = find_topic(cluster, pooled, name, arena, out, error);
     pooled_client_return(pooled);
-
-    if (topic) err = ask_extent(cluster, topic, error);
-    if (!err) *out = topic;
+    if (err) *out = NULL;
     return err;
 }

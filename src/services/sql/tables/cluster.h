@@ -3,8 +3,8 @@
 #ifndef OTTLA_SERVICES_SQL_TABLES_CLUSTER_H
 #define OTTLA_SERVICES_SQL_TABLES_CLUSTER_H
 
-#include "client/admin/offsets.h"
 #include "client/admin/pool.h"
+#include "client/fetch/leaders.h"
 #include "services/sql/values/context.h"
 #include "services/sql/values/error.h"
 
@@ -30,7 +30,6 @@ int sql_check_cancelled(const atomic_bool *is_cancelled, struct sql_error *error
 /* ---- topics ---- */
 
 struct sql_partition {
-    int32_t leader;     /* -1: none */
     int64_t start, end; /* the first offset, and the last stable one */
 };
 
@@ -40,27 +39,32 @@ struct sql_topic {
     struct uuid id;
     bool may_read;
     struct sql_partition *partitions; /* by number */
+    struct leader *leaders;           /* of these */
     int partitions_n;
+    const char *warning; /* why its newest records may be missing; NULL: they are not */
 };
 
 /* The topic with its leaders and offsets, in the arena. *out NULL: there is none. */
 int sql_topic_find(struct sql_cluster *cluster, const char *name, struct arena *arena, struct sql_topic **out,
                    struct sql_error *error);
 
-/* The attempts to get one answer from a topic's leaders. */
+/* For one request about these n partitions of a topic. Its retries end with the session's timeout, when the
+ * topic has been deleted, or when the flag is set, which may be NULL. */
+struct leaders sql_leaders(const struct sql_cluster *cluster, struct pooled_client *pooled,
+                           const atomic_bool *is_cancelled, struct leader *at, int n);
+/* Reports the final error of such a request. */
+int sql_fail_at_leader(const struct leaders *leaders, int16_t code, struct sql_error *error);
+
+/* Whom to ask for offsets. */
 struct sql_retry {
     struct sql_cluster *cluster;
-    const struct sql_topic *topic;
+    const struct sql_topic *topic; /* only its name and id are used */
     const atomic_bool *is_cancelled;
-    int64_t until_ms;        /* 0: no attempt has failed yet */
     bool counts_uncommitted; /* the latest offset is the high watermark */
 };
 
-/* After an attempt has failed with Kafka's `code`: waits a moment, and looks up the leaders of the n
- * partitions. Fails if trying again is of no use, or has taken the client's whole timeout. */
-int sql_retry_prepare(struct sql_retry *retry, struct pooled_client *pooled, int16_t code,
-                      struct offset_at *partitions, int n, struct sql_error *error);
-/* Gets the committed offsets that the n queries ask for, and follows leaders that move. */
+/* Gets the committed offsets that the n queries ask for. It follows leaders that move, and notes them in the
+ * queries. */
 int sql_topic_ask_offsets(struct sql_retry *retry, struct offset_at *queries, int n, struct sql_error *error);
 
 #endif

@@ -131,13 +131,13 @@ static int16_t advance(struct sql_reader *reader, const struct admin_fetch *fetc
 
 static int fetch_with(struct sql_reader *reader, struct pooled_client *pooled, struct sql_error *error) {
     const struct sql_topic *topic = reader->topic;
-    struct sql_retry retry = {reader->cluster, topic, reader->is_cancelled};
+    struct leaders leaders = sql_leaders(reader->cluster, pooled, reader->is_cancelled, &reader->leader, 1);
 
     for (;;) {
         struct attempt attempt = {.reader = reader};
         attempt.fetch = (struct admin_fetch){.topic = kstr_of(topic->name),
                                              .partition = reader->partition,
-                                             .leader = reader->leader,
+                                             .leader = reader->leader.node,
                                              .from = reader->next,
                                              .to = reader->to,
                                              .bytes = reader->fetch_bytes,
@@ -148,7 +148,7 @@ static int fetch_with(struct sql_reader *reader, struct pooled_client *pooled, s
                                              .leader_epoch = NO_LEADER_EPOCH};
         const struct admin_fetch *fetch = &attempt.fetch;
         int16_t code = KERR_LEADER_NOT_AVAILABLE;
-        if (reader->leader >= 0) code = admin_fetch(&pooled->admin, &attempt.fetch);
+        if (reader->leader.node >= 0) code = admin_fetch(&pooled->admin, &attempt.fetch);
 
         if (attempt.lacks_memory) return sql_fail_memory(error);
         if (code == KERR_OFFSET_OUT_OF_RANGE)
@@ -158,17 +158,14 @@ static int fetch_with(struct sql_reader *reader, struct pooled_client *pooled, s
                             (long long)fetch->damaged_offset);
         if (!code) code = advance(reader, fetch);
         if (!code) return 0;
-
-        struct offset_at partition = {.partition = reader->partition, .leader = reader->leader};
-        if (sql_retry_prepare(&retry, pooled, code, &partition, 1, error)) return OE_INVALID;
-        reader->leader = partition.leader;
+        if (leaders_retry(&leaders, code)) return sql_fail_at_leader(&leaders, code, error);
     }
 }
 
 int sql_reader_fetch(struct sql_reader *reader, struct sql_error *error) {
     if (!reader->fetch_bytes) {
         reader->fetch_bytes = FIRST_FETCH_BYTES;
-        reader->leader = reader->topic->partitions[reader->partition].leader;
+        reader->leader = reader->topic->leaders[reader->partition];
     }
     forget_records(reader);
     if (sql_check_cancelled(reader->is_cancelled, error)) return OE_INVALID;

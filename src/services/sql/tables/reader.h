@@ -37,7 +37,8 @@ struct sql_reader {
 
     /* private */
     int records_cap;
-    int32_t leader, fetch_bytes;
+    struct leader leader;
+    int32_t fetch_bytes;
     struct arena arena;
     void *memory; /* the arena's first block, which outlives a fetch */
     size_t memory_bytes;

@@ -183,7 +183,7 @@ int sql_ranges_cut_at_time(struct sql_ranges *ranges, int32_t first, int n, int6
     for (int32_t i = first; i < first + n; i++)
         if (ranges[i - first].n)
             queries[asked++] =
-                (struct offset_at){kstr_of(topic->name), i, topic->partitions[i].leader, (us - 1) / 1000 + 1};
+                (struct offset_at){kstr_of(topic->name), i, topic->leaders[i].node, (us - 1) / 1000 + 1};
 
     int err = sql_topic_ask_offsets(retry, queries, asked, error);
     for (int i = 0; i < asked && !err; i++)
@@ -209,7 +209,7 @@ static bool locate_one_key(const struct sql_selection *selection, const struct s
     for (int32_t i = 0; i < topic->partitions_n; i++) {
         const struct sql_ranges *ranges = &selection->ranges[i];
         if (!ranges->n) continue;
-        partitions[i] = (struct located){i, topic->partitions[i].leader, ranges->at->from, ranges->at->to};
+        partitions[i] = (struct located){i, topic->leaders[i].node, ranges->at->from, ranges->at->to};
         open[open_n++] = &partitions[i];
     }
 
@@ -245,7 +245,8 @@ static int cut_by_keys(struct sql_selection *selection, const struct sql_table *
     int err = 0;
 
     for (int i = 0; i < selection->keys_n && !err; i++) {
-        selection->uses_key_index |= locate_one_key(selection, table->topic, pooled, selection->keys[i], found);
+        selection->uses_key_index |=
+            locate_one_key(selection, table->topic, pooled, selection->keys[i], found);
         err = sql_check_cancelled(is_cancelled, error);
     }
     pooled_client_return(pooled);

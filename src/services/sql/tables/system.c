@@ -187,7 +187,8 @@ static int ask_partitions(struct system_scan *scan, struct sql_error *error) {
     struct offset_at *start = offsets_of_topics(admin, &metadata, OFFSET_EARLIEST, &n);
     struct offset_at *end = offsets_of_topics(admin, &metadata, OFFSET_LATEST, &n);
     if (!start || !end) return sql_fail_memory(error);
-    if (offsets_try(admin, start, n) || offsets_try(admin, end, n)) return sql_fail_client(scan->pooled, error);
+    if (offsets_try(admin, start, n) || offsets_try(admin, end, n))
+        return sql_fail_client(scan->pooled, error);
 
     for (int32_t t = 0; t < metadata.topics_n; t++) {
         struct sql_value name = text_value(scan, metadata.topics[t].name);

@@ -166,8 +166,9 @@ static int list_topics(struct sql_snapshot *snapshot, struct sql_error *error) {
     struct pooled_client *pooled = pooled_client_take(&snapshot->tables->cluster.pool);
     struct metadata_request all = {.topics_n = -1, .include_topic_authorized_operations = true};
     struct metadata_response metadata;
-    int err = admin_ask(&pooled->admin, API_METADATA, &all, &metadata) ? sql_fail_client(pooled, error)
-                                                                     : keep_names(snapshot, &metadata, error);
+    int err = admin_ask(&pooled->admin, API_METADATA, &all, &metadata)
+                  ? sql_fail_client(pooled, error)
+                  : keep_names(snapshot, &metadata, error);
     pooled_client_return(pooled);
     return err;
 }
@@ -346,6 +347,11 @@ static int find_topic(struct sql_snapshot *snapshot, const char *name, struct fo
     hashmap_put(&snapshot->found, topic->name, strlen(name), found);
     *out = found;
     return 0;
+}
+
+const char *sql_relation_warning(const struct sql_relation *relation) {
+    return relation->source == &sql_topic_source ? ((const struct sql_table *)relation)->topic->warning
+                                                 : NULL;
 }
 
 int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const char *name,

@@ -35,6 +35,9 @@ int sql_snapshot_list(struct sql_snapshot *snapshot, const struct sql_table_name
 int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const char *name,
                       const struct sql_relation **out, struct sql_error *error);
 
+/* Why a scan of the relation may miss the newest rows; NULL: it will not. Lives as long as the relation. */
+const char *sql_relation_warning(const struct sql_relation *relation);
+
 /* A scan fails with this SQLSTATE at a value that does not fit the type which a sample gave its column. The
  * column is wider in the next snapshot, so a statement that has sent nothing yet may be run again. */
 #define SQL_STATE_WIDENED "2200G"
