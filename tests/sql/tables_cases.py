@@ -272,11 +272,11 @@ def pinned_ranges_and_progress():
 
         play(first, ("offsets t", "0:1-6 1:0-2"), ("read t 0 2 4", "c d"), ("read t 1 0 2", "x y"), ("read t 0 6 6", ""),
              ("read t 0 0 4", "72000"), ("read t 0 4 7", "22023"), ("read t 2 0 0", "22023"), ("offsets no", "42P01"),
-             ("insert out lost", ""), ("commit id g t 2 note", "55000"),
-             ("claim id", ""), ("insert out one", ""), ("commit id g t 3 note", ""), ("commit id g t 4 later", ""))  # fmt: skip
-        play(second, ("claim id", ""))
-        play(first, ("insert out fenced", ""), ("commit id g t 5 fenced", "55000"))
-        play(second, ("insert out two", ""), ("commit id g t 6 last", ""))
+             ("insert out lost", ""), ("commit t 2 note", "55000"),
+             ("claim 0", ""), ("insert out one", ""), ("commit t 3 note", ""), ("commit t 4 later", ""))  # fmt: skip
+        play(second, ("claim 0", ""))
+        play(first, ("insert out fenced", ""), ("commit t 5 fenced", "55000"))
+        play(second, ("insert out two", ""), ("commit t 6 last", ""))
 
         wait_for(lambda: lines(c, "select _value from out") == ["one", "two"], "the committed rows")
         with wire.Connection(service.bootstrap) as broker:

@@ -4,19 +4,21 @@
  *   offsets TOPIC                           PARTITION:FROM-TO of each partition
  *   read TOPIC PARTITION FROM TO            the values in that range
  *   insert TOPIC VALUE
- *   claim ID
- *   commit ID GROUP TOPIC OFFSET METADATA   the offset is that of partition 0 */
+ *   claim PARTITION                         for the group g
+ *   commit TOPIC OFFSET METADATA            the offset is that of partition 0 */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "client/consumer/processor.h"
 #include "services/sql/tables/tables.h"
 
-enum { WORDS_MAX = 6, TIMEOUT_MS = 20000, MEMORY_MAX = 64 << 20 };
+enum { WORDS_MAX = 5, TIMEOUT_MS = 20000, MEMORY_MAX = 64 << 20 };
 
 struct command {
     struct sql_tables *tables;
     struct sql_snapshot *snapshot;
+    struct processor *processor;
     const char *words[WORDS_MAX];
     struct sql_context context;
     struct sql_error error;
@@ -69,7 +71,8 @@ static int print_range(struct command *c) {
 static int run(struct command *c) {
     if (!strcmp(c->words[0], "offsets")) return print_offsets(c);
     if (!strcmp(c->words[0], "read")) return print_range(c);
-    if (!strcmp(c->words[0], "claim")) return sql_tables_claim(c->tables, c->words[1], &c->error);
+    if (!strcmp(c->words[0], "claim"))
+        return sql_claim_partition(c->processor, (int32_t)number_at(c, 1), &c->error);
 
     if (!strcmp(c->words[0], "insert")) {
         const struct sql_relation *table;
@@ -78,17 +81,18 @@ static int run(struct command *c) {
         return sql_tables_insert(c->tables, table, &column, &value, 1, &c->context, &c->error);
     }
 
-    struct sql_position position = {c->words[3], 0, number_at(c, 4), c->words[5]};
-    struct sql_progress progress = {c->words[1], c->words[2], &position, 1};
-    return sql_tables_commit_progress(c->tables, &progress, &c->error);
+    struct producer_offset offset = {kstr_of(c->words[1]), 0, number_at(c, 2), kstr_of(c->words[3])};
+    return sql_tables_commit_progress(c->tables, c->processor, &offset, 1, &c->error);
 }
 
 int main(int argc, char **argv) {
     ASSERT(argc == 2);
     struct sql_tables *tables = sql_tables_create(&(struct client_options){argv[1], "shell", TIMEOUT_MS});
+    struct processor processor;
+    sql_tables_init_processor(tables, &processor, "g");
 
     for (char line[200]; fgets(line, sizeof line, stdin);) {
-        struct command c = {tables, sql_snapshot_take(tables)};
+        struct command c = {tables, sql_snapshot_take(tables), &processor};
         char *rest = line;
         for (int i = 0; i < WORDS_MAX; i++) c.words[i] = strsep(&rest, " \n") ?: "";
 
@@ -96,6 +100,7 @@ int main(int argc, char **argv) {
         fflush(stdout);
         sql_snapshot_release(c.snapshot);
     }
+    processor_free(&processor);
     sql_tables_destroy(tables);
     return 0;
 }

@@ -4,9 +4,7 @@
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
-#include "base/vec.h"
 #include "client/consumer/assignor.h"
-#include "client/producer/producer.h"
 #include "kafka/wire/kerr.h"
 
 enum {
@@ -157,27 +155,4 @@ int16_t consumer_poll(struct consumer *c, struct fetcher_poll *poll, struct wait
         wait.ms = left_ms < ROUND_MS ? left_ms : ROUND_MS;
         if (left_ms <= 0 || !sleep_in(waiting, &wait)) return 0;
     }
-}
-
-/* ---- transactions ---- */
-
-int16_t consumer_commit_in_transaction(struct consumer *c, struct producer *producer) {
-    VEC(struct producer_offset) moved = {0};
-    for (int32_t i = 0; i < c->positions.n; i++) {
-        struct position *one = &c->positions.v[i];
-        if (!position_has_moved(one)) continue;
-        vec_push(&moved, (struct producer_offset){one->topic, one->partition, one->offset});
-        one->committed = one->offset; /* if the transaction fails, consumer_rewind looks it up again */
-    }
-
-    struct committer who = consumer_committer(c);
-    int16_t code = producer_commit_offsets(
-        producer, &(struct producer_offsets){who.group, who.member, who.generation, moved.at, moved.n});
-    vec_free(&moved);
-    return code;
-}
-
-void consumer_rewind(struct consumer *c) {
-    for (int32_t i = 0; i < c->positions.n; i++)
-        positions_seek(&c->positions, &c->positions.v[i], OFFSET_COMMITTED);
 }

@@ -1,20 +1,12 @@
 /* A consumer: its member says which partitions it reads, its positions how far it has come, and its fetcher
  * gets the records. A thread that may block calls consumer_poll. One that must not, such as a REST request,
- * goes round by itself, as client/consumer/fetcher.h says. One owner at a time.
- *
- * To handle each record exactly once, read with read_committed, and repeat:
- *
- *   producer_begin -> consumer_poll and producer_write, any number of times
- *                  -> consumer_commit_in_transaction -> producer_commit
- *
- * After an error before producer_commit, call producer_abort and consumer_rewind. */
+ * goes round by itself, as client/consumer/fetcher.h says. One owner at a time. To handle each record
+ * exactly once, see client/consumer/processor.h. */
 #ifndef OTTLA_CLIENT_CONSUMER_CONSUMER_H
 #define OTTLA_CLIENT_CONSUMER_CONSUMER_H
 
 #include "client/consumer/fetcher.h"
 #include "client/consumer/member.h"
-
-struct producer;
 
 struct consumer {
     const char *group;     /* borrowed */
@@ -53,9 +45,5 @@ void consumer_begin_poll(struct consumer *c, struct fetcher_poll *poll);
  *                               them, and no broker has told of a newer one. The position stays: poll again,
  *                               or seek. */
 int16_t consumer_poll(struct consumer *c, struct fetcher_poll *poll, struct waiting *waiting, int timeout_ms);
-/* Makes the positions that have moved a part of the open transaction. As producer_commit_offsets. */
-int16_t consumer_commit_in_transaction(struct consumer *c, struct producer *producer);
-/* The next poll begins at the group's committed offsets. */
-void consumer_rewind(struct consumer *c);
 
 #endif

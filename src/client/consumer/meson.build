@@ -1,1 +1,1 @@
-sources += files('assignor.c', 'consumer.c', 'fetcher.c', 'member.c', 'positions.c', 'uplink.c')
+sources += files('assignor.c', 'consumer.c', 'fetcher.c', 'member.c', 'positions.c', 'processor.c', 'uplink.c')

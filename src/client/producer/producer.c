@@ -383,3 +383,24 @@ int16_t producer_commit(struct producer *p) {
 int16_t producer_abort(struct producer *p) {
     return p->transaction == TRANSACTION_NONE ? KERR_INVALID_TXN_STATE : end_transaction(p, false);
 }
+
+int16_t producer_transact(struct producer **p, struct producer_transaction *transaction,
+                          const struct producer_offsets *offsets) {
+    int16_t code = producer_begin(*p);
+    if (!code) code = transaction->write(transaction->ctx, *p);
+    if (!code && offsets) code = producer_commit_offsets(*p, offsets);
+    if (!code && transaction->is_cancelled(transaction->ctx)) code = KERR_OPERATION_NOT_ATTEMPTED;
+
+    transaction->is_in_doubt = false;
+    if (code) {
+        producer_abort(*p);
+    } else {
+        code = producer_commit(*p);
+        transaction->is_in_doubt = client_retriable(code);
+    }
+    if (!code) return 0;
+
+    producer_destroy(*p);
+    *p = NULL;
+    return code;
+}

@@ -99,4 +99,16 @@ int16_t producer_commit_offsets(struct producer *p, const struct producer_offset
 int16_t producer_commit(struct producer *p);
 int16_t producer_abort(struct producer *p);
 
+struct producer_transaction {
+    int16_t (*write)(void *ctx, struct producer *p); /* writes its records */
+    bool (*is_cancelled)(void *ctx); /* asked last before the commit; the error is OPERATION_NOT_ATTEMPTED */
+    void *ctx;
+    bool is_in_doubt; /* the result: it may have been committed, in spite of the error */
+};
+
+/* One whole transaction; `offsets` may be NULL. After an error the producer is destroyed, and *p is NULL. The
+ * transaction is then aborted, at the latest when its time is up, unless it is in doubt. */
+int16_t producer_transact(struct producer **p, struct producer_transaction *transaction,
+                          const struct producer_offsets *offsets);
+
 #endif

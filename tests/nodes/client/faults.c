@@ -4,13 +4,15 @@
  *   writer ---> input ---> two copiers in a group ---> output      idempotent; then exactly once
  *   transactor ---> transactions ---> follower                     commits, aborts, is fenced; a replay
  *
+ * The copiers run the loop of continuous queries (client/consumer/processor.h).
+ *
  * In the end `input` and `transactions` must agree with their ledgers, and `output` with `input`. */
 #include <stdio.h>
 
 #include "base/container_of.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "client/consumer/consumer.h"
+#include "client/consumer/processor.h"
 #include "world.h"
 
 enum {
@@ -132,7 +134,8 @@ struct copier {
     struct login login;
     struct waiting *waiting;
     struct admin admin;
-    struct consumer consumer;
+    struct processor processor;
+    struct consumer reader; /* without a member: it reads what the processor has taken */
     struct fetcher_poll poll;
     struct producer_record records[POLL_RECORDS];
     int numbers[POLL_RECORDS], records_n;
@@ -156,7 +159,35 @@ static void fail_on_damage(struct fetcher_poll *poll, const struct position *at,
     fail("the input is damaged");
 }
 
-static int16_t copy_one_poll(struct copier *c, struct producer *p) {
+static bool forget_positions(void *owner, int32_t *partitions_n) {
+    struct copier *c = owner;
+    *partitions_n = PARTITIONS;
+    return positions_assign(&c->reader.positions, NULL, 0, false);
+}
+
+static bool restore_positions(void *owner, const struct position *owned, int32_t n) {
+    struct positions *positions = &((struct copier *)owner)->reader.positions;
+    struct position list[PARTITIONS];
+    memcpy(list, owned, (size_t)n * sizeof *owned);
+    if (!positions_assign(positions, list, n, false)) return false;
+
+    for (int32_t i = 0; i < n; i++) {
+        positions_seek(positions, &positions->v[i], owned[i].committed < 0 ? 0 : owned[i].committed);
+        positions->v[i].committed = positions->v[i].offset;
+    }
+    return true;
+}
+
+static int16_t write_copies(void *owner, struct producer *p) {
+    struct copier *c = owner;
+    return producer_write(p, &(struct producer_write){KSTR("output"), c->records, c->records_n,
+                                                      &c->admin.arena, CALL_MS, CALL_MS});
+}
+
+static bool is_cancelled(void *owner) { return !draw_below(10); }
+
+static bool copy_one_poll(void *owner) {
+    struct copier *c = owner;
     arena_reset(&c->admin.arena);
     c->records_n = 0;
     c->poll = (struct fetcher_poll){.admin = &c->admin,
@@ -166,58 +197,57 @@ static int16_t copy_one_poll(struct copier *c, struct producer *p) {
                                     .read_committed = true,
                                     .add_record = copy_record,
                                     .add_damage = fail_on_damage};
+    if (consumer_poll(&c->reader, &c->poll, c->waiting, 500)) return false;
+    if (!c->records_n) return true;
 
-    int16_t code = consumer_poll(&c->consumer, &c->poll, c->waiting, 500);
-    if (code) return code;
-    return producer_write(p, &(struct producer_write){KSTR("output"), c->records, c->records_n,
-                                                      &c->admin.arena, CALL_MS, CALL_MS});
-}
-
-/* Returns whether the producer can go on. */
-static bool copy_in_transaction(struct copier *c, struct producer *p) {
-    int16_t code = producer_begin(p);
-    if (code) return client_retriable(code);
-
-    int copied = 0;
-    for (int polls = 1 + draw_below(3); polls > 0 && !code; polls--) {
-        code = copy_one_poll(c, p);
-        copied += c->records_n;
+    struct producer_offset moved[PARTITIONS];
+    int moved_n = 0;
+    for (int32_t i = 0; i < c->reader.positions.n; i++) {
+        struct position *one = &c->reader.positions.v[i];
+        if (!position_has_moved(one)) continue;
+        moved[moved_n++] = (struct producer_offset){one->topic, one->partition, one->offset};
+        one->committed = one->offset;
     }
-    if (!code) code = consumer_commit_in_transaction(&c->consumer, p);
-    LOG_INFO("story", "%d copies in generation %d: %s", copied, c->consumer.generation, kerr_name(code));
 
-    bool commits = !code && draw_below(10);
-    if (!commits) consumer_rewind(&c->consumer);
-    if (end_transaction(p, commits)) return false;
-    c->scene->copies += commits && copied > 0;
-    return true;
+    struct producer_transaction transaction = {write_copies, is_cancelled, c};
+    int16_t code = processor_commit(&c->processor, &transaction, moved, moved_n);
+    LOG_INFO("story", "%d copies in generation %d: %s", c->records_n, c->processor.consumer.generation,
+             kerr_name(code));
+    c->scene->copies += !code;
+    return !code;
 }
 
-/* Its process ends if it is fenced, and is started again like one that was killed. */
-static void run_copier(struct scene *s, const char *transactional_id) {
+/* After some errors its process ends, and is started again like one that was killed. */
+static void run_copier(struct scene *s, const char *client_id) {
+    static const struct processor_ops ops = {forget_positions, restore_positions, copy_one_poll};
     struct copier *c = xcalloc(1, sizeof *c);
     c->scene = s;
     c->waiting = waiting_create();
     c->admin = world_admin(s->world);
     client_pool_init(&c->pool, client_options_of(c->admin.client), 2);
     c->login = (struct login){&c->pool};
+    consumer_init(&c->reader, "copiers", MEMORY_MAX, NULL);
 
-    consumer_init(&c->consumer, "copiers", MEMORY_MAX, NULL);
-    c->consumer.member = member_begin(&(struct member_options){.workers = workers_create(1),
+    struct processor *p = &c->processor;
+    processor_init(p, &c->pool.options, "copiers", TRANSACTION_MS);
+    p->ops = &ops;
+    p->owner = c;
+    p->topic = KSTR("input");
+    p->is_indivisible = s->world->seed % 3 == 0; /* as a query with windows */
+    p->join_ms = SETTLE_MS;
+    p->consumer.member = member_begin(&(struct member_options){.workers = workers_create(1),
                                                                .waiting = c->waiting,
                                                                .login = c->login,
                                                                .group = "copiers",
-                                                               .client_id = transactional_id,
+                                                               .client_id = client_id,
                                                                .protocol_type = "consumer",
                                                                .log_area = "story",
-                                                               .topics = &KSTR("input"),
+                                                               .topics = &p->topic,
                                                                .topics_n = 1,
                                                                .session_ms = SESSION_MS,
                                                                .refresh_ms = SETTLE_MS});
 
-    struct producer *p =
-        producer_create(c->admin.client, &(struct producer_options){transactional_id, TRANSACTION_MS});
-    while (copy_in_transaction(c, p)) clock_sleep_ms(draw_below(100));
+    while (!processor_run_step(p) || draw_below(8)) clock_sleep_ms(1 + draw_below(100));
 }
 
 static void *run_first_copier(void *arg) {

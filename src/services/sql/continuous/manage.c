@@ -146,15 +146,18 @@ static int keep_old_place(const struct change *change, struct sql_body *body) {
 /* Its places are fixed now, so no record that is written after CREATE is missed. This also tries the rights
  * on its group and its transactional ids. */
 static int store_first_places(const struct change *change, struct sql_stream *stream, struct sql_body *body) {
-    char group[SQL_GROUP_SIZE], id[SQL_GROUP_SIZE + 2];
+    char group[SQL_GROUP_SIZE];
     sql_body_group(body, group);
-    snprintf(id, sizeof id, "%s-0", group);
     if (sql_stream_seek(stream, node_text(change->command->node, "start"), change->error)) return OE_INVALID;
     body->partitions_n = stream->places.n;
 
-    if (!sql_tables_claim(stream->query.tables, id, change->error) &&
-        !sql_stream_commit(stream, (struct sql_progress){id, group}, change->error))
-        return 0;
+    struct processor processor;
+    sql_tables_init_processor(stream->query.tables, &processor, group);
+    int err = sql_claim_partition(&processor, 0, change->error);
+    if (!err) err = sql_stream_commit(stream, &processor, change->error);
+    processor_free(&processor);
+
+    if (!err) return 0;
     if (strcmp(change->error->state, "42501") != 0) return OE_INVALID;
     return sql_add_hint(change->error, "A continuous query needs Read on the groups, and Write on the "
                                        "transactional ids, with the prefix ottla-sql-.");

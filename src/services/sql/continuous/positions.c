@@ -5,8 +5,6 @@
 
 #include "base/mem.h"
 #include "base/number.h"
-#include "client/consumer/positions.h"
-#include "kafka/wire/kerr.h"
 #include "services/sql/compiler/node.h"
 #include "services/sql/functions/time/shared.h"
 
@@ -168,10 +166,10 @@ void sql_mark_read(struct kstr metadata, struct sql_mark *mark) {
     }
 }
 
-int sql_stream_commit(struct sql_stream *stream, struct sql_progress progress, struct sql_error *error) {
+int sql_stream_commit(struct sql_stream *stream, struct processor *processor, struct sql_error *error) {
     struct arena arena;
     arena_init(&arena, MEMORY_MAX);
-    VEC(struct sql_position) positions = {0};
+    VEC(struct producer_offset) positions = {0};
     bool fits = true;
 
     for (int32_t i = 0; i < stream->places.n; i++) {
@@ -180,14 +178,14 @@ int sql_stream_commit(struct sql_stream *stream, struct sql_progress progress, s
 
         const char *mark = print_mark(stream, place, &arena);
         fits &= mark != NULL;
-        vec_push(&positions, (struct sql_position){stream->topic->name, i, place->needed, mark});
+        vec_push(&positions,
+                 (struct producer_offset){kstr_of(stream->topic->name), i, place->needed, kstr_of(mark)});
         place->has_changed = false;
     }
 
-    progress.positions = positions.at;
-    progress.positions_n = positions.n;
     int err = fits ? 0 : sql_fail_memory(error);
-    if (!err && positions.n) err = sql_tables_commit_progress(stream->query.tables, &progress, error);
+    if (!err && positions.n)
+        err = sql_tables_commit_progress(stream->query.tables, processor, positions.at, positions.n, error);
     vec_free(&positions);
     arena_free(&arena);
     return err;
@@ -199,7 +197,8 @@ static void restore_place(struct sql_stream *stream, const struct position *posi
         .origin_us = stream->origin_us, .kept_us = stream->kept_us, .open_us = stream->open_us};
     sql_mark_read(position->metadata, &mark);
 
-    struct sql_place *place = &stream->places.at[position->partition];
+    struct sql_place *place = sql_stream_place(stream, position->partition);
+    place->is_owned = true;
     place->needed = place->next = position->committed < 0 ? 0 : position->committed;
     place->seen = stream->has_windows && mark.seen > place->next ? mark.seen : place->next;
     place->last_batch = mark.last_batch;
@@ -219,28 +218,13 @@ static int fail_lost(const struct sql_stream *stream, const char *group, int32_t
         group);
 }
 
-int sql_stream_restore(struct sql_stream *stream, const char *group, int partitions_n,
-                       struct sql_error *error) {
-    VEC(struct position) positions = {0};
-    for (int32_t i = 0; i < stream->places.n; i++)
-        if (stream->places.at[i].is_owned)
-            vec_push(&positions, (struct position){kstr_of(stream->topic->name), i});
-
-    struct sql_cluster *cluster = sql_tables_cluster(stream->query.tables);
-    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
-    int16_t code = positions_ask_committed(&pooled->admin, group, positions.at, positions.n);
-    int err = 0;
-    if (code)
-        err = sql_fail(error, code == KERR_UNSTABLE_OFFSET_COMMIT ? "55000" : sql_state_of_code(code),
-                       "could not read the offsets of the group \"%s\": %s", group, kerr_name(code));
-
-    for (int i = 0; i < positions.n && !err; i++) {
-        const struct position *position = &positions.at[i];
-        if (position->committed < 0 && position->partition < partitions_n)
-            err = fail_lost(stream, group, position->partition, error);
-        restore_place(stream, position);
+int sql_stream_restore(struct sql_stream *stream, const char *group, const struct position *owned, int32_t n,
+                       int partitions_n, struct sql_error *error) {
+    stream->owns_new_partitions = stream->has_windows;
+    for (int32_t i = 0; i < n; i++) {
+        if (owned[i].committed < 0 && owned[i].partition < partitions_n)
+            return fail_lost(stream, group, owned[i].partition, error);
+        restore_place(stream, &owned[i]);
     }
-    pooled_client_return(pooled);
-    vec_free(&positions);
-    return err;
+    return 0;
 }

@@ -7,6 +7,7 @@
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_POSITIONS_H
 #define OTTLA_SERVICES_SQL_CONTINUOUS_POSITIONS_H
 
+#include "client/consumer/processor.h"
 #include "services/sql/continuous/stream.h"
 
 /* Sets the query's durations from the options of a statement (grammar.h). */
@@ -15,13 +16,12 @@ int sql_read_durations(const struct jvalue *statement, struct sql_stream_query *
 /* Gives the stream all partitions, from "latest", "earliest", a timestamp, or an interval with "ago". */
 int sql_stream_seek(struct sql_stream *stream, const char *start, struct sql_error *error);
 
-/* Stores the places that have changed together with the rows of the tables' transaction. progress: all but
- * its positions. */
-int sql_stream_commit(struct sql_stream *stream, struct sql_progress progress, struct sql_error *error);
-/* Reads the places that the stream owns. partitions_n: so many have had an offset from the beginning. 55000:
- * try again, since a transaction is still open. */
-int sql_stream_restore(struct sql_stream *stream, const char *group, int partitions_n,
-                       struct sql_error *error);
+/* Stores the places that have changed together with the rows of the tables' transaction. */
+int sql_stream_commit(struct sql_stream *stream, struct processor *processor, struct sql_error *error);
+/* Gives the stream these n partitions, at the group's offsets. partitions_n: so many have had an offset from
+ * the beginning. */
+int sql_stream_restore(struct sql_stream *stream, const char *group, const struct position *owned, int32_t n,
+                       int partitions_n, struct sql_error *error);
 
 /* What it lacks, as after somebody has reset the offset, is left as it is. */
 struct sql_mark {

@@ -7,7 +7,6 @@
 #include "kafka/wire/kerr.h"
 
 enum {
-    TRANSACTION_TIMEOUT_MS = 60000, /* as Java's producer; it begins with the commit, not with BEGIN */
     MEMORY_MAX = 1 << 30,
     /* How long to wait until the records can be read. Another producer's open transaction holds them back for
      * as long as it likes, so then the wait covers only one that is just ending. */
@@ -30,7 +29,9 @@ struct commit {
     struct topic_write *writes;
     int writes_n;
     struct arena arena;
+    const struct client *writer; /* of the producer in use */
     struct sql_error *error;
+    bool has_error; /* a callback of the transaction has filled it in */
 };
 
 /* ---- producers ---- */
@@ -41,25 +42,18 @@ static struct producer *create_producer(struct sql_committer *committer, const c
         ASSERT(!err); /* the service has checked the addresses */
     }
     return producer_create(committer->client,
-                           &(struct producer_options){transactional_id, TRANSACTION_TIMEOUT_MS});
-}
-
-static void drop_producer(struct producer **producer) {
-    producer_destroy(*producer);
-    *producer = NULL;
+                           &(struct producer_options){transactional_id, SQL_TRANSACTION_TIMEOUT_MS});
 }
 
 void sql_committer_free(struct sql_committer *committer) {
     producer_destroy(committer->idempotent);
     producer_destroy(committer->transactional);
-    producer_destroy(committer->claimed);
     client_destroy(committer->client);
-    free(committer->claimed_id);
 }
 
 /* Reports an error of a request that is about the whole transaction. */
-static int fail_transaction(const struct sql_committer *committer, int16_t code, struct sql_error *error) {
-    const char *why = code == KERR_NETWORK_EXCEPTION ? client_why(committer->client) : kerr_message(code);
+static int fail_transaction(const struct client *writer, int16_t code, struct sql_error *error) {
+    const char *why = code == KERR_NETWORK_EXCEPTION ? client_why(writer) : kerr_message(code);
     sql_fail(error, sql_state_of_code(code), "could not commit: %s (%s)", why, kerr_name(code));
     if (code != KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED) return OE_INVALID;
     return sql_add_hint(error,
@@ -67,20 +61,9 @@ static int fail_transaction(const struct sql_committer *committer, int16_t code,
                         "prefix " SQL_TRANSACTIONAL_PREFIX ".");
 }
 
-int sql_committer_claim(struct sql_committer *committer, const char *transactional_id,
-                        struct sql_error *error) {
-    producer_destroy(committer->claimed);
-    free(committer->claimed_id);
-    committer->claimed = create_producer(committer, transactional_id);
-    committer->claimed_id = xstrdup(transactional_id);
-
-    /* To end a transaction without records takes no request. */
-    int16_t code = producer_begin(committer->claimed);
-    if (!code) code = producer_abort(committer->claimed);
-    if (!code) return 0;
-
-    drop_producer(&committer->claimed);
-    return fail_transaction(committer, code, error);
+int sql_claim_partition(struct processor *processor, int32_t partition, struct sql_error *error) {
+    int16_t code = processor_claim(processor, partition);
+    return code ? fail_transaction(processor->admin.client, code, error) : 0;
 }
 
 /* ---- from rows to writes ---- */
@@ -165,12 +148,12 @@ static int16_t write_topic(struct commit *commit, struct producer *producer,
     if (!code) return 0;
 
     if (code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-        fail_transaction(committer, code, commit->error);
+        fail_transaction(commit->writer, code, commit->error);
     else if (code == KERR_NETWORK_EXCEPTION && write->records->message.len > 0)
         sql_fail(commit->error, sql_state_of_code(code), "could not reach topic \"%s\": %.*s", write->topic,
                  write->records->message.len, write->records->message.s);
     else
-        sql_fail_topic(commit->error, code, write->topic, committer->client);
+        sql_fail_topic(commit->error, code, write->topic, commit->writer);
 
     for (int i = 0; i < write->records_n; i++) {
         struct kstr message = write->records[i].message;
@@ -203,11 +186,13 @@ static bool is_one_batch(const struct commit *commit) {
 static int store_one_batch(struct commit *commit) {
     struct sql_committer *committer = commit->committer;
     if (!committer->idempotent) committer->idempotent = create_producer(committer, NULL);
+    commit->writer = committer->client;
 
     int16_t code = write_topic(commit, committer->idempotent, commit->writes);
     if (!code) return 0;
 
-    drop_producer(&committer->idempotent);
+    producer_destroy(committer->idempotent);
+    committer->idempotent = NULL;
     if (code == KERR_MESSAGE_TOO_LARGE && commit->writes->records_n > 1) return OE_LIMIT;
 
     /* Records that a leader rejects for what they are, it has rejected in each earlier attempt, too. */
@@ -216,56 +201,42 @@ static int store_one_batch(struct commit *commit) {
     return OE_INVALID;
 }
 
-static int16_t add_positions(struct commit *commit, struct producer *producer,
-                             const struct sql_progress *progress) {
-    struct producer_offset *offsets = xcalloc((size_t)progress->positions_n + 1, sizeof *offsets);
-    for (int i = 0; i < progress->positions_n; i++) {
-        const struct sql_position *position = &progress->positions[i];
-        offsets[i] = (struct producer_offset){kstr_of(position->topic), position->partition, position->offset,
-                                              kstr_of(position->metadata ?: "")};
-    }
-
-    int16_t code = producer_commit_offsets(
-        producer, &(struct producer_offsets){progress->group, progress->member ?: "",
-                                             progress->member ? progress->generation : -1, offsets,
-                                             progress->positions_n});
-    free(offsets);
-    if (code) fail_transaction(commit->committer, code, commit->error);
+static int16_t write_topics(void *context, struct producer *producer) {
+    struct commit *commit = context;
+    int16_t code = 0;
+    for (int i = 0; i < commit->writes_n && !code; i++)
+        code = write_topic(commit, producer, &commit->writes[i]);
+    commit->has_error = code != 0;
     return code;
 }
 
-/* After an error the producer is dropped. If its abort fails too, the cluster aborts when the time is up. */
-static int store_in_transaction(struct commit *commit, struct producer **producer,
-                                const struct sql_progress *progress) {
-    int16_t code = producer_begin(*producer);
-    if (code) fail_transaction(commit->committer, code, commit->error);
-    for (int i = 0; i < commit->writes_n && !code; i++)
-        code = write_topic(commit, *producer, &commit->writes[i]);
-    if (!code && progress) code = add_positions(commit, *producer, progress);
-
-    bool is_cancelled = !code && sql_check_cancelled(commit->committer->cluster->is_cancelled, commit->error);
-    if (code || is_cancelled) {
-        producer_abort(*producer);
-    } else {
-        code = producer_commit(*producer);
-        if (code) fail_transaction(commit->committer, code, commit->error);
-        if (client_retriable(code)) fail_unknown_outcome(commit->error);
-    }
-
-    if (!code && !is_cancelled) return 0;
-    drop_producer(producer);
-    return OE_INVALID;
+static bool is_cancelled(void *context) {
+    struct commit *commit = context;
+    commit->has_error = sql_check_cancelled(commit->committer->cluster->is_cancelled, commit->error);
+    return commit->has_error;
 }
 
-static int store_in_own_transaction(struct commit *commit) {
+/* progress NULL: the transaction has an id of the session's own. */
+static int store_in_transaction(struct commit *commit, const struct sql_progress *progress) {
     struct sql_committer *committer = commit->committer;
-    if (!committer->transactional) {
+    if (!progress && !committer->transactional) {
         char id[64];
         snprintf(id, sizeof id, SQL_TRANSACTIONAL_PREFIX "%016llx%llx", (unsigned long long)clock_entropy(),
                  (unsigned long long)clock_wall_ms());
         committer->transactional = create_producer(committer, id);
     }
-    return store_in_transaction(commit, &committer->transactional, NULL);
+    commit->writer = progress ? progress->processor->admin.client : committer->client;
+
+    struct producer_transaction transaction = {write_topics, is_cancelled, commit};
+    int16_t code;
+    if (progress)
+        code = processor_commit(progress->processor, &transaction, progress->offsets, progress->offsets_n);
+    else
+        code = producer_transact(&committer->transactional, &transaction, NULL);
+    if (!code) return 0;
+
+    if (!commit->has_error) fail_transaction(commit->writer, code, commit->error);
+    return transaction.is_in_doubt ? fail_unknown_outcome(commit->error) : OE_INVALID;
 }
 
 /* ---- waiting until the rows can be read ---- */
@@ -329,26 +300,21 @@ static void wait_until_stable(struct commit *commit, const struct topic_write *w
 }
 
 static int store_writes(struct commit *commit, const struct sql_progress *progress) {
-    if (progress) return store_in_transaction(commit, &commit->committer->claimed, progress);
+    if (progress) return store_in_transaction(commit, progress);
 
     int err = is_one_batch(commit) ? store_one_batch(commit) : OE_LIMIT;
-    if (err == OE_LIMIT) err = store_in_own_transaction(commit);
+    if (err == OE_LIMIT) err = store_in_transaction(commit, NULL);
     for (int i = 0; i < commit->writes_n && !err; i++) wait_until_stable(commit, &commit->writes[i]);
     return err;
 }
 
 int sql_committer_store(struct sql_committer *committer, const struct sql_pending_row *newest,
                         const struct sql_progress *progress, struct sql_error *error) {
-    if (progress && (!committer->claimed || strcmp(committer->claimed_id, progress->transactional_id) != 0))
-        return sql_fail(error, "55000", "the transactional id \"%s\" is not claimed",
-                        progress->transactional_id);
-
     struct commit commit = {committer, pooled_client_take(&committer->cluster->pool), .error = error};
     arena_init(&commit.arena, MEMORY_MAX);
     int err = group_rows(&commit, newest) ? describe_topics(&commit) : sql_fail_memory(error);
     if (!err) err = sql_check_cancelled(committer->cluster->is_cancelled, error);
     if (!err) err = store_writes(&commit, progress);
-    if (err && progress) drop_producer(&committer->claimed);
 
     arena_free(&commit.arena);
     pooled_client_return(commit.pooled);

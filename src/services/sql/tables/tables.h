@@ -7,6 +7,8 @@
 #include "client/client.h"
 #include "services/sql/values/relation.h"
 
+struct processor;
+struct producer_offset;
 struct sql_cluster;
 struct sql_tables;
 struct sql_snapshot;
@@ -98,28 +100,14 @@ int sql_snapshot_offsets(struct sql_snapshot *snapshot, const char *topic,
 int sql_snapshot_pin(struct sql_snapshot *snapshot, const char *topic, const struct sql_offset_range *ranges,
                      int n, struct sql_error *error);
 
-struct sql_position {
-    const char *topic;
-    int32_t partition;
-    int64_t offset;       /* of the next record to read */
-    const char *metadata; /* may be NULL */
-};
-
-struct sql_progress {
-    const char *transactional_id, *group;
-    const struct sql_position *positions; /* those of a topic follow each other */
-    int positions_n;
-    const char *member; /* the group refuses one that has missed a rebalance; NULL: none */
-    int32_t generation;
-};
-
-/* Fences whoever has used the id before, and aborts what they left open. Call it before reading the group's
- * offsets. It replaces the claim that these tables had before. */
-int sql_tables_claim(struct sql_tables *tables, const char *transactional_id, struct sql_error *error);
-/* Like sql_tables_commit, and the group's offsets are part of the transaction; there may be no rows. It does
- * not wait until the rows can be read. After any error the claim is lost. 55000: the id is not claimed, or
- * another has claimed it since, or the member has been replaced. */
-int sql_tables_commit_progress(struct sql_tables *tables, const struct sql_progress *progress,
-                               struct sql_error *error);
+/* Like processor_init (client/consumer/processor.h), with the tables' login. */
+void sql_tables_init_processor(struct sql_tables *tables, struct processor *processor, const char *group);
+/* Like processor_claim. */
+int sql_claim_partition(struct processor *processor, int32_t partition, struct sql_error *error);
+/* Like sql_tables_commit, and these n offsets of the processor's group are part of the transaction; there may
+ * be no rows. It does not wait until the rows can be read. 55000: the
+ * processor has no claim, or has been replaced. */
+int sql_tables_commit_progress(struct sql_tables *tables, struct processor *processor,
+                               const struct producer_offset *offsets, int n, struct sql_error *error);
 
 #endif

@@ -175,13 +175,14 @@ const char *sql_tables_commit_warning(const struct sql_tables *tables) {
     return *tables->committer.warning ? tables->committer.warning : NULL;
 }
 
-int sql_tables_claim(struct sql_tables *tables, const char *transactional_id, struct sql_error *error) {
-    return sql_committer_claim(&tables->committer, transactional_id, error);
+void sql_tables_init_processor(struct sql_tables *tables, struct processor *processor, const char *group) {
+    processor_init(processor, &tables->cluster.options, group, SQL_TRANSACTION_TIMEOUT_MS);
 }
 
-int sql_tables_commit_progress(struct sql_tables *tables, const struct sql_progress *progress,
-                               struct sql_error *error) {
-    int err = sql_committer_store(&tables->committer, tables->newest, progress, error);
+int sql_tables_commit_progress(struct sql_tables *tables, struct processor *processor,
+                               const struct producer_offset *offsets, int n, struct sql_error *error) {
+    struct sql_progress progress = {processor, offsets, n};
+    int err = sql_committer_store(&tables->committer, tables->newest, &progress, error);
     end_transaction(tables, !err);
     return err;
 }

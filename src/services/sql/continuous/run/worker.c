@@ -1,10 +1,5 @@
-/* Each web process has a worker for each query, and these are the members of the query's group. Three things
- * keep a worker that has been replaced from storing anything:
- *
- * 1. Its offsets name its generation, so the group refuses them after a rebalance, and with them its rows.
- * 2. A new owner reads the offsets only when no transaction has any open (KIP-447).
- * 3. There is a transactional id for each partition, and a worker writes with that of its first. A new owner
- *    claims those of all its partitions, which aborts at once what a dead one has left open. */
+/* Each web process has a worker for each query, and these are the members of the query's group.
+ * client/consumer/processor.h has the rules by which they store each row exactly once. */
 #include "services/sql/continuous/run/worker.h"
 
 #include <stdio.h>
@@ -16,7 +11,7 @@
 #include "base/io/machine.h"
 #include "base/io/process.h"
 #include "base/io/socket.h"
-#include "client/consumer/consumer.h"
+#include "client/consumer/processor.h"
 #include "client/security.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/continuous/definitions.h"
@@ -49,13 +44,11 @@ struct worker {
     struct sql_sink sink;
     struct sql_stream stream;
 
-    char group[SQL_GROUP_SIZE], transactional_id[SQL_GROUP_SIZE + 16];
+    char group[SQL_GROUP_SIZE];
     struct workers *jobs;
     struct waiting *waiting;
-    struct consumer consumer;
-    uint64_t taken_serial; /* of the assignment that the stream has; 0: none */
-    int64_t stable_ms;     /* when it last had a valid one */
-    bool has_partitions;
+    struct processor processor;
+    struct sql_error *error; /* for its callbacks */
 
     atomic_bool is_stopping;
     int64_t reported_ms;
@@ -164,7 +157,7 @@ static int join_group(struct worker *worker, struct sql_error *error) {
     worker->waiting = waiting_create();
     if (!worker->waiting) return sql_fail(error, "53000", "could not start a thread");
 
-    worker->consumer.member =
+    worker->processor.consumer.member =
         member_begin(&(struct member_options){.workers = worker->jobs,
                                               .waiting = worker->waiting,
                                               .login = {&sql_tables_cluster(worker->tables)->pool},
@@ -176,99 +169,64 @@ static int join_group(struct worker *worker, struct sql_error *error) {
                                               .topics_n = 1,
                                               .session_ms = (int32_t)worker->settings.session_ms,
                                               .refresh_ms = REFRESH_MS});
-    return worker->consumer.member ? 0 : sql_fail_memory(error);
+    return worker->processor.consumer.member ? 0 : sql_fail_memory(error);
 }
 
 static void leave_group(struct worker *worker) {
-    struct sql_cluster *cluster = sql_tables_cluster(worker->tables);
-    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
-    consumer_leave(&worker->consumer, &pooled->admin);
-    pooled_client_return(pooled);
+    consumer_leave(&worker->processor.consumer, &worker->processor.admin);
 
     waiting_close(worker->waiting);
     if (worker->jobs) workers_destroy(worker->jobs);
     waiting_free(worker->waiting);
 }
 
-static int claim_partition(struct worker *worker, int32_t partition, struct sql_error *error) {
-    snprintf(worker->transactional_id, sizeof worker->transactional_id, "%s-%d", worker->group, partition);
-    worker->has_partitions = true;
-    return sql_tables_claim(worker->tables, worker->transactional_id, error);
-}
+/* ---- steps ---- */
 
-/* A window has records of all partitions, so whoever has partition 0 takes them all. */
-static int take_partitions(struct worker *worker, struct sql_error *error) {
+static bool reset_stream(void *owner, int32_t *partitions_n) {
+    struct worker *worker = owner;
     struct sql_stream *stream = &worker->stream;
-    const struct positions *assigned = &worker->consumer.positions;
     sql_stream_reset(stream);
-    worker->has_partitions = false;
 
     struct sql_step step;
     sql_step_open(&step, &stream->query);
-    const struct sql_table *table = sql_step_find_topic(&step, stream->topic->name, error);
-    int32_t partitions_n = table ? table->topic->partitions_n : -1;
+    const struct sql_table *table = sql_step_find_topic(&step, stream->topic->name, worker->error);
+    if (table) *partitions_n = table->topic->partitions_n;
     sql_step_close(&step);
-    if (partitions_n < 0) return OE_INVALID;
-
-    for (int32_t i = assigned->n; i--;) {
-        int32_t partition = assigned->v[i].partition;
-        if (partition < 0 || partition >= partitions_n)
-            return sql_fail(error, "55000", "partition %d is not known yet", partition);
-        if (stream->has_windows && partition) continue;
-
-        stream->owns_new_partitions = stream->has_windows;
-        sql_stream_place(stream, stream->has_windows ? partitions_n - 1 : partition)->is_owned = true;
-        if (claim_partition(worker, partition, error)) return OE_INVALID;
-    }
-    if (worker->has_partitions &&
-        sql_stream_restore(stream, worker->group, (int)worker->body.partitions_n, error))
-        return OE_INVALID;
-    worker->taken_serial = worker->consumer.serial;
-    return 0;
+    return table != NULL;
 }
 
-/* ---- steps ---- */
-
-static int take_step(struct worker *worker, struct sql_error *error) {
-    const struct consumer *consumer = &worker->consumer;
-    if (worker->taken_serial != consumer->serial && take_partitions(worker, error)) return OE_INVALID;
-    if (!worker->has_partitions) return 0;
-
-    struct sql_progress progress = {worker->transactional_id, worker->group, .member = consumer->member_id,
-                                    .generation = consumer->generation};
-    if (sql_stream_step(&worker->stream, &worker->sink.output, error)) return OE_INVALID;
-    return sql_stream_commit(&worker->stream, progress, error);
+static bool restore_stream(void *owner, const struct position *owned, int32_t n) {
+    struct worker *worker = owner;
+    return !sql_stream_restore(&worker->stream, worker->group, owned, n, (int)worker->body.partitions_n,
+                               worker->error);
 }
 
-static int follow_group(struct worker *worker, struct sql_error *error) {
-    struct arena scratch;
-    arena_init(&scratch, MEMORY_MAX);
-    consumer_follow_member(&worker->consumer, &scratch);
-    arena_free(&scratch);
-
-    /* The member would try forever, also with a login that is no longer valid. */
-    int16_t code = worker->consumer.error;
-    if (worker->consumer.may_read || !worker->stable_ms) worker->stable_ms = clock_mono_ms();
-    if (!code && clock_mono_ms() - worker->stable_ms > worker->settings.session_ms + JOIN_MS)
-        code = KERR_COORDINATOR_NOT_AVAILABLE;
-    if (!code) return 0;
-    return sql_fail(error, sql_state_of_code(code), "could not join the group \"%s\": %s", worker->group,
-                    kerr_name(code));
+static bool take_step(void *owner) {
+    struct worker *worker = owner;
+    return !sql_stream_step(&worker->stream, &worker->sink.output, worker->error) &&
+           !sql_stream_commit(&worker->stream, &worker->processor, worker->error);
 }
 
 static int keep_stepping(struct worker *worker, struct sql_error *error) {
+    static const struct processor_ops ops = {reset_stream, restore_stream, take_step};
+    struct processor *processor = &worker->processor;
+    worker->error = error;
+    processor->ops = &ops;
+    processor->owner = worker;
+    processor->topic = kstr_of(worker->stream.topic->name);
+    processor->is_indivisible = worker->stream.has_windows; /* a window has records of all partitions */
+    processor->join_ms = worker->settings.session_ms + JOIN_MS;
+
     while (!worker->is_stopping) {
-        if (follow_group(worker, error)) return OE_INVALID;
-        bool has_stepped = worker->consumer.may_read && !take_step(worker, error);
+        int16_t code = processor_run_step(processor);
+        if (code && !processor->failed_to) return OE_INVALID;
+        if (code)
+            return sql_fail(error, sql_state_of_code(code), "could not %s the group \"%s\": %s",
+                            processor->failed_to, worker->group, kerr_name(code));
+        report(worker, processor->is_healthy ? SQL_REPORT_HEALTHY : SQL_REPORT_ALIVE, NULL);
 
-        /* It has been fenced, or must wait for the one that it replaces. The offsets say where to go on. */
-        if (worker->consumer.may_read && !has_stepped) {
-            if (strcmp(error->state, "55000") != 0) return OE_INVALID;
-            worker->taken_serial = 0;
-        }
-        report(worker, has_stepped ? SQL_REPORT_HEALTHY : SQL_REPORT_ALIVE, NULL);
-
-        int pause_ms = has_stepped && worker->has_partitions ? worker->stream.pause_ms : PAUSE_MS_LEAST;
+        bool has_stepped = processor->is_healthy && processor->has_partitions;
+        int pause_ms = has_stepped ? worker->stream.pause_ms : PAUSE_MS_LEAST;
         if (pause_ms)
             connect_wait(CHILD_CONTROL_FD, false, pause_ms > PAUSE_MS_LEAST ? pause_ms : PAUSE_MS_LEAST);
     }
@@ -310,14 +268,14 @@ static int run_query(struct worker *worker, const char *bootstrap, struct sql_er
                                                                 .timeout_ms = CALL_MS,
                                                                 .security = worker->security});
     sql_tables_cancel_by(worker->tables, &worker->is_stopping);
-    consumer_init(&worker->consumer, worker->group, MEMORY_MAX, NULL);
+    sql_tables_init_processor(worker->tables, &worker->processor, worker->group);
 
     int err = open_query(worker, error);
     if (!err) err = join_group(worker, error);
     if (!err) err = keep_stepping(worker, error);
 
     leave_group(worker);
-    consumer_close(&worker->consumer);
+    processor_free(&worker->processor);
     sql_stream_close(&worker->stream);
     sql_sink_free(&worker->sink);
     sql_tables_destroy(worker->tables);
