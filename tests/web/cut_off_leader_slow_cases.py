@@ -71,7 +71,7 @@ def every_reader_finds_the_new_leader():
             cluster.create("new", replicas=2)
             cluster.produce("new", b"elsewhere")
 
-            backup.create(old, "--without", "groups")
+            backup.create(old)
             with web.connect() as new_session:
                 seen = {
                     "backup": saved_records(backup) == ["before", "after", "elsewhere"],

@@ -148,6 +148,12 @@ static bool lists_broker(const struct view *view, int32_t broker) {
     return false;
 }
 
+static void prefer_broker(struct admin *admin, int32_t broker) {
+    client_prefer_node(admin->client, broker);
+    /* This also renews the client's list of brokers, which may name one that the cluster has fenced. */
+    client_connect_node(admin->client, broker, clock_mono_ms() + PATIENT_MS);
+}
+
 /* ---- confirming ---- */
 
 struct survey {
@@ -215,7 +221,7 @@ bool leaders_confirm(struct leaders *leaders) {
     }
 
     if (survey.best_informed < 0) return false;
-    client_prefer_node(leaders->admin->client, survey.best_informed);
+    prefer_broker(leaders->admin, survey.best_informed);
     return true;
 }
 
@@ -351,7 +357,7 @@ void leaders_avoid_cut_off_broker(struct admin *admin) {
 
     int32_t good = 0;
     while (good < n && (!standings[good].has_answered || standings[good].is_fenced)) good++;
-    if (is_one_fenced && good < n) client_prefer_node(admin->client, first.metadata.brokers[good].node_id);
+    if (is_one_fenced && good < n) prefer_broker(admin, first.metadata.brokers[good].node_id);
     free(standings);
     arena_free(&first.arena);
 }
