@@ -26,7 +26,7 @@
 #   make sweep               three nodes with damaged files, power cuts and long absences, for MINUTES (10): tests/sweeps
 #   make soak                one node under everything at once for MINUTES (30), and what must hold then
 #   make fuzz                fuzz each target for SECONDS=60; TARGETS="tests/fuzz/fuzz_messages.c": only these
-#   make reference           writes the pages of all settings and metrics again, after a change in spec/
+#   make reference           write the generated pages of docs/reference again: settings, metrics, commands, routes, alert rules
 #   make install             build/ottla, manual pages, Tab completion, a systemd unit; PREFIX=/usr/local, DESTDIR=
 #   make deps                the packages of packages.txt; DEPS=0 skips them everywhere
 #   make format              rewrite the C sources as .clang-format says
@@ -139,10 +139,8 @@ check: build deps-check
 	@tools/lint --self-test
 	@tools/lint --build $(B) --analyzed $(ANALYZED) --format $(if $(filter 1,$(FORMAT)),error,warning)
 
-REFERENCE ?= docs/reference
-reference:
-	@python3 gen/configs.py docs $(addprefix spec/configs/,broker topic group client-metrics) $(REFERENCE)/settings.md
-	@python3 gen/metrics.py docs spec/metrics $(REFERENCE)/metrics.md spec/metrics-absent
+reference: program
+	@python3 -B gen/reference.py $(B)/ottla docs/reference
 
 bench-cluster: build deps-bench
 	@bench/cluster $(if $(QUICK),--quick) $(BENCH)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""spec/configs -> the ids and tables of kafka/config/.
+"""spec/configs -> the ids and tables of kafka/config/. reference.py makes their documentation.
 
 usage: configs.py ids  SOURCE... TARGET    enum cfg_id, tcfg_id, gcfg_id, mcfg_id (def.h), or enum own_id (own.h)
        configs.py rows SOURCE... TARGET    the tables of struct config_def (def.c, own.c)
@@ -147,49 +147,6 @@ def write_rows(sections, out):
             out.write(f"static const bool {p}_for_web[{PREFIX[section]}_COUNT] = {{{', '.join(for_web)}}};\n")
 
 
-MODE_TEXT = {"read-only": "with a restart", "cluster": "at run time, for all brokers or one",
-             "broker": "at run time, one broker"}
-INTRO = """# All settings
-
-The names, types and defaults are those of Apache Kafka 4.3.1. [Settings](../settings.md) says where to put them, and lists
-[the keys that ottla adds](../settings.md#ottlas-own-keys) for a node. `make reference` generates this page from `spec/configs`.
-"""
-OWN_PREFIXES = ("ottla.", "confluent.")  # hidden from Kafka's clients, but not from readers
-TITLES = {"broker": "Broker and node", "topic": "Topics", "group": "Groups",
-          "client-metrics": "Client metrics subscriptions"}
-
-
-def allowed(key):
-    if key.check == "RANGE":
-        return f"at least {key.low}" if not key.high else f"{key.low} to {key.high}"
-    return ", ".join(f"`{c}`" for c in key.choices)
-
-
-def default_text(key):
-    if key.required:
-        return "required"
-    return "none" if key.default is None else f"`{key.default}`" if key.default else "empty"
-
-
-def docs_row(section: str, key: Key) -> str:
-    values = key.type.lower() + (f": {allowed(key)}" if allowed(key) else "")
-    last = MODE_TEXT[key.mode] if section == "broker" else ", ".join(f"`{name}`" for name, _ in key.synonyms)
-    cells = (f"`{key.name}`", key.doc, values, default_text(key), last)
-    return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |\n"
-
-
-def write_docs(sections, out):
-    out.write(INTRO)
-    for section, keys in sections.items():
-        last = "changes" if section == "broker" else "the broker's key for its default"
-        out.write(f"\n## {TITLES[section]}\n\n| key | meaning | values | default | {last} |\n|---|---|---|---|---|\n")
-        shown = [key for key in keys if "internal" not in key.flags or key.name.startswith(OWN_PREFIXES)]
-        out.writelines(docs_row(section, key) for key in shown if "ignored" not in key.flags)
-
-    out.write("\n## Accepted without effect\n\nThese tune parts of Apache Kafka that ottla builds differently, or name Java classes.\n\n")
-    out.writelines(f"- `{key.name}`\n" for key in sections["broker"] if "ignored" in key.flags)
-
-
 FIELD = {"int32": ("int32_t", "(int32_t)config_int"), "int64": ("int64_t", "config_int"), "bool": ("bool", "config_bool")}
 
 
@@ -250,7 +207,7 @@ def main(what, *paths):
     *sources, target = paths
     sections = {os.path.basename(p): read(p) for p in sources}
     with open(target, "w", encoding="utf-8") as out:
-        {"ids": write_ids, "rows": write_rows, "docs": write_docs}[what](sections, out)
+        {"ids": write_ids, "rows": write_rows}[what](sections, out)
 
 
 if __name__ == "__main__":

@@ -25,7 +25,7 @@ generated += custom_target('config_structs',
 generated += custom_target('metric_list',
   input: ['metrics.py', '../spec/metrics'],
   output: ['metric_list.h'],
-  command: [python, '@INPUT0@', 'list', '@INPUT1@', '@OUTPUT@'])
+  command: [python, '@INPUT0@', '@INPUT1@', '@OUTPUT@'])
 console_files = []
 foreach name : [
     'advice.js',

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
-"""spec/metrics -> metric_list.h: METRIC(id, type, help, name, alias...) for each family, in order; or metrics.md, for people
-(with spec/metrics-absent)."""
+"""spec/metrics -> metric_list.h: METRIC(id, type, help, name, alias...) for each family, in order."""
 import re
 import sys
 
@@ -52,29 +51,9 @@ def header(found):
     return "\n".join(["/* From spec/metrics by gen/metrics.py. */", *rows]) + "\n"
 
 
-def absent(source):
-    """spec/metrics-absent: {MBean or pattern: why}."""
-    with open(source, encoding="utf-8") as f:
-        return dict(line.rstrip("\n").split(None, 1) for line in f if line.strip() and not line.startswith("#"))
-
-
-def document(found, missing):
-    out = ["# All metrics", "", "[Settings](../settings.md#metrics-and-health) says how to scrape them."]
-    out += ["`make reference` generates this page from `spec/metrics`.", ""]
-    out += ["| name | type | labels | MBean in Apache Kafka | meaning |", "|---|---|---|---|---|"]
-    for f in found:
-        mbean = f"`{f['mbean']}`" if f["mbean"].startswith("kafka") else ""
-        names = ", ".join(f"`{name}`" for name in (f["name"], *f["aliases"]))
-        out.append(f"| {names} | {f['type']} | {', '.join(f['labels'])} | {mbean} | {f['help']} |")
-    out += ["", "## Only in Apache Kafka", "", "| MBean | why not |", "|---|---|"]
-    out += [f"| `{mbean}` | {why} |" for mbean, why in missing.items()]
-    return "\n".join(out) + "\n"
-
-
-def main(what, source, target, source_of_absent=None):
-    found = families(source)
+def main(source, target):
     with open(target, "w", encoding="utf-8") as f:
-        f.write(header(found) if what == "list" else document(found, absent(source_of_absent)))
+        f.write(header(families(source)))
 
 
 if __name__ == "__main__":

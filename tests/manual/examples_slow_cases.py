@@ -101,7 +101,7 @@ def java():
 
 @page
 def settings_history_and_audit():
-    with Reader("settings.md") as reader:
+    with Reader("reference/settings.md") as reader:
         reader.make_run()
         reader.shell("ottla topic create orders")
         reader.types("config describe broker", "log.retention.ms")

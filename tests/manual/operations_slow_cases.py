@@ -143,7 +143,7 @@ def ways_to_start_a_node():
         reader.waits_for("cat /var/log/ottla.log", "Kafka Server started", host="h1")
         stop(node)
 
-        with_file, without_file = block("settings.md", "config/server.properties").splitlines()
+        with_file, without_file = block("reference/settings.md", "config/server.properties").splitlines()
         reader.serve(with_file, "h1")
         reader.serve(without_file)
         reader.shell("ottla topic create orders -b localhost:9192")

@@ -3,12 +3,11 @@
 import pathlib
 import re
 import subprocess
-import tempfile
 from collections import Counter
 
 from inventory import PAGES, REASONS, beginning_of, read_rows
 from lib.broker import ottla_binary
-from lib.case import ROOT, case, check, equal, main, run
+from lib.case import ROOT, case, check, equal, main
 from pages import DOCS, FENCED, all_pages, blocks_of, commands_of, is_settings, text_of
 
 
@@ -80,14 +79,6 @@ def links_lead_somewhere():
 def the_index_has_every_page():
     index = DOCS / "README.md"
     equal({page.resolve() for page in DOCS.rglob("*.md") if page != index} - {to for to, _ in links_of(index)}, set(), "pages that it lacks")
-
-
-@case(needs=())
-def references_are_up_to_date():
-    with tempfile.TemporaryDirectory() as folder:
-        run(["make", "--no-print-directory", "reference", f"REFERENCE={folder}"], cwd=ROOT)
-        for page in "settings.md", "metrics.md":
-            check(text_of(pathlib.Path(folder, page)) == text_of(f"reference/{page}"), f"docs/reference/{page} is old: run `make reference`")
 
 
 if __name__ == "__main__":

@@ -278,7 +278,7 @@ def faults_that_only_a_fake_broker_has():
 
 @case(needs=())
 def the_manual_has_the_defaults():
-    with Broker("ottla") as broker, open(os.path.join(ROOT, "docs/reference/operate/alerting.md"), encoding="utf-8") as f:
+    with Broker("ottla") as broker, open(os.path.join(ROOT, "docs/reference/alerts.md"), encoding="utf-8") as f:
         section = f.read().split("\n## Rules\n")[1].split("\n## ")[0].splitlines()
         rows = [[cell.strip() for cell in line.split("|")[1:7]] for line in section if re.match(r"\| [A-Z]", line)]
         rules = json.loads(alert(broker.start().bootstrap, "rules", "--json"))

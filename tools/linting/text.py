@@ -145,7 +145,7 @@ def documents(tree):
     for path in tree.files:
         if path.startswith(OWN) or not is_text(path):
             continue
-        writes_pages = path in ("gen/configs.py", "gen/metrics.py")
+        writes_pages = path.startswith("spec/reference/")
         folder = "docs/reference" if writes_pages else os.path.dirname(path)
         for number, line in enumerate(tree.text(path).splitlines(), 1):
             for name in re.findall(r"(?<![\w./)-])[\w./-]*\w\.md\b", line):

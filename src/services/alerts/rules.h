@@ -1,6 +1,5 @@
 /* The table of the built-in rules, and the values that operators may change. A new rule is a row in rules.c,
- * a function of checks.h, a row in docs/reference/operate/alerting.md, and an incident in tests/incidents.
- * Pure. */
+ * a function of checks.h, and an incident in tests/incidents; then run `make reference`. Pure. */
 #ifndef OTTLA_SERVICES_ALERTS_RULES_H
 #define OTTLA_SERVICES_ALERTS_RULES_H
 
