@@ -12,13 +12,17 @@
 #include <string.h>
 
 static void print_help(FILE *to) {
-    fputs("ottla " OTTLA_VERSION ": Apache Kafka in one binary\n\nusage: ottla VERB [ARGUMENT]...\n\n", to);
+    fputs("ottla " OTTLA_VERSION ": Apache Kafka in one binary\n\n"
+          "usage: ottla COMMAND [ARGUMENT]...\n\n",
+          to);
     for (const struct cli_command *const *verb = cli_tables; *verb; verb++)
         fprintf(to, "  %-14s %s\n", (*verb)->name, (*verb)->summary);
     fputs("\n"
           "`ottla install-kafka-names DIR` creates links with the names of Kafka's tools.",
           to);
-    fputs("\n`ottla VERB --help` explains a verb, with examples.\n", to);
+    fputs("\n"
+          "`ottla COMMAND --help` explains a command, with examples.\n",
+          to);
 }
 
 int main(int argc, char **argv) {

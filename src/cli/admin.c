@@ -1,10 +1,12 @@
 #include "cli/admin.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/io/ahead.h"
 #include "cli/client_config.h"
 #include "cli/outside.h"
+#include "client/admin/why.h"
 #include "client/security.h"
 #include "kafka/wire/kerr.h"
 
@@ -28,11 +30,27 @@ static int secure(struct cli *c, struct admin *a) {
     return status;
 }
 
-static void tell(struct admin *a, const char *line) { cli_fail("%s", line); }
+/* Kafka's texts for these errors do not say what to do. */
+static const char *hint_for_code(int16_t code) {
+    bool is_denied = code == KERR_TOPIC_AUTHORIZATION_FAILED || code == KERR_GROUP_AUTHORIZATION_FAILED ||
+                     code == KERR_CLUSTER_AUTHORIZATION_FAILED ||
+                     code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    return is_denied ? CLI_ACL_HINT : "";
+}
+
+static void print_failure(struct admin *a, const char *line) {
+    struct admin_why why = admin_why();
+    const char *hint = hint_for_code(why.code);
+
+    /* A listener with SASL answers ApiVersions, and closes the connection at the next request. */
+    if (why.err == OE_CLOSED && !a->security && strstr(line, "closed the connection") && !strchr(line, ';'))
+        hint = "; if this listener requires a login, pass --login USER";
+    cli_fail("%s%s", line, hint);
+}
 
 int admin_begin(struct cli *c, struct admin *a) {
     memset(a, 0, sizeof *a);
-    a->fail = tell;
+    a->fail = print_failure;
     arena_init(&a->arena, (size_t)RESPONSE_MAX * 8);
     if (getenv("OTTLA_TEST_SKIP_PAUSES")) clock_skip_pauses();
     a->timeout_ms = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);
@@ -69,7 +87,7 @@ int admin_run(struct cli *c) {
 int admin_refused(const char *what, int16_t code, struct kstr message) {
     char text[SENTENCE_MAX];
     admin_rejection(what, code, message, text, sizeof text);
-    return cli_fail("%s", text);
+    return cli_fail("%s%s", text, hint_for_code(code));
 }
 
 int admin_parse_ints(struct admin *a, const char *text, size_t len, char separator, int32_t **v, int32_t *n) {

@@ -6,6 +6,9 @@
 #include "cli/command.h"
 #include "client/admin/admin.h"
 
+/* Follows the message for a request that the authorizer has denied. */
+#define CLI_ACL_HINT "; this user lacks an ACL, and an administrator can see which with `ottla why client`"
+
 /* The addresses from --bootstrap-server, the client's settings once they are read, $OTTLA_BOOTSTRAP or the
  * default. */
 const char *admin_bootstrap(const struct cli *c);

@@ -134,9 +134,10 @@ static int read_option(const struct cli *c, struct client_config *f, const char 
     size_t n = strcspn(option, "=");
     char *name = xstrndup(option, n);
     int status =
-        !option[n] ? cli_wrong_usage("-X %s: write name=value", option)
+        !option[n] ? cli_wrong_usage("-X %s: expected NAME=VALUE", option)
         : !is_known(c, name)
-            ? cli_wrong_usage("-X %s: this command accepts only security.protocol, ssl.…, sasl.…", name)
+            ? cli_wrong_usage("-X %s: this command accepts only security.protocol, ssl.* and sasl.* settings",
+                              name)
             : add(f, name, option + n + 1, false);
     free(name);
     return status;

@@ -18,7 +18,7 @@ static const struct cli_example bash_examples[] = {
 };
 static const struct cli_example zsh_examples[] = {
     {"source <(ottla completion zsh)", "for this shell (after compinit); put it in ~/.zshrc to keep it"},
-    {"ottla completion zsh > ~/.zfunc/_ottla", "as a file in $fpath"},
+    {"ottla completion zsh > ~/.zfunc/_ottla", "install it as a file in $fpath"},
     {0},
 };
 static const struct cli_example man_examples[] = {
@@ -26,10 +26,10 @@ static const struct cli_example man_examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"bash", NULL, "a completion script for bash", completion_bash, NULL, NULL, bash_examples},
-    {"zsh", NULL, "a completion script for zsh", completion_zsh, NULL, NULL, zsh_examples},
-    {"man", "DIR", "manual pages of all verbs, as files in a folder", manual_write, NULL, NULL, man_examples,
-     .hint = HINT_DIR, .least = 1, .most = 1},
+    {"bash", NULL, "print a completion script for bash", completion_bash, NULL, NULL, bash_examples},
+    {"zsh", NULL, "print a completion script for zsh", completion_zsh, NULL, NULL, zsh_examples},
+    {"man", "DIR", "write the manual pages of all commands into a directory", manual_write, NULL, NULL,
+     man_examples, .hint = HINT_DIR, .least = 1, .most = 1},
     {0},
 };
 const struct cli_command cli_completion_command = {
@@ -258,7 +258,7 @@ static int completion_zsh(struct cli *c) {
         zsh_text((*verb)->summary);
         fputs("' ", stdout);
     }
-    puts(")\n    _describe verb names ;;");
+    puts(")\n    _describe command names ;;");
     all_commands(zsh_command);
     puts("  *) _files ;;\n"
          "  esac\n"

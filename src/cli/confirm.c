@@ -41,20 +41,21 @@ int confirm_internal_topic(const struct cli *c, const char *topic, const char *a
     if (!holds || cli_has(c, "force") || cli_has(c, "validate-only")) return 0;
 
     if (confirm_can_ask()) {
-        fprint_escaped(stderr, "warning: %s is an internal topic, and holds %s; %s can lose that\n", topic,
-                       holds, action);
+        fprint_escaped(stderr, "warning: %s is an internal topic that holds %s; %s can lose that data\n",
+                       topic, holds, action);
         return confirm_ask();
     }
     if (!topic_is_guarded(topic, len)) return 0;
-    return cli_fail("%s is an internal topic, and holds %s; %s can lose that, and needs --force", topic,
-                    holds, action);
+    return cli_fail("%s is an internal topic that holds %s; %s can lose that data, so it needs --force",
+                    topic, holds, action);
 }
 
 int confirm_records(const struct cli *c, const char *topic) {
     int32_t len = (int32_t)strlen(topic);
     if (!topic_is_guarded(topic, len) || cli_has(c, "force")) return 0;
 
-    fprint_escaped(stderr, "warning: %s is an internal topic, and holds %s; new records can replace that\n",
+    fprint_escaped(stderr,
+                   "warning: %s is an internal topic that holds %s; new records can overwrite that data\n",
                    topic, internal_topic_holds(topic, len));
     return confirm_can_ask() ? confirm_ask() : 0;
 }

@@ -6,7 +6,7 @@
 #include "cli/command.h"
 
 #define CONFIRM_OPTION                                                                                       \
-    { 0, "force", NULL, "ask no question, and change internal topics, too" }
+    { 0, "force", NULL, "do not ask for confirmation, and allow changes to internal topics" }
 
 /* For a command with rules of its own: is there a terminal, and does the user want to go on? 0, or CLI_FAILED
  * after a line. */

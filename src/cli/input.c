@@ -62,10 +62,9 @@ int input_read_text(const char *path, size_t limit, uint8_t **bytes, size_t *n) 
 void input_warn_of_utf8(const struct properties *p) {
     for (int32_t i = 0; i < p->n; i++)
         if (p->items[i].has_utf8)
-            cli_fail(
-                "warning: %s:%d: %s has characters beyond ASCII. ottla reads them as UTF-8, Apache Kafka as "
-                "ISO-8859-1; write them as \\uXXXX, which both read alike",
-                p->path, p->items[i].line, p->items[i].name);
+            cli_fail("warning: %s:%d: %s has non-ASCII characters. ottla reads them as UTF-8, but Apache "
+                     "Kafka as ISO-8859-1; write them as \\uXXXX, which means the same to both",
+                     p->path, p->items[i].line, p->items[i].name);
 }
 
 struct config *input_config(const char *path, const char *const *overrides, int32_t n) {
@@ -140,7 +139,7 @@ static int read_line(FILE *from, char text[INPUT_SECRET_MAX]) {
 static int read_without_echo(int terminal, const char *question, const char *of,
                              char text[INPUT_SECRET_MAX]) {
     struct termios shown, hidden;
-    if (tcgetattr(terminal, &shown)) return cli_fail("the terminal cannot be read: %s", strerror(errno));
+    if (tcgetattr(terminal, &shown)) return cli_fail("cannot read from the terminal: %s", strerror(errno));
     hidden = shown;
     hidden.c_lflag &= ~(tcflag_t)(ECHO | ISIG);
     hidden.c_cc[VEOL] = shown.c_cc[VINTR];
@@ -167,10 +166,10 @@ int input_secret(const char *of, char secret[INPUT_SECRET_MAX]) {
 int input_secret_of_login(const char *user, char secret[INPUT_SECRET_MAX]) {
     int terminal = open("/dev/tty", O_RDWR | O_CLOEXEC);
     if (terminal < 0)
-        return cli_wrong_usage("there is no terminal to ask for the password of %s: use --login-file FILE or "
-                               "$OTTLA_PASSWORD",
+        return cli_wrong_usage("cannot prompt for the password of %s without a terminal: use --login-file "
+                               "FILE or $OTTLA_PASSWORD",
                                user);
-    int status = read_without_echo(terminal, "password of %s: ", user, secret);
+    int status = read_without_echo(terminal, "password for %s: ", user, secret);
     close(terminal);
     return status;
 }

@@ -87,7 +87,7 @@ static int find(struct client_config *f, const char *bootstrap, struct strbuf *w
     struct client_address to;
     size_t n;
     int err = OE_MALFORMED;
-    strbuf_addf(why, "%s is not a list of addresses: write HOST:PORT", bootstrap);
+    strbuf_addf(why, "%s is not a list of addresses: expected HOST:PORT", bootstrap);
     for (const char *p = bootstrap + strspn(bootstrap, between); *p; p += n, p += strspn(p, between)) {
         n = strcspn(p, between);
         if (client_address_parse(p, n, &to)) return OE_MALFORMED;

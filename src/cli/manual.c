@@ -122,7 +122,10 @@ static void verb_page(FILE *to, const struct cli_command *c, const char *name) {
 
 static void first_page(FILE *to) {
     head(to, "ottla", "Apache Kafka in one binary");
-    fputs(".SH SYNOPSIS\n\\fBottla\\fR \\fIVERB\\fR [\\fIARGUMENT\\fR]...\n.SH VERBS\n", to);
+    fputs(".SH SYNOPSIS\n"
+          "\\fBottla\\fR \\fICOMMAND\\fR [\\fIARGUMENT\\fR]...\n"
+          ".SH COMMANDS\n",
+          to);
     for (const struct cli_command *const *verb = cli_tables; *verb; verb++) {
         fputs(".TP\n\\fBottla\\-", to);
         text(to, (*verb)->name);

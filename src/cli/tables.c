@@ -54,7 +54,8 @@ static int swapped(const char *command, const char *verb) {
         if (!strcmp((*t)->name, is.best)) found = *t;
     for (const struct cli_command *s = found ? found->commands : NULL; s && s->name; s++)
         if (!strcmp(s->name, command))
-            return cli_wrong_usage("the verb comes first: `ottla %s %s`", found->name, s->name);
+            return cli_wrong_usage("the words are in the wrong order; did you mean `ottla %s %s`?",
+                                   found->name, s->name);
     return 0;
 }
 
@@ -71,20 +72,20 @@ static int verbless(const char *word) {
             command = s;
         }
     if (!verb) return 0;
-    return cli_wrong_usage("there is no verb '%s'; did you mean `ottla %s %s`?", word, verb->name,
+    return cli_wrong_usage("unknown command '%s'; did you mean `ottla %s %s`?", word, verb->name,
                            command->name);
 }
 
 int cli_unknown_verb(int argc, char **argv) {
     if (argv[1][0] == '-')
-        return cli_wrong_usage("%s: options go after the verb and its command, as in `ottla topic list %s …`",
-                               argv[1], argv[1]);
+        return cli_wrong_usage("%s: options go after the command, as in `ottla topic list %s …`", argv[1],
+                               argv[1]);
     int status = argc > 2 ? swapped(argv[1], argv[2]) : 0;
     if (status) return status;
     struct suggestion is = suggest_for(argv[1]);
     for (const struct cli_command *const *t = cli_tables; *t; t++) suggest_try(&is, (*t)->name);
     suggest_try(&is, "install-kafka-names");
     if (is.distance && (status = verbless(argv[1]))) return status;
-    if (is.best) return cli_wrong_usage("there is no verb '%s'; did you mean `ottla %s`?", argv[1], is.best);
-    return cli_wrong_usage("there is no verb '%s'; `ottla --help` lists them", argv[1]);
+    if (is.best) return cli_wrong_usage("unknown command '%s'; did you mean `ottla %s`?", argv[1], is.best);
+    return cli_wrong_usage("unknown command '%s'; see `ottla --help`", argv[1]);
 }

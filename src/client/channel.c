@@ -314,7 +314,7 @@ static void ask_login(struct channel *c) {
     int version = version_of(c, &c->ask);
     c->ask.version = (int16_t)version;
     if (version < 0 || put(c, &c->ask))
-        end(c, "does not support this way of logging in");
+        end(c, "does not support this login method");
     else
         flush(c);
 }
@@ -374,7 +374,7 @@ static void login_answered(struct channel_call *call, int err, struct reader *bo
     ASSERT(!err);
     arena_init(&a, VERSIONS_MAX);
     if (api_find(call->key)->response->decode(&r, body, call->version, &a))
-        end(c, "its answer to the login cannot be read");
+        end(c, "its response to the login cannot be parsed");
     else if (client_login_answer(&c->entry->login, &r) == OE_AGAIN)
         take_step(c);
     else
@@ -427,7 +427,7 @@ static void versions_asked(struct channel_call *call, int err, struct reader *bo
     bool older = reader_left(body) >= 2 && get_i16(body->p) == KERR_UNSUPPORTED_VERSION;
     err = api_versions_response_decode(&r, body, older ? 0 : call->version, &a);
     if (err) {
-        end(c, "is not a Kafka node: its versions cannot be read");
+        end(c, "is not a Kafka node: its ApiVersions response cannot be parsed");
     } else if (older && call->version > 0) {
         keep_ranges(c, &r);
         int16_t known = c->ranges[API_API_VERSIONS].last;
@@ -457,14 +457,14 @@ static void answered(struct channel *c, const uint8_t *frame, size_t n) {
     struct response_header h;
     struct arena none;
     if (!k) {
-        end(c, "sends an answer without a request");
+        end(c, "sent a response without a request");
         return;
     }
     arena_init(&none, 4096);
     int err = response_header_decode(&h, &r, api_response_header_version(k->key, k->version), &none);
     arena_free(&none);
     if (err || h.correlation_id != k->correlation) {
-        end(c, err ? "sends an answer that cannot be read" : "answers out of order");
+        end(c, err ? "sent a response that cannot be parsed" : "sent responses out of order");
         return;
     }
     if (c->o.traffic) {
@@ -483,7 +483,7 @@ static void take_frames(struct channel *c) {
         int32_t size = get_i32(c->in + at);
         size_t most = c->state == CHANNEL_READY ? c->o.max_response : VERSIONS_MAX;
         if (size < 4 || (size_t)size > most) {
-            end(c, "sends a frame of an impossible size: is this a Kafka listener without TLS?");
+            end(c, "sent a frame of an invalid size; check that this is a Kafka listener without TLS");
             return;
         }
         if (c->in_n - at - FRAME_HEAD < (size_t)size) break;
@@ -563,7 +563,7 @@ static void shake_hands(struct channel *c) {
         snprintf(what, sizeof what, "TLS: %s", tls_why(c->stream.tls));
         end(c, what);
     } else {
-        end(c, "the node closed the connection at once: is this a listener with TLS?");
+        end(c, "the node closed the connection at once; check that this is a listener with TLS");
     }
 }
 

@@ -85,17 +85,16 @@ static int wrong_bootstrap(struct client *c, const char *entry, size_t n) {
     int len = (int)n;
     if (!n)
         snprintf(c->why, sizeof c->why,
-                 "there is no address: write HOST:PORT, or several separated by commas");
+                 "there is no address: expected HOST:PORT, or several separated by commas");
     else if (strspn(entry, "0123456789") == n)
-        snprintf(c->why, sizeof c->why,
-                 "'%.*s' has no host: write localhost:%.*s, or whichever host it runs on", len, entry, len,
-                 entry);
+        snprintf(c->why, sizeof c->why, "'%.*s' has no host: expected HOST:PORT, such as localhost:%.*s", len,
+                 entry, len, entry);
     else if (is_host)
-        snprintf(c->why, sizeof c->why, "'%.*s' has no port: write %.*s:9092, or whichever port it uses", len,
+        snprintf(c->why, sizeof c->why, "'%.*s' has no port: expected HOST:PORT, such as %.*s:9092", len,
                  entry, len, entry);
     else
         snprintf(c->why, sizeof c->why,
-                 "'%.*s' is not an address: write HOST:PORT, or several separated by commas", len, entry);
+                 "'%.*s' is not an address: expected HOST:PORT, or several separated by commas", len, entry);
     return OE_MALFORMED;
 }
 
@@ -198,14 +197,14 @@ static int open_node(struct client *c, struct node *n, int64_t deadline) {
     const char *verb = err == OE_NOTFOUND ? "resolve" : "connect to";
     if (c->nodes_n > 1) {
         snprintf(c->why, sizeof c->why,
-                 "broker %d does not answer: the cluster sent you to %s:%d, which this machine cannot %s; "
-                 "`ottla doctor` says why",
+                 "broker %d is unreachable: the cluster sent you to %s:%d, which this machine cannot %s; run "
+                 "`ottla doctor` for details",
                  n->id, n->address.host, n->address.port, verb);
         return err;
     }
     snprintf(c->why, sizeof c->why,
-             "the cluster sent you to %s:%d, which this machine cannot %s; advertised.listeners of broker %d "
-             "must name an address that its clients can reach",
+             "the cluster sent you to %s:%d, which this machine cannot %s; set advertised.listeners of "
+             "broker %d to an address that its clients can reach",
              n->address.host, n->address.port, verb, n->id);
     return OE_NOTFOUND;
 }

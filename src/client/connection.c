@@ -221,16 +221,17 @@ int client_receive(struct client_connection *c, void *response, struct arena *ar
     int32_t size = get_i32(head);
     if (size < 4 || (size_t)size > c->max_response)
         return broken(c, OE_MALFORMED,
-                      "answers with a frame of %d bytes: is this a Kafka listener without TLS?", size);
+                      "responded with a frame of %d bytes; check that this is a Kafka listener without TLS",
+                      size);
     uint8_t *frame = arena_alloc(arena, (size_t)size);
-    if (!frame) return broken(c, OE_LIMIT, "the answer of %d bytes is too large", size);
+    if (!frame) return broken(c, OE_LIMIT, "the response of %d bytes is too large", size);
     err = receive_all(c, frame, (size_t)size, deadline_ms);
     if (err) return err;
     c->pending_at = (c->pending_at + 1) % CLIENT_IN_FLIGHT_MAX;
     c->pending_n--;
     err = client_unframe(&p, frame, (size_t)size, response, arena);
     if (err)
-        return broken(c, err, "the answer to %s version %d cannot be read: %s", api_find(p.key)->name,
+        return broken(c, err, "the response to %s version %d cannot be parsed: %s", api_find(p.key)->name,
                       p.version, oerr_text(err));
     return 0;
 }
@@ -267,7 +268,8 @@ static int negotiate(struct client_connection *c, int64_t deadline_ms) {
     for (;;) {
         err = client_exchange(c, API_API_VERSIONS, version, &request, &response, &a, deadline_ms);
         if (err == OE_CLOSED && !c->security)
-            broken(c, err, "the broker closed the connection at once: does this listener require TLS?");
+            broken(c, err,
+                   "the broker closed the connection at once; check whether this listener requires TLS");
         if (err) break;
         keep_ranges(c, &response);
         int16_t known = c->ranges[API_API_VERSIONS].last;
@@ -290,9 +292,13 @@ static int shake_hands(struct client_connection *c, int64_t deadline_ms) {
         snprintf(why, sizeof why, "%s", tls_why(t));
         if (err == OE_INVALID) return broken(c, OE_INVALID, "TLS: %s", why);
         if (err != OE_AGAIN)
-            return broken(c, err, "closed the connection at once: is this a listener with TLS?");
+            return broken(
+                c, err,
+                "closed the connection during the TLS handshake; this may not be a listener with TLS");
         err = connect_wait(c->stream.fd, tls_waits_to_write(t), time_left(deadline_ms));
-        if (err) return broken(c, err, "does not answer in TLS: is this a listener with TLS?");
+        if (err)
+            return broken(c, err,
+                          "did not respond to the TLS handshake; this may not be a listener with TLS");
     }
     return 0;
 }
@@ -307,7 +313,7 @@ static int log_in(struct client_connection *c, int64_t deadline_ms) {
         arena_init(&a, 2 * SASL_MESSAGE_MAX);
         int version = client_version(c, l.key, -1);
         err = version < l.at_least
-                  ? broken(c, OE_UNSUPPORTED, "does not support this way of logging in")
+                  ? broken(c, OE_UNSUPPORTED, "does not support this login method")
                   : client_exchange(c, l.key, (int16_t)version, l.request, &response, &a, deadline_ms);
         if (!err) {
             err = client_login_answer(&l, &response);
@@ -344,6 +350,6 @@ int client_version(struct client_connection *c, int16_t key, int16_t at_most) {
     if (last >= first) return last;
     snprintf(c->why, sizeof c->why, "the broker at %s:%d does not offer %s%s", c->address.host,
              c->address.port, api->name,
-             theirs.last >= theirs.first ? " in a version that ottla speaks" : "");
+             theirs.last >= theirs.first ? " in a version that ottla supports" : "");
     return OE_UNSUPPORTED;
 }

@@ -98,7 +98,7 @@ static int token_answered(struct client_login *l, const struct sasl_authenticate
     l->lifetime_ms = r->session_lifetime_ms;
     strbuf_reset(&l->told);
     if (r->auth_bytes.len > 0) strbuf_add(&l->told, r->auth_bytes.p, (size_t)r->auth_bytes.len);
-    return strbuf_ok(&l->told) ? OE_AGAIN : refuse(l, "the node's answer is too long");
+    return strbuf_ok(&l->told) ? OE_AGAIN : refuse(l, "the node's response is too long");
 }
 
 int client_login_answer(struct client_login *l, const union client_login_response *r) {

@@ -91,8 +91,7 @@ static int read_login(struct client_security *s, const char *(*get)(const void *
     if (!s->who.password) s->who.password = s->password = secret_copy(get(from, "sasl.password"));
     s->who.has_keys = get(from, SCRAM_KEYS_GIVEN) != NULL;
     if (s->who.user && s->who.password) return 0;
-    strbuf_adds(error,
-                "the user to log in as is missing: set sasl.jaas.config, or sasl.username and sasl.password");
+    strbuf_adds(error, "the user name is missing: set sasl.jaas.config, or sasl.username and sasl.password");
     return OE_INVALID;
 }
 

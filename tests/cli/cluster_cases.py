@@ -249,7 +249,7 @@ def a_node_id_is_given_twice():
         shutil.rmtree(second.data)
         second.format(None, "--no-initial-controllers")
         with open(second.log, "wb") as log, subprocess.Popen([os.environ["OTTLA"], "server", second.properties], stdout=log, stderr=log) as process:
-            wait_for(lambda: all("do two nodes have node.id 3?" in n.log_tail() for n in (nodes.nodes[3], second)), "both to say so")
+            wait_for(lambda: all("check whether two nodes have node.id 3" in n.log_tail() for n in (nodes.nodes[3], second)), "both to say so")
             process.terminate()
         nodes.healthy()
 

@@ -315,8 +315,8 @@ def quotas():
     check("no quotas" in refused("quota", "delete", "--user", user), "nothing to delete")
     check("greater than 0" in refused("quota", "set", "--user", user, "producer_byte_rate=0"), "zero")
     check("number" in refused("quota", "set", "--user", user, "producer_byte_rate=x", status=2), "no number")
-    check("name the quota" in refused("quota", "set", "producer_byte_rate=1", status=2), "nobody's")
-    check("not both" in refused("quota", "set", "--ip", "::1", "--default-ip", "x=1", status=2), "both")
+    check("specify whose quota" in refused("quota", "set", "producer_byte_rate=1", status=2), "nobody's")
+    check("cannot be used together" in refused("quota", "set", "--ip", "::1", "--default-ip", "x=1", status=2), "both")
 
 
 @case()
@@ -501,7 +501,7 @@ def features_of_releases():
         "streams.version": 0, "transaction.version": 2}, "of 4.0")
     equal(as_json("feature", "version-mapping")["metadata.version"], 30, "of the newest")
     check("metadata.version=23" in ottla("feature", "dependencies", "eligible.leader.replicas.version=1"), "what is needed")
-    check("nothing" in ottla("feature", "dependencies", "group.version=1", "metadata.version=30"), "nothing")
+    check("has no dependencies" in ottla("feature", "dependencies", "group.version=1", "metadata.version=30"), "nothing")
     refused("feature", "dependencies", "group.version=7")
     refused("feature", "version-mapping", "-r", "1.0", status=2)
 

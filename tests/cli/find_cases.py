@@ -144,9 +144,9 @@ def damage_is_not_taken_for_absence():
             segment.seek(500)
             segment.write(b"!")
         for _ in ("scanned", "by the index"):
-            said = ("ottla: topic 't', partition 0: the batch at offset 0 is damaged; what cannot be read was left out "
+            said = ("ottla: topic 't', partition 0: the batch at offset 0 is damaged; unreadable records were skipped "
                     "(ottla cluster health, ottla log verify)\n"
-                    "ottla: t has no record that fits\n")
+                    "ottla: t has no record that matches\n")
             equal(find(to, "--key", "k7"), (1, "", said), "a key in the damaged batch")
             wait_for(lambda: not unindexed(to), "the index")
 

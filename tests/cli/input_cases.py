@@ -154,7 +154,7 @@ def times_and_partitions_as_other_tools_write_them():
     check("line 2: the record is for partition 2" in said, said)
     check("is unclear" in topic.produce(b"value,time\nf,2026-02-31\n", "-f", "csv", status=1), "a day that does not exist")
     equal([(r["value"], r["partition"], r["timestamp"]) for r in records(topic.name)], [(value, 1, 1769860800000) for value in "abc"], "records")
-    equal(Topic().produce(b"value,time\na,1769860800\nb,46053\n", "-f", "csv").count("lies in 1970"), 1, "notes about seconds and days")
+    equal(Topic().produce(b"value,time\na,1769860800\nb,46053\n", "-f", "csv").count("is in 1970"), 1, "notes about seconds and days")
 
 
 @case()
@@ -183,7 +183,7 @@ def the_brokers_reason_and_the_line():
     topic, now = Topic("-c", "message.timestamp.before.max.ms=3600000"), int(time.time() * 1000) - 7
     said = topic.produce(b'{"value":1,"timestamp":%d}\n{"value":2,"timestamp":1000}\n' % now, "-f", "json", "-X", "linger.ms=10000", status=1)
     equal([(r["value"], r["timestamp"]) for r in records(topic.name)], [("1", now)], "sent again with its time")
-    check("line 2: " in said and "refused it: " in said and "1000" in said, said)
+    check("line 2: " in said and "rejected it: " in said and "1000" in said, said)
 
 
 @case()
@@ -253,7 +253,7 @@ def a_nodes_files():
         file.write_bytes(b"\xef\xbb\xbf" + b"\r\n".join([first.encode("latin-1"), *others, "broker.rack=zürich".encode()]))
         broker.start()
         Connection(broker.guarded, "PLAIN", "ann", "pässwort").close()
-        broker.wait_for_log(f"{file}:{len(others) + 2}: broker.rack has characters beyond ASCII")
+        broker.wait_for_log(f"{file}:{len(others) + 2}: broker.rack has non-ASCII characters")
 
 
 def save_again(path, encoding):

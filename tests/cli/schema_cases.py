@@ -96,7 +96,7 @@ def without_a_web_process():
 def through_a_web_process():
     with Broker("ottla").start() as broker, Web(broker.bootstrap) as web:
         manage(Commands("--registry", web.address + "/"))
-        Commands("-b", broker.bootstrap).refused("does not answer as a schema registry", "schema", "list", "--registry", web.address + "/ui")
+        Commands("-b", broker.bootstrap).refused("does not respond like a schema registry", "schema", "list", "--registry", web.address + "/ui")
         lax = {**MONEY, "namespace": "x", "name": "my-db.Money"}
         ottla = Commands("-b", broker.bootstrap)
         ottla.refused("not a valid name", "schema", "register", "lax", stdin=lax)
@@ -122,7 +122,7 @@ def records():
         check("_schemas" not in ottla("topic", "list"), "reading has created the topic")
         register_order(ottla)
         ottla("schema", "register", "orders-key", stdin='"string"')
-        ottla.refused("line 2: the value does not fit schema 2: id: expected long", "produce", "orders", "-s", "latest", "--key-schema", "3",
+        ottla.refused("line 2: the value does not match schema 2: id: expected long", "produce", "orders", "-s", "latest", "--key-schema", "3",
                       "-k", "|", stdin=f'"k"|{LINE}\n"k"|{{"id":"1"}}\n')  # fmt: skip
         decoded = ottla("consume", "orders", "-e", "-f", "json")
         check(f'"key":"k","keySchemaId":3,"keyBase64":"AAAAAAMCaw==","value":{LINE},"valueSchemaId":2,"valueBase64"' in decoded, decoded)
@@ -141,12 +141,12 @@ def records():
                 {"value": "\2\0", "headers": {"__value_schema_id": {"base64": in_base64(b"\1" + guid)}}}, {"value": "\0\0\0\0\2\2"}]  # fmt: skip
         ottla("produce", "orders", "-f", "json", stdin="".join(json.dumps(r) + "\n" for r in more))
         dump, said = ottla.both("consume", "orders", "-e", "-f", "json")
-        check("does not fit schema 2: price: the data ends too early" in said, said)
+        check("does not match schema 2: price: the data ends too early" in said, said)
         values = [json.loads(line)["value"] for line in dump.splitlines()[1:]]
         equal(values, [{"name": "é"}, None, "text", {"name": 1}, "\0\0\0\0\x09?", {"id": 1, "price": None}, "\0\0\0\0\2\2"], "values")
         ottla("produce", "copy", "-f", "json", stdin=dump)
         equal([{**r, "topic": "orders"} for r in ottla.records("copy", "--raw")], ottla.records("orders", "--raw"), "the copy")
-        ottla.refused("does not give schema 99", "produce", "copy", "-f", "json", stdin='{"value":1,"valueSchemaId":99}\n')
+        ottla.refused("does not return schema 99", "produce", "copy", "-f", "json", stdin='{"value":1,"valueSchemaId":99}\n')
         n = ottla.json("schema", "register", "bare-value", stdin='syntax = "proto3"; message M { string s = 1; }')["id"]
         ottla("produce", "bare", "-f", "json", stdin=json.dumps({"valueBase64": in_base64(n.to_bytes(5, "big") + b"\x0a\2hi")}))
         equal(ottla("consume", "bare", "-e", "--decode"), '{"s":"hi"}\n', "Protobuf without message indexes")
@@ -161,7 +161,7 @@ def as_new_users_type_and_save_them():
             ottla("schema", "register", f"s{n}", stdin=schema)
             equal(ottla.json("schema", "get", f"s{n}")["schemaType"], kind, f"the type of {schema}")
         ottla.refused("of type AVRO", "schema", "register", "s", stdin={"name": "R", "fields": []})
-        ottla.refused("write the subject first", "schema", "register", f.name, "s", status=2)
+        ottla.refused("put the subject first", "schema", "register", f.name, "s", status=2)
         ottla.refused(f"{f.name} is empty", "schema", "register", "s", f.name)
         ottla("schema", "register", "t-value", stdin=MONEY)
         ottla("schema", "register", "t-key", stdin='"string"')
@@ -195,7 +195,7 @@ def find_sees_decoded_records():
         equal(json.loads(ottla(*first)), ottla.records("orders", "--raw")[0], "--json")
         equal(json.loads(ottla(*first, "--decode")), ottla.records("orders")[0], "--json --decode")
         ottla.refused("no record", *first, "--raw")
-        ottla.refused("does not fit schema 3", "find", "orders", "--key", "1.5", "--key-schema", "latest")
+        ottla.refused("does not match schema 3", "find", "orders", "--key", "1.5", "--key-schema", "latest")
 
 
 @own_broker
@@ -248,7 +248,7 @@ def without_rights_on_the_topic():
         alice.refused("--registry", "find", "orders", "--value", "id", "--decode")
         alice.refused("--registry", "schema", "list")
         check(f'"value":{LINE}' in alice(*dump, "--registry", web.address), "through the web process, with the cluster's login")
-        Commands("--registry", web.address).refused("wants a login", "schema", "list")
+        Commands("--registry", web.address).refused("requires a login", "schema", "list")
         equal(Commands(OTTLA_REGISTRY=web.address, OTTLA_REGISTRY_LOGIN="alice:secret")("schema", "list"), "orders-value\n", "subjects")
 
 

@@ -300,7 +300,7 @@ def consumers_pass_a_hole_and_find_names_it():
 
         keys.fill(to, range(1200), prefix=b"other")
         for _ in ("scanned", "by the index"):
-            has(complaint(to, "find", "t", "--key", "k15"), "is damaged; what cannot be read was left out")
+            has(complaint(to, "find", "t", "--key", "k15"), "is damaged; unreadable records were skipped")
             wait_for(lambda: not keys.unindexed(to), "the index")
 
 

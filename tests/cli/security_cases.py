@@ -89,7 +89,7 @@ def refused():
         trust = ["-X", "security.protocol=SSL", "-X", f"ssl.ca.location={broker.authority.certificate}"]
         store = ["-X", "ssl.keystore.type=PKCS12", "-X", "ssl.keystore.password=hush", "-X", f"ssl.keystore.location={broker.client}"]
         for words, part in (
-            ((), "does this listener require TLS?"),
+            ((), "check whether this listener requires TLS"),
             (("-X", "security.protocol=TLS"), "security.protocol"),
             (("-X", "security.protocl=SSL"), "-X security.protocl"),
             (("-X", "acks=1"), "-X acks"),
@@ -212,6 +212,21 @@ def kafka_names_log_in():
             equal(named("kafka-console-consumer", *at, "--topic", "t", "--from-beginning", "--max-messages", "1"), "one\n", "consumed")
 
 
+@case(needs=())
+def a_refusal_says_what_to_do():
+    os.environ["OTTLA_TEST_SKIP_PAUSES"] = "1"  # a closed connection is retried until the time is up
+    authorizer = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+    with Guarded(**authorizer).start() as broker:
+        said = login(broker, "topic", "list", status=1)
+        check("pass --login USER" in said, said)
+        for words in ("topic", "create", "t"), ("produce", "t"):
+            said = login(broker, *words, "--login", "alice", status=1)
+            check("lacks an ACL" in said and "`ottla why client`" in said, said)
+
+        said = run([os.environ["OTTLA"], "why", "client", "alice", "-b", broker.bootstrap])
+        check("create" in said.lower() and "topic t" in said, f"the advice leads nowhere: {said}")
+
+
 @case(seconds=120, needs=())
 def rules():
     """ottla acl: roles and single rules, and what it says of a decision is what the broker does."""
@@ -232,7 +247,7 @@ def rules():
 
         run([os.environ["OTTLA"], "topic", "create", "orders-1", "-b", broker.bootstrap])
         asked = ("why", "alice", "read", "topic", "orders-1")
-        hidden_too = "but the brokers do not show super.users, who may do everything: see --node-config\n"
+        hidden_too = "note: the user may still be in super.users, which the brokers do not report; pass --node-config to check\n"
         wanted = f"no: no rule allows it\nto allow it: ottla acl add alice read topic orders-1\n{hidden_too}"
         equal(acl(*asked, status=1), wanted, "before")
         reads(1)

@@ -276,7 +276,7 @@ def a_login_asks_once():
     with Guarded().start() as broker:
         command = ["topic", "list", "-b", broker.guarded, "--login", "alice"]
         status, shown = type_password(command, b"secret\n")
-        check(status == 0 and "password of alice: |" in shown and "secret" not in shown, f"{status} {shown!r}")
+        check(status == 0 and "password for alice: |" in shown and "secret" not in shown, f"{status} {shown!r}")
         got = subprocess.run([os.environ["OTTLA"], *command], capture_output=True, text=True, timeout=30, check=False, start_new_session=True)
         check(got.returncode == 2 and "--login-file" in got.stderr, f"without a terminal: {got.stderr}")
 

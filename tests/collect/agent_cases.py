@@ -170,8 +170,8 @@ def options():
 
         for words, file, text in [
             (["a"], "", "--topic is missing"),
-            (["-t", "a b", "a"], "", "a name has"),
-            (["-t", "t", "--offsets-topic", "", "a"], "", "a name has"),
+            (["-t", "a b", "a"], "", "letters, digits"),
+            (["-t", "t", "--offsets-topic", "", "a"], "", "letters, digits"),
             (["-t", "t"], "", "nothing to collect"),
             (["-t", "t", "-"], "", "ottla produce"),
             (["-t", "t", "--multiline", "(", "a"], "", "missing closing )"),

@@ -50,7 +50,7 @@ DIFFERENT = {
 DIFFERENT_KEYS = {
     "file": "there is no standard input or output",
     "errors.deadletterqueue.topic.replication.factor": "the cluster's default, so that it works on one node",
-    "connector.plugin.version": "not used",
+    "connector.plugin.version": "Ignored",
     "topic.creation.enable": "a worker's key that many connectors have",
 }
 

@@ -386,7 +386,7 @@ def refuse_variables(connect, mock, vault):
                             (f"${{dir:{vault}:../private.properties}}", "param.allowed.paths"),
                             (f"${{file:{vault}/all.properties:none}}", "lacks that key"),
                             ("${env:PRIVATE_TOKEN}", "param.allowlist.pattern"),
-                            ("${vault:a:b}", "does not name")):  # fmt: skip
+                            ("${vault:a:b}", "is not listed")):  # fmt: skip
         refused(connect, http_sink(mock.url, {"auth.type": "BEARER", "bearer.token": variable}), "bearer.token", words)
 
     insert = {"transforms": "i", "transforms.i.type": "InsertHeader", "transforms.i.header": "h"}
@@ -396,7 +396,7 @@ def refuse_variables(connect, mock, vault):
 
 def keep_variables_from_name_servers(connect, mock, vault):
     """To the guard 127.1 is a name. The system resolves it to loopback, and asks nobody."""
-    host, words = f"${{dir:{vault}:host}}", "is looked up only if"
+    host, words = f"${{dir:{vault}:host}}", "is resolved only if"
     url = f"http://{host}:{mock.port}/"
     (vault / "host").write_text("127.0.0.1")
     connect.create("moved", http_sink(url), initial_state="STOPPED")

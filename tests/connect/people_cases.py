@@ -135,9 +135,9 @@ def the_clusters_login_serves_the_web_process():
     login = ["-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN"]
     with Guarded().start() as broker, Web(broker.guarded, *login) as web:
         plugins = ["connector", "plugins", "--web", web.address]
-        says(ottla(broker.guarded, *plugins, status=1), "wants a login", "OTTLA_WEB_LOGIN")
+        says(ottla(broker.guarded, *plugins, status=1), "requires a login", "OTTLA_WEB_LOGIN")
         alice = [*plugins, *login, "-X", "sasl.username=alice", "-X"]
-        says(ottla(broker.guarded, *alice, "sasl.password=wrong", status=1), "refuses the login")
+        says(ottla(broker.guarded, *alice, "sasl.password=wrong", status=1), "rejected the login")
         says(ottla(broker.guarded, *alice, "sasl.password=secret"), "HttpSink")
         says(run([ottla_binary(), *plugins, "-b", broker.guarded], env={"OTTLA_WEB_LOGIN": "bob:b"}), "HttpSink")
 

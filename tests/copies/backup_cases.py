@@ -129,7 +129,7 @@ def prune_keeps_what_points_name():
         source.create("orders")
         source.produce("orders", b"new")
         backup.create(source)
-        backup.said("has been made again")
+        backup.said("was deleted and created again")
 
         # An object of tiered storage is none of prune's business.
         foreign = backup.files()[0].with_name(f"{0:020}-AAAAAAAAAAAAAAAAAAAAAQ.log")
@@ -188,7 +188,7 @@ def what_may_not_be_read_is_an_error():
         equal(backup.run("list"), [], "the points")
 
         backup.create(source, "--topics", "orders")
-        backup.said("could not be noted")
+        backup.said("could not be recorded")
         backup.fails("no authorizer", "restore", "-b", target.bootstrap)
         backup.restore(target, "--without", "acls")
         equal(target.values("orders"), [b"secret"], "the records")

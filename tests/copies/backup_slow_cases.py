@@ -164,7 +164,7 @@ def a_lost_tail_and_another_cluster():
         shutil.rmtree(other[1].data)
         other[1].format({}, cluster="AnotherClusterIdAAAAAA")
         with other:
-            backup.fails("a URL of its own", "create", "-b", other[1].bootstrap)
+            backup.fails("a separate URL", "create", "-b", other[1].bootstrap)
 
 
 @case(seconds=120, needs=())

@@ -40,15 +40,15 @@ def wrong_inputs():
             (("link", "create", "dr"), "--from HOST:PORT is missing"),
             (("link", "create", "a b", "--from", source.bootstrap), "only ASCII letters"),
             (("link", "alter", "dr"), "no setting"),
-            (("link", "alter", "dr", "--acls", "--no-acls"), "exclude each other"),
+            (("link", "alter", "dr", "--acls", "--no-acls"), "cannot be used together"),
             (("link", "failover", "dr", "--topic", ""), "empty"),
             (("link", "failover", "dr", "--topics", "t"), "did you mean --topic"),
             ((*make, "--throttle", "fast"), "must be a number"),
-            ((*make, "--source-option", "acks=all"), "takes only"),
+            ((*make, "--source-option", "acks=all"), "accepts only"),
             ((*make, "--source-key", "key.pem"), "needs --source-cert"),
             ((*make, "--source-login", "alice"), "password is missing"),
-            ((*make, "--source-option", "sasl.mechanism=PLAIN"), "shows the login"),
-            ((*make, "--source-tls", "--source-option", "security.protocol=PLAINTEXT"), "has no TLS"),
+            ((*make, "--source-option", "sasl.mechanism=PLAIN"), "exposes the login"),
+            ((*make, "--source-tls", "--source-option", "security.protocol=PLAINTEXT"), "does not use TLS"),
         ):
             refused(target, *words, says=says, status=2)
 

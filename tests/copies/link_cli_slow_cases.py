@@ -159,7 +159,7 @@ def passwords():
         copies_with(source, target, "dr", *alice, env=secret)
 
         # Whoever listens at a new address would learn the stored password.
-        refused(target, "link", "alter", "plain", "--from", source.bootstrap, says="Give the login again")
+        refused(target, "link", "alter", "plain", "--from", source.bootstrap, says="Specify the login again")
 
         awkward = ' p\\a"ß=#${x} '
         run([ottla_binary(), "user", "add", "alice", "-b", source.bootstrap], stdin=f"{awkward}\n".encode())

@@ -285,7 +285,7 @@ def a_rewind_waits_while_a_replica_that_has_missed_the_cut_may_be_elected():
         leader.kill()
         follower.start()
         # It may have stopped before it heard of the high watermark, and then tells no offsets while it is alone.
-        wait_for(lambda: follower.says_since_start("the mirror is cut back from offset 5 to 3"), "the new leader to cut its log", 60)
+        wait_for(lambda: follower.says_since_start("the mirror is truncated from offset 5 to 3"), "the new leader to cut its log", 60)
         leader.start()
         b.complete()
         b.await_end("t", a.offset("t"))
@@ -411,7 +411,7 @@ def a_reversal_cuts_no_record_that_it_has_not_counted():
             wait_for(lambda: takes_records(a, b"late"), "the source to take records")
 
         tap.at(BEFORE_LINK, release)
-        refused(b.verb("reverse"), POLICY_VIOLATION, "both clusters take records")
+        refused(b.verb("reverse"), POLICY_VIOLATION, "both clusters will accept writes")
         answer = b.verb("reverse")
         equal((answer["needsForce"], answer["topics"][0]["cutRecords"], a.values("t")), (True, 1, [b"1", b"late"]), "the second try")
 
@@ -427,7 +427,7 @@ def a_repeated_reversal_leaves_a_topic_alone_that_has_moved_back():
 
         note = b.do("reverse")["topics"][0]["note"]
         equal((a.values("t"), a.link()["topics"]["t"]["state"]), ([b"newest"], "ended"), "the topic")
-        check("both take records" in note, f"the note: {note}")
+        check("both are writable" in note, f"the note: {note}")
 
 
 @case(200, needs=())

@@ -174,9 +174,9 @@ def what_a_node_does_not_start_with():
             ("remote.log.storage.system.enable=false", "topic t has remote.storage.enable=true"),
             ("ottla.remote.storage.url=", "needs ottla.remote.storage.url"),
             ("ottla.remote.storage.url=ftp://x", "ottla.remote.storage.url: "),
-            (f"ottla.remote.storage.url=file://{node.data}/remote-1", "lies in a log directory"),
+            (f"ottla.remote.storage.url=file://{node.data}/remote-1", "is inside a log directory"),
             ("remote.log.metadata.manager.class.name=a.B", "is a Java class"),
-            ("rlmm.config.remote.log.metadata.topic.num.partitions=0", "write a number from 1"),
+            ("rlmm.config.remote.log.metadata.topic.num.partitions=0", "expected a number from 1"),
         ):
             said = refusal(node, override)
             check(words in said, f"{override}: {said}")

@@ -61,7 +61,7 @@ REFUSED_FILES = [
     ("csv", b"key,value\na,1,5\n", "line 2: it has 3 cells"),
     ("csv", b"value,partition\na,n/a\n", "not a whole number"),
     ("csv", b"value,encoding\nabc,value=cut\n", "large"),
-    ("csv", b"value\n\xc3\xa4\n\xe4\n", "save all of it as UTF-8"),
+    ("csv", b"value\n\xc3\xa4\n\xe4\n", "save the whole file as UTF-8"),
     ("csv", b"PK\3\4" + bytes(40), "save the sheet as CSV"),
     ("json", b'[{"value":1},\n{"value":2}', "ends within"),
     ("json", b'{"value":1,"Partition":"first"}', "artition"),

@@ -267,7 +267,7 @@ def many_keys_and_one_topic():
 
         def lines():
             with open(os.path.join(broker.folder, "server.log"), encoding="utf-8") as log:
-                return sum("topic __transaction_state is not created" in line for line in log)
+                return sum("topic __transaction_state was not auto-created" in line for line in log)
 
         found = c.call("FindCoordinator", 4, keyType=1, coordinatorKeys=[f"x{i}" for i in range(1000)])["coordinators"]
         equal({f["errorCode"] for f in found}, {15}, "errors")

@@ -110,7 +110,7 @@ def a_directory_that_is_named_twice_is_refused():
         os.symlink("data", node.dir("link"))
         for name in ("link", "data/", "./data"):
             node.use("data", name)
-            check("names one directory twice" in node.refused(), f"{name}: another reason")
+            check("lists one directory twice" in node.refused(), f"{name}: another reason")
         node.use("data")
         node.start()
         node.wait_for_ends([1] * SPREAD, "the ends of the partitions")
@@ -266,7 +266,7 @@ def a_part_of_a_copy_is_better_than_nothing():
         copy = wait_for(copied, "a part of it to be copied")
         with frozen(node.process):
             shutil.rmtree(node.dir("old"))
-        wait_for(lambda: f"{name} does not move" in node.log_tail(), "the move to end")
+        wait_for(lambda: f"cannot move {name} to" in node.log_tail(), "the move to end")
         equal(copied(), copy, "what is kept")
         check(node.stop(), "no clean stop")
         node.format()

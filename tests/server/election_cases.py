@@ -271,7 +271,7 @@ def the_command_compares_a_replica_on_apache_kafka_by_its_offsets():
         nodes.complete(PATIENCE)
 
         said = ottla(nodes[1], "cluster", "elect", "--unclean", "t:0")
-        check("broker 3 leads, and new records begin at offset 30" in said and "compared by their offsets alone" in said, said)
+        check("broker 3 leads, and new records begin at offset 30" in said and "compared by offsets only" in said, said)
         equal(read(nodes, nodes[1]), VALUES, "the records")
 
 

@@ -698,7 +698,7 @@ def a_replica_moves_whenever_the_controller_hears_of_it():
         controller.freeze()
         moved = node.ask("AlterReplicaLogDirs", 2, dirs=[{"path": goal, "topics": [{"name": "t", "partitions": [0]}]}])
         equal(moved["results"][0]["partitions"][0]["errorCode"], 0, "the beginning of the move")
-        wait_for(lambda: node.says("the controller could not be told yet which directories hold replicas"), "the news to be given up")
+        wait_for(lambda: node.says("cannot report to the controller yet which directories hold replicas"), "the news to be given up")
         controller.kill()
         controller.start()
         wait_for(lambda: place() == [goal], "the replica in its new directory")

@@ -240,7 +240,7 @@ def no_record_is_dropped_for_want_of_a_dead_letter():
     with one_node() as cluster:
         obstacles = {
             "small": ({"max.message.bytes": "200"}, "its max.message.bytes"),
-            "compact": ({"cleanup.policy": "compact"}, "is it compacted?"),
+            "compact": ({"cleanup.policy": "compact"}, "check whether it is compacted"),
             "chain": (LETTERS, "it has validation itself"),
             "n" * 246: (None, "its name would be too long"),
         }

@@ -274,7 +274,7 @@ def a_lag_that_is_not_known():
 
         x = why(one, "group", "g")
         equal((x["cause"], x["lag"], x["lag_seconds"], x["lost"]), ("unknown", None, None, None), "a group without one of its leaders")
-        check("lag not known" in ottla(one, "group", "describe", "g"), "group describe has a figure")
+        check("lag unknown" in ottla(one, "group", "describe", "g"), "group describe has a figure")
 
 
 # ---- replicas ----
@@ -603,12 +603,12 @@ def what_apache_kafka_can_tell():
         member = Classic(kafka, group, topic, "reader").join()
         member.commit({0: 4})
         x = why(kafka, "group", group)
-        check((x["cause"], x["lag"]) == ("behind", 6) and x["lag_seconds"] >= 3600 and "note no events" in x["notes"][0], x)
+        check((x["cause"], x["lag"]) == ("behind", 6) and x["lag_seconds"] >= 3600 and "do not record events" in x["notes"][0], x)
         equal(why(kafka, "group", group, "--watch", "1")["cause"], "stuck", "after a second look")
         member.leave()
         equal(why(kafka, "group", group)["cause"], "gone", "without members")
         equal(why(kafka, "topic", topic)["out_of_sync"], [], "replicas")
-        check("note no events" in ottla(kafka, "why", "client") and "note no events" in ottla(kafka, "doctor", status=None), "what is missing")
+        check("do not record events" in ottla(kafka, "why", "client") and "do not record events" in ottla(kafka, "doctor", status=None), "what is missing")
         for words in (["why", "cluster"], ["why", "node", "1"], ["cluster", "health", "--wait", "50"]):
             check("[NodeDown]" not in ottla(kafka, *words), f"{words} misses a node")
 

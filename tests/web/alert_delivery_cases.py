@@ -311,7 +311,7 @@ def a_bad_login_leaves_the_console():
     bad = {"ottla.alerts.client.security.protocol": "SASL_PLAINTEXT", "ottla.alerts.webhooks": f"http://127.0.0.1:{port}/nowhere"}
     with Broker("ottla", extra={"ottla.web.listeners": f"HTTP://127.0.0.1:{port}", **bad}).start() as broker:
         check("login cannot be set up" in wait_for(lambda: board(port), "the console", 60)["notice"], "the notice")
-        broker.wait_for_log("the user to log in as is missing")
+        broker.wait_for_log("the user name is missing")
         run([ottla_binary(), "web", "-b", broker.bootstrap, "--listen", "HTTP://127.0.0.1:0", *(f"-X{k}={v}" for k, v in bad.items())], status=1)
 
 

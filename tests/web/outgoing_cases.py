@@ -273,8 +273,8 @@ def bad_answers():
         (b"HTTP/1.1 103 X\r\nLink: </a>\r\n\r\n" * 20000, "ottla: http"),
         (b"HTTP/1.1 101 X\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n", "ottla: http"),
         (b"HTTP/1.1 200 X\r\nTransfer-Encoding: br, chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n", "ottla: http"),
-        (response(body=b"x", Content_Encoding="br", Set_Cookie="a=b; Domain=invalid"), "does not answer as a schema registry"),
-        (response(401, WWW_Authenticate="Negotiate"), "wants a login"),
+        (response(body=b"x", Content_Encoding="br", Set_Cookie="a=b; Domain=invalid"), "does not respond like a schema registry"),
+        (response(401, WWW_Authenticate="Negotiate"), "requires a login"),
         (response(307, Location="/elsewhere"), "status 307"),
     ):
         with HttpMock(lambda _, a=answer: a, closes=True) as server:

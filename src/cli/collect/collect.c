@@ -54,12 +54,14 @@ static int add_files(struct collect *run) {
                *multiline = collect_setting(run->cli, "multiline");
     run->patterns = collect_list_of(run->cli, "files");
     if (run->patterns.n == 0 && (format || multiline))
-        return cli_wrong_usage("--%s is for files, and none are named", format ? "format" : "multiline");
+        return cli_wrong_usage("--%s applies only to files, and none were specified",
+                               format ? "format" : "multiline");
     if (run->patterns.n == 0) return 0;
 
     vec_each (pattern, &run->patterns) {
         if (!**pattern || !strcmp(*pattern, "-"))
-            return cli_wrong_usage("'%s' names no file; `ottla produce` reads standard input", *pattern);
+            return cli_wrong_usage("'%s' is not a file; to send standard input, use `ottla produce`",
+                                   *pattern);
     }
 
     const char *why = NULL;
@@ -89,8 +91,8 @@ static int add_syslog(struct collect *run) {
 
     vec_each (address, &run->syslog_addresses) {
         if (!syslog_is_address(*address))
-            return cli_wrong_usage("--syslog %s: write udp://HOST:PORT or tcp://HOST:PORT", *address);
-        if (run->agent.is_once) return cli_wrong_usage("--once does not go with --syslog, which has no end");
+            return cli_wrong_usage("--syslog %s: expected udp://HOST:PORT or tcp://HOST:PORT", *address);
+        if (run->agent.is_once) return cli_wrong_usage("--once cannot be used with --syslog");
         vec_push(&run->openers, (struct agent_opener){SYSLOG_INPUT_NAME, *address, open_syslog});
     }
     return 0;
@@ -103,7 +105,7 @@ static int open_journal(const void *folder, struct kstr state, struct collect_in
 
 static int add_journal(struct collect *run) {
     const char *folder = collect_setting(run->cli, "journal-dir");
-    if (folder && !*folder) return cli_wrong_usage("--journal-dir: the folder's name is empty");
+    if (folder && !*folder) return cli_wrong_usage("--journal-dir: the path is empty");
 
     if (folder || collect_flag(run->cli, "journal"))
         vec_push(&run->openers, (struct agent_opener){JOURNAL_INPUT_NAME, folder, open_journal});
@@ -117,8 +119,8 @@ static int add_inputs(struct collect *run) {
     if (status) return status;
 
     if (run->openers.n == 0)
-        return cli_wrong_usage("there is nothing to collect: name files, as in '/var/log/*.log'; see `ottla "
-                               "collect --help`");
+        return cli_wrong_usage("there is nothing to collect: specify files, such as '/var/log/*.log'; see "
+                               "`ottla collect --help`");
     if (run->openers.n > AGENT_INPUTS_MAX)
         return cli_wrong_usage("there are more than %d inputs", AGENT_INPUTS_MAX);
     run->agent.openers = run->openers.at;
@@ -135,7 +137,7 @@ static bool is_name(const char *text, size_t most) {
 
 static int check_topic(const char *option, const char *topic) {
     if (!topic || is_name(topic, TOPIC_MAX)) return 0;
-    return cli_wrong_usage("--%s '%s': a name has 1 to %d letters, digits, '.', '_' and '-'", option, topic,
+    return cli_wrong_usage("--%s '%s': expected 1 to %d letters, digits, '.', '_' and '-'", option, topic,
                            TOPIC_MAX);
 }
 
@@ -149,7 +151,7 @@ static int read_topic(struct collect *run) {
 static int read_state_folder(struct collect *run) {
     const char *given = collect_setting(run->cli, "state"), *base = getenv("XDG_STATE_HOME"),
                *home = getenv("HOME");
-    if (given && !*given) return cli_wrong_usage("--state: the folder's name is empty");
+    if (given && !*given) return cli_wrong_usage("--state: the path is empty");
     int status = given ? 0 : read_topic(run);
     if (status) return status;
 
@@ -160,7 +162,7 @@ static int read_state_folder(struct collect *run) {
     else if (home && *home == '/')
         run->state_folder = xasprintf("%s/.local/state/ottla/collect/%s", home, run->agent.topic);
     else
-        return cli_wrong_usage("--state is missing, and there is no $HOME to keep the state in");
+        return cli_wrong_usage("--state is required, because $HOME is not set");
     run->agent.state_folder = run->state_folder;
     return 0;
 }
@@ -171,19 +173,19 @@ static int read_options(struct collect *run) {
     int status = read_topic(run);
     if (!status) status = check_topic("offsets-topic", o->offsets_topic);
     if (status) return status;
-    if (run->cli->json) return cli_wrong_usage("--json goes with --status");
+    if (run->cli->json) return cli_wrong_usage("--json needs --status");
 
     machine_name(run->host);
     o->host = collect_setting(run->cli, "host");
     if (o->host && !is_name(o->host, MACHINE_NAME - 1))
-        return cli_wrong_usage("--host '%s': a name has letters, digits, '.', '_' and '-'", o->host);
+        return cli_wrong_usage("--host '%s': expected only letters, digits, '.', '_' and '-'", o->host);
     if (!o->host) o->host = run->host;
 
     struct host_port at;
     const char *metrics = o->metrics_address = collect_setting(run->cli, "metrics");
     if (metrics &&
         (strpbrk(metrics, "/, ") || !host_port_parse(metrics, strlen(metrics), &at) || at.port > 65535))
-        return cli_wrong_usage("--metrics %s: write HOST:PORT, such as 127.0.0.1:9469", metrics);
+        return cli_wrong_usage("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9469", metrics);
 
     o->is_once = collect_flag(run->cli, "once");
     o->give_up_ms = (int)cli_number(run->cli, "timeout-ms", 1, 3600000, GIVE_UP_MS);
@@ -260,30 +262,33 @@ static int collect(struct cli *c) {
 }
 
 static const struct cli_option options[] = {
-    {'t', "topic", "TOPIC", "where the records go", NULL, HINT_TOPIC},
-    {0, "state", "DIR", "where it keeps its positions (~/.local/state/ottla/collect/TOPIC)", NULL, HINT_DIR},
-    {0, "once", NULL, "send what is there, and end; otherwise it follows until it is stopped"},
-    {0, "multiline", "REGEX", "a line that matches begins a record, and others continue it"},
-    {0, "format", "FORMAT", "what the files have (lines)", "lines cri docker"},
+    {'t', "topic", "TOPIC", "the topic to write to", NULL, HINT_TOPIC},
+    {0, "state", "DIR", "the directory for read positions (default: ~/.local/state/ottla/collect/TOPIC)",
+     NULL, HINT_DIR},
+    {0, "once", NULL, "send the existing lines and exit, instead of following the files"},
+    {0, "multiline", "REGEX", "a matching line starts a record; other lines are appended to it"},
+    {0, "format", "FORMAT", "the format of the files (default: lines)", "lines cri docker"},
     {0, "syslog", "ADDRESS", "receive syslog at udp://HOST:PORT or tcp://HOST:PORT; may be repeated"},
-    {0, "journal", NULL, "follow this machine's journal"},
-    {0, "journal-dir", "DIR", "follow the journal whose files are there instead", NULL, HINT_DIR},
-    {0, "host", "NAME", "for the header `host` and the key (this machine's name)"},
-    {0, "offsets-topic", "TOPIC", "an empty topic that it may read, so that it need not read the logs'", NULL,
-     HINT_TOPIC},
-    {0, "metrics", "HOST:PORT", "serve metrics for Prometheus there, at /metrics"},
-    {0, "status", NULL, "show what the agent with this state follows, and how far behind it is"},
+    {0, "journal", NULL, "follow this machine's systemd journal"},
+    {0, "journal-dir", "DIR", "follow the systemd journal in this directory", NULL, HINT_DIR},
+    {0, "host", "NAME", "the record key and the `host` header (default: this machine's name)"},
+    {0, "offsets-topic", "TOPIC",
+     "an empty topic that the agent may read, so that it needs no Read on the log topic", NULL, HINT_TOPIC},
+    {0, "metrics", "HOST:PORT", "serve Prometheus metrics at /metrics on this address"},
+    {0, "status", NULL, "show which files the agent follows, and how far behind it is"},
     {0},
 };
 
 static const struct cli_example examples[] = {
-    {"ottla collect --topic logs '/var/log/*.log'", "follows these files, and those that are created later"},
+    {"ottla collect --topic logs '/var/log/*.log'", "follow these files, including those created later"},
     {"ottla collect -t logs --once --multiline '^[0-9]{4}-' app.log",
-     "sends what is new; a stack trace stays with its line"},
+     "send the new lines and exit; a stack trace stays in one record with its log line"},
     {"ottla collect -t pods --format cri '/var/log/pods/*/*/*.log'",
      "the output of a Kubernetes node's containers"},
-    {"ottla collect -t system --journal --syslog udp://:514", "the journal, and what devices send, as JSON"},
-    {"ottla collect --state /var/lib/ottla-collect --status", "what the service follows"},
+    {"ottla collect -t system --journal --syslog udp://:514",
+     "the systemd journal and syslog messages, as JSON"},
+    {"ottla collect --state /var/lib/ottla-collect --status",
+     "show the status of the agent that runs as a service"},
     {0},
 };
 
@@ -295,12 +300,12 @@ const struct cli_command cli_collect_command = {
     .options = options,
     .examples = examples,
     .details =
-        "It follows each log through its rotations, also those that happen while it does not run. Quote a\n"
-        "GLOB, so that files are found that do not exist yet; ** stands for any number of folders. Readers\n"
-        "need isolation.level=read_committed. While the cluster is unreachable it waits; with --once, for\n"
-        "at most --timeout-ms.\n"
-        "\n"
-        "--config-file may have the options too: collect.topic=logs, collect.files=GLOB, GLOB and so on.",
+        "Follows each log through rotations, including those that happen while the agent is stopped. Quote "
+        "a\n"
+        "GLOB so that files created later are found; ** matches any number of directories. Consumers need\n"
+        "isolation.level=read_committed. While the cluster is unreachable the agent waits; with --once, for\n"
+        "at most --timeout-ms.\n\n"
+        "Options can also be set in --config-file, such as collect.topic=logs and collect.files=GLOB,GLOB.",
     .flags = CLI_CLIENT | CLI_JSON,
     .hint = HINT_FILE,
     .most = -1,

@@ -39,12 +39,12 @@ static int check_key(const struct cli *c, const char *key, const char *value) {
 
         const char *choices = option->value ? option->choices : "true false";
         if (!choices || !*value || is_among(choices, value)) return 0;
-        return cli_wrong_usage("%s=%s: it must be one of: %s", key, value, choices);
+        return cli_wrong_usage("%s=%s: expected one of: %s", key, value, choices);
     }
 
     if (similar.best)
-        return cli_wrong_usage("%s: no such setting; did you mean " PREFIX "%s?", key, similar.best);
-    return cli_wrong_usage("%s: no such setting; see `ottla collect --help`", key);
+        return cli_wrong_usage("%s: unknown setting; did you mean " PREFIX "%s?", key, similar.best);
+    return cli_wrong_usage("%s: unknown setting; see `ottla collect --help`", key);
 }
 
 int collect_settings_read(struct cli *c) {

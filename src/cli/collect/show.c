@@ -124,7 +124,7 @@ static int print_status(const char *folder, const char *text, size_t len, bool a
     int running = is_agent_running(folder), result = CLI_FAILED;
 
     if (running < 0) {
-        cli_fail("it cannot be told whether the agent runs: %s cannot be locked", folder);
+        cli_fail("cannot check whether the agent is running: %s cannot be locked", folder);
     } else if (!jvalue_is(status, J_OBJECT)) {
         cli_fail("the status in %s is damaged; the agent writes it again when it starts", folder);
     } else if (as_json) {
@@ -149,7 +149,8 @@ int show_status(const char *folder, bool as_json) {
     int err = input_read(path, STATUS_MAX, &text, &len), result;
 
     if (err == OE_NOTFOUND)
-        result = cli_fail("no agent has run with the state folder %s; --state names another", folder);
+        result =
+            cli_fail("no agent has run with the state directory %s; specify another with --state", folder);
     else if (err)
         result = cli_fail("%s cannot be read: %s", path, strerror(errno));
     else

@@ -74,8 +74,8 @@ static int report_effect(struct connector_link *link, const char *name, const ch
     if (connector_is(&summary, "FAILED")) return connector_tell_failure(link, name, summary.cause);
     if (!has_reached(status, goal))
         return cli_fail(
-            "%s is still %s%s%s; it keeps trying, and `ottla connector describe %s` shows how far", name,
-            summary.state, *summary.cause ? ": " : "", summary.cause,
+            "%s is still %s%s%s; it keeps retrying, and `ottla connector describe %s` shows its progress",
+            name, summary.state, *summary.cause ? ": " : "", summary.cause,
             format_shell_word(&link->arena, kstr_of(name)));
     if (c->json) return 0;
     if (!connector_is(&summary, "RUNNING")) {
@@ -87,7 +87,7 @@ static int report_effect(struct connector_link *link, const char *name, const ch
 
     const char *host = connector_text(jvalue_get(status, "connector"), "pinned_host");
     print_escaped("%d %s%s%s\n", summary.tasks, summary.tasks == 1 ? "task is running" : "tasks are running",
-                  *host ? ", with the files of the host " : "", host);
+                  *host ? ", using files on the host " : "", host);
     return 0;
 }
 
@@ -97,7 +97,8 @@ int connector_create(struct connector_link *link) {
     struct connector_settings settings;
     int status = connector_settings_read(link, false, &settings);
     if (status) return status;
-    if (!settings.name) return cli_wrong_usage("the connector has no name: write it first, or set name=NAME");
+    if (!settings.name)
+        return cli_wrong_usage("the connector has no name: pass it as the first argument, or set name=NAME");
 
     struct arena *arena = &link->arena;
     struct jvalue name = jvalue_string(settings.name);
@@ -118,9 +119,11 @@ int connector_update(struct connector_link *link) {
     struct connector_settings settings;
     int status = connector_settings_read(link, true, &settings);
     if (status) return status;
-    if (c->args_n == 1 && !cli_has(c, "unset")) return cli_wrong_usage("give a file, KEY=VALUE or --unset");
+    if (c->args_n == 1 && !cli_has(c, "unset"))
+        return cli_wrong_usage("specify a file, KEY=VALUE or --unset");
     if (settings.file && cli_has(c, "unset"))
-        return cli_wrong_usage("--unset: a file replaces all keys, so remove the key there");
+        return cli_wrong_usage(
+            "--unset cannot be used with a file, which replaces all keys; remove the key from the file");
 
     /* A PUT would create a connector whose name is mistyped, and a PATCH ignore a mistyped key to remove. */
     const struct jvalue *stored = connector_link_ask_about(link, "GET", settings.name, "/config", NULL);
@@ -130,8 +133,9 @@ int connector_update(struct connector_link *link) {
     const char *key;
     for (int at = 0; body && (key = cli_next(c, "unset", &at));) {
         if (jvalue_get(settings.config, key))
-            return cli_wrong_usage("--unset %s: it is given a value too", key);
-        if (!strcmp(key, "name")) return cli_wrong_usage("--unset name: a connector keeps its name");
+            return cli_wrong_usage("--unset %s: the same command also sets this key", key);
+        if (!strcmp(key, "name"))
+            return cli_wrong_usage("--unset name: a connector's name cannot be removed");
         if (!jvalue_get(stored, key))
             return cli_fail("%s has no key %s; nothing was changed", settings.name, key);
         body = jvalue_with(body, key, (struct jvalue){J_NULL}, &link->arena);
@@ -169,7 +173,8 @@ int connector_restart(struct connector_link *link) {
     struct cli *c = link->c;
     int task = (int)cli_number(c, "task", 0, INT32_MAX, -1);
     if (c->failed) return c->failed;
-    if (task >= 0 && cli_has(c, "only-failed")) return cli_wrong_usage("give --task or --only-failed");
+    if (task >= 0 && cli_has(c, "only-failed"))
+        return cli_wrong_usage("--task and --only-failed cannot be used together");
 
     /* The API would agree, and start nothing. */
     const char *state = ask_state(link, c->args[0]);
@@ -196,7 +201,8 @@ int connector_delete(struct connector_link *link) {
     const char *name = c->args[0];
     if (!connector_link_ask_about(link, "GET", name, "", NULL)) return connector_link_fail(link);
 
-    int status = confirm_action(c, "deleting %s loses its configuration; its offsets and topics stay", name);
+    int status =
+        confirm_action(c, "deleting %s removes its configuration; its offsets and topics are kept", name);
     if (status) return status;
     if (!connector_link_ask_about(link, "DELETE", name, "", NULL)) return connector_link_fail(link);
 
@@ -219,7 +225,7 @@ int connector_offsets(struct connector_link *link) {
     const struct cli *c = link->c;
     const char *name = c->args[0], *file = cli_get(c, "set");
     if (!file && !cli_has(c, "reset")) return connector_show_offsets(link);
-    if (file && cli_has(c, "reset")) return cli_wrong_usage("give --set or --reset");
+    if (file && cli_has(c, "reset")) return cli_wrong_usage("--set and --reset cannot be used together");
 
     const char *state = ask_state(link, name);
     if (!state) return connector_link_fail(link);
@@ -229,7 +235,7 @@ int connector_offsets(struct connector_link *link) {
 
     const struct jvalue *body = NULL;
     int failed = file ? connector_read_json(link, file, &body)
-                      : confirm_action(c, "without its offsets, %s moves all records again", name);
+                      : confirm_action(c, "after a reset of its offsets, %s copies all records again", name);
     if (failed) return failed;
 
     if (!connector_link_ask_about(link, file ? "PATCH" : "DELETE", name, "/offsets", body))

@@ -28,7 +28,7 @@ void connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge
     int err = connector_link_locate(&link);
     const struct jvalue *all = err ? NULL : connector_link_ask(&link, "GET", CONNECTORS_WITH_PROGRESS, NULL);
     if (!all && err != OE_NOTFOUND)
-        fprint_escaped(stderr, "connectors are left out: %s\n", strbuf_str(&link.why));
+        fprint_escaped(stderr, "connectors were not checked: %s\n", strbuf_str(&link.why));
 
     struct seen_connectors seen = {0};
     if (jvalue_is(all, J_OBJECT)) seen.at = arena_calloc(&link.arena, (size_t)all->len + 1, sizeof *seen.at);

@@ -89,11 +89,11 @@ int connector_link_use_named(struct connector_link *link) {
     const char *url = named_web(link->c);
     if (!url) return 0;
     if (strchr(url, '@'))
-        return cli_wrong_usage("--web: give USER:PASSWORD in $OTTLA_WEB_LOGIN, not in the address");
+        return cli_wrong_usage("--web: put USER:PASSWORD in $OTTLA_WEB_LOGIN, not in the URL");
 
     int port;
     char *host = strpbrk(url, "?#") ? NULL : url_host(url, &port);
-    if (!host) return cli_wrong_usage("--web: write http://HOST:PORT or https://HOST:PORT");
+    if (!host) return cli_wrong_usage("--web: expected http://HOST:PORT or https://HOST:PORT");
     free(host);
 
     size_t len = strlen(url);
@@ -131,11 +131,11 @@ static const struct jvalue *read_answer(struct connector_link *link, const struc
     const char *message = connector_text(body, "message");
     if (link->status == UNAUTHORIZED)
         strbuf_addf(&link->why, "%s %s; set $OTTLA_WEB_LOGIN to USER:PASSWORD", link->url,
-                    link->authorization ? "refuses the login" : "wants a login");
+                    link->authorization ? "rejected the login" : "requires a login");
     else if (*message)
         strbuf_adds(&link->why, message);
     else
-        strbuf_addf(&link->why, "%s does not answer as Kafka Connect does (status %d)", link->url,
+        strbuf_addf(&link->why, "%s does not respond like Kafka Connect (status %d)", link->url,
                     link->status);
     return NULL;
 }
@@ -188,7 +188,7 @@ const struct jvalue *connector_link_ask_about(struct connector_link *link, const
     const struct jvalue *answer = connector_link_ask(link, method, path, body);
     free(path);
 
-    if (link->status == NOT_FOUND) strbuf_adds(&link->why, "; `ottla connector list` shows what there is");
+    if (link->status == NOT_FOUND) strbuf_adds(&link->why, "; `ottla connector list` shows the connectors");
     return answer;
 }
 

@@ -29,7 +29,8 @@ void connector_link_init(struct connector_link *link, struct cli *c, struct admi
 void connector_link_free(struct connector_link *link);
 
 /* clang-format off */
-#define WEB_OPTION {0, "web", "URL", "ask this web process, not one that a broker has started ($OTTLA_WEB)"}
+#define WEB_OPTION \
+    {0, "web", "URL", "the web process to use (default: $OTTLA_WEB, or one that a broker has started)"}
 /* clang-format on */
 /* Sets link->url if the user has named a web process by that option. 0, or an exit status after one line. */
 int connector_link_use_named(struct connector_link *link);

@@ -18,7 +18,7 @@
 #include "kafka/wire/kerr.h"
 
 #define LISTENERS_KEY "ottla.web.listeners"
-#define ADVICE "name a web process with --web URL"
+#define ADVICE "specify a web process with --web URL"
 
 enum { SOURCE_OF_FILE = 4, PATIENCE_MS = 5000 };
 
@@ -90,8 +90,9 @@ static const char *url_of_listener(struct search *search, const struct broker *b
 
     if (!*host || !strcmp(host, "0.0.0.0") || !strcmp(host, "::")) host = broker->host;
     if (connect_is_loopback(host) && !is_this_machine(broker->host)) {
-        keep_failure(search, arena_printf(arena, "that of broker %d serves only its own machine, %s",
-                                          broker->id, broker->host));
+        keep_failure(search,
+                     arena_printf(arena, "the web process of broker %d listens only on its own machine, %s",
+                                  broker->id, broker->host));
         return NULL;
     }
 
@@ -158,8 +159,9 @@ static int explain_failure(const struct search *search) {
     if (search->is_denied)
         strbuf_adds(why, "finding a web process needs DESCRIBE_CONFIGS on the cluster; " ADVICE);
     else
-        strbuf_adds(why, "connectors run in a web process, and no broker tells of one: set " LISTENERS_KEY
-                         "=HTTP://127.0.0.1:8080 in server.properties, or " ADVICE);
+        strbuf_adds(
+            why, "connectors run in a web process, and none was found through the brokers: set " LISTENERS_KEY
+                 "=HTTP://127.0.0.1:8080 in server.properties, or " ADVICE);
     return OE_NOTFOUND;
 }
 

@@ -120,7 +120,7 @@ int connector_settings_read(struct connector_link *link, bool begins_with_name,
     /* The message leaves out the word, which may be half of a password with a blank. */
     for (; !status && at < c->args_n; at++) {
         const char *word = c->args[at], *equals = strchr(word, '=');
-        if (!equals || equals == word) return cli_wrong_usage("argument %d: write KEY=VALUE", at + 1);
+        if (!equals || equals == word) return cli_wrong_usage("argument %d: expected KEY=VALUE", at + 1);
         status = set_key(link, out, (struct kstr){word, (int32_t)(equals - word)}, equals + 1);
     }
 

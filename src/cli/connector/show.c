@@ -169,7 +169,7 @@ static void print_description(const struct jvalue *status, const struct jvalue *
     print_escaped("%s: %s, %s\n", connector_text(status, "name"), connector_text(status, "type"),
                   connector_summarize(status).state);
     if (*cause) print_escaped("%s\n", cause);
-    if (*host) print_escaped("uses the files of the host %s\n", host);
+    if (*host) print_escaped("uses files on the host %s\n", host);
 
     /* A stopped connector has no task to show it. */
     char size[24];

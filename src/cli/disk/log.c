@@ -4,8 +4,8 @@
 #include "cli/cli.h"
 
 static const struct cli_option dump_options[] = {
-    {'d', "deep", NULL, "every record, not only the batches"},
-    {0, "print-data", NULL, "every record with its key and value"},
+    {'d', "deep", NULL, "show every record, not only the batches"},
+    {0, "print-data", NULL, "show every record with its key and value"},
     {0, "decode", "WHAT", "the type of the records (default: from the directory's name)",
      "none metadata offsets transactions share"},
     {0, "from", "OFFSET", "start with the batch that has this offset"},
@@ -35,26 +35,22 @@ static const struct cli_example verify_examples[] = {
 };
 static const struct cli_option scrub_options[] = {
     {0, "node", "ID", "only this broker or controller"},
-    {0, "status", NULL, "start nothing: show the last pass, and what is damaged or lost"},
-    {0, "no-wait", NULL, "start the pass, but do not wait for its end"},
+    {0, "status", NULL, "do not start a scrub; show the last one, and what is damaged or lost"},
+    {0, "no-wait", NULL, "start the scrub, but do not wait for it to finish"},
     {0},
 };
 static const struct cli_example scrub_examples[] = {
-    {"ottla log scrub", "read all logs of all nodes now"},
-    {"ottla log scrub --node 2 --no-wait", "after errors of that node's disk"},
+    {"ottla log scrub", "check all logs of all nodes now"},
+    {"ottla log scrub --node 2 --no-wait", "check one node, such as after disk errors"},
     {"ottla log scrub --status", "what is known to be damaged or lost"},
     {0},
 };
 static const char scrub_details[] =
-    "Running nodes read all their logs from the disk, and repair damage from "
-    "other replicas. Each directory is\n"
-    "read at ottla.scrub.max.bytes.per.second, and the pass goes on if this "
-    "command is stopped. It needs Alter\n"
-    "on the cluster; --status needs Describe. After the passes it compares the replicas "
-    "of each partition, unless --node is\n"
-    "given. It exits with 1 if a node, a directory or a replica is left out, "
-    "if replicas differ, or if any\n"
-    "records remain damaged or lost.";
+    "Running nodes read all their logs from disk, and repair damage from other replicas. Each directory\n"
+    "is read at ottla.scrub.max.bytes.per.second, and the scrub continues if this command is interrupted.\n"
+    "Afterwards the replicas of each partition are compared, unless --node is given. Needs Alter on the\n"
+    "cluster; --status needs Describe. The exit status is 1 if a node, directory or replica was skipped,\n"
+    "if replicas differ, or if any records remain damaged or lost.";
 static const char dump_details[] =
     "FILE may be .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot, a checkpoint file, "
     "meta.properties,\n"
@@ -66,11 +62,11 @@ static const char verify_details[] =
     "--against compares the range of offsets that both replicas have, batch by batch and byte for byte.\n"
     "In compacted logs it compares the records that both still have.";
 static const struct cli_command commands[] = {
-    {"dump", "FILE...", "show what segments, indexes and snapshots hold", log_dump, NULL, dump_options,
+    {"dump", "FILE...", "print the contents of segments, indexes and snapshots", log_dump, NULL, dump_options,
      dump_examples, dump_details, CLI_JSON, HINT_FILE, 1, -1},
     {"verify", "PATH...", "check files, partitions or log directories", log_verify, NULL, verify_options,
      verify_examples, verify_details, CLI_JSON, HINT_FILE, 1, -1},
-    {"scrub", NULL, "have running nodes check and repair their logs now", log_scrub, NULL, scrub_options,
+    {"scrub", NULL, "make running nodes check and repair their logs now", log_scrub, NULL, scrub_options,
      scrub_examples, scrub_details, CLI_CLIENT | CLI_JSON},
     {0},
 };

@@ -304,7 +304,8 @@ static int dump_file(struct dump *d, const char *path) {
     d->deep = d->data || cli_has(d->c, "deep") || d->decode != DECODE_NONE;
     d->left = cli_number(d->c, "count", 1, INT64_MAX, -1);
     if (d->c->args_n > 1 && !d->c->json) printf("%s\n", path);
-    if (kind == LOG_UNKNOWN) return cli_fail("%s: this is not the name of a log's file", path);
+    if (kind == LOG_UNKNOWN)
+        return cli_fail("%s: the name is not that of a segment, index or other log file", path);
     return kind <= LOG_KRAFT_SNAPSHOT ? dump_batches(d) : dump_small(d, kind);
 }
 

@@ -57,7 +57,7 @@ int log_batches_open(struct log_batches *b, const char *path) {
     memset(b, 0, sizeof *b);
     struct fs_stat st;
     if (fs_stat(fs_real(), path, &st)) return cli_fail("%s: there is no such file", path);
-    if (st.is_dir) return cli_fail("%s is a directory; name its files", path);
+    if (st.is_dir) return cli_fail("%s is a directory; specify the files in it", path);
     int err = fs_open(fs_real(), path, FS_READ, &b->file);
     if (err) return cli_fail("%s cannot be opened: %s", path, oerr_text(err));
     b->size = file_size(b->file);

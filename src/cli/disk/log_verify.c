@@ -90,8 +90,8 @@ static void load_index(struct verify *v, struct index_walk *x, const char *segme
     v->bytes += (int64_t)x->n;
     x->entries = log_index_entries(x->bytes, x->n, entry);
     if (x->n % entry)
-        log_problem(v, x->path, (int64_t)(x->n - x->n % entry), "half an entry: an entry has %zu bytes",
-                    entry);
+        log_problem(v, x->path, (int64_t)(x->n - x->n % entry),
+                    "the last entry is incomplete: an entry has %zu bytes", entry);
 }
 
 static void free_index(struct index_walk *x) {
@@ -172,7 +172,7 @@ static void check_records(struct verify *v, const char *path, const uint8_t *b, 
     if (err < 0)
         log_problem(v, path, at, "the records of this batch cannot be read: %s", oerr_text(err));
     else if (batch_magic(b) >= 2 && count != batch_count(b))
-        log_problem(v, path, at, "this batch holds %lld records and says %d", (long long)count,
+        log_problem(v, path, at, "this batch holds %lld records, but its header says %d", (long long)count,
                     batch_count(b));
     v->records += count;
 }
@@ -290,8 +290,8 @@ static void verify_producers(struct verify *v, const char *path, const uint8_t *
 static void verify_txns(struct verify *v, const char *path, const uint8_t *p, size_t n) {
     int64_t base = log_name_offset(path), before = -1;
     if (n % TXN_INDEX_ENTRY)
-        log_problem(v, path, (int64_t)(n - n % TXN_INDEX_ENTRY), "half an entry: an entry has %d bytes",
-                    TXN_INDEX_ENTRY);
+        log_problem(v, path, (int64_t)(n - n % TXN_INDEX_ENTRY),
+                    "the last entry is incomplete: an entry has %d bytes", TXN_INDEX_ENTRY);
     for (size_t at = 0; at + TXN_INDEX_ENTRY <= n; at += TXN_INDEX_ENTRY) {
         const uint8_t *e = p + at;
         int64_t first = get_i64(e + 10), last = get_i64(e + 18);
@@ -330,7 +330,8 @@ static void verify_index_alone(struct verify *v, const char *path, bool times, u
     struct index_walk x = {
         .path = (char *)path, .bytes = bytes, .n = n, .entries = log_index_entries(bytes, n, entry)};
     if (n % entry)
-        log_problem(v, path, (int64_t)(n - n % entry), "half an entry: an entry has %zu bytes", entry);
+        log_problem(v, path, (int64_t)(n - n % entry), "the last entry is incomplete: an entry has %zu bytes",
+                    entry);
     check_order(v, &x, entry, times);
 }
 
@@ -398,7 +399,8 @@ static int verify_path(struct verify *v, const char *path, int depth, int64_t *l
      * damaged. */
     if (depth && kind == LOG_SEGMENT && !strncmp(strrchr(path, '/') + 1, ".ottla-", strlen(".ottla-")))
         return 0;
-    if (kind == LOG_UNKNOWN) return cli_fail("%s: this is not the name of a log's file", path);
+    if (kind == LOG_UNKNOWN)
+        return cli_fail("%s: the name is not that of a segment, index or other log file", path);
     bool counts = last && kind == LOG_SEGMENT && !strcmp(path + strlen(path) - 4, ".log");
     return kind <= LOG_KRAFT_SNAPSHOT ? verify_batches(v, path, kind, counts ? last : &none)
                                       : verify_small(v, path, kind);

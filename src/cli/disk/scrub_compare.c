@@ -58,8 +58,7 @@ struct comparing {
 static const char *failure_of(struct admin *a, int err, const struct digest_logs_response *answer) {
     if (err == OE_UNSUPPORTED) return "it is Apache Kafka, or an older ottla";
     if (err) return arena_printf(&a->arena, "no answer: %s", client_why(a->client)) ?: "no answer";
-    if (answer->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED)
-        return "you need the right Alter on the cluster";
+    if (answer->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED) return "you need Alter on the cluster";
     return answer->error_code ? kerr_name(answer->error_code) : NULL;
 }
 
@@ -177,12 +176,12 @@ static bool has_digests(const struct member *m) {
 
 static const char *describe_error(int16_t code) {
     switch (code) {
-    case KERR_BROKER_NOT_AVAILABLE: return "its broker gives no answer";
+    case KERR_BROKER_NOT_AVAILABLE: return "its broker does not respond";
     case KERR_CORRUPT_MESSAGE: return "it is damaged";
     case KERR_KAFKA_STORAGE_ERROR: return "its log directory is offline";
     case KERR_OFFSET_OUT_OF_RANGE: return "it is being truncated";
     case KERR_REPLICA_NOT_AVAILABLE: return "it is being recovered, moved or deleted";
-    case KERR_NONE: return "its broker's answer makes no sense";
+    case KERR_NONE: return "its broker's response is invalid";
     default: return kerr_name(code);
     }
 }
@@ -344,9 +343,9 @@ void print_comparison(struct admin *a, const struct cluster_comparison *c) {
 
     print_replicas(a, c, REPLICA_DIFFERS);
     if (differing)
-        puts("  → nothing was changed. See with `ottla log dump` which replica is wrong. Stop its broker, "
-             "move "
-             "the partition's folder out of the log directory, and start it: the replica is fetched again");
+        puts("  → nothing was changed. Use `ottla log dump` to find out which replica is wrong. Stop its "
+             "broker, move the partition's directory out of the log directory, and start the broker: the "
+             "replica is fetched again");
 }
 
 static void write_replicas(struct json *j, const char *name, const struct cluster_comparison *c,

@@ -121,7 +121,7 @@ static int check_quorum(struct cli *c, const struct config_node *node) {
          none = cli_has(c, "no-initial-controllers");
     if (standalone + initial + none > 1)
         return cli_wrong_usage(
-            "--standalone, --initial-controllers and --no-initial-controllers exclude each other");
+            "--standalone, --initial-controllers and --no-initial-controllers cannot be used together");
     if (node->voters_n > 0 && (standalone || initial))
         return cli_fail(
             "You cannot specify controller.quorum.voters and format the node with --initial-controllers or "
@@ -157,7 +157,7 @@ static int format_with(struct cli *c, const struct config *config) {
                                .say = print_line,
                                .ctx = c->json ? &lines : NULL};
     if (!o.cluster_id)
-        return cli_wrong_usage("--cluster-id is missing; `ottla storage random-uuid` makes one");
+        return cli_wrong_usage("--cluster-id is missing; generate one with `ottla storage random-uuid`");
 
     /* A controller that the configured list does not name joins later. */
     const char *configured = configured_controllers(c, config);
@@ -321,7 +321,7 @@ static int run_random_uuid(struct cli *c) {
 #define CONFIG_OPTIONS                                                                                       \
     {                                                                                                        \
         'c',    "config",                                                                                    \
-        "FILE", "the node's server.properties; without it a single node with its data in ./data",            \
+        "FILE", "the node's server.properties (default: a single node with its data in ./data)",             \
         NULL,   HINT_FILE},                                                                                  \
     {                                                                                                        \
         'e', "override", "KEY=VALUE", "override a setting of the file; may be repeated", NULL, HINT_NONE     \
@@ -329,12 +329,12 @@ static int run_random_uuid(struct cli *c) {
 
 static const struct cli_option format_options[] = {
     CONFIG_OPTIONS,
-    {'t', "cluster-id", "ID", "the cluster's id, as random-uuid prints one", NULL, HINT_NONE},
-    {'r', "release-version", "VERSION", "the release whose features the cluster starts with (4.3-IV0)", NULL,
-     HINT_NONE},
+    {'t', "cluster-id", "ID", "the cluster's id, from `ottla storage random-uuid`", NULL, HINT_NONE},
+    {'r', "release-version", "VERSION",
+     "the release whose features the cluster starts with (default: 4.3-IV0)", NULL, HINT_NONE},
     {'f', "feature", "NAME=LEVEL", "the level of one feature; may be repeated", NULL, HINT_NONE},
     {'S', "add-scram", "USER",
-     "a user: 'SCRAM-SHA-256=[name=alice]', whose password is asked for, or @FILE; may be repeated", NULL,
+     "add a user, as 'SCRAM-SHA-256=[name=alice]' (prompts for the password) or @FILE; may be repeated", NULL,
      HINT_NONE},
     {'s', "standalone", NULL, "this controller is the only voter of a dynamic quorum", NULL, HINT_NONE},
     {'N', "no-initial-controllers", NULL, "a dynamic quorum that this node joins later", NULL, HINT_NONE},
@@ -348,7 +348,7 @@ static const struct cli_example format_examples[] = {
     {"ottla storage format -t $(ottla storage random-uuid) --standalone -c server.properties",
      "a single node, or the first node of a new cluster"},
     {"ottla storage format -t ID --no-initial-controllers -c server.properties",
-     "every other node, and one whose disk was replaced: it joins the cluster that has this id"},
+     "any further node, or one whose disk was replaced; it joins the cluster with this id"},
     {"ottla storage format -t ID -c server.properties --add-scram "
      "'SCRAM-SHA-512=[name=admin,password=secret]'",
      "with a first user"},
@@ -362,7 +362,7 @@ static const struct cli_example uuid_examples[] = {
     {"ottla storage format -t $(ottla storage random-uuid) --standalone", "for a new cluster"}, {0}};
 
 static const struct cli_command commands[] = {{.name = "format",
-                                               .summary = "prepare the log directories of a new node",
+                                               .summary = "format the log directories of a new node",
                                                .run = run_format,
                                                .options = format_options,
                                                .examples = format_examples,
@@ -381,4 +381,4 @@ static const struct cli_command commands[] = {{.name = "format",
                                               {0}};
 
 const struct cli_command cli_storage_command = {
-    .name = "storage", .summary = "prepare and inspect log directories", .commands = commands};
+    .name = "storage", .summary = "format and inspect log directories", .commands = commands};

@@ -93,7 +93,7 @@ static int add_settings(struct change *x) {
     if (c->failed) return c->failed;
 
     if (cli_has(c, "acls") && cli_has(c, "no-acls"))
-        return cli_wrong_usage("--acls and --no-acls exclude each other");
+        return cli_wrong_usage("--acls and --no-acls cannot be used together");
     if (cli_has(c, "acls")) q->acls = 1;
     if (cli_has(c, "no-acls")) q->acls = 0;
     return 0;
@@ -116,7 +116,7 @@ static int build_request(struct change *x) {
     if (status) return status;
 
     if (x->verb == LINK_VERB_ALTER && !changes_a_setting(&x->request))
-        return cli_wrong_usage("link alter: no setting is given; see `ottla link alter --help`");
+        return cli_wrong_usage("link alter: no setting was specified; see `ottla link alter --help`");
     return 0;
 }
 
@@ -133,7 +133,7 @@ static int report_refusal(struct change *x) {
     /* That is all that a listener with TLS or logins tells a client without them. */
     bool is_turned_away = x->verb == LINK_VERB_CREATE && strstr(why, "closed the connection");
     const char *hint =
-        is_turned_away ? "; if the source wants TLS or a login, see `ottla link create --help`" : "";
+        is_turned_away ? "; if the source requires TLS or a login, see `ottla link create --help`" : "";
 
     print_warnings(x);
     return cli_fail("link %s: %s (%s)%s", x->name, why, kerr_name(code), hint);
@@ -204,11 +204,11 @@ static void print_outcome(struct change *x) {
         [LINK_VERB_ALTER] = {"altered", ""},
         [LINK_VERB_PAUSE] = {"paused", "; the mirrors stay read-only"},
         [LINK_VERB_RESUME] = {"resumed", ""},
-        [LINK_VERB_PROMOTE] = {"promoted", "; the topics are complete, and take records"},
-        [LINK_VERB_FAILOVER] = {"failed over", "; the topics take records"},
+        [LINK_VERB_PROMOTE] = {"promoted", "; the topics are complete and writable"},
+        [LINK_VERB_FAILOVER] = {"failed over", "; the topics are writable"},
         [LINK_VERB_REVERSE] = {"reversed",
-                               "; the topics take records here, and the other cluster mirrors them"},
-        [LINK_VERB_DELETE] = {"deleted", "; its topics stay"},
+                               "; the topics are writable here, and the other cluster mirrors them"},
+        [LINK_VERB_DELETE] = {"deleted", "; its topics are kept"},
     };
 
     if (x->cli->json) {
@@ -235,8 +235,8 @@ static void print_outcome(struct change *x) {
 /* On stderr: stdout is for the outcome alone. */
 static void print_preview(struct change *x) {
     static const char *const consequences[LINK_VERBS] = {
-        [LINK_VERB_RESUME] = "cuts these mirrors back to what the source has",
-        [LINK_VERB_FAILOVER] = "ends these mirrors for good, without waiting for the source",
+        [LINK_VERB_RESUME] = "truncates these mirrors to match the source",
+        [LINK_VERB_FAILOVER] = "permanently ends these mirrors, without waiting for the source",
         [LINK_VERB_REVERSE] = "makes these topics read-only mirrors on the other cluster",
         [LINK_VERB_DELETE] = "makes these topics writable at once",
     };

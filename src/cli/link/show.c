@@ -16,9 +16,8 @@ typedef struct describe_links_response_topic topic_view;
 
 int link_call_status(struct admin *a, int err) {
     if (err != OE_UNSUPPORTED) return admin_done(a, err);
-    return cli_fail(
-        "this broker knows no links: it runs Apache Kafka or an older ottla. Links are managed at "
-        "their target, so -b must name the ottla cluster that has the mirrors");
+    return cli_fail("this broker does not support links: it runs Apache Kafka or an older ottla. Links are "
+                    "managed on their target, so -b must point to the ottla cluster that has the mirrors");
 }
 
 static int ask(struct admin *a, const char *name, bool with_partitions,

@@ -40,13 +40,15 @@ static int read_file(struct link_source *source, const char *path) {
 
 static int read_option(struct client_config *f, const char *option) {
     const char *equals = strchr(option, '=');
-    if (!equals) return cli_wrong_usage("--source-option: write NAME=VALUE");
+    if (!equals) return cli_wrong_usage("--source-option: expected NAME=VALUE");
 
     char *name = xstrndup(option, (size_t)(equals - option));
     int status =
         concerns_security(name)
             ? client_config_add(f, name, equals + 1)
-            : cli_wrong_usage("--source-option %s: a link takes only security.protocol, ssl.…, sasl.…", name);
+            : cli_wrong_usage(
+                  "--source-option %s: a link accepts only security.protocol, ssl.* and sasl.* settings",
+                  name);
     free(name);
     return status;
 }
@@ -103,10 +105,9 @@ static int read_password(const struct cli *c, const char *user, char password[IN
     }
 
     if (!confirm_can_ask())
-        return cli_wrong_usage(
-            "--source-login %s: the password is missing; set $OTTLA_SOURCE_PASSWORD, or give "
-            "--source-login-file",
-            user);
+        return cli_wrong_usage("--source-login %s: the password is missing; set $OTTLA_SOURCE_PASSWORD, or "
+                               "use --source-login-file",
+                               user);
 
     char whose[256];
     snprintf(whose, sizeof whose, "%s at the source", user);
@@ -141,9 +142,11 @@ static int choose_protocol(const struct cli *c, struct client_config *f) {
     const char *given = client_config_get(f, "security.protocol");
     if (given) {
         if (asks_tls && !strcasestr(given, "SSL"))
-            return cli_wrong_usage("security.protocol=%s has no TLS, which other options ask for", given);
+            return cli_wrong_usage("security.protocol=%s does not use TLS, but other options require it",
+                                   given);
         if (asks_login && !strcasestr(given, "SASL"))
-            return cli_wrong_usage("security.protocol=%s has no login, which other options ask for", given);
+            return cli_wrong_usage("security.protocol=%s does not use a login, but other options require one",
+                                   given);
         return 0;
     }
 
@@ -157,8 +160,8 @@ static int choose_protocol(const struct cli *c, struct client_config *f) {
         mechanism && (!strcasecmp(mechanism, "PLAIN") || !strcasecmp(mechanism, "OAUTHBEARER"));
     if (sends_secret && !asks_tls)
         return cli_wrong_usage(
-            "%s without TLS shows the login to the network: add --source-tls or --source-ca, or "
-            "accept that with --source-option security.protocol=SASL_PLAINTEXT",
+            "%s without TLS exposes the login on the network: add --source-tls or --source-ca, or accept "
+            "that with --source-option security.protocol=SASL_PLAINTEXT",
             mechanism);
 
     if (asks_login)
@@ -219,10 +222,9 @@ static int inline_key_store(struct client_config *f, struct strbuf *error) {
 
     int status = 0;
     if (store->next)
-        status =
-            cli_fail("the source's ssl.keystore.location=%s holds several keys, and a link takes one: export "
-                     "it, or use --broker-files",
-                     settings.location);
+        status = cli_fail("the source's ssl.keystore.location=%s holds several keys, but a link supports "
+                          "only one: export it, or use --broker-files",
+                          settings.location);
 
     /* The key is sent decrypted, so the store's passwords stay on this machine. */
     forget_key_store(f);

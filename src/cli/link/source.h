@@ -10,12 +10,12 @@
 
 /* clang-format off */
 #define LINK_SOURCE_OPTIONS \
-    {0, "source-config", "FILE", "client properties, with TLS and login for the source", NULL, HINT_FILE}, \
-    {0, "source-option", "NAME=VALUE", "one such property; may be repeated"}, \
-    {0, "source-tls", NULL, "use TLS, and trust the authorities that the brokers' machines trust"}, \
-    {0, "source-ca", "FILE", "use TLS, and trust the authority in this PEM file", NULL, HINT_FILE}, \
+    {0, "source-config", "FILE", "client properties with the source's TLS and login", NULL, HINT_FILE}, \
+    {0, "source-option", "NAME=VALUE", "one TLS or login property for the source; may be repeated"}, \
+    {0, "source-tls", NULL, "use TLS, and trust the system CAs of the brokers' machines"}, \
+    {0, "source-ca", "FILE", "use TLS, and trust the CA in this PEM file", NULL, HINT_FILE}, \
     {0, "source-cert", "FILE", "use TLS, with the client certificate in this PEM file", NULL, HINT_FILE}, \
-    {0, "source-key", "FILE", "its private key, if that is in a file of its own", NULL, HINT_FILE}, \
+    {0, "source-key", "FILE", "the certificate's private key, if in a separate file", NULL, HINT_FILE}, \
     {0, "source-login", "USER", "log in as this user, with $OTTLA_SOURCE_PASSWORD or a prompt"}, \
     {0, "source-login-file", "FILE", "read the password from the first line of this file", NULL, HINT_FILE}, \
     {0, "source-mechanism", "NAME", "how to log in (default: SCRAM-SHA-512)", \

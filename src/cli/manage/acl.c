@@ -52,7 +52,7 @@ static int acl_list(struct cli *c) {
         filter = {.type = ACL_ANY, .pattern = ACL_ANY, .operation = ACL_ANY, .permission = ACL_ANY};
     const char *topic = cli_get(c, "topic"), *group = cli_get(c, "group");
     int32_t n = 0;
-    if (topic && group) return cli_wrong_usage("acl list: --topic or --group, not both");
+    if (topic && group) return cli_wrong_usage("acl list: --topic and --group cannot be used together");
     int status = admin_begin(c, &a);
     if (c->args_n) filter.principal = acl_principal(&a, c->args[0]);
     if (topic || group) {
@@ -148,27 +148,29 @@ static int acl_revoke(struct cli *c) { return change(c, true, false); }
 #define HOST                                                                                                 \
     { 0, "host", "ADDRESS", "only from this address (default: any)" }
 static const struct cli_option list_options[] = {
-    {0, "topic", "TOPIC", "the rules for this topic", NULL, HINT_TOPIC},
-    {0, "group", "GROUP", "the rules for this group", NULL, HINT_GROUP},
+    {0, "topic", "TOPIC", "only the rules for this topic", NULL, HINT_TOPIC},
+    {0, "group", "GROUP", "only the rules for this group", NULL, HINT_GROUP},
     {0}};
 static const struct cli_option rule_options[] = {
     {0, "deny", NULL, "deny instead of allow; this overrides every rule that allows"}, HOST, {0}};
 static const struct cli_option role_options[] = {
-    {0, "group", "GROUP", "for a consumer: its groups (default: all)", NULL, HINT_GROUP},
-    {0, "transactional-id", "ID", "for a producer: also allow transactions with this id"},
+    {0, "group", "GROUP", "for the consumer role: the groups that it may use (default: all)", NULL,
+     HINT_GROUP},
+    {0, "transactional-id", "ID", "for the producer role: also allow transactions with this id"},
     HOST,
     {0}};
 static const struct cli_option why_options[] = {
     HOST,
     {0, "node-config", "FILE",
-     "a broker's server.properties, to read super.users, which brokers do not reveal", NULL, HINT_FILE},
+     "a broker's server.properties, from which to read super.users (brokers do not report it)", NULL,
+     HINT_FILE},
     {0}};
 static const struct cli_example examples[] = {
     {"ottla acl grant alice producer orders", "alice may create the topic and write to it"},
     {"ottla acl grant bob consumer 'orders-*' --group billing", "bob may read these topics, in one group"},
     {"ottla acl grant carol admin 'orders-*'",
      "full access to topics, groups and transactions with this prefix"},
-    {"ottla acl add alice read,describe-configs topic orders", "individual operations"},
+    {"ottla acl add alice read,describe-configs topic orders", "allow individual operations"},
     {"ottla acl why alice read topic orders", "show the deciding rule; status 1 if access is denied"},
     {"ottla acl list alice", "all rules for alice"},
     {"ottla acl remove alice", "remove all rules for alice"},
@@ -187,7 +189,7 @@ static const struct cli_command commands[] = {
     COMMAND("list", "[USER]", "show rules", acl_list, list_options, 0, 1),
     COMMAND("why", "USER OPERATION RESOURCE [NAME]", "explain why a user is allowed or denied an operation",
             admin_run, why_options, 3, 4, .with_admin = acl_why),
-    COMMAND("grant", "USER ROLE NAME", "let a user be a producer, a consumer or an admin", acl_grant,
+    COMMAND("grant", "USER ROLE NAME", "grant a user the role producer, consumer or admin", acl_grant,
             role_options, 3, 3),
     COMMAND("revoke", "USER ROLE NAME", "undo a grant", acl_revoke, role_options, 3, 3),
     COMMAND("add", "USER OPERATION,... RESOURCE [NAME]", "add rules", acl_add, rule_options, 3, 4),

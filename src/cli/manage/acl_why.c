@@ -40,7 +40,8 @@ static void show(const struct cli *c, const struct acl_answer *w, bool hides) {
         printf("%s: %s\n", w->allowed ? "yes" : "no", w->why);
         if (w->change) printf("to allow it: %s\n", w->change);
         if (hides && !w->allowed)
-            puts("but the brokers do not show super.users, who may do everything: see --node-config");
+            puts("note: the user may still be in super.users, which the brokers do not report; pass "
+                 "--node-config to check");
         return;
     }
     json_init(&j);
@@ -70,7 +71,7 @@ int acl_why(struct cli *c, struct admin *a) {
     struct acl_rules asked = {0};
     int status = acl_words(c, a, c->args[0], c->args + 1, c->args_n - 1, &asked);
     if (!status && (asked.n != 1 || asked.v[0].pattern == ACL_PREFIXED))
-        status = cli_wrong_usage("acl why: ask for one operation on one resource");
+        status = cli_wrong_usage("acl why: specify exactly one operation and one resource");
     if (!status) status = decide(c, a, &asked.v[0]);
     return status;
 }

@@ -70,7 +70,9 @@ int acl_words(struct cli *c, struct admin *a, const char *user, char *const *wor
         return cli_wrong_usage(
             "'%s' is not one of topic, group, cluster, transactional-id, delegation-token, user", words[1]);
     if (r.type != ACL_CLUSTER && words_n < 3)
-        return cli_wrong_usage("%s: which %s? '*' matches all, and 'orders-*' a prefix", c->path, words[1]);
+        return cli_wrong_usage(
+            "%s: the name of the %s is missing; '*' matches all names, and 'orders-*' a prefix", c->path,
+            words[1]);
     set_name(a, &r, r.type == ACL_CLUSTER ? ACL_CLUSTER_NAME : words[2]);
     for (const char *p = words[0]; !status; p += len + 1) {
         len = strcspn(p, ",");

@@ -52,7 +52,7 @@ static void show(const struct cli *c, const struct describe_cluster_response *r,
         if (controller >= 0)
             printf(", controller %d\n", controller);
         else
-            puts(", no controller answers");
+            puts(", no controller responds");
     }
     output_print(c->json, &j, &t);
 }
@@ -99,15 +99,16 @@ static int cluster_unregister(struct cli *c) {
 }
 
 static const struct cli_option health_options[] = {
-    {0, "wait", "SECONDS", "wait up to this long for nodes and replicas; status 1 if they are not ready"},
+    {0, "wait", "SECONDS",
+     "wait up to this long for nodes and replicas; exit with status 1 if they are not ready"},
     {0}};
 static const struct cli_option voter_options[] = {
     {0, "listener", "NAME", "the name of the node's listener (default: the same as on the other voters)"},
     {0}};
 static const struct cli_option unregister_options[] = {
-    {0, "force", NULL, "even if it has replicas: the records that only they have are given up"}, {0}};
+    {0, "force", NULL, "even if the broker has replicas; records that exist only there are lost"}, {0}};
 static const struct cli_option elect_options[] = {
-    {0, "unclean", NULL, "elect the best replica at hand, even if that loses records"},
+    {0, "unclean", NULL, "elect the best available replica, even if that loses records"},
     {0, "dry-run", NULL, "with --unclean: only show what each replica holds, and what would be lost"},
     {0}};
 static const struct cli_option decommission_options[] = {
@@ -115,19 +116,20 @@ static const struct cli_option decommission_options[] = {
     {0, "dry-run", NULL, "print what would move, in the format of ottla reassign apply"},
     {0}};
 static const struct cli_example examples[] = {
-    {"ottla cluster describe", "its nodes, and which of them is the controller"},
+    {"ottla cluster describe", "show the nodes, and which one is the active controller"},
     {"ottla cluster health", "list problems and their causes; status 1 if there are errors"},
     {"ottla cluster health --wait 600", "after restarting one node, before restarting the next"},
-    {"ottla cluster quorum", "its controllers and their lag"},
+    {"ottla cluster quorum", "show the controllers and their lag"},
     {"ottla cluster add-voter 4 host4:9093", "turn node 4 from an observer into a voter"},
     {"ottla cluster leaders", "how leaders and replicas are distributed"},
     {"ottla cluster disks 2", "what fills the disks of broker 2"},
-    {"ottla cluster elect", "back to the preferred leaders"},
-    {"ottla cluster elect --unclean orders:3", "a leader at any price: records may be lost"},
+    {"ottla cluster elect", "move leadership back to the preferred replicas"},
+    {"ottla cluster elect --unclean orders:3",
+     "force an election for a partition without a leader; records may be lost"},
     {"ottla cluster balance --dry-run", "each broker's load now, and after balancing"},
-    {"ottla cluster balance --throttle 100m", "give a new node its share"},
+    {"ottla cluster balance --throttle 100m", "move a share of the load to a new node"},
     {"ottla cluster decommission 4 --throttle 100m", "move everything off broker 4"},
-    {"ottla cluster unregister 4", "node 4 has gone for good"},
+    {"ottla cluster unregister 4", "remove node 4, which is permanently gone"},
     {0},
 };
 #define COMMAND(name, arguments, summary, run, options, n, m, ...)                                           \
@@ -154,7 +156,7 @@ static const struct cli_command commands[] = {
             cluster_balance_options, 0, 0),
     COMMAND("decommission", "BROKER", "move a broker's replicas to the others", cluster_decommission,
             decommission_options, 1, 1),
-    COMMAND("unregister", "BROKER", "forget a broker that will not come back", cluster_unregister,
+    COMMAND("unregister", "BROKER", "unregister a broker that will not return", cluster_unregister,
             unregister_options, 1, 1),
     {0},
 };

@@ -43,7 +43,7 @@ static int parse_type(const char *text, enum config_type *type) {
         }
     }
     return cli_wrong_usage(
-        "'%s' has no configuration: it must be topic, broker, group, client-metrics or logger", text);
+        "unknown resource type '%s': expected topic, broker, group, client-metrics or logger", text);
 }
 
 static const char *source_name(int8_t source) {
@@ -166,7 +166,7 @@ static int config_describe(struct cli *c) {
     if ((status = admin_begin(c, &a))) goto out;
     if ((status = config_ask(&a, type, &name, 1, docs, &r))) goto out;
     if (r.results_n != 1) {
-        status = cli_fail("the broker's answer does not name the %s", c->args[0]);
+        status = cli_fail("the broker's response does not include the %s", c->args[0]);
         goto out;
     }
     if (r.results[0].error_code) {
@@ -196,7 +196,7 @@ out:
 /* Parses name=value, name+=value or name-=value. */
 static int parse_change(const char *text, config_change *k) {
     incremental_alter_configs_request_alterable_config_init(k);
-    if (config_split(text, &k->name, &k->value)) return cli_wrong_usage("'%s': write name=value", text);
+    if (config_split(text, &k->name, &k->value)) return cli_wrong_usage("'%s': expected KEY=VALUE", text);
     char last = k->name.s[k->name.len - 1];
     k->config_operation = last == '+' ? CONFIG_APPEND : last == '-' ? CONFIG_SUBTRACT : CONFIG_SET;
     if (k->config_operation != CONFIG_SET) k->name.len--;
@@ -250,7 +250,7 @@ static int send_changes(struct cli *c, struct admin *a, enum config_type type, c
     status = admin_done(a, node >= 0 ? admin_send_node(a, node, 0, API_INCREMENTAL_ALTER_CONFIGS, &q, &r)
                                      : admin_send_controller(a, API_INCREMENTAL_ALTER_CONFIGS, &q, &r));
     if (status) return status;
-    if (r.responses_n != 1) return cli_fail("the broker's answer does not name %s", name);
+    if (r.responses_n != 1) return cli_fail("the broker's response does not include %s", name);
     if (r.responses[0].error_code)
         return admin_refused(*name ? name : "default", r.responses[0].error_code,
                              r.responses[0].error_message);
@@ -341,8 +341,8 @@ out:
 /* ---- tables ---- */
 
 static const char *const details =
-    "TYPE is topic, broker, group, client-metrics or logger (of a broker); NAME is the topic, the\n"
-    "broker's number or `default` for all brokers, the group.";
+    "TYPE is topic, broker, group, client-metrics or logger (a broker's log levels). NAME is the name of\n"
+    "the topic or group, a broker's id, or `default` for all brokers.";
 static const struct cli_option describe_options[] = {
     {'a', "all", NULL, "include default values"},
     {0, "docs", NULL, "include default values and documentation"},
@@ -358,14 +358,16 @@ static const struct cli_example describe_examples[] = {
 static const struct cli_option change_options[] = {
     {0, "validate-only", NULL, "validate only; change nothing"}, CONFIRM_OPTION, {0}};
 static const struct cli_example set_examples[] = {
-    {"ottla config set topic orders retention.ms=3d retention.bytes=10g", "several at once, with units"},
-    {"ottla config set topic orders retention.ms=12h --validate-only", "how many records would go?"},
+    {"ottla config set topic orders retention.ms=3d retention.bytes=10g",
+     "set several keys; times and sizes may have units"},
+    {"ottla config set topic orders retention.ms=12h --validate-only",
+     "show how many records this would delete"},
     {"ottla config set topic orders cleanup.policy+=compact", "add to a list; -= removes from it"},
     {"ottla config set broker default log.cleaner.threads=2", "for all brokers"},
     {0},
 };
 static const struct cli_example unset_examples[] = {
-    {"ottla config unset topic orders retention.ms", "back to the default"},
+    {"ottla config unset topic orders retention.ms", "reset a key to its default"},
     {0},
 };
 static const struct cli_example list_examples[] = {

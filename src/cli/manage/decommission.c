@@ -31,9 +31,9 @@ static int show_end(const struct cli *c, struct admin *a, int32_t id, int32_t mo
     if (voter && uuid_is_zero(&quorum_voter(&q, id)->replica_directory_id)) {
         for (int32_t i = 0; i < q.metadata->current_voters_n; i++)
             voter &= q.metadata->current_voters[i].last_fetch_timestamp >= quorum_now(&q) - ABSENT_MS;
-        puts(voter ? "the voters are fixed, so while it still runs: ottla feature upgrade kraft.version=1"
-                   : "it stays a voter: the voters are fixed, and that can be changed only while all of them "
-                     "run");
+        puts(voter ? "the quorum is static; while this node still runs: ottla feature upgrade kraft.version=1"
+                   : "the node stays a voter: the quorum is static, and can be made dynamic only while all "
+                     "voters run");
     }
 
     /* Stop the broker first, because it might join the quorum again by itself. But with two voters, both are

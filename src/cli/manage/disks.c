@@ -108,7 +108,7 @@ static void write_usage(struct json *j, const struct usage *u) {
 int cluster_disks(struct cli *c, struct admin *a) {
     int64_t id;
     if (cli_parse_number(c->args[0], 0, INT32_MAX, &id))
-        return cli_wrong_usage("cluster disks: '%s' is not the id of a broker", c->args[0]);
+        return cli_wrong_usage("cluster disks: '%s' is not a broker id", c->args[0]);
 
     struct describe_log_dirs_response r;
     int status = admin_done(a, broker_try_logs(a, (int32_t)id, NULL, -1, a->timeout_ms, &r));

@@ -64,11 +64,10 @@ static int accept_loss(struct election *e) {
     const struct replica_logs *r = &e->replicas;
     for (int32_t i = 0; i < r->n; i++)
         if (r->replies[i] == REPLICA_SILENT)
-            return admin_fail(
-                e->admin,
-                "%s: broker %d does not answer, and may have the records that broker %d has lost. "
-                "Try again, or stop that broker",
-                e->name, r->logs[i].broker, e->leader->broker);
+            return admin_fail(e->admin,
+                              "%s: broker %d does not respond, and may have the records that broker %d has "
+                              "lost. Try again, or stop that broker",
+                              e->name, r->logs[i].broker, e->leader->broker);
 
     int status = replica_logs_accept_loss(e->admin, r, e->leader->broker);
     e->has_accepted = !status;
@@ -93,7 +92,8 @@ static int request_election(struct election *e) {
         if (response.error_code) return admin_reject(e->admin, "elect", response.error_code, KSTR_NULL);
         if (response.replica_election_results_n != 1 ||
             response.replica_election_results->partition_result_n != 1)
-            return admin_fail(e->admin, "%s: the controller's answer does not name it", e->name);
+            return admin_fail(e->admin, "%s: the controller's response does not include this partition",
+                              e->name);
         result = response.replica_election_results->partition_result;
     } while (e->has_accepted && result->error_code == KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE &&
              may_try_again(e));
@@ -123,11 +123,10 @@ static int check_not_moving(const struct election *e) {
     if (!moves_going(e->admin, &going, &at, 1, &found)) return admin_fail(e->admin, "too many reassignments");
     if (!found) return 0;
 
-    return admin_fail(
-        e->admin,
-        "%s is being reassigned, and this controller would not take its best replica. Stop the brokers "
-        "of the replicas that come before broker %d, and try again",
-        e->name, e->leader->broker);
+    return admin_fail(e->admin,
+                      "%s is being reassigned, and this controller would not elect its best replica. Stop "
+                      "the brokers that are listed before broker %d in its replicas, and try again",
+                      e->name, e->leader->broker);
 }
 
 /* first NULL: the original order. No records are copied. */
@@ -158,7 +157,7 @@ static int learn_leader(struct election *e) {
         if (replica_logs_ask_leader(e->admin, &e->replicas, &leader)) return ADMIN_FAILED;
     } while (leader < 0 && may_try_again(e));
     if (leader < 0)
-        return admin_fail(e->admin, "%s: a leader was elected, but the brokers name none", e->name);
+        return admin_fail(e->admin, "%s: a leader was elected, but the brokers do not report one", e->name);
 
     e->leader = NULL;
     for (int32_t i = 0; i < e->replicas.n; i++)
@@ -249,8 +248,8 @@ static void print_losses(const struct election *e) {
         else if (is_unknown && log == leader)
             printf("  lost: any records that are missing within the log of broker %d\n", log->broker);
         else if (is_unknown)
-            printf("  lost: whatever broker %d has from offset %lld on; it was in sync, and its log cannot "
-                   "be asked\n",
+            printf("  lost: whatever broker %d has from offset %lld on; it was in sync, but its log is "
+                   "unreachable\n",
                    log->broker, (long long)leader->end_offset);
         any |= is_unknown || loss.from < loss.to;
     }
@@ -262,10 +261,9 @@ static void print_outcome(const struct election *e, bool is_dry) {
     for (int32_t i = 0; i < e->replicas.n; i++)
         has_unchecked |= e->replicas.replies[i] == REPLICA_OFFSETS_ONLY;
     if (has_unchecked)
-        printf(
-            "Unchecked replicas were compared by their offsets alone: Apache Kafka and older versions of "
-            "ottla do "
-            "not tell epochs or damage, and ottla tells them only to users who may describe the cluster.\n");
+        printf("Unchecked replicas were compared by offsets only. Apache Kafka and older versions of ottla "
+               "do not report epochs or damage, and ottla reports them only to users with Describe on the "
+               "cluster.\n");
     if (!e->leader) return;
 
     printf("%s: broker %d %s", e->name, e->leader->broker, is_dry ? "would lead" : "leads");

@@ -104,7 +104,7 @@ static int change(struct cli *c, int8_t type) {
         arena_calloc(&a.arena, (size_t)c->args_n + (size_t)features_n + 1, sizeof *q.feature_updates);
     if (!status && !q.feature_updates) status = cli_fail("too many features");
     if (!status && !release == !c->args_n)
-        status = cli_wrong_usage("give either --release-version or features with their levels");
+        status = cli_wrong_usage("specify either --release-version or FEATURE=LEVEL, not both");
     if (!status && release) status = release_updates(release, &q);
     for (int i = 0; i < c->args_n && !status; i++)
         status = parse_update(c->args[i], &q.feature_updates[q.feature_updates_n++]);
@@ -187,7 +187,7 @@ static int feature_dependencies(struct cli *c) {
             printf("%s=%d needs metadata.version=%d (%s)\n", name, u.max_version_level, needs,
                    metadata_version_name(needs));
         else
-            printf("%s=%d needs nothing\n", name, u.max_version_level);
+            printf("%s=%d has no dependencies\n", name, u.max_version_level);
     }
     return 0;
 }
@@ -204,11 +204,11 @@ static const struct cli_option downgrade_options[] = {
 static const struct cli_option mapping_options[] = {
     {'r', "release-version", "RELEASE", "the release (default: the newest)"}, {0}};
 static const struct cli_example examples[] = {
-    {"ottla feature describe", "levels in force, and those that the node supports"},
-    {"ottla feature upgrade metadata.version=4.3", "to the level of a release"},
+    {"ottla feature describe", "show the current levels, and those that the node supports"},
+    {"ottla feature upgrade metadata.version=4.3", "upgrade to the level of a release"},
     {"ottla feature downgrade share.version=0", "turn a feature off"},
     {"ottla feature version-mapping -r 4.2", "the levels of a new 4.2 cluster"},
-    {"ottla feature dependencies transaction.version=2", "which other levels it needs"},
+    {"ottla feature dependencies transaction.version=2", "show which other levels it needs"},
     {0},
 };
 static const struct cli_command commands[] = {

@@ -148,7 +148,7 @@ static void print_total_lag(const struct group_view *g) {
     }
 
     if (unknown && !total)
-        printf(", lag not known");
+        printf(", lag unknown");
     else
         printf(", lag %s%lld", unknown ? "at least " : "", (long long)total);
 }
@@ -223,7 +223,7 @@ static int delete_group(struct admin *a, const char *name) {
 
     if (code == KERR_GROUP_ID_NOT_FOUND)
         return cli_fail("there is no group '%s'; `ottla group list` shows them", name);
-    if (code == KERR_NON_EMPTY_GROUP) return cli_fail("%s has members; stop them first", name);
+    if (code == KERR_NON_EMPTY_GROUP) return cli_fail("%s has active members; stop them first", name);
     return code ? admin_refused(name, code, KSTR_NULL) : 0;
 }
 
@@ -305,12 +305,13 @@ static const struct cli_example reset_examples[] = {
     {0},
 };
 static const struct cli_option delete_options[] = {
-    {'t', "topic", "TOPIC", "only the group's offsets of this topic; may be repeated", NULL, HINT_TOPIC},
+    {'t', "topic", "TOPIC", "delete only the group's offsets for this topic; may be repeated", NULL,
+     HINT_TOPIC},
     {0},
 };
 static const struct cli_example delete_examples[] = {
-    {"ottla group delete billing", "the group and its offsets; it must have no members"},
-    {"ottla group delete billing --topic old-orders", "only the offsets of one topic"},
+    {"ottla group delete billing", "delete the group and its offsets; it must have no members"},
+    {"ottla group delete billing --topic old-orders", "delete only its offsets for one topic"},
     {0},
 };
 static const struct cli_command commands[] = {
@@ -318,10 +319,10 @@ static const struct cli_command commands[] = {
      .flags = CLI_CLIENT | CLI_JSON, .with_admin = group_list},
     {"describe", "[GROUP]...", "show members, offsets and lag", admin_run, NULL, NULL, describe_examples,
      .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .most = -1, .with_admin = group_describe},
-    {"reset", "GROUP", "move a group's offsets; shows the plan unless --execute is given", group_reset, NULL,
-     group_reset_options, reset_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1,
-     .most = 1},
-    {"delete", "GROUP...", "delete groups, or their offsets of a topic", admin_run, NULL, delete_options,
+    {"reset", "GROUP", "reset a group's offsets; only shows the plan unless --execute is given", group_reset,
+     NULL, group_reset_options, reset_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP,
+     .least = 1, .most = 1},
+    {"delete", "GROUP...", "delete groups, or their offsets for a topic", admin_run, NULL, delete_options,
      delete_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = -1,
      .with_admin = group_delete},
     {0},

@@ -15,11 +15,12 @@
 const struct cli_option group_reset_options[] = {
     {'t', "topic", "TOPIC[:P,P]", "the topic, or some of its partitions; may be repeated", NULL, HINT_TOPIC},
     {'a', "all-topics", NULL, "all topics for which the group has offsets"},
-    {0, "to", "WHERE", "earliest, latest or an offset"},
+    {0, "to", "WHERE", "reset to earliest, latest or an offset"},
     {0, "to-time", "TIME",
-     "the first record since: 2026-01-31T12:00:00 (local; UTC with Z), milliseconds, or 2h ago (s, m, h, d)"},
-    {0, "shift", "N", "forward by N, or back with -N"},
-    {0, "dry-run", NULL, "show the plan (this is what happens without --execute)"},
+     "reset to the first record at or after this time: 2026-01-31T12:00:00 (local; UTC with Z), epoch "
+     "milliseconds, or an age such as 2h"},
+    {0, "shift", "N", "move forward by N records, or back with -N"},
+    {0, "dry-run", NULL, "only show the plan (the default)"},
     {'x', "execute", NULL, "apply the plan"},
     {0},
 };
@@ -27,7 +28,7 @@ const struct cli_option group_reset_options[] = {
 int group_reset_parse_place(const char *to, struct group_reset *p) {
     enum cli_place place;
     if (cli_parse_place(to, 0, &place, &p->value))
-        return cli_wrong_usage("--to %s: it must be earliest, latest or an offset", to);
+        return cli_wrong_usage("--to %s: expected earliest, latest or an offset", to);
 
     p->target = RESET_TO_OFFSET;
     if (place == PLACE_START) p->target = RESET_TO_EARLIEST;
@@ -38,7 +39,7 @@ int group_reset_parse_place(const char *to, struct group_reset *p) {
 static int parse_target(struct cli *c, struct group_reset *p) {
     const char *to = cli_get(c, "to"), *time = cli_get(c, "to-time"), *shift = cli_get(c, "shift");
     if (!!to + !!time + !!shift != 1)
-        return cli_wrong_usage("group reset: give one of --to, --to-time, --shift");
+        return cli_wrong_usage("group reset: specify exactly one of --to, --to-time and --shift");
     if (to) return group_reset_parse_place(to, p);
 
     if (time) {
@@ -59,7 +60,7 @@ int group_reset_add_topic(struct admin *a, struct group_view *g, const char *tex
     char *name = arena_strndup(&a->arena, text, colon ? (size_t)(colon - text) : strlen(text));
     int32_t *v = NULL, n = -1;
     if (colon && admin_parse_ints(a, colon + 1, strlen(colon + 1), ',', &v, &n))
-        return cli_wrong_usage("--topic %s: write TOPIC, or TOPIC:0,1,2", text);
+        return cli_wrong_usage("--topic %s: expected TOPIC, or TOPIC:0,1,2", text);
     int status = admin_metadata(a, &name, 1, &meta);
     if (status) return status;
     if (meta.topics_n != 1 || meta.topics[0].error_code)
@@ -132,7 +133,7 @@ static void show_plan(struct cli *c, const struct group_view *g, const struct gr
     json_close(&j, ']');
     json_close(&j, '}');
     output_print(c->json, &j, &t);
-    if (!c->json) puts(executed ? "done" : "nothing was changed; --execute applies it");
+    if (!c->json) puts(executed ? "done" : "nothing was changed; add --execute to apply this plan");
 }
 
 int group_reset(struct cli *c) {
@@ -143,7 +144,7 @@ int group_reset(struct cli *c) {
     if (run && cli_has(c, "dry-run"))
         return cli_wrong_usage("--dry-run and --execute cannot be used together");
     if (cli_has(c, "all-topics") == cli_has(c, "topic"))
-        return cli_wrong_usage("group reset: give --topic or --all-topics");
+        return cli_wrong_usage("group reset: specify --topic or --all-topics");
     int status = parse_target(c, &p);
     if (status) return status;
     status = admin_begin(c, &a);

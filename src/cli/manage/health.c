@@ -34,7 +34,7 @@ static int await_nodes(struct cli *c, struct admin *a, int64_t end_ms, struct ve
         if (is_late || (is_ready && was_ready)) return status;
 
         if (!status && !in.probe.reached && !has_told) {
-            fprintf(stderr, "%s; asking again until it answers\n", verdict->findings->detail);
+            fprintf(stderr, "%s; retrying until it responds\n", verdict->findings->detail);
             has_told = true;
         }
         was_ready = is_ready;

@@ -93,7 +93,9 @@ int cluster_elect(struct cli *c) {
     struct admin a;
     int64_t elected = -1;
     bool unclean = cli_has(c, "unclean");
-    if (unclean && c->args_n == 0) return cli_wrong_usage("--unclean may lose records: name the partitions");
+    if (unclean && c->args_n == 0)
+        return cli_wrong_usage(
+            "--unclean may lose records, so the partitions must be listed as TOPIC:PARTITION");
     if (!unclean && cli_has(c, "dry-run")) return cli_wrong_usage("--dry-run needs --unclean");
 
     int status = admin_begin(c, &a);

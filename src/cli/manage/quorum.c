@@ -123,7 +123,9 @@ static int parse_address(const char *text, struct kstr *host, uint16_t *port) {
 
 static int refused(const char *what, int16_t code, struct kstr message) {
     if (code != KERR_UNSUPPORTED_VERSION) return admin_refused(what, code, message);
-    return cli_fail("%s: the voters can be changed after `ottla feature upgrade kraft.version=1`", what);
+    return cli_fail(
+        "%s: the quorum is static; run `ottla feature upgrade kraft.version=1` before changing its voters",
+        what);
 }
 
 int cluster_add_voter(struct cli *c) {
@@ -142,7 +144,7 @@ int cluster_add_voter(struct cli *c) {
     const REPLICA *node = status ? NULL : quorum_observer(&q, (int32_t)id);
     if (!status && !node)
         status = quorum_voter(&q, (int32_t)id)
-                     ? cli_fail("node %lld is a voter already", (long long)id)
+                     ? cli_fail("node %lld is already a voter", (long long)id)
                      : cli_fail("node %lld is not connected to the quorum; start it first", (long long)id);
     if (!status) {
         const char *name = cli_get(c, "listener");
@@ -176,8 +178,8 @@ static int check_others(const struct quorum_view *q, const REPLICA *gone) {
         snprintf(ids + len, sizeof ids - len, "%s%d", absent++ ? ", " : "", v->replica_id);
     }
     if (!absent || others - absent > others / 2) return 0;
-    return cli_fail("without node %d the other voters would have no majority, because some are down (%s), "
-                    "and the quorum would stop working; remove or start those first",
+    return cli_fail("removing node %d would stop the quorum: some other voters are down (%s), so the rest "
+                    "would have no majority; start or remove those first",
                     gone->replica_id, ids);
 }
 

@@ -33,7 +33,7 @@ static int add_components(const struct cli *c, struct describe_client_quotas_req
     for (int i = 0; i < TYPES; i++) {
         int said = cli_has(c, parts[i].option) + cli_has(c, parts[i].of_all) + cli_has(c, parts[i].any);
         if (said > 1)
-            return cli_wrong_usage("--%s, --%s and --%s: give only one of them", parts[i].option,
+            return cli_wrong_usage("--%s, --%s and --%s cannot be used together", parts[i].option,
                                    parts[i].of_all, parts[i].any);
         if (!said) continue;
         v[q->components_n++] = (struct describe_client_quotas_request_component_data){
@@ -125,7 +125,7 @@ static int quota_describe(struct cli *c) {
     int32_t n = r.entries_n > 0 ? r.entries_n : 0;
     struct described *v = arena_calloc(&a.arena, (size_t)n + 1, sizeof *v);
     if (!v) {
-        status = cli_fail("the answer is too large");
+        status = cli_fail("the response is too large");
         goto out;
     }
     for (int32_t i = 0; i < n; i++) v[i] = (struct described){entity_text(&a, &r.entries[i]), &r.entries[i]};
@@ -147,20 +147,21 @@ static int read_entity(const struct cli *c, struct alter_client_quotas_request_e
     for (int i = 0; i < TYPES; i++) {
         bool named = cli_has(c, parts[i].option), of_all = cli_has(c, parts[i].of_all);
         if (named && of_all)
-            return cli_wrong_usage("--%s or --%s, not both", parts[i].option, parts[i].of_all);
+            return cli_wrong_usage("--%s and --%s cannot be used together", parts[i].option, parts[i].of_all);
         if (named || of_all)
             v[e->entity_n++] = (struct alter_client_quotas_request_entity_data){
                 .entity_type = kstr_of(parts[i].type), .entity_name = name_of(c, i)};
     }
     if (!e->entity_n)
-        return cli_wrong_usage("name the quota by --user, --client-id, both, or --ip (--default-… for all)");
+        return cli_wrong_usage(
+            "specify whose quota: --user, --client-id, both, or --ip (or a --default-… option)");
     return 0;
 }
 
 /* Parses key=value. The value may end with k, m or g (powers of 1024). */
 static int read_set(const char *text, struct alter_client_quotas_request_op_data *op) {
     struct kstr value;
-    if (config_split(text, &op->key, &value)) return cli_wrong_usage("'%s': write quota=number", text);
+    if (config_split(text, &op->key, &value)) return cli_wrong_usage("'%s': expected QUOTA=NUMBER", text);
     char *end;
     op->value = strtod(value.s, &end);
     const char *units = "kmg", *unit = *end ? strchr(units, *end | 0x20) : NULL;
@@ -244,7 +245,7 @@ static int change(struct cli *c, bool remove) {
     status = admin_begin(c, &a);
     if (!status) status = read_ops(c, &a, remove, &e);
     if (!status) status = admin_done(&a, admin_send_controller(&a, API_ALTER_CLIENT_QUOTAS, &q, &r));
-    if (!status && r.entries_n != 1) status = cli_fail("the broker's answer does not name the entity");
+    if (!status && r.entries_n != 1) status = cli_fail("the broker's response does not include the entity");
     if (!status && r.entries[0].error_code)
         status = admin_refused("quota", r.entries[0].error_code, r.entries[0].error_message);
     if (!status) print_done(c, remove, e.ops_n);
@@ -275,7 +276,7 @@ static const struct cli_option describe_options[] = {
     {0, "users", NULL, "the quotas of all users"},
     {0, "client-ids", NULL, "the quotas of all client ids"},
     {0, "ips", NULL, "the quotas of all addresses"},
-    {0, "only", NULL, "only entities that have exactly these parts"},
+    {0, "only", NULL, "only exact matches, not combinations with other users or client ids"},
     {0},
 };
 static const struct cli_option change_options[] = {
@@ -296,8 +297,8 @@ static const struct cli_example set_examples[] = {
     {0},
 };
 static const struct cli_example delete_examples[] = {
-    {"ottla quota delete --user alice producer_byte_rate", "one of them"},
-    {"ottla quota delete --user alice", "all of them"},
+    {"ottla quota delete --user alice producer_byte_rate", "delete one quota"},
+    {"ottla quota delete --user alice", "delete all of the user's quotas"},
     {0},
 };
 static const struct cli_command commands[] = {

@@ -40,7 +40,7 @@ static int parse_rate(struct cli *c, const char *text, int64_t *bytes) {
     *bytes = 0;
     if (!strcmp(text, "off")) return 0;
     return cli_parse_size(text, 1, INT64_MAX, bytes)
-               ? cli_wrong_usage("'%s' is neither a number of bytes a second nor `off`", text)
+               ? cli_wrong_usage("'%s': expected bytes per second, or `off`", text)
                : c->failed;
 }
 
@@ -89,8 +89,7 @@ static int reassign_throttle(struct cli *c, struct admin *a) {
     int status = parse_rate(c, c->args[0], &bytes);
     if (!status) status = moves_ask(a, &going);
     if (!status && bytes > 0 && !going.topics_n)
-        status = cli_fail(
-            "nothing is moving; a new move gets its limit when it starts: ottla reassign apply --throttle");
+        status = cli_fail("nothing is moving; to limit a new move, use `ottla reassign apply --throttle`");
     if (!status) status = moves_limit(a, bytes);
     if (!status && c->json) print_count(c, "bytesPerSecond", "", bytes);
     return status;
@@ -224,7 +223,7 @@ static const struct cli_option apply_options[] = {
     {0}};
 static const struct cli_example examples[] = {
     {"ottla reassign propose >plan", "plan moves that balance the brokers"},
-    {"ottla reassign propose -r 3 orders >plan", "three replicas of a topic instead of one"},
+    {"ottla reassign propose -r 3 orders >plan", "raise the replication factor of a topic to 3"},
     {"ottla reassign apply --throttle 50m --watch $(cat plan)", "apply the plan, with limited bandwidth"},
     {"ottla reassign throttle 200m", "raise the limit while replicas move; off removes it"},
     {"ottla reassign watch", "follow the progress"},
@@ -237,8 +236,8 @@ static const struct cli_command commands[] = {
      propose_options, examples, NULL, CLI_CLIENT | CLI_JSON, HINT_TOPIC, .most = -1},
     {"apply", "TOPIC:PARTITION=BROKER,...", "begin", admin_run, NULL, apply_options, examples, NULL,
      CLI_CLIENT | CLI_JSON, .least = 1, .most = -1, .with_admin = reassign_apply},
-    {"watch", "", "wait until nothing moves", admin_run, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
-     .with_admin = reassign_watch},
+    {"watch", "", "wait until all moves are done", admin_run, NULL, NULL, examples, NULL,
+     CLI_CLIENT | CLI_JSON, .with_admin = reassign_watch},
     {"throttle", "BYTES|off", "limit moves, in bytes per second for each broker", admin_run, NULL, NULL,
      examples, NULL, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1, .with_admin = reassign_throttle},
     {"verify", "TOPIC:PARTITION=BROKER,...", "check whether a plan is complete", admin_run, NULL, NULL,

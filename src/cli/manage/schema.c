@@ -124,7 +124,7 @@ static int get(struct schema_link *l) {
     int32_t id = (int32_t)cli_number(c, "id", 1, INT32_MAX, 0), number = version_of(c, VERSION_LATEST);
     if (c->failed) return c->failed;
     if (id ? cli_has(c, "version") : !c->args_n)
-        return cli_wrong_usage("give a subject and perhaps --version, or --id");
+        return cli_wrong_usage("specify either a subject (optionally with --version) or --id");
     struct schema_request q = {id ? ASK_ID : ASK_VERSION, c->args_n ? c->args[0] : NULL, id ?: number,
                                .deleted = cli_has(c, "deleted")};
     const struct jvalue *version = schema_link_ask(l, &q);
@@ -198,7 +198,7 @@ static int read_references(struct schema_link *l, struct registry_schema *draft)
         const char *equal = strchr(text, '=');
         struct schema_request q = {ASK_VERSION};
         if (!equal || equal == text || !equal[1])
-            return cli_wrong_usage("--reference %s: write NAME=SUBJECT[@VERSION]", text);
+            return cli_wrong_usage("--reference %s: expected NAME=SUBJECT[@VERSION]", text);
         schema_link_place(l, equal + 1, &q);
         const struct jvalue *version = schema_link_ask(l, &q);
         if (!version) return cli_fail("--reference %s: %s", text, schema_link_why(l));
@@ -223,11 +223,11 @@ static int read_draft(struct schema_link *l, struct registry_schema *draft) {
     bool lacks_subject = strchr(subject, '.') && !access(subject, R_OK) &&
                          (name == path ? access(path, F_OK) != 0 : isatty(STDIN_FILENO));
     if (lacks_subject)
-        return cli_wrong_usage("%s is a file; write the subject first, as in orders-value %s", subject,
+        return cli_wrong_usage("%s is a file; put the subject first, as in orders-value %s", subject,
                                subject);
     if (input_read_text(path, SCHEMA_TEXT_MAX, &bytes, &len))
         return errno == EFBIG
-                   ? cli_fail("%s is larger than a schema may be: %d MiB", name, SCHEMA_TEXT_MAX >> 20)
+                   ? cli_fail("%s exceeds the size limit for a schema, %d MiB", name, SCHEMA_TEXT_MAX >> 20)
                    : cli_fail("%s cannot be read: %s", name, strerror(errno));
 
     const char *text = arena_strndup(&l->results, (const char *)bytes, len);
@@ -354,7 +354,7 @@ static int delete_versions(struct schema_link *l) {
     printf("%s: deleted version%s", q.subject, versions.len == 1 ? "" : "s");
     for (uint32_t i = 0; i < versions.len; i++)
         printf("%s %d", i ? "," : "", schema_link_number(&versions.items[i]));
-    puts(q.permanent ? " for good" : "; records that use it can still be read");
+    puts(q.permanent ? " permanently" : "; records that use it can still be read");
     return 0;
 }
 
@@ -376,38 +376,39 @@ static int run(struct cli *c) {
 }
 
 #define DELETED_OPTION                                                                                       \
-    { 0, "deleted", NULL, "also what is deleted, but not for good" }
+    { 0, "deleted", NULL, "include soft-deleted subjects and versions" }
 #define DRAFT_OPTIONS                                                                                        \
-    {'t', "type", "TYPE", "the schema's format (default: by the file's name or text)",                       \
+    {'t', "type", "TYPE", "the schema's format (default: detected from the file's name or text)",            \
      "avro json protobuf"},                                                                                  \
         {'r', "reference", "NAME=SUBJECT[@VERSION]",                                                         \
-         "a type, $ref or import that another subject has; may be repeated"},                                \
+         "resolve a type, $ref or import from another subject; may be repeated"},                            \
         {0, "normalize", NULL, "normalize the text first"}, SCHEMA_REGISTRY_OPTION
 
 static const struct cli_option list_options[] = {DELETED_OPTION, SCHEMA_REGISTRY_OPTION, {0}};
 static const struct cli_option get_options[] = {
-    {'v', "version", "N", "which version (latest)"},
+    {'v', "version", "N", "the version to print (default: latest)"},
     {0, "id", "ID", "the schema with this id"},
-    {0, "resolved", NULL, "an Avro schema with its references inside"},
+    {0, "resolved", NULL, "print an Avro schema with its references inlined"},
     DELETED_OPTION,
     SCHEMA_REGISTRY_OPTION,
     {0},
 };
 static const struct cli_option register_options[] = {DRAFT_OPTIONS, {0}};
 static const struct cli_option check_options[] = {
-    {'v', "version", "N", "only against this version (default: all that the subject's level names)"},
+    {'v', "version", "N",
+     "check only against this version (default: as the subject's compatibility level requires)"},
     DRAFT_OPTIONS,
     {0},
 };
 static const struct cli_option delete_options[] = {
     {'v', "version", "N", "only this version, or latest (default: all)"},
-    {0, "permanent", NULL, "for good: records that use it can no longer be read"},
+    {0, "permanent", NULL, "hard delete: records that use the schema can no longer be decoded"},
     SCHEMA_REGISTRY_OPTION,
     {0},
 };
 static const struct cli_example list_examples[] = {
     {"ottla schema list", "all subjects"},
-    {"ottla schema list orders-value", "the versions of one"},
+    {"ottla schema list orders-value", "the versions of one subject"},
     {0},
 };
 static const struct cli_example get_examples[] = {
@@ -421,20 +422,21 @@ static const struct cli_example register_examples[] = {
     {0},
 };
 static const struct cli_example check_examples[] = {
-    {"ottla schema check orders-value order.avsc", "exit status 1, and the reasons, if it is not compatible"},
+    {"ottla schema check orders-value order.avsc",
+     "prints the reasons and exits with status 1 if it is not compatible"},
     {0},
 };
 static const struct cli_example delete_examples[] = {
     {"ottla schema delete orders-value -v 3", "one version"},
-    {"ottla schema delete orders-value --permanent", "all versions, for good"},
+    {"ottla schema delete orders-value --permanent", "delete all versions permanently"},
     {0},
 };
 static const struct cli_command commands[] = {
-    {"list", "[SUBJECT]", "show the subjects, or the versions of one", run, NULL, list_options, list_examples,
-     NULL, CLI_CLIENT | CLI_JSON, .most = 1},
+    {"list", "[SUBJECT]", "list the subjects, or the versions of one subject", run, NULL, list_options,
+     list_examples, NULL, CLI_CLIENT | CLI_JSON, .most = 1},
     {"get", "[SUBJECT]", "print a schema", run, NULL, get_options, get_examples, NULL, CLI_CLIENT | CLI_JSON,
      .most = 1},
-    {"register", "SUBJECT [FILE]", "add a version, from a file or standard input", run, NULL,
+    {"register", "SUBJECT [FILE]", "register a new version, from a file or standard input", run, NULL,
      register_options, register_examples, NULL, CLI_CLIENT | CLI_JSON, HINT_FILE, 1, 2},
     {"check", "SUBJECT [FILE]", "test whether a schema is compatible, without registering it", run, NULL,
      check_options, check_examples, NULL, CLI_CLIENT | CLI_JSON, HINT_FILE, 1, 2},

@@ -75,12 +75,12 @@ const char *schema_link_why(struct schema_link *l) {
         strbuf_adds(&why, "; with --registry URL you need no rights on " SCHEMAS_TOPIC);
     const char *kept = arena_printf(&l->answer.arena, "%s", strbuf_str(&why));
     strbuf_free(&why);
-    return kept ?: "the registry has refused";
+    return kept ?: "the registry rejected the request";
 }
 
 const char *schema_link_explain(struct schema_link *l, const struct schema_request *q) {
     struct arena *memory = &l->admin.arena;
-    const char *why = arena_printf(memory, "%s", schema_link_why(l)) ?: "the registry has refused";
+    const char *why = arena_printf(memory, "%s", schema_link_why(l)) ?: "the registry rejected the request";
     if (l->answer.code != REGISTRY_NO_SUBJECT || !q->subject) return why;
     const char *advice = "`ottla schema list` shows the subjects.";
     const struct jvalue *versions = schema_link_ask(
@@ -110,7 +110,8 @@ static struct schema *parse_reference(struct schema_link *l, const char *subject
     size_t len = strlen(place);
     struct referenced *r = hashmap_get(&l->parsed, place, len);
     if (!r && (level == LEVELS_MAX || l->parsed.count == REFERENCED_MAX)) {
-        registry_refuse(&l->answer, REGISTRY_BAD_SCHEMA, "the references are too many, or go in a circle");
+        registry_refuse(&l->answer, REGISTRY_BAD_SCHEMA,
+                        "the schema has too many references, or circular ones");
     } else if (!r) {
         const struct jvalue *version =
             schema_link_ask(l, &(struct schema_request){ASK_VERSION, subject, number, .deleted = true});
@@ -155,7 +156,7 @@ static struct schema *parse(struct schema_link *l, const struct jvalue *version,
     arena_init(&memory, SCHEMA_TEXT_MAX);
     if (records_read_schema(version, &memory, &s) || !s.text || registry_type(s.type) == SCHEMA_TYPES)
         registry_refuse(&l->answer, REGISTRY_BAD_SCHEMA,
-                        "the registry's answer has no schema of a known type");
+                        "the registry's response has no schema of a known type");
     else
         parsed = parse_read(l, &s, records_text_at(version, "subject"), level);
     arena_free(&memory);

@@ -9,7 +9,10 @@
 #include "data/subjects/answer.h"
 
 #define SCHEMA_REGISTRY_OPTION                                                                               \
-    { 0, "registry", "URL", "use this schema registry, not the cluster's topic _schemas ($OTTLA_REGISTRY)" }
+    {                                                                                                        \
+        0, "registry", "URL",                                                                                \
+            "use this schema registry instead of the cluster's _schemas topic (default: $OTTLA_REGISTRY)"    \
+    }
 
 enum schema_question {
     ASK_SUBJECTS,       /* ["name", …] */

@@ -61,9 +61,9 @@ static int open_tls(struct schema_link *l) {
 int schema_link_open_http(struct schema_link *l) {
     if ((!url_is_https(l->url) && strncasecmp(l->url, "http://", 7) != 0) || strpbrk(l->url, " \r\n?#") ||
         strchr(":/", strstr(l->url, "://")[3]))
-        return cli_wrong_usage("--registry: write http://HOST:PORT or https://HOST:PORT");
+        return cli_wrong_usage("--registry: expected http://HOST:PORT or https://HOST:PORT");
     if (strchr(l->url, '@'))
-        return cli_wrong_usage("--registry: give USER:PASSWORD in $OTTLA_REGISTRY_LOGIN, not in the address");
+        return cli_wrong_usage("--registry: put USER:PASSWORD in $OTTLA_REGISTRY_LOGIN, not in the URL");
     const char *login = getenv("OTTLA_REGISTRY_LOGIN");
     if (!login || !*login) login = client_config_get(l->c->client_config, "basic.auth.user.info");
     if (login) log_in(l, login);
@@ -117,12 +117,12 @@ static const struct jvalue *read_answer(struct schema_link *l, int status, const
     int32_t code = schema_link_number(jvalue_get(body, "error_code"));
     if (status == UNAUTHORIZED)
         registry_refuse(&l->answer, REGISTRY_DENIED, "%s %s; set $OTTLA_REGISTRY_LOGIN to USER:PASSWORD",
-                        l->url, l->authorization ? "refuses the login" : "wants a login");
+                        l->url, l->authorization ? "rejected the login" : "requires a login");
     else if (message && code > 0 && code != NOT_FOUND)
         registry_refuse(&l->answer, (enum registry_code)code, "%s", message);
     else
         registry_refuse(&l->answer, REGISTRY_STORE_FAILED,
-                        "%s does not answer as a schema registry (status %d)", l->url, status);
+                        "%s does not respond like a schema registry (status %d)", l->url, status);
     return NULL;
 }
 

@@ -176,9 +176,9 @@ void secure_print_steps(struct secure_cluster *c, const struct secure_node *node
         puts("The paths are this machine's. For nodes that run the package's service, use "
              "--to " SECURE_SERVICE_SETTINGS ".");
     if (has_become_replicated)
-        puts("The older nodes' settings ask for fewer than three replicas. Change them to those of the new "
-             "nodes, and\n"
-             "add replicas to the existing topics: ottla reassign propose -r 3");
+        puts("The existing nodes are configured for fewer than three replicas. Copy the new nodes' "
+             "replication\n"
+             "settings to them, and add replicas to the existing topics: ottla reassign propose -r 3");
     if (c->password)
         puts("For an existing cluster, copy the second half of server.properties, and run `ottla user add "
              "admin -m "

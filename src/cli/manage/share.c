@@ -23,7 +23,7 @@ static int fetch_offsets(struct admin *a, const char *name, DESCRIBED_GROUP **g)
     struct describe_share_group_offsets_response r;
     int status = admin_done(a, share_ask_offsets(a, name, &r));
     if (status) return status;
-    if (r.groups_n != 1) return cli_fail("%s: the broker answered for %d groups", name, r.groups_n);
+    if (r.groups_n != 1) return cli_fail("%s: the broker's response has %d groups", name, r.groups_n);
     *g = r.groups;
     if ((*g)->error_code) return admin_refused(name, (*g)->error_code, (*g)->error_message);
     if ((*g)->topics_n) return 0;
@@ -115,13 +115,13 @@ static void show_plan(struct cli *c, const struct group_view *g, const int64_t *
     json_close(&j, ']');
     json_close(&j, '}');
     output_print(c->json, &j, &t);
-    if (!c->json) puts(executed ? "done" : "nothing was changed; --execute applies it");
+    if (!c->json) puts(executed ? "done" : "nothing was changed; add --execute to apply this plan");
 }
 
 static int share_reset(struct cli *c) {
     const char *to = cli_get(c, "to"), *topic;
-    if (!to) return cli_wrong_usage("share reset: give --to: earliest, latest or an offset");
-    if (!cli_has(c, "topic")) return cli_wrong_usage("share reset: give the topics with --topic");
+    if (!to) return cli_wrong_usage("share reset: specify --to earliest, latest or an offset");
+    if (!cli_has(c, "topic")) return cli_wrong_usage("share reset: specify the topics with --topic");
     struct group_reset plan = {0};
     int status = group_reset_parse_place(to, &plan);
     if (status) return status;
@@ -151,10 +151,10 @@ static int forget(struct cli *c, struct admin *a, const char *name) {
     for (int at = 0; topics && (topic = cli_next(c, "topic", &at));) topics[n++] = kstr_of(topic);
     if (!n)
         return cli_wrong_usage(
-            "share delete: give the topics with --topic; `ottla group delete` removes a group");
+            "share delete: specify the topics with --topic; `ottla group delete` removes a group");
     int status = admin_done(a, share_forget_offsets(a, name, topics, n, &r));
     if (status) return status;
-    if (r.error_code == KERR_NON_EMPTY_GROUP) return cli_fail("%s has members; stop them first", name);
+    if (r.error_code == KERR_NON_EMPTY_GROUP) return cli_fail("%s has active members; stop them first", name);
     if (r.error_code) return admin_refused(name, r.error_code, r.error_message);
     for (int32_t t = 0; t < r.responses_n; t++)
         if (r.responses[t].error_code)
@@ -182,18 +182,18 @@ static int share_delete(struct cli *c, struct admin *a) {
 
 static const struct cli_option reset_options[] = {
     {'t', "topic", "TOPIC", "all partitions of the topic; may be repeated", NULL, HINT_TOPIC},
-    {0, "to", "WHERE", "earliest, latest or an offset"},
+    {0, "to", "WHERE", "reset to earliest, latest or an offset"},
     {'x', "execute", NULL, "apply the plan instead of only showing it"},
     {0},
 };
 
 static const struct cli_option delete_options[] = {
-    {'t', "topic", "TOPIC", "forget the topic; may be repeated", NULL, HINT_TOPIC},
+    {'t', "topic", "TOPIC", "delete the group's offsets for this topic; may be repeated", NULL, HINT_TOPIC},
     {0},
 };
 
 static const struct cli_example describe_examples[] = {
-    {"ottla share describe workers", "where the group begins in each partition, and how much is left"},
+    {"ottla share describe workers", "show the group's start offset and lag in each partition"},
     {0},
 };
 static const struct cli_example reset_examples[] = {
@@ -203,18 +203,19 @@ static const struct cli_example reset_examples[] = {
 };
 static const struct cli_example delete_examples[] = {
     {"ottla share delete workers --topic jobs",
-     "forget the topic; the group's next member starts over there"},
+     "delete the topic's offsets; the group's next member starts over there"},
     {0},
 };
 static const struct cli_command commands[] = {
     {"describe", "GROUP...", "show offsets and lag", admin_run, NULL, NULL, describe_examples,
      .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = -1,
      .with_admin = share_describe},
-    {"reset", "GROUP", "move the start offsets; shows the plan unless --execute is given", share_reset, NULL,
-     reset_options, reset_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1,
+    {"reset", "GROUP", "reset the start offsets; only shows the plan unless --execute is given", share_reset,
+     NULL, reset_options, reset_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1,
      .most = 1},
-    {"delete", "GROUP", "forget the offsets of topics", admin_run, NULL, delete_options, delete_examples,
-     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = 1, .with_admin = share_delete},
+    {"delete", "GROUP", "delete a group's offsets for topics", admin_run, NULL, delete_options,
+     delete_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = 1,
+     .with_admin = share_delete},
     {0},
 };
 const struct cli_command cli_share_command = {

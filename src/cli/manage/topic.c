@@ -35,8 +35,9 @@ static int parse_assignment(struct admin *a, const char *text, struct assignment
         size_t len = strcspn(p, ",");
         struct assignment *to = &(*v)[(*n)++];
         if (admin_parse_ints(a, p, len, ':', &to->brokers, &to->n))
-            return cli_wrong_usage(
-                "--assignment '%s': write the brokers of each partition, leader first: 1:2,2:3,3:1", text);
+            return cli_wrong_usage("--assignment '%s': expected the broker ids of each partition, leader "
+                                   "first, such as 1:2,2:3,3:1",
+                                   text);
         p += len;
         if (!*p) return 0;
     }
@@ -70,7 +71,7 @@ static int fill_create(struct cli *c, struct admin *a, struct create_topics_requ
     int32_t assignment_n = 0;
     const char *text = cli_get(c, "assignment");
     if (text && (cli_has(c, "partitions") || cli_has(c, "replication-factor")))
-        return cli_wrong_usage("--assignment already says how many partitions and replicas there are");
+        return cli_wrong_usage("--assignment cannot be used with --partitions or --replication-factor");
     int status = text ? parse_assignment(a, text, &assignment, &assignment_n) : 0;
     if (status) return status;
     struct create_topics_request_creatable_topic t;
@@ -89,7 +90,7 @@ static int fill_create(struct cli *c, struct admin *a, struct create_topics_requ
     for (int at = 0; (setting = cli_next(c, "config", &at));) {
         struct create_topics_request_creatable_topic_config *k = &t.configs[t.configs_n++];
         if (config_split(setting, &k->name, &k->value))
-            return cli_wrong_usage("-c %s: write name=value", setting);
+            return cli_wrong_usage("-c %s: expected NAME=VALUE", setting);
         k->value = config_resolve_units(a, k->name, k->value);
     }
     create_topics_request_init(q);
@@ -119,7 +120,7 @@ static int show_created(struct cli *c, struct admin *a, const struct create_topi
         }
         if (!exists && !dry) wait_until_known(a, t->name, t->num_partitions > 0 ? t->num_partitions : 1);
         if (!c->json && exists)
-            printf("%.*s exists already\n", t->name.len, t->name.s);
+            printf("%.*s already exists\n", t->name.len, t->name.s);
         else if (!c->json)
             printf("%s %.*s: %d partition%s, %d replica%s each\n", dry ? "can create" : "created",
                    t->name.len, t->name.s, t->num_partitions, t->num_partitions == 1 ? "" : "s",
@@ -201,7 +202,7 @@ static int alter_partitions(struct cli *c, struct admin *a) {
     if (c->failed) return c->failed;
     status = admin_done(a, admin_send_controller(a, API_CREATE_PARTITIONS, &q, &r));
     if (status) return status;
-    if (r.results_n != 1) return cli_fail("the broker's answer does not name the topic");
+    if (r.results_n != 1) return cli_fail("the broker's response does not include the topic");
     if (r.results[0].error_code)
         return admin_refused(c->args[0], r.results[0].error_code, r.results[0].error_message);
     if (!c->json) printf("%s %s %d partitions\n", c->args[0], q.validate_only ? "can have" : "has", t.count);
@@ -212,9 +213,9 @@ static int topic_alter(struct cli *c) {
     struct admin a;
     bool configs = cli_has(c, "config") || cli_has(c, "unset");
     if (!cli_has(c, "partitions") && !configs)
-        return cli_wrong_usage("topic alter: nothing to alter; give --partitions, --config or --unset");
+        return cli_wrong_usage("topic alter: nothing to alter; specify --partitions, --config or --unset");
     if (cli_has(c, "assignment") && !cli_has(c, "partitions"))
-        return cli_wrong_usage("--assignment needs --partitions, the new number of all partitions");
+        return cli_wrong_usage("--assignment needs --partitions, the new total number of partitions");
     int status = admin_begin(c, &a);
 
     /* Whatever may ask a question comes first, so that "no" changes nothing. */
@@ -287,30 +288,31 @@ static int topic_delete(struct cli *c, struct admin *a) {
 /* ---- tables ---- */
 
 static const struct cli_option create_options[] = {
-    {'p', "partitions", "N", "how many partitions (the broker's num.partitions)"},
-    {'r', "replication-factor", "N", "how many replicas each (the broker's default.replication.factor)"},
-    {'c', "config", "NAME=VALUE", "a configuration of the topic; may be repeated"},
+    {'p', "partitions", "N", "the number of partitions (default: the broker's num.partitions)"},
+    {'r', "replication-factor", "N",
+     "replicas per partition (default: the broker's default.replication.factor)"},
+    {'c', "config", "NAME=VALUE", "set a topic configuration; may be repeated"},
     {0, "assignment", "LIST", "the brokers of each partition, leader first: 1:2,2:3,3:1"},
-    {0, "if-not-exists", NULL, "succeed if the topic exists already"},
+    {0, "if-not-exists", NULL, "succeed if the topic already exists"},
     {0, "validate-only", NULL, "validate only; create nothing"},
     {0},
 };
 static const struct cli_example create_examples[] = {
-    {"ottla topic create orders -p 6", "six partitions, as many replicas as the broker's default"},
+    {"ottla topic create orders -p 6", "six partitions, with the broker's default replication factor"},
     {"ottla topic create audit -p 3 -r 3 -c cleanup.policy=compact -c min.insync.replicas=2",
-     "with configuration"},
-    {"ottla topic create orders --if-not-exists", "for scripts that run again"},
+     "a compacted topic with three replicas"},
+    {"ottla topic create orders --if-not-exists", "for scripts that may run more than once"},
     {0},
 };
-static const struct cli_option list_options[] = {{0, "internal", NULL, "internal topics, too"}, {0}};
+static const struct cli_option list_options[] = {{0, "internal", NULL, "include internal topics"}, {0}};
 static const struct cli_example list_examples[] = {
     {"ottla topic list", "one name per line"},
     {"ottla topic list --internal --json", "a JSON array with __consumer_offsets and other internal topics"},
     {0},
 };
 static const struct cli_option describe_options[] = {
-    {0, "internal", NULL, "without TOPIC: internal topics, too"},
-    {0, "no-offsets", NULL, "leave out offsets and sizes (asks fewer nodes)"},
+    {0, "internal", NULL, "include internal topics when no TOPIC is given"},
+    {0, "no-offsets", NULL, "omit offsets and sizes (contacts fewer nodes)"},
     {0, "under-replicated", NULL, "only partitions with replicas that are not in sync"},
     {0, "unavailable", NULL, "only partitions without a leader"},
     {0},
@@ -322,10 +324,10 @@ static const struct cli_example describe_examples[] = {
     {0},
 };
 static const struct cli_option alter_options[] = {
-    {'p', "partitions", "N", "the new number of partitions, larger than now"},
+    {'p', "partitions", "N", "the new total number of partitions; it can only grow"},
     {0, "assignment", "LIST", "the brokers of each new partition: 1:2,2:3"},
     {'c', "config", "NAME=VALUE", "set a configuration; may be repeated"},
-    {0, "unset", "NAME", "back to the default; may be repeated"},
+    {0, "unset", "NAME", "reset a configuration to its default; may be repeated"},
     {0, "validate-only", NULL, "validate only; change nothing"},
     CONFIRM_OPTION,
     {0},
@@ -333,7 +335,7 @@ static const struct cli_option alter_options[] = {
 static const struct cli_example alter_examples[] = {
     {"ottla topic alter orders -p 12", "more partitions; keys will map to different partitions from now on"},
     {"ottla topic alter orders -c retention.ms=3d --unset segment.ms",
-     "configuration; times and sizes may have units"},
+     "change the configuration; times and sizes may have units"},
     {0},
 };
 static const struct cli_option delete_options[] = {
@@ -342,7 +344,7 @@ static const struct cli_option delete_options[] = {
     {0},
 };
 static const struct cli_example delete_examples[] = {
-    {"ottla topic delete orders", "with all its records, for good"},
+    {"ottla topic delete orders", "permanently delete the topic and all its records"},
     {"ottla topic delete a b c --if-exists", "several"},
     {0},
 };

@@ -138,14 +138,14 @@ static int txn_terminate(struct cli *c, struct admin *a) {
 static const struct cli_option list_options[] = {
     {0, "state", "STATE", "only in this state; may be repeated",
      "Empty Ongoing PrepareCommit PrepareAbort CompleteCommit CompleteAbort PrepareEpochFence Dead"},
-    {0, "producer", "ID", "only of this producer id; may be repeated"},
+    {0, "producer", "ID", "only transactions of this producer id; may be repeated"},
     {0, "longer-than", "MS", "only transactions that have been open for longer than this"},
     {0, "pattern", "REGEX", "only ids that match this regular expression (RE2)"},
     {0},
 };
 static const struct cli_example list_examples[] = {
     {"ottla txn list --state Ongoing --longer-than 60000", "open for more than a minute"},
-    {"ottla txn list --pattern 'orders-.*' --json", "by name, as JSON"},
+    {"ottla txn list --pattern 'orders-.*' --json", "filter by name, and print JSON"},
     {0},
 };
 static const struct cli_example describe_examples[] = {
@@ -154,11 +154,12 @@ static const struct cli_example describe_examples[] = {
 };
 static const struct cli_example producers_examples[] = {
     {"ottla txn producers orders", "the producers that write to the topic, and open transactions"},
-    {"ottla txn producers orders --partition 3 --json", "to one partition"},
+    {"ottla txn producers orders --partition 3 --json", "only the producers of one partition"},
     {0},
 };
 static const struct cli_example hanging_examples[] = {
-    {"ottla txn find-hanging", "open in a partition for longer than any transaction may be"},
+    {"ottla txn find-hanging",
+     "transactions that have been open for longer than the maximum transaction timeout"},
     {"ottla txn find-hanging --topic orders --older-than 5", "in one topic, for more than five minutes"},
     {0},
 };
@@ -167,9 +168,10 @@ static const struct cli_example abort_examples[] = {
      "abort a transaction that find-hanging has found"},
     {0},
 };
-static const struct cli_option terminate_options[] = {{0, "force", NULL, "ask no question"}, {0}};
+static const struct cli_option terminate_options[] = {{0, "force", NULL, "do not ask for confirmation"}, {0}};
 static const struct cli_example terminate_examples[] = {
-    {"ottla txn terminate orders-1", "its producer is gone, and readers should not wait for the time-out"},
+    {"ottla txn terminate orders-1",
+     "abort it now instead of waiting for its timeout, if its producer is gone"},
     {0},
 };
 static const struct cli_command commands[] = {
@@ -180,10 +182,10 @@ static const struct cli_command commands[] = {
     {"terminate", "ID", "abort an open transaction, and fence its producer", admin_run, NULL,
      terminate_options, terminate_examples, .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = 1,
      .with_admin = txn_terminate},
-    {"producers", "TOPIC", "show the producers that partitions remember", txn_producers, NULL,
+    {"producers", "TOPIC", "show the producers of a topic's partitions", txn_producers, NULL,
      txn_producers_options, producers_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC,
      .least = 1, .most = 1},
-    {"find-hanging", NULL, "find transactions that no coordinator will end", txn_find_hanging, NULL,
+    {"find-hanging", NULL, "find hanging transactions, which no coordinator will end", txn_find_hanging, NULL,
      txn_hanging_options, hanging_examples, .flags = CLI_CLIENT | CLI_JSON},
     {"abort", "TOPIC", "abort a hanging transaction in one partition", txn_abort, NULL, txn_abort_options,
      abort_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = 1},

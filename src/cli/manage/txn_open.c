@@ -68,7 +68,7 @@ int txn_find_hanging(struct cli *c) {
 static void show_aborted(const struct cli *c, int64_t partition, int64_t producer) {
     struct json j;
     if (!c->json) {
-        printf("%s-%lld: the transaction of producer %lld is aborted\n", c->args[0], (long long)partition,
+        printf("%s-%lld: aborted the transaction of producer %lld\n", c->args[0], (long long)partition,
                (long long)producer);
         return;
     }
@@ -86,9 +86,9 @@ static int confirm_unless_hanging(const struct cli *c, struct admin *a, struct t
     struct txn_finding hanging = {.v = &open, .n = 1, .cap = 1};
     const char *doubt;
     if (txn_survey_keep_hanging(a, &hanging, &doubt))
-        doubt = "Not all coordinators could be asked.";
+        doubt = "Some coordinators could not be reached.";
     else if (!hanging.n)
-        doubt = "Its coordinator knows it: `ottla txn terminate` aborts it as a whole.";
+        doubt = "Its coordinator still tracks it: use `ottla txn terminate` to abort it in all partitions.";
     if (!doubt) return 0;
 
     char warning[256];
@@ -104,7 +104,7 @@ int txn_abort(struct cli *c) {
     int64_t start = cli_number(c, "start-offset", 0, INT64_MAX, -1);
     if (c->failed) return c->failed;
     if (partition < 0 || start < 0)
-        return cli_wrong_usage("give --partition and --start-offset to identify the transaction");
+        return cli_wrong_usage("specify --partition and --start-offset to identify the transaction");
 
     const struct txn_found *x = NULL;
     int status = admin_begin(c, &a);
@@ -128,12 +128,13 @@ const struct cli_option txn_producers_options[] = {
 };
 const struct cli_option txn_hanging_options[] = {
     {'t', "topic", "TOPIC", "only in this topic", NULL, HINT_TOPIC},
-    {0, "older-than", "MINUTES", "minutes without a write (15: transaction.max.timeout.ms)"},
+    {0, "older-than", "MINUTES",
+     "minutes without a write (default: 15, the usual transaction.max.timeout.ms)"},
     {0},
 };
 const struct cli_option txn_abort_options[] = {
     {'p', "partition", "N", "the partition"},
     {0, "start-offset", "OFFSET", "the transaction's first offset"},
-    {0, "force", NULL, "ask no question, even if the transaction may still commit"},
+    {0, "force", NULL, "do not ask for confirmation, even if the transaction may still commit"},
     {0},
 };

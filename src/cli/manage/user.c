@@ -147,18 +147,19 @@ static int user_delete(struct cli *c) {
 static const struct cli_option add_options[] = {
     {'m', "mechanism", "NAME", "set the password only for this mechanism", MECHANISMS},
     {0, "password-file", "FILE",
-     "read the password from its first line (default: a prompt, or standard input)", NULL, HINT_FILE},
+     "read the password from the first line of this file (default: a prompt, or standard input)", NULL,
+     HINT_FILE},
     {0, "iterations", "N", "4096 (the default) to 16384"},
     {0},
 };
 static const struct cli_option delete_options[] = {
     {'m', "mechanism", "NAME", "delete only the credential for this mechanism", MECHANISMS}, {0}};
 static const char add_details[] =
-    "Sets the password for each SCRAM mechanism that the cluster offers, and for each that the user already\n"
-    "has. If there is none, it takes SCRAM-SHA-256.";
+    "Sets the password for each SCRAM mechanism that the cluster offers, and for each that the user\n"
+    "already has. If there is none, it uses SCRAM-SHA-256.";
 static const struct cli_example examples[] = {
     {"ottla user add alice", "prompt for the password; also changes an existing one"},
-    {"ottla user add alice <secret.txt", "the same in a script"},
+    {"ottla user add alice <secret.txt", "read the password from standard input"},
     {"ottla user list", "all users"},
     {"ottla user delete alice", "alice can no longer log in with a password"},
     {0},

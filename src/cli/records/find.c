@@ -150,26 +150,26 @@ static int conclude(const struct cli *c, struct admin *a, struct search *s, enum
     int status = CLI_DONE, at = 0;
     if (state == SEARCH_FAILED) return CLI_FAILED;
     if (state == SEARCH_BROKEN) return admin_refused(c->args[0], r.error, KSTR_NULL);
-    if (ferror(stdout) && !kafka_interrupted()) return cli_fail("standard output cannot be written");
+    if (ferror(stdout) && !kafka_interrupted()) return cli_fail("cannot write to standard output");
     if (state <= SEARCH_WAITS) {
         cli_fail("stopped: %lld records were read, and at most %lld are left", (long long)r.seen,
                  (long long)r.left);
         return STOPPED;
     }
     for (int32_t p; (p = search_next_missing(s, &at)) >= 0;)
-        status = cli_fail("%s:%d was not searched: its leader does not answer (ottla cluster health)",
+        status = cli_fail("%s:%d was not searched: its leader does not respond (ottla cluster health)",
                           c->args[0], p);
     if (r.unconfirmed) status = cli_fail("%s (ottla cluster health)", r.unconfirmed);
     if (r.unreadable)
         status = cli_fail(ADMIN_DAMAGED
-                          "; what cannot be read was left out (ottla cluster health, ottla log verify)",
+                          "; unreadable records were skipped (ottla cluster health, ottla log verify)",
                           c->args[0], r.damaged_partition, (long long)r.damaged_offset);
     if (r.not_offered) cli_fail("the broker has no key index, so the topic was scanned");
     if (held) {
         cli_fail("not searched: %s", held_back_sentence(a, held));
         cli_fail("to see them: ottla consume %s --partition %d --from %lld -e -f key-value", c->args[0],
                  held->partition, (long long)held->offset);
-        if (!r.shown) return cli_fail("none of the other records of %s fits", c->args[0]);
+        if (!r.shown) return cli_fail("no other record of %s matches", c->args[0]);
     }
 
     struct search_losses l;
@@ -177,7 +177,7 @@ static int conclude(const struct cli *c, struct admin *a, struct search *s, enum
     const char *losses = only_key ? l.sentence : NULL;
     if (r.shown && losses) cli_fail("%s", losses);
     if (r.shown) return status;
-    return cli_fail("%s has no record %s%s%s", c->args[0], only_key ? "with this key" : "that fits",
+    return cli_fail("%s has no record %s%s%s", c->args[0], only_key ? "with this key" : "that matches",
                     losses ? "; " : "", losses ? losses : "");
 }
 
@@ -209,15 +209,15 @@ static int read_filter(const struct cli *c, struct filter *f, struct strbuf *key
     const char *base64 = cli_get(c, "key-base64"), *where = cli_get(c, "where");
     char why[WHERE_WHY];
     *f = (struct filter){text_of(c, "key"), text_of(c, "value"), text_of(c, "header"), text_of(c, "text")};
-    if (base64 && f->key.len >= 0) return cli_wrong_usage("--key and --key-base64 exclude each other");
+    if (base64 && f->key.len >= 0) return cli_wrong_usage("--key and --key-base64 cannot be used together");
     if (base64 && base64_decode(base64, strlen(base64), key))
-        return cli_wrong_usage("--key-base64: this is not base64");
+        return cli_wrong_usage("--key-base64: the value is not valid base64");
     if (base64) f->key = (struct kstr){strbuf_str(key), (int32_t)key->len};
     if (where && !(f->where = where_parse(where, clock_wall_ms(), why)))
         return cli_wrong_usage("--where: %s", why);
     return filter_is_set(f)
                ? 0
-               : cli_wrong_usage("say what to find: --key, --value, --header, --text or --where");
+               : cli_wrong_usage("specify what to find: --key, --value, --header, --text or --where");
 }
 
 /* Replaces the JSON of --key by its bytes. */
@@ -268,41 +268,39 @@ static int find(struct cli *c) {
 }
 
 static const struct cli_option options[] = {
-    {'k', "key", "TEXT", "the key is this; prints only its newest record"},
-    {0, "key-base64", "BASE64", "the same for a key that is not text"},
-    {0, "key-schema", "SCHEMA", "--key is JSON, to be encoded by: latest, an id, or SUBJECT[@VERSION]"},
-    {0, "key-message", "NAME", "which message of that Protobuf schema (the first)"},
-    {0, "history", NULL, "all records of the key"},
-    {0, "value", "TEXT", "the value contains this"},
-    {0, "header", "NAME[=VALUE]", "it has this header"},
-    {0, "text", "TEXT", "the key, the value or a header contains this"},
-    {'w', "where", "CONDITION", "a condition as in SQL; see below"},
+    {'k', "key", "TEXT", "find the newest record with this key"},
+    {0, "key-base64", "BASE64", "like --key, for a binary key"},
+    {0, "key-schema", "SCHEMA",
+     "encode --key from JSON with this schema: latest, an id, or SUBJECT[@VERSION]"},
+    {0, "key-message", "NAME", "the message type in the key's Protobuf schema (default: the first)"},
+    {0, "history", NULL, "show all records with the key, not only the newest"},
+    {0, "value", "TEXT", "find records whose value contains this text"},
+    {0, "header", "NAME[=VALUE]", "find records with this header"},
+    {0, "text", "TEXT", "find records whose key, value or headers contain this text"},
+    {'w', "where", "CONDITION", "find records that match an SQL-like condition, as described above"},
     {'n', "count", "N", "stop after this many records"},
     {'p', "partition", "N", "only this partition"},
     {0, "decode", NULL, "print keys and values that have a schema as JSON, also with --json"},
-    {0, "raw", NULL, "decode nothing, and do not ask the schema registry"},
+    {0, "raw", NULL, "do not decode records or contact the schema registry"},
     SCHEMA_REGISTRY_OPTION,
     {0},
 };
 static const struct cli_example examples[] = {
     {"ottla find orders --key 4711", "the newest record with this key"},
-    {"ottla find orders --key 4711 --history --json", "all of them, a line of JSON each"},
+    {"ottla find orders --key 4711 --history --json", "all records with this key, one line of JSON each"},
     {"ottla find orders --header trace-id=7f3a -n 1", "the newest record with this header"},
     {"ottla find orders --where \"value.total > 100 AND value.country = 'NO'\"", "by fields of a JSON value"},
     {0},
 };
 static const char details[] =
-    "Records come newest first, without those of open and aborted transactions. The exit status is 1 if none "
-    "fits.\n"
-    "The first search by key scans the topic, and makes the brokers index it; later ones read almost "
-    "nothing.\n"
-    "Other searches, and all searches on Apache Kafka, scan backwards until Ctrl-C or the topic's start.\n"
-    "Keys and values in Avro, Protobuf or JSON Schema are searched and shown as JSON; --key compares bytes.\n"
-    "\n"
-    "A condition compares key, value, partition, offset, timestamp, header.NAME, or a path into JSON such "
-    "as\n"
-    "value.items[0].price, by = != < <= > >=, LIKE or IS NULL. Combine them with AND, OR, NOT and "
-    "parentheses.";
+    "Prints the newest records first, and skips open and aborted transactions. The exit status is 1 if\n"
+    "nothing matches. The first search by key scans the topic and makes the brokers index it; later ones\n"
+    "read almost nothing. Other searches, and all searches on Apache Kafka, scan backwards until Ctrl-C\n"
+    "or the start of the topic. Keys and values in Avro, Protobuf or JSON Schema are searched and shown\n"
+    "as JSON; --key compares bytes.\n\n"
+    "A condition compares key, value, partition, offset, timestamp, header.NAME, or a JSON path such as\n"
+    "value.items[0].price, using = != < <= > >=, LIKE or IS NULL. Combine conditions with AND, OR, NOT\n"
+    "and parentheses.";
 const struct cli_command cli_find_command = {"find",
                                              "TOPIC",
                                              "find records by key, value, header or a condition",

@@ -34,8 +34,8 @@ void kafka_catch_signals(void) {
 
 static void on_abort(int number) {
     static const char text[] =
-        "ottla: reading has broken off. librdkafka does that at a damaged batch whose header is zeros; "
-        "`ottla find TOPIC --where 'offset < 0'` names its partition and offset\n";
+        "ottla: reading stopped unexpectedly, which librdkafka does at a damaged batch whose header is "
+        "zeros; `ottla find TOPIC --where 'offset < 0'` shows its partition and offset\n";
     (void)!write(STDERR_FILENO, text, sizeof text - 1);
     _exit(CLI_FAILED);
 }
@@ -187,6 +187,8 @@ int kafka_partitions(rd_kafka_t *rk, const char *topic, int timeout_ms, bool cre
     rdk()->topic_destroy(t);
     if (n < 0 && (err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || err == RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC))
         cli_fail("there is no topic '%s'; `ottla topic create %s` creates it", topic, topic);
+    else if (n < 0 && err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+        cli_fail("topic '%s': authorization failed" CLI_ACL_HINT, topic);
     else if (n < 0)
         cli_fail("topic '%s': %s", topic, rdk()->err2str(err));
     return n;

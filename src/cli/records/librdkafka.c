@@ -18,7 +18,7 @@ static void *find(void *library, const char *name) {
 static void load(struct librdkafka *l) {
     void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
     if (!library) {
-        cli_fail("this verb needs librdkafka (package librdkafka1): %s", dlerror());
+        cli_fail("this command needs librdkafka (package librdkafka1): %s", dlerror());
         exit(CLI_FAILED);
     }
 #define FIND(name) l->name = (__typeof__(rd_kafka_##name) *)find(library, "rd_kafka_" #name);

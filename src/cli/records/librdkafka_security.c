@@ -71,7 +71,7 @@ static int set_pem(struct securing *s, const char *name, EVP_PKEY *key, const ST
     if (f && fclose(f)) ok = false;
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     if (ok) return set(s, name, path);
-    strbuf_addf(s->error, "%s cannot be handed to librdkafka", name);
+    strbuf_addf(s->error, "%s is not supported by librdkafka", name);
     return OE_INVALID;
 }
 

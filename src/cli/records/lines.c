@@ -90,7 +90,7 @@ static enum read_result open_file(struct lines *l) {
     struct stat about;
 
     s->fd = is_standard_input(s) ? STDIN_FILENO : open(s->path, O_RDONLY | O_CLOEXEC);
-    if (s->fd < 0) return lines_fail(l, "it cannot be opened: %s", strerror(errno));
+    if (s->fd < 0) return lines_fail(l, "cannot open the file: %s", strerror(errno));
     s->start = !fstat(s->fd, &about) && S_ISREG(about.st_mode) ? lseek(s->fd, 0, SEEK_CUR) : -1;
     return READ_OK;
 }
@@ -125,7 +125,8 @@ static enum read_result read_bytes(struct lines *l, struct strbuf *to) {
     bool keeps = l->is_looking_ahead && s->start < 0;
     if (keeps && !(wait_for_pipe(l) && strbuf_reserve(&s->kept, PIECE))) return READ_STOPPED;
     ssize_t n = read(s->fd, room, PIECE);
-    if (n < 0) return errno == EINTR ? READ_STOPPED : lines_fail(l, "it cannot be read: %s", strerror(errno));
+    if (n < 0)
+        return errno == EINTR ? READ_STOPPED : lines_fail(l, "cannot read the file: %s", strerror(errno));
 
     to->len += (size_t)n;
     if (keeps) strbuf_add(&s->kept, room, (size_t)n);
@@ -190,7 +191,7 @@ static enum read_result refuse_other_formats(struct lines *l, const struct strbu
         const char *magic, *what;
     } formats[] = {
         {"PK\3\4", "a ZIP file, perhaps a workbook: unpack it, or save the sheet as CSV"},
-        {"\xd0\xcf\x11\xe0", "a workbook of Excel: save the sheet as CSV"},
+        {"\xd0\xcf\x11\xe0", "an Excel workbook: save the sheet as CSV"},
         {"\x28\xb5\x2f\xfd", "compressed with zstd: pipe it through `zstd -dc`"},
         {"\x04\x22\x4d\x18", "compressed with lz4: pipe it through `lz4 -dc`"},
         {"\xfd\x37\x7a\x58\x5a", "compressed with xz: pipe it through `xz -dc`"},
@@ -318,9 +319,9 @@ static void notice_other_text(struct lines *l) {
 
     d->evidence = charset_is_utf8(l->text, l->len) ? SEEN_UTF8 : SEEN_OTHER;
     if (d->evidence == SEEN_OTHER && !has_control_bytes(l->text, l->len))
-        lines_notice(l,
-                     "line %lld is not UTF-8, and is sent as it is; `ottla produce --encoding` converts text",
-                     (long long)l->number);
+        lines_notice(
+            l, "line %lld is not UTF-8, and is sent unchanged; `ottla produce --encoding` converts text",
+            (long long)l->number);
 }
 
 /* The first line beyond ASCII decides between UTF-8 and windows-1252. */
@@ -334,7 +335,7 @@ static enum read_result make_text(struct lines *l) {
     enum evidence evidence = charset_is_utf8(l->text, l->len) ? SEEN_UTF8 : SEEN_OTHER;
     if (d->evidence != SEEN_ASCII && d->evidence != evidence)
         return lines_fail(
-            l, "line %lld is %sUTF-8, unlike the rest; save all of it as UTF-8, or name its --encoding",
+            l, "line %lld is %sUTF-8, unlike the rest; save the whole file as UTF-8, or specify --encoding",
             (long long)l->number, evidence == SEEN_UTF8 ? "" : "not ");
     if (d->evidence == SEEN_ASCII && evidence == SEEN_OTHER)
         lines_notice(l, "line %lld is not UTF-8, so the file is read as windows-1252", (long long)l->number);

@@ -253,9 +253,9 @@ static void send_record(struct producer *p, struct produce_place place) {
 static void notice_format(const struct producer *p, const struct lines *l) {
     if (cli_has(p->c, "format") || p->delimiter || p->has_schema || l->number != 1) return;
     if (strcasestr(l->name, ".csv"))
-        lines_notice(l, "each line is sent as it is, also the header; -f csv reads the columns");
+        lines_notice(l, "each line is sent unchanged, including the header; use -f csv to read the columns");
     else if (!strcmp(l->text, "["))
-        lines_notice(l, "each line is sent as it is; -f json reads an array of records");
+        lines_notice(l, "each line is sent unchanged; use -f json to read an array of records");
 }
 
 /* Seconds since 1970, and the days that spreadsheets count, look like milliseconds. */
@@ -265,8 +265,8 @@ static void notice_time(struct producer *p, const struct input *in) {
 
     p->has_noticed_time = true;
     lines_notice(&in->lines,
-                 "the time %lld lies in 1970, as a number counts milliseconds; retention may delete such "
-                 "records at once",
+                 "the timestamp %lld is in 1970, because numbers are read as milliseconds; retention may "
+                 "delete such records at once",
                  (long long)ms);
 }
 
@@ -353,7 +353,7 @@ static int parse_headers(struct sender *s) {
     const char *text;
     for (int at = 0; (text = cli_next(s->c, "header", &at));) {
         const char *equal = strchr(text, '=');
-        if (!equal || equal == text) return cli_wrong_usage("-H %s: write name=value", text);
+        if (!equal || equal == text) return cli_wrong_usage("-H %s: expected NAME=VALUE", text);
         if (s->headers_n == PRODUCE_HEADERS_MAX)
             return cli_wrong_usage("more than %d headers", PRODUCE_HEADERS_MAX);
         s->headers[s->headers_n++] = (struct produce_header){.name = text,
@@ -370,7 +370,7 @@ static int parse_format(struct producer *p) {
     struct lines_options *o = &p->reading;
     while (format && p->format < FORMAT_WHOLE && strcmp(format, names[p->format]) != 0) p->format++;
     if (encoding && p->format == FORMAT_WHOLE)
-        return cli_wrong_usage("--format whole converts no --encoding");
+        return cli_wrong_usage("--encoding cannot be used with --format whole");
 
     o->needs_text = p->format != FORMAT_VALUE || (p->has_schema && !cli_has(p->c, "key-delimiter"));
     o->is_binary = encoding && !strcmp(encoding, "binary");
@@ -401,7 +401,7 @@ static int parse_options(struct producer *p) {
     if (delimiter) {
         p->delimiter = xstrdup(delimiter);
         long n = unescape(p->delimiter);
-        if (n < 1) return cli_wrong_usage("-k %s: write characters, \\t, \\n, \\0 or \\xHH", delimiter);
+        if (n < 1) return cli_wrong_usage("-k %s: expected characters, \\t, \\n, \\0 or \\xHH", delimiter);
         p->delimiter_len = (size_t)n;
     }
 
@@ -470,27 +470,28 @@ out:
 
 static const struct cli_option options[] = {
     {'k', "key-delimiter", "TEXT",
-     "what separates key and value in a line (\\t is a tab); a line without it has no key"},
-    {0, "key", "TEXT", "the key of records that have none"},
-    {'H', "header", "NAME=VALUE", "a header of every record; may be repeated"},
-    {'f', "format", "FORMAT", "what a record is (a line; a JSON object; a row of CSV; a whole file)",
+     "the separator between key and value in a line (\\t is a tab); a line without it has no key"},
+    {0, "key", "TEXT", "the key for records that have none"},
+    {'H', "header", "NAME=VALUE", "add this header to every record; may be repeated"},
+    {'f', "format", "FORMAT", "one record per line (the default), JSON object, CSV row or file",
      "value json csv whole"},
     {0, "encoding", "NAME",
-     "of the input (default: detected); binary leaves all bytes as they are, also CR and gzip",
+     "the input's encoding (default: detected); binary sends all bytes unchanged, including CR and gzip",
      "utf-8 utf-16le utf-16be windows-1252 binary"},
     {'p', "partition", "N",
-     "the partition of all records (default: a record's own, or else by its key, as in Java)"},
-    {0, "repartition", NULL, "choose partitions by the keys, although the records name theirs"},
-    {'z', "compression", "CODEC", "the codec (none)", KAFKA_COMPRESSIONS},
-    {'a', "acks", "ACKS", "which acknowledgements to wait for (all)", "0 1 all"},
-    {'i', "idempotent", NULL, "an idempotent producer: no duplicates, in order"},
+     "send all records to this partition (default: the record's own, or by its key's hash, as in Java)"},
+    {0, "repartition", NULL, "choose partitions by key, even if the records specify a partition"},
+    {'z', "compression", "CODEC", "the compression codec (default: none)", KAFKA_COMPRESSIONS},
+    {'a', "acks", "ACKS", "which acknowledgements to wait for (default: all)", "0 1 all"},
+    {'i', "idempotent", NULL, "use an idempotent producer: no duplicates or reordering on retries"},
     {'n', "count", "N", "stop after this many records"},
-    {'0', "empty-is-null", NULL, "an empty value is sent as null: a tombstone"},
+    {'0', "empty-is-null", NULL, "send empty values as null (tombstones)"},
     {'s', "value-schema", "SCHEMA",
-     "values are JSON, to be encoded by: latest (of TOPIC-value), an id, or SUBJECT[@VERSION]"},
-    {0, "key-schema", "SCHEMA", "the same for keys; latest is that of TOPIC-key"},
-    {0, "value-message", "NAME", "which message of the values' Protobuf schema (the first)"},
-    {0, "key-message", "NAME", "the same for keys"},
+     "encode JSON values with this schema: latest (of TOPIC-value), an id, or SUBJECT[@VERSION]"},
+    {0, "key-schema", "SCHEMA",
+     "encode JSON keys with this schema: latest (of TOPIC-key), an id, or SUBJECT[@VERSION]"},
+    {0, "value-message", "NAME", "the message type in the values' Protobuf schema (default: the first)"},
+    {0, "key-message", "NAME", "the message type in the keys' Protobuf schema (default: the first)"},
     SCHEMA_REGISTRY_OPTION,
     CONFIRM_OPTION,
     {0},
@@ -498,11 +499,11 @@ static const struct cli_option options[] = {
 static const struct cli_example examples[] = {
     {"echo hello | ottla produce greetings", "one record per line"},
     {"ottla produce orders -k : -z zstd orders.txt", "lines like 17:{\"price\":3}; 17 is the key"},
-    {"ottla produce orders -f json < dump.jsonl", "what `ottla consume orders -f json` printed"},
+    {"ottla produce orders -f json < dump.jsonl", "load the output of `ottla consume orders -f json`"},
     {"ottla produce smaller -f json --repartition dump.jsonl.gz",
-     "the same, into a topic with other partitions"},
-    {"ottla produce prices -f csv prices.csv", "a sheet with the columns key and value"},
-    {"ottla produce orders -s latest orders.jsonl", "lines of JSON, encoded by the schema of orders-value"},
+     "load a dump into a topic with a different number of partitions"},
+    {"ottla produce prices -f csv prices.csv", "a CSV file with the columns key and value"},
+    {"ottla produce orders -s latest orders.jsonl", "JSON lines, encoded with the schema of orders-value"},
     {"ottla produce pictures -f whole -H type=png *.png", "one record per file"},
     {0},
 };

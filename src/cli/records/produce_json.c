@@ -70,7 +70,8 @@ static enum read_result read_value(struct json_reader *j) {
         strbuf_adds(&j->joined, "\n");
         enum read_result result = next_line(j);
         if (result == READ_END)
-            return lines_fail(l, "it ends within the JSON that begins in line %lld", (long long)j->line);
+            return lines_fail(l, "the input ends within the JSON that begins in line %lld",
+                              (long long)j->line);
         if (result) return result;
     }
 
@@ -99,7 +100,7 @@ enum read_result json_reader_next(struct json_reader *j) {
         for (skip_blanks(j); j->at == j->end;) {
             enum read_result result = next_line(j);
             if (result == READ_END && j->array_line)
-                return lines_fail(l, "it ends within the array that begins in line %lld",
+                return lines_fail(l, "the input ends within the array that begins in line %lld",
                                   (long long)j->array_line);
             if (result) return result;
 
@@ -121,9 +122,9 @@ enum read_result json_reader_next(struct json_reader *j) {
 
     if (is_alone(j, '{')) return read_value(j);
     if (is_alone(j, '[') && j->takes_array)
-        return lines_fail(
-            l, "it has an array over several lines, which may be one value or many; put each value "
-               "on one line, as `jq -c` does, or send the file as one record with -f whole");
+        return lines_fail(l,
+                          "the input has a multi-line array, which could be one value or many; put each "
+                          "value on one line, as `jq -c` does, or send the file as one record with -f whole");
     j->has_values_by_line |= *j->at == '{' || j->takes_array; /* not for a title or a comment */
     return take_line(j);
 }

@@ -157,8 +157,8 @@ static void send_again(struct sender *s, const struct refused_batch *b) {
 static void give_up_valid(struct sender *s, const struct refused_batch *b, int32_t valid) {
     char last[PRODUCE_PLACE_TEXT], why[PRODUCE_PLACE_TEXT + 200];
     snprintf(why, sizeof why,
-             "%d valid records for partition %d, from here to %s, were refused with an invalid one; they are "
-             "not sent again, because later records have been written",
+             "%d valid records for partition %d, from here to %s, were rejected in a batch with an invalid "
+             "one; they are not retried, because later records have already been written",
              valid, b->partition, produce_place_text(s->c, place_of(b->records[b->n - 1].opaque), last));
     s->failed += valid;
     tell(s, place_of(b->records[0].opaque), why);

@@ -136,7 +136,7 @@ struct record_schemas *record_schemas_create(struct cli *c) {
 
 static const char *misfit(struct record_schemas *s, bool is_key, int32_t id, const char *why) {
     strbuf_reset(&s->why);
-    strbuf_addf(&s->why, "the %s does not fit schema %d: ", name_of(is_key), id);
+    strbuf_addf(&s->why, "the %s does not match schema %d: ", name_of(is_key), id);
     add_printable(&s->why, why, strlen(why), "");
     return strbuf_str(&s->why);
 }
@@ -149,7 +149,7 @@ const struct decoded_part *record_schemas_decode(struct record_schemas *s, const
 
     if (found.json.len < 0) {
         if (!s->has_told_misfit && !part->is_key)
-            cli_fail("%s; such records are printed as they are",
+            cli_fail("%s; such records are printed without decoding",
                      misfit(s, false, found.schema.id, found.why.text));
         s->has_told_misfit |= !part->is_key;
         return NULL;
@@ -201,8 +201,8 @@ const char *record_schemas_encode(struct record_schemas *s, const struct record_
         schema = schema_codec_find(&s->codec, json, id);
         if (!schema) {
             strbuf_reset(&s->why);
-            strbuf_addf(&s->why, "the registry does not give schema %d; name another with --%s-schema", id,
-                        name_of(json->is_key));
+            strbuf_addf(&s->why, "the registry does not return schema %d; specify another with --%s-schema",
+                        id, name_of(json->is_key));
             return strbuf_str(&s->why);
         }
     } else {
@@ -218,7 +218,7 @@ const char *record_schemas_encode(struct record_schemas *s, const struct record_
     if (schema_codec_encode(schema, id, &data, &side->bytes, &why)) {
         bool is_bare = json->is_key && json->len && isalpha(*data.bytes) && strstr(why.text, "invalid JSON");
         return misfit(s, json->is_key, id,
-                      is_bare ? "it must be JSON, so put text in double quotes" : why.text);
+                      is_bare ? "expected JSON; put plain text in double quotes" : why.text);
     }
 
     *bytes = side->bytes.s;

@@ -110,7 +110,7 @@ static char *reason_of(const struct refused_batch *b, struct kstr message) {
 
     struct strbuf text;
     strbuf_init(&text, 4 * REASON_MAX + 100);
-    strbuf_adds(&text, "the broker refused it: ");
+    strbuf_adds(&text, "the broker rejected it: ");
     add_printable(&text, message.s, message.len < REASON_MAX ? (size_t)message.len : REASON_MAX, "");
     return strbuf_detach(&text);
 }

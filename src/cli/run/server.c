@@ -26,7 +26,7 @@ enum { OVERRIDES_MAX = 1000 };
 static struct http *listen_http(const struct config *c, bool must, struct strbuf *error) {
     struct http *http = http_open(c, error);
     if (http || !error->len || must) return http;
-    LOG_WARN("http", "%s; this node serves no metrics and health over HTTP", strbuf_str(error));
+    LOG_WARN("http", "%s; this node serves no metrics or health checks over HTTP", strbuf_str(error));
     strbuf_reset(error);
     return NULL;
 }
@@ -89,7 +89,7 @@ static int run(struct cli *c) {
     const char *path = c->args_n ? c->args[0] : NULL, *overrides[OVERRIDES_MAX], *v;
     int n = 0, at = 0;
     while ((v = cli_next(c, "override", &at))) {
-        if (!strchr(v, '=')) return cli_wrong_usage("--override %s: write key=value", v);
+        if (!strchr(v, '=')) return cli_wrong_usage("--override %s: expected KEY=VALUE", v);
         if (n == OVERRIDES_MAX) return cli_wrong_usage("more than %d overrides", OVERRIDES_MAX);
         overrides[n++] = v;
     }
@@ -105,7 +105,8 @@ static int run(struct cli *c) {
 
 static const struct cli_option options[] = {
     {0, "override", "KEY=VALUE", "override a setting of the file; may be repeated"},
-    {0, "test", NULL, "for a test: on free ports, in memory, until standard input ends"},
+    {0, "test", NULL,
+     "run a temporary node for tests: on free ports, in memory, until standard input is closed"},
     {0, "nodes", "N", "with --test: the number of nodes"},
     {0}};
 static const struct cli_example examples[] = {
@@ -115,14 +116,15 @@ static const struct cli_example examples[] = {
     {"ottla server server.properties", "a node configured by Kafka's file"},
     {"ottla server --test", "a node for a test; it prints its addresses as JSON"},
     {0}};
-const struct cli_command cli_server_command = {.name = "server",
-                                               .arguments = "[FILE]",
-                                               .summary = "start a node",
-                                               .run = run,
-                                               .options = options,
-                                               .examples = examples,
-                                               .details =
-                                                   "FILE is Kafka's server.properties. Without it a single "
-                                                   "node starts, and formats its directory on first use.",
-                                               .hint = HINT_FILE,
-                                               .most = 1};
+const struct cli_command cli_server_command = {
+    .name = "server",
+    .arguments = "[FILE]",
+    .summary = "start a node",
+    .run = run,
+    .options = options,
+    .examples = examples,
+    .details =
+        "FILE is Kafka's server.properties. Without it, a single node starts and formats its directory on\n"
+        "first use.",
+    .hint = HINT_FILE,
+    .most = 1};

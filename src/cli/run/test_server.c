@@ -95,10 +95,10 @@ static int check_settings(const struct test *t) {
     static const char *const single[] = {"listeners", "advertised.listeners", "ottla.http.listeners"};
     for (size_t i = 0; i < sizeof real / sizeof *real; i++)
         if (has_setting(t, real[i]))
-            return cli_wrong_usage("--test: %s is only for nodes of a real cluster; leave it out", real[i]);
+            return cli_wrong_usage("--test: %s applies only to nodes of a real cluster; remove it", real[i]);
     for (size_t i = 0; t->n > 1 && i < sizeof single / sizeof *single; i++)
         if (has_setting(t, single[i]))
-            return cli_wrong_usage("--test: the nodes of a cluster choose their ports; leave out %s",
+            return cli_wrong_usage("--test: the nodes of a cluster choose their own ports; remove %s",
                                    single[i]);
     return 0;
 }
@@ -383,7 +383,7 @@ static int start_registry(struct test *t) {
     int err = test_registry_start(&t->registry, bootstrap);
     free(bootstrap);
 
-    if (err) say_error("the schema registry does not start; standard error says why");
+    if (err) say_error("the schema registry failed to start; see standard error");
     return err ? CLI_FAILED : 0;
 }
 
@@ -604,7 +604,7 @@ static void start_again(struct test *t, struct member *m) {
     if (m->pid)
         say_error("this node is running");
     else if (start_node(t, m, running(t) + 1) || !read_answer(m, answer))
-        say_error("the node does not start; standard error says why");
+        say_error("the node failed to start; see standard error");
     else
         say_number("started", m->id);
 }

@@ -166,16 +166,16 @@ static const struct cli_option options[] = {
     {0, "listen", "ADDRESSES",
      "HTTP:// or HTTPS://HOST:PORT, or several separated by commas (default: HTTP://localhost:8080)"},
     {0, "sql", "ADDRESSES",
-     "also serve SQL to PostgreSQL's clients: PLAINTEXT:// or SSL://HOST:PORT, or several"},
+     "also serve SQL to PostgreSQL clients: PLAINTEXT:// or SSL://HOST:PORT, or several separated by commas"},
     {0, "certificate", "FILE", "for HTTPS:// and SSL://: the certificate with its chain and key, as PEM",
      NULL, HINT_FILE},
     {0, "name", "NAMES", "additional host names that browsers use for this server, separated by commas"},
     {0, "read-only", NULL, "refuse every change, in the console, the HTTP APIs and SQL"},
-    {0, "kept", NULL, "for `ottla server`: exit when standard input ends"},
-    {0, "sql-backend", NULL, "for `ottla web` itself: serve one connection of SQL"},
-    {0, "sql-worker", NULL, "for `ottla web` itself: run a share of one continuous query"},
-    {0, PARQUET_PROCESS_OPTION, NULL, "for `ottla web` itself: write one Parquet file for a connector"},
-    {0, "open-to-all", NULL, "serve other machines even though visitors do not log in"},
+    {0, "kept", NULL, "internal, for `ottla server`: exit when standard input is closed"},
+    {0, "sql-backend", NULL, "internal: serve one SQL connection"},
+    {0, "sql-worker", NULL, "internal: run part of one continuous query"},
+    {0, PARQUET_PROCESS_OPTION, NULL, "internal: write one Parquet file for a connector"},
+    {0, "open-to-all", NULL, "accept connections from other machines even though no login is required"},
     {0}};
 static const struct cli_example examples[] = {
     {"ottla web", "the console of the node on this machine, at http://localhost:8080/"},
@@ -191,6 +191,6 @@ const struct cli_command cli_web_command = {
     .options = options,
     .examples = examples,
     .details =
-        "If the cluster requires a login, so does the console, with the same names, passwords and ACLs.\n"
-        "Say how to log in with -X security.protocol=SASL_SSL and -X sasl.mechanism.",
+        "If the cluster requires a login, so does the console, with the same users, passwords and ACLs.\n"
+        "Set the login method with -X security.protocol=SASL_SSL and -X sasl.mechanism.",
     .flags = CLI_CLIENT};

@@ -248,7 +248,7 @@ static void wait_for_child(struct web_supervisor *s, pid_t child) {
     s->child = 0;
     cond_broadcast(&s->changed);
     if (!s->stopping)
-        LOG_WARN("web", "the console has ended (%s %d); restarting it",
+        LOG_WARN("web", "the console process exited (%s %d); restarting it",
                  WIFSIGNALED(status) ? "signal" : "status",
                  WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
     mutex_unlock(&s->lock);

@@ -65,7 +65,7 @@ static void note_write_error(struct runner *runner) {
 
 static int check_output(const struct runner *runner, struct sql_error *error) {
     if (!runner->write_error) return 0;
-    return sql_fail(error, "58030", "the output cannot be written: %s", strerror(runner->write_error));
+    return sql_fail(error, "58030", "cannot write the output: %s", strerror(runner->write_error));
 }
 
 /* Between these two, the progress stays off a terminal to which a row is printed. */
@@ -93,7 +93,7 @@ static int begin_output(struct runner *runner, struct sql_error *error) {
         return sql_fail(error, "58030", "%s cannot be written: %s", runner->output_path, strerror(errno));
     if (isatty(fileno(file))) { /* only stdout has the filter of cli/terminal.h */
         fclose(file);
-        return sql_fail(error, "58030", "%s is a terminal: leave out --output", runner->output_path);
+        return sql_fail(error, "58030", "%s is a terminal: omit --output", runner->output_path);
     }
 
     runner->screen = stdout;
@@ -195,7 +195,7 @@ static int on_copy_read(struct sql_receiver *receiver, struct kstr *data, struct
     *data = runner_read_line(runner);
     if (interrupt_is_pending()) return sql_fail(error, "57014", "canceling statement due to user request");
     if (data->len < 0 && !feof(runner->input))
-        return sql_fail(error, "58030", "the input cannot be read: %s", strerror(errno));
+        return sql_fail(error, "58030", "cannot read the input: %s", strerror(errno));
 
     /* Among statements, the data ends at the marker. Without them, such a line may lie within CSV's
      * quotes. */
@@ -320,7 +320,7 @@ static bool prepare_repeat(struct runner *runner, off_t start, struct sql_error 
         return true;
 
     if (!runner->is_shell)
-        sql_add_hint(error, "Run the query alone and with --output FILE, so that it can begin again.");
+        sql_add_hint(error, "Run the query on its own and with --output FILE, so that it can be restarted.");
     return false;
 }
 

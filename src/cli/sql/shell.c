@@ -24,14 +24,13 @@ struct shell {
 
 static const char help[] =
     "A statement ends with a semicolon. Every topic is a table: SELECT * FROM orders LIMIT 5;\n"
-    "latest.TOPIC has the newest record of each key.\n"
-    "\n"
+    "latest.TOPIC has the newest record of each key.\n\n"
     "  \\d        list the tables\n"
-    "  \\d NAME   list the columns of one\n"
-    "  \\timing   show how long statements take, or stop that\n"
+    "  \\d NAME   list the columns of a table\n"
+    "  \\timing   toggle timing of statements\n"
     "  \\?        show this help\n"
     "  \\q        quit, as does Ctrl-D\n"
-    "  Ctrl-C    cancel the statement that runs, or drop what has been typed\n";
+    "  Ctrl-C    cancel the running statement, or discard the current input\n";
 
 /* ---- backslash commands ---- */
 
@@ -85,7 +84,7 @@ static int run_command(struct shell *shell, const char *line) {
         runner->is_timed = rest.len ? !kstr_is(rest, "off") : !runner->is_timed;
         if (runner->is_shell) printf("Timing is %s.\n", runner->is_timed ? "on" : "off");
     } else {
-        return cli_fail("there is no command %.*s; \\? lists them", word.len, word.s);
+        return cli_fail("unknown command %.*s; \\? lists the commands", word.len, word.s);
     }
     return CLI_DONE;
 }
@@ -124,7 +123,8 @@ static int take_line(struct shell *shell, const char *line) {
     }
     strbuf_adds(&shell->text, line);
     if (shell->runner->is_shell) strbuf_adds(&shell->text, "\n");
-    if (!strbuf_ok(&shell->text)) return cli_fail("a statement has at most %d MB", STATEMENT_MAX >> 20);
+    if (!strbuf_ok(&shell->text))
+        return cli_fail("the statement exceeds the limit of %d MB", STATEMENT_MAX >> 20);
 
     int status = CLI_DONE;
     while (!status && !interrupt_is_pending() &&
@@ -167,8 +167,8 @@ int shell_run_input(struct runner *runner) {
         else if (line.len < 0)
             break;
         else if (strlen(line.s) < (size_t)line.len)
-            status =
-                cli_fail("%s:%" PRId64 ": this is no text in UTF-8", runner->input_name, runner->lines_read);
+            status = cli_fail("%s:%" PRId64 ": the input is not UTF-8 text", runner->input_name,
+                              runner->lines_read);
         else
             status = take_line(
                 &shell, line.s + (runner->lines_read == 1 && !strncmp(line.s, "\xEF\xBB\xBF", 3) ? 3 : 0));
@@ -211,7 +211,7 @@ int shell_converse(struct runner *runner) {
     struct editor *editor = editor_open();
     struct strbuf typed; /* the lines of one entry of the history */
     strbuf_init(&typed, STATEMENT_MAX);
-    puts("Every topic is a table. \\d lists them, \\? helps, \\q quits.");
+    puts("Every topic is a table. Type \\d to list them, \\? for help, \\q to quit.");
 
     while (!shell.has_quit) {
         char prompt[16];

@@ -52,7 +52,7 @@ static int check_folder(const char *path) {
 static int choose_input(const struct cli *c, struct runner *runner) {
     const char *path = cli_get(c, "file");
     if (path && c->args_n)
-        return cli_wrong_usage("give either a statement or --file; see `ottla sql --help`");
+        return cli_wrong_usage("specify either a statement or --file, not both; see `ottla sql --help`");
 
     runner->input = stdin;
     if (path && strcmp(path, "-")) {
@@ -124,36 +124,35 @@ static int sql(struct cli *c) {
 
 static const struct cli_option options[] = {
     {'f', "file", "FILE", "run the statements of this file; - is standard input", NULL, HINT_FILE},
-    {0, "format", "FORMAT", "how rows are written (table, or by the ending of --output)",
+    {0, "format", "FORMAT", "the output format (default: table, or by the extension of --output)",
      "table csv json parquet"},
     {'o', "output", "FILE", "write the rows to this file", NULL, HINT_FILE},
-    {0, "memory", "BYTES", "the engine's memory, such as 2g (half of the machine's)"},
-    {0, "spill", "BYTES", "the engine's temporary files, for what does not fit in memory (16g)"},
+    {0, "memory", "BYTES", "the memory limit, such as 2g (default: half of the machine's memory)"},
+    {0, "spill", "BYTES",
+     "the limit for temporary files, which hold what does not fit in memory (default: 16g)"},
     {0},
 };
 static const struct cli_example examples[] = {
-    {"ottla sql", "a shell; \\d lists the tables"},
-    {"ottla sql \"SELECT country, sum(amount) FROM orders GROUP BY 1\"", "by the fields of the records"},
+    {"ottla sql", "start an interactive shell; \\d lists the tables"},
+    {"ottla sql \"SELECT country, sum(amount) FROM orders GROUP BY 1\"",
+     "aggregate by the fields of the records"},
     {"ottla sql \"SELECT * FROM latest.customers\" --json",
      "the newest record of each key, a line of JSON each"},
-    {"ottla sql \"SELECT * FROM orders\" --output orders.parquet", "a topic as a file"},
+    {"ottla sql \"SELECT * FROM orders\" --output orders.parquet", "export a topic to a file"},
     {"ottla sql \"COPY orders (_key, amount) FROM STDIN (FORMAT csv)\" < orders.csv",
      "produce all rows or none"},
-    {"ottla sql -f report.sql --format csv", "the statements of a file"},
+    {"ottla sql -f report.sql --format csv", "run the statements in a file"},
     {0},
 };
 static const char details[] =
-    "Every topic is a table, and the language is PostgreSQL's. Statements run in this process, so the "
-    "cluster needs\n"
-    "no SQL listener, and may be Apache Kafka.\n"
-    "Without a statement or a file, they come from standard input, or from a shell if that is a terminal.\n"
-    "A file or a pipe is run statement by statement, up to the first error; then the exit status is 1.\n"
-    "Several statements in the argument are one transaction.\n"
-    "In CSV, a text that a spreadsheet would take for a formula gets an apostrophe in front. For the exact "
-    "texts,\n"
-    "use COPY (SELECT ...) TO STDOUT (FORMAT csv).";
+    "Every topic is a table, and the dialect is PostgreSQL's. Statements run in this process, so the\n"
+    "cluster needs no SQL listener, and may be Apache Kafka. Without a statement or a file, it reads\n"
+    "standard input, or starts an interactive shell in a terminal. A file or a pipe is run statement by\n"
+    "statement; the first error stops it with exit status 1. Several statements in the argument run as\n"
+    "one transaction. In CSV, text that a spreadsheet would treat as a formula is prefixed with an\n"
+    "apostrophe. For the exact text, use COPY (SELECT ...) TO STDOUT (FORMAT csv).";
 const struct cli_command cli_sql_command = {
-    "sql",    "[STATEMENT]", "query topics as tables, in PostgreSQL's SQL",
+    "sql",    "[STATEMENT]", "query topics as tables, with PostgreSQL-compatible SQL",
     sql,      NULL,          options,
     examples, details,       .flags = CLI_CLIENT | CLI_JSON,
     .most = 1};

@@ -41,7 +41,7 @@ int admin_object(struct admin *a, const char *format, ...) {
 
 const char *admin_code_text(int16_t code) {
     if (code != KERR_KAFKA_STORAGE_ERROR) return kerr_message(code);
-    return "the broker's disk or its remote storage has failed; the broker's log says how";
+    return "the broker's disk or its remote storage has failed; see the broker's log";
 }
 
 void admin_rejection(const char *what, int16_t code, struct kstr message, char *text, size_t size) {
@@ -67,9 +67,9 @@ int admin_done(struct admin *a, int err) {
     if (!err) return 0;
     const char *hint = "";
     if (!client_is_reached(a->client) && (err == OE_CLOSED || err == OE_NOTFOUND || err == OE_TIMEOUT))
-        hint = "; is the broker up, and is -b HOST:PORT right?";
+        hint = "; check that the broker is running, and that -b HOST:PORT is correct";
     else if (err == OE_TIMEOUT)
-        hint = "; is the broker up, and a majority of the controllers (ottla cluster health)?";
+        hint = "; check that the broker and a majority of the controllers are running (ottla cluster health)";
     why.err = err;
     admin_fail(a, "%s%s", client_why(a->client), hint);
     why.err = 0;

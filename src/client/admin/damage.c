@@ -96,7 +96,7 @@ static const char *describe_range(struct admin *a, const struct scrub_logs_respo
     static const char *const states[DAMAGE_STATES] = {
         [DAMAGE_WAITING] = "damaged, and cannot be read there until a repair",
         [DAMAGE_INCOMPLETE] = "damaged, and that replica is not served until a repair",
-        [DAMAGE_LOST] = "lost, because no replica had a whole copy",
+        [DAMAGE_LOST] = "lost, because no replica had an intact copy",
         [DAMAGE_DROPPED] = "lost, although committed, because a replica that lacked them was elected"};
     long long first = range->from_offset, last = range->to_offset - 1;
 
@@ -131,8 +131,6 @@ const char *damage_next_step(struct admin *a, const struct scrub_logs_response_r
     if (kstr_is(range->topic, "__cluster_metadata"))
         return "the next snapshot repairs it; if this lasts, see that node's log";
     return "unless ottla.repair.enable is false, the repair waits for the other replicas: start their "
-           "brokers. "
-           "If one is gone for good, run `ottla cluster unregister --force ID`; the records that no other "
-           "has "
-           "are then given up";
+           "brokers. If one is permanently gone, run `ottla cluster unregister --force ID`; records that "
+           "only it had are then lost";
 }

@@ -45,7 +45,7 @@ int quorum_ask(struct admin *a, struct quorum_view *q) {
     int status = admin_done(a, ask(a, q, 0));
     if (status) return status;
     if (q->answer.error_code) return admin_reject(a, "quorum", q->answer.error_code, q->answer.error_message);
-    if (!q->metadata) return admin_fail(a, "the answer does not describe the quorum");
+    if (!q->metadata) return admin_fail(a, "the response does not describe the quorum");
     return q->metadata->error_code
                ? admin_reject(a, "quorum", q->metadata->error_code, q->metadata->error_message)
                : 0;

@@ -246,7 +246,9 @@ static void preview_topic(struct preview *p, const struct metadata_response *met
 static const char *describe_loss(struct preview *p) {
     char duration[DURATION_TEXT], bytes[24], limit[24], count[COUNT_TEXT];
     if (!p->topics)
-        return p->is_unknown ? "this may delete records; not all partitions can be asked how many" : NULL;
+        return p->is_unknown
+                   ? "this may delete records; some partitions are unreachable, so the number is unknown"
+                   : NULL;
 
     struct strbuf text;
     strbuf_init(&text, SENTENCE_MAX);
@@ -263,7 +265,7 @@ static const char *describe_loss(struct preview *p) {
     if (p->compacts)
         strbuf_addf(&text, "%sall but the newest record of each key, and the records without a key",
                     p->records || p->bytes ? ", and " : "");
-    if (p->is_unknown) strbuf_adds(&text, "; more in partitions that cannot be asked");
+    if (p->is_unknown) strbuf_adds(&text, "; more in partitions that are unreachable");
 
     const char *sentence = admin_cstr(p->a, kstr_of(strbuf_str(&text)));
     strbuf_free(&text);

@@ -29,7 +29,8 @@ static int read_base(struct backup *backup, const struct catalog *catalog, struc
         if (!err) base->cluster_id = point_keep(base, kstr_of(point.cluster_id));
         point_free(&point);
         if (err != OE_CORRUPT && err != OE_NOTFOUND) return backup_store_done(&backup->main, err);
-        if (is_last) backup_warn(backup, "%s; everything is saved again", strbuf_str(&backup->main.error));
+        if (is_last)
+            backup_warn(backup, "%s; everything is backed up again", strbuf_str(&backup->main.error));
     }
     return 0;
 }
@@ -38,19 +39,20 @@ static int check_against_base(struct backup *backup, const struct backup_selecti
                               const struct point *base, int64_t last_ms, struct point *point) {
     if (*base->cluster_id && strcmp(base->cluster_id, point->cluster_id) != 0)
         return backup_fail(backup,
-                           "%s holds the backups of the cluster %s, but this is the cluster %s: give each "
-                           "cluster a URL of its own",
+                           "%s holds the backups of the cluster %s, but this is the cluster %s: use a "
+                           "separate URL for each cluster",
                            backup->url, base->cluster_id, point->cluster_id);
 
     char time[DATE_TEXT];
     if (last_ms - point->time_ms > CLOCK_SKEW_MS)
-        backup_warn(backup, "the last point is from %s, which is in the future: is a clock wrong?",
+        backup_warn(backup, "the last restore point is from %s, which is in the future; check the clocks",
                     date_utc(last_ms, time));
     if (point->time_ms <= last_ms) point->time_ms = last_ms + 1;
 
     point_each (topic, &base->topics) {
         if (backup_selects(selection, topic->name) && !point_find_topic(point, topic->name))
-            backup_warn(backup, "topic '%s' is gone; its records are only in earlier points", topic->name);
+            backup_warn(backup, "topic '%s' no longer exists; its records are only in earlier restore points",
+                        topic->name);
     }
     return 0;
 }
@@ -68,7 +70,7 @@ static int put_point(struct backup *backup, const struct point *point, const cha
     int err = OE_INVALID;
     if (problem) {
         strbuf_reset(error);
-        strbuf_addf(error, "the point cannot be written: %s", problem);
+        strbuf_addf(error, "the restore point cannot be written: %s", problem);
     } else {
         struct object object = {name, "application/json", text.s, text.len};
         err = object_store_check_free(backup->store, name, error);
@@ -139,7 +141,8 @@ int backup_create(struct backup *backup, const struct backup_selection *selectio
     created->totals = point_totals(&point);
     const char *problem = latest_backup_note(&backup->main.admin, backup->url, point.time_ms);
     if (problem)
-        backup_warn(backup, "the point is complete, but its time could not be noted in the topic %s: %s",
+        backup_warn(backup,
+                    "the restore point is complete, but its time could not be recorded in the topic %s: %s",
                     LATEST_BACKUP_TOPIC, problem);
 
 out:

@@ -18,7 +18,8 @@
 
 static int read_point(struct backup *backup, int64_t time_ms, struct point *point) {
     if (!catalog_read_point(&backup->main, time_ms, point)) return 0;
-    return backup_fail(backup, "%s; `ottla backup list` shows the points, and --point chooses another one",
+    return backup_fail(backup,
+                       "%s; `ottla backup list` shows the restore points, and --point selects another one",
                        strbuf_str(&backup->main.error));
 }
 
@@ -33,7 +34,7 @@ static int read_points(struct backup *backup, struct plan *plan) {
     int chosen = catalog.n - 1;
     while (wanted_ms >= 0 && chosen > 0 && catalog.at[chosen] > wanted_ms) chosen--;
     if (options->point_ms >= 0 && catalog.at[chosen] != wanted_ms) {
-        status = backup_fail(backup, "there is no point of %s: `ottla backup list` shows their times",
+        status = backup_fail(backup, "there is no restore point at %s: `ottla backup list` shows their times",
                              date_utc(wanted_ms, time));
         goto out;
     }
@@ -43,7 +44,7 @@ static int read_points(struct backup *backup, struct plan *plan) {
     if (chosen + 1 < catalog.n)
         status = read_point(backup, catalog.at[chosen + 1], &plan->next);
     else
-        backup_warn(backup, "the last point is from %s: nothing later has been saved",
+        backup_warn(backup, "the last restore point is from %s: nothing later has been backed up",
                     date_utc(catalog.at[chosen], time));
 
 out:
@@ -104,7 +105,8 @@ static int choose_topics(struct backup *backup, struct plan *plan) {
 
     char time[DATE_TEXT];
     if (plan->options->selection.topics && !plan->topics.n)
-        return backup_fail(backup, "no topic of the point %s matches --topics, which must match whole names",
+        return backup_fail(backup,
+                           "no topic in the restore point %s matches --topics, which must match whole names",
                            date_utc(plan->point.time_ms, time));
     return check_names(backup, plan);
 }

@@ -50,7 +50,9 @@ static int respect_runs(struct backup *backup, struct stored_objects *objects, b
 
         point_each (object, objects) object->is_needed |= object->run_id == run->id;
         if (run->base_ms < *keep_from_ms) *keep_from_ms = run->base_ms;
-        backup_warn(backup, "a backup is running, or was killed within the last hour: what it needs is kept");
+        backup_warn(
+            backup,
+            "a backup is running, or was killed within the last hour: the objects that it needs are kept");
     }
     vec_free(&markers);
     return status;
@@ -68,8 +70,9 @@ static int mark_named_objects(struct backup *backup, const struct catalog *catal
         struct point point;
         point_init(&point);
         if (catalog_read_point(&backup->main, catalog->at[i], &point))
-            status = backup_fail(backup, "%s; nothing is pruned, since its objects are not known",
-                                 strbuf_str(&backup->main.error));
+            status =
+                backup_fail(backup, "%s; nothing is pruned, because the objects that it needs are unknown",
+                            strbuf_str(&backup->main.error));
 
         point_each (topic, &point.topics)
             point_each (partition, &topic->partitions) {
@@ -85,11 +88,10 @@ static int mark_named_objects(struct backup *backup, const struct catalog *catal
                     point_object_name(topic, (int32_t)(partition - topic->partitions.at), named, name);
                     if (object_store_size(backup->store, name, &size, &backup->main.error) ||
                         size != named->size)
-                        status =
-                            backup_fail(backup,
-                                        "%s of the last point is missing or damaged, so nothing is pruned: "
-                                        "run `ottla backup create` first",
-                                        name);
+                        status = backup_fail(backup,
+                                             "%s of the last restore point is missing or damaged, so nothing "
+                                             "is pruned: run `ottla backup create` first",
+                                             name);
                 }
             }
         point_free(&point);

@@ -67,15 +67,14 @@ static int refuse_topic(struct backup *backup, const struct change *change, cons
     bool exists = code == KERR_TOPIC_ALREADY_EXISTS ||
                   (code == KERR_POLICY_VIOLATION && change->operation == MIRRORS_DELETE);
     if (exists && !strcmp(topic->name, BACKUP_SCHEMAS_TOPIC))
-        return backup_fail(
-            backup,
-            "the topic '%s' exists here, and its ids may mean other schemas than the records' do: "
-            "delete it, or add `--without schemas`",
-            topic->name);
+        return backup_fail(backup,
+                           "the topic '%s' exists here, and its schema ids may differ from those in the "
+                           "backup's records: delete it, or add `--without schemas`",
+                           topic->name);
     if (exists)
         return backup_fail(backup,
-                           "the topic '%s' exists here: delete it, leave it out with --topics, or give the "
-                           "restored one another name with --rename or --prefix",
+                           "the topic '%s' exists here: delete it, exclude it with --topics, or restore "
+                           "under another name with --rename or --prefix",
                            topic->name);
     return backup_fail(backup, "topic '%s': %s (%s)", topic->name,
                        admin_error_text(&backup->main.admin, code, message), kerr_name(code));
@@ -106,8 +105,8 @@ static int send_change(struct backup *backup, const struct plan *plan, const str
                                                                  .error = alter_mirrors_error});
         if (status == ADMIN_NOT_OFFERED)
             return backup_fail(backup,
-                               "this cluster cannot be restored into: Apache Kafka, like an older ottla, "
-                               "has no request that keeps offsets. Restore into a current ottla");
+                               "cannot restore into this cluster: Apache Kafka and older versions of ottla "
+                               "cannot keep the original offsets. Restore into a current ottla");
         if (status) return status;
         if (response.error_code)
             return admin_reject(admin, "restore", response.error_code, response.error_message);
@@ -245,7 +244,7 @@ static void warn_of_retention(struct backup *backup, const struct plan *plan) {
                 topic->name, (long long)retention_ms);
     }
     if (warnings > RETENTION_WARNINGS)
-        backup_warn(backup, "so have %d more topics", warnings - RETENTION_WARNINGS);
+        backup_warn(backup, "the same applies to %d more topics", warnings - RETENTION_WARNINGS);
 }
 
 static int64_t largest_producer_id(const struct plan *plan) {
@@ -277,9 +276,8 @@ static void delete_unfinished(struct backup *backup, const struct plan *plan) {
         if (!uuid_is_zero(&topic->id)) vec_push(&deleting.topics, topic);
     }
     if (deleting.topics.n && apply_change(backup, plan, &deleting))
-        backup_warn(
-            backup,
-            "unfinished topics may be left. They take no records, and the next restore replaces them");
+        backup_warn(backup,
+                    "unfinished topics may be left. They are read-only, and the next restore replaces them");
 }
 
 static int write_target(struct backup *backup, const struct plan *plan) {
@@ -302,7 +300,7 @@ static int write_target(struct backup *backup, const struct plan *plan) {
     }
 
     status = settings_restore_cluster_acls(backup, plan);
-    if (status) backup_warn(backup, "all is restored except the ACLs on the cluster itself");
+    if (status) backup_warn(backup, "everything was restored except the ACLs on the cluster itself");
     if (!status) status = find_leaders(backup, plan, true);
     return status ? status : feed_await_leaders(backup, plan);
 }

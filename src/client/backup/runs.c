@@ -35,8 +35,8 @@ int run_check(struct backup *backup, const struct run *run) {
     int64_t size;
     int err = object_store_size(backup->store, marker_name(run, name), &size, &backup->main.error);
     if (err != OE_NOTFOUND) return backup_store_done(&backup->main, err);
-    return backup_fail(backup, "`ottla backup prune` has taken this run for dead, and may have deleted its "
-                               "objects, so it makes no point: run it again");
+    return backup_fail(backup, "no restore point was created: `ottla backup prune` treated this backup as "
+                               "abandoned and may have deleted its objects. Run the backup again");
 }
 
 void run_end(struct backup *backup, const struct run *run) {

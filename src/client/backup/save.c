@@ -208,11 +208,11 @@ static void plan_copy(struct backup_worker *worker, void *arg, int index) {
 
     enum likeness likeness = compare_with_base(worker, copy);
     if (likeness == OTHER_LOG) {
-        backup_warn(
-            save->backup,
-            "topic '%s', partition %d: the cluster has lost records before offset %lld, or has others "
-            "there. It is saved again from its start; the lost records are only in earlier points",
-            copy->topic->name, copy->leader.partition, (long long)base->end);
+        backup_warn(save->backup,
+                    "topic '%s', partition %d: the cluster has lost records before offset %lld, or has "
+                    "different ones there. The partition is saved again from its start; the lost records are "
+                    "only in earlier restore points",
+                    copy->topic->name, copy->leader.partition, (long long)base->end);
         return;
     }
     if (partition->start > base->end)
@@ -281,8 +281,8 @@ static int take_batches(struct save *save, struct copy *copy, const struct fetch
         const uint8_t *batch = fetched->bytes + object->size;
         if (batch_magic(batch) != 2)
             return fail_copy(save, copy,
-                             "these records have the format of before Kafka 0.11, which cannot be "
-                             "restored; leave the topic out with --topics");
+                             "these records use a format from before Kafka 0.11, which cannot be restored; "
+                             "exclude the topic with --topics");
         if (batch_check(batch, (size_t)batch_size(batch)) || batch_last_offset_delta(batch) < 0)
             return fail_copy(save, copy, "the batch is damaged");
 
@@ -399,9 +399,10 @@ static void copy_partitions(struct backup_worker *worker, void *arg, int number)
 static void add_copies(struct save *save, struct point_topic *topic, const struct leader *leaders) {
     const struct point_topic *base = point_find_topic(save->base, topic->name);
     if (base && (!uuid_equal(&base->id, &topic->id) || base->partitions.n > topic->partitions.n)) {
-        backup_warn(save->backup,
-                    "topic '%s' has been made again; its old records are only in earlier points",
-                    topic->name);
+        backup_warn(
+            save->backup,
+            "topic '%s' was deleted and created again; its old records are only in earlier restore points",
+            topic->name);
         base = NULL;
     }
 
@@ -454,7 +455,7 @@ static int count_present_objects(struct save *save) {
     }
 
     if (lacking)
-        backup_warn(backup, "the last point lacks %lld of its objects; their records are saved again",
+        backup_warn(backup, "the last restore point lacks %lld of its objects; their records are saved again",
                     (long long)lacking);
     inventory_free(&inventory);
     return status;
@@ -465,7 +466,7 @@ static void drop_deleted_topics(struct save *save) {
     for (int i = save->point->topics.n - 1; i >= 0; i--) {
         if (!save->is_deleted[i]) continue;
         backup_warn(save->backup,
-                    "topic '%s' has been deleted during the backup, so the point does not have it",
+                    "topic '%s' was deleted during the backup, so it is not in the restore point",
                     save->point->topics.at[i].name);
         point_remove_topic(save->point, i);
     }

@@ -161,7 +161,7 @@ static int check_acls(struct backup *backup) {
 
     if (response.error_code == KERR_SECURITY_DISABLED)
         return backup_fail(backup,
-                           "the point has ACLs, but this cluster has no authorizer, so anybody could read "
+                           "the backup has ACLs, but this cluster has no authorizer, so anybody could read "
                            "the topics: set authorizer.class.name, or add `--without acls`");
     if (response.error_code)
         return admin_reject(&backup->main.admin, "ACLs", response.error_code, response.error_message);
@@ -172,7 +172,7 @@ static int send_acls(struct admin *admin, struct create_acls_request *request) {
     struct create_acls_response response;
     if (admin_ask(admin, API_CREATE_ACLS, request, &response)) return BACKUP_FAILED;
     if (response.results_n != request->creations_n)
-        return admin_fail(admin, "the cluster has not taken all ACLs");
+        return admin_fail(admin, "the cluster did not accept all ACLs");
 
     for (int i = 0; i < response.results_n; i++)
         if (response.results[i].error_code)
@@ -229,7 +229,7 @@ static void set_quota(struct backup_worker *worker, void *arg, int index) {
     worker->backup->done++;
     if (admin_ask(&worker->admin, API_ALTER_CLIENT_QUOTAS, &request, &response)) return;
     if (response.entries_n != 1)
-        backup_fail(worker->backup, "the cluster has not taken the quota %s", quota->key);
+        backup_fail(worker->backup, "the cluster did not accept the quota %s", quota->key);
     else if (response.entries->error_code)
         backup_fail(
             worker->backup, "cannot restore the quota %s: %s; `--without quotas` leaves them out", quota->key,

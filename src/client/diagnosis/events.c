@@ -79,7 +79,7 @@ static const struct {
     {"session-timeout", "its process died or paused, or it could not reach the coordinator; see its log"},
     {"rebalance-timeout",
      "it takes too long between two polls: lower max.poll.records, or raise max.poll.interval.ms"},
-    {"not-fetching", "see whether that broker hangs, and whether it can reach the leader"},
+    {"not-fetching", "check whether that broker hangs, and whether it can reach the leader"},
     {"stalled", "see that broker's log: its disk may hang or be full"},
     {"too-slow", "that broker's disk or network may be too slow; more num.replica.fetchers may help"},
     {"fenced", "see that broker's log, and start it if it is not running"},
@@ -87,8 +87,8 @@ static const struct {
                     "restart that broker"},
     {"login-failed",
      "check the client's user name, password and sasl.mechanism; `ottla user list` shows the users"},
-    {"tls-failed",
-     "check that the client trusts the broker's certificate, and shows its own if the listener wants one"},
+    {"tls-failed", "check that the client trusts the broker's certificate, and presents its own if the "
+                   "listener requires one"},
     {"too-many-connections", "look for a client that leaks connections, or raise max.connections.per.ip"},
     {"not-authorized", "`ottla acl why` shows which rule decides, and how to allow it"},
     {"producer_byte_rate", "`ottla quota` shows and changes quotas"},
@@ -103,7 +103,7 @@ static const struct {
     {"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "`ottla why topic` shows why replicas are out of sync"},
     {"UNKNOWN_TOPIC_OR_PARTITION", "check the name, or create the topic"},
     {"OFFSET_OUT_OF_RANGE",
-     "retention may have deleted these records; the consumer goes on as its auto.offset.reset says"},
+     "retention may have deleted these records; the consumer continues according to its auto.offset.reset"},
     {"UNKNOWN_MEMBER_ID", "the group has removed this member; `ottla why group` shows why"},
     {"INCONSISTENT_GROUP_PROTOCOL", "give all members of the group the same partition.assignment.strategy"},
     {"INVALID_SESSION_TIMEOUT",
@@ -166,7 +166,7 @@ const char *event_sentence(struct admin *a, const struct node_event *event) {
     if (e->chapter == EVENTS_REFUSAL || e->chapter == EVENTS_PROBE)
         whole = refusal(a, e, who);
     else if (e->chapter == EVENTS_THROTTLE)
-        whole = arena_printf(&a->arena, "%s exceeded its quota %s, and had to wait for %s in all", who,
+        whole = arena_printf(&a->arena, "%s exceeded its quota %s, and was throttled for %s in total", who,
                              admin_cstr(a, e->cause), format_duration(time, e->amount));
     else if (e->chapter == EVENTS_REPLICA && e->partition >= 0)
         whole = arena_printf(&a->arena, "%s:%d: %s", admin_cstr(a, e->resource), e->partition, text);

@@ -36,11 +36,10 @@ int explain_events(struct admin *a, struct explanation *x, int32_t chapters, con
     int status = events_ask(a, chapters, name, &x->events);
     if (status) return status;
     if (!x->events.offered)
-        note(x,
-             arena_printf(&a->arena,
-                          "These brokers note no events, as ottla's do; %s are only in their logs.", what));
-    if (x->events.partial)
-        note(x, "You may not describe the cluster, so you see nothing of other users' clients.");
+        note(x, arena_printf(&a->arena,
+                             "These brokers do not record events as ottla does; %s are only in their logs.",
+                             what));
+    if (x->events.partial) note(x, "Without Describe on the cluster, you cannot see other users' clients.");
     if (x->events.silent_n)
         note(x, arena_printf(&a->arena,
                              x->events.silent_n == 1

@@ -25,14 +25,14 @@ static const struct {
     {"stalled", "it fetched, but made no progress for replica.lag.time.max.ms"},
     {"too-slow", "it fetched, but did not catch up within replica.lag.time.max.ms"},
     {"shut-down", "it was shut down"},
-    {"fenced", "it was fenced, because its process ended or it lost touch with the controller"},
-    {"restarted", "it was started again"},
+    {"fenced", "it was fenced, because its process ended or it lost contact with the controller"},
+    {"restarted", "it was restarted"},
     {"unregistered", "it was unregistered"},
     {"disk-failed", "its log directory failed, or it stepped aside for a repair of its log"},
     {"damaged", "its log is damaged, and waits for a repair"},
     {"leader-damaged", "the leader's log is damaged, and nobody can fetch past that until it is repaired"},
-    {"unclean-election", "an unclean election passed it over"},
-    {"down", "it is not running, or has lost touch with the controller"},
+    {"unclean-election", "an unclean election chose another replica"},
+    {"down", "it is not running, or has lost contact with the controller"},
 };
 
 static bool is_up(const struct metadata_response *m, int32_t id) {
@@ -185,7 +185,7 @@ static void tell_mirror(struct admin *a, struct explanation *x) {
     const struct read_only_topic *t = read_only_find(&topics, kstr_of(x->name));
     if (!t || t->link.len <= 0) return;
 
-    const char *mend = arena_printf(&a->arena, "`ottla link describe %s` says how far it is behind, and why",
+    const char *mend = arena_printf(&a->arena, "`ottla link describe %s` shows how far it is behind, and why",
                                     format_shell_word(&a->arena, t->link));
     explain_find(a, x, HEALTH_ADVICE, mend, "the topic is %s", read_only_words(a, t))->cause = "Mirror";
 }

@@ -126,8 +126,8 @@ const char *held_back_sentence(struct admin *a, const struct held_back *h) {
         return or_nothing(arena_printf(&a->arena, "%s holds back %s of %s:%d, from offset %lld on",
                                        transaction, records, h->topic.s, h->partition, (long long)h->offset));
     return or_nothing(arena_printf(
-        &a->arena, "%s in %d partitions are held back, most of all in %s:%d from offset %lld on, by %s",
-        records, h->partitions, h->topic.s, h->partition, (long long)h->offset, transaction));
+        &a->arena, "%s in %d partitions are held back, the most in %s:%d from offset %lld on, by %s", records,
+        h->partitions, h->topic.s, h->partition, (long long)h->offset, transaction));
 }
 
 const char *held_back_mend(struct admin *a, const struct held_back *h) {
@@ -135,12 +135,12 @@ const char *held_back_mend(struct admin *a, const struct held_back *h) {
     if (h->id.len < 0)
         return or_nothing(
             arena_printf(&a->arena,
-                         "readers with read_committed wait until it ends; `ottla txn find-hanging --topic %s "
-                         "--older-than 0` lists it if no coordinator will end it",
+                         "consumers with read_committed wait until it ends; `ottla txn find-hanging --topic "
+                         "%s --older-than 0` lists it if no coordinator will end it",
                          format_shell_word(&a->arena, h->topic)));
     return or_nothing(
         arena_printf(&a->arena,
-                     "readers with read_committed wait until it ends, or times out after %s; if its producer "
-                     "is gone for good, discard its records with `ottla txn terminate %s`",
+                     "consumers with read_committed wait until it ends, or times out after %s; if its "
+                     "producer is permanently gone, discard its records with `ottla txn terminate %s`",
                      format_duration(time, h->timeout_ms), format_shell_word(&a->arena, h->id)));
 }

@@ -36,7 +36,7 @@ const char *lag_churn_sentence(struct admin *a, const struct group_lag *l) {
 
 static const char *rebalancing(struct admin *a, const struct group_lag *l) {
     if (group_churns(&l->facts)) return lag_churn_sentence(a, l);
-    if (!l->facts.rebalancing) return "it rebalances again and again, and reads little in between";
+    if (!l->facts.rebalancing) return "it keeps rebalancing, and reads little in between";
     if (kstr_is(l->view.state, "NotReady"))
         return "its topology is not ready: a topic is missing, or has the wrong number of partitions";
     if (!l->progress || l->progress->awaited_n < 1) return "it is rebalancing";
@@ -88,7 +88,7 @@ static const char *lost(struct admin *a, const struct group_lag *l) {
     return arena_printf(&a->arena, "%lld records of %s%s were deleted before it read them%s",
                         (long long)l->verdict.lost, place(a, l),
                         lag_lost(&l->facts, worst) < l->verdict.lost ? " and other partitions" : "",
-                        lag_lost_ahead(&l->facts, worst) ? "" : ", and it has gone on without them");
+                        lag_lost_ahead(&l->facts, worst) ? "" : ", and it has skipped them");
 }
 
 static const char *keeps_up(struct admin *a, const struct group_lag *l) {
@@ -112,11 +112,11 @@ const char *lag_sentence(struct admin *a, const struct group_lag *l) {
         text = arena_printf(&a->arena, "its lag is not known: %s has no leader that answers", place(a, l));
         break;
     case CAUSE_BEHIND:
-        text = arena_printf(&a->arena, "it is slow or stuck, most of all in %s%s%s", place(a, l),
-                            reader(a, l), transaction(a, l));
+        text = arena_printf(&a->arena, "it is slow or stuck, mostly in %s%s%s", place(a, l), reader(a, l),
+                            transaction(a, l));
         break;
     case CAUSE_SLOW:
-        text = arena_printf(&a->arena, "it makes progress, but is behind, most of all in %s%s%s", place(a, l),
+        text = arena_printf(&a->arena, "it makes progress, but is behind, mostly in %s%s%s", place(a, l),
                             reader(a, l), transaction(a, l));
         break;
     case CAUSE_NEVER_COMMITTED:
@@ -149,24 +149,22 @@ static const char *unstick(struct admin *a, const struct group_lag *l, const cha
                                     topic, p->partition, (long long)p->committed);
     if (!look) return NULL;
     if (l->verdict.stalled > 1)
-        return arena_printf(&a->arena, "%s; the cause may just as well be in another stalled partition",
-                            look);
+        return arena_printf(&a->arena, "%s; the cause may also be in another stalled partition", look);
 
-    return arena_printf(&a->arena,
-                        "%s; only if the log shows that it fails on this very record, and you can do without "
-                        "it, stop the members and run "
-                        "`ottla group reset %s --topic %s --to %lld --execute`",
-                        look, group, format_shell_word(&a->arena, kstr_of(place(a, l))),
-                        (long long)p->committed + 1);
+    return arena_printf(
+        &a->arena,
+        "%s; if the log shows that it fails on this exact record, and you can skip the record, stop the "
+        "members and run `ottla group reset %s --topic %s --to %lld --execute`",
+        look, group, format_shell_word(&a->arena, kstr_of(place(a, l))), (long long)p->committed + 1);
 }
 
 /* A shift by 0 moves only the offsets that point to deleted records. */
 static const char *accept_loss(struct admin *a, const struct group_lag *l, const char *group) {
     static const char prevent[] =
-        "have them produced again if they are needed, and raise the topic's retention.ms or retention.bytes";
+        "produce them again if they are needed, and raise the topic's retention.ms or retention.bytes";
     if (!lag_lost_ahead(&l->facts, &l->partitions[l->verdict.worst])) return prevent;
     return arena_printf(&a->arena,
-                        "%s; to go on with the oldest record that is left, %srun `ottla group reset %s "
+                        "%s; to continue with the oldest remaining record, %srun `ottla group reset %s "
                         "--all-topics --shift 0 --execute`",
                         prevent, l->facts.members ? "stop the members and " : "", group);
 }
@@ -214,10 +212,10 @@ const char *lag_mend(struct admin *a, const struct group_lag *l) {
     case CAUSE_REBALANCING:
         if (l->verdict.unreachable)
             return "a broker does not answer, which can hold up a rebalance; see `ottla cluster health`";
-        text = arena_printf(
-            &a->arena,
-            "`ottla why group %s` lists who came and left; a member must poll within max.poll.interval.ms",
-            group);
+        text = arena_printf(&a->arena,
+                            "`ottla why group %s` lists which members joined and left; a member must poll "
+                            "within max.poll.interval.ms",
+                            group);
         break;
     }
     return or_nothing(text);

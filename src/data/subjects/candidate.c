@@ -139,7 +139,7 @@ bool candidate_parse(struct candidate *c) {
     if (c->parsed) return true;
     if (registry_type(c->schema.type) == SCHEMA_TYPES)
         return registry_refuse(c->answer, REGISTRY_BAD_SCHEMA,
-                               "Invalid schema type %s; write AVRO, JSON or PROTOBUF", c->schema.type);
+                               "Invalid schema type %s; expected AVRO, JSON or PROTOBUF", c->schema.type);
     if (candidate_is_empty(c)) return registry_refuse(c->answer, REGISTRY_BAD_SCHEMA, "Empty schema");
     if (!parse_text(c)) return false;
     strbuf_init(&b, SCHEMA_TEXT_MAX + 1);

@@ -26,19 +26,17 @@ int config_check_served(const struct config *c, struct strbuf *error) {
     if (*authorizer && strcmp(authorizer, STANDARD_AUTHORIZER) != 0) {
         strbuf_addf(
             error,
-            "authorizer.class.name=%s is a Java class that ottla does not have; write " STANDARD_AUTHORIZER
+            "authorizer.class.name=%s is a Java class that ottla does not have; use " STANDARD_AUTHORIZER
             ", which enforces ACLs",
             authorizer);
         return OE_UNSUPPORTED;
     }
     const char *builder = *authorizer ? own_builder(c) : NULL;
     if (builder) {
-        strbuf_addf(
-            error,
-            "%s names a Java class that is not there, so the ACLs would be applied to other names than "
-            "they were written for; use ssl.principal.mapping.rules or "
-            "sasl.kerberos.principal.to.local.rules",
-            builder);
+        strbuf_addf(error,
+                    "%s names a Java class that ottla does not have, so principals would not match their "
+                    "ACLs; use ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules",
+                    builder);
         return OE_UNSUPPORTED;
     }
     return config_check_remote(c, error);

@@ -73,7 +73,7 @@ int config_check_remote(const struct config *c, struct strbuf *error) {
         return OE_INVALID;
     }
     if (lies_in_log_directory(c, url)) {
-        strbuf_adds(error, CONFIG_REMOTE_URL " lies in a log directory: name a folder outside of log.dirs");
+        strbuf_adds(error, CONFIG_REMOTE_URL " is inside a log directory: use a directory outside log.dirs");
         return OE_INVALID;
     }
     if (strcmp(manager, config_def(CFG_REMOTE_LOG_METADATA_MANAGER_CLASS_NAME)->fallback) != 0) {
@@ -89,7 +89,7 @@ int config_check_remote(const struct config *c, struct strbuf *error) {
         char name[KEY_MAX];
         int64_t value;
         if (read_key(c, key, name, &value)) continue;
-        strbuf_addf(error, "%s=%s: write a number from %lld to %lld", name, config_raw(c, name),
+        strbuf_addf(error, "%s=%s: expected a number from %lld to %lld", name, config_raw(c, name),
                     (long long)keys[key].least, (long long)keys[key].most);
         return OE_INVALID;
     }

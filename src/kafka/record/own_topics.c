@@ -23,7 +23,7 @@ const char *internal_topic_holds(const char *name, int32_t len) {
         const char *name, *holds;
     } topics[] = {
         {"_schemas", "all schemas, without which records that name them by id cannot be read"},
-        {"__ottla_alerts", "the rules and silences of alerts, and what each receiver has been told"},
+        {"__ottla_alerts", "the rules and silences of alerts, and what was sent to each receiver"},
         {"__ottla_queries", "the definitions of all continuous queries"},
         {"__ottla_backups", "the time and the place of the last backup"},
         {"__ottla_replays", "the list of the dead letters that have been replayed"},

@@ -223,7 +223,7 @@ static int set_client_auth(SSL_CTX *c, const char *how, struct strbuf *error) {
     if (!how || !strcasecmp(how, "none")) return 0;
     bool required = !strcasecmp(how, "required");
     if (!required && strcasecmp(how, "requested") != 0)
-        return refuse(error, "ssl.client.auth=%s is none of required, requested, none", how);
+        return refuse(error, "ssl.client.auth=%s: expected required, requested or none", how);
     SSL_CTX_set_verify(c, SSL_VERIFY_PEER | (required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), NULL);
     return 0;
 }

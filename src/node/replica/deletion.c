@@ -42,7 +42,7 @@ static void delete_one(struct deletion *d, struct replica *p) {
     log_unlock(p->log);
     logdir_hold(p->log); /* until replica_unref */
     if (p->keeps_log)
-        LOG_WARN("storage", "%s is not in the new snapshot of the metadata: put aside as -stray",
+        LOG_WARN("storage", "%s is not in the new snapshot of the metadata: renamed with the suffix -stray",
                  log_name(p->log));
     int err = p->keeps_log ? logdir_stray_log(p->log) : logdir_begin_delete(p->log, clock_wall_ms());
     if (err) LOG_ERROR("storage", "a deleted partition's directory cannot be renamed: %s", oerr_text(err));

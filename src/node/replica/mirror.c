@@ -265,7 +265,7 @@ int mirror_cut(struct replica *p, uint32_t turn, int64_t offset, const char *why
     if (offset >= end) return 0;
 
     offset = compare_cut_offset(log, offset);
-    LOG_WARN("replica", "%s: the mirror is cut back from offset %lld to %lld: %s", log_name(log),
+    LOG_WARN("replica", "%s: the mirror is truncated from offset %lld to %lld: %s", log_name(log),
              (long long)end, (long long)offset, why);
     log_put_aside(log, offset > start ? offset : start, now_ms, why);
 

@@ -88,11 +88,12 @@ void advice_set_texts(struct alert *alert) {
     struct arena a;
     arena_init(&a, SIZE_MAX);
 
-    const char *summary = is_overflow(alert->rule, &alert->subject)
-                              ? arena_printf(&a, "%s holds for more subjects", rule->name)
-                              : fill_pattern(&a, rule->brief, &alert->subject);
-    const char *cause =
-        arena_printf(&a, "the rule holds when %s; the `ottla web` that found it has logged more", rule->what);
+    const char *summary =
+        is_overflow(alert->rule, &alert->subject)
+            ? arena_printf(&a, "%s also fires for more resources than are shown", rule->name)
+            : fill_pattern(&a, rule->brief, &alert->subject);
+    const char *cause = arena_printf(
+        &a, "the rule fires when %s; see the log of the `ottla web` that detected it", rule->what);
     alert_set_texts(alert, summary, cause, advice_command(&a, alert->rule, &alert->subject));
     arena_free(&a);
 }

@@ -64,7 +64,8 @@ static bool call_cluster(struct rights *r, int16_t key, int16_t at_most, const v
                                .timeout_ms = PATIENCE_MS};
     if (r->board->notice) return false;
     if (!client_do(a->client, &call)) return true;
-    r->board->notice = "Some alerts may be hidden, because the cluster cannot be asked what you may see.";
+    r->board->notice =
+        "Some alerts may be hidden, because your permissions cannot be checked with the cluster.";
     return false;
 }
 

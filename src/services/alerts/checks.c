@@ -84,8 +84,9 @@ void check_silent(struct look *l) {
         look_found(
             l, OF_TOPIC(t),
             look_text(l, "%s has had no new records for %s", t->name, look_duration(l, silent_ms)),
-            look_text(l, "before, it got %.0f a minute for %s: its producers have stopped, or are refused",
-                      rate, look_duration(l, busy_ms)),
+            look_text(
+                l, "it previously received %.0f a minute for %s: its producers have stopped, or are refused",
+                rate, look_duration(l, busy_ms)),
             NULL);
     }
 }
@@ -144,7 +145,7 @@ void check_unbalanced(struct look *l) {
         look_found_on_node(l, b->id,
                            look_text(l, "broker %d does not lead %d of its %s", b->id, b->displaced,
                                      look_count(l, b->preferred, "preferred partition")),
-                           "it is in sync again, but other brokers still do its work", NULL);
+                           "it is in sync again, but other brokers still lead them", NULL);
     }
 }
 
@@ -219,7 +220,7 @@ static void judge_room(struct look *l, const struct seen_directory *d, const str
     double percent = 100 * (double)d->free / (double)d->total;
     if (percent >= (double)l->values->threshold) return;
     look_found(l, s, look_text(l, "broker %d has %.0f %% of its disk left", d->node, percent),
-               look_text(l, "%s of %s are free in %s; a full log directory takes no records",
+               look_text(l, "%s of %s are free in %s; a full log directory rejects new records",
                          look_bytes(l, (double)d->free), look_bytes(l, (double)d->total), d->path),
                NULL);
 }
@@ -236,8 +237,8 @@ static void judge_trend(struct look *l, const struct seen_directory *d, const st
     look_found(l, s,
                look_text(l, "the disk of broker %d will be full in %s", d->node,
                          look_duration(l, (int64_t)((double)d->free / rate))),
-               look_text(l, "%s loses %s an hour, and has %s left", d->path, look_bytes(l, rate * HOUR_MS),
-                         look_bytes(l, (double)d->free)),
+               look_text(l, "the free space of %s shrinks by %s an hour, and %s is left", d->path,
+                         look_bytes(l, rate * HOUR_MS), look_bytes(l, (double)d->free)),
                NULL);
 }
 

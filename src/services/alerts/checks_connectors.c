@@ -38,8 +38,8 @@ static void judge_skipping(struct look *l, const struct seen_connector *c, const
     if (c->skipped_at_ms > *last_ms) *last_ms = c->skipped_at_ms;
     if (l->now.wall_ms - *last_ms >= l->values->window_ms) return;
     look_found(l, s, look_text(l, "connector %.200s has skipped records", c->name),
-               "errors.tolerance=all has left out bad ones without dead letters, or they were gone before it "
-               "read them; its worker's log says which",
+               "errors.tolerance=all skipped bad records without dead letters, or records were deleted "
+               "before it read them; see its worker's log",
                NULL);
 }
 

@@ -35,7 +35,7 @@ void check_link_behind(struct look *l) {
         struct subject s = of_link(link);
         const char *summary =
             link->lag_ms < 0 || keeps_up
-                ? look_text(l, "link %s cannot tell how far it is behind its source", link->name)
+                ? look_text(l, "link %s cannot determine how far it is behind its source", link->name)
                 : look_text(l, "link %s is %s behind its source", link->name, look_duration(l, link->lag_ms));
         look_found(l, &s, summary, cause_of_lag(l, link), NULL);
     }
@@ -49,7 +49,8 @@ void check_link_paused(struct look *l) {
         struct subject s = of_link(link);
         if (link->is_paused)
             look_found(l, &s, look_text(l, "link %s is paused", link->name),
-                       "nothing is copied, so a failover would lose all that the source has got since", NULL);
+                       "nothing is copied, so a failover would lose everything written to the source since",
+                       NULL);
     }
 }
 

@@ -196,7 +196,7 @@ static void judge_loss(struct look *l, const struct seen_reader *r, const struct
         l, s,
         look_text(l, "group %.200s has lost %s of %s", r->group, look_count(l, r->lost, "record"), r->topic),
         look_text(l, "retention or a purge deleted them before it read them%s",
-                  r->lost_ahead ? "" : ", and it has gone on without them"),
+                  r->lost_ahead ? "" : ", and it has skipped them"),
         mend);
 }
 
@@ -213,7 +213,7 @@ void check_open_transaction(struct look *l) {
             l, &(struct subject){.labels[LABEL_TOPIC] = t->topic},
             look_text(l, "a transaction has been open in %s for %s", t->topic, look_duration(l, t->open_ms)),
             look_text(l,
-                      "readers with read_committed get no later record until producer %lld ends it, or it "
+                      "consumers with read_committed get no later record until producer %lld ends it, or it "
                       "times out after %s",
                       (long long)t->producer_id, look_duration(l, t->timeout_ms)),
             NULL);

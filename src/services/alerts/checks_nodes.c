@@ -188,7 +188,7 @@ void check_even_voters(struct look *l) {
     if (l->is_blind || !voters || voters % 2) return;
 
     look_found(l, &whole_cluster, look_text(l, "the quorum has %d voters", voters),
-               look_text(l, "it survives no more losses than with %d", voters - 1),
+               look_text(l, "it tolerates no more failures than with %d", voters - 1),
                advise_more_voters(l, 1, "# add a voter, or remove one"));
 }
 
@@ -209,8 +209,8 @@ static void found_node_down(struct look *l, const struct seen_node *n) {
     /* Only a node that is known to run may have its address blamed. */
     if (n->runs) {
         cause = look_text(l,
-                          "the controller still hears from it, so it is overloaded, or this machine cannot "
-                          "reach the address in its advertised.listeners: %s",
+                          "the controller still gets its heartbeats, so it is overloaded, or this machine "
+                          "cannot reach the address in its advertised.listeners: %s",
                           n->why);
         mend = "ottla doctor";
     }
@@ -255,9 +255,9 @@ static void find_certificates(struct look *l, int64_t least) {
         if (n->reply != REPLY_CAME || !n->certificate_end) continue;
         if (n->certificate_days < least || n->certificate_days >= l->values->threshold) continue;
 
-        const char *cause = "from then on clients reject the broker";
+        const char *cause = "after that, clients will reject the broker";
         if (n->certificate_listener)
-            cause = look_text(l, "from then on clients reject its listener %s", n->certificate_listener);
+            cause = look_text(l, "after that, clients will reject its listener %s", n->certificate_listener);
         look_found_on_node(
             l, n->id, look_text(l, "the certificate of broker %d expires on %s", n->id, n->certificate_end),
             cause, NULL);

@@ -145,7 +145,7 @@ void check_under_replicated(struct look *l) {
 
         /* Each of its replicas needs a leader to be copied from, and another broker to go to. */
         if (!runs && !b->has_leaderless && b->most_replicas <= takers)
-            mend = look_text(l, "%s; if it is gone for good: ottla cluster decommission %d", mend, b->id);
+            mend = look_text(l, "%s; if it is permanently gone: ottla cluster decommission %d", mend, b->id);
 
         look_blame(l, &itself);
         look_found_on_node(

@@ -63,7 +63,7 @@ static int read_ms(const struct web_cluster *c, enum own_id id, int64_t *ms, str
 static int read_pagerduty_severity(struct alerts_options *o, struct strbuf *error) {
     int least =
         alert_name_index(severity_names, SEVERITIES, value_of(o->cluster, OWN_ALERTS_PAGERDUTY_SEVERITY));
-    if (least < 0) return reject_setting(error, "pagerduty.severity", "write critical, warning or info");
+    if (least < 0) return reject_setting(error, "pagerduty.severity", "expected critical, warning or info");
 
     o->sending.least_paged = (enum severity)least;
     return 0;

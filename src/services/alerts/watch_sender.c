@@ -25,8 +25,8 @@ static void note_failure(struct sender *s, int retry_after_ms, const char *why) 
     free(s->failure);
     s->failure = alert_text(why);
     if (!s->failures)
-        LOG_ERROR("alerts", "%s %s cannot be told, and will be tried again: %s",
-                  receiver_kinds[s->receiver->kind], s->receiver->name, s->failure);
+        LOG_ERROR("alerts", "cannot notify %s %s, and will retry: %s", receiver_kinds[s->receiver->kind],
+                  s->receiver->name, s->failure);
 
     /* The pause begins at half an interval, and doubles with each failure. */
     int64_t interval = s->watch->options.interval_ms;

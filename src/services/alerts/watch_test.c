@@ -30,7 +30,7 @@ static void *send_test(void *arg) {
     if (!err) {
         m->resolved = true;
         m->notes->ends_ms = m->notes->alert.starts_ms + 1;
-        strbuf_adds(&why, "it took the alert, but not its end: ");
+        strbuf_adds(&why, "it accepted the alert, but not its resolution: ");
         err = receiver_send(test->receiver, test->sending, m, &retry_after_ms, &why);
     }
 

@@ -364,7 +364,7 @@ static int conclude(struct agent *a, int err) {
         return OE_IO;
     }
     if (a->options->is_once && a->is_stopping && (!err || err == OE_CLOSED)) {
-        strbuf_adds(a->error, "stopped before the end; the next run goes on from here");
+        strbuf_adds(a->error, "stopped before the end; the next run continues from here");
         return OE_CLOSED;
     }
     if (err || !a->options->is_once) return err == OE_CLOSED ? 0 : err;

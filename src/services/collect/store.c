@@ -425,7 +425,7 @@ static struct state_tag recall_tag(struct agent_store *s) {
                  "was committed: it is sent again, so its lines may be there twice",
                  s->id);
     else if (tag.number > 0)
-        LOG_INFO("collect", "the cluster has no offset of group %s any more; going on from the state in %s",
+        LOG_INFO("collect", "the cluster has no offset of group %s any more; continuing from the state in %s",
                  s->id, s->folder);
     return tag;
 }
@@ -453,7 +453,7 @@ int agent_store_choose(struct agent_store *s, const struct state_tag *committed,
     } else {
         /* The older state takes the tag. Otherwise the next write would destroy the only one that is left. */
         LOG_WARN("collect",
-                 "%s is damaged; going on from the state before it, so the last batch is sent again",
+                 "%s is damaged; continuing from the previous state, so the last batch is sent again",
                  slot->path);
         int err = write_slot(s, other->text, other->len, &tag, error);
         if (err) return err;

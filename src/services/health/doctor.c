@@ -91,8 +91,8 @@ static struct finding *tell_wrong_address(struct doctor *d, const BROKER *b, con
                             b->node_id, right, wrong, problem);
     return explain_find(
         a, d->x, HEALTH_ERROR,
-        "open that address to this machine, or correct it in the broker's advertised.listeners; "
-        "`ottla doctor -b` with an address at which the broker answers gives the line",
+        "open that address to this machine, or correct it in the broker's advertised.listeners; `ottla "
+        "doctor -b` with a working address of the broker prints the setting to use",
         "broker %d runs, and advertises %s, %s", b->node_id, wrong, problem);
 }
 
@@ -156,7 +156,7 @@ static void tell_refusals(struct doctor *d) {
 
     struct finding *f = explain_find(d->a, d->x, HEALTH_ADVICE,
                                      n > 1 ? "`ottla why client` lists the others" : event_mend(d->a, last),
-                                     "%lld times, also in the last ten minutes: %s",
+                                     "%lld times, most recently in the last ten minutes: %s",
                                      (long long)last->is.count, event_sentence(d->a, last));
     f->cause = "ClientRefused";
 }

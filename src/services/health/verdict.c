@@ -131,13 +131,12 @@ static struct finding finding_of(struct arena *arena, const struct entry *e) {
 /* "healthy" must not pass for more than was seen. NULL: all was. */
 static const char *what_is_unchecked(const struct inspection *in) {
     if (in->surveyor.is_denied)
-        return "only the brokers, and your topics and groups, were checked; the quorum and the disks need "
-               "the "
-               "right to describe the cluster";
+        return "only the brokers, and your topics and groups, were checked; checking the quorum and the "
+               "disks needs Describe on the cluster";
     if (in->board.trouble && !in->survey.is_headless)
         return arena_printf(
             &in->admin->arena,
-            "changed rules, silences and the alerts of `ottla web` are left out: " ALERTS_TOPIC
+            "changed rules, silences and the alerts of `ottla web` were not included: " ALERTS_TOPIC
             " cannot be read: %s",
             in->board.trouble);
     return NULL;

@@ -470,8 +470,8 @@ int web_users_by_password(struct web_users *u, struct kstr name, struct kstr pas
                           const struct web_caller *caller, struct web_user **out, struct strbuf *why) {
     *out = NULL;
     if (!web_users_take_passwords(u)) {
-        strbuf_adds(why, "this server's sasl.mechanism takes no passwords; send a bearer token, or start it "
-                         "with PLAIN or SCRAM");
+        strbuf_adds(why, "this server's sasl.mechanism does not accept passwords; send a bearer token, or "
+                         "start it with PLAIN or SCRAM");
         return OE_INVALID;
     }
     if (is_text(name) && is_text(password)) return log_in(u, name, password, caller, out, why);

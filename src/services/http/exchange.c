@@ -298,7 +298,7 @@ static bool make_answer(struct exchange *x) {
     }
 
     if (!strbuf_ok(&q->json.out) && !q->more)
-        web_refuse(q, 507, 0, "the answer has more than %d MiB; ask for less", ANSWER_MAX >> 20);
+        web_refuse(q, 507, 0, "the response exceeds %d MiB; request less data", ANSWER_MAX >> 20);
     x->is_last_piece = !q->more;
     return true;
 }

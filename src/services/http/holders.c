@@ -33,6 +33,7 @@ void holders_note(struct holders *all, struct holder *h, int fd, size_t bytes) {
     }
     mutex_unlock(&all->lock);
     if (crowded)
-        LOG_LIMITED(LOG_WARN, "web", "%d MiB of answers wait for their readers; disconnecting the slowest",
+        LOG_LIMITED(LOG_WARN, "web",
+                    "%d MiB of responses are waiting for their readers; disconnecting the slowest",
                     HELD_MAX >> 20);
 }

@@ -127,7 +127,7 @@ static int require_loopback(const struct web_server *server, struct strbuf *erro
         char address[ADDRESS];
         format_address(&server->listeners[i], address);
         strbuf_addf(error,
-                    "visitors do not log in, so anyone who can reach %s could change the cluster; listen on "
+                    "no login is required, so anyone who can reach %s could change the cluster; listen on "
                     "127.0.0.1, or pass --open-to-all",
                     address);
         return OE_INVALID;

@@ -192,7 +192,7 @@ static void indexes(void **state) {
     assert_int_equal(verify(text), CLI_DONE);
     put_file(".index", e, sizeof e - 1);
     assert_int_equal(verify(text), CLI_FAILED);
-    assert_non_null(strstr(text, "half an entry"));
+    assert_non_null(strstr(text, "the last entry is incomplete"));
     put_file(".index", e, sizeof e);
     put_i64(t, 1000);
     put_u32(t + 8, RECORDS + RECORDS - 1);

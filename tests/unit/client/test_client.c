@@ -90,7 +90,7 @@ static void bootstrap_lists(void **state) {
     static const char *const good[] = {"a:1,b:2", "a:1, b:2", " a:1 ,\tb:2,", "a:1,,b:2",
                                        "PLAINTEXT://a:1,b:2"};
     for (size_t i = 0; i < sizeof good / sizeof *good; i++) assert_null(why_not(good[i]));
-    assert_non_null(strstr(why_not("a:1,b"), "'b' has no port: write b:9092"));
+    assert_non_null(strstr(why_not("a:1,b"), "'b' has no port: expected HOST:PORT, such as b:9092"));
     assert_non_null(strstr(why_not("a:1,b:x"), "'b:x' is not an address"));
     assert_non_null(strstr(why_not(" ,"), "no address"));
 }

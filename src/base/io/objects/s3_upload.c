@@ -367,7 +367,8 @@ int s3_clean(struct object_store *store, int64_t before_ms, struct strbuf *error
         free(query);
         query = next.s;
         if (is_stuck) {
-            err = s3_fail(s3, NULL, OE_INVALID, "sends a list of uploads that does not go on", error);
+            err = s3_fail(s3, NULL, OE_INVALID, "sent a list of uploads whose next page does not advance",
+                          error);
             break;
         }
 

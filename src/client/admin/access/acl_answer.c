@@ -26,7 +26,7 @@ int acl_ask_settings(struct admin *a, struct acl_settings *s) {
     bool ignored = false;
     int status = admin_done(a, client_nodes(a->client, &ids, &n));
     if (status) return status;
-    if (!n) return admin_fail(a, "the cluster names no broker");
+    if (!n) return admin_fail(a, "the cluster reports no brokers");
     snprintf(id, sizeof id, "%d", ids[0]);
     struct kstr name = kstr_of(id);
     status = config_ask(a, CONFIG_BROKER, &name, 1, false, &r);
@@ -47,7 +47,7 @@ static struct acl_answer explain(struct admin *a, const struct acl_rule *asked, 
     char text[ACL_TEXT];
     struct acl_answer w = {.allowed = v.allowed, .by = by[v.by], .why = ""};
     if (v.by == VERDICT_SUPER_USER) {
-        w.why = "super.users names this user";
+        w.why = "the user is in super.users";
     } else if (v.by == VERDICT_RULE) {
         const char *rule = acl_text(&v.rule, text);
         w.why = arena_printf(&a->arena, "a rule %s it: %s", v.allowed ? "allows" : "denies", rule);
@@ -55,8 +55,10 @@ static struct acl_answer explain(struct admin *a, const struct acl_rule *asked, 
     } else if (v.allowed) {
         w.why = "no rule covers this resource, and allow.everyone.if.no.acl.found is true";
     } else {
-        w.why = v.is_reserved ? "ottla's services rely on it, so a rule must name it: * is not enough"
-                              : "no rule allows it";
+        w.why =
+            v.is_reserved
+                ? "ottla's services rely on this resource, so a rule must name it exactly: * is not enough"
+                : "no rule allows it";
         w.change = arena_printf(&a->arena, "ottla acl add %s", acl_text(asked, text));
     }
     return w;

@@ -105,7 +105,7 @@ static int alter(struct admin *a, struct kstr user,
     struct alter_user_scram_credentials_response answer;
     int status = admin_ask(a, API_ALTER_USER_SCRAM_CREDENTIALS, request, &answer);
     if (status) return status;
-    if (answer.results_n != 1) return admin_fail(a, "the broker's answer does not name the user");
+    if (answer.results_n != 1) return admin_fail(a, "the broker's response does not include the user");
 
     int16_t code = answer.results->error_code;
     if (found) *found = code != KERR_RESOURCE_NOT_FOUND;

@@ -136,7 +136,7 @@ static int ask_classic(struct admin *a, const char *name, struct group_view *g, 
     q.groups_n = 1;
     int status = admin_done(a, admin_send_coordinator(a, name, API_DESCRIBE_GROUPS, &q, &r));
     if (status) return status;
-    if (r.groups_n != 1) return admin_fail(a, "%s: the broker's answer does not name the group", name);
+    if (r.groups_n != 1) return admin_fail(a, "%s: the broker's response does not include the group", name);
     const struct describe_groups_response_described_group *d = &r.groups[0];
     *missing =
         d->error_code == KERR_GROUP_ID_NOT_FOUND || (!d->error_code && kstr_is(d->group_state, "Dead"));
@@ -173,7 +173,7 @@ int group_ask(struct admin *a, const char *name, struct group_view *g, bool *mis
     int err = group_try_describe(a, API_CONSUMER_GROUP_DESCRIBE, name, &r);
     if (err == OE_UNSUPPORTED) return ask_others(a, name, g, missing);
     if (err) return admin_done(a, err);
-    if (r.groups_n != 1) return admin_fail(a, "%s: the broker's answer does not name the group", name);
+    if (r.groups_n != 1) return admin_fail(a, "%s: the broker's response does not include the group", name);
     int16_t code = r.groups[0].error_code;
     if (code == KERR_GROUP_ID_NOT_FOUND || code == KERR_UNSUPPORTED_VERSION)
         return ask_others(a, name, g, missing);

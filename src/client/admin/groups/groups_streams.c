@@ -95,7 +95,7 @@ int group_ask_streams(struct admin *a, const char *name, struct group_view *g, b
     *other = err == OE_UNSUPPORTED;
     if (*other) return 0;
     if (err) return admin_done(a, err);
-    if (r.groups_n != 1) return admin_fail(a, "%s: the broker's answer does not name the group", name);
+    if (r.groups_n != 1) return admin_fail(a, "%s: the broker's response does not include the group", name);
     int16_t code = r.groups[0].error_code;
     *other = code == KERR_GROUP_ID_NOT_FOUND || code == KERR_UNSUPPORTED_VERSION;
     if (*other) return 0;

@@ -62,8 +62,8 @@ int reset_plan(struct admin *a, const struct group_view *g, struct group_reset *
         const struct group_partition *k = &g->partitions[i];
         /* The plan would be offset -1, and to commit that makes the group forget where it was. */
         if (k->end < 0 || k->start < 0)
-            return admin_fail(a, "%.*s-%d: its offsets are not known (no leader?)", k->topic.len, k->topic.s,
-                              k->partition);
+            return admin_fail(a, "%.*s-%d: cannot get its offsets; check that the partition has a leader",
+                              k->topic.len, k->topic.s, k->partition);
         if (p->target == RESET_TO_SHIFT && k->committed < 0)
             return admin_fail(a, "%.*s-%d: the group has no offset to shift; use --to", k->topic.len,
                               k->topic.s, k->partition);
@@ -131,6 +131,6 @@ int reset_execute(struct admin *a, const struct group_view *g, const struct grou
     int status = group_commit(a, g, p->to, &code);
     if (status || !code) return status;
     if (code == KERR_UNKNOWN_MEMBER_ID || code == KERR_STALE_MEMBER_EPOCH)
-        return admin_fail(a, "%s has members; stop them first", g->name.s);
+        return admin_fail(a, "%s has active members; stop them first", g->name.s);
     return admin_reject(a, g->name.s, code, KSTR_NULL);
 }

@@ -24,7 +24,8 @@ int share_ask_starts(struct admin *a, struct group_view *g) {
     struct describe_share_group_offsets_response r;
     int status = admin_done(a, share_ask_offsets(a, g->name.s, &r));
     if (status) return status;
-    if (r.groups_n != 1) return admin_fail(a, "%s: the broker's answer does not name the group", g->name.s);
+    if (r.groups_n != 1)
+        return admin_fail(a, "%s: the broker's response does not include the group", g->name.s);
     if (r.groups->error_code)
         return admin_reject(a, g->name.s, r.groups->error_code, r.groups->error_message);
     for (int32_t t = 0; t < r.groups->topics_n; t++) {
@@ -75,7 +76,8 @@ int share_set_starts(struct admin *a, const struct group_view *g, const int64_t 
     const char *name = g->name.s;
     int status = admin_done(a, share_alter_offsets(a, g, to, &r));
     if (status) return status;
-    if (r.error_code == KERR_NON_EMPTY_GROUP) return admin_fail(a, "%s has members; stop them first", name);
+    if (r.error_code == KERR_NON_EMPTY_GROUP)
+        return admin_fail(a, "%s has active members; stop them first", name);
     if (r.error_code) return admin_reject(a, name, r.error_code, r.error_message);
     for (int32_t t = 0; t < r.responses_n; t++)
         for (int32_t i = 0; i < r.responses[t].partitions_n; i++)

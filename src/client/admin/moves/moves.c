@@ -25,5 +25,5 @@ int moves_none(struct admin *a) {
     int status = moves_ask(a, &r);
     return status || !r.topics_n
                ? status
-               : admin_object(a, "replicas are moving already; wait for them: ottla reassign watch");
+               : admin_object(a, "replicas are already moving; wait for them: ottla reassign watch");
 }

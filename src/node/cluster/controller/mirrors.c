@@ -440,7 +440,7 @@ static struct api_error adopt(struct topic_step *t) {
 
     /* It may have taken records since the user was told how many would be cut. */
     if (t->mirror.state != MIRROR_READ_ONLY)
-        return refuse(t, KERR_POLICY_VIOLATION, "has been released, so both clusters take records");
+        return refuse(t, KERR_POLICY_VIOLATION, "has been released, so both clusters accept writes");
 
     take_over(t);
     set_reason(&t->mirror, MIRROR_REVERSED, -1, -1);

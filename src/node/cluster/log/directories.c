@@ -139,7 +139,7 @@ static int find_twins(const struct directories *d, char **why) {
         for (int32_t k = 0; k < i; k++)
             if (is_same(&d->all[i], &d->all[k]))
                 return reject_directories(
-                    why, xasprintf("log.dirs names one directory twice, as %s and as %s: remove one of them",
+                    why, xasprintf("log.dirs lists one directory twice, as %s and as %s: remove one of them",
                                    d->all[k].path, d->all[i].path));
     return 0;
 }
@@ -372,7 +372,7 @@ static void advise_first_format(const struct config_node *c, struct strbuf *b) {
         "(ottla cluster describe shows it)",
         c->origin, is_static ? "" : " --no-initial-controllers");
     if (is_static)
-        strbuf_adds(b, ". For a new cluster, ottla storage random-uuid makes one");
+        strbuf_adds(b, ". For a new cluster, generate an id with ottla storage random-uuid");
     else if (c->controller)
         strbuf_adds(
             b, ". If there is no cluster yet, exactly one node founds it: see ottla storage format --help");
@@ -403,7 +403,7 @@ static int check_identity(const struct directories *d, const struct directory *x
     const struct meta_properties *m = &x->identity;
     if (m->node_id != d->config->id)
         return reject_directories(
-            why, xasprintf("%s belongs to node %d, but node.id=%d: use that node's directory or id", x->path,
+            why, xasprintf("%s belongs to node %d, but node.id=%d: correct node.id or log.dirs", x->path,
                            m->node_id, d->config->id));
     if (!uuid_is_zero(&m->directory_id) && directory_is_reserved(&m->directory_id))
         return reject_directories(
@@ -451,9 +451,10 @@ int directories_check(const struct directories *d, char **why) {
     for (int32_t i = d->n; i--;)
         if (!d->all[i].err) id = d->all[i].identity.cluster_id;
     if (metadata->err && metadata->err != OE_NOTFOUND)
-        return reject_directories(why,
-                                  xasprintf("%s has the metadata, but its meta.properties cannot be read: %s",
-                                            metadata->path, oerr_text(metadata->err)));
+        return reject_directories(
+            why, xasprintf("%s/meta.properties cannot be read: %s. This is the node's metadata directory: "
+                           "check log.dirs and metadata.log.dir, or restore the file from a copy",
+                           metadata->path, oerr_text(metadata->err)));
     for (int32_t i = 0; !err && i < d->n; i++) {
         const struct directory *x = &d->all[i];
         if (x->err == OE_NOTFOUND)

@@ -378,10 +378,11 @@ static void warn_of_lost_history(const struct kraft *k, const struct raft_respon
 
     int64_t common = p->diverging.epoch >= 0 ? p->diverging.offset : p->snapshot.offset;
     if (common < 0 || common >= k->committed) return;
-    LOG_LIMITED(LOG_ERROR, "kraft",
-                "controller %d leads without metadata that was committed below offset %lld, so this node "
-                "does not follow it. To give that up: stop this node, move %s away, and start it again",
-                p->leader, (long long)k->committed, k->dir);
+    LOG_LIMITED(
+        LOG_ERROR, "kraft",
+        "controller %d leads without metadata that was committed below offset %lld, so this node does not "
+        "follow it. To discard that metadata: stop this node, move %s away, and start it again",
+        p->leader, (long long)k->committed, k->dir);
 }
 
 void kraft_response(struct kraft *k, uint64_t ticket, const struct raft_response *p) {

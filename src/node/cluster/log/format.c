@@ -293,7 +293,7 @@ static int put_log_aside(struct plan *p, const char *dir) {
     int err = fs_stat(p->o->fs, log, &st);
     if (!err) {
         char *aside = xasprintf("%s.%016llx-stray", log, (unsigned long long)random_u64(p->o->random));
-        LOG_WARN("kraft", "%s is not formatted, but holds a metadata log: put aside as %s", dir, aside);
+        LOG_WARN("kraft", "%s is not formatted, but holds a metadata log: moved aside to %s", dir, aside);
         err = fs_rename(p->o->fs, log, aside);
         free(aside);
     }
@@ -371,7 +371,9 @@ static int stage_dir(struct plan *p, const char *dir) {
                             description(metadata, dynamic, self), dir, metadata_version_name(p->mv)));
     int err = make_path(o->fs, dir, &s->before);
     if (!err) err = check_unused(p, dir);
-    if (err == OE_AGAIN) return fail_format(p, err, xasprintf("%s is in use by another process", dir));
+    if (err == OE_AGAIN)
+        return fail_format(
+            p, err, xasprintf("%s is in use by another process; stop the node that uses it first", dir));
     if (!err) err = forget_former_node(p, dir);
     if (!err) err = snapshot_write(o->fs, dir, "bootstrap.checkpoint", 0, &c, o->now_ms, false);
     if (!err && metadata && dynamic) err = write_voters(p, dir);

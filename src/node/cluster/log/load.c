@@ -84,7 +84,7 @@ static int load_newest(struct kraft *k, struct image **image, char **why) {
         char *path = kraft_snapshot_path(k, id);
         err = kraft_load_snapshot(k, path, id, image, &s);
         if (err == OE_CORRUPT) {
-            LOG_ERROR("kraft", "%s is damaged: put aside", path);
+            LOG_ERROR("kraft", "%s is damaged: moved aside", path);
             err = put_aside(k, k->snapshots.n - 1);
         }
         if (err) kraft_why(why, err, "%s: %s", path, oerr_text(err));
@@ -399,7 +399,7 @@ int kraft_load_bootstrap(struct kraft *k, char **why) {
 
     /* The first leader has written these records to the log, from which this node gets them. */
     if (err == OE_CORRUPT && (k->end > 0 || k->has_loss)) {
-        LOG_WARN("kraft", "%s is damaged, and is ignored: the cluster has begun already", path);
+        LOG_WARN("kraft", "%s is damaged, and is ignored: the cluster has already been bootstrapped", path);
         record_list_free(&k->bootstrap);
         record_list_init(&k->bootstrap);
         err = OE_NOTFOUND;

@@ -291,7 +291,7 @@ static int make_directory(struct kraft *k, char **why) {
     int err = fs_mkdir(k->o.fs, k->dir);
     if (err == OE_EXISTS) err = 0;
     if (!err && !file_is(k->o.fs, path, text)) err = fs_replace(k->o.fs, path, text, strlen(text));
-    if (err) kraft_why(why, err, "%s cannot be made: %s", k->dir, oerr_text(err));
+    if (err) kraft_why(why, err, "cannot create %s: %s", k->dir, oerr_text(err));
     free(text);
     free(path);
     return err;
@@ -317,7 +317,7 @@ static int find_log(struct kraft *k, char **why) {
     k->log = logdir_find(k->logdir, METADATA_TOPIC "-0");
     if (!k->log)
         err = logdir_create_log(k->logdir, METADATA_TOPIC, 0, &metadata_topic_id, &k->config, &k->log);
-    if (err) return kraft_why(why, err, "%s cannot be made: %s", k->dir, oerr_text(err));
+    if (err) return kraft_why(why, err, "cannot create %s: %s", k->dir, oerr_text(err));
     log_set_config(k->log, &k->config);
     return 0;
 }

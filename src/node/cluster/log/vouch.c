@@ -192,14 +192,14 @@ static int judge_only_voter(struct kraft *k, const struct evidence *e, struct ra
     if (!raft_history_last(&k->history)->n || (k->end == 0 && k->o.has_partitions))
         return kraft_why(why, OE_CORRUPT,
                          "%s has lost all of the metadata, and no other controller has a copy. Restore that "
-                         "folder from a backup. For a new cluster, move everything in the log directories "
+                         "directory from a backup. For a new cluster, move everything in the log directories "
                          "away, and format them. If there are other controllers after all, name them in "
                          "controller.quorum.bootstrap.servers",
                          k->dir);
     if (!e->is_accepted)
         return kraft_why(why, OE_CORRUPT,
                          "%s is damaged or incomplete from offset %lld on, and no other controller has a "
-                         "copy. Restore that folder from a backup. Or give up all later changes of the "
+                         "copy. Restore that directory from a backup. Or discard all later changes of the "
                          "metadata: `touch %s/" ACCEPT_FILE "`, and start again. Partitions of topics that "
                          "are forgotten then are kept as -stray",
                          k->dir, (long long)k->end, k->o.dir);

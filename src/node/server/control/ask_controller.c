@@ -76,7 +76,7 @@ static void answer(struct question *q, const void *p) {
     if (p)
         memcpy(q->out, p, r->handler->out_size);
     else
-        q->failed = "the answer is too large for its memory";
+        q->failed = "the response exceeds the memory limit for one request";
     request_resume(r, end);
 }
 

@@ -36,7 +36,7 @@ static void finish(struct request *r) {
     if (s->out)
         request_finish(r, s->out);
     else
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
 }
 
 /* ---- DescribeQuorum ---- */

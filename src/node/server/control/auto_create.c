@@ -277,8 +277,7 @@ static void on_created(struct controller_call *call, int err, const void *respon
         if (!error)
             LOG_INFO("control", "topic %.*s is created: a client asked for it", name.len, name.s);
         else if (error != KERR_TOPIC_ALREADY_EXISTS)
-            LOG_LIMITED(LOG_WARN, "control",
-                        "topic %.*s is not created, though a client asked for it: %s: %s", name.len, name.s,
+            LOG_LIMITED(LOG_WARN, "control", "topic %.*s was not auto-created: %s: %s", name.len, name.s,
                         kerr_name(error), why_not(c, &out->topics[i]));
     }
     if (c->keep_ms) keep_errors(c, out, err);

@@ -125,7 +125,8 @@ static void end(struct broker_life *l) {
 static void on_quorum(struct node *n, bool gone) {
     struct broker_life *l = n->control->life;
     if (!gone || l->state != LEAVING || n->control->active) return;
-    LOG_WARN("control", "broker %d stops without handing over: the quorum has lost its majority", n->id);
+    LOG_WARN("control", "broker %d stops without a controlled shutdown: the quorum has lost its majority",
+             n->id);
     end(l);
 }
 

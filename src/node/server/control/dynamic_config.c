@@ -65,7 +65,7 @@ static void put_in_force(struct node *n, const struct image *image) {
         config_cell_set(&n->current, next);
         n->hooks->config_changed(n);
     } else
-        LOG_ERROR("config", "the dynamic configuration stays as it is: %s", strbuf_str(&error));
+        LOG_ERROR("config", "the dynamic configuration was not applied: %s", strbuf_str(&error));
     strbuf_free(&error);
     arena_free(&a);
 }

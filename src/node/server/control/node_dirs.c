@@ -40,10 +40,10 @@ static void end_without_directories(const struct node *n) {
 
 static void dir_offline(void *owner, struct logdir *d, int err) {
     struct node *n = owner;
-    LOG_ERROR(
-        "storage",
-        "the partitions in %s answer KAFKA_STORAGE_ERROR until it is repaired and the node is restarted",
-        logdir_path(d));
+    LOG_ERROR("storage",
+              "requests for the partitions in %s fail with KAFKA_STORAGE_ERROR until it is repaired and the "
+              "node is restarted",
+              logdir_path(d));
     if (!n->control || !n->control->life) return;
     end_without_directories(n);
     broker_life_directories(n->control->life);
@@ -117,7 +117,8 @@ static int open_one(struct node *n, const struct directory *x, bool metadata, ch
     struct logdir **d = &n->dirs->logdirs[n->dirs->logdirs_n];
     int err = x->err ? x->err : logdir_open(&o, d);
     if (err == OE_AGAIN) {
-        *why = xasprintf("%s is in use by another process", x->path);
+        *why = xasprintf("%s is in use by another process; stop the node that uses it, or change log.dirs",
+                         x->path);
         return err;
     }
     if (err && (metadata || err == OE_INVALID)) {
@@ -151,7 +152,7 @@ static int open_all(struct node *n, const struct directories *d, char **why) {
         any |= !logdir_is_offline(n->dirs->logdirs[i]);
     }
     if (any) return 0;
-    *why = xstrdup("none of the log directories can be read");
+    *why = xstrdup("none of the log directories can be read; check log.dirs, and their permissions");
     return OE_IO;
 }
 

@@ -94,9 +94,10 @@ void registration_look(struct registration *r) {
     r->shown = shown;
     if (shown) return;
     if (replaced) { /* **Slower** than the reference: the two would fill the metadata log by turns */
-        LOG_WARN("control",
-                 "another process is registered as controller %d now; do two nodes have node.id %d?",
-                 r->node->id, r->node->id);
+        LOG_WARN(
+            "control",
+            "another process is registered as controller %d now; check whether two nodes have node.id %d",
+            r->node->id, r->node->id);
         look_later(r);
         return;
     }

@@ -72,7 +72,8 @@ static int16_t find_entries(struct describe *d) {
 static void finish(struct request *r) {
     struct describe *d = r->state;
     d->out.controllers = pure_controllers_list(r, d->image, &d->out.controllers_n);
-    request_finish_or_fail(r, d->out.controllers ? &d->out : NULL, "the answer is too large for its memory");
+    request_finish_or_fail(r, d->out.controllers ? &d->out : NULL,
+                           "the response exceeds the memory limit for one request");
 }
 
 static void work(struct job *job) { /* a worker */

@@ -215,7 +215,7 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     }
     struct coord_call *call = fits ? coord_call_begin(r, COORDINATOR_GROUP, 1) : NULL;
     if (!call) {
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
         return;
     }
     call->context = out;

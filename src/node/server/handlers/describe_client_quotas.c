@@ -130,5 +130,5 @@ void handle_describe_client_quotas(struct request *r, const struct describe_clie
     if (room)
         request_finish(r, out);
     else
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
 }

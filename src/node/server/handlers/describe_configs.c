@@ -262,7 +262,7 @@ void handle_describe_configs(struct request *r, const struct describe_configs_re
     r->state = (void *)(uintptr_t)in;
     r->write = write_answer;
     if (q.full)
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
     else
         request_finish(r, out);
 }

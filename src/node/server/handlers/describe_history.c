@@ -166,7 +166,7 @@ static void finish(struct request *r) {
         if (access_allowed_quietly(r, ACL_DESCRIBE, ACL_TOPIC, d->out.topics[i].name))
             d->out.topics[d->out.topics_n++] = d->out.topics[i];
     if (d->no_memory)
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
     else
         request_finish(r, &d->out);
 }

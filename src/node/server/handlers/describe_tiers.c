@@ -64,7 +64,7 @@ void handle_describe_tiers(struct request *r, const struct describe_tiers_reques
         out->error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
 
     if (!out->error_code && r->node->tiering && !add_partitions(r, in, out))
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
     else
         request_finish(r, out);
 }

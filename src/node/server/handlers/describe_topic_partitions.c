@@ -170,7 +170,7 @@ void handle_describe_topic_partitions(struct request *r, const struct describe_t
     int32_t most = error ? in->topics_n : p.n + p.denied_n;
     p.out->topics = request_array(r, (size_t)most, sizeof *p.out->topics);
     if (!p.out->topics) {
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
         return;
     }
     if (!error) fill(&p);

@@ -138,7 +138,8 @@ static void go_on(struct request *r) {
     if (x->digesting) digest_end(x->digesting);
     for (int32_t i = 0; i < x->out.replicas_n; i++)
         if (x->replicas[i]) replica_unref(x->replicas[i]);
-    request_finish_or_fail(r, x->no_memory ? NULL : &x->out, "the answer is too large for its memory");
+    request_finish_or_fail(r, x->no_memory ? NULL : &x->out,
+                           "the response exceeds the memory limit for one request");
 }
 
 static bool make_room(struct digest_logs *x, size_t count) {

@@ -151,7 +151,7 @@ void handle_feed_mirror(struct request *r, const struct feed_mirror_request *in)
     feed_mirror_response_init(&feeding->out);
     feeding->out.partitions = request_array(r, n + 1, sizeof *feeding->out.partitions);
     if (!slots || !feeding->out.partitions) {
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
         return;
     }
     feeding->request = r;

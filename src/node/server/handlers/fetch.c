@@ -307,7 +307,7 @@ static void send_response(struct request *r) {
     if (ok)
         request_finish(r, out);
     else
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
 }
 
 static void on_cancel(struct request *r) { /* the client has gone */
@@ -613,7 +613,7 @@ void handle_fetch(struct request *r, const struct fetch_request *in) {
 
     if (fetch_context_begin(r->node->partitions->fetch_sessions, &r->conn->fetch_session, in, r->version,
                             f->began, &r->arena, &f->context)) {
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
         return;
     }
     if (f->context.error) {
@@ -622,7 +622,7 @@ void handle_fetch(struct request *r, const struct fetch_request *in) {
     }
     if (!list_parts(f)) {
         fetch_context_end(r->node->partitions->fetch_sessions, &f->context);
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
         return;
     }
 

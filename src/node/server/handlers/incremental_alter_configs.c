@@ -47,7 +47,7 @@ static void finish_own(struct request *r) {
     size_t n = (size_t)out->responses_n + (size_t)s->n;
     s->out.responses = request_array(r, n, sizeof *s->out.responses);
     if (!s->out.responses) {
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
         return;
     }
     for (; s->out.responses_n < out->responses_n; s->out.responses_n++)
@@ -93,12 +93,13 @@ static bool prepare(struct request *r, const struct incremental_alter_configs_re
 
 void handle_incremental_alter_configs(struct request *r, const struct incremental_alter_configs_request *in) {
     struct state *s = request_alloc(r, sizeof *s);
-    bool replace = r->handler->key == API_ALTER_CONFIGS, on_controller = r->handler->listener == API_CONTROLLER;
+    bool replace = r->handler->key == API_ALTER_CONFIGS,
+         on_controller = r->handler->listener == API_CONTROLLER;
     void (*end)(struct request *) = on_controller ? finish_own : finish;
     r->state = s;
 
     if (!prepare(r, in, replace, s))
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
     else if (replace && on_controller)
         ask_controller(r, in); /* AlterConfigs cannot change loggers, so the controller answers it all */
     else if (s->rest.resources_n)

@@ -71,7 +71,7 @@ void handle_list_config_resources(struct request *r, const struct list_config_re
                      image->configs.count + image_topics_n(image) + 2 * (size_t)image_brokers_n(image)};
     out->config_resources = request_array(r, l.room, sizeof *out->config_resources);
     if (!out->config_resources) {
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
         return;
     }
     for (int i = 0; i < TYPES; i++) {

@@ -267,7 +267,7 @@ void handle_list_offsets(struct request *r, const struct list_offsets_request *i
     bool listed = list_questions(r);
     loop_return(r->net->loop, left);
     if (!listed) {
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
         return;
     }
 

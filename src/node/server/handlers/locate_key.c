@@ -110,7 +110,7 @@ void handle_locate_key(struct request *r, const struct locate_key_request *in) {
     x->replicas = request_array(r, (size_t)in->partitions_n, sizeof *x->replicas);
     x->out.partitions = request_array(r, (size_t)in->partitions_n, sizeof *x->out.partitions);
     if (!x->replicas || !x->out.partitions) {
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
         return;
     }
     for (int32_t i = 0; i < in->partitions_n; i++) {

@@ -49,7 +49,7 @@ void handle_measure_lags(struct request *r, const struct measure_lags_request *i
     }
     m->out.lags = request_array(r, (size_t)in->positions_n, sizeof *m->out.lags);
     if (!m->out.lags) {
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
         return;
     }
     m->out.lags_n = in->positions_n;

@@ -152,7 +152,7 @@ static void send_response(struct request *r) {
 
     /* With acks=0 there is no answer, so closing the connection is the only way to report an error. */
     if (p->out_of_memory)
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
     else if (p->acks)
         request_finish(r, &p->out);
     else if (r->has_errors)

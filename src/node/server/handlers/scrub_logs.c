@@ -116,7 +116,7 @@ static void ask_controller_node(struct scrub_logs *s) {
 static void finish(struct request *r) {
     struct scrub_logs *s = r->state;
     if (s->no_memory)
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
     else
         request_finish(r, &s->out);
 }

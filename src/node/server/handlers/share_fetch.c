@@ -69,7 +69,7 @@ static void answer(struct request *r) {
     if (ok)
         request_finish(r, out);
     else
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
 }
 
 static void maybe_answer(struct share_fetching *f) {
@@ -325,7 +325,7 @@ void handle_share_fetch(struct request *r, const struct share_fetch_request *in)
     f->acks.renew = in->is_renew_ack;
     share_settings_get(r->node, request_image(r), in->group_id, &f->acks.settings);
     if (!begin_session(f, acknowledges)) {
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
         return;
     }
     if (f->context.limited) {
@@ -337,7 +337,7 @@ void handle_share_fetch(struct request *r, const struct share_fetch_request *in)
         return;
     }
     if (!list_parts(f) || (acknowledges && !collect_acks(f))) {
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
         return;
     }
     r->cancel = on_cancel;

@@ -76,8 +76,7 @@ static bool is_rack_aware(const struct config *c) {
     if (config_is_null(c, CFG_REPLICA_SELECTOR_CLASS)) return false;
     const char *name = config_string(c, CFG_REPLICA_SELECTOR_CLASS);
     if (!strcmp(name, "org.apache.kafka.common.replica.RackAwareReplicaSelector")) return true;
-    if (*name)
-        LOG_WARN("server", "replica.selector.class=%s is not known: consumers read from leaders", name);
+    if (*name) LOG_WARN("server", "replica.selector.class=%s is unknown: consumers read from leaders", name);
     return false;
 }
 

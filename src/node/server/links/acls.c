@@ -60,7 +60,7 @@ bool acls_sync(struct work *w, uint64_t *copied) {
     if (!r) return false;
     if (r->error_code == KERR_SECURITY_DISABLED) return true; /* it has no authorizer, and so no ACLs */
     if (r->error_code)
-        return work_fail(w, r->error_code, "The source does not tell its ACLs: %s.",
+        return work_fail(w, r->error_code, "The source does not return its ACLs: %s.",
                          kerr_name(r->error_code));
 
     VEC(struct alter_mirrors_request_acl) chosen = {0};

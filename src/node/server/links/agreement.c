@@ -32,7 +32,7 @@ static bool knows_no_more(struct verb *v, int32_t broker, const struct broker_ca
         if (!matters(v, theirs) || (is_same && age_of(theirs) <= age_of(known))) continue;
 
         return work_fail(w, KERR_REQUEST_TIMED_OUT,
-                         "The brokers of the source do not agree on '%.*s': broker %d knows more of it.",
+                         "The brokers of the source disagree about '%.*s': broker %d has newer metadata.",
                          theirs->name.len, theirs->name.s, broker);
     }
     return true;

@@ -174,14 +174,14 @@ static int decode(struct broker_call *call, struct reader *body) {
 
 static const char *explain(const struct broker_call *call) {
     const struct broker_line *line = call->line;
-    const char *what = "sends an answer that cannot be read";
+    const char *what = "sent a response that cannot be parsed";
 
     if (call->err == OE_CLOSED && line->channel)
         return work_text(call->arena, kstr_of(channel_why(line->channel)));
     if (call->err == OE_CLOSED) what = "the connection was closed here";
     if (call->err == OE_TIMEOUT) what = "no answer in time";
     if (call->err == OE_NOTFOUND) what = "is not a broker of the link's source cluster";
-    if (call->err == OE_UNSUPPORTED) what = "does not know a request that links need; it may be too old";
+    if (call->err == OE_UNSUPPORTED) what = "does not support a request that links need; it may be too old";
     return arena_printf(call->arena, "%s:%d: %s", line->address.host, line->address.port, what);
 }
 
@@ -253,7 +253,7 @@ void link_brokers_move_on(struct link_brokers *b) {
 }
 
 int link_brokers_ask_any(struct link_brokers *b, struct broker_call *call, int64_t deadline_ms) {
-    fail_at_once(call, OE_TIMEOUT, b->lines.n ? "no answer in time" : "the link has no address of it");
+    fail_at_once(call, OE_TIMEOUT, b->lines.n ? "no answer in time" : "the link does not know its address");
     const char *first_why = NULL;
     bool timed_out = false;
 

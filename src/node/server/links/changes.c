@@ -64,7 +64,7 @@ static const struct alter_mirrors_response *ask_controller_once(struct work *w,
 
     if (err == OE_UNSUPPORTED)
         work_fail(w, KERR_POLICY_VIOLATION,
-                  "The active controller runs Apache Kafka or an older ottla, which does not know links.");
+                  "The active controller runs Apache Kafka or an older ottla, which does not support links.");
     else if (err == OE_LIMIT)
         work_fail(w, KERR_INVALID_REQUEST, "The change is too large for the metadata log.");
     else

@@ -138,7 +138,7 @@ static void deliver(struct work *w, struct deliveries *all) {
 
 static bool fail_delivery(struct work *w, const struct delivery *d, const char *why) {
     return work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE,
-                     "Broker %d of this cluster does not take commits: %s.", d->broker, why);
+                     "Broker %d of this cluster does not accept offset commits: %s.", d->broker, why);
 }
 
 static bool was_delivered(struct work *w, const struct delivery *d) {

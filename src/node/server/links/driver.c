@@ -285,8 +285,7 @@ static void start_driver(struct links *links, const struct link_config *link) {
         vec_push(&links->drivers, d);
         return;
     }
-    if (!atomic_load(&links->stopping))
-        LOG_ERROR("link", "no thread can be started for the link %s", d->name);
+    if (!atomic_load(&links->stopping)) LOG_ERROR("link", "cannot start a thread for the link %s", d->name);
     free(d);
 }
 

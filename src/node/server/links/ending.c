@@ -142,7 +142,7 @@ static void limit_commits(struct verb *v) {
         if (is_ending(v, t) && t->mirror.state == MIRROR_REWINDING) rewinding[n++] = t;
 
     if (!commits_limit(w, rewinding, n))
-        verb_warn(v, "Commits may lie beyond the end of a mirror that was being cut back. %s", w->problem);
+        verb_warn(v, "Commits may lie beyond the end of a mirror that was being truncated. %s", w->problem);
     work_clear(w);
 }
 
@@ -208,8 +208,9 @@ static bool has_all_topics(struct verb *v) {
         const struct linked_topic *t = work_topic(w, source->name);
         bool missing = !own && !v->named.count && topics_chooses(w, source);
         if (missing || (t && is_ending(v, t) && own->partitions_n < source->partitions_n))
-            complete = work_fail(w, KERR_REQUEST_TIMED_OUT, "'%.*s' has not got its partitions here yet.",
-                                 source->name.len, source->name.s);
+            complete = work_fail(w, KERR_REQUEST_TIMED_OUT,
+                                 "The partitions of '%.*s' have not been created here yet.", source->name.len,
+                                 source->name.s);
     }
     return complete;
 }
@@ -241,12 +242,11 @@ static bool has_records(struct verb *v, struct source_partitions *ends) {
 
         const partition_report *report = progress_of(w, t, p->index);
         if (t->mirror.state == MIRROR_FOLLOWING && report->complete_to >= p->goal) continue;
-        return work_fail(
-            w, KERR_REQUEST_TIMED_OUT,
-            "The time is over, and partition %d of '%s' has reached offset %lld of %lld%s%s. The link "
-            "goes on copying.",
-            p->index, p->topic, (long long)report->committed_offset, (long long)p->goal,
-            report->problem.len > 0 ? ": " : "", work_text(&w->scratch, report->problem));
+        return work_fail(w, KERR_REQUEST_TIMED_OUT,
+                         "Timed out: partition %d of '%s' has reached offset %lld of %lld%s%s. The link "
+                         "continues copying.",
+                         p->index, p->topic, (long long)report->committed_offset, (long long)p->goal,
+                         report->problem.len > 0 ? ": " : "", work_text(&w->scratch, report->problem));
     }
     return true;
 }
@@ -314,7 +314,8 @@ static bool read_commits(struct verb *v) {
         bool stable = !sees_markers || clock_mono_ms() - began < GRACE_MS;
         if (groups_read(w, work_timeout(w, GROUPS_MS), stable) >= began) break;
 
-        work_fail(w, KERR_REQUEST_TIMED_OUT, "The source has not told all of its commits in time.");
+        work_fail(w, KERR_REQUEST_TIMED_OUT,
+                  "The source did not return all of its committed offsets in time.");
         if (!work_retry(w) || !verb_reach_source(v)) return false;
     }
     work_clear(w);
@@ -390,7 +391,7 @@ void ending_warn_of_own_topics(struct verb *v) {
 
         bool is_writable = !mirror_state_refuses_writes(image_mirror(w->image, own).state);
         verb_warn(v, "'%s' was not copied: this cluster has a topic of this name.%s", own->name,
-                  is_writable ? " Both take records." : "");
+                  is_writable ? " Both are writable." : "");
     }
 }
 

@@ -126,8 +126,8 @@ static void take_offset(struct answers *a, struct kstr topic, int32_t index, int
 
     if (!error && offset < 0 && a->kind != SOURCE_EPOCH_END) error = KERR_OFFSET_NOT_AVAILABLE;
     if (error) {
-        work_fail(a->work, error, "The source does not tell the offsets of partition %d of '%s': %s.", index,
-                  first->topic, kerr_name(error));
+        work_fail(a->work, error, "The source does not return the offsets of partition %d of '%s': %s.",
+                  index, first->topic, kerr_name(error));
         return;
     }
     first[index].offsets[a->kind] = offset;

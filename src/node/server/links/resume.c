@@ -119,7 +119,7 @@ static bool await_rewinds(struct verb *v) {
         if (!work_refresh(w)) return false;
 
     if (first_rewinding(v))
-        verb_warn(v, "'%s' is still being cut back. It follows when that is done.", first_rewinding(v));
+        verb_warn(v, "'%s' is still being truncated. It resumes when that is done.", first_rewinding(v));
 
     for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++)
         if (is_stopped(v, t))

@@ -229,10 +229,10 @@ static bool count_losses(struct reversal *r, int64_t *total) {
         struct alter_link_response_effect *effect = verb_add_effect(v, linked_name(t));
         effect->cut_records = 0;
         if (has_ended_there(r, t))
-            effect->note = KSTR("left alone: its mirror has ended on the other side, so both take records");
+            effect->note = KSTR("left alone: its mirror has ended on the other side, so both are writable");
         else if (!work_source_of(w, t) && work_source_topic(w, linked_name(t)))
             effect->note =
-                KSTR("left alone: the other side has another topic of this name, so both take records");
+                KSTR("left alone: the other side has another topic of this name, so both are writable");
 
         for (int at = first_of[i]; at >= 0 && at < all.n && all.at[at].topic == all.at[first_of[i]].topic;
              at++)

@@ -20,7 +20,7 @@ static bool check_addresses(struct work *w, const char *list) {
         struct client_address address;
         if (client_address_parse(list, len, &address))
             return work_fail(w, KERR_INVALID_REQUEST,
-                             "'%.*s' is not an address: write HOST:PORT, or several separated by commas.",
+                             "'%.*s' is not an address: expected HOST:PORT, or several separated by commas.",
                              len < CLIENT_HOST_MAX ? (int)len : CLIENT_HOST_MAX, list);
         list += len;
     }
@@ -36,9 +36,10 @@ static bool take_settings(struct verb *v, struct link_config *link) {
     if (in->source_cluster_id.len > 0 && !*link->source_cluster_id)
         link->source_cluster_id = work_text(&v->arena, in->source_cluster_id);
     if (in->source_cluster_id.len > 0 && !kstr_is(in->source_cluster_id, link->source_cluster_id))
-        return work_fail(&v->work, KERR_INCONSISTENT_CLUSTER_ID,
-                         "The link's source is the cluster %.100s. Another one needs a new link.",
-                         link->source_cluster_id);
+        return work_fail(
+            &v->work, KERR_INCONSISTENT_CLUSTER_ID,
+            "The link's source is the cluster %.100s. To mirror a different cluster, create a new link.",
+            link->source_cluster_id);
 
     /* The remembered brokers would answer in the place of a wrong address, or belong to another listener. */
     if (in->source.len >= 0) link->brokers = "";
@@ -84,7 +85,8 @@ static void list_topics(struct verb *v) {
 
     image_unref(image);
     if (!v->effects.n)
-        verb_warn(v, "The source shows no topic that the link would copy. Later ones are copied.");
+        verb_warn(
+            v, "No topic at the source matches the link yet. Matching topics are copied when they appear.");
 }
 
 bool verb_create(struct verb *v) {
@@ -122,7 +124,8 @@ bool verb_check_login_stays(struct verb *v, const char *usual) {
     if (!goes_elsewhere || in->properties_n >= 0 || !strstr(v->work.link.properties, "sasl.")) return true;
 
     return work_fail(&v->work, KERR_POLICY_VIOLATION,
-                     "The link's stored login is not sent to another address. Give the login again with it.");
+                     "The link's stored login is not sent to another address. Specify the login again with "
+                     "the new address.");
 }
 
 bool verb_alter(struct verb *v) {

@@ -130,7 +130,7 @@ static void *copy_message(const struct message *m, const void *from, struct aren
 }
 
 static void finish_request(struct request *r) {
-    request_finish_or_fail(r, r->state, "the answer is too large for its memory");
+    request_finish_or_fail(r, r->state, "the response exceeds the memory limit for one request");
 }
 
 void answer_with_copy(struct request *r, const void *response) {

@@ -194,13 +194,13 @@ static bool sync_candidates(struct work *w, struct candidate *candidates, int32_
         if (error == KERR_UNKNOWN_TOPIC_OR_PARTITION) continue; /* deleted just now */
 
         if (error && c->mirror) {
-            complete = work_fail(w, error, "The source does not tell the configuration of '%s': %s.",
+            complete = work_fail(w, error, "The source does not return the configuration of '%s': %s.",
                                  c->mirror->topic->name, kerr_name(error));
         } else if (error) {
-            leave(
-                w, left, c->source->name,
-                arena_printf(&w->scratch, "the source does not tell its configuration: %s", kerr_name(error)),
-                false);
+            leave(w, left, c->source->name,
+                  arena_printf(&w->scratch, "the source does not return its configuration: %s",
+                               kerr_name(error)),
+                  false);
         } else if (c->mirror) {
             struct alter_mirrors_request_topic *change = change_add(settings, c->mirror);
             add_configs(w, change, c);

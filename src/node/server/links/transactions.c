@@ -47,10 +47,11 @@ static const struct source_partition *first_unstable(struct source_partitions *a
 }
 
 static bool fail_unknown(struct work *w, const struct source_partition *p, const char *why) {
-    return work_fail(w, KERR_REQUEST_TIMED_OUT,
-                     "A transaction is open in partition %d of '%s', and the source does not tell whether it "
-                     "is committed: %s. Try again when it has ended or timed out. A failover would abort it.",
-                     p->index, p->topic, why);
+    return work_fail(
+        w, KERR_REQUEST_TIMED_OUT,
+        "A transaction is open in partition %d of '%s', and the source does not report whether it is "
+        "committed: %s. Try again when it has ended or timed out. A failover would abort it.",
+        p->index, p->topic, why);
 }
 
 static const char *explain_call(const struct broker_call *call) {

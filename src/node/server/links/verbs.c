@@ -61,8 +61,8 @@ void verb_await_brokers(struct verb *v) {
     } while (!w->brokers_agree && clock_mono_ms() < until && task_sleep(w->task, POLL_MS));
 
     vec_each (broker, &w->silent)
-        verb_warn(v, "Broker %d does not answer. It learns of the change when it is back.", *broker);
-    if (!w->brokers_agree) verb_warn(v, "Some brokers have not heard of the change yet.");
+        verb_warn(v, "Broker %d does not answer. It will apply the change when it is back.", *broker);
+    if (!w->brokers_agree) verb_warn(v, "Some brokers have not received the change yet.");
 }
 
 bool verb_reach_source(struct verb *v) {
@@ -140,13 +140,13 @@ static bool has_read_only_topics(struct verb *v) {
 
     for (int32_t i = 0; i < own.read_only_topics_n; i++)
         verb_add_effect(v, own.read_only_topics[i])->note =
-            KSTR("was read-only for a reverse, and takes records again");
+            KSTR("was read-only for a reverse, and is writable again");
     return own.read_only_topics_n > 0;
 }
 
 static bool may_release(struct verb *v) {
-    verb_warn(v, "If the reverse has ended the link on the other cluster, both clusters take records after "
-                 "this. `ottla link describe` there tells.");
+    verb_warn(v, "If the reverse has ended the link on the other cluster, both clusters will accept writes "
+                 "after this. Check with `ottla link describe` there.");
     return v->in->force ||
            verb_ask_for_force(v, "A reverse has made topics read-only, and may still be running.");
 }
@@ -164,7 +164,8 @@ static bool verb_delete(struct verb *v) {
     bool releases = has_read_only_topics(v);
     if (has_mirrors && !v->in->force) {
         ending_preview(v);
-        return verb_ask_for_force(v, "The link has mirrors, which would stop following and take records.");
+        return verb_ask_for_force(
+            v, "The link has mirrors, which would stop following the source and become writable.");
     }
     if (releases && !may_release(v)) return false;
 
@@ -208,7 +209,8 @@ static bool check_request(struct verb *v) {
     if (in->verb < 0 || in->verb >= LINK_VERBS)
         return work_fail(w, KERR_INVALID_REQUEST, "This broker does not know the verb %d.", in->verb);
     if (in->topics_n > 0 && !verbs[in->verb].takes_topics)
-        return work_fail(w, KERR_INVALID_REQUEST, "'%s' concerns the whole link, and takes no topics.",
+        return work_fail(w, KERR_INVALID_REQUEST,
+                         "'%s' applies to the whole link, and cannot be limited to topics.",
                          verbs[in->verb].name);
 
     bool nul = has_nul(in->source) || has_nul(in->source_cluster_id) || has_nul(in->topic_pattern) ||

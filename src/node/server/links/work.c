@@ -111,7 +111,8 @@ bool work_refresh(struct work *w) {
     if (err == OE_NOTFOUND)
         return work_fail(w, KERR_RESOURCE_NOT_FOUND, "There is no link named '%s'.", w->name);
     if (err)
-        return work_fail(w, KERR_UNSUPPORTED_VERSION, "A later version has written the link '%s'.", w->name);
+        return work_fail(w, KERR_UNSUPPORTED_VERSION,
+                         "The link '%s' was written by a later version of ottla.", w->name);
     return true;
 }
 

@@ -191,7 +191,7 @@ int dispatch_encode(struct request *r, struct writer *w) {
     size_t length = writer_total(w) - total_before - 4;
     if (!err && length > INT32_MAX) err = OE_LIMIT;
     if (err) {
-        LOG_LIMITED(LOG_ERROR, "server", "%s v%d: the answer cannot be written: %s", r->handler->name,
+        LOG_LIMITED(LOG_ERROR, "server", "%s v%d: the response cannot be encoded: %s", r->handler->name,
                     r->version, oerr_text(err));
         return err;
     }

@@ -288,8 +288,8 @@ int32_t login_max_bytes(const struct connection *c) {
 static bool takes_other_than(struct login *l, int16_t key, int16_t one, int16_t or_one) {
     if (key == one || key == or_one) return false;
     fail_login(l, NULL, NULL,
-               l->state == VERSIONS ? "it sent a request without logging in: does it have "
-                                      "security.protocol=SASL_PLAINTEXT or SASL_SSL?"
+               l->state == VERSIONS ? "it sent a request without logging in; check that it has "
+                                      "security.protocol=SASL_PLAINTEXT or SASL_SSL"
                                     : "an unexpected request during the login");
     return true;
 }

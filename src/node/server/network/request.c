@@ -68,7 +68,7 @@ void request_finish(struct request *r, const void *out) {
     if (r->out)
         done(r);
     else
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
 }
 
 void request_finish_silent(struct request *r) {
@@ -91,7 +91,7 @@ static bool is_admitted(struct request *r, void *body) {
     if (!access_admits(r, body)) return false;
     if (r->handler->listener == API_BROKER) return rights_admit(r, body);
     if (controller_admits(r, body, &answer)) return true;
-    request_finish_or_fail(r, answer, "the answer is too large for its memory");
+    request_finish_or_fail(r, answer, "the response exceeds the memory limit for one request");
     return false;
 }
 

@@ -71,7 +71,7 @@ static const void *denial_response(const struct request *r, const struct right *
 }
 
 static void answer(struct request *r, const void *out) {
-    request_finish_or_fail(r, out, "the answer is too large for its memory");
+    request_finish_or_fail(r, out, "the response exceeds the memory limit for one request");
 }
 
 static bool allowed(struct request *r, const struct right *a, const void *name) {

@@ -54,7 +54,7 @@ int tls_listener_open(const struct config *c, const struct listener *of, struct 
     if (l->sasl && strcmp(config_string(c, CFG_SSL_CLIENT_AUTH), "none") != 0)
         LOG_WARN("server",
                  "ssl.client.auth does not apply to listener %s, because it uses SASL; set "
-                 "listener.name.%s.ssl.client.auth if you want it there",
+                 "listener.name.%s.ssl.client.auth to apply it there",
                  of->name, text_lower(&s.memory, of->name));
     strbuf_addf(error, "listener %s: ", of->name);
     int err = subject_rules_parse(config_for_listener(c, of->name, NULL, CFG_SSL_PRINCIPAL_MAPPING_RULES),

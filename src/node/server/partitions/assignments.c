@@ -180,7 +180,7 @@ static void answered(struct controller_call *call, int err, const void *response
     if (err == OE_CLOSED) return;
     if (err || p->error_code) {
         LOG_LIMITED(LOG_WARN, "control",
-                    "the controller could not be told yet which directories hold replicas: %s",
+                    "cannot report to the controller yet which directories hold replicas: %s",
                     err ? oerr_text(err) : kerr_name(p->error_code));
         loop_timer_set(a->node->control->loop, &a->retry, clock_mono_ms() + RETRY_MS);
     } else if (a->waiting.n)

@@ -210,7 +210,7 @@ static void send_response(struct follower_request *q) {
     if (ok)
         request_finish(r, out);
     else
-        request_fail(r, "the request is too large for its memory");
+        request_fail(r, "the request exceeds the memory limit");
 }
 
 /* ---- waiting ---- */

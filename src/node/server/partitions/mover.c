@@ -244,7 +244,7 @@ static void say_end(const struct route *w, const struct move *v) {
     if (w->done)
         LOG_INFO("storage", "%s has moved to %s", log_name(l), logdir_path(v->target));
     else if (w->result && !v->replica->removed)
-        LOG_WARN("storage", "%s does not move to %s: %s", log_name(l), logdir_path(v->target),
+        LOG_WARN("storage", "cannot move %s to %s: %s", log_name(l), logdir_path(v->target),
                  oerr_text(w->result));
 }
 

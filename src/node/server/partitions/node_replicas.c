@@ -79,8 +79,8 @@ static struct log *one_of(struct log *a, struct log *b, struct node *n, const st
     bool second = is_in(n, b, directory) || (longer && !is_in(n, a, directory));
     struct log *other = second ? a : b;
     struct logdir *d = log_dir(other);
-    LOG_WARN("storage", "%s is in two directories: the one in %s is put aside as -stray", log_name(other),
-             logdir_path(d));
+    LOG_WARN("storage", "%s is in two directories: the one in %s is renamed with the suffix -stray",
+             log_name(other), logdir_path(d));
     logdir_stray_log(other);
     logdir_end_deletes(d);
     return second ? b : a;
@@ -286,8 +286,8 @@ static void put_strays_aside(struct node *n) {
         logdir_each(dir, find_stray, &strays);
 
         vec_each (log, &strays.logs) {
-            LOG_WARN("storage", "%s/%s is not in the metadata: put aside as -stray", logdir_path(dir),
-                     log_name(*log));
+            LOG_WARN("storage", "%s/%s is not in the metadata: renamed with the suffix -stray",
+                     logdir_path(dir), log_name(*log));
             logdir_stray_log(*log);
         }
         logdir_end_deletes(dir);

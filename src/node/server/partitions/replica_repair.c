@@ -71,8 +71,8 @@ static bool is_peer(const struct attempt *a, int32_t id) {
 static void note_unknown(struct attempt *a, int32_t id) {
     const struct broker *b = image_broker(a->round->image, id);
     if (a->impatient && b->fenced) return;
-    snprintf(a->obstacle, sizeof a->obstacle, "broker %d may have a whole copy, but gives no answer: %s", id,
-             copies_why(a->round->copies));
+    snprintf(a->obstacle, sizeof a->obstacle, "broker %d may have an intact copy, but gives no answer: %s",
+             id, copies_why(a->round->copies));
 }
 
 /* ---- replicas of a mirror ---- */
@@ -130,8 +130,8 @@ static void note_refused(struct attempt *a, int32_t i, const struct repair_copy 
 
     if (a->kinships[i] == KIN_IN_DOUBT && repair_first_offered(a->repair, copy) >= 0)
         snprintf(a->obstacle, sizeof a->obstacle,
-                 "broker %d has records there, but it may have missed a cut of the mirror. To go on with "
-                 "them, set unclean.leader.election.enable=true for the topic",
+                 "broker %d has records there, but it may have missed a truncation of the mirror. To use "
+                 "them anyway, set unclean.leader.election.enable=true for the topic",
                  id);
     else if (may_lead && !a->impatient)
         snprintf(a->obstacle, sizeof a->obstacle,
@@ -243,7 +243,7 @@ static bool give_up_some(struct attempt *a) {
 
     log_lock(a->replica->log);
     if (log_may_be_copied(a->replica->log, repair_next(a->repair)))
-        snprintf(a->obstacle, sizeof a->obstacle, "remote storage may have a whole copy");
+        snprintf(a->obstacle, sizeof a->obstacle, "remote storage may have an intact copy");
     log_unlock(a->replica->log);
 
     for (int32_t i = 0; i < a->partition->replicas_n && !a->obstacle[0]; i++) {

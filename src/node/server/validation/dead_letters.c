@@ -96,7 +96,7 @@ static void take_outcome(struct delivery *d, int16_t error) {
     case KERR_TOPIC_AUTHORIZATION_FAILED: finish(d, "the brokers have no right to write to it", true); break;
     case KERR_POLICY_VIOLATION: finish(d, "a link or a restore has made it read-only", true); break;
     case KERR_INVALID_RECORD:
-    case KERR_INVALID_TIMESTAMP: finish(d, "it refuses them; is it compacted?", true); break;
+    case KERR_INVALID_TIMESTAMP: finish(d, "it refuses them; check whether it is compacted", true); break;
     default: try_later(d, kerr_message(error));
     }
 }

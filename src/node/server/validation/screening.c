@@ -138,7 +138,7 @@ static void decide(struct held *h, int err) {
         reject(h, NULL);
     else if (err != OE_INVALID && (err || (err = set_aside(h)))) {
         if (err == OE_LIMIT)
-            reject_batch(h->checked, FAULT_TOO_LARGE, "the batch is too large for its validation");
+            reject_batch(h->checked, FAULT_TOO_LARGE, "the batch exceeds the memory limit for validation");
         else
             postpone(h, NULL);
     }

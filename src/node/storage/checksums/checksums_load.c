@@ -49,7 +49,7 @@ int checksums_read(struct log *l, struct checksum_file *file) {
     l->open->lost_checksums = !counts && expected;
     l->open->damaged_checksums = l->open->lost_checksums && n != GIVEN_UP_BYTES;
     if (l->open->lost_checksums)
-        LOG_WARN("storage", "%s: its checksum file is missing, damaged or out of date, and is made again",
+        LOG_WARN("storage", "%s: its checksum file is missing, damaged or out of date, and is rebuilt",
                  l->name);
     if (!counts) {
         /* The log is going to change without it, so no later recovery may believe its first entries. */

@@ -437,7 +437,8 @@ int logdir_shed_former(struct log *l) {
     struct logdir *d = l->dir;
     char from[LOG_PATH];
     log_path(l, from);
-    LOG_WARN("storage", "%s belongs to a deleted topic of the same name: put aside as -stray", from);
+    LOG_WARN("storage", "%s belongs to a deleted topic of the same name: renamed with the suffix -stray",
+             from);
     int err = logdir_begin_changes(d);
     write_marks_remove(l);
     char *to = unique_name(d, l, "-stray");

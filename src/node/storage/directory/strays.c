@@ -60,8 +60,9 @@ struct log *logdir_take_back(struct logdir *d, const char *name, const struct uu
     if (found < 0) return NULL;
     struct log *l = d->strays.at[found];
     vec_swap_remove(&d->strays, found);
-    LOG_WARN("storage", "%s/%s was put aside, and is taken back: the metadata places it here", d->path,
-             l->name);
+    LOG_WARN("storage",
+             "%s/%s had been moved aside, and is restored: the metadata assigns it to this directory",
+             d->path, l->name);
     l->size = 0;
     return log_move_promote(l) ? NULL : l;
 }

@@ -234,8 +234,8 @@ static void see_dangling_link(void *to, const struct fs_entry *e) {
     const struct journaled_log *log = hashmap_get(&r->logs, e->name, strlen(e->name));
     if (!log || !log->in_order || !e->is_link || e->is_dir) return;
 
-    LOG_ERROR("storage", "%s/%s is a link that leads nowhere: mount its disk, or remove the link",
-              r->dir->path, e->name);
+    LOG_ERROR("storage", "%s/%s is a broken symbolic link: mount its disk, or remove the link", r->dir->path,
+              e->name);
     r->unmounted = true;
 }
 
@@ -288,7 +288,9 @@ int journal_replay(struct logdir *d, bool whole, bool *writes_failed, struct jou
 
     if (err == OE_UNSUPPORTED)
         LOG_ERROR("storage",
-                  "%s: its journal is of a later version of ottla: start that version, and stop it", d->path);
+                  "%s: its journal was written by a later version of ottla: start that version and stop it "
+                  "cleanly, then start this one",
+                  d->path);
     else if (err)
         LOG_ERROR("storage", "%s: its journal cannot be replayed: %s", d->path, oerr_text(err));
     return err;

@@ -207,8 +207,8 @@ int aside_keep_lost(struct log *l, const struct aside_bytes *bytes, int64_t from
     err = end_file(l, &f, file, err);
     if (!err)
         LOG_ERROR("storage",
-                  "%s: offsets %lld to %lld are lost: no replica has a whole copy. The "
-                  "damaged bytes are put aside in %s",
+                  "%s: offsets %lld to %lld are lost: no replica has an intact copy. The damaged bytes are "
+                  "put aside in %s",
                   l->name, (long long)from, (long long)to - 1, path);
     free(path);
     return err;

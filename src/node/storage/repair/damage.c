@@ -192,7 +192,7 @@ int segment_replace_removed(struct log *l, struct segment *s) {
 }
 
 void segment_note_contradiction(struct log *l, struct segment *s) {
-    LOG_ERROR("storage", "%s: segment %lld has other batches than this node wrote", l->name,
+    LOG_ERROR("storage", "%s: segment %lld has different batches than this node wrote", l->name,
               (long long)s->base);
     offset_sums_free(&s->sums.offsets);
     l->edits++; /* views have the old sums */

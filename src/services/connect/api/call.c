@@ -24,7 +24,7 @@ bool kc_succeeded(struct web_request *q, int err, const struct connect_error *er
 }
 
 bool kc_allocated(struct web_request *q, const void *memory) {
-    if (!memory) web_refuse(q, 503, 0, "The answer takes too much memory");
+    if (!memory) web_refuse(q, 503, 0, "The response exceeds the memory limit for one request");
     return memory != NULL;
 }
 
@@ -63,7 +63,7 @@ static bool read_value(const struct jvalue *value, const char **out) {
 
 bool kc_read_settings(struct web_request *q, const struct jvalue *object, struct kc_settings *out) {
     if (object->len >= CONNECT_SETTINGS_MAX) {
-        web_refuse(q, 400, 0, "A connector has fewer than %d settings", CONNECT_SETTINGS_MAX);
+        web_refuse(q, 400, 0, "A connector must have fewer than %d settings", CONNECT_SETTINGS_MAX);
         return false;
     }
     *out = (struct kc_settings){arena_calloc(&q->admin.arena, (size_t)object->len + 1, sizeof *out->at)};
@@ -73,7 +73,7 @@ bool kc_read_settings(struct web_request *q, const struct jvalue *object, struct
         struct connect_setting *setting = &out->at[out->n];
         setting->name = jvalue_text(&member->name);
         if (!setting->name || member->name.len > KEY_BYTES) {
-            web_refuse(q, 400, 0, "The name of a key has at most %d bytes, and no NUL", KEY_BYTES);
+            web_refuse(q, 400, 0, "A key must have at most %d bytes, and no NUL", KEY_BYTES);
             return false;
         }
         if (!read_value(&member->value, &setting->value)) {

@@ -172,7 +172,7 @@ static void change_config(struct web_request *q, enum change_kind kind) {
 
     /* Values are trimmed, so its tasks would take it for the connector without the blanks. */
     if (name.len && (is_blank(name.s[0]) || is_blank(name.s[name.len - 1]))) {
-        web_refuse(q, 400, 0, "A connector's name may not begin or end with a blank");
+        web_refuse(q, 400, 0, "A connector's name must not begin or end with whitespace");
         return;
     }
     store_change(q, kind, given, &change);

@@ -45,7 +45,7 @@ static bool print_object(struct web_request *q, const struct jvalue *object, str
     *out = (struct kstr){arena_strndup(&q->admin.arena, strbuf_str(&text), text.len), (int32_t)text.len};
     strbuf_free(&text);
 
-    if (!fits) web_refuse(q, 400, 0, "A partition or an offset has at most %d bytes", OBJECT_BYTES);
+    if (!fits) web_refuse(q, 400, 0, "A partition or an offset must have at most %d bytes", OBJECT_BYTES);
     return fits && kc_allocated(q, out->s);
 }
 

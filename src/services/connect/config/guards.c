@@ -20,13 +20,14 @@ static int refuse_path(const struct connect_guards *guards, enum path_verdict ve
         return connect_fail(error, OE_INVALID, "%.500s is in /proc or /sys, which no connector may use",
                             shown);
     if (!guards->paths.list.n)
-        return connect_fail(error, OE_INVALID,
-                            "%.500s is not allowed: connectors may use no files until "
-                            "ottla.connect.allowed.paths, in the server's configuration, names their folders",
-                            shown);
-    return connect_fail(error, OE_INVALID,
-                        "%.500s is not beneath ottla.connect.allowed.paths, once its links are followed",
-                        shown);
+        return connect_fail(
+            error, OE_INVALID,
+            "%.500s is not allowed: connectors may use no files until ottla.connect.allowed.paths, in the "
+            "server's configuration, lists their directories",
+            shown);
+    return connect_fail(
+        error, OE_INVALID,
+        "%.500s is not beneath ottla.connect.allowed.paths after its symbolic links are resolved", shown);
 }
 
 int connect_guard_path(const struct connect_guards *guards, const char *path, struct connect_error *error) {
@@ -63,7 +64,7 @@ int connect_guard_host(const struct connect_guards *guards, const char *host, in
     out->n = 0;
     if (guards->is_host_secret && !allowed_hosts_may_look_up(&guards->hosts, name, port))
         return connect_fail(error, OE_INVALID,
-                            "A host's name that comes from a provider is looked up only if "
+                            "A host name from a config provider is resolved only if "
                             "ottla.connect.allowed.hosts, in the server's configuration, lists that name");
     if (!allowed_hosts_is_host(name))
         return connect_fail(error, OE_INVALID, "'%.300s' is not the name or the address of one host", host);

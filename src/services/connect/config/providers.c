@@ -69,7 +69,7 @@ static int parse_provider(struct provider *provider, const struct connect_settin
     const char *limit = connect_settings_get(settings, n, limit_key);
     const char *whole_key = text_format(arena, "ottla.connect.%s", limit_key);
     if (!limit || !*limit) {
-        strbuf_addf(error, "%s must be set: it says what connectors may read", whole_key);
+        strbuf_addf(error, "%s must be set: it limits what connectors may read", whole_key);
         return OE_INVALID;
     }
 
@@ -154,8 +154,8 @@ int connect_variable_resolve(const struct connect_providers *providers, struct k
     const struct provider *provider = find_provider(providers, name);
     if (!provider)
         return connect_fail(error, OE_INVALID,
-                            "The value has a variable of a provider that ottla.connect.config.providers, in "
-                            "the server's configuration, does not name");
+                            "The value uses a config provider that is not listed in "
+                            "ottla.connect.config.providers, in the server's configuration");
 
     const char *begin = name.s + name.len + 1, *end = variable.s + variable.len - 1;
     const char *argument = text_copy_n(arena, begin, (size_t)(end - begin));

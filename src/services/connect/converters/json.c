@@ -97,7 +97,8 @@ static int parse_json(struct kstr text, struct arena *arena, struct jvalue *out,
 
     if (!jvalue_parse(text.s, (size_t)text.len, arena, out, why)) return 0;
     return connect_fail(error, OE_MALFORMED,
-                        "It cannot be read as JSON: %s. Does the topic need another converter?", why);
+                        "It cannot be read as JSON: %s. Check whether the topic needs another converter.",
+                        why);
 }
 
 static int read_plain(struct json_converter *converter, struct kstr text, struct arena *arena,

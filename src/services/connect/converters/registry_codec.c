@@ -310,10 +310,10 @@ static int look_up_id(struct question *question, int32_t id, struct known_schema
     }
 
     if (version) return parse_version(question, version, OE_MALFORMED, out);
-    return connect_fail(
-        question->codec->mapping.error, OE_MALFORMED,
-        "The cluster's registry has no schema with the id %d. Was the record written with another registry?",
-        id);
+    return connect_fail(question->codec->mapping.error, OE_MALFORMED,
+                        "The cluster's registry has no schema with the id %d. Check whether the record was "
+                        "written with another registry.",
+                        id);
 }
 
 /* Which schema, and which message of it. */
@@ -373,8 +373,8 @@ int registry_codec_read(void *instance, const char *topic, struct kbytes bytes, 
     if (bytes.len < 0) return 0;
     if (!framing_id(bytes.p, (size_t)bytes.len, &key.id))
         return connect_fail(error, OE_MALFORMED,
-                            "Unknown magic byte: it does not begin with a schema's id. Does the topic need "
-                            "another converter?");
+                            "Unknown magic byte: the data does not begin with a schema id. Check whether the "
+                            "topic needs another converter.");
     if (framing_read(&(struct schema){format->type}, bytes.p, (size_t)bytes.len, &key.message, &data, &why))
         return connect_fail(error, OE_MALFORMED, "It is not Protobuf in the registry's format: %s.",
                             why.text);

@@ -9,9 +9,9 @@
 
 /* clang-format off */
 #define VERSION_KEY(name) \
-    {name, CONNECT_KEY_STRING, CONNECT_IGNORED, NULL, "Each plug-in has one version, so this is not used."}
+    {name, CONNECT_KEY_STRING, CONNECT_IGNORED, NULL, "Ignored: each plugin has only one version."}
 #define TUNING_KEY(name, type) \
-    {name, type, CONNECT_IGNORED, NULL, "It tunes Kafka's Java client, and is not used."}
+    {name, type, CONNECT_IGNORED, NULL, "Ignored: it tunes Kafka's Java client, which ottla does not use."}
 #define REFUSED_OVERRIDES(prefix) \
     {prefix, CONNECT_KEY_STRING, CONNECT_PREFIX | CONNECT_UNSUPPORTED, NULL, \
      "A connector may not change its clients' addresses, logins or files."}
@@ -24,7 +24,7 @@
     {"tasks.max", CONNECT_KEY_INT, CONNECT_IMPORTANT, "1", \
      "The most tasks that it has. A source always has one.", NULL, 1, INT32_MAX}, \
     {"tasks.max.enforce", CONNECT_KEY_BOOLEAN, CONNECT_IGNORED, "true", \
-     "No connector has more tasks than tasks.max, so this is not used."}, \
+     "Ignored: no connector has more tasks than tasks.max."}, \
     {"key.converter", CONNECT_KEY_CLASS, 0, NULL, \
      "The format of keys in topics. The default is the server's ottla.connect.key.converter."}, \
     VERSION_KEY("key.converter.plugin.version"), \
@@ -39,17 +39,17 @@
     {"predicates", CONNECT_KEY_LIST, 0, "", \
      "Aliases of predicates that transformations use. Each has predicates.ALIAS.type."}, \
     {"config.action.reload", CONNECT_KEY_STRING, CONNECT_IGNORED, "restart", \
-     "A task reads the providers' variables whenever it starts, so this is not used.", "none,restart"}, \
+     "Ignored: a task reads the providers' variables whenever it starts.", "none,restart"}, \
     {"errors.retry.timeout", CONNECT_KEY_LONG, CONNECT_IGNORED, "0", \
-     "A task waits for whatever is away, for any length of time, so this is not used."}, \
+     "Ignored: tasks retry indefinitely while a server is unreachable."}, \
     {"errors.retry.delay.max.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, "60000", \
-     "The pauses between attempts are fixed, so this is not used."}, \
+     "Ignored: the backoff between attempts is fixed."}, \
     {"errors.tolerance", CONNECT_KEY_STRING, 0, "none", \
      "none: a bad record fails the task. all: it is left out, and counted.", "none,all"}, \
     {"errors.log.enable", CONNECT_KEY_BOOLEAN, 0, "false", "Log each bad record's cause."}, \
     {"errors.log.include.messages", CONNECT_KEY_BOOLEAN, 0, "false", "Also log which record it is."}, \
     {"producer.override.compression.type", CONNECT_KEY_STRING, CONNECT_IGNORED, "none", \
-     "It is not used. Set the topic's compression.type instead.", "none,gzip,snappy,lz4,zstd"}, \
+     "Ignored: set the topic's compression.type instead.", "none,gzip,snappy,lz4,zstd"}, \
     {"producer.override.acks", CONNECT_KEY_STRING, CONNECT_IGNORED, "all", \
      "All replicas in sync acknowledge each record.", "all,-1"}, \
     {"producer.override.enable.idempotence", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, "true", \
@@ -75,7 +75,7 @@ const struct connect_key connect_source_keys[] = {
     {"transaction.boundary", CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, "poll",
      "Each batch of records is one transaction."},
     {"transaction.boundary.interval.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
-     "Each batch of records is one transaction, so this is not used.", NULL, 0, INT64_MAX},
+     "Ignored: each batch of records is one transaction.", NULL, 0, INT64_MAX},
     {"offsets.storage.topic", CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, NULL,
      "All sources share one topic of offsets."},
     REFUSED_OVERRIDES("consumer.override."),

@@ -177,13 +177,13 @@ int connect_run_tolerate(struct connect_run *run, struct connect_fault *fault, c
     /* The cause may quote the record, so it is logged only if that is asked for. */
     connect_run_count_skipped(run, 1, has_dead_letter);
     if (!connect_config_bool(common, "errors.log.enable")) {
-        LOG_LIMITED(LOG_WARN, "connect", "task %d of %s leaves out a record that failed at %s", task->number,
+        LOG_LIMITED(LOG_WARN, "connect", "task %d of %s skips a record that failed at %s", task->number,
                     task->connector, fault->stage);
         return 0;
     }
 
     bool names_record = connect_config_bool(common, "errors.log.include.messages");
-    LOG_ERROR("connect", "task %d of %s: %s failed at %s (%s), and is left out: %s", task->number,
+    LOG_ERROR("connect", "task %d of %s: %s failed at %s (%s), and is skipped: %s", task->number,
               task->connector, names_record ? where : "A record", fault->stage, fault->class_name,
               fault->error.message);
     return 0;

@@ -27,7 +27,7 @@ static int read_share(struct connect_worker_settings *settings, const char *name
     static const char shares[][9] = {"always", "fallback", "never"};
     for (settings->share = 0; settings->share <= CONNECT_SHARE_NEVER; settings->share++)
         if (!strcmp(value, shares[settings->share])) return 0;
-    return reject_setting(error, name, "write always, fallback or never");
+    return reject_setting(error, name, "expected always, fallback or never");
 }
 
 /* config/policy.c reads the keys that are not read here. */
@@ -42,7 +42,8 @@ static int read_setting(struct connect_worker_settings *settings, const char *ke
         size_t len = strlen(value);
         *place = value;
         if (len && len <= NAME_LEN_MAX && strspn(value, NAME_CHARACTERS) == len) return 0;
-        return reject_setting(error, name, "write up to 249 letters, digits, dots, dashes and underscores");
+        return reject_setting(error, name,
+                              "expected up to 249 letters, digits, dots, dashes and underscores");
     }
 
     if (id == OWN_CONNECT_SESSION_TIMEOUT_MS) {

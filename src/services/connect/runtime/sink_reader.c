@@ -151,7 +151,7 @@ static void report_loss(struct connect_run *run, const struct position *at, int6
                         const char *how) {
     connect_run_count_skipped(run, end - offset, false);
     LOG_ERROR("connect",
-              "task %d of %s goes on without the offsets %" PRId64 " to %" PRId64
+              "task %d of %s continues without the offsets %" PRId64 " to %" PRId64
               " of %s, partition %d: they %s before it read them",
               run->offered.task.number, run->offered.task.connector, offset, end - 1, at->topic.s,
               at->partition, how);
@@ -178,7 +178,7 @@ static int reset_lost_positions(struct connect_sink_reader *reader, struct conne
         else
             LOG_WARN("connect",
                      "task %d of %s: partition %d of %s has the offsets %" PRId64 " to %" PRId64
-                     ", and not %" PRId64 "; going on at %" PRId64,
+                     ", and not %" PRId64 "; continuing at %" PRId64,
                      run->offered.task.number, run->offered.task.connector, position->partition,
                      position->topic.s, first, end, position->offset, next);
         positions_seek(all, position, next);
@@ -340,7 +340,7 @@ int connect_sink_reader_poll(struct connect_sink_reader *reader, struct connect_
     if (poll.stuck) {
         return connect_fail(error, OE_INVALID,
                             "Partition %d of %s has %s at offset %" PRId64
-                            ". To go on without it, stop the connector and change its offsets",
+                            ". To skip it, stop the connector and change its offsets",
                             poll.stuck->partition, poll.stuck->topic.s, poll.obstacle, poll.stuck_offset);
     }
     if (code == KERR_OFFSET_OUT_OF_RANGE) return reset_lost_positions(reader, error);

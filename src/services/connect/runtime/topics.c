@@ -13,8 +13,9 @@ int connect_topic_check_name(const struct connect_worker *worker, const char *to
     size_t len = strlen(topic);
     bool is_dots = !strcmp(topic, ".") || !strcmp(topic, "..");
     if (!len || len > NAME_LEN_MAX || strspn(topic, NAME_CHARACTERS) != len || is_dots)
-        return connect_fail(error, OE_MALFORMED,
-                            "A topic's name has 1 to 249 letters, digits, dots, dashes and underscores");
+        return connect_fail(
+            error, OE_MALFORMED,
+            "A topic's name must have 1 to 249 letters, digits, dots, dashes and underscores");
     if (!connect_policy_may_write(worker->policy, topic))
         return connect_fail(error, OE_MALFORMED,
                             "No connector may write to %s, which holds the cluster's state", topic);

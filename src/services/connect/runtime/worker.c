@@ -34,7 +34,7 @@ int connect_worker_init(struct connect_worker *worker, const struct connect_serv
 
     int err = read_settings(worker, options, options->settings, error);
     if (err && options->is_supervised) {
-        LOG_ERROR("connect", "%s; going on without connectors", strbuf_str(error));
+        LOG_ERROR("connect", "%s; continuing without connectors", strbuf_str(error));
         worker->problem = xasprintf("Connectors are off on this node: %s", strbuf_str(error));
         strbuf_reset(error);
         err = read_settings(worker, options, &(struct config_layer){0}, error);

@@ -66,7 +66,7 @@ static int timestamp_converter_configure(struct transform *transform, const stru
 
 static int fail_range(struct timestamp_converter *converter) {
     return connect_fail(converter->base.error, OE_MALFORMED,
-                        "The time is out of the range of its new type. Is unix.precision right?");
+                        "The time is out of the range of its new type. Check unix.precision.");
 }
 
 static int rescale(struct timestamp_converter *converter, enum unix_precision from, enum unix_precision to,

@@ -94,7 +94,7 @@ static const struct txn_part *find_hanging(struct web_request *q, struct kstr to
         web_refuse(q, 409, 0, "Nothing was aborted: no open transaction was found at this offset.");
     else if (part->owner)
         web_refuse(q, 409, 0,
-                   "This transaction does not hang. Abort it as a whole, by its transactional id.");
+                   "This transaction is not hanging. Abort it in all partitions, by its transactional id.");
     else if (part->doubt)
         web_refuse(q, 409, 0, "Nothing was aborted. %s", part->doubt);
     else

@@ -5,7 +5,7 @@ const FILE_MOST = 256 << 20; // bytes, also after gzip; a file is read as a whol
 
 const OTHER_FORMATS = [
   ["PK\x03\x04", "a ZIP file, perhaps a workbook: unpack it, or save the sheet as CSV"],
-  ["\xd0\xcf\x11\xe0", "a workbook of Excel: save the sheet as CSV"],
+  ["\xd0\xcf\x11\xe0", "an Excel workbook: save the sheet as CSV"],
   ["\x28\xb5\x2f\xfd", "compressed with zstd: unpack it"],
   ["\x04\x22\x4d\x18", "compressed with lz4: unpack it"],
   ["\xfd7zXZ", "compressed with xz: unpack it"],
@@ -67,7 +67,7 @@ export async function textOf(file, notes) {
   const encoding = declared(bytes), text = strictly(encoding ?? "utf-8", bytes);
   if (text !== null) return text;
   if (encoding) throw new Error(`it is not valid ${encoding.toUpperCase()}`);
-  if (hasLineOfUtf8(bytes)) throw new Error("some of its lines are UTF-8, and others are not; save all of it as UTF-8");
+  if (hasLineOfUtf8(bytes)) throw new Error("some of its lines are UTF-8, and others are not; save the whole file as UTF-8");
   notes.push("It is not UTF-8, so it is read as windows-1252.");
   return new TextDecoder("windows-1252").decode(bytes);
 }

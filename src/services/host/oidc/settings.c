@@ -75,20 +75,21 @@ int oidc_settings_finish(struct oidc_settings *settings, struct strbuf *error) {
     if (!settings->is_enabled) return 0;
 
     if (!oidc_url_is_safe(settings->issuer) || strstr(settings->issuer, "/.well-known/"))
-        return reject_key("issuer", "write the provider's https:// address, as its tokens have it in iss",
+        return reject_key("issuer", "expected the provider's https:// URL, as in the iss claim of its tokens",
                           error);
     if (!settings->client_id)
-        return reject_key("client.id", "write the id under which the provider knows the console", error);
+        return reject_key("client.id", "expected the console's client id at the provider", error);
     if (!split_redirect_url(settings))
         return reject_key("redirect.url",
-                          "write the console's address without a path, like https://kafka.example.com/",
+                          "expected the console's URL without a path, such as https://kafka.example.com/",
                           error);
 
     if (!settings->scopes) settings->scopes = own_default(OWN_REST_OIDC_SCOPES);
     if (!has_word(settings->scopes, "openid"))
         return reject_key("scopes", "include openid, and separate the scopes by spaces", error);
     if (settings->parameters && (!strchr(settings->parameters, '=') || strpbrk(settings->parameters, " #?")))
-        return reject_key("parameters", "write them as in a URL, like audience=kafka&prompt=consent", error);
+        return reject_key("parameters", "expected URL parameters, such as audience=kafka&prompt=consent",
+                          error);
 
     const char *token = settings->token ? settings->token : own_default(OWN_REST_OIDC_TOKEN);
     settings->uses_id_token = !strcmp(token, "id");

@@ -10,7 +10,7 @@
 #include "services/sql/compiler/tree.h"
 
 void stream_refuse(struct compiler *c, int32_t location, const char *what) {
-    sql_fail_at(c->error, location, "0A000", "%s is not supported in a query that goes on", what);
+    sql_fail_at(c->error, location, "0A000", "%s is not supported in a streaming query", what);
     sql_add_detail(c->error,
                    "Such a query keeps no state but offsets. It can filter, compute, join tables of the "
                    "schema latest, and GROUP BY date_trunc, date_bin or hop of _timestamp.");
@@ -157,8 +157,7 @@ void stream_filter_windows(struct compiler *c, struct layer *layer, struct expr 
 void stream_finish_plan(struct compiler *c, const struct query *query, struct sql_plan *plan) {
     if (!c->compilation->streaming) return;
     if (!query->has_stream)
-        compile_fail(c, -1, "0A000",
-                     "a query that goes on must read a topic of the schema public in its FROM");
+        compile_fail(c, -1, "0A000", "a streaming query must read a topic of the schema public in its FROM");
 
     plan->stream_scan = c->stream->scan;
     if (c->window) plan->window = *c->window;

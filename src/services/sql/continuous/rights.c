@@ -57,7 +57,7 @@ int sql_cluster_may_alter(struct sql_cluster *cluster, bool *may, struct sql_err
 static int fail_expired(struct sql_error *error) {
     sql_fail(error, "55000", "the delegation token that the query runs with has expired");
     return sql_add_detail(error,
-                          "CREATE OR REPLACE CONTINUOUS QUERY gives it a new one, and keeps its place.");
+                          "CREATE OR REPLACE CONTINUOUS QUERY gives it a new token, and keeps its position.");
 }
 
 static int fail_token(int16_t code, const char *verb, struct sql_error *error) {
@@ -118,7 +118,7 @@ void sql_delegation_sign(const struct sql_delegation *token, const char *text, s
 static int fail_unsigned(const struct sql_definition *definition, struct sql_error *error) {
     sql_fail(error, "28000", "the definition is not signed by \"%s\"", definition->body.owner);
     return sql_add_detail(
-        error, "It was made before the cluster had an authorizer, or was written to " SQL_QUERIES_TOPIC
+        error, "It was created before the cluster had an authorizer, or was written to " SQL_QUERIES_TOPIC
                " directly.");
 }
 
@@ -200,7 +200,7 @@ static int store_grant(struct sql_definitions *definitions, const struct sql_def
                        const struct sql_delegation *token, struct sql_error *error) {
     /* A broker from before KIP-373 is not told of the owner. */
     if (strcmp(token->owner, definition->body.owner) != 0)
-        return sql_fail(error, "58000", "the cluster makes no delegation tokens for other users");
+        return sql_fail(error, "58000", "the cluster does not issue delegation tokens for other users");
 
     struct sql_grant grant = {.issued_ms = token->issued_ms, .expires_ms = token->ends_ms};
     struct strbuf signature;

@@ -87,7 +87,8 @@ static int check_names(const struct sql_relation *topic, const char *const *name
         has_value |= !strcmp(names[i], "_value");
     }
     return has_fields && has_value
-               ? sql_fail(error, "22000", "a continuous query writes either fields or _value")
+               ? sql_fail(error, "22000",
+                          "a continuous query can write either fields or _value, but not both")
                : 0;
 }
 
@@ -105,7 +106,8 @@ static int find_topic(struct sql_sink *sink, struct sql_step *step, struct sql_e
     if (internal_topic_holds(name, (int32_t)strlen(name)))
         return sql_fail(error, "42501", "permission denied for table %s", name);
     if (sink->relation == step->plan.scans[step->plan.stream_scan].relation)
-        return sql_fail(error, "42P17", "a continuous query cannot write to \"%s\", which it follows", name);
+        return sql_fail(error, "42P17", "a continuous query cannot write to \"%s\", which it also reads",
+                        name);
     return 0;
 }
 

@@ -218,9 +218,10 @@ static int check_extent(const struct sql_reader *reader, struct sql_place *place
     if (place->seen <= extent->end) return 0;
 
     if (sql_check_truncation(reader, &place->last_batch, error)) return OE_INVALID;
-    return sql_fail(error, "58030",
-                    "partition %d of topic \"%s\" ends at offset %lld, but the query has come to %lld",
-                    reader->partition, topic->name, (long long)extent->end, (long long)place->seen);
+    return sql_fail(
+        error, "58030",
+        "partition %d of topic \"%s\" ends at offset %lld, but the query has already reached %lld",
+        reader->partition, topic->name, (long long)extent->end, (long long)place->seen);
 }
 
 /* Reads up to `share` offsets. *earliest_us: as in struct pass. */
@@ -415,7 +416,7 @@ static int run_engine(struct attempt *attempt, int64_t *rows, struct sql_error *
     bool has_same_windows = stream->has_windows ? sql_windows_match(&stream->windows, &step->plan.window)
                                                 : !step->plan.window.function;
     if (sql_step_table(step, step->plan.stream_scan) != table || !has_same_windows)
-        return sql_fail(error, "0A000", "the meaning of the query has changed while it was going on");
+        return sql_fail(error, "0A000", "the meaning of the query has changed while it was running");
 
     struct sql_query *query;
     struct sql_execution execution = {&step->plan, step->query->parameters, &step->context};

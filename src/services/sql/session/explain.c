@@ -46,7 +46,7 @@ static int analyze_explain(struct sql_portal *portal, struct sql_error *error) {
     for (uint32_t i = 0; i < jvalue_count(options); i++)
         if (read_option(explain, jvalue_get(jvalue_item(options, i), "DefElem"), error)) return OE_INVALID;
     if (explain->analyzes && portal->inner->kind->explain)
-        return sql_fail(error, "0A000", "EXPLAIN ANALYZE of a query that goes on is not supported");
+        return sql_fail(error, "0A000", "EXPLAIN ANALYZE of a streaming query is not supported");
     if (!explain->is_json) return sql_portal_set_text_columns(portal, &json_column.name, 1, error);
 
     portal->rows = (struct sql_description){&json_column, NULL, 1};

@@ -182,7 +182,7 @@ static void report_crash(struct sql_connection *c, const char *how) {
                     how);
 
     set_farewell(c, "57P02", "terminating connection because its process has crashed", "");
-    sql_add_detail(&c->farewell, "It has ended with %s. Other connections go on.", how);
+    sql_add_detail(&c->farewell, "It has ended with %s. Other connections are not affected.", how);
     sql_add_hint(&c->farewell, "If the statement needs much memory, see " CONFIG_SQL "memory.bytes.");
 }
 

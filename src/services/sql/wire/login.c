@@ -66,7 +66,7 @@ static const char *mechanism_of(const struct web_user *user) {
 /* ---- by password ---- */
 
 static int refuse_clear_password(struct sql_error *error) {
-    sql_fail(error, "28000", "this login needs the password itself, which is not taken without TLS");
+    sql_fail(error, "28000", "this login needs the cleartext password, which is accepted only over TLS");
     sql_add_detail(error,
                    "Of Kafka's mechanisms, PostgreSQL's clients know only SCRAM-SHA-256. It works on the "
                    "SQL listener of a node, for users who have such a credential.");

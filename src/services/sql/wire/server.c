@@ -275,7 +275,7 @@ static void bind_listener(struct sql_server *server, const struct listener_socke
     struct listen_sockets sockets;
     int port = wanted->port;
     if (listen_open(socket_listen, wanted->host, &port, BACKLOG, &sockets, &why)) {
-        LOG_ERROR("sql", "cannot listen on %s:%d (" CONFIG_SQL_LISTENERS "): %s; going on without it",
+        LOG_ERROR("sql", "cannot listen on %s:%d (" CONFIG_SQL_LISTENERS "): %s; continuing without it",
                   wanted->host, wanted->port, why);
         return;
     }

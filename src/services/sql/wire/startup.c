@@ -64,7 +64,7 @@ static int greet(struct sql_newcomer *newcomer, struct sql_error *error) {
     if (err || startup->kind == SQL_STARTUP_CANCEL) return err;
 
     if (newcomer->tls && !newcomer->channel.stream.tls) {
-        sql_fail(error, "28000", "this listener takes only connections with TLS");
+        sql_fail(error, "28000", "this listener accepts only TLS connections");
         return sql_add_hint(error, "Connect with sslmode=verify-full, or at least sslmode=require.");
     }
     if (startup->minor_version || startup->extensions_n)

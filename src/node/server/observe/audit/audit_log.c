@@ -134,7 +134,9 @@ static bool write_round(struct audit_log *log, struct rolling_file *file) {
             err = more < 0 ? (int)more : fs_rename(fs_real(), file->path, file->older_path);
     }
 
-    if (err) LOG_LIMITED(LOG_WARN, "audit", "entries wait in memory: %s: %s", file->path, oerr_text(err));
+    if (err)
+        LOG_LIMITED(LOG_WARN, "audit", "cannot write the audit log, so entries wait in memory: %s: %s",
+                    file->path, oerr_text(err));
     return written && forget_written(log, file, written);
 }
 

@@ -194,7 +194,7 @@ static void *start(void *arg) {
     struct http *h = arg;
     const char *why = microhttpd_load(&h->library);
     if (why) {
-        LOG_ERROR("http", "no metrics and health over HTTP: %s", why);
+        LOG_ERROR("http", "metrics and health checks are not served: %s", why);
         return NULL;
     }
     for (int i = 0; i < h->n; i++) {
@@ -202,8 +202,10 @@ static void *start(void *arg) {
         if (start_one(h, l))
             LOG_INFO("http", "metrics and health on http://%s:%d", l->host, l->port);
         else
-            LOG_ERROR("http", "no metrics and health on http://%s:%d: the HTTP server cannot be started",
-                      l->host, l->port);
+            LOG_ERROR(
+                "http",
+                "metrics and health checks are not served on http://%s:%d: the HTTP server cannot be started",
+                l->host, l->port);
     }
     return NULL;
 }

@@ -46,9 +46,9 @@ const struct connect_key http_sink_keys[] = {
     {"http.request.timeout.ms", CONNECT_KEY_INT, 0, "30000",
      "How long a request may take, before it is sent again.", NULL, 1, 3600000},
     {"max.retries", CONNECT_KEY_INT, CONNECT_IGNORED, NULL,
-     "A server that is away is waited for without a limit, so this is not used."},
+     "Ignored: tasks retry indefinitely while the server is unreachable."},
     {"retry.backoff.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
-     "The pauses between attempts grow by themselves, so this is not used."},
+     "Ignored: the backoff between attempts grows automatically."},
     {0},
 };
 /* clang-format on */

@@ -52,13 +52,13 @@ const struct connect_key object_sink_keys[] = {
      NULL, 1, INT64_C(1) << 36},
 
     {"s3.part.size", CONNECT_KEY_INT, CONNECT_IGNORED, NULL,
-     "An object is one request, so this is not used."},
+     "Ignored: each object is uploaded in one request."},
     {"s3.part.retries", CONNECT_KEY_INT, CONNECT_IGNORED, NULL,
-     "A store that is away is waited for without a limit, so this is not used."},
+     "Ignored: tasks retry indefinitely while the store is unreachable."},
     {"s3.retry.backoff.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
-     "The pauses between attempts grow by themselves, so this is not used."},
+     "Ignored: the backoff between attempts grows automatically."},
     {"retry.backoff.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
-     "The pauses between attempts grow by themselves, so this is not used."},
+     "Ignored: the backoff between attempts grows automatically."},
     {0},
 };
 /* clang-format on */

@@ -136,16 +136,16 @@ static void a_directory_is_named_once(void **state) {
     const char *names[] = {"a/", "./a", ".//a/.", "link", "link/", whole};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         assert_int_equal(look(w, "a", names[i]), OE_INVALID);
-        assert_says(w, "log.dirs names one directory twice");
+        assert_says(w, "log.dirs lists one directory twice");
         w->c.metadata_log_dir = names[i];
         assert_int_equal(look(w, "a", NULL), 0);
         w->c.metadata_log_dir = NULL;
     }
     assert_int_equal(look(w, "later/x", "./later//x/"), OE_INVALID); /* neither exists yet */
-    assert_says(w, "log.dirs names one directory twice");
+    assert_says(w, "log.dirs lists one directory twice");
     snprintf(whole, sizeof whole, "%s/later/x", w->top);
     assert_int_equal(look(w, "later/x", whole), OE_INVALID);
-    assert_says(w, "log.dirs names one directory twice");
+    assert_says(w, "log.dirs lists one directory twice");
 }
 
 static void a_copy_of_a_directory_is_refused(void **state) {
@@ -228,7 +228,7 @@ static void a_damaged_one_stops_the_start_only_with_the_metadata(void **state) {
     put("b", "meta.properties", "version=1\nnode.id=1\n");
     assert_int_equal(look(w, "a", "b"), 0);
     assert_int_equal(look(w, "b", "a"), OE_INVALID);
-    assert_says(w, "b has the metadata, but its meta.properties cannot be read");
+    assert_says(w, "b/meta.properties cannot be read");
 }
 
 static struct meta_properties identity_after_a_start(struct world *w) {

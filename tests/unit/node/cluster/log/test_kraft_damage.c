@@ -364,7 +364,7 @@ static enum outcome play_only_voter(const struct sweep_case *c) {
         char *why = try_start(w, 1);
         if (why) {
             /* Only its records are irreplaceable, and a second try is no way around the refusal. */
-            assert_non_null(strstr(why, "Restore that folder from a backup"));
+            assert_non_null(strstr(why, "Restore that directory from a backup"));
             if (!strstr(playing, ".log,") && !strstr(playing, ".checkpoint,") && !strstr(playing, "-0,"))
                 fail_msg("%s", why);
             free(why);

@@ -291,7 +291,7 @@ static int read_action(const struct reading *reading, struct connect_data *row) 
     if (!has_fields(value))
         return connect_fail(
             reading->error, OE_MALFORMED,
-            "The record's value is neither a struct nor a JSON object. Is value.converter right?");
+            "The record's value is neither a struct nor a JSON object. Check value.converter.");
 
     struct kstr op = find_op(value);
     change->is_envelope = is_envelope(value, op);

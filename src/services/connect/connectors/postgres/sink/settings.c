@@ -16,7 +16,7 @@
 
 #define URL_FORM "jdbc:postgresql://HOST[:PORT]/DATABASE[?sslmode=MODE]"
 #define TUNING(name, type)                                                                                   \
-    { name, type, CONNECT_IGNORED, NULL, "Accepted, and not used." }
+    { name, type, CONNECT_IGNORED, NULL, "Accepted but ignored." }
 
 enum { SETTINGS_BYTES_MAX = 16 << 20, DEFAULT_PORT = 5432 };
 

@@ -101,9 +101,10 @@ static int evolve_table(struct sink *sink, struct pgsink_table **table, struct c
         if (!rc) rc = find_table(sink, table, error);
         if (rc != OE_NOTFOUND) return rc;
     }
-    return connect_fail(error, OE_INVALID,
-                        "The table %s cannot be created or extended. Has a type or an index its name?",
-                        strbuf_str(&sink->change.table));
+    return connect_fail(
+        error, OE_INVALID,
+        "Cannot create or alter table %s. Check whether a type or an index already has that name.",
+        strbuf_str(&sink->change.table));
 }
 
 /* After an error, *is_intact says whether the records before this one can still be committed. */

@@ -131,7 +131,7 @@ static int claim_slot(struct source *source, const struct cdc_slot *slot, struct
 
     return connect_fail(error, OE_AGAIN, "The replication slot %s is in use by PostgreSQL's process %d. %s",
                         source->settings.slot, slot->user_pid,
-                        is_ending ? "That is an earlier session of this connector, and has been told to end."
+                        is_ending ? "That is an earlier session of this connector, which is being terminated."
                                   : "If that serves another connector, give this one its own slot.name.");
 }
 
@@ -395,11 +395,11 @@ static int measure_slot(struct connect_task *task, const struct connect_config *
 
 static const char *parting_note(const struct connect_config *config, struct arena *arena) {
     const char *slot = connect_config_text(config, "slot.name");
-    return arena_printf(arena,
-                        "The replication slot %s stays, and PostgreSQL keeps all new WAL for it until its "
-                        "disk is full. Unless a connector will go on from there, run: "
-                        "SELECT pg_drop_replication_slot('%s')",
-                        slot, slot);
+    return arena_printf(
+        arena,
+        "The replication slot %s remains, and PostgreSQL keeps all new WAL for it until its disk is full. "
+        "Unless a connector will continue from that slot, run: SELECT pg_drop_replication_slot('%s')",
+        slot, slot);
 }
 
 static int check_offset(const struct connect_config *config, const struct source_offset *offset,
