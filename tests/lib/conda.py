@@ -12,7 +12,7 @@ CHANNEL = "conda-forge"
 RATTLER = "py-rattler==0.30.0"
 
 
-def install_once(folder, *commands):
+def install_once(folder, *commands, seconds=600):
     """Runs the commands that fill a folder, unless they have succeeded before. Raises RuntimeError if one fails."""
     os.makedirs(os.path.dirname(folder), exist_ok=True)
     with open(f"{folder}.lock", "w", encoding="ascii") as lock:  # tests run side by side
@@ -22,7 +22,7 @@ def install_once(folder, *commands):
 
         shutil.rmtree(folder, ignore_errors=True)
         for command in commands:
-            got = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=600, check=False)
+            got = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=seconds, check=False)
             if got.returncode:
                 raise RuntimeError(f"{' '.join(command)} failed:\n{(got.stdout + got.stderr)[-2000:]}")
         with open(f"{folder}/installed", "w", encoding="ascii"):

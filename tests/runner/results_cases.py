@@ -69,7 +69,8 @@ def a_test_that_gives_up_shows_threads_and_logs():
 def ci_allows_only_listed_skips():
     skips = "import sys; print(sys.argv[1]); sys.exit(77)"
     listed = "this machine has no protection keys"
-    tests = [script("server/loops/listed", skips, listed), script("server/loops/other-reason", skips, "no clang"), script("other/test", skips, listed)]
+    reasons = {"server/loops/listed": listed, "server/loops/other-reason": "no clang", "other/test": listed}
+    tests = [script(name, skips, reason) for name, reason in reasons.items()]
     equal(play(tests)[0].failed, [], "what fails outside CI")
     equal(sorted(play(tests, strict_skips=True)[0].failed), ["other/test", "server/loops/other-reason"], "what fails in CI")
 
