@@ -3,8 +3,9 @@
 #   make run                 install what is missing, build, start a node on 127.0.0.1:9092 with data in ./data
 #   make test                install, build, run the quick tests: under ten minutes; TESTS="unit clients/kcat" runs all of these;
 #                            what has not begun after TEST_MINUTES=60 counts as failed
-#   make test-share          the slow tests that CI runs for this commit, SHARE_MINUTES=8 of them
-#   make test-all            every test: hours
+#   make test-required       the slow tests that every run of CI has (tests/lists/required); the sweeps share SWEEP_MINUTES=10
+#   make test-share          as many other slow tests as fit into SHARE_MINUTES=8, chosen by the commit
+#   make test-all            every test: hours; PART=2/4: the second of four parts; RESUME=1: only what has not passed yet
 #   make test-apps           whole applications (tests/apps), minutes each, 20 at most; TESTS="apps/streams" runs some
 #   make test-cluster        clusters of ottla and Apache Kafka nodes in every mixture, under load and trouble, for CLUSTER_MINUTES=5;
 #                            skipped where network namespaces are not allowed
@@ -33,8 +34,8 @@
 #   make clean               remove what was built (not ./data)
 #
 # WERROR=true makes warnings errors in a new build folder (.ci/run does; a compiler that is newer than we are may warn of more).
-# SAN=address|undefined|thread builds into build-$(SAN), without packages of its own; `make test SAN=address` runs the quick unit,
-# wire and fuzz tests and some whole nodes under it. CC=clang takes another compiler (into a build folder that does not exist yet).
+# SAN=address|undefined|thread builds into build-$(SAN), without packages of its own; address includes undefined. `make test SAN=address`
+# runs tests/lists/sanitized under it. CC=clang takes another compiler (into a build folder that does not exist yet).
 PREFIX ?= /usr/local
 DEPS ?= 1
 QUICK ?=
@@ -43,6 +44,9 @@ ANALYZED ?= 60
 SHARE_MINUTES ?= 8
 TEST_MINUTES ?= 60
 CLUSTER_MINUTES ?= 5
+SWEEP_MINUTES ?= 10
+PART ?=
+RESUME ?=
 FORMAT ?= 1
 SAN ?=
 WERROR ?= false
@@ -59,7 +63,10 @@ ifneq ($(filter-out address undefined thread,$(SAN)),)
 $(error SAN is address, undefined or thread)
 endif
 B := build$(addprefix -,$(SAN))
-SETUP := --buildtype=debugoptimized --prefix=$(PREFIX) -Dwerror=$(WERROR) $(if $(SAN),-Db_sanitize=$(SAN) -Db_lundef=false)
+SANITIZERS_address := address,undefined
+SETUP := --buildtype=debugoptimized --prefix=$(PREFIX)
+# GCC warns of paths that only a sanitizer's own checks have added, so its warnings are no errors there.
+SETUP += $(if $(SAN),-Db_sanitize=$(or $(SANITIZERS_$(SAN)),$(SAN)) -Db_lundef=false -Dwerror=false,-Dwerror=$(WERROR))
 ifeq ($(origin CC),default)
 CC_SETUP :=
 else
@@ -69,12 +76,12 @@ ifneq ($(SAN),)
 SAN_ENV := SLOWER=10 ASAN_OPTIONS=abort_on_error=1:detect_leaks=1 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1
 # `ottla server --test` exits without joining its threads, to be gone at once.
 SAN_ENV += TSAN_OPTIONS=halt_on_error=1:report_thread_leaks=0
-TESTS := $(or $(TESTS),--quick unit wire fuzz sim/nodes server/broker)
+TESTS := $(or $(TESTS),--quick @$(if $(filter thread,$(SAN)),threaded,sanitized))
 endif
 
 DEPS_TARGETS := $(addprefix deps-,build sql deb rpm image packages bench check test)
 
-.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-share test-all test-apps test-cluster check bench bench-cluster sim sweep soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
+.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-required test-share test-all test-apps test-cluster check bench bench-cluster sim sweep soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
 all: build
 
 deps: deps-build deps-sql deps-check deps-test
@@ -119,11 +126,14 @@ run: program sql-if-possible
 test: build sql-if-possible deps-test
 	@$(SAN_ENV) tests/run --build $(B) --minutes $(if $(SAN),90,$(TEST_MINUTES)) $(TESTS)
 
+test-required: build sql-if-possible deps-test
+	@SWEEP_MINUTES=$(SWEEP_MINUTES) tests/run --build $(B) --minutes $(TEST_MINUTES) @required
+
 test-share: build sql-if-possible deps-test
-	@tests/run --build $(B) --minutes $(TEST_MINUTES) --share $(SHARE_MINUTES)
+	@tests/run --build $(B) --share $(SHARE_MINUTES)
 
 test-all: build sql-if-possible deps-test
-	@CLUSTER_MINUTES=$(CLUSTER_MINUTES) tests/run --build $(B) --minutes 1440 --all
+	@CLUSTER_MINUTES=$(CLUSTER_MINUTES) SWEEP_MINUTES=$(SWEEP_MINUTES) tests/run --build $(B) --all $(if $(PART),--part $(PART)) $(if $(RESUME),--resume)
 
 cluster: program sql-if-possible
 	@tools/cluster $(B)/ottla
