@@ -6,7 +6,12 @@
   <artifactId>ottla-junit</artifactId>
   <version>0.1.0</version>
   <description>Apache Kafka for tests: starts in milliseconds, with a clock that tests can move</description>
-  <licenses><license><name>Apache-2.0</name></license></licenses>
+  <licenses>
+    <license>
+      <name>Apache-2.0</name>
+      <comments>A jar that carries the program also contains libraries of others, some under the LGPL: see META-INF/*.licenses.txt</comments>
+    </license>
+  </licenses>
   <properties>
     <maven.compiler.release>11</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
@@ -25,6 +30,11 @@
       <resource>
         <directory>${programs}</directory>
         <includes><include>ottla-x86_64</include><include>ottla-aarch64</include></includes>
+      </resource>
+      <resource>
+        <directory>${programs}</directory>
+        <targetPath>META-INF</targetPath>
+        <includes><include>ottla-*.licenses.txt</include></includes>
       </resource>
     </resources>
     <plugins>

@@ -1,9 +1,9 @@
-# packaging/rpm/build gives the values of program, installer, version and release.
+# packaging/rpm/build gives the values of program, installer, version, release and all_licenses.
 Name: ottla
 Version: %{version}
 Release: %{release}
 Summary: Apache Kafka in one native binary
-License: Apache-2.0 AND MIT AND BSD-3-Clause AND PostgreSQL
+License: %{all_licenses}
 Requires(pre): /usr/sbin/useradd
 Requires(post): /usr/bin/setpriv
 Requires: (tzdata or timezone)
@@ -22,6 +22,7 @@ metadata. It starts in milliseconds and idles in a few MiB, without a JVM.
 
 %package kafka-names
 Summary: Apache Kafka's tools by their names, served by ottla
+License: Apache-2.0
 BuildArch: noarch
 Requires: ottla
 Conflicts: confluent-kafka, confluent-server
@@ -59,6 +60,8 @@ if [ "$1" = 0 ] && [ -n "$(ls -A /var/lib/ottla 2> /dev/null)" ]; then
 fi
 
 %files
+%dir /usr/share/doc/ottla
+%license /usr/share/doc/ottla/licenses.txt
 %config(noreplace) /etc/ottla/server.properties
 %config(noreplace) /etc/ottla/collect.properties
 /usr/bin/ottla

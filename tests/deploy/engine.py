@@ -25,7 +25,7 @@ LOADED_LIBRARIES = ("libmicrohttpd.so.12", "librdkafka.so.1")  # a release conta
 def unpack_image(folder: Path) -> Path:
     """Returns the root. The image has no SQL, because its libraries are not beside the link."""
     (folder / "ottla").symlink_to(os.path.abspath(os.environ["OTTLA"]))
-    run([f"{ROOT}/packaging/image/build", folder / "ottla", folder], seconds=PATIENCE)
+    run([f"{ROOT}/packaging/image/build", "--for-tests", folder / "ottla", folder], seconds=PATIENCE)
     root = folder / "root"
     for name in ("proc", "dev"):
         (root / name).mkdir(parents=True)

@@ -67,10 +67,15 @@ def every_library_in_duckdb_needs_a_notice() -> None:
 
 @case(needs=())
 def a_missing_source_stops_the_release() -> None:
-    apt = mock.Mock(try_get=lambda *_, **__: "E: Can not find version '1.0' of package 'x'")
+    part = parts.Part("libx", "1.0", "GPL-2.0-only", "X", "Debian", sources=("x=1.0",))
     with tempfile.TemporaryDirectory() as folder, mock.patch.dict(os.environ, XDG_CACHE_HOME=folder):
-        part = parts.Part("libx", "1.0", "GPL-2.0-only", "X", "Debian", sources=("x=1.0",))
-        refused(lambda: sources.write(apt, [part], f"{folder}/sources.tar", "1", with_ottla=False), "x=1.0 cannot be had")
+
+        def write_archive(apt_says: str) -> None:
+            files = sources.download_all(mock.Mock(**{"try_get.return_value": apt_says}), [part])
+            sources.write(files, [part], f"{folder}/sources.tar", "1", with_ottla=False)
+
+        refused(lambda: write_archive("E: Can not find version '1.0' of package 'x'"), "no longer has the source of x=1.0")
+        refused(lambda: write_archive("E: Failed to fetch x_1.0.dsc  Connection timed out"), "cannot download the source package x=1.0")
         check(not os.path.exists(f"{folder}/sources.tar"), "there is an archive")
 
 

@@ -10,6 +10,7 @@ import sys
 import tempfile
 import textwrap
 
+import hardening
 from lib.case import ROOT, case, check, equal, main, run, running, wait_for
 
 TESTS = """
@@ -197,7 +198,10 @@ def installs_and_tests() -> None:
         e = Environment(folder)
         e.install(f"git+file://{copy_repository(folder)}", "pytest", "pytest-xdist", "mypy", client())
         e.do("-m", "mypy", "--strict", "-p", "ottla")
-        check("ottla" in run([os.path.join(folder, "venv", "bin", "ottla"), "--version"], env=e.env), "the command")
+        program = os.path.join(folder, "venv", "bin", "ottla")
+        check("ottla" in run([program, "--version"], env=e.env), "the command")
+        check("GNU LESSER GENERAL PUBLIC LICENSE" in run([program, "--licenses"], env=e.env), "its licence notices")
+        hardening.check_linked(program)
         e.do("-m", "pytest", "-q", e.write("test_all.py", TESTS))
         report = e.do("-m", "pytest", "-q", e.write("test_fails.py", FAILS), status=1)
         check("log of ottla" in report and "Kafka Server started" in report, report)

@@ -14,6 +14,7 @@ import tempfile
 import urllib.request
 from unittest import mock
 
+import hardening
 from lib import bound, conda
 from lib.broker import free_port
 from lib.case import ROOT, Failure, Skip, case, check, equal, main, run, wait_for
@@ -242,6 +243,8 @@ def another_architecture() -> None:
         raise Skip(f"there is no compiler or emulator for {machine}")
     program = release(machine)
     contents(program)
+    hardening.check_linked(program)
+    hardening.check_compiled(program, f"{machine}-linux-gnu-")
     works([emulator, "-L", f"{os.environ['BUILD']}-{machine}/system"], program)
 
 

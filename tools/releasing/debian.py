@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+from collections.abc import Iterable
 
 from .tools import command, fail
 
@@ -78,7 +79,7 @@ class Apt:
     def try_get(self, *words: str, cwd: str | None = None) -> str | None:
         """Runs apt-get. Returns None, or what it says if it fails."""
         got = subprocess.run(["apt-get", "-q", *words], capture_output=True, text=True, check=False, cwd=cwd,
-                             env={**os.environ, "APT_CONFIG": self.config})  # fmt: skip
+                             env={**os.environ, "APT_CONFIG": self.config, "LC_ALL": "C"})  # fmt: skip
         return got.stderr.strip() if got.returncode else None
 
 
@@ -96,15 +97,18 @@ def unpack(package: str, root: str) -> str:
     return f"{fields.strip()}\nStatus: install ok installed\n\n"
 
 
-def download_system(machine: str, names: list[str], root: str) -> None:
-    """Replaces root by the current versions of these packages and of what they depend on. dpkg's list of them is written last."""
+def download_system(machine: str, names: list[str], root: str, avoided: Iterable[tuple[str, str]] = ()) -> None:
+    """Replaces root by the current versions of these packages and of what they depend on. dpkg's list of them is written last.
+    avoided: source packages, each with a version of its binaries that must not be taken."""
     shutil.rmtree(root, ignore_errors=True)
     os.makedirs(f"{root}/var/lib/dpkg/info")
     with open(f"{root}/var/lib/dpkg/info/format", "w", encoding="utf-8") as f:
         f.write("1\n")
 
     apt = Apt(f"{root}/apt", machine)
-    if error := apt.try_get("install", "-y", "--download-only", *names):
+    with open(f"{apt.folder}/preferences", "w", encoding="utf-8") as f:
+        f.writelines(f"Package: src:{source}\nPin: version {version}\nPin-Priority: -1\n\n" for source, version in avoided)
+    if error := apt.try_get("install", "-y", "--download-only", "-o", f"Dir::Etc::Preferences={f.name}", *names):
         fail(f"apt cannot download the packages for {machine}:\n{error}")
     paragraphs = [unpack(path, root) for path in sorted(glob.glob(f"{glob.escape(apt.folder)}/cache/archives/*.deb"))]
     shutil.rmtree(apt.folder)

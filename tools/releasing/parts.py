@@ -63,8 +63,8 @@ class Part:
         """Whether its source must be distributed with it. An unknown licence may demand that."""
         return all(re.search(f"GPL|MPL|{UNKNOWN}", choice) for choice in self.licence.split(" OR "))
 
-    def is_of_toolchain(self) -> bool:
-        return bool(self.sources) and family(self.sources[0].split("=")[0]) in TOOLCHAIN
+    def source_name(self) -> str:
+        return self.sources[0].partition("=")[0] if self.sources else self.name
 
 
 def family(source: str) -> str:
@@ -108,4 +108,4 @@ def of_files(paths: list[str], root: str = "") -> list[Part]:
 
 def to_accompany(linked: list[Part]) -> list[Part]:
     """Those of the parts linked into a program whose source must be distributed with it."""
-    return [part for part in linked if part.needs_source() and not part.is_of_toolchain()]
+    return [part for part in linked if part.needs_source() and family(part.source_name()) not in TOOLCHAIN]

@@ -2,6 +2,7 @@
 versions that went in. Downloads are kept in ~/.cache/ottla/sources."""
 import glob
 import os
+import re
 import shutil
 import sys
 import tempfile
@@ -25,13 +26,20 @@ is in build/release/. packaging/README.md has the details.
 
 
 def download(apt: Apt, source: str) -> list[str]:
-    """The files of a source package, NAME=VERSION. apt checks them against the archive's signed lists, also those that are kept."""
+    """The files of a source package, NAME=VERSION. Empty: the archive does not have it. apt checks the files against the archive's
+    signed lists, also those that are kept."""
     folder = os.path.join(cache_folder(), "sources", source.replace(":", "%"))
     os.makedirs(folder, exist_ok=True)
-    if error := apt.try_get("source", "--download-only", "--only-source", source, cwd=folder):
-        fail(f"the source package {source} cannot be had, and its binaries may not be distributed without it. If the distribution "
-             f"has replaced this version, run `apt-get update && apt-get upgrade`, and start again.\n{error}")  # fmt: skip
-    return glob.glob(f"{glob.escape(folder)}/*")
+    error = apt.try_get("source", "--download-only", "--only-source", source, cwd=folder)
+    if not error:
+        return glob.glob(f"{glob.escape(folder)}/*")
+    if not re.search(r" 404 |Can ?not find version", error):
+        fail(f"apt cannot download the source package {source}:\n{error}")
+    return []
+
+
+def download_all(apt: Apt, parts: list[Part]) -> dict[str, list[str]]:
+    return {source: download(apt, source) for source in sorted({source for part in parts for source in part.sources})}
 
 
 def pack_ottla(version: str, archive: str) -> None:
@@ -42,12 +50,17 @@ def pack_ottla(version: str, archive: str) -> None:
     pack(ROOT, names, archive, f"ottla-{version}")
 
 
-def write(apt: Apt, parts: list[Part], archive: str, version: str, with_ottla: bool) -> None:
-    """with_ottla: the parts are linked statically, so the LGPL also demands what it takes to link the program again."""
+def write(files: dict[str, list[str]], parts: list[Part], archive: str, version: str, with_ottla: bool) -> None:
+    """files: what download_all() has returned for the parts. with_ottla: the parts are linked statically, so the LGPL also demands
+    what it takes to link the program again."""
+    if missing := [source for source, paths in files.items() if not paths]:
+        fail(f"the distribution no longer has the source of {', '.join(missing)}, and the binaries may not be distributed without it. "
+             "Run `apt-get update && apt-get upgrade`, and start again")  # fmt: skip
+
     with tempfile.TemporaryDirectory(dir=os.path.dirname(archive)) as folder:
         os.mkdir(f"{folder}/packages")
-        for source in sorted({source for part in parts for source in part.sources}):
-            for path in download(apt, source):
+        for paths in files.values():
+            for path in paths:
                 shutil.copy(path, f"{folder}/packages")
 
         text = f"Source code for ottla {version}\n\n{notices.table(parts)}{UNPACKING}"
