@@ -261,7 +261,8 @@ def old_libraries_are_named() -> None:
     """With an apt-cache that has 3.0.22 of everything but libunlisted-dev."""
     with tempfile.TemporaryDirectory() as folder:
         with open(os.path.join(folder, "apt-cache"), "w", encoding="ascii") as script:
-            script.write("#!/bin/sh\necho '  Candidate: 3.0.22-1+b1'\n[ $2 = libunlisted-dev ] || echo '  500 file:/ stable/main Packages'\n")
+            script.write("#!/bin/sh\nshift\nfor name; do\necho $name:\necho '  Candidate: 3.0.22-1+b1'\n"
+                         "[ $name = libunlisted-dev ] || echo '  500 file:/ stable/main Packages'\ndone\n")
         os.chmod(script.name, 0o755)
         linked = {"libssl-dev": "3.0.9-1", "libsame-dev": "3.0.22-1", "libunlisted-dev": "1"}
         said = run([sys.executable, "-B", "-c", f"from releasing import outdated; print(*outdated.warnings({linked}, ''), sep='\\n')"],

@@ -5,15 +5,21 @@ import re
 import subprocess
 
 
-def newest(package: str) -> str | None:
-    """The version that apt would install; None: no list of a distribution has the package."""
+def newest(packages: list[str]) -> dict[str, str]:
+    """The versions that apt would install, of those packages that a distribution's list has. One call asks for all, because apt may
+    need a second to read its lists."""
     try:
-        policy = subprocess.run(["apt-cache", "policy", package], capture_output=True, text=True, check=False,
-                                env={**os.environ, "LC_ALL": "C"}).stdout  # fmt: skip
+        policies = subprocess.run(["apt-cache", "policy", *packages], capture_output=True, text=True, check=False,
+                                  env={**os.environ, "LC_ALL": "C"}).stdout  # fmt: skip
     except FileNotFoundError:
-        return None
-    candidate = re.search(r"^ *Candidate: (\d\S*)", policy, re.M)
-    return candidate[1] if candidate and re.search(r" Packages$", policy, re.M) else None
+        return {}
+
+    found = {}
+    for package, policy in re.findall(r"^(\S+):\n((?: .*\n)*)", policies, re.M):
+        candidate = re.search(r"^ *Candidate: (\d\S*)", policy, re.M)
+        if candidate and re.search(r" Packages$", policy, re.M):
+            found[package] = candidate[1]
+    return found
 
 
 def is_older(version: str, other: str) -> bool:
@@ -24,9 +30,9 @@ def is_older(version: str, other: str) -> bool:
 
 def warnings(linked: dict[str, str], root: str) -> list[str]:
     """Lines for the person who makes the release. linked: versions by package. root: where those of another architecture are unpacked."""
-    available = {package: newest(package) for package in sorted(linked)}
-    old = {package: new for package, new in available.items() if new and is_older(linked[package], new)}
-    unknown = [package for package, new in available.items() if not new]
+    available = newest(sorted(linked))
+    old = {package: new for package, new in available.items() if is_older(linked[package], new)}
+    unknown = sorted(linked.keys() - available.keys())
 
     lines = [f"warning: the release contains {package} {linked[package]}, but the distribution has {new}" for package, new in old.items()]
     if old:
