@@ -19,6 +19,8 @@
 #   make image               the same in a container image, for `docker load` and `podman load`: build/ottla-image.tar
 #   make deb                 Debian packages, with a systemd unit: build/deb/; make rpm: for Fedora, RHEL and SUSE: build/rpm/
 #   make packages            what tests in Java, Node and Go install (docs/guides/develop/testing.md): build/packages/
+#   make dist                all of these, a wheel, their sources and SHA256SUMS: build/dist/ (packaging/README.md); MACHINE=aarch64: also
+#                            the files for arm64
 #   make bench               ottla, Apache Kafka and the floor under the same load, and the ratios; QUICK=1: a few short scenarios
 #   make bench-cluster       three nodes of ottla and three of Apache Kafka (bench/cluster)
 #   make sim                 the coordinators in a simulated world (tests/sim), SEEDS=1000 lives from SEED=1 in each, and whole nodes
@@ -81,7 +83,7 @@ endif
 
 DEPS_TARGETS := $(addprefix deps-,build sql deb rpm image packages bench check test)
 
-.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-required test-share test-all test-apps test-cluster check bench bench-cluster sim sweep soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
+.PHONY: all build program sql release deb rpm image packages dist run cluster test sql-if-possible test-required test-share test-all test-apps test-cluster check bench bench-cluster sim sweep soak fuzz install deps $(DEPS_TARGETS) format lint reference clean
 all: build
 
 deps: deps-build deps-sql deps-check deps-test
@@ -115,6 +117,11 @@ image: deps-image release
 
 packages: deps-packages release
 	@packages/build $(B)/release/ottla-$$(uname -m) $(B)/packages
+
+dist: deps-rpm deps-packages program deps-sql
+	@tools/release --build $(B)
+	@$(if $(MACHINE),tools/release --build $(B) --machine $(MACHINE))
+	@tools/dist --build $(B) $(if $(MACHINE),--also $(MACHINE))
 
 # Without the libraries a node still starts, and only the tests of SQL fail.
 sql-if-possible:
