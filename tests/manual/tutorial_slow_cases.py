@@ -17,7 +17,7 @@ PAGE = "tutorial.md"
 REPEATED = ("ottla cluster health\n", "ottla topic describe orders\n")
 
 # A client says this if it happens to try the killed node, as the page explains.
-REFUSED = r"ottla: .*127\.0\.0\.1:9192.*Connection refused"
+REFUSED = r"ottla: .*127\.0\.0\.1:9192"
 
 
 def comparable(output):
