@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/time/duration.h"
 #include "cli/client_config.h"
 #include "cli/suggest.h"
 
@@ -274,10 +275,15 @@ int cli_run(const struct cli_command *verb, int argc, char **argv) {
 
 /* ---- values ---- */
 
-const char *cli_get(const struct cli *c, const char *option) {
+static const struct cli_setting *last_setting(const struct cli *c, const char *option) {
     for (int i = c->settings_n; i-- > 0;)
-        if (!strcmp(c->settings[i].option->name, option)) return c->settings[i].value;
+        if (!strcmp(c->settings[i].option->name, option)) return &c->settings[i];
     return NULL;
+}
+
+const char *cli_get(const struct cli *c, const char *option) {
+    const struct cli_setting *setting = last_setting(c, option);
+    return setting ? setting->value : NULL;
 }
 
 const char *cli_next(const struct cli *c, const char *option, int *at) {
@@ -296,11 +302,48 @@ static int64_t wrong_number(struct cli *c, const char *option, const char *text,
     return standard;
 }
 
+/* Options whose value --help calls by one of these names also take a duration, such as 5m. */
+static const struct time_unit {
+    const char *value, *name;
+    int64_t ms;
+} time_units[] = {{"MS", "milliseconds", 1},
+                  {"SECONDS", "seconds", 1000},
+                  {"MINUTES", "minutes", 60000},
+                  {"DAYS", "days", 86400000},
+                  {0}};
+
+/* 0 with *v in the unit, or CLI_USAGE after one line on stderr. */
+static int parse_in_unit(const struct cli_setting *setting, const struct time_unit *unit, int64_t min,
+                         int64_t max, int64_t *v) {
+    const char *option = setting->option->name, *text = setting->value;
+    int64_t ms, number;
+    if (cli_parse_number(text, INT64_MIN, INT64_MAX, &number)) {
+        const char *wrong = duration_parse(kstr_of(text), &ms);
+        if (wrong) return cli_wrong_usage("--%s %s: %s, or a number of %s", option, text, wrong, unit->name);
+        if (ms % unit->ms)
+            return cli_wrong_usage("--%s %s: it must be a whole number of %s", option, text, unit->name);
+        number = ms / unit->ms;
+    }
+
+    if (number < min || number > max)
+        return cli_wrong_usage("--%s %s: that is %lld %s; it must be a number from %lld to %lld", option,
+                               text, (long long)number, unit->name, (long long)min, (long long)max);
+    *v = number;
+    return 0;
+}
+
 int64_t cli_number(struct cli *c, const char *option, int64_t min, int64_t max, int64_t standard) {
-    const char *text = cli_get(c, option);
+    const struct cli_setting *setting = last_setting(c, option);
+    if (!setting || c->failed) return standard;
+
+    const struct time_unit *unit = time_units;
+    while (unit->value && strcmp(unit->value, setting->option->value) != 0) unit++;
+
     int64_t v = standard;
-    if (text && cli_parse_number(text, min, max, &v))
-        return wrong_number(c, option, text, min, max, standard);
+    if (unit->value)
+        c->failed = parse_in_unit(setting, unit, min, max, &v);
+    else if (cli_parse_number(setting->value, min, max, &v))
+        return wrong_number(c, option, setting->value, min, max, standard);
     return v;
 }
 

@@ -4,6 +4,7 @@ unit_tests = []
 unit_helpers = [] # libraries that a folder's tests share
 subdir('base')
 subdir('base/io')
+subdir('base/time')
 subdir('kafka/wire')
 subdir('node/cluster/image')
 subdir('node/cluster/raft')

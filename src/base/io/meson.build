@@ -1,5 +1,5 @@
 sources += files(
-  'cgroup.c', 'child.c', 'clock.c', 'connect.c', 'date.c', 'descriptors.c', 'ephemeral_dir.c', 'file.c', 'http_client.c',
+  'cgroup.c', 'child.c', 'clock.c', 'connect.c', 'descriptors.c', 'ephemeral_dir.c', 'file.c', 'http_client.c',
   'log_writer.c', 'loop.c', 'machine.c', 'mount.c', 'pages.c', 'process.c', 'program.c', 'real_path.c', 'relay.c',
   'resolve.c', 'shmem.c', 'socket.c', 'space.c', 'stream.c', 'supervisor.c', 'thread.c', 'tls.c', 'waiting.c', 'worker.c',
 )

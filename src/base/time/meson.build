@@ -1,1 +1,1 @@
-sources += files('calendar.c')
+sources += files('calendar.c', 'date.c', 'duration.c', 'parse.c')

@@ -8,7 +8,7 @@
 
 #include "api/describe_cluster.h"
 #include "base/io/clock.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "cli/admin.h"
 #include "cli/disk/log.h"
 #include "cli/disk/scrub_compare.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "cli/admin.h"
 #include "cli/connector/link.h"
 #include "cli/manage/alert_web.h"

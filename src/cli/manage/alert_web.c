@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "cli/connector/link.h"
 #include "cli/manage/period.h"
 #include "cli/output.h"

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "cli/admin.h"
 #include "cli/manage/period.h"
 #include "cli/output.h"

@@ -8,12 +8,13 @@
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/date.h"
 #include "base/java/regex.h"
 #include "base/number.h"
+#include "base/time/date.h"
 #include "cli/admin.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
+#include "cli/time_options.h"
 #include "client/backup/catalog.h"
 #include "client/backup/latest.h"
 #include "client/backup/verbs.h"
@@ -151,12 +152,12 @@ static int session_end(struct session *session, int status) {
 }
 
 static int read_time(struct cli *c, const char *option, int64_t *ms) {
-    const char *text = cli_get(c, option);
-    if (!text || (!date_parse(text, clock_wall_ms(), ms) && *ms >= 0)) return 0;
-    return cli_wrong_usage(
-        "--%s: '%s' is not a time: write 2026-01-31T12:00:00Z, 2h for two hours ago, or ms "
-        "since 1970",
-        option, text);
+    if (!cli_has(c, option)) return 0;
+
+    *ms = cli_time(c, option, 0);
+    if (*ms >= 0) return c->failed;
+    return cli_wrong_usage("--%s %s: that is before 1970; `ottla backup list` shows the times of the points",
+                           option, cli_get(c, option));
 }
 
 /* ---- output ---- */

@@ -8,8 +8,8 @@
 #include "cli/admin.h"
 #include "cli/output.h"
 #include "cli/records/kafka.h"
+#include "cli/time_options.h"
 #include "client/balance/balancer.h"
-#include "client/text/units.h"
 
 enum {
     SECOND_MS = 1000,
@@ -22,26 +22,14 @@ enum {
 const struct cli_option cluster_balance_options[] = {
     {0, "dry-run", NULL, "show the loads before and after, and change nothing"},
     {0, "continuous", NULL, "keep balancing until stopped"},
-    {0, "interval", "TIME", "with --continuous: the pause between runs (default: 5m)"},
+    {0, "interval", "DURATION", "with --continuous: the pause between runs (default: 5m)"},
     {0, "throttle", "BYTES", "bytes per second that each broker copies (k, m, g; default: 50m)"},
     {0, "tolerance", "PERCENT", "how much the loads of two brokers may differ (default: 10)"},
     {0, "max-disk", "PERCENT", "fill no disk beyond this (default: 85)"},
-    {0, "window", "TIME", "average the traffic over this long (default: 1h)"},
+    {0, "window", "DURATION", "average the traffic over this long (default: 1h)"},
     {0, "exclude-brokers", "ID,...", "move nothing to or from these brokers"},
     {0, "wait", "SECONDS", "wait up to this long for a healthy cluster and for other moves (default: 600)"},
     {0}};
-
-/* Like cli_number, for a time with a unit; in ms. */
-static int64_t parse_duration(struct cli *c, const char *option, int64_t standard) {
-    const char *text = cli_get(c, option);
-    if (!text || c->failed) return standard;
-
-    int64_t ms = units_duration_ms(text);
-    bool has_unit = text[strspn(text, "0123456789")] != 0;
-    if (has_unit && ms >= SECOND_MS && ms <= WEEK_MS) return ms;
-    c->failed = cli_wrong_usage("--%s: '%s' is not a time from 1s to 7d, such as 5m", option, text);
-    return standard;
-}
 
 /* The caller frees *ids. 0 or an exit status. */
 static int parse_excluded(const struct cli *c, struct admin *a, int32_t **ids, int32_t *n) {
@@ -138,8 +126,8 @@ int cluster_balance(struct cli *c) {
     o.limits.max_disk = (double)cli_number(c, "max-disk", 1, 99, 85) / 100;
     o.rate = cli_size(c, "throttle", 1 << 10, INT64_C(1) << 40, 50 << 20);
     o.wait_ms = cli_number(c, "wait", 0, INT32_MAX, 600) * SECOND_MS;
-    o.window_ms = parse_duration(c, "window", HOUR_MS);
-    int64_t interval_ms = parse_duration(c, "interval", INT64_C(5) * MINUTE_MS);
+    o.window_ms = cli_duration_ms(c, "window", SECOND_MS, WEEK_MS, HOUR_MS);
+    int64_t interval_ms = cli_duration_ms(c, "interval", SECOND_MS, WEEK_MS, INT64_C(5) * MINUTE_MS);
     if (c->failed) return c->failed;
 
     struct admin a;

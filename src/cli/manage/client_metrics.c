@@ -88,8 +88,14 @@ static int change(struct cli *c, bool remove) {
     struct admin a;
     config_change v[KEYS];
     config_resource resource = {CONFIG_CLIENT_METRICS, kstr_of(c->args[0]), v};
+
+    char interval[24];
+    snprintf(interval, sizeof interval, "%lld", (long long)cli_number(c, "interval", 0, INT32_MAX, 0));
+    if (c->failed) return c->failed;
+
     for (int i = 0; i < KEYS; i++) {
         const char *value = remove ? NULL : cli_get(c, keys[i].option);
+        if (value && !strcmp(keys[i].option, "interval")) value = interval;
         if (remove || value)
             v[resource.configs_n++] =
                 (config_change){kstr_of(keys[i].key), remove ? CONFIG_DELETE : CONFIG_SET, kstr_of(value)};

@@ -4,12 +4,11 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/io/clock.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "cli/manage/group.h"
 #include "cli/output.h"
+#include "cli/time_options.h"
 #include "client/admin/groups/reset.h"
-#include "client/text/times.h"
 #include "kafka/wire/kerr.h"
 
 const struct cli_option group_reset_options[] = {
@@ -44,9 +43,7 @@ static int parse_target(struct cli *c, struct group_reset *p) {
 
     if (time) {
         p->target = RESET_TO_TIME;
-        if (times_parse_since(time, clock_wall_ms(), &p->value))
-            return cli_wrong_usage("--to-time %s: write 2026-01-31T12:00:00, milliseconds since 1970, or 2h",
-                                   time);
+        p->value = cli_time_from_1970(c, "to-time", 0);
     } else {
         p->target = RESET_TO_SHIFT;
         p->value = cli_number(c, "shift", -(INT64_C(1) << 60), INT64_C(1) << 60, 0);

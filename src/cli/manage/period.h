@@ -11,6 +11,6 @@
 /* clang-format on */
 
 /* In ms since 1970; without the options, 0 and INT64_MAX. 0, or CLI_USAGE after one line. */
-int period_read(const struct cli *c, int64_t *from_ms, int64_t *to_ms);
+int period_read(struct cli *c, int64_t *from_ms, int64_t *to_ms);
 
 #endif

@@ -451,7 +451,7 @@ static const struct cli_option options[] = {
     {0, "to", "DIR", "the folder on each node that you will copy its files to; /etc/ottla for the package"},
     {0, "data", "DIR",
      "log.dirs of each node (/var/lib/ottla with --to /etc/ottla, otherwise beside its files)"},
-    {0, "days", "N", "how long certificates are valid (397)"},
+    {0, "days", "DAYS", "how long certificates are valid (397)"},
     {'p', "port", "PORT", "the client port (9092); controllers and brokers use the next two"},
     {0}};
 static const struct cli_example examples[] = {

@@ -117,6 +117,17 @@ static void show(struct bench *b, int64_t done) {
                   (double)done / s);
 }
 
+static int set_linger(struct bench *b, rd_kafka_conf_t *conf) {
+    /* librdkafka takes a number itself, also one with a fraction. */
+    const char *text = cli_get(b->c, "linger-ms");
+    if (!text || (*text && !text[strspn(text, "0123456789.")]))
+        return kafka_option(b->c, conf, "linger-ms", "linger.ms", b->consumer ? "0" : NULL);
+
+    char ms[24];
+    snprintf(ms, sizeof ms, "%lld", (long long)cli_number(b->c, "linger-ms", 0, INT32_MAX, 0));
+    return b->c->failed ?: kafka_set(conf, "linger.ms", ms);
+}
+
 static int start_producer(struct bench *b) {
     rd_kafka_conf_t *conf;
     int status = kafka_conf(b->c, &conf);
@@ -125,7 +136,7 @@ static int start_producer(struct bench *b) {
     rdk()->conf_set_dr_msg_cb(conf, on_delivery);
     status = kafka_option(b->c, conf, "compression", "compression.codec", NULL);
     if (!status) status = kafka_option(b->c, conf, "acks", "acks", NULL);
-    if (!status) status = kafka_option(b->c, conf, "linger-ms", "linger.ms", b->consumer ? "0" : NULL);
+    if (!status) status = set_linger(b, conf);
     if (!status) status = kafka_default(b->c, conf, "queue.buffering.max.messages", "500000");
     if (!status) status = kafka_default(b->c, conf, "socket.nagle.disable", "true");
     if (status) {

@@ -18,8 +18,8 @@
 #include "cli/records/consume_print.h"
 #include "cli/records/kafka.h"
 #include "cli/text.h"
+#include "cli/time_options.h"
 #include "client/diagnosis/held_back.h"
-#include "client/text/times.h"
 
 enum {
     POLL_MS = 100,
@@ -101,11 +101,9 @@ static int parse_from(struct consumer *k) {
     const char *from = cli_get(k->c, "from"), *time = cli_get(k->c, "from-time");
     enum cli_place place;
     int64_t v;
-    k->from_time = -1;
     if (from && time) return cli_wrong_usage("--from and --from-time cannot be used together");
-    if (time && times_parse_since(time, clock_wall_ms(), &k->from_time))
-        return cli_wrong_usage("--from-time %s: write 2026-01-31T12:00:00, milliseconds since 1970, or 2h",
-                               time);
+    k->from_time = cli_time_from_1970(k->c, "from-time", -1);
+    if (k->c->failed) return k->c->failed;
     if (!from) {
         k->from = k->until_end || k->group ? RD_KAFKA_OFFSET_BEGINNING : RD_KAFKA_OFFSET_END;
     } else if (cli_parse_place(from, -(INT64_C(1) << 40), &place, &v)) {

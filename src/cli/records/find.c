@@ -7,7 +7,7 @@
 
 #include "base/base64.h"
 #include "base/io/clock.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "base/vec.h"
 #include "cli/admin.h"
 #include "cli/output.h"

@@ -64,8 +64,8 @@ int produce_decode_cells(struct produce_record *r, const char *headers, char why
 /* A whole number in [min, max], also as pandas and spreadsheets write it: 3.0. 0, OE_MALFORMED or
  * OE_RANGE. */
 int produce_parse_number(struct kstr text, int64_t min, int64_t max, int64_t *v);
-/* A record's time: milliseconds since 1970, or a date (client/text/times.h). 0, or OE_MALFORMED. */
-int produce_parse_time(const char *text, int64_t *ms);
+/* A record's time: milliseconds since 1970, or a date. Returns as time_parse_date does. */
+const char *produce_parse_time(const char *text, int64_t *ms);
 /* Whether this JSON can be a key or value in such a line. Some valid JSON cannot: a name twice, a NUL in a
  * name, half a surrogate pair, a number beyond a double's range. */
 bool produce_can_parse(const char *json, size_t n);

@@ -216,9 +216,8 @@ static enum read_result take_place(struct csv_reader *c, struct produce_record *
         return lines_reject(c->lines, "the partition '%.*s' is not a whole number", SHOWN, partition);
     r->partition = (int32_t)number;
 
-    if (*time && produce_parse_time(time, &r->timestamp))
-        return lines_reject(
-            c->lines, "the time '%.*s' is unclear; write 2026-01-31T12:00:00Z, or milliseconds", SHOWN, time);
+    const char *wrong = *time ? produce_parse_time(time, &r->timestamp) : NULL;
+    if (wrong) return lines_reject(c->lines, "the time '%.*s' is unclear: %s", SHOWN, time, wrong);
     return READ_OK;
 }
 

@@ -5,10 +5,11 @@
 
 #include "base/base64.h"
 #include "base/err.h"
+#include "base/io/local_zone.h"
 #include "base/json/value.h"
+#include "base/time/parse.h"
 #include "cli/records/produce.h"
 #include "cli/values.h"
-#include "client/text/times.h"
 
 #define TREE_MAX ((size_t)PRODUCE_LINE_MAX * 64) /* bytes; more than any line needs */
 
@@ -143,12 +144,9 @@ int produce_parse_number(struct kstr text, int64_t min, int64_t max, int64_t *v)
     return cli_parse_number(digits, min, max, v);
 }
 
-int produce_parse_time(const char *text, int64_t *ms) {
-    if (!produce_parse_number(kstr_of(text), 0, INT64_MAX, ms)) return 0;
-
-    /* times_parse also takes "5m" for a time ago. */
-    bool is_date = strspn(text, "0123456789") == 4 && text[4] == '-';
-    return is_date ? times_parse(text, 0, ms) : OE_MALFORMED;
+const char *produce_parse_time(const char *text, int64_t *ms) {
+    if (!produce_parse_number(kstr_of(text), 0, INT64_MAX, ms)) return NULL;
+    return time_parse_date(text, local_zone_offset, ms);
 }
 
 /* A record's key or value while its line is parsed. */
@@ -225,9 +223,9 @@ static int take_field(struct produce_record *r, struct side sides[2], const char
 
     /* What was CSV before has its numbers in quotes. */
     const char *text = jvalue_kstr(v).s;
+    if (!strcmp(name, "timestamp") && text) return produce_parse_time(text, &r->timestamp) ? OE_MALFORMED : 0;
     if (!strcmp(name, "timestamp"))
-        return text ? produce_parse_time(text, &r->timestamp)
-                    : produce_parse_number(digits_of(v), INT64_MIN, INT64_MAX, &r->timestamp);
+        return produce_parse_number(digits_of(v), INT64_MIN, INT64_MAX, &r->timestamp);
     if (strcmp(name, "partition") != 0) return 0;
 
     int64_t partition;
@@ -278,7 +276,12 @@ int produce_parse_json(struct produce_record *r, const char *line, size_t n, cha
                       : take_field(r, sides, name, &m->value);
         if (err == OE_LIMIT) return reject_record(why, PRODUCE_CUT);
         if (!err) continue;
-        snprintf(why, PRODUCE_WHY, "\"%s\" has the wrong type", m->name.text);
+
+        const char *time = strcmp(name, "timestamp") ? NULL : jvalue_kstr(&m->value).s;
+        if (time)
+            snprintf(why, PRODUCE_WHY, "the time is unclear: %s", produce_parse_time(time, &r->timestamp));
+        else
+            snprintf(why, PRODUCE_WHY, "\"%s\" has the wrong type", m->name.text);
         return OE_MALFORMED;
     }
 

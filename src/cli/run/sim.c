@@ -119,7 +119,7 @@ static int run_seeds(struct cli *c) {
 static const struct cli_option options[] = {
     {'s', "seed", "N", "the seed, or the first of several (1)"},
     {'n', "seeds", "N", "how many seeds (1)"},
-    {'t', "seconds", "S", "how long faults are injected, in simulated time (60)"},
+    {'t', "seconds", "SECONDS", "how long faults are injected, in simulated time (60)"},
     {0, "nodes", "N", "nodes of the cluster (0: three to five, as the seed says)"},
     {0, "clusters", "N", "independent clusters per seed (1)"},
     {0, "tiering", NULL, "with tiered storage, and a store that fails"},

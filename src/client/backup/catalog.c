@@ -4,7 +4,8 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
+#include "base/time/parse.h"
 #include "kafka/record/batch.h"
 
 #define POINTS "points/"
@@ -27,7 +28,7 @@ static int add_point(void *arg, const struct object_entry *entry) {
     time[HOUR_END] = time[MINUTE_END] = ':';
 
     int64_t time_ms;
-    if (!date_parse(time, 0, &time_ms) && !strcmp(entry->name, catalog_point_name(time_ms, name)))
+    if (!time_parse_date(time, NULL, &time_ms) && !strcmp(entry->name, catalog_point_name(time_ms, name)))
         vec_push(catalog, time_ms);
     return 0;
 }

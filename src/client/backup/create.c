@@ -1,7 +1,7 @@
 /* A run: leave a marker, read the last point, survey the cluster, save the records, and write the new point.
  * Nothing counts before that last step. */
 #include "base/err.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "client/backup/latest.h"
 #include "client/backup/save.h"
 

@@ -5,9 +5,9 @@
 
 #include "base/crc32c.h"
 #include "base/io/clock.h"
-#include "base/io/date.h"
 #include "base/mem.h"
 #include "base/random.h"
+#include "base/time/date.h"
 #include "client/admin/sort.h"
 #include "client/schemas/schema_topic.h"
 #include "kafka/link/copied_configs.h"

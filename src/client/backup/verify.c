@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "client/backup/catalog.h"
 #include "client/backup/verbs.h"
 

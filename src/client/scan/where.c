@@ -17,9 +17,10 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/io/local_zone.h"
 #include "base/json/value.h"
 #include "base/mem.h"
-#include "client/text/times.h"
+#include "base/time/parse.h"
 
 enum { TEXT_MOST = 2048, DEPTH_MOST = 32, PATTERN_MOST = 256, JSON_MOST = 16 << 20, NUMBER_TEXT = 48 };
 enum { JSON_DEPTH_MOST = 2048 };
@@ -146,8 +147,8 @@ static bool parse_literal(struct parser *p, struct term *t) {
     if (l->text.len >= 0 && t->source < PARTITION) return true;
     if (l->text.len >= 0) {
         if (t->source != TIMESTAMP) return expected(p, "a number, not a text");
-        if (times_parse(l->text.s, p->now_ms, &ms))
-            return expected(p, "a time like '2026-01-31T12:00:00Z' or '15m'");
+        const char *wrong = time_parse(l->text.s, p->now_ms, local_zone_offset, &ms);
+        if (wrong) return expected(p, arena_printf(p->arena, "a time (%s)", wrong) ?: "a time");
         *l = (struct scalar){NUMBER, .number = ms};
         return true;
     }

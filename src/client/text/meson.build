@@ -1,1 +1,1 @@
-sources += files('times.c', 'units.c', 'words.c')
+sources += files('units.c', 'words.c')

@@ -5,77 +5,28 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/quantity.h"
+#include "base/time/duration.h"
 
 #define DIGITS "0123456789"
 
 enum { TEXT_MAX = 64, MINUTE_MS = 60000, FEW_BYTES = 10000 };
 
-struct unit {
-    const char *names; /* separated by spaces */
-    int64_t factor;
-};
-
-static const struct unit time_units[] = {{"ms millisecond milliseconds", 1},
-                                         {"s sec secs second seconds", 1000},
-                                         {"m min mins minute minutes", MINUTE_MS},
-                                         {"h hr hrs hour hours", 3600000},
-                                         {"d day days", 86400000},
-                                         {"w week weeks", 604800000},
-                                         {0}};
-static const struct unit size_units[] = {{"b byte bytes", 1},
-                                         {"k ki kib", INT64_C(1) << 10},
-                                         {"m mi mib", INT64_C(1) << 20},
-                                         {"g gi gib", INT64_C(1) << 30},
-                                         {"t ti tib", INT64_C(1) << 40},
-                                         {"kb", 1000},
-                                         {"mb", 1000000},
-                                         {"gb", 1000000000},
-                                         {"tb", 1000000000000},
-                                         {0}};
+static const struct quantity_unit size_units[] = {{"b byte bytes", 1},
+                                                  {"k ki kib", INT64_C(1) << 10},
+                                                  {"m mi mib", INT64_C(1) << 20},
+                                                  {"g gi gib", INT64_C(1) << 30},
+                                                  {"t ti tib", INT64_C(1) << 40},
+                                                  {"kb", 1000},
+                                                  {"mb", 1000000},
+                                                  {"gb", 1000000000},
+                                                  {"tb", 1000000000000},
+                                                  {0}};
 
 static bool ends_with(struct kstr text, const char *suffix) {
     int32_t n = (int32_t)strlen(suffix);
     return text.len >= n && !memcmp(text.s + text.len - n, suffix, (size_t)n);
 }
-
-/* 0: there is no such unit. A capital M could be months, so it is no unit of time. */
-static int64_t factor_of(const struct unit *units, const char *word, size_t n) {
-    if (units == time_units && n == 1 && *word == 'M') return 0;
-
-    for (const struct unit *unit = units; unit->names; unit++)
-        for (const char *name = unit->names; *name; name += strspn(name, " ")) {
-            size_t length = strcspn(name, " ");
-            if (length == n && !strncasecmp(name, word, n)) return unit->factor;
-            name += length;
-        }
-    return 0;
-}
-
-/* Adds up terms like "1.5 h". -1: the text is something else, or too large. */
-static int64_t parse_terms(const char *text, const struct unit *units) {
-    double sum = 0;
-    do {
-        size_t n = strspn(text, DIGITS);
-        if (!n) return -1;
-        if (text[n] == '.') n += 1 + strspn(text + n + 1, DIGITS);
-
-        char *end;
-        double number = strtod(text, &end);
-        if (end != text + n) return -1; /* an exponent, or hexadecimal */
-
-        const char *word = end + strspn(end, " ");
-        n = strcspn(word, DIGITS " ");
-        int64_t factor = factor_of(units, word, n);
-        if (!factor) return -1;
-
-        sum += number * (double)factor;
-        text = word + n + strspn(word + n, " ");
-    } while (*text);
-
-    return sum < 0x1p63 ? (int64_t)(sum + 0.5) : -1;
-}
-
-int64_t units_duration_ms(const char *text) { return parse_terms(text, time_units); }
 
 /* As for Java's String.trim, and so for brokers: also the CR that a script with CRLF passes on. */
 static bool is_blank(char c) { return (unsigned char)c <= ' '; }
@@ -99,8 +50,10 @@ struct kstr units_resolve(struct arena *arena, struct kstr key, struct kstr valu
     bool is_retention = ends_with(key, "retention.ms") || ends_with(key, "retention.bytes");
     if (is_retention && (!strcasecmp(text, "forever") || !strcasecmp(text, "unlimited"))) return KSTR("-1");
 
-    int64_t number = parse_terms(text, is_time ? time_units : size_units);
-    const char *plain = number < 0 ? NULL : arena_printf(arena, "%lld", (long long)number);
+    int64_t number;
+    bool has_units = is_time ? !duration_parse(kstr_of(text), &number)
+                             : !quantity_parse(kstr_of(text), size_units, &number);
+    const char *plain = has_units ? arena_printf(arena, "%lld", (long long)number) : NULL;
     return plain ? kstr_of(plain) : value;
 }
 

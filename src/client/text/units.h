@@ -7,15 +7,11 @@
 
 struct arena;
 
-/* For keys that end in .ms: ms, s, m or min, h, d, w, also spelled out, as fractions and in a row ("1.5h",
- * "3 days", "1d12h"). For .bytes: k, m, g, t and KiB, MiB … (powers of 1024), or kB, MB … (of 1000). For
- * retention also "forever" and "unlimited".
+/* For keys that end in .ms: a duration of base/time/duration.h. For .bytes: k, m, g, t and KiB, MiB … (powers
+ * of 1024), or kB, MB … (of 1000). For retention also "forever" and "unlimited".
  *
  * Returns the plain number, in the arena. Any other value is returned as it is, for the broker to judge. */
 struct kstr units_resolve(struct arena *arena, struct kstr key, struct kstr value);
-
-/* A duration with the units of a key that ends in .ms; -1: the text is none. */
-int64_t units_duration_ms(const char *text);
 
 /* A remark for a retention without a unit that is less than a minute or 10,000 bytes, such as retention.ms=7:
  * a larger unit was probably meant. In the arena; NULL for every other value. */

@@ -1,5 +1,6 @@
 #include "kafka/config/own.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -9,6 +10,7 @@
 #include "kafka/config/internal.h"
 #include "kafka/config/text.h"
 
+#include "base/time/duration.h"
 #include "own_rows.h" /* own_defs, and own_for_web */
 
 /* ---- the table ---- */
@@ -62,12 +64,33 @@ int64_t own_default_number(enum own_id id) {
     return value;
 }
 
+/* Kafka's keys that end in .ms take only a number. Ours also take a duration, such as 14d. */
+static bool is_duration(const struct config_def *def, const char *text) {
+    const char *digits = text + (*text == '-');
+    return !strcmp(strrchr(def->name, '.'), ".ms") && digits[strspn(digits, "0123456789 \t")];
+}
+
 int own_parse_number(enum own_id id, const char *text, int64_t *value, struct strbuf *error) {
     const struct config_def *def = own_def(id);
     *value = own_default_number(id);
     if (!text || read_number(def, text, value)) return 0;
 
-    strbuf_addf(error, "%s=%s: expected a number ", def->name, text);
+    char understood[64] = "";
+    if (is_duration(def, text)) {
+        int64_t ms;
+        const char *wrong = duration_parse(kstr_of(text), &ms);
+        if (wrong) {
+            strbuf_addf(error, "%s=%s: %s, or a number of milliseconds", def->name, text, wrong);
+            return OE_INVALID;
+        }
+
+        char number[24];
+        snprintf(number, sizeof number, "%lld", (long long)ms);
+        if (read_number(def, number, value)) return 0;
+        snprintf(understood, sizeof understood, "that is %s milliseconds; ", number);
+    }
+
+    strbuf_addf(error, "%s=%s: %sexpected a number ", def->name, text, understood);
     if (def->has_high)
         strbuf_addf(error, "from %lld to %lld", (long long)def->low, (long long)def->high);
     else

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/time/duration.h"
 
 static const char all_rules[] = "all";
 
@@ -95,8 +96,11 @@ const char *silence_prepare(struct silence *s, const char *rule, const char *dur
     for (int i = 0; i < LABELS; i++)
         if (s->subject.labels[i] && (!*s->subject.labels[i] || strlen(s->subject.labels[i]) > LABEL_MAX))
             return "a name is empty or too long";
-    if (strcmp(duration, "forever") != 0 && (!duration_read(duration, &ms) || !ms))
-        return "write a duration such as 30m, 2h or 7d, or forever";
+
+    const char *wrong = strcmp(duration, "forever") != 0 ? alert_duration_read(duration, false, &ms) : NULL;
+    if (wrong == duration_unreadable) return "write a duration such as 30m, 2h or 7d, or forever";
+    if (wrong) return wrong;
+
     s->until_ms = ms ? wall_ms + ms : 0;
     subject_id(rule, &s->subject, s->id);
     return NULL;
@@ -160,6 +164,15 @@ static void apply_silence(struct book *b, const char *id, const struct store_rec
 /* ---- rules ---- */
 
 struct store_record setting_record(struct arena *a, int rule, const char *setting, const char *value) {
+    /* Earlier versions read only one whole number and one of the units ms to d, and would ignore "2w". */
+    int64_t ms;
+    char exact[DURATION_EXACT_TEXT];
+    bool is_duration =
+        !strcmp(setting, rule_setting_names[SET_FOR]) || !strcmp(setting, rule_setting_names[SET_WINDOW]);
+    if (value && is_duration && !duration_parse(kstr_of(value), &ms)) {
+        value = arena_printf(a, "%s", duration_exact(ms, exact));
+        if (!value) return (struct store_record){0};
+    }
     return (struct store_record){arena_printf(a, "rule/%s/%s", alert_rules[rule].name, setting), value};
 }
 

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "base/io/date.h"
 #include "base/mem.h"
+#include "base/time/date.h"
 
 enum { SUMMARY_MAX = 1024, SOURCE_MAX = 255 }; /* bytes */
 

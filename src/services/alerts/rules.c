@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/number.h"
+#include "base/time/duration.h"
 #include "services/alerts/checks.h"
 
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR, DAYS_MOST = 3650 };
@@ -229,30 +230,11 @@ int rule_find(const char *name) {
 
 /* ---- durations ---- */
 
-static const struct {
-    const char *name;
-    int64_t ms;
-} units[] = {{"d", DAY}, {"h", HOUR}, {"m", MINUTE}, {"s", SECOND}, {"ms", 1}};
-enum { UNITS = sizeof units / sizeof *units };
-
-bool duration_read(const char *text, int64_t *ms) {
-    struct kstr digits = {text, (int32_t)strspn(text, "0123456789")};
-    int64_t n;
-    for (int i = 0; i < UNITS; i++) {
-        if (strcmp(text + digits.len, units[i].name) != 0 && strcmp(text, "0") != 0) continue;
-        if (number_parse(digits, 0, (int64_t)DAYS_MOST * DAY / units[i].ms, &n)) return false;
-        *ms = n * units[i].ms;
-        return true;
-    }
-    return false;
-}
-
-/* In the largest unit that is exact. */
-static char *duration_write(int64_t ms, char text[SETTING_TEXT]) {
-    int i = ms ? 0 : UNITS - 2;
-    while (ms % units[i].ms) i++;
-    snprintf(text, SETTING_TEXT, "%lld%s", (long long)(ms / units[i].ms), units[i].name);
-    return text;
+const char *alert_duration_read(const char *text, bool may_be_zero, int64_t *ms) {
+    const char *wrong = duration_parse(kstr_of(text), ms);
+    if (wrong) return wrong;
+    if (*ms > (int64_t)DAYS_MOST * DAY) return "that is too long; write a duration of at most 3650d";
+    return *ms || may_be_zero ? NULL : "write a duration above 0, such as 30s, 5m or 2h";
 }
 
 /* ---- settings ---- */
@@ -265,7 +247,7 @@ bool rule_has(const struct rule *r, enum rule_setting s) {
 }
 
 char *rule_get(const struct rule_values *v, enum rule_setting s, char text[SETTING_TEXT]) {
-    if (s == SET_FOR || s == SET_WINDOW) return duration_write(s == SET_FOR ? v->for_ms : v->window_ms, text);
+    if (s == SET_FOR || s == SET_WINDOW) return duration_exact(s == SET_FOR ? v->for_ms : v->window_ms, text);
     if (s == SET_THRESHOLD)
         snprintf(text, SETTING_TEXT, "%lld", (long long)v->threshold);
     else if (s == SET_SEVERITY)
@@ -279,6 +261,7 @@ const char *rule_set(const struct rule *r, struct rule_values *v, const char *se
     static const char *const truths[] = {"false", "true"};
     char standard[SETTING_TEXT];
     int s = alert_name_index(rule_setting_names, RULE_SETTINGS, setting), choice;
+    const char *wrong;
     int64_t n;
     if (s < 0) return "the settings are enabled, severity, for, window, threshold and all";
     if (!rule_has(r, (enum rule_setting)s)) return "this rule has no such setting";
@@ -291,8 +274,7 @@ const char *rule_set(const struct rule *r, struct rule_values *v, const char *se
         return NULL;
     case SET_FOR:
     case SET_WINDOW:
-        if (!duration_read(text, &n) || (!n && s == SET_WINDOW))
-            return "write a duration such as 30s, 5m or 2h";
+        if ((wrong = alert_duration_read(text, s == SET_FOR, &n))) return wrong;
         *(s == SET_FOR ? &v->for_ms : &v->window_ms) = n;
         return NULL;
     case SET_THRESHOLD:

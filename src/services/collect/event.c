@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/charset.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "base/utf8.h"
 
 #define REPLACEMENT "\xef\xbf\xbd"

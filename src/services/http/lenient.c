@@ -6,9 +6,10 @@
 #include <strings.h>
 
 #include "base/base64.h"
+#include "base/io/local_zone.h"
 #include "base/number.h"
+#include "base/time/parse.h"
 #include "base/utf8.h"
-#include "client/text/times.h"
 
 enum { ESCAPE = sizeof "\\u0000" - 1, RESEMBLANCE_MIN = 3 /* letters */ };
 
@@ -148,7 +149,15 @@ bool lenient_time(const struct jvalue *x, int64_t now_ms, int64_t *ms) {
     }
 
     const char *text = jvalue_text(x);
-    return text && !times_parse(text, now_ms, ms);
+    return text && !time_parse(text, now_ms, local_zone_offset, ms);
+}
+
+const char *lenient_time_refusal(const struct jvalue *x, struct arena *a) {
+    static const char refusal[] = "timestamp must be like 2026-01-31T12:00:00Z";
+    int64_t ms;
+    const char *wrong = time_parse(jvalue_text(x) ?: "0", 0, local_zone_offset, &ms);
+    if (!wrong) return refusal;
+    return arena_printf(a, "timestamp is not valid: %s", wrong) ?: refusal;
 }
 
 /* ---- bytes ---- */

@@ -30,9 +30,11 @@ bool lenient_integer(const struct jvalue *x, int64_t *v);
 bool lenient_boolean(const struct jvalue *x, bool *v);
 /* A boolean or a whole number as text, constant or in the arena. */
 bool lenient_text(const struct jvalue *x, struct arena *a, struct kstr *v);
-/* A time of times_parse, as ms since 1970. Jackson takes a number for seconds, and ottla's own clients mean
+/* A time of time_parse, as ms since 1970. Jackson takes a number for seconds, and ottla's own clients mean
  * ms. So one with a fraction, or with ten digits, is seconds: as ms, it would lie in the spring of 1970. */
 bool lenient_time(const struct jvalue *x, int64_t now_ms, int64_t *ms);
+/* The sentence that refuses a timestamp, constant or in the arena. */
+const char *lenient_time_refusal(const struct jvalue *x, struct arena *a);
 /* Appends a record's data, in base64 with any number of "=" at its end (Guava). */
 bool lenient_base64(const struct jvalue *x, struct strbuf *out);
 /* Appends a header's value (Jackson's byte[]): the same, also in several lines; or a list of numbers. */

@@ -6,7 +6,6 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "base/io/date.h"
 #include "cli/command.h"
 #include "cli/suggest.h"
 
@@ -106,33 +105,6 @@ static void sizes(void **state) {
     }
 }
 
-static void times(void **state) {
-    static const struct {
-        const char *text;
-        int64_t ms; /* -1: refused */
-    } rows[] = {{"1700000000000", 1700000000000},
-                {"2h", 10000000 - 7200000},
-                {"1s", 9999000},
-                {"2023-11-14T22:13:20Z", 1700000000000},
-                {"2023-11-14T22:13:20.5Z", 1700000000500},
-                {"2023-11-14T22:13Z", 1699999980000},
-                {"2023-11-14Z", 1699920000000},
-                {"2023-11-14T23:13:20+01:00", 1700000000000},
-                {"2023-11-14T20:43:20-0130", 1700000000000},
-                {"2023-11-14T22:13:20+1", -1},
-                {"2023-11-14T22:13:20+01:00x", -1},
-                {"yesterday", -1},
-                {"2023-11-14T22:13:20Zx", -1},
-                {"2023-13-14Z", -1},
-                {"h", -1},
-                {"", -1}};
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        int64_t ms = -1;
-        assert_int_equal(date_parse(rows[i].text, 10000000, &ms), rows[i].ms < 0 ? OE_MALFORMED : 0);
-        if (rows[i].ms >= 0) assert_int_equal(ms, rows[i].ms);
-    }
-}
-
 static void places(void **state) {
     static const struct {
         const char *text;
@@ -187,10 +159,10 @@ static void suggestions(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(accepts), cmocka_unit_test(negative_values_are_no_options),
-        cmocka_unit_test(refuses), cmocka_unit_test(runs),
-        cmocka_unit_test(sizes),   cmocka_unit_test(times),
-        cmocka_unit_test(places),  cmocka_unit_test(suggestions),
+        cmocka_unit_test(accepts),     cmocka_unit_test(negative_values_are_no_options),
+        cmocka_unit_test(refuses),     cmocka_unit_test(runs),
+        cmocka_unit_test(sizes),       cmocka_unit_test(places),
+        cmocka_unit_test(suggestions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,8 +10,8 @@
 #include "base/io/ahead.h"
 #include "base/io/clock.h"
 #include "base/io/connect.h"
-#include "base/io/date.h"
 #include "base/io/file.h"
+#include "base/io/local_zone.h"
 #include "base/io/objects/backend.h"
 #include "base/io/objects/trust.h"
 #include "base/io/objects/xml.h"
@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/secret.h"
+#include "base/time/parse.h"
 
 #define CONTAINER_HOST "169.254.170.2"
 #define INSTANCE_ENDPOINT "http://169.254.169.254"
@@ -73,7 +74,7 @@ static int set_keys(struct access_keys *keys, const char *id, const char *secret
                            source);
 
     keys->expires_ms = INT64_MAX;
-    if (expiration && date_parse(expiration, 0, &keys->expires_ms))
+    if (expiration && time_parse(expiration, 0, local_zone_offset, &keys->expires_ms))
         return object_fail(error, OE_INVALID, "%s has keys whose expiration is not a time", source);
     return 0;
 }

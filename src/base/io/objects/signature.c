@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/io/date.h"
 #include "base/mem.h"
+#include "base/time/date.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
 

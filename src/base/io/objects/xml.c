@@ -3,8 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/io/date.h"
+#include "base/io/local_zone.h"
 #include "base/mem.h"
+#include "base/time/parse.h"
 #include "base/utf8.h"
 
 enum { TAG_MAX = 64, CODE_POINT_MAX = 0x10ffff };
@@ -88,7 +89,7 @@ char *xml_text(struct kstr xml, const char *name) {
 
 bool xml_time(struct kstr xml, const char *name, int64_t *ms) {
     char *text = xml_text(xml, name);
-    bool is_time = text && strchr(text, 'T') && !date_parse(text, 0, ms);
+    bool is_time = text && strchr(text, 'T') && !time_parse_date(text, local_zone_offset, ms);
     free(text);
     return is_time;
 }

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "base/io/date.h"
 #include "base/json/value.h"
+#include "base/time/parse.h"
 
 static bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
@@ -69,7 +69,7 @@ int64_t container_time_ms(struct container_clock *clock, struct kstr time) {
     if (memcmp(clock->second, time.s, sizeof clock->second) != 0) {
         char utc[sizeof clock->second + 2];
         snprintf(utc, sizeof utc, "%.*sZ", (int)sizeof clock->second, time.s);
-        if (date_parse(utc, 0, &clock->second_ms)) clock->second_ms = 0;
+        if (time_parse_date(utc, NULL, &clock->second_ms)) clock->second_ms = 0;
         memcpy(clock->second, time.s, sizeof clock->second);
     }
 

@@ -2,10 +2,11 @@
 #include "api/delete_groups.h"
 #include "api/list_groups.h"
 #include "base/io/clock.h"
+#include "base/io/local_zone.h"
+#include "base/time/parse.h"
 #include "client/admin/groups/reset.h"
 #include "client/admin/groups/shares.h"
 #include "client/diagnosis/explain.h"
-#include "client/text/times.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/routes.h"
 #include "services/rest/v2/peers.h"
@@ -128,10 +129,16 @@ static bool read_reset(struct web_request *q, const struct jvalue *body, struct 
                                      : RESET_TO_OFFSET;
     if (r->target != RESET_TO_OFFSET || !number_parse(to, 0, INT64_MAX, &r->value)) return true;
     r->target = RESET_TO_TIME;
-    if (to.len > 0 && !times_parse_since(to.s, clock_wall_ms(), &r->value)) return true;
-    web_refuse(q, 400, 0,
-               "to must be start, end, an offset, or a time like 2026-01-31T12:00:00Z; or give shift");
-    return false;
+    if (to.len <= 0) {
+        web_refuse(q, 400, 0,
+                   "to must be start, end, an offset, or a time like 2026-01-31T12:00:00Z; or give shift");
+        return false;
+    }
+
+    const char *wrong = time_parse(to.s, clock_wall_ms(), local_zone_offset, &r->value);
+    if (wrong) web_refuse(q, 400, 0, "to must be start, end, an offset, or a time: %s", wrong);
+    r->value = time_from_1970(r->value);
+    return !wrong;
 }
 
 /* Leaves these numbers of every topic. */

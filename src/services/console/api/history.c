@@ -17,7 +17,10 @@
 #include "api/describe_cluster.h"
 #include "api/describe_history.h"
 #include "base/err.h"
+#include "base/io/clock.h"
+#include "base/time/duration.h"
 #include "kafka/wire/kerr.h"
+#include "services/console/api/period.h"
 #include "services/console/routes.h"
 
 enum { PATIENCE_MS = 2500, POINTS = 360, POINTS_MAX = 2000, TOP_ASKED = 50, TOP = 10, CONTROLLERS_MAX = 32 };
@@ -325,14 +328,24 @@ static void add_nodes(struct history *h) {
 
 /* ---- routes ---- */
 
-static bool read_query(struct history *h) {
+/* A number counts milliseconds. */
+static bool read_span(struct history *h) {
     const struct target *t = &h->q->target;
+    if (!target_number(t, "span", 1, TIME_MAX, HOUR_MS, &h->in.span_ms)) return true;
+
+    const char *wrong = duration_parse(target_value(t, "span"), &h->in.span_ms);
+    if (!wrong && (h->in.span_ms < 1 || h->in.span_ms > TIME_MAX))
+        wrong = "it is out of range; write 1h or 7d";
+    if (wrong) web_refuse(h->q, 400, 0, "span must be a duration or a number of milliseconds: %s", wrong);
+    return !wrong;
+}
+
+static bool read_query(struct history *h) {
     int64_t points;
-    if (target_number(t, "span", 1, TIME_MAX, HOUR_MS, &h->in.span_ms) ||
-        target_number(t, "end", 0, TIME_MAX, 0, &h->in.end_ms) ||
-        target_number(t, "points", 1, POINTS_MAX, POINTS, &points)) {
-        web_refuse(h->q, 400, 0,
-                   "span is a number of ms, end a time in ms since 1970, and points from 1 to %d",
+    h->in.end_ms = 0; /* now */
+    if (!read_span(h) || !web_query_time(h->q, "end", clock_wall_ms(), &h->in.end_ms)) return false;
+    if (h->in.end_ms > TIME_MAX || target_number(&h->q->target, "points", 1, POINTS_MAX, POINTS, &points)) {
+        web_refuse(h->q, 400, 0, "end must be at most %lld, and points from 1 to %d", (long long)TIME_MAX,
                    POINTS_MAX);
         return false;
     }

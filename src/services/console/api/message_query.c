@@ -3,7 +3,9 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "client/text/times.h"
+#include "base/io/local_zone.h"
+#include "base/time/parse.h"
+#include "services/console/api/period.h"
 #include "services/rest/v3/v3.h"
 
 enum { LIMIT = 50, LIMIT_MAX = 1000000, KEY_MAX = 1 << 20 };
@@ -110,20 +112,12 @@ static bool read_numbers(struct message_query *query) {
     return false;
 }
 
-/* *ms stays if the parameter is absent. */
-static bool read_time(struct message_query *query, const char *name, int64_t *ms) {
-    struct kstr text = target_value(&query->q->target, name);
-    if (text.len < 0 || !times_parse_since(text.s, query->now_ms, ms)) return true;
-
-    web_refuse(query->q, 400, 0, "%s=%s: write a time like 2026-01-31T12:00, or an age like 15m", name,
-               text.s);
-    return false;
-}
-
 static bool read_period(struct message_query *query) {
     struct search_options *o = &query->options;
     int64_t until_ms = INT64_MAX;
-    if (!read_time(query, "since", &o->since_ms) || !read_time(query, "until", &until_ms)) return false;
+    if (!web_query_time(query->q, "since", query->now_ms, &o->since_ms) ||
+        !web_query_time(query->q, "until", query->now_ms, &until_ms))
+        return false;
 
     if (until_ms < o->since_ms) {
         web_refuse(query->q, 400, 0, "until is earlier than since: swap them");
@@ -143,12 +137,15 @@ static bool read_start(struct message_query *query) {
         o->from = SEARCH_START;
     else if (!number_parse(from, 0, INT64_MAX, &o->at))
         o->from = SEARCH_OFFSET;
-    else if (!times_parse_since(from.s, query->now_ms, &o->at))
-        o->from = SEARCH_TIME;
     else
-        web_refuse(query->q, 400, 0,
-                   "from=%s: write start, end, an offset, or a time like 2026-01-31T12:00:00Z", from.s);
-    return query->q->status == 200;
+        o->from = SEARCH_TIME;
+    if (o->from != SEARCH_TIME) return true;
+
+    const char *wrong = time_parse(from.s, query->now_ms, local_zone_offset, &o->at);
+    if (wrong)
+        web_refuse(query->q, 400, 0, "from=%s is not start, end, an offset or a time: %s", from.s, wrong);
+    o->at = time_from_1970(o->at);
+    return !wrong;
 }
 
 static bool read_mode(struct web_request *q, struct search_options *o) {

@@ -1,9 +1,10 @@
 /* The routes of a consumer instance, except for reading: its subscription or assignment, its positions, and
  * its group's offsets. */
 #include "base/hashmap.h"
-#include "kafka/wire/kerr.h"
-#include "services/rest/routes.h"
 #include "client/consumer/assignor.h"
+#include "kafka/wire/kerr.h"
+#include "services/http/lenient.h"
+#include "services/rest/routes.h"
 #include "services/rest/v2/v2.h"
 #include "services/rest/v2/visit.h"
 
@@ -38,7 +39,7 @@ enum item { PARTITION, WITH_OFFSET, WITH_TIME };
 static bool read_time(struct web_request *q, const struct jvalue *x, int64_t *ms) {
     *ms = -1;
     if (web_read_time(q, x, ms) && *ms >= 0) return true;
-    web_refuse(q, 422, 0, "timestamp must be like 2026-01-31T12:00:00Z");
+    web_refuse(q, 422, 0, "%s", lenient_time_refusal(x, &q->admin.arena));
     return false;
 }
 

@@ -1,6 +1,6 @@
 /* Produce: one record, a stream of records with an answer for each, or a batch whose entries have names. */
 #include "base/io/clock.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
 #include "services/rest/produce.h"
@@ -231,7 +231,7 @@ static void take_record(struct web_request *q, const struct jvalue *object, stru
     if (!to->wrong) to->wrong = take_data(q, e, false, jvalue_get(object, "value"), source, &r->value);
     if (!to->wrong) to->wrong = take_headers(q, jvalue_get(object, "headers"), r);
     if (!to->wrong && !web_read_time(q, jvalue_get(object, "timestamp"), &r->timestamp))
-        to->wrong = "timestamp must be like 2026-01-31T12:00:00Z";
+        to->wrong = lenient_time_refusal(jvalue_get(object, "timestamp"), &q->admin.arena);
     if (to->wrong || lenient_is_absent(partition)) return;
     if (!lenient_integer(partition, &n) || n < INT32_MIN || n > INT32_MAX)
         to->wrong = "partition_id must be a whole number";

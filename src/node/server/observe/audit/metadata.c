@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "api/keys.h"
-#include "base/io/date.h"
+#include "base/time/date.h"
 #include "kafka/config/def.h"
 #include "kafka/config/repair.h"
 #include "kafka/link/state.h"
