@@ -10,7 +10,6 @@ from lib.case import case, check, equal, main, run
 START, COMMITTED, END = 10, 15, 20
 LATEST, NOT_LEADER, GROUP_ID_NOT_FOUND = -1, 6, 69
 
-
 class Resets:
     """The broker, and the commands. leader -1: the partition has none. error: of its leader's answers to ListOffsets."""
 
@@ -65,10 +64,8 @@ class Resets:
         written, said = self.reset(*command)
         equal(written, [offset], f"{command}, which said {said!r}")
 
-
 TO_THE_END = [("group", "--to", "latest"), ("share", "--to", "latest"), ("consumer-groups", "--to-latest"), ("share-groups", "--to-latest"),
               ("streams-application-reset", "--to-latest"), ("streams-application-reset", "--intermediate-topics", "t")]
-
 
 @case(needs=())
 def offsets_stay_inside_the_log():
@@ -81,7 +78,6 @@ def offsets_stay_inside_the_log():
             for command in ("consumer-groups", "streams-application-reset"):
                 resets.expect(offset, command, "--to-offset", wanted)
 
-
 @case(needs=())
 def the_largest_shift_and_the_earliest_time():
     """The sum does not overflow, and the millisecond before 1970 is not taken for ListOffsets' -1, the latest offset."""
@@ -91,6 +87,12 @@ def the_largest_shift_and_the_earliest_time():
             resets.expect(END, command, "--shift-by", str(2**63 - 1))
             resets.expect(START, command, "--to-datetime", "1969-12-31T23:59:59.999Z")
 
+@case(needs=())
+def a_time_that_does_not_exist_changes_nothing():
+    with Resets() as resets:
+        for text in ("2026-11-31T00:00:00.000", "2026-01-31T00:00:61.000", "2026-01-31T00:00:00.000+01:60"):
+            written, said = resets.reset("consumer-groups", "--to-datetime", text)
+            equal((written, "Unparseable date" in said), ([], True), f"{text}, with {said!r}")
 
 @case(needs=())
 def unknown_offsets_change_nothing():
@@ -101,6 +103,5 @@ def unknown_offsets_change_nothing():
                 written, said = resets.reset(*command)
                 equal(written, [], f"what {command} has written with {trouble}")
                 check("t-0" in said and "no leader" in said, f"{command} with {trouble} said {said!r}")
-
 
 main()

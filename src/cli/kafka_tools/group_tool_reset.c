@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/io/clock.h"
+#include "base/time/calendar.h"
 #include "cli/input.h"
 #include "cli/kafka_tools/group_tool.h"
 #include "cli/kafka_tools/topics.h"
@@ -27,12 +28,16 @@ static bool parse_datetime(struct tool_run *r, const char *text, int64_t *ms) {
     struct tm tm = {0};
     int milli, hours = 0, minutes = 0, n = 0;
     const char *p = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
-    if (p && *p == '.' && sscanf(p, ".%3d%n", &milli, &n) == 1 && n == 4) {
+    struct date date = {tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday};
+
+    /* strptime takes 31 November and a 61st second. Kafka's parser is strict. */
+    if (p && calendar_has(date) && tm.tm_sec <= 59 && *p == '.' && sscanf(p, ".%3d%n", &milli, &n) == 1 &&
+        n == 4) {
         p += n;
         char sign = *p;
         bool zone = (sign == '+' || sign == '-') && sscanf(p + 1, "%2d:%2d%n", &hours, &minutes, &n) == 2;
         p += zone ? n + 1 : sign == 'Z';
-        if (!*p) {
+        if (!*p && hours >= 0 && hours <= 23 && minutes >= 0 && minutes <= 59) {
             int64_t offset = (int64_t)(hours * 60 + minutes) * 60000;
             *ms = (int64_t)timegm(&tm) * 1000 + milli - (sign == '-' ? -offset : offset);
             return true;
