@@ -75,10 +75,12 @@ else
 CC_SETUP := CC="$(CC)"
 endif
 ifneq ($(SAN),)
-SAN_ENV := SLOWER=10 ASAN_OPTIONS=abort_on_error=1:detect_leaks=1 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1
+export SLOWER := 10
+export ASAN_OPTIONS := abort_on_error=1:detect_leaks=1
+export UBSAN_OPTIONS := halt_on_error=1:print_stacktrace=1
 # `ottla server --test` exits without joining its threads, to be gone at once.
-SAN_ENV += TSAN_OPTIONS=halt_on_error=1:report_thread_leaks=0
-TESTS := $(or $(TESTS),--quick @$(if $(filter thread,$(SAN)),threaded,sanitized))
+export TSAN_OPTIONS := halt_on_error=1:report_thread_leaks=0
+SAN_TESTS := --quick @$(if $(filter thread,$(SAN)),threaded,sanitized)
 endif
 
 DEPS_TARGETS := $(addprefix deps-,build sql deb rpm image packages bench check test)
@@ -131,7 +133,7 @@ run: program sql-if-possible
 	@tools/run $(B)/ottla
 
 test: build sql-if-possible deps-test
-	@$(SAN_ENV) tests/run --build $(B) --minutes $(if $(SAN),90,$(TEST_MINUTES)) $(TESTS)
+	@tests/run --build $(B) --minutes $(TEST_MINUTES) $(or $(TESTS),$(SAN_TESTS))
 
 test-required: build sql-if-possible deps-test
 	@SWEEP_MINUTES=$(SWEEP_MINUTES) tests/run --build $(B) --minutes $(TEST_MINUTES) @required
@@ -140,7 +142,7 @@ test-share: build sql-if-possible deps-test
 	@tests/run --build $(B) --share $(SHARE_MINUTES)
 
 test-all: build sql-if-possible deps-test
-	@CLUSTER_MINUTES=$(CLUSTER_MINUTES) SWEEP_MINUTES=$(SWEEP_MINUTES) tests/run --build $(B) --all $(if $(PART),--part $(PART)) $(if $(RESUME),--resume)
+	@CLUSTER_MINUTES=$(CLUSTER_MINUTES) SWEEP_MINUTES=$(SWEEP_MINUTES) tests/run --build $(B) --all $(if $(PART),--part $(PART)) $(if $(filter-out 0,$(RESUME)),--resume)
 
 cluster: program sql-if-possible
 	@tools/cluster $(B)/ottla

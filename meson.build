@@ -41,6 +41,11 @@ if get_option('b_sanitize').contains('address')
   add_project_link_arguments('-Wl,--push-state,--no-as-needed,-lstdc++,--pop-state', language: ['c', 'cpp'])
 endif
 
+# GCC's UBSan ignores log_path if it and ASan are both shared libraries, and tests/run would miss its reports.
+if get_option('b_sanitize') == 'address,undefined' and cc.get_id() == 'gcc'
+  add_project_link_arguments('-static-libasan', '-static-libubsan', language: ['c', 'cpp'])
+endif
+
 if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c') # coverage for tests/fuzz; clang only
 endif

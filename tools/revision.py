@@ -4,6 +4,7 @@ import itertools
 import math
 import os
 import subprocess
+import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 DAY = 24 * 3600
@@ -40,7 +41,10 @@ def changed_paths() -> set[str]:
     history is too short."""
     committed = int(git("log", "-1", "--format=%ct") or 0)
     base = os.environ.get("BASE") or git("rev-list", "-1", f"--before={committed - DAY}", "HEAD")
-    return set((base and git("diff", "--name-only", base) or "").splitlines())
+    changed = git("diff", "--name-only", base, "--") if base else None
+    if changed is None and os.environ.get("BASE"):
+        sys.exit(f"BASE={base} names no commit of this clone")
+    return set((changed or "").splitlines())
 
 
 def rotation(costs: dict[str, float], number: int) -> list[str]:

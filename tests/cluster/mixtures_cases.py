@@ -6,7 +6,10 @@ import os
 import subprocess
 import sys
 
-from lib.case import SKIPPED, Failure, Skip, case, main
+from lib.case import ROOT, SKIPPED, Failure, Skip, case, main
+
+sys.path.insert(0, os.path.join(ROOT, "tools"))
+import revision  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MIXTURES = ("ottla", "one-kafka", "two-kafka", "ottla-controllers", "kafka-controllers")
@@ -15,7 +18,8 @@ LIVES = max(1, math.ceil(MINUTES / 5))  # of which each starts a cluster, and wa
 
 
 def mixture(name):
-    command = [sys.executable, os.path.join(HERE, "run"), name, "--minutes", str(MINUTES), "--seed", os.environ.get("SEED", "1")]
+    seed = os.environ.get("SEED") or str(revision.commit_seed())
+    command = [sys.executable, os.path.join(HERE, "run"), name, "--minutes", str(MINUTES), "--seed", seed]
     last = "no reason given"
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, "TEST_PYTHON": sys.executable}

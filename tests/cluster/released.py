@@ -1,5 +1,6 @@
 """The released versions of ottla, built from this repository's history into build/released."""
 
+import fcntl
 import os
 import subprocess
 import tempfile
@@ -17,16 +18,19 @@ def program(commit):
 
 def build(commit):
     """Takes a few minutes the first time."""
-    if os.path.exists(program(commit)):
-        return
+    os.makedirs(os.path.dirname(program(commit)), exist_ok=True)
+    with open(f"{program(commit)}.lock", "w", encoding="ascii") as lock:  # tests run side by side
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(program(commit)):
+            compile_commit(commit)
 
+
+def compile_commit(commit):
     sources = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=False)
     if sources.returncode:
-        raise Unavailable(f"this clone lacks commit {commit}: run `git fetch --unshallow`")
+        raise Unavailable("this clone lacks the commit of an earlier release: run `git fetch --unshallow`")
 
-    folder = os.path.dirname(program(commit))
-    os.makedirs(folder, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=folder) as tree:
+    with tempfile.TemporaryDirectory(dir=os.path.dirname(program(commit))) as tree:
         run(["tar", "x"], stdin=sources.stdout, cwd=tree)
         run(["meson", "setup", "build", "--buildtype=plain", "-Dwerror=false"], cwd=tree, seconds=300)
         run(["ninja", "-C", "build", "ottla"], cwd=tree, seconds=1200)

@@ -15,13 +15,14 @@ from runner.processes import Processes, Processors
 
 LONGEST = 12  # programs whose times are shown at the end
 PAUSE = 0.1  # seconds over which the processors' load is judged
+GRACE = 150  # seconds after the end of a share, at which the tests that still run are cut off
 SHOW_LAST_LINE = ("nodes/commit", "sweeps/commit")  # it names their seeds
 
 
 class Run:
     """Runs the tests in their order: those that must run alone come last.
 
-    progress: records each result, or is None. With args.share, a test that would not end in time is left out. Otherwise a test
+    progress: records each result, or is None. With args.share, a test that does not end in time is left out. Otherwise a test
     that has not ended within args.minutes fails."""
 
     def __init__(self, tests, args, progress):
@@ -30,7 +31,7 @@ class Run:
         self.print_lock = threading.Lock()
         self.passed, self.failed, self.skipped, self.left_out = 0, [], {}, []
         self.begin, self.times = time.monotonic(), {}
-        self.end = self.begin + args.minutes * 60
+        self.end = self.begin + (args.minutes * 60 if args.share is None else args.share * 60 + GRACE)
         self.seconds_alone = sum(tiers.expected_seconds(test) for test in tests if test.alone)
         self.is_interrupted = False
 
@@ -59,7 +60,7 @@ class Run:
         """Returns whether there is time to start the test. If not, it counts as left out or as failed."""
         now = time.monotonic()
         needed = tiers.expected_seconds(test) + (0 if test.alone else self.seconds_alone)
-        if self.args.share is not None and now + needed > self.begin + self.args.share * 60:
+        if self.args.share is not None and now + needed > self.end - GRACE:
             self.left_out.append(test.name)
             return False
         if now > self.end:
@@ -95,6 +96,9 @@ class Run:
             self.record("ok", test, seconds, lines[-1].strip() if lines and test.is_among(SHOW_LAST_LINE) else "")
         elif ended.status == SKIPPED and not died:
             self.record("skip", test, seconds, (lines or ["no reason given"])[-1].strip())
+        elif ended.status is None and not died and self.args.share is not None and limit < test.seconds:
+            self.left_out.append(test.name)
+            print(f"cut   {test.name} ({seconds:.1f} s): the time for the share is over", flush=True)
         else:
             why = died or (f"no end after {limit:.0f} s" if ended.status is None else f"status {ended.status}")
             parts = [why, "".join(lines[-TAIL:]), ended.stacks_and_logs, *self.fixtures.logs(test.needs, marks)]
@@ -139,6 +143,8 @@ class Run:
                 if name == "broker":
                     why = "" if clean else f"status {broker.process.returncode}\n{broker.log_tail()}"
                     self.record("ok" if clean else "FAIL", Test("clients/broker-stop", [], 30), time.monotonic() - start, why)
+                    if self.progress and not clean:  # any of the broker's tests may be the cause
+                        self.progress.forget(test for test in self.tests if name in test.needs)
             if not self.args.keep:
                 broker.close()
 
@@ -152,6 +158,8 @@ class Run:
             if self.reports.used:
                 texts = self.reports.texts()
                 self.record("FAIL" if texts else "ok", Test("sanitizers/reports", [], 0), 0, "\n".join(texts))
+                if self.progress and texts:
+                    self.progress.forget(self.tests)
         except KeyboardInterrupt:
             self.is_interrupted = True
         finally:

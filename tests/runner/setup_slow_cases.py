@@ -6,7 +6,7 @@ from unittest import mock
 
 from lib import conda
 from lib.case import ROOT, case, check, main, run
-from runner import lists
+from runner import lists, tiers
 from runner.catalog import find_tests
 
 
@@ -23,6 +23,10 @@ def lists_name_only_tests_that_exist():
     tests = find_tests(os.environ["BUILD"], [])
     unknown = [name for name in names if not any(test.is_among([name]) for test in tests)]
     check(not unknown, f"no such tests: {unknown}")
+
+    only_quick = lists.read_names("sanitized") + lists.read_names("threaded")
+    idle = [name for name in only_quick if not any(test.is_among([name]) and tiers.is_quick(test) for test in tests)]
+    check(not idle, f"these have no quick test, so no sanitizer runs them: {idle}")
 
 
 main()

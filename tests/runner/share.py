@@ -52,8 +52,8 @@ class Share:
         edited = {name for name, test in slow.items() if is_edited(test, changed)}
         self.count, self.affected = len(slow), edited | {name for name, test in slow.items() if is_affected(test, changed)}
 
-        costs = {name: tiers.cost(test) for name, test in slow.items()}
-        budget = seconds * len(os.sched_getaffinity(0))
+        cores = len(os.sched_getaffinity(0))
+        costs, budget = {name: tiers.cost(test, cores) for name, test in slow.items()}, seconds * cores
         order = revision.by_priority(costs, [edited, self.affected], budget, revision.commit_number())
 
         # The run reserves time for each test that must run alone, so it gets only those whose turn would come.

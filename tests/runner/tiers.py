@@ -43,13 +43,13 @@ def expected_seconds(test):
     return took.wall if took else test.seconds / 4  # a guess from its limit
 
 
-def cost(test):
-    """The seconds of processor time that it takes from a run on two cores."""
+def cost(test, cores=2):
+    """The seconds of processor time that it takes from a run."""
+    if test.alone:
+        return cores * expected_seconds(test)
     took = TIMES.get(test.name)
     if not took:
         return test.seconds / 6  # a guess from its limit
-    if test.alone:
-        return 2 * took.wall
     shares_a_jvm = {"reference", "java"}.intersection(test.needs)
     return max(took.cpu, took.wall / (2 if shares_a_jvm else 4), 0.1)
 

@@ -8,14 +8,14 @@ import glob
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import zipfile
 
 here = os.path.dirname(os.path.abspath(__file__))
 root = os.path.join(here, "../..")
-sys.path.insert(0, os.path.join(root, "gen"))
+sys.path[:0] = [os.path.join(root, "gen"), os.path.join(root, "tests", "reference")]
+import reference  # noqa: E402
 import schema  # noqa: E402
 
 SKIPPED = 77
@@ -147,19 +147,18 @@ def compare_facts(diff, ours, jars):
 
 
 def main():
-    home = os.environ.get("KAFKA_REF_HOME") or os.path.expanduser("~/.cache/kafka-reference")
-    jars = sorted(glob.glob(os.path.join(home, "libs", "*.jar")))
-    if not jars:
-        print(f"skipped: {home}/libs has no jars of the reference")
+    try:
+        reference.install()
+    except reference.Unavailable as e:
+        print(e)
         return SKIPPED
+
+    jars = sorted(glob.glob(os.path.join(reference.LIBS, "*.jar")))
     ours = {m.name: m for part in ("api", "records") for m in schema.load(os.path.join(root, "spec", part))}
     ours = {name: m for name, m in ours.items() if not (m.api and m.api.own)}
     diff = Differences()
     count = compare_messages(diff, ours, [j for j in jars if os.path.basename(j).startswith("kafka-")])
-    if shutil.which("java"):
-        compare_facts(diff, ours, jars)
-    else:
-        print("without Java: error codes and header versions are not compared")
+    compare_facts(diff, ours, jars)
     print("\n".join(diff.found[:50]))
     print(f"{count} messages, {diff.compared} facts compared, {len(diff.found)} differ")
     return 1 if diff.found or not count else 0

@@ -1,14 +1,19 @@
-"""The proof that the sweep's judge can fail."""
+"""The proof that the sweep's judge can fail, and the stories that need the previous release."""
 
 import copy
 import os
+import sys
 import tempfile
 
-from lib.case import case, equal, main
+from lib.case import ROOT, Skip, case, check, equal, main
 from sweeps import runner
 from sweeps.damage import sweep
 from sweeps.damage.told import ABORTED, COMMITTED, Transaction
 from sweeps.dice import Dice
+
+sys.path += [os.path.join(ROOT, "tests", "cluster"), os.path.join(ROOT, "tools")]
+import released  # noqa: E402
+import revision  # noqa: E402
 
 
 def mislead(told):
@@ -41,6 +46,17 @@ def the_judge_finds_wrong_answers():
         dice = Dice(1, {"story": "outage", "halt": "stop", "delete-records": "no", "upgrading": "no"})
         trial = runner.run_trial("damage", used._replace(told=told), dice, os.path.join(folder, "case"), keep=None)
         equal({finding.subject: finding.symptom for finding in trial.findings}, wanted, "the findings")
+
+
+@case(seconds=2400, needs=())
+def with_the_previous_release():
+    """A new clone has not built it, so the sweep of each commit goes without."""
+    try:
+        released.build(sweep.PREVIOUS_RELEASE)
+    except released.Unavailable as e:
+        raise Skip(str(e)) from None
+    for fixed in ({"story": "downgrade"}, {"upgrading": "yes"}):
+        check(runner.sweep("damage", revision.commit_seed(), minutes=5, cases=12, fixed=fixed), "the sweep has found a fault")
 
 
 if __name__ == "__main__":
