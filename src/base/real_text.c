@@ -1,6 +1,6 @@
-/* A float stands for all numbers that are nearer to it than to its neighbours. Its text is the number with the
- * fewest digits in that interval, and of several such the nearest. The interval's ends belong to it if its
- * last bit is 0, because readers break a tie that way. All arithmetic is exact. */
+/* A float stands for all numbers that are nearer to it than to its neighbours. Its text is the number with
+ * the fewest digits in that interval, and of several such the nearest. The interval's ends belong to it if
+ * its last bit is 0, because readers break a tie that way. All arithmetic is exact. */
 #include "base/real_text.h"
 
 #include <float.h>
@@ -129,8 +129,8 @@ static struct digits digits_of(double value, unsigned flags) {
     return digits;
 }
 
-/* Writes the sign and the digits, the first of which is worth 10^exponent. Zeros fill the gap between them and
- * the point; a whole number has no point. Returns the end, where the NUL is. */
+/* Writes the sign and the digits, the first of which is worth 10^exponent. Zeros fill the gap between them
+ * and the point; a whole number has no point. Returns the end, where the NUL is. */
 static char *put_digits(char *out, double value, const struct digits *digits, int exponent) {
     int first = exponent < 0 ? exponent : 0, last = exponent >= digits->n ? exponent : digits->n - 1;
     if (signbit(value)) *out++ = '-';

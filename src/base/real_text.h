@@ -17,7 +17,8 @@ enum real_flags {
  * "1e+21". The value is finite: each format spells the others itself. Returns text. */
 char *real_text_c(double value, unsigned flags, char text[REAL_TEXT]);
 
-/* As Java's Double.toString and Float.toString: "100.0", "1.0E-4", "1.0E7", "-Infinity", "NaN". Returns text. */
+/* As Java's Double.toString and Float.toString: "100.0", "1.0E-4", "1.0E7", "-Infinity", "NaN". Returns
+ * text. */
 char *real_text_java(double value, unsigned flags, char text[REAL_TEXT]);
 
 #endif

@@ -13,8 +13,8 @@ static int64_t refuse(struct cli *c, const char *option, const char *why, int64_
     return standard;
 }
 
-/* Seconds since 1970, 20260131 and a forgotten unit all lie in 1970; microseconds lie after the year 9999. Tests
- * give their records such times on purpose, so they are not refused. */
+/* Seconds since 1970, 20260131 and a forgotten unit all lie in 1970; microseconds lie after the year 9999.
+ * Tests give their records such times on purpose, so they are not refused. */
 static void warn_of_other_unit(const char *option, const char *text) {
     int64_t ms;
     if (cli_parse_number(text, 1, INT64_MAX, &ms)) return;

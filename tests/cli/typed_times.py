@@ -242,7 +242,8 @@ def try_commands(on):
     for about, option in find_options(on):
         options.setdefault((option.name, about, option.command if option.kind == "TIME" else ""), option)  # such as --timeout-ms
     found = {f"{option.command} {option.name}" for option in options.values()}
-    check({"backup restore --until", "alert history --since", "txn find-hanging --older-than", "client-metrics set --interval"} <= found, f"only {found}")
+    some = {"backup restore --until", "alert history --since", "txn find-hanging --older-than", "client-metrics set --interval"}
+    check(some <= found, f"only {found}")
 
     for option in options.values():
         place = f"{option.command} {option.name}"
@@ -257,7 +258,10 @@ def try_commands(on):
 
     def set_retention(text, ms):
         got = on.run("config", "set", "topic", "empty", f"retention.ms={text}")
-        return got.stderr if got.returncode else wait_for(lambda: re.search(rf"\b{ms}\b", on.must("config", "describe", "topic", "empty")), "the setting") and None
+        if got.returncode:
+            return got.stderr
+        wait_for(lambda: re.search(rf"\b{ms}\b", on.must("config", "describe", "topic", "empty")), "the setting")
+        return None
 
     def find(text, first, last):
         got = on.run("find", "line", "--where", f"timestamp >= '{text}'", "--json")

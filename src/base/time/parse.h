@@ -1,5 +1,5 @@
-/* Points in time as people type and paste them: the one parser for the commands, the console and REST. Kafka's
- * tools, SQL and the record formats have notations of their own. Pure.
+/* Points in time as people type and paste them: the one parser for the commands, the console and REST.
+ * Kafka's tools, SQL and the record formats have notations of their own. Pure.
  *
  * Both functions set *ms to milliseconds since 1970, and return NULL. Or they return a static text that says
  * what is wrong and what to type, and leave *ms unchanged. They never guess: a day that does not exist is

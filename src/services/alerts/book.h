@@ -45,7 +45,7 @@ static inline bool silence_has_ended(const struct silence *s, int64_t wall_ms) {
     return s->until_ms && s->until_ms <= wall_ms;
 }
 /* Sets rule, id and end from what an operator has typed; the subject is set already. rule: a name or "all";
- * duration: one of alert_duration_read, or "forever". Returns NULL, or a static text that says what is wrong. */
+ * duration: as for alert_duration_read, or "forever". Returns NULL, or a static text about the mistake. */
 const char *silence_prepare(struct silence *s, const char *rule, const char *duration, int64_t wall_ms);
 void silence_write(struct json *j, const struct silence *s);
 

@@ -58,7 +58,7 @@ char *rule_get(const struct rule_values *v, enum rule_setting s, char text[SETTI
 /* The table with these values, as a JSON array. */
 void rules_write(struct json *j, const struct rule_values values[RULES]);
 
-/* A duration of base/time/duration.h, of at most ten years. Returns NULL, or a static text about the mistake. */
+/* As duration_parse, for at most ten years. Returns NULL, or a static text about the mistake. */
 const char *alert_duration_read(const char *text, bool may_be_zero, int64_t *ms);
 
 #endif

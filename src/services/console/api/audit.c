@@ -1,4 +1,4 @@
-/* The audit log. Query: q (words, separated by spaces), from and to (times as in base/time/parse.h), limit. */
+/* The audit log. Query: q (words, separated by spaces), from and to (as in base/time/parse.h), limit. */
 #include "client/admin/access/audit.h"
 
 #include "services/console/api/period.h"
