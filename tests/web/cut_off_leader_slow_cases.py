@@ -4,6 +4,7 @@ import contextlib
 import json
 import subprocess
 
+from lib import pgwire
 from lib.backups import Cluster, folder_backup
 from lib.broker import ottla_binary
 from lib.cable import nodes_with_cable
@@ -14,6 +15,7 @@ from lib.web import Web
 
 COMPACTED = [{"name": "cleanup.policy", "value": "compact"}]
 NO_ALERTS = ("-X", "ottla.alerts.enable=false")
+PAST = 1_700_000_000_000
 UNCONFIRMED = "no other replica confirms that broker 2 still leads t-0"
 
 
@@ -29,8 +31,8 @@ def create_on_broker_2(nodes, topic, configs=()):
 def cluster_with_topic():
     nodes, cable = nodes_with_cable(session_ms=4000)
     with nodes:
-        create_on_broker_2(nodes, "t")
-        Cluster(nodes[2].bootstrap).produce("t", b"before")
+        create_on_broker_2(nodes, "t", [{"name": "retention.ms", "value": "-1"}])
+        Cluster(nodes[2].bootstrap).produce("t", b"before", now=PAST)
         yield nodes, cable
 
 
@@ -41,7 +43,7 @@ def replace_broker_2(nodes, cable):
     check(nodes[2].leads("t", [0]), "the old leader has given up")
 
     cluster = Cluster(nodes[3].bootstrap)
-    cluster.produce("t", b"after")
+    cluster.produce("t", b"after", now=PAST)
     return cluster
 
 
@@ -102,6 +104,17 @@ def a_leader_that_nobody_confirms_is_read_with_a_warning():
         with web.connect() as session:
             answer = session.query("select _value from t")
             equal((answer.rows, [UNCONFIRMED in notice["M"] for notice in answer.notices]), ([["before"]], [True]), "rows and warnings")
+
+            # A window closes only once, so it waits until the other brokers are back.
+            windows = "subscribe with (start = 'earliest') select date_trunc('hour', _timestamp), count(*) from t group by 1"
+            session.socket.sendall(pgwire.message("Q", pgwire.text(windows)))
+            while session.receive()[0] not in ("T", "E", ""):
+                pass
+            nodes[3].start()
+            nodes[4].start()
+            while (message := session.receive())[0] == "N":
+                pass
+            equal(pgwire.values_of(message[1])[1] if message[0] == "D" else message, b"2", "the records in the window")
 
 
 if __name__ == "__main__":

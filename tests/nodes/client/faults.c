@@ -21,6 +21,7 @@ enum {
     TRANSACTION_MS = 15000,
     SESSION_MS = 3000,
     POLL_RECORDS = 40,
+    FREEZE_ODDS = 50, /* one in so many polls */
     MEMORY_MAX = 64 << 20,
 };
 
@@ -130,6 +131,7 @@ static void *run_follower(void *arg) {
 
 struct copier {
     struct scene *scene;
+    struct sim_host *host;
     struct client_pool pool;
     struct login login;
     struct waiting *waiting;
@@ -200,6 +202,12 @@ static bool copy_one_poll(void *owner) {
     if (consumer_poll(&c->reader, &c->poll, c->waiting, 500)) return false;
     if (!c->records_n) return true;
 
+    /* Its process freezes until the other copier has taken over, and then tries to store what it has read. */
+    if (!draw_below(FREEZE_ODDS)) {
+        sim_host_pause(c->host, (int64_t)3 * SESSION_MS * 1000000);
+        clock_sleep_ms(1);
+    }
+
     struct producer_offset moved[PARTITIONS];
     int moved_n = 0;
     for (int32_t i = 0; i < c->reader.positions.n; i++) {
@@ -218,10 +226,11 @@ static bool copy_one_poll(void *owner) {
 }
 
 /* After some errors its process ends, and is started again like one that was killed. */
-static void run_copier(struct scene *s, const char *client_id) {
+static void run_copier(struct scene *s, int actor, const char *client_id) {
     static const struct processor_ops ops = {forget_positions, restore_positions, copy_one_poll};
     struct copier *c = xcalloc(1, sizeof *c);
     c->scene = s;
+    c->host = s->hosts[actor];
     c->waiting = waiting_create();
     c->admin = world_admin(s->world);
     client_pool_init(&c->pool, client_options_of(c->admin.client), 2);
@@ -251,12 +260,12 @@ static void run_copier(struct scene *s, const char *client_id) {
 }
 
 static void *run_first_copier(void *arg) {
-    run_copier(arg, "first");
+    run_copier(arg, COPIER, "first");
     return NULL;
 }
 
 static void *run_second_copier(void *arg) {
-    run_copier(arg, "second");
+    run_copier(arg, OTHER_COPIER, "second");
     return NULL;
 }
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
+#include "client/admin/pool.h"
 #include "client/client.h"
 #include "client/consumer/positions.h"
 #include "client/producer/producer.h"
@@ -314,6 +315,45 @@ static void consumer_takes_no_former_leader(void **state) {
     stop(&s);
 }
 
+/* ---- pools ---- */
+
+/* Uses so many clients at once. Returns how many of them had been kept. */
+static int use_clients(struct client_pool *pool, int n) {
+    struct client *clients[3];
+    int kept = 0;
+    for (int i = 0; i < n; i++) {
+        clients[i] = client_pool_take(pool);
+        kept += client_is_reached(clients[i]);
+        assert_int_equal(client_reach(clients[i], false), 0);
+    }
+    for (int i = 0; i < n; i++) client_pool_return(pool, clients[i]);
+    return kept;
+}
+
+static void a_pool_keeps_clients_until_it_is_told_not_to(void **state) {
+    struct server s;
+    struct client_pool pool;
+    struct client *model = start_with_topic(&s);
+    client_pool_init(&pool, client_options_of(model), 2);
+
+    assert_int_equal(use_clients(&pool, 3), 0);
+    assert_int_equal(use_clients(&pool, 3), 2);
+    client_pool_close_idle(&pool, INT32_MAX);
+    assert_int_equal(use_clients(&pool, 2), 2);
+    client_pool_close_idle(&pool, 0);
+    assert_int_equal(use_clients(&pool, 2), 0);
+
+    /* A client that is in use while its login is revoked is not kept either. */
+    struct client *in_use = client_pool_take(&pool);
+    client_pool_close(&pool);
+    client_pool_return(&pool, in_use);
+    assert_int_equal(use_clients(&pool, 2), 0);
+
+    client_pool_free(&pool);
+    client_destroy(model);
+    stop(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(addresses),
@@ -332,6 +372,7 @@ int main(void) {
         cmocka_unit_test(wrong_advertised_address),
         cmocka_unit_test(lowest_error_code_fails_a_write),
         cmocka_unit_test(consumer_takes_no_former_leader),
+        cmocka_unit_test(a_pool_keeps_clients_until_it_is_told_not_to),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

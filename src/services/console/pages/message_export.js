@@ -28,8 +28,9 @@ async function readAll(topic, query, signal, each) {
  * @param {Object} end the last line of an answer
  * @returns {string[]}
  */
-function omissions({ damaged, missing, held_back: heldBack }) {
-  return [damaged && "Damaged records are left out.", missing && `These partitions could not be read: ${missing.join(", ")}.`, heldBack].filter(Boolean);
+function omissions({ damaged, missing, unconfirmed, held_back: heldBack }) {
+  return [damaged && "Damaged records are left out.", missing && `These partitions could not be read: ${missing.join(", ")}.`,
+    unconfirmed && `Warning: ${unconfirmed}.`, heldBack].filter(Boolean);
 }
 
 /**

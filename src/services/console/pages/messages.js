@@ -62,9 +62,10 @@ function orderOf(query) {
  * @param {string} topic
  * @param {Object} line of progress, or the last one
  */
-function omissions(topic, { damaged_at: at, missing, held_back: heldBack }) {
+function omissions(topic, { damaged_at: at, missing, unconfirmed, held_back: heldBack }) {
   return [at && h("p", { class: "note error" }, `The batch at offset ${at.offset} of ${topic}, partition ${at.partition}, is damaged. What cannot be read is left out.`),
     missing && h("p", { class: "note error" }, `These partitions have no leader, or could not be searched, and were left out: ${missing.join(", ")}`),
+    unconfirmed && h("p", { class: "note warning" }, `Warning: ${unconfirmed}.`),
     heldBack && h("p", { class: "note warning" }, `${heldBack} `, h("a", { href: `#/transactions?q=${url(topic)}` }, "Show transactions"))].filter(Boolean);
 }
 
@@ -76,8 +77,8 @@ function omissions(topic, { damaged_at: at, missing, held_back: heldBack }) {
  */
 function keyVerdict(query, found, end) {
   const isNarrowed = ["from", "until", "before", "after", "partition", "find", "value", "header", "where"].some((name) => query[name]);
-  const beginsWithNewest = end.index && (query.newest || end.index === "used") && !end.missing && !end.damaged && !end.held_back && !isNarrowed;
-  const isAbsent = !found.length && !end.held_back;
+  const beginsWithNewest = end.index && (query.newest || end.index === "used") && !end.missing && !end.unconfirmed && !end.damaged && !end.held_back && !isNarrowed;
+  const isAbsent = !found.length && !end.held_back && !end.unconfirmed;
 
   return [beginsWithNewest && found[0]?.value === null && h("p", { class: "note warning" }, "This key was deleted at ", time(found[0].timestamp), ": its newest record is a tombstone."),
     end.note && h("p", { class: "note" }, isAbsent ? `No record has this key; ${end.note}.` : `${end.note[0].toUpperCase()}${end.note.slice(1)}.`)].filter(Boolean);
