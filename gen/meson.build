@@ -12,9 +12,9 @@ foreach what : ['ids', 'rows']
     output: ['config_' + what + '.h'],
     depend_files: ['configs.py'],
     command: [python, meson.current_source_dir() / 'configs.py', what, '@INPUT@', '@OUTPUT@'])
-  generated += custom_target('own_' + what,
+  generated += custom_target('config_own_' + what,
     input: files('../spec/configs/ottla'),
-    output: ['own_' + what + '.h'],
+    output: ['config_own_' + what + '.h'],
     depend_files: ['configs.py'],
     command: [python, meson.current_source_dir() / 'configs.py', what, '@INPUT@', '@OUTPUT@'])
 endforeach

@@ -23,7 +23,7 @@ static const struct cli_option client_options[] = {
     {0, "login", "USER", "log in as this user; the password comes from $OTTLA_PASSWORD or a prompt"},
     {0, "login-file", "FILE", "read the password from the first line of this file", NULL, HINT_FILE},
     {'X', "client-option", "NAME=VALUE", "a client setting, such as security.protocol=SSL; may be repeated"},
-    {0, "timeout-ms", "MS", "give up after this long (30000)"},
+    {0, "timeout-ms", "MS", "give up after this many milliseconds (default: 30000)"},
     {0},
 };
 static const struct cli_option json_options[] = {{0, "json", NULL, "print JSON"}, {0}};
@@ -118,11 +118,11 @@ static int unknown_option(const struct cli *c, const char *word) {
     struct suggestion is = suggest_for(name);
     for (int i = 0, n = option_tables(c->command, tables); i < n && word[1] == '-'; i++)
         for (const struct cli_option *o = tables[i]; o->name; o++) suggest_try(&is, o->name);
-    if (is.best) return cli_wrong_usage("%s: no such option; did you mean --%s?", name, is.best);
+    if (is.best) return cli_wrong_usage("%s: unknown option; did you mean --%s?", name, is.best);
     if (is_argument(c, is.word))
-        return cli_wrong_usage("%s: no such option; write it without one: `ottla %s %s`", name, c->path,
-                               c->command->arguments);
-    return cli_wrong_usage("%s: no such option; see `ottla %s --help`", name, c->path);
+        return cli_wrong_usage("%s: unknown option; pass the value as an argument: `ottla %s %s`", name,
+                               c->path, c->command->arguments);
+    return cli_wrong_usage("%s: unknown option; see `ottla %s --help`", name, c->path);
 }
 
 /* c->path names the verb or command that the word follows. */
@@ -130,12 +130,12 @@ static int unknown_command(const struct cli *c, const char *word) {
     struct suggestion is = suggest_for(word);
     for (const struct cli_command *s = c->command->commands; s->name; s++) suggest_try(&is, s->name);
     if (is.best)
-        return cli_wrong_usage("%s: there is no command '%s'; did you mean `ottla %s %s`?", c->path, word,
+        return cli_wrong_usage("%s: unknown command '%s'; did you mean `ottla %s %s`?", c->path, word,
                                c->path, is.best);
     if (word[0] == '-')
-        return cli_wrong_usage("%s: the command comes first, then %s; see `ottla %s --help`", c->path, word,
-                               c->path);
-    return cli_wrong_usage("%s: there is no command '%s'; see `ottla %s --help`", c->path, word, c->path);
+        return cli_wrong_usage("%s: put the command before the option %s; see `ottla %s --help`", c->path,
+                               word, c->path);
+    return cli_wrong_usage("%s: unknown command '%s'; see `ottla %s --help`", c->path, word, c->path);
 }
 
 /* Case does not matter: the value gets the spelling of its choice. */
@@ -187,20 +187,22 @@ static int parse_option(struct cli *c, int argc, char **argv, int *at) {
     }
     if (!value) {
         if (*at + 1 >= argc)
-            return cli_wrong_usage("--%s: %s is missing; see `ottla %s --help`", o->name, o->value, c->path);
+            return cli_wrong_usage("--%s needs a value (%s); see `ottla %s --help`", o->name, o->value,
+                                   c->path);
         value = argv[++*at];
     }
     if (o->choices && !is_choice(o->choices, value))
-        return cli_wrong_usage("--%s %s: it must be one of: %s", o->name, value, o->choices);
+        return cli_wrong_usage("--%s %s: expected one of: %s", o->name, value, o->choices);
     return set(c, o, value);
 }
 
 static int check_arguments(const struct cli *c) {
     const struct cli_command *k = c->command;
     if (c->args_n < k->least)
-        return cli_wrong_usage("%s: %s is missing; see `ottla %s --help`", c->path, k->arguments, c->path);
+        return cli_wrong_usage("%s: missing argument %s; see `ottla %s --help`", c->path, k->arguments,
+                               c->path);
     if (k->most >= 0 && c->args_n > k->most)
-        return cli_wrong_usage("%s: '%s' is one argument too many; see `ottla %s --help`", c->path,
+        return cli_wrong_usage("%s: unexpected argument '%s'; see `ottla %s --help`", c->path,
                                c->args[k->most], c->path);
     return 0;
 }
@@ -268,7 +270,7 @@ int cli_run(const struct cli_command *verb, int argc, char **argv) {
     if (status) return status == HELP_SHOWN ? CLI_DONE : status;
     status = c.command->run(&c);
     if (fflush(stdout) && errno != EPIPE && status == CLI_DONE)
-        status = cli_fail("the output cannot be written: %s", strerror(errno));
+        status = cli_fail("cannot write the output: %s", strerror(errno));
     cli_free(&c);
     return status;
 }
@@ -297,7 +299,7 @@ const char *cli_next(const struct cli *c, const char *option, int *at) {
 static int64_t wrong_number(struct cli *c, const char *option, const char *text, int64_t min, int64_t max,
                             int64_t standard) {
     if (!c->failed)
-        c->failed = cli_wrong_usage("--%s %s: it must be a number from %lld to %lld", option, text,
+        c->failed = cli_wrong_usage("--%s %s: expected a number from %lld to %lld", option, text,
                                     (long long)min, (long long)max);
     return standard;
 }

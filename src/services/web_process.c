@@ -111,7 +111,7 @@ static int open_sql(struct web_process *web, const struct web_process_options *o
 
     sql_server_close(web->sql);
     web->sql = NULL;
-    LOG_ERROR("sql", "%s; going on without SQL", strbuf_str(error));
+    LOG_ERROR("sql", "%s; continuing without SQL", strbuf_str(error));
     strbuf_reset(error);
     return 0;
 }

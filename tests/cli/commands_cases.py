@@ -135,7 +135,7 @@ def json_round_trip():
     failed = subprocess.run([os.environ["OTTLA"], "produce", target, "-f", "json", "-b", bootstrap()], input=b'x\n{"value":1}\n{"key":"k","val":1}\n',
                             capture_output=True, check=False, timeout=60)
     equal((failed.returncode, len(records(target))), (1, 4), "wrong lines fail, the others are sent")
-    check(b"line 1:" in failed.stderr and b"line 3: it has no" in failed.stderr, failed.stderr)
+    check(b"line 1:" in failed.stderr and b"line 3: the object has neither" in failed.stderr, failed.stderr)
 
 
 @case()

@@ -96,8 +96,8 @@ def a_line_is_sent_before_the_next_is_typed():
 @case()
 def csv_as_spreadsheets_save_it():
     said = each_gives(RECORDS, CSV_FILES, "-f", "csv")
-    for words in ["cp1252: line 2 is not UTF-8, so the file is read as windows-1252", "the header is line 3", "plain: line 4 has no value",
-                  "the column 'Comment' is not sent"]:
+    for words in ["cp1252: line 2 is not UTF-8, so the file is read as windows-1252", "the header is in line 3", "plain: line 4 has no value",
+                  "the column 'Comment' is ignored"]:
         check(words in said, f"{words}: {said}")
 
 
@@ -119,7 +119,7 @@ def what_cannot_be_read_is_named():
     check("-f json" in topic.produce(b'{"value":1}\n', "-f", "csv", status=1), "JSON as CSV")
     check("line 2: the time '01/02/2026' is unclear" in topic.produce(b"time,value\n01/02/2026,a\n", "-f", "csv", status=1), "a time")
     equal(topic.pairs(), [], "written")
-    check("item 2: it has no" in topic.produce(b'[{"value":1},{"val":2}]', "-f", "json", status=1), "an array in one line")
+    check("item 2: the object has neither" in topic.produce(b'[{"value":1},{"val":2}]', "-f", "json", status=1), "an array in one line")
 
 
 @case()

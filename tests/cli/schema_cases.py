@@ -244,7 +244,7 @@ def without_rights_on_the_topic():
         out, said = alice.both(*dump)
         check('"valueBase64"' in out and said.count("\n") == 1 and "--registry" in said, f"{out}{said}")
         alice.refused("--registry", *dump, "--decode")
-        alice.refused("no right to read as group 'g'", *dump, "-g", "g")
+        alice.refused("not authorized to read as group 'g'", *dump, "-g", "g")
         alice.refused("--registry", "find", "orders", "--value", "id", "--decode")
         alice.refused("--registry", "schema", "list")
         check(f'"value":{LINE}' in alice(*dump, "--registry", web.address), "through the web process, with the cluster's login")

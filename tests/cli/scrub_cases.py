@@ -201,7 +201,7 @@ def damage_waits_for_the_only_whole_copy():
         nodes[3].ended()
         nodes.in_sync(nodes[1], "t", 1)
         flip_bit(nodes[1].data, b"<15>")
-        has(ottla(to, "log", "scrub", "--no-wait", status=1), "broker 1: a pass has begun", "broker 3: not scrubbed: no answer")
+        has(ottla(to, "log", "scrub", "--no-wait", status=1), "broker 1: a pass has started", "broker 3: not scrubbed: no answer")
         wait_for(lambda: ranges(to, "--status", "--node", "1") == [(1, "damaged", 10, 19)], "the damage")
         nodes[2].start()
         nodes.complete()
@@ -266,7 +266,7 @@ def looking_needs_describe_and_starting_needs_alter():
         equal(wire.errors_in(c.call("CreateAcls", 3, creations=[allow(describe), allow(cluster_action)])), {0}, "the ACLs")
         wait_for(lambda: not may(True), "the ACLs")
         check(may(False), "Describe is not enough to look")
-        has(ottla(to, "log", "scrub", status=1), "broker 1: not scrubbed: you need the right Alter on the cluster")
+        has(ottla(to, "log", "scrub", status=1), "broker 1: not scrubbed: you need Alter on the cluster")
         has(ottla(to, "log", "scrub", "--status"), "broker 1: ")
 
 
@@ -276,7 +276,7 @@ def apache_kafka_is_not_passed_over_in_silence():
         return {"brokers": [{"brokerId": NODE, "host": "127.0.0.1", "port": broker.server_address[1]}]}
 
     with Canned([], DescribeCluster=cluster) as broker:
-        has(ottla(broker.bootstrap, "log", "scrub", status=1), "not scrubbed: it has no scrubber: it is Apache Kafka")
+        has(ottla(broker.bootstrap, "log", "scrub", status=1), "not scrubbed: it does not support scrubbing: it runs Apache Kafka")
 
 
 # ---- readers at a hole ----

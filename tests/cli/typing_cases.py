@@ -33,7 +33,7 @@ def slips():
                         (("topic", "--list"), "`ottla topic list`"), (("topic", "create", "t", "--partition", "3"), "--partitions"),
                         (("topic", "create", "--topic", "t"), "`ottla topic create TOPIC...`"),
                         (("consume", "t", "--from-beginning"), "--from"), (("topic", "list", "-b", "host"), "host:9092"),
-                        (("-b", "host:9092", "topic", "list"), "ottla topic list -b"), (("topic", "-b", "h:1", "list"), "command comes first"),
+                        (("-b", "host:9092", "topic", "list"), "ottla topic list -b"), (("topic", "-b", "h:1", "list"), "put the command before"),
                         (("health",), "`ottla cluster health`"), (("status",), "`ottla cluster health`"), (("start",), "`ottla server`"),
                         (("topic", "list", "--zookeeper", "h:1"), "--bootstrap-server"), (("topic", "list", "-b", "9092"), "localhost:9092"),
                         (("group", "list", "--state", "emty"), "Stable Empty"), (("consume", "t", "--from", "2h"), "--from-time")]:
@@ -54,7 +54,7 @@ def places_and_addresses():
     equal(ottla("consume", topic, "-ef", "key-value"), "\ta\n\tb\n", "the last one has a value")
     equal(ottla("consume", topic, "-e", "-from", "1"), "b\n", "a long option with one dash")
     group = unique("cli-g")
-    equal(ottla("consume", topic, topic, "-e", "-p", "0", "-p", "0", "-f", "VALUE"), "a\nb\n", "named twice")
+    equal(ottla("consume", topic, topic, "-e", "-p", "0", "-p", "0", "-f", "VALUE"), "a\nb\n", "listed twice")
     equal(ottla("consume", topic, "-e", "-g", group), "a\nb\n", "a new group")
     wait_for(lambda: group in ottla("group", "list", "--state", "empty"), "the group among those whose state is typed in lower case")
     for written in [f"PLAINTEXT://{bootstrap()}", f" {bootstrap()} , {dead().address}", f"{dead().address}, {bootstrap()},"]:

@@ -391,7 +391,7 @@ def refuse_variables(connect, mock, vault):
 
     insert = {"transforms": "i", "transforms.i.type": "InsertHeader", "transforms.i.header": "h"}
     for key, more in (("topics", {}), ("errors.deadletterqueue.topic.name", {}), ("transforms.i.value.literal", insert)):
-        refused(connect, http_sink(mock.url, {**more, key: "${env:CONNECT_TOKEN}"}), key, "cannot stand here")
+        refused(connect, http_sink(mock.url, {**more, key: "${env:CONNECT_TOKEN}"}), key, "cannot be used here")
 
 
 def keep_variables_from_name_servers(connect, mock, vault):

@@ -134,7 +134,7 @@ def prune_keeps_what_points_name():
         # An object of tiered storage is none of prune's business.
         foreign = backup.files()[0].with_name(f"{0:020}-AAAAAAAAAAAAAAAAAAAAAQ.log")
         foreign.write_bytes(records.batch([b"tiered"]))
-        backup.fails("say which points", "prune", status=2)
+        backup.fails("specify which restore points", "prune", status=2)
         equal(backup.run("prune", "--older-than", "1d")["deleted_points"], 0, "young points")
         equal(backup.run("prune", "--older-than", now_ms() + 10**6, "--dry-run")["deleted_points"], 1, "all but the last")
         pruned = backup.run("prune", "--keep", 1)

@@ -43,7 +43,7 @@ def wrong_inputs():
             (("link", "alter", "dr", "--acls", "--no-acls"), "cannot be used together"),
             (("link", "failover", "dr", "--topic", ""), "empty"),
             (("link", "failover", "dr", "--topics", "t"), "did you mean --topic"),
-            ((*make, "--throttle", "fast"), "must be a number"),
+            ((*make, "--throttle", "fast"), "expected a number"),
             ((*make, "--source-option", "acks=all"), "accepts only"),
             ((*make, "--source-key", "key.pem"), "needs --source-cert"),
             ((*make, "--source-login", "alice"), "password is missing"),

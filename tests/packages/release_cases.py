@@ -170,7 +170,7 @@ def make_goes_on_without_sql() -> None:
             environment = {**os.environ, "PATH": f"{folder}:{os.environ['PATH']}", "XDG_CACHE_HOME": folder}
             got = subprocess.run(["make", "-C", ROOT, "sql-if-possible", "DEPS=0", f"INTO={folder}/sql"], env=environment,
                                  capture_output=True, text=True, check=False)  # fmt: skip
-            check(got.returncode == 0 and reason in got.stderr and "going on without SQL" in got.stderr, got.stderr)
+            check(got.returncode == 0 and reason in got.stderr and "continuing without SQL" in got.stderr, got.stderr)
             equal(glob.glob(f"{folder}/sql/*"), [], "what it has left")
 
 

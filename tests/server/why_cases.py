@@ -608,7 +608,8 @@ def what_apache_kafka_can_tell():
         member.leave()
         equal(why(kafka, "group", group)["cause"], "gone", "without members")
         equal(why(kafka, "topic", topic)["out_of_sync"], [], "replicas")
-        check("do not record events" in ottla(kafka, "why", "client") and "do not record events" in ottla(kafka, "doctor", status=None), "what is missing")
+        for said in ottla(kafka, "why", "client"), ottla(kafka, "doctor", status=None):
+            check("do not record events" in said, f"what is missing: {said}")
         for words in (["why", "cluster"], ["why", "node", "1"], ["cluster", "health", "--wait", "50"]):
             check("[NodeDown]" not in ottla(kafka, *words), f"{words} misses a node")
 

@@ -251,7 +251,7 @@ def what_keeps_sql_from_serving():
     # Under a node, the console goes on.
     console = {"ottla.web.listeners": f"HTTP://127.0.0.1:{free_port()}"}
     with Broker("ottla", extra={**console, "ottla.sql.listeners": "PLAINTEXT://0.0.0.0:0"}) as broker:
-        broker.start().wait_for_log("going on without SQL")
+        broker.start().wait_for_log("continuing without SQL")
         NodeWeb(console["ottla.web.listeners"].lower())
 
     port, listener = own_listener()

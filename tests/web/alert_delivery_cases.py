@@ -319,7 +319,7 @@ def a_bad_login_leaves_the_console():
 def wrong_input():
     with Broker("ottla") as broker:
         to = broker.start().bootstrap
-        wrong = {"webhook=x": "unknown setting", "webhooks=ftp://127.0.0.1": "write http", "webhooks=http://127.0.0.1/a b": "no spaces"}
+        wrong = {"webhook=x": "unknown setting", "webhooks=ftp://127.0.0.1": "expected http", "webhooks=http://127.0.0.1/a b": "must not contain spaces"}
         wrong.update({"programs=tell": "absolute path", "interval.ms=0": "expected a number", "enable=no": "true or false"})
         for setting, said in wrong.items():
             command = [ottla_binary(), "web", "-b", to, "--listen", "HTTP://127.0.0.1:0", "-X", f"ottla.alerts.{setting}"]

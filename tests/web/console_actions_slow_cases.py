@@ -123,7 +123,8 @@ def a_transaction_that_may_live_is_not_aborted_in_one_partition():
             seen = wait_for(lambda: web.ask("/api/transactions")[1]["partitions"], "bob's rights")
             equal([(p["id"], p["hanging"]) for p in seen], [(None, False)] * 2, "what bob sees, who may describe no transactional id")
 
-            for who, offset, why in ((web, "1", "may not describe"), (admin, "1", "in all partitions"), (admin, "2", "15 minutes"), (admin, "0", "no open")):
+            for who, offset, why in ((web, "1", "may not describe"), (admin, "1", "in all partitions"), (admin, "2", "15 minutes"),
+                                     (admin, "0", "no open")):
                 status, answer = who.ask(ABORT, "POST", {"topic": "orders", "partition": 0, "start_offset": offset})
                 check(status == 409 and why in answer["message"], f"offset {offset}: {status} {answer}")
 
@@ -136,7 +137,7 @@ def a_transaction_that_may_live_is_not_aborted_in_one_partition():
 
         equal(txn(broker.bootstrap, "find-hanging --older-than 0"), (0, ""), "the command, which is told the age")
         equal(txn(broker.bootstrap, "abort orders -p 0 --start-offset 2"), (0, ""), "its abort of the hanging one")
-        check("abort it in all partitions" in txn(broker.bootstrap, "abort orders -p 0 --start-offset 1")[1], "the command does not warn of a living one")
+        check("abort it in all partitions" in txn(broker.bootstrap, "abort orders -p 0 --start-offset 1")[1], "no warning of a living one")
 
 
 @case(seconds=120, needs=())

@@ -179,7 +179,7 @@ def a_receiver_gets_its_pause():
     answers = [response(429, Retry_After=86400), response(503, Retry_After=1)]
     with HttpMock(lambda _: answers.pop()) as receiver, alerting(receiver) as web:
         failure = wait_for(lambda: "429" in (text := str(web.ask("/api/alerts")[1]["receivers"][0]["failure"])) and text, "the refusal")
-        equal(failure, "it answers with status 429, and gets a pause of 60 s", "what the console shows")
+        equal(failure, "it answers with status 429, and is retried after 60 s", "what the console shows")
         check(receiver.requests[1].time - receiver.requests[0].time > 0.9, "it was asked again too early")
 
 

@@ -142,10 +142,9 @@ static int find_nodes(struct scrubbing *s, int32_t only) {
     if (s->count) return 0;
     if (only < 0) return cli_fail("the cluster has no brokers");
     if (!knows_controllers)
-        return cli_fail(
-            "node %d is no broker, and no broker says whether it is a controller; `ottla log scrub "
-            "--status` says why",
-            only);
+        return cli_fail("node %d is not a broker, and no broker reports whether it is a controller; `ottla "
+                        "log scrub --status` shows why",
+                        only);
     return cli_fail("there is no node %d; `ottla log scrub --status` lists them", only);
 }
 
@@ -239,7 +238,7 @@ static int compare_brokers(struct scrubbing *s) {
     for (const struct scrubbed_node *node = s->nodes; node != s->nodes + s->count; node++)
         if (node->now->via == node->now->id)
             c->brokers[c->brokers_n++] = (struct compared_broker){
-                node->now->id, node->now->reply == DAMAGE_SILENT ? "it gives no answer" : NULL};
+                node->now->id, node->now->reply == DAMAGE_SILENT ? "it does not respond" : NULL};
     if (c->brokers_n > 1) return compare_replicas(s->admin, c);
 
     c->brokers_n = 0;
@@ -265,10 +264,9 @@ static bool has_finished(const struct scrubbed_node *node) {
 static const char *failure_of(const struct scrubbing *s, const struct scrubbed_node *node) {
     switch (node->now->reply) {
     case DAMAGE_SILENT: return arena_printf(&s->admin->arena, "no answer: %s", node->now->why) ?: "no answer";
-    case DAMAGE_NOT_OFFERED: return "it has no scrubber: it is Apache Kafka, or an older ottla";
+    case DAMAGE_NOT_OFFERED: return "it does not support scrubbing: it runs Apache Kafka, or an older ottla";
     case DAMAGE_DENIED:
-        return s->mode == STATUS_ONLY ? "you need the right Describe on the cluster"
-                                      : "you need the right Alter on the cluster";
+        return s->mode == STATUS_ONLY ? "you need Describe on the cluster" : "you need Alter on the cluster";
     default: return s->mode == FOLLOW && !has_finished(node) ? "it was restarted during its pass" : NULL;
     }
 }
@@ -284,7 +282,7 @@ static void print_work(const struct scrubbing *s, const struct scrubbed_node *no
     struct totals work = work_of(node);
     char date[DATE_TEXT], bytes[BYTES_TEXT], count[COUNT_TEXT];
     if (s->mode == START_ONLY) {
-        puts("a pass has begun; `ottla log scrub --status` shows how far it is");
+        puts("a pass has started; `ottla log scrub --status` shows its progress");
         return;
     }
 
@@ -402,7 +400,7 @@ int log_scrub(struct cli *c) {
     struct scrubbing s = {.admin = &a, .mode = FOLLOW};
     int32_t only = (int32_t)cli_number(c, "node", 0, INT32_MAX, -1);
     if (cli_has(c, "status") && cli_has(c, "no-wait"))
-        return cli_wrong_usage("log scrub: --status starts no pass, so it does not go with --no-wait");
+        return cli_wrong_usage("log scrub: --status and --no-wait cannot be used together");
     if (cli_has(c, "status")) s.mode = STATUS_ONLY;
     if (cli_has(c, "no-wait")) s.mode = START_ONLY;
 

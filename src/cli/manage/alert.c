@@ -89,7 +89,7 @@ static void print_board(const struct cli *c, const struct board *b) {
     if (!b->alerts_n) printf("no alerts\n");
     if (b->notice) fprintf(stderr, "%s\n", b->notice);
     if (b->trouble)
-        fprintf(stderr, "silences and changed rules are left out: " ALERTS_TOPIC " cannot be read: %s\n",
+        fprintf(stderr, "silences and changed rules were not applied: " ALERTS_TOPIC " cannot be read: %s\n",
                 b->trouble);
 }
 
@@ -146,7 +146,7 @@ static int change_rule(struct cli *c, bool sets) {
         const char *name =
             equals ? admin_cstr(&a, (struct kstr){c->args[i], (int32_t)(equals - c->args[i])}) : c->args[i];
         const char *wrong =
-            sets && !equals ? "write SETTING=VALUE" : rule_set(&alert_rules[rule], &values, name, value);
+            sets && !equals ? "expected SETTING=VALUE" : rule_set(&alert_rules[rule], &values, name, value);
         if (wrong) status = cli_wrong_usage("%s: %s", c->args[i], wrong);
         records[n++] = setting_record(&a.arena, rule, name, value);
     }
@@ -199,8 +199,8 @@ static int alert_unsilence(struct cli *c) {
     if (status) return status;
     status = begin(c, &s);
     if (!status && !s.unread && !hashmap_get(&s.book.silences, named.id, ALERT_ID))
-        status = cli_fail(
-            "there is no silence with exactly this rule and these names; `ottla alert silences` lists them");
+        status =
+            cli_fail("no silence has exactly this rule and these options; `ottla alert silences` lists them");
     if (status) return end(&s, status);
     struct store_record r = silence_record(&s.admin.arena, named.id, NULL);
     status = store_change(&s.admin, &r, 1);
@@ -249,51 +249,55 @@ static int alert_silences(struct cli *c) {
     {0, "node", "ID", "only alerts about this node"}, \
     {0, "directory", "PATH", "only alerts about this log directory"}, \
     {0, "topic", "TOPIC", "only alerts about this topic; a final * makes it a prefix", NULL, HINT_TOPIC}, \
-    {0, "group", "GROUP", "only alerts about this group; likewise", NULL, HINT_GROUP}, \
+    {0, "group", "GROUP", "only alerts about this group; a final * makes it a prefix", NULL, HINT_GROUP}, \
     {0, "partition", "N", "only alerts about damage in this partition"}, \
     {0, "offsets", "FIRST-LAST", "only alerts about damage at exactly these offsets"}, \
     {0, "connector", "NAME", "only alerts about this connector; a final * makes it a prefix"}, \
-    {0, "link", "NAME", "only alerts about this link; likewise"}, \
-    {0, "backup", "URL", "only alerts about this backup; likewise"}
+    {0, "link", "NAME", "only alerts about this link; a final * makes it a prefix"}, \
+    {0, "backup", "URL", "only alerts about this backup; a final * makes it a prefix"}
 /* clang-format on */
 
 static const struct cli_option silence_options[] = {
     SUBJECT_OPTIONS,
-    {0, "for", "DURATION", "such as 30m, 2h, 7d, or forever (default: 1h)"},
+    {0, "for", "DURATION", "how long to silence: 30m, 2h, 7d, or forever (default: 1h)"},
     {0, "reason", "TEXT", "a note for the other operators"},
     {0}};
 static const struct cli_option unsilence_options[] = {SUBJECT_OPTIONS, {0}};
 static const struct cli_example list_examples[] = {
-    {"ottla alert list", "what is wrong now, why, and the command that mends it"}, {0}};
+    {"ottla alert list", "show what is wrong now, why, and the command that fixes it"}, {0}};
 static const struct cli_example rules_examples[] = {{"ottla alert rules", "the rules and their settings"},
                                                     {0}};
 static const struct cli_example set_examples[] = {
     {"ottla alert set NodeDown for=2m", "allow two minutes for a restart"},
-    {"ottla alert set GroupBehind threshold=60 severity=critical", "several at once"},
+    {"ottla alert set GroupBehind threshold=60 severity=critical", "change several settings at once"},
     {"ottla alert set TopicSilent enabled=false", "switch a rule off"},
     {0}};
 static const struct cli_example unset_examples[] = {
-    {"ottla alert unset NodeDown for", "one setting"}, {"ottla alert unset NodeDown", "all of them"}, {0}};
-static const struct cli_example silence_examples[] = {
-    {"ottla alert silence all --node 2 --for 2h --reason 'new disk'", "everything about one node"},
-    {"ottla alert silence GroupBehind --group 'batch-*' --for forever", "one rule, for some groups"},
+    {"ottla alert unset NodeDown for", "reset one setting"},
+    {"ottla alert unset NodeDown", "reset all settings of the rule"},
     {0}};
-static const struct cli_example silences_examples[] = {{"ottla alert silences", "those that have not ended"},
+static const struct cli_example silence_examples[] = {
+    {"ottla alert silence all --node 2 --for 2h --reason 'new disk'", "silence everything about one node"},
+    {"ottla alert silence GroupBehind --group 'batch-*' --for forever", "silence one rule for some groups"},
+    {0}};
+static const struct cli_example silences_examples[] = {{"ottla alert silences", "list the active silences"},
                                                        {0}};
 static const struct cli_example unsilence_examples[] = {
-    {"ottla alert unsilence all --node 2", "name it as it was made"}, {0}};
+    {"ottla alert unsilence all --node 2", "use the same rule and options that created the silence"}, {0}};
 static const struct cli_option history_options[] = {PERIOD_OPTIONS, WEB_OPTION, {0}};
 static const struct cli_example history_examples[] = {
     {"ottla alert history --since 12h", "what fired last night"}, {0}};
 static const struct cli_option test_options[] = {
-    {0, "severity", "LEVEL", "of the test alert (default: info)", "critical warning info"}, WEB_OPTION, {0}};
+    {0, "severity", "LEVEL", "the severity of the test alert (default: info)", "critical warning info"},
+    WEB_OPTION,
+    {0}};
 static const struct cli_example test_examples[] = {
-    {"ottla alert test", "check that every receiver takes an alert"}, {0}};
+    {"ottla alert test", "check that every receiver accepts an alert"}, {0}};
 static const char change_details[] = "Needs the right to write to the topic " ALERTS_TOPIC ".";
 
 static const struct cli_command commands[] = {
-    {"list", "", "show what the rules find now", alert_list, NULL, NULL, list_examples,
-     "Rules that have a window are judged only while `ottla web` runs, which also sends the alerts.",
+    {"list", "", "show the current alerts", alert_list, NULL, NULL, list_examples,
+     "Rules that have a window are evaluated only while `ottla web` runs, which also sends the alerts.",
      CLI_CLIENT | CLI_JSON},
     {"history", "", "show the alerts that have fired", admin_run, NULL, history_options, history_examples,
      NULL, CLI_CLIENT | CLI_JSON, .with_admin = alert_show_history},
@@ -303,9 +307,9 @@ static const struct cli_command commands[] = {
      CLI_CLIENT | CLI_JSON},
     {"set", "RULE SETTING=VALUE...", "change a rule", alert_set, NULL, NULL, set_examples, change_details,
      CLI_CLIENT | CLI_JSON, .least = 2, .most = 1 + RULE_SETTINGS},
-    {"unset", "RULE [SETTING]...", "set a rule back to its defaults", alert_unset, NULL, NULL, unset_examples,
+    {"unset", "RULE [SETTING]...", "reset a rule to its defaults", alert_unset, NULL, NULL, unset_examples,
      change_details, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1 + RULE_SETTINGS},
-    {"silence", "RULE", "keep alerts of a rule, or of all, from being sent", alert_silence, NULL,
+    {"silence", "RULE", "stop sending the alerts of one rule, or of all rules", alert_silence, NULL,
      silence_options, silence_examples, change_details, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
     {"silences", "", "show the silences", alert_silences, NULL, NULL, silences_examples, NULL,
      CLI_CLIENT | CLI_JSON},

@@ -25,7 +25,7 @@ static void print_json(const struct jvalue *answer) {
 static int print_results(const struct cli *c, const struct jvalue *results) {
     static const char *const headings[] = {"KIND", "RECEIVER", "RESULT"};
     uint32_t n = jvalue_count(results), failed = 0;
-    if (!n) return cli_fail("the answer names no receiver: is that the address of `ottla web`?");
+    if (!n) return cli_fail("the response lists no receivers; check that this is the address of `ottla web`");
 
     struct table t;
     table_init(&t, headings, sizeof headings / sizeof *headings);
@@ -52,8 +52,8 @@ static int ask_for_test(struct connector_link *link) {
 
     int err = link->url ? 0 : connector_link_locate(link);
     if (err == OE_NOTFOUND)
-        return cli_fail(
-            "alerts are sent by a web process, and no broker tells of one: name it with --web URL");
+        return cli_fail("alerts are sent by a web process, and none was found through the brokers: specify "
+                        "one with --web URL");
     if (err) return connector_link_fail(link);
 
     const char *severity = cli_get(link->c, "severity") ?: "info";
@@ -113,14 +113,14 @@ static const struct jvalue *read_topic(struct connector_link *link, int64_t from
     if (code) {
         strbuf_addf(&link->why,
                     "no web process was found, and the topic " ALERTS_TOPIC
-                    " cannot be read (%s); name one with --web URL",
+                    " cannot be read (%s); specify a web process with --web URL",
                     code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? "it does not exist" : store_why(&store, code));
         return NULL;
     }
 
     struct alert_history history = {0};
     struct board board = {
-        link->admin, .notice = "No web process was found. This is what they have saved in " ALERTS_TOPIC "."};
+        link->admin, .notice = "No web process was found. This is the history saved in " ALERTS_TOPIC "."};
     for (int i = 0; i < n; i++) alert_history_apply(&history, &records[i], 0);
 
     struct json j;
@@ -151,7 +151,7 @@ static int ask_for_history(struct connector_link *link) {
         has_web ? connector_link_ask(link, "GET", path, NULL) : read_topic(link, from_ms, to_ms);
     if (!answer) return connector_link_fail(link);
     if (!jvalue_is(jvalue_get(answer, "alerts"), J_ARRAY))
-        return cli_fail("the answer has no history: is that the address of `ottla web`?");
+        return cli_fail("the response has no history; check that this is the address of `ottla web`");
 
     if (link->c->json)
         print_json(answer);

@@ -65,7 +65,7 @@ static int run_audit(struct cli *c) {
     struct describe_audit_request wanted = {.words = words, .words_n = c->args_n};
     for (int i = 0; i < c->args_n; i++) {
         words[i] = kstr_of(c->args[i]);
-        if (words[i].len > INT16_MAX) return cli_wrong_usage("a word is too long");
+        if (words[i].len > INT16_MAX) return cli_wrong_usage("a search word is too long");
     }
     wanted.limit = (int32_t)cli_number(c, "limit", 1, AUDIT_LIMIT_MAX, LIMIT);
     if (c->failed) return c->failed;

@@ -115,8 +115,8 @@ static int session_begin(struct cli *c, const char *option, struct session *sess
                               .process = session->process,
                               .process_has_ended = process_has_ended};
     if (!backup->url || (c->args_n && cli_has(c, option)))
-        return cli_wrong_usage("say once where the backup is: --%s file:///DIR or s3://BUCKET/PREFIX",
-                               option);
+        return cli_wrong_usage(
+            "specify the backup's location exactly once: --%s file:///DIR or s3://BUCKET/PREFIX", option);
 
     char machine[MACHINE_MAX];
     name_machine(machine);
@@ -177,7 +177,7 @@ static void begin_point(struct json *j, int64_t time_ms, const struct point_tota
 
 static void print_point(const char *verb, int64_t time_ms, const struct point_totals *totals) {
     char time[DATE_TEXT], topics[COUNT_TEXT], partitions[COUNT_TEXT], groups[COUNT_TEXT], size[24];
-    printf("%s the point %s: %s, %s, %s, %s", verb, date_utc(time_ms, time),
+    printf("%s restore point %s: %s, %s, %s, %s", verb, date_utc(time_ms, time),
            format_count(topics, totals->topics, "topic"),
            format_count(partitions, totals->partitions, "partition"),
            format_count(groups, totals->groups, "group"), format_bytes(size, (double)totals->bytes));
@@ -273,7 +273,7 @@ static int run_verify(struct cli *c) {
         json_print(&j);
     } else if (!status) {
         char points[COUNT_TEXT], objects[COUNT_TEXT], size[24];
-        printf("The backup is whole: %s, %s, %s.\n", format_count(points, verified.points, "point"),
+        printf("The backup is intact: %s, %s, %s.\n", format_count(points, verified.points, "point"),
                format_count(objects, verified.objects, "object"), format_bytes(size, (double)verified.bytes));
     }
     return status;
@@ -285,7 +285,7 @@ static int run_prune(struct cli *c) {
                                     .dry_run = cli_has(c, "dry-run")};
     if (c->failed) return c->failed;
     if (!cli_has(c, "keep") && !cli_has(c, "older-than"))
-        return cli_wrong_usage("say which points to delete: --keep N, --older-than 30d, or both");
+        return cli_wrong_usage("specify which restore points to delete: --keep N, --older-than 30d, or both");
     if (read_time(c, "older-than", &options.keep_from_ms)) return CLI_USAGE;
 
     struct session session;
@@ -334,7 +334,7 @@ static int run_forget(struct cli *c) {
         json_close(&j, '}');
         json_print(&j);
     } else {
-        fprint_escaped(stdout, "The cluster no longer expects backups at %s. Nothing is deleted there.\n",
+        fprint_escaped(stdout, "The cluster no longer expects backups at %s. Nothing was deleted there.\n",
                        url);
     }
     return 0;
@@ -344,8 +344,7 @@ static int run_forget(struct cli *c) {
 static int read_pair(struct session *session, const char *option, const char *text,
                      struct point_config *pair) {
     const char *equals = strchr(text, '=');
-    if (!equals || equals == text)
-        return cli_wrong_usage("--%s: '%s' needs a name, '=' and a value", option, text);
+    if (!equals || equals == text) return cli_wrong_usage("--%s %s: expected NAME=VALUE", option, text);
 
     struct kstr name = {text, (int32_t)(equals - text)}, value = kstr_of(equals + 1);
     if (!strcmp(option, "config")) value = units_resolve(&session->admin.arena, name, value);
@@ -362,7 +361,7 @@ static int read_restore_options(struct cli *c, struct session *session, struct r
     if (c->failed || read_time(c, "until", &options->until_ms) || read_time(c, "point", &options->point_ms))
         return CLI_USAGE;
     if (options->until_ms >= 0 && options->point_ms >= 0)
-        return cli_wrong_usage("give --until or --point, not both");
+        return cli_wrong_usage("--until and --point cannot be used together");
 
     const char *text;
     struct point_config pair = {0};
@@ -415,16 +414,16 @@ static int run_restore(struct cli *c) {
 
 /* clang-format off */
 #define STORE_OPTIONS \
-    {0, "s3-endpoint", "URL", "a server with S3's API (default: $AWS_ENDPOINT_URL, or Amazon's)"}, \
-    {0, "retry-ms", "MS", "how long to retry a request that the store fails (default: 60000)"}
-#define FROM_OPTION {0, "from", "URL", "where the backup is", .hint = HINT_DIR}
+    {0, "s3-endpoint", "URL", "the URL of an S3-compatible server (default: $AWS_ENDPOINT_URL, or Amazon S3)"}, \
+    {0, "retry-ms", "MS", "how long to retry a failed request to the store (default: 60000)"}
+#define FROM_OPTION {0, "from", "URL", "the backup's location", .hint = HINT_DIR}
 #define SELECTION_OPTIONS \
-    {0, "topics", "REGEX", "only the topics whose whole name matches"}, \
-    {0, "without", "PART", "leave this out; may be repeated", "groups acls quotas schemas"}
+    {0, "topics", "REGEX", "only the topics whose whole name matches this regular expression"}, \
+    {0, "without", "PART", "skip this kind of data; may be repeated", "groups acls quotas schemas"}
 /* clang-format on */
 
 static const struct cli_option create_options[] = {
-    {0, "to", "URL", "where the backup is", .hint = HINT_DIR},
+    {0, "to", "URL", "the backup's location", .hint = HINT_DIR},
     SELECTION_OPTIONS,
     STORE_OPTIONS,
     {0},
@@ -432,74 +431,75 @@ static const struct cli_option create_options[] = {
 static const struct cli_option read_options[] = {FROM_OPTION, STORE_OPTIONS, {0}};
 static const struct cli_option prune_options[] = {
     FROM_OPTION,
-    {0, "keep", "N", "keep the last N points"},
-    {0, "older-than", "TIME", "delete only points from before this time, or this age: 30d"},
-    {0, "dry-run", NULL, "say what would be deleted; change nothing"},
+    {0, "keep", "N", "keep the last N restore points"},
+    {0, "older-than", "TIME", "delete only restore points older than this time or age, such as 30d"},
+    {0, "dry-run", NULL, "show what would be deleted; change nothing"},
     STORE_OPTIONS,
     {0},
 };
 static const struct cli_option restore_options[] = {
     FROM_OPTION,
-    {0, "until", "TIME", "the state at this time: 2026-01-31T12:00:00Z, or 2h for two hours ago"},
-    {0, "point", "TIME", "exactly this point of `ottla backup list` (default: the last)"},
+    {0, "until", "TIME", "restore the state at this time: 2026-01-31T12:00:00Z, or 2h for two hours ago"},
+    {0, "point", "TIME", "the restore point to use, from `ottla backup list` (default: the latest)"},
     SELECTION_OPTIONS,
     {0, "rename", "OLD=NEW", "restore a topic under another name; may be repeated"},
-    {0, "prefix", "TEXT", "put this before the names of all other topics"},
-    {0, "config", "KEY=VALUE", "set this for every restored topic; may be repeated"},
+    {0, "prefix", "TEXT", "add this prefix to the names of topics that are not renamed"},
+    {0, "config", "KEY=VALUE", "set this configuration for every restored topic; may be repeated"},
     {0, "replicas", "N", "the replication factor (default: the cluster's)"},
     {0, "single-pass", NULL,
-     "check objects while restoring them, not before; on damage, delete the new topics"},
+     "verify objects during the restore instead of first; if one is damaged, delete the new topics"},
     {0, "dry-run", NULL, "check everything; change nothing"},
     STORE_OPTIONS,
     {0},
 };
 
 static const struct cli_example create_examples[] = {
-    {"ottla backup create --to file:///backups/kafka", "save what is new since the last run"},
-    {"ottla backup create --to s3://backups/kafka", "the same in S3, with AWS's usual credentials"},
+    {"ottla backup create --to file:///backups/kafka", "back up what is new since the last run"},
+    {"ottla backup create --to s3://backups/kafka", "back up to S3, with the usual AWS credentials"},
     {0},
 };
 static const struct cli_example list_examples[] = {
-    {"ottla backup list s3://backups/kafka", "each run has left one point"},
+    {"ottla backup list s3://backups/kafka", "list the restore points; each run creates one"},
     {0},
 };
 static const struct cli_example verify_examples[] = {
-    {"ottla backup verify s3://backups/kafka", "fails if any byte of any point is wrong"},
+    {"ottla backup verify s3://backups/kafka", "fails if any restore point is damaged"},
     {0},
 };
 static const struct cli_example prune_examples[] = {
-    {"ottla backup prune s3://backups/kafka --keep 48", "keep the last 48 points"},
+    {"ottla backup prune s3://backups/kafka --keep 48", "keep the last 48 restore points"},
     {"ottla backup prune s3://backups/kafka --older-than 30d --keep 3",
-     "keep a month, and at least 3 points"},
+     "keep a month, and at least 3 restore points"},
     {0},
 };
 static const struct cli_example restore_examples[] = {
-    {"ottla backup restore --from s3://backups/kafka", "everything, as of the last point"},
+    {"ottla backup restore --from s3://backups/kafka", "restore everything from the latest restore point"},
     {"ottla backup restore --from s3://backups/kafka --until 2h --topics orders --prefix old.",
-     "orders as it was two hours ago, as old.orders"},
+     "restore orders as it was two hours ago, as old.orders"},
     {0},
 };
 static const struct cli_example forget_examples[] = {
-    {"ottla backup forget s3://backups/kafka", "no alert for this place any more; its points stay"},
+    {"ottla backup forget s3://backups/kafka",
+     "stop the BackupOld alert for this location; its restore points are kept"},
     {0},
 };
 
-static const char details[] = "A URL is file:///DIR, the path of a folder, or s3://BUCKET/PREFIX.";
+static const char details[] = "A URL is file:///DIR, the path of a directory, or s3://BUCKET/PREFIX.";
 
 static const struct cli_command commands[] = {
-    {"create", "[URL]", "save the cluster, storing only what is new", run_create, NULL, create_options,
+    {"create", "[URL]", "back up the cluster, storing only what is new", run_create, NULL, create_options,
      create_examples, details, CLI_CLIENT | CLI_JSON, HINT_DIR, .most = 1},
-    {"list", "[URL]", "show the points of a backup", run_list, NULL, read_options, list_examples, details,
-     CLI_JSON, HINT_DIR, .most = 1},
-    {"verify", "[URL]", "read and check a whole backup, without a cluster", run_verify, NULL, read_options,
+    {"list", "[URL]", "list the restore points of a backup", run_list, NULL, read_options, list_examples,
+     details, CLI_JSON, HINT_DIR, .most = 1},
+    {"verify", "[URL]", "read and verify a whole backup; needs no cluster", run_verify, NULL, read_options,
      verify_examples, details, CLI_JSON, HINT_DIR, .most = 1},
-    {"prune", "[URL]", "delete old points, and the objects that only they need", run_prune, NULL,
+    {"prune", "[URL]", "delete old restore points, and the objects that only they need", run_prune, NULL,
      prune_options, prune_examples, details, CLI_JSON, HINT_DIR, .most = 1},
-    {"restore", "[URL]", "bring topics back with the same offsets", run_restore, NULL, restore_options,
+    {"restore", "[URL]", "restore topics with their original offsets", run_restore, NULL, restore_options,
      restore_examples, details, CLI_CLIENT | CLI_JSON, HINT_DIR, .most = 1},
-    {"forget", "URL", "tell the cluster that a place is no longer used for backups", run_forget, NULL, NULL,
-     forget_examples, details, CLI_CLIENT | CLI_JSON, HINT_DIR, .least = 1, .most = 1},
+    {"forget", "URL", "stop expecting backups at a location", run_forget, NULL, NULL, forget_examples,
+     details, CLI_CLIENT | CLI_JSON, HINT_DIR, .least = 1, .most = 1},
     {0},
 };
 const struct cli_command cli_backup_command = {
-    "backup", .summary = "save a cluster, and restore it to a point in time", .commands = commands};
+    "backup", .summary = "back up a cluster, and restore it to a point in time", .commands = commands};

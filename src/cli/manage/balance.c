@@ -24,11 +24,11 @@ const struct cli_option cluster_balance_options[] = {
     {0, "continuous", NULL, "keep balancing until stopped"},
     {0, "interval", "DURATION", "with --continuous: the pause between runs (default: 5m)"},
     {0, "throttle", "BYTES", "bytes per second that each broker copies (k, m, g; default: 50m)"},
-    {0, "tolerance", "PERCENT", "how much the loads of two brokers may differ (default: 10)"},
-    {0, "max-disk", "PERCENT", "fill no disk beyond this (default: 85)"},
+    {0, "tolerance", "PERCENT", "how many percent the loads of two brokers may differ (default: 10)"},
+    {0, "max-disk", "PERCENT", "fill no disk beyond this percentage (default: 85)"},
     {0, "window", "DURATION", "average the traffic over this long (default: 1h)"},
     {0, "exclude-brokers", "ID,...", "move nothing to or from these brokers"},
-    {0, "wait", "SECONDS", "wait up to this long for a healthy cluster and for other moves (default: 600)"},
+    {0, "wait", "SECONDS", "seconds to wait for a healthy cluster and for other moves (default: 600)"},
     {0}};
 
 /* The caller frees *ids. 0 or an exit status. */

@@ -142,7 +142,7 @@ static const struct cli_example examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"list", "", "names of subscriptions", admin_run, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
+    {"list", "", "list the subscriptions", admin_run, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
      .with_admin = client_metrics_list},
     {"describe", "[NAME...]", "show subscriptions", admin_run, NULL, NULL, examples, NULL,
      CLI_CLIENT | CLI_JSON, .most = -1, .with_admin = client_metrics_describe},

@@ -6,8 +6,8 @@
 
 /* clang-format off */
 #define PERIOD_OPTIONS \
-    {0, "since", "TIME", "nothing before this time: 2h (ago), 2026-01-31, 2026-01-31T12:00:00Z"}, \
-    {0, "until", "TIME", "nothing after this time"}
+    {0, "since", "TIME", "only entries since this time: 2h (ago), 2026-01-31, 2026-01-31T12:00:00Z"}, \
+    {0, "until", "TIME", "only entries until this time"}
 /* clang-format on */
 
 /* In ms since 1970; without the options, 0 and INT64_MAX. 0, or CLI_USAGE after one line. */

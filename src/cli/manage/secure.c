@@ -99,7 +99,7 @@ static int write_pem(const char *path, EVP_PKEY *key, X509 *certificate) {
     bool ok = b && (!key || PEM_write_bio_PKCS8PrivateKey(b, key, NULL, NULL, 0, NULL, NULL)) &&
               (!certificate || PEM_write_bio_X509(b, certificate));
     long n = ok ? BIO_get_mem_data(b, &text) : 0;
-    int status = ok ? write_file(path, text, (size_t)n) : cli_fail("%s cannot be made", path);
+    int status = ok ? write_file(path, text, (size_t)n) : cli_fail("cannot create %s", path);
     if (n) explicit_bzero(text, (size_t)n);
     BIO_free(b);
     return status;
@@ -245,9 +245,9 @@ static int host_of(const char *word, char host[256]) {
     size_t n = strcspn(word, ",");
     if (!n || n > 255 || *word == '.' || memchr(word, '/', n) || strpbrk(word, " '\"\n"))
         return cli_wrong_usage(
-            "secure: '%s' is not a host name: write h1.example.com, or h1.example.com,10.0.0.1", word);
+            "secure: '%s' is not a host name: expected h1.example.com, or h1.example.com,10.0.0.1", word);
     if (n == 7 && !memcmp(word, "clients", n))
-        return cli_wrong_usage("secure: the folder name clients is reserved; use the host's full name");
+        return cli_wrong_usage("secure: the directory name clients is reserved; use the host's full name");
     memcpy(host, word, n);
     host[n] = 0;
 
@@ -281,7 +281,7 @@ static int find_new_nodes(struct secure *s) {
         notice_list_of_hosts(s->c->args[i]);
         for (int k = 0; k < s->new_nodes_n; k++)
             if (!strcasecmp(s->new_nodes[k].host, host))
-                return cli_wrong_usage("secure: %s is named twice", host);
+                return cli_wrong_usage("secure: %s is listed twice", host);
         if (!is_there(path_of(s, path, host, "server.properties")))
             s->new_nodes[s->new_nodes_n++].host = arena_printf(&s->cluster.arena, "%s", host);
     }
@@ -428,8 +428,8 @@ static int run(struct cli *c) {
     if (!status && c->args_n) status = make_folder(s.folder);
     if (!status && is_there(s.folder)) status = scan_folder(&s);
     if (!status && !s.names_n && !c->args_n)
-        status = cli_wrong_usage("secure: %s has no certificates to renew; give their folder with --dir, or "
-                                 "name the hosts of the nodes",
+        status = cli_wrong_usage("secure: %s has no certificates to renew; pass their directory with --dir, "
+                                 "or list the nodes' hosts",
                                  s.folder);
     if (!status) status = open_authority(&s);
     if (!status) status = plan_cluster(&s);
@@ -446,19 +446,20 @@ static int run(struct cli *c) {
 }
 
 static const struct cli_option options[] = {
-    {'d', "dir", "DIR", "the folder for the generated files; renewals read it too (./security)", NULL,
-     HINT_DIR},
-    {0, "to", "DIR", "the folder on each node that you will copy its files to; /etc/ottla for the package"},
+    {'d', "dir", "DIR",
+     "the directory for the generated files, which renewals also read (default: ./security)", NULL, HINT_DIR},
+    {0, "to", "DIR",
+     "the directory on each node to which you will copy its files; /etc/ottla for the package"},
     {0, "data", "DIR",
-     "log.dirs of each node (/var/lib/ottla with --to /etc/ottla, otherwise beside its files)"},
-    {0, "days", "DAYS", "how long certificates are valid (397)"},
-    {'p', "port", "PORT", "the client port (9092); controllers and brokers use the next two"},
+     "log.dirs of each node (default: /var/lib/ottla with --to /etc/ottla, otherwise beside its files)"},
+    {0, "days", "DAYS", "how many days certificates are valid (default: 397)"},
+    {'p', "port", "PORT", "the client port; controllers and brokers use the next two (default: 9092)"},
     {0}};
 static const struct cli_example examples[] = {
-    {"ottla secure localhost", "a node on this machine, and how to start it"},
+    {"ottla secure localhost", "set up one node on this machine, and show how to start it"},
     {"ottla secure h1,10.0.0.1 h2,10.0.0.2 h3,10.0.0.3 --to /etc/ottla", "three nodes, each with two names"},
-    {"ottla secure", "later: new certificates, for the same keys"},
-    {"ottla secure h4", "one more node, with the ports and paths of the others"},
+    {"ottla secure", "renew the certificates, keeping their keys"},
+    {"ottla secure h4", "add a node, with the same ports and paths as the others"},
     {0}};
 const struct cli_command cli_secure_command = {
     .name = "secure",

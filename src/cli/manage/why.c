@@ -75,7 +75,7 @@ static void print_rebalances(const struct cli *c, struct admin *a, const struct 
             printf("after %s, %s\n", format_duration(took, last->is.last_ms - r->events->is.first_ms),
                    harmless(a, admin_cstr(a, last->is.text)));
         else
-            puts(goes_on ? "not over yet" : "without a rebalance, or its end is not known");
+            puts(goes_on ? "still in progress" : "without a rebalance, or its end is not known");
         print_events(a, r->events, r->n - r->has_ended, false);
     }
 }
@@ -129,8 +129,7 @@ static void print_group(const struct cli *c, struct admin *a, const struct expla
         printf("lag:   %s%s", l->verdict.unknown && l->verdict.records ? "at least " : "",
                format_count(records, l->verdict.records, "record"));
     if (l->verdict.age_ms > 0) printf(", %s", format_duration(age, l->verdict.age_ms));
-    if (l->verdict.unknown)
-        printf("; not known in %s", format_count(records, l->verdict.unknown, "partition"));
+    if (l->verdict.unknown) printf("; unknown in %s", format_count(records, l->verdict.unknown, "partition"));
     if (l->verdict.lost) printf("\nlost:  %s", format_count(records, l->verdict.lost, "record"));
     printf("\ncause: %s: %s\n", lag_cause_names[l->verdict.cause], harmless(a, lag_sentence(a, l)));
     print_mend(a, 7, lag_mend(a, l));
@@ -234,13 +233,12 @@ static int why_node(struct cli *c, struct admin *a) {
     int32_t *id, n;
     if (admin_parse_ints(a, c->args[0], strlen(c->args[0]), ',', &id, &n) || n != 1)
         return cli_wrong_usage(
-            "why node: '%s' is not the id of a broker; `ottla cluster describe` shows them", c->args[0]);
+            "why node: '%s' is not a broker id; `ottla cluster describe` lists the brokers", c->args[0]);
 
     int status = why_of_node(&(struct inspection){a}, *id, &x);
     if (!status && x.missing)
         status = cli_fail(
-            "no broker %d is running, and none has replicas; `ottla cluster describe` shows the brokers",
-            *id);
+            "broker %d is not running and has no replicas; `ottla cluster describe` lists the brokers", *id);
     if (!status) print(c, a, &x, "The node is running, and all its replicas are in sync.");
     return status;
 }
@@ -275,14 +273,14 @@ static int doctor(struct cli *c, struct admin *a) {
 
 static const struct cli_option group_options[] = {
     {'a', "all", NULL, "show all partitions and all rebalances"},
-    {0, "watch", "SECONDS", "with Apache Kafka: look twice, this far apart, to tell slow from stuck"},
+    {0, "watch", "SECONDS", "for Apache Kafka: sample twice, this far apart, to distinguish slow from stuck"},
     {0},
 };
 static const struct cli_option options[] = {{'a', "all", NULL, "show all events, not only the last ones"},
                                             {0}};
 static const struct cli_option client_options[] = {
     {'a', "all", NULL, "show all events, not only the last ones"},
-    {0, "probes", NULL, "show instead what ottla's console, alerts and commands were not allowed to look at"},
+    {0, "probes", NULL, "show the denied requests of ottla's own console, alerts and commands instead"},
     {0},
 };
 static const struct cli_example group_examples[] = {
@@ -291,11 +289,11 @@ static const struct cli_example group_examples[] = {
     {0},
 };
 static const struct cli_example topic_examples[] = {
-    {"ottla why topic orders", "why replicas are out of sync, and what producers were refused"},
+    {"ottla why topic orders", "why replicas are out of sync, and why producers were refused"},
     {0},
 };
 static const struct cli_example node_examples[] = {
-    {"ottla why node 2", "why broker 2 is down or out of sync, and whom it has refused"},
+    {"ottla why node 2", "why broker 2 is down or out of sync, and which clients it has refused"},
     {0},
 };
 static const struct cli_example client_examples[] = {
@@ -304,7 +302,7 @@ static const struct cli_example client_examples[] = {
     {0},
 };
 static const struct cli_example cluster_examples[] = {
-    {"ottla why cluster", "all that is wrong, and when brokers have come and gone"},
+    {"ottla why cluster", "all problems, and when brokers have stopped and started"},
     {0},
 };
 static const struct cli_command commands[] = {
@@ -316,12 +314,13 @@ static const struct cli_command commands[] = {
      .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = 1, .with_admin = why_topic},
     {"node", "ID", "why a broker is down or out of sync", admin_run, NULL, options, node_examples,
      .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = 1, .with_admin = why_node},
-    {"client", "[NAME]", "what a client was refused or throttled for", admin_run, NULL, client_options,
+    {"client", "[NAME]", "why a client was refused or throttled", admin_run, NULL, client_options,
      client_examples, .flags = CLI_CLIENT | CLI_JSON, .most = 1, .with_admin = why_client},
     {0},
 };
 const struct cli_command cli_why_command = {
-    "why", .summary = "explain lag, rebalances, shrunken ISRs and refused clients", .commands = commands};
+    "why", .summary = "explain lag, rebalances, out-of-sync replicas and refused clients",
+    .commands = commands};
 
 static const struct cli_example doctor_examples[] = {
     {"ottla doctor -b kafka1:9092", "run it where a client fails, with that client's bootstrap.servers"},
@@ -329,13 +328,12 @@ static const struct cli_example doctor_examples[] = {
 };
 const struct cli_command cli_doctor_command = {
     "doctor",
-    .summary = "find out why clients cannot work with a cluster",
+    .summary = "diagnose why clients cannot connect to or use a cluster",
     .run = admin_run,
     .with_admin = doctor,
     .examples = doctor_examples,
     .details =
-        "It checks that all bootstrap addresses lead to one cluster, connects to each broker at its "
-        "advertised\n"
-        "address, asks the brokers for clients that never arrived or are refused, and checks the cluster's\n"
-        "health. It exits with 1 if it finds an error.",
+        "Checks that all bootstrap addresses lead to one cluster, connects to each broker at its advertised\n"
+        "address, asks the brokers about clients that never connected or were refused, and checks the\n"
+        "cluster's health. The exit status is 1 if it finds an error.",
     .flags = CLI_CLIENT | CLI_JSON};

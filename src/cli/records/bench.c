@@ -425,16 +425,16 @@ static int bench_e2e(struct cli *c) {
 }
 
 #define COMMON                                                                                               \
-    {'n', "count", "N", "how many records"},                                                                 \
-        {'s', "size", "BYTES", "size of each record's value (100); accepts k and m"},                        \
-        {'p', "partitions", "N", "partitions of the topic created for the run (1)"}, {                       \
+    {'n', "count", "N", "the number of records"},                                                            \
+        {'s', "size", "BYTES", "the size of each record's value; accepts k and m (default: 100)"},           \
+        {'p', "partitions", "N", "partitions of the topic created for the run (default: 1)"}, {              \
         0, "keep", NULL, "do not delete that topic afterwards"                                               \
     }
 #define SENDING                                                                                              \
-    {'r', "rate", "N", "records per second (produce: unlimited; e2e: 1000)"},                                \
-        {'a', "acks", "ACKS", "which acknowledgements to wait for (all)", "0 1 all"},                        \
-        {'z', "compression", "CODEC", "the codec (none)", KAFKA_COMPRESSIONS}, {                             \
-        'l', "linger-ms", "MS", "how long to gather a batch (produce 5, e2e 0)"                              \
+    {'r', "rate", "N", "records per second (default: unlimited for produce, 1000 for e2e)"},                 \
+        {'a', "acks", "ACKS", "which acknowledgements to wait for (default: all)", "0 1 all"},               \
+        {'z', "compression", "CODEC", "the compression codec (default: none)", KAFKA_COMPRESSIONS}, {        \
+        'l', "linger-ms", "MS", "how long to collect a batch (default: 5 for produce, 0 for e2e)"            \
     }
 
 static const struct cli_option sending_options[] = {COMMON, SENDING, {0}};
@@ -456,11 +456,11 @@ static const struct cli_example e2e_examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"produce", "[TOPIC]", "how fast records are accepted", bench_produce, NULL, sending_options,
+    {"produce", "[TOPIC]", "measure how fast records are written", bench_produce, NULL, sending_options,
      produce_examples, .flags = CLI_CLIENT | CLI_JSON | CLI_LIBRDKAFKA, .hint = HINT_TOPIC, .most = 1},
-    {"consume", "[TOPIC]", "how fast records are read", bench_consume, NULL, reading_options,
+    {"consume", "[TOPIC]", "measure how fast records are read", bench_consume, NULL, reading_options,
      consume_examples, .flags = CLI_CLIENT | CLI_JSON | CLI_LIBRDKAFKA, .hint = HINT_TOPIC, .most = 1},
-    {"e2e", "[TOPIC]", "how long a record takes from producer to consumer", bench_e2e, NULL, sending_options,
+    {"e2e", "[TOPIC]", "measure the latency from producer to consumer", bench_e2e, NULL, sending_options,
      e2e_examples, .flags = CLI_CLIENT | CLI_JSON | CLI_LIBRDKAFKA, .hint = HINT_TOPIC, .most = 1},
     {0},
 };

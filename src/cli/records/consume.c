@@ -63,7 +63,7 @@ static int write_out(struct consumer *k) {
     if (!strbuf_ok(&k->out)) return cli_fail("a record is too large to print");
     if (n && (fwrite(k->out.s, 1, n, stdout) != n || fflush(stdout))) {
         if (errno == EPIPE) return SEEN_ENOUGH;
-        return cli_fail("the output cannot be written: %s", strerror(errno));
+        return cli_fail("cannot write the output: %s", strerror(errno));
     }
     strbuf_reset(&k->out);
     if (k->group && k->stored->cnt) {
@@ -107,8 +107,8 @@ static int parse_from(struct consumer *k) {
     if (!from) {
         k->from = k->until_end || k->group ? RD_KAFKA_OFFSET_BEGINNING : RD_KAFKA_OFFSET_END;
     } else if (cli_parse_place(from, -(INT64_C(1) << 40), &place, &v)) {
-        return cli_wrong_usage("--from %s: it must be start, end, an offset, or -N for the last N of each "
-                               "partition; for a time, use --from-time",
+        return cli_wrong_usage("--from %s: expected start, end, an offset, or -N for the last N records of "
+                               "each partition; for a time, use --from-time",
                                from);
     } else if (place == PLACE_OFFSET) {
         k->from = v < 0 ? RD_KAFKA_OFFSET_TAIL(-v) : v;
@@ -117,8 +117,8 @@ static int parse_from(struct consumer *k) {
     }
     if (k->group &&
         (time || (from && k->from != RD_KAFKA_OFFSET_BEGINNING && k->from != RD_KAFKA_OFFSET_END)))
-        return cli_wrong_usage("a group continues from its committed offsets; `ottla group reset` moves them "
-                               "(a new group takes --from start or end)");
+        return cli_wrong_usage("with --group, reading continues from the committed offsets; use `ottla group "
+                               "reset` to change them (a new group accepts --from start or end)");
     return 0;
 }
 
@@ -135,8 +135,8 @@ static int add_partitions(struct consumer *k, const char *topic, rd_kafka_topic_
     for (int at = 0; (text = cli_next(k->c, "partition", &at)); given++) {
         int64_t p;
         if (cli_parse_number(text, 0, INT32_MAX, &p))
-            return cli_wrong_usage("--partition %s: it must be a number; repeat the option for several",
-                                   text);
+            return cli_wrong_usage(
+                "--partition %s: expected a number; repeat the option for several partitions", text);
         if (p >= n)
             return cli_fail("topic '%s' has %d partition%s; there is no partition %s", topic, n,
                             n == 1 ? "" : "s", text);
@@ -187,7 +187,7 @@ static int assign(struct consumer *k) {
     if (!status && k->from > 0) err = find_offsets(k, list);
     k->queue = rdk()->queue_get_main(k->rk);
     for (int i = 0; i < list->cnt && !status && !err; i++) err = start_partition(k, &list->elems[i]);
-    if (!status && err) status = cli_fail("cannot start to read: %s", rdk()->err2str(err));
+    if (!status && err) status = cli_fail("cannot start consuming: %s", rdk()->err2str(err));
     rdk()->topic_partition_list_destroy(list);
     return status;
 }
@@ -283,7 +283,8 @@ static int handle_message(struct consumer *k, const rd_kafka_message_t *m) {
         if (kafka_is_damage(m, damage, sizeof damage))
             cli_fail("%s", damage);
         else if (m->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
-            cli_fail("you have no right to read as group '%s'; without --group you need none", k->group);
+            cli_fail("not authorized to read as group '%s'; grant Read on the group, or omit --group",
+                     k->group);
         else
             cli_fail("reading: %s", rdk()->message_errstr(m));
         return 2;
@@ -309,7 +310,7 @@ static int out_of_patience(struct consumer *k) {
     if (k->group && rdk()->assignment(k->rk, &mine)) return status;
     const rd_kafka_topic_partition_t *p = kafka_leaderless(k->rk, mine, LEADERS_MS);
     if (p)
-        status = cli_fail("topic '%s': partition %d has no leader; `ottla cluster health` says more",
+        status = cli_fail("topic '%s': partition %d has no leader; run `ottla cluster health` to see why",
                           p->topic, p->partition);
     else if (k->until_end && !kafka_check_every(k->c))
         cli_fail(
@@ -372,7 +373,7 @@ static int parse_options(struct consumer *k) {
                                                                : CONSUME_VALUE;
     k->delimiter = xstrdup(delimiter ? delimiter : "\\t");
     long n = unescape(k->delimiter);
-    if (n < 0) return cli_wrong_usage("-d %s: write characters, \\t, \\n, \\0 or \\xHH", delimiter);
+    if (n < 0) return cli_wrong_usage("-d %s: expected characters, \\t, \\n, \\0 or \\xHH", delimiter);
     k->delimiter_len = (size_t)n;
     k->insists = cli_has(c, "decode") || cli_has(c, "registry");
     if (k->insists && cli_has(c, "raw"))
@@ -450,19 +451,20 @@ out:
 
 static const struct cli_option options[] = {
     {0, "from", "WHERE",
-     "start, end, an offset, or -N for the last N of each partition (default: end; with -e or -g: start)"},
+     "where to start: start, end, an offset, or -N for the last N of each partition (default: end; with -e "
+     "or -g: start)"},
     {0, "from-time", "TIME",
-     "the first record since: 2026-01-31T12:00:00[Z], milliseconds, or 2h ago (s, m, h, d)"},
+     "start at this time: 2026-01-31T12:00:00[Z], epoch milliseconds, or an age such as 2h"},
     {'e', "until-end", NULL, "stop at the end instead of waiting for more"},
     {'n', "count", "N", "stop after this many records"},
     {'p', "partition", "N", "only this partition; may be repeated"},
     {'g', "group", "GROUP", "read as a member of this group and commit its offsets", NULL, HINT_GROUP},
     {'f', "format", "FORMAT", "what to print", "value key-value json"},
-    {'d', "delimiter", "TEXT", "between key and value (\\t, a tab)"},
+    {'d', "delimiter", "TEXT", "the separator between key and value (default: a tab)"},
     {0, "isolation", "LEVEL", "whether to show records of open and aborted transactions",
      "read_uncommitted read_committed"},
     {0, "decode", NULL, "print keys and values that have a schema as JSON, also without -f json"},
-    {0, "raw", NULL, "decode nothing, and do not ask the schema registry"},
+    {0, "raw", NULL, "do not decode records or contact the schema registry"},
     SCHEMA_REGISTRY_OPTION,
     {0},
 };
@@ -476,10 +478,10 @@ static const struct cli_example examples[] = {
     {0},
 };
 static const char details[] =
-    "It waits for more records until Ctrl-C; with -e it stops at the end of the topic.\n"
-    "With --timeout-ms it stops when no record has arrived for that long.\n"
-    "With -f json, keys and values in Avro, Protobuf or JSON Schema are decoded by the cluster's registry.\n"
-    "Their bytes follow in keyBase64 and valueBase64. --json prints the same lines without decoding.";
+    "Waits for more records until Ctrl-C; with -e it stops at the end of the topic. With --timeout-ms it\n"
+    "stops when no record has arrived for that long. With -f json, keys and values in Avro, Protobuf or\n"
+    "JSON Schema are decoded with the cluster's registry, and their raw bytes are in keyBase64 and\n"
+    "valueBase64. --json prints the same lines without decoding.";
 const struct cli_command cli_consume_command = {"consume",
                                                 "TOPIC...",
                                                 "read records to standard output",

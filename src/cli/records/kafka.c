@@ -95,8 +95,16 @@ int kafka_read_ahead(struct cli *c, rd_kafka_conf_t *conf) {
 }
 
 /* Prints only severe messages of librdkafka's log. Other errors are returned by its calls. */
-static void no_log(const rd_kafka_t *rk, int level, const char *facility, const char *text) {
-    if (level <= 3) fprintf(stderr, "ottla: %s\n", text);
+static void print_log(const rd_kafka_t *rk, int level, const char *facility, const char *text) {
+    if (level > 3) return;
+
+    /* The usual one, when a broker is down: "…: Connect to ipv4#HOST:PORT failed: WHY (after 0ms …)". */
+    const char *attempt = strstr(text, "Connect to ipv");
+    char address[64], why[128];
+    if (attempt && sscanf(attempt, "Connect to ipv%*c#%63s failed: %127[^(]", address, why) == 2)
+        fprintf(stderr, "ottla: warning: cannot connect to %s: %s(retrying)\n", address, why);
+    else
+        fprintf(stderr, "ottla: %s\n", text);
 }
 
 void kafka_tell_fatal(rd_kafka_t *rk, rd_kafka_resp_err_t err) {
@@ -138,12 +146,13 @@ int kafka_conf(struct cli *c, rd_kafka_conf_t **out) {
     if (status) return status;
     rd_kafka_conf_t *conf = *out = rdk()->conf_new();
     snprintf(timeout, sizeof timeout, "%lld", (long long)cli_number(c, "timeout-ms", 1, 3600000, 30000));
-    rdk()->conf_set_log_cb(conf, no_log);
+    rdk()->conf_set_log_cb(conf, print_log);
     rdk()->conf_set_error_cb(conf, on_error);
     status = c->failed;
     if (!status) status = kafka_set(conf, "bootstrap.servers", admin_bootstrap(c));
     if (!status) status = kafka_default(c, conf, "client.id", "ottla-cli");
     if (!status) status = kafka_set(conf, "log_level", "3");
+    if (!status) status = kafka_set(conf, "log.thread.name", "false");
     if (!status) status = kafka_default(c, conf, "message.timeout.ms", timeout);
     if (!status) status = kafka_set(conf, "check.crcs", "true");
     if (!status) status = set_all(conf, f);

@@ -10,8 +10,7 @@ enum { PRODUCE_HEADERS_MAX = 100, PRODUCE_LINE_MAX = 1 << 30, PRODUCE_WHY = 200 
 /* What produce_parse_json returns for the lines between the records of /api/topics/T/messages. */
 enum { PRODUCE_NO_RECORD = 1 };
 
-#define PRODUCE_CUT                                                                                          \
-    "the console has exported only its beginning, because it is large; use `ottla consume -f json`"
+#define PRODUCE_CUT "the console's export truncated this large record; export it with `ottla consume -f json`"
 
 struct produce_header {
     const char *name;

@@ -147,7 +147,7 @@ static enum read_result take_header(struct csv_reader *c, char separator) {
         enum csv_column column = column_named(name);
         if (*name) c->width = i + 1;
         if (column == CSV_COLUMNS) {
-            if (*name) lines_notice(l, "the column '%.*s' is not sent", SHOWN, name);
+            if (*name) lines_notice(l, "the column '%.*s' is ignored", SHOWN, name);
         } else if (c->columns[column] >= 0) {
             return lines_fail(l, "line %lld has the column '%s' twice", (long long)c->line, name);
         } else {
@@ -174,17 +174,16 @@ static enum read_result read_header(struct csv_reader *c) {
         for (size_t i = 0; separators[i]; i++) {
             if (!is_header(c, separators[i], &widest[i])) continue;
             if (first)
-                lines_notice(l, "the header is line %lld; what is above it is not sent",
+                lines_notice(l, "the header is in line %lld; the lines above it are skipped",
                              (long long)l->number);
             return take_header(c, separators[i]);
         }
         if (!first) first = l->text[strspn(l->text, " ,;\t|")];
         if (first == '{' || (first == '[' && strchr("{\n", *skip_spaces(l->text + 1) ?: '\n')))
-            return lines_fail(l, "it is JSON, not CSV: use -f json");
+            return lines_fail(l, "the input is JSON, not CSV: use -f json");
     }
-    return lines_fail(l,
-                      "it has no header with a column 'value'; add a first row like key,value, or leave out "
-                      "-f csv to send each line as it is");
+    return lines_fail(l, "the CSV has no header with a column 'value'; add a first row like key,value, or "
+                         "omit -f csv to send each line unchanged");
 }
 
 /* ---- records ---- */
@@ -225,8 +224,8 @@ static enum read_result take_record(struct csv_reader *c, struct produce_record 
     int filled = c->cells.n;
     while (filled > c->width && c->cells.at[filled - 1].is_null) filled--;
     if (filled != c->width)
-        return lines_reject(c->lines, "it has %d cell%s, and the header %d", filled, filled == 1 ? "" : "s",
-                            c->width);
+        return lines_reject(c->lines, "the row has %d cell%s, but the header has %d", filled,
+                            filled == 1 ? "" : "s", c->width);
     if (take_place(c, r)) return READ_BAD_RECORD;
 
     const char *encoding = word_of(c, CSV_ENCODING);
@@ -240,9 +239,10 @@ static enum read_result take_record(struct csv_reader *c, struct produce_record 
     if (produce_decode_cells(r, word_of(c, CSV_HEADERS), why)) return lines_reject(c->lines, "%s", why);
 
     if (!r->value && !c->has_tombstones)
-        lines_notice(c->lines,
-                     "line %lld has no value; such rows are sent as tombstones, and \"\" is an empty text",
-                     (long long)c->line);
+        lines_notice(
+            c->lines,
+            "line %lld has no value; such rows are sent as tombstones (write \"\" for an empty string)",
+            (long long)c->line);
     c->has_tombstones |= !r->value;
     return READ_OK;
 }

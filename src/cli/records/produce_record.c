@@ -258,7 +258,7 @@ static int reject_record(char why[PRODUCE_WHY], const char *text) {
 
 int produce_parse_json(struct produce_record *r, const char *line, size_t n, char why[PRODUCE_WHY]) {
     if (line[strspn(line, " \t\r\n")] != '{')
-        return reject_record(why, "it must be an object: {\"key\": …, \"value\": …}; for CSV, use -f csv");
+        return reject_record(why, "expected a JSON object: {\"key\": …, \"value\": …}; for CSV, use -f csv");
 
     char malformed[JVALUE_WHY];
     const struct jvalue *top = parse_line(line, n, &r->tree, malformed);
@@ -289,8 +289,8 @@ int produce_parse_json(struct produce_record *r, const char *line, size_t n, cha
         bool is_report = jvalue_is(jvalue_get(top, "progress"), J_OBJECT) ||
                          (jvalue_get(top, "end") && jvalue_get(top, "seen"));
         if (is_report) return PRODUCE_NO_RECORD;
-        return reject_record(why,
-                             "it has no \"value\" and no \"valueBase64\"; \"value\": null makes a tombstone");
+        return reject_record(
+            why, "the object has neither \"value\" nor \"valueBase64\"; use \"value\": null for a tombstone");
     }
     point_into_buffer(r, sides);
     return 0;

@@ -117,28 +117,28 @@ static int run_seeds(struct cli *c) {
 }
 
 static const struct cli_option options[] = {
-    {'s', "seed", "N", "the seed, or the first of several (1)"},
-    {'n', "seeds", "N", "how many seeds (1)"},
-    {'t', "seconds", "SECONDS", "how long faults are injected, in simulated time (60)"},
-    {0, "nodes", "N", "nodes of the cluster (0: three to five, as the seed says)"},
-    {0, "clusters", "N", "independent clusters per seed (1)"},
+    {'s', "seed", "N", "the seed, or the first of several (default: 1)"},
+    {'n', "seeds", "N", "the number of seeds (default: 1)"},
+    {'t', "seconds", "SECONDS", "how long faults are injected, in simulated time (default: 60)"},
+    {0, "nodes", "N", "nodes per cluster (default: three to five, chosen by the seed)"},
+    {0, "clusters", "N", "independent clusters per seed (default: 1)"},
     {0, "tiering", NULL, "with tiered storage, and a store that fails"},
     {0, "links", NULL, "two clusters with a link, which is promoted, failed over and reversed"},
-    {0, "files", NULL, "damage, remove or roll back any file of one node, or keep that node away"},
-    {'j', "jobs", "N", "seeds to run in parallel (1)"},
-    {0, "trace", NULL, "every line of every node, to standard error"},
+    {0, "files", NULL, "damage, remove or roll back any file of one node, or keep that node offline"},
+    {'j', "jobs", "N", "seeds to run in parallel (default: 1)"},
+    {0, "trace", NULL, "print every node's log to standard error"},
     {0, "calm", NULL, "inject no faults"},
     {0, "lie", NULL, "disks falsely report writes as durable; the checks must notice"},
     {'q', "quiet", NULL, "print broken seeds only"},
     {0},
 };
 static const struct cli_example examples[] = {
-    {"ottla sim --seed 7", "one run; the same line each time"},
-    {"ottla sim --seeds 1000 -j 4 -q", "a thousand, four at once"},
+    {"ottla sim --seed 7", "one run; the same seed always gives the same result"},
+    {"ottla sim --seeds 1000 -j 4 -q", "a thousand seeds, four at a time"},
     {"ottla sim --nodes 1 --seed 7", "one node, on its own"},
     {"ottla sim --tiering --seeds 10", "ten clusters with tiered storage"},
     {"ottla sim --links --seeds 10", "ten pairs of clusters with a link"},
-    {"ottla sim --seed 7 --trace 2>trace", "what happened in it"},
+    {"ottla sim --seed 7 --trace 2>trace", "save the logs of one run"},
     {0},
 };
 const struct cli_command cli_sim_command = {

@@ -43,7 +43,7 @@ int catalog_list(struct backup *backup, struct catalog *catalog) {
 int catalog_list_some(struct backup *backup, struct catalog *catalog) {
     int status = catalog_list(backup, catalog);
     if (status || catalog->n) return status;
-    return backup_fail(backup, "there is no backup at %s: it has no point", backup->url);
+    return backup_fail(backup, "there is no backup at %s: no restore point was found", backup->url);
 }
 
 bool catalog_point_is_gone(struct backup *backup, int64_t time_ms) {

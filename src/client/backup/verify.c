@@ -86,9 +86,9 @@ static int verify_point(struct backup *backup, const struct point *point, const 
     if (damaged + newly_damaged == 0) {
         verified->points++;
     } else if (catalog_point_is_gone(backup, point->time_ms)) {
-        backup_warn(backup, "the point %s has been pruned meanwhile, so its objects do not matter", time);
+        backup_warn(backup, "the restore point %s was pruned during this check, and is skipped", time);
     } else {
-        backup_warn(backup, "the point %s cannot be restored whole", time);
+        backup_warn(backup, "the restore point %s cannot be restored completely", time);
         verified->points++;
         verified->damaged_points++;
         verified->damaged_objects += newly_damaged;
@@ -124,13 +124,12 @@ int backup_verify(struct backup *backup, struct backup_verified *verified) {
     }
 
     if (!status && !verified->points)
-        status = backup_fail(backup, "all points at %s have been deleted meanwhile", backup->url);
+        status = backup_fail(backup, "all restore points at %s were deleted during this check", backup->url);
     if (!status && verified->damaged_points)
-        status = backup_fail(
-            backup,
-            "the backup at %s is damaged, in %lld of %lld points: delete the damaged objects, and "
-            "the next `ottla backup create` saves their records again",
-            backup->url, (long long)verified->damaged_points, (long long)verified->points);
+        status = backup_fail(backup,
+                             "the backup at %s is damaged, in %lld of %lld restore points: delete the "
+                             "damaged objects, and the next `ottla backup create` saves their records again",
+                             backup->url, (long long)verified->damaged_points, (long long)verified->points);
     inventory_free(&inventory);
     hashmap_free(&verdicts);
     vec_free(&catalog);

@@ -11,7 +11,7 @@
 #include "kafka/config/text.h"
 
 #include "base/time/duration.h"
-#include "own_rows.h" /* own_defs, and own_for_web */
+#include "config_own_rows.h" /* own_defs, and own_for_web */
 
 /* ---- the table ---- */
 

@@ -3,8 +3,8 @@
 #ifndef OTTLA_KAFKA_CONFIG_OWN_H
 #define OTTLA_KAFKA_CONFIG_OWN_H
 
+#include "config_own_ids.h"
 #include "kafka/config/def.h"
-#include "own_ids.h"
 
 struct config;
 

@@ -45,11 +45,11 @@ static const char *read_url(struct receiver *r, const char *url) {
     const char *at = memrchr(host, '@', (size_t)(path - host));
     int path_n = (int)strcspn(path, "#");
     for (const char *p = url; *p; p++)
-        if ((unsigned char)*p <= ' ') return "a URL has no spaces or control characters";
+        if ((unsigned char)*p <= ' ') return "a URL must not contain spaces or control characters";
     if (at && !(r->authorization = basic(host, (int)(at - host))))
         return "the name and password cannot be read";
     if (at) host = at + 1;
-    if (!scheme || host == path) return "write http://HOST:PORT/… or https://…";
+    if (!scheme || host == path) return "expected http://HOST:PORT/… or https://…";
     bool needs_api = r->kind == RECEIVER_ALERTMANAGER && !strstr(path, api);
     while (needs_api && path_n && path[path_n - 1] == '/') path_n--;
     r->name = xasprintf("%.*s%.*s", scheme, url, (int)(path - host), host);
@@ -66,7 +66,7 @@ const char *receiver_init(struct receiver *r, enum receiver_kind kind, const cha
     } else {
         r->target = xstrdup(text);
         r->name = xstrdup(text);
-        if (kind == RECEIVER_PROGRAM && *text != '/') wrong = "write the program's absolute path";
+        if (kind == RECEIVER_PROGRAM && *text != '/') wrong = "expected the program's absolute path";
     }
     if (!wrong) subject_id(receiver_kinds[kind], &(struct subject){{r->target}}, r->id);
     explicit_bzero(text, n);
@@ -77,7 +77,8 @@ const char *receiver_init(struct receiver *r, enum receiver_kind kind, const cha
 const char *receiver_set_key(struct receiver *r, const char *key, size_t n) {
     bool is_valid = n == PAGERDUTY_KEY_LEN;
     for (size_t i = 0; i < n; i++) is_valid &= isalnum((unsigned char)key[i]) != 0;
-    if (!is_valid) return "write the integration key of an Events API v2 integration: 32 letters and digits";
+    if (!is_valid)
+        return "expected the integration key of an Events API v2 integration: 32 letters and digits";
 
     char text[PAGERDUTY_KEY_LEN + 1] = {0};
     r->key = secret_copy(memcpy(text, key, n));
@@ -229,7 +230,7 @@ static int post(const struct receiver *r, const struct sending *s, const struct 
     bool is_accepted = response.status >= 200 && response.status < 300;
     if (!is_accepted && response.status) {
         strbuf_addf(why, "it answers with status %d", response.status);
-        if (*retry_after_ms) strbuf_addf(why, ", and gets a pause of %d s", *retry_after_ms / 1000);
+        if (*retry_after_ms) strbuf_addf(why, ", and is retried after %d s", *retry_after_ms / 1000);
         if (response.body.len && !repeats_secret(r, response.body.s))
             strbuf_addf(why, ": %.*s", ANSWER_SHOWN, response.body.s);
     } else if (!is_accepted) {

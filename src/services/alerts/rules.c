@@ -47,7 +47,7 @@ const struct rule alert_rules[] = {
      "a voter has not caught up with the active controller for ten seconds",
      "controllers are lagging", "ottla cluster quorum", RULE_RESTART},
     {"ControllerAbstains", FROM_SURVEY, check_abstaining, {SEVERITY_WARNING, MINUTE},
-     "a controller does not vote, because it cannot vouch for its metadata log",
+     "a controller does not vote, because its metadata log may be damaged or incomplete",
      "controller {node} does not vote",
      "ottla server server.properties  # on each controller that is down; if none is, see node {node}'s log",
      RULE_RESTART},
@@ -60,7 +60,7 @@ const struct rule alert_rules[] = {
     {"WrongAddress", FROM_SURVEY, check_wrong_address, {SEVERITY_WARNING, MINUTE},
      "in the last ten minutes, a client was directed to a running broker but never connected",
      "a client does not reach broker {node}",
-     "ottla doctor  # on the client's machine, for the line to set"},
+     "ottla doctor  # on the client's machine; it prints the setting to use"},
     {"PartitionOffline", FROM_SURVEY, check_offline, {SEVERITY_CRITICAL, 10 * SECOND},
      "a partition has no leader",
      "{topic} has partitions without a leader", "ottla cluster health  # names the broker to start",
@@ -269,7 +269,7 @@ const char *rule_set(const struct rule *r, struct rule_values *v, const char *se
     switch (s) {
     case SET_SEVERITY:
         choice = alert_name_index(severity_names, SEVERITIES, text);
-        if (choice < 0) return "write critical, warning or info";
+        if (choice < 0) return "expected critical, warning or info";
         v->severity = (enum severity)choice;
         return NULL;
     case SET_FOR:
@@ -278,13 +278,13 @@ const char *rule_set(const struct rule *r, struct rule_values *v, const char *se
         *(s == SET_FOR ? &v->for_ms : &v->window_ms) = n;
         return NULL;
     case SET_THRESHOLD:
-        if (number_parse(kstr_of(text), 0, INT64_MAX, &n)) return "write a whole number, 0 or more";
+        if (number_parse(kstr_of(text), 0, INT64_MAX, &n)) return "expected an integer, 0 or more";
         if (n > r->most) return "the number is too large for this rule";
         v->threshold = n;
         return NULL;
     default:
         choice = alert_name_index(truths, 2, text);
-        if (choice < 0) return "write true or false";
+        if (choice < 0) return "expected true or false";
         *(s == SET_ALL ? &v->all : &v->disabled) = s == SET_ALL ? choice : !choice;
         return NULL;
     }

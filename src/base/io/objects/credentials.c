@@ -397,7 +397,7 @@ static int renew(struct credentials *credentials, const char *region, struct acc
             scratch->expires_ms == INT64_MAX ? now_ms + REREAD_MS : scratch->expires_ms - EARLY_MS;
         credentials->renew_ms = due_ms > now_ms + PAUSE_MS ? due_ms : now_ms + PAUSE_MS;
     } else if (now_ms < credentials->keys->expires_ms) {
-        LOG_LIMITED(LOG_WARN, "objects", "going on with the earlier keys: %s", strbuf_str(error));
+        LOG_LIMITED(LOG_WARN, "objects", "continuing with the earlier keys: %s", strbuf_str(error));
         credentials->renew_ms = now_ms + FAILED_PAUSE_MS;
         err = 0;
     }

@@ -51,8 +51,8 @@ static char *path_of(const struct folder_store *folder, const char *name) {
 static int fail_path(int err, const char *path, const char *done, struct strbuf *error) {
     if (err == OE_IO)
         return object_fail(error, OE_INVALID,
-                           "%s cannot be %s: check the rights of ottla's user to it, and its disk; the log "
-                           "of this process has the system's reason",
+                           "%s cannot be %s: check the permissions of ottla's user, and the disk; the log of "
+                           "this process has the system's error",
                            path, done);
     return object_fail(error, OE_AGAIN, "%s cannot be %s: %s", path, done, oerr_text(err));
 }

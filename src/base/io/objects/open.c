@@ -45,7 +45,7 @@ static int open_file_url(const char *rest, int retry_ms, struct object_store **o
     if (!strncmp(rest, "//", 2)) rest += strncasecmp(rest, "//localhost/", 12) ? 2 : 11;
     if (*rest != '/')
         return object_fail(error, OE_INVALID,
-                           "the URL of a folder has three slashes and an absolute path: file:///DIR");
+                           "the URL of a directory needs three slashes and an absolute path: file:///DIR");
 
     char *path = xstrdup(rest), *to = path;
     for (; *rest; rest++) {

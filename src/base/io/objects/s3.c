@@ -291,8 +291,8 @@ int s3_store_create(const char *bucket, const char *prefix, const struct object_
         endpoint = aws_variable("AWS_ENDPOINT_URL_S3") ?: aws_variable("AWS_ENDPOINT_URL");
     if (endpoint && !s3_is_valid_endpoint(endpoint))
         return object_fail(error, OE_INVALID,
-                           "the endpoint of S3 is http:// or https://, a host and perhaps a port, with no "
-                           "path and no login");
+                           "the S3 endpoint must be http:// or https://, a host and an optional port, with "
+                           "no path and no login");
 
     const char *region = aws_variable("AWS_REGION") ?: aws_variable("AWS_DEFAULT_REGION") ?: "us-east-1";
     if (!s3_is_valid_name(region))

@@ -458,7 +458,7 @@ static void load_one(struct mover *m, struct log *copy) {
     bool wanted = r && log_dir(r->log) != d && !move_of(m, r, &w), goes_on = wanted && can_go_on(r, copy);
     bool last = !r && is_last(m, copy);
     LOG_INFO("storage", "%s/%s, an unfinished move, %s", logdir_path(d), log_name(copy),
-             goes_on  ? "goes on"
+             goes_on  ? "continues"
              : wanted ? "starts over"
              : last   ? "is kept, because its log is missing"
                       : "is no longer needed and is deleted");

@@ -175,8 +175,9 @@ static const char *replace_variables(struct connect_check *check, const struct c
         const char *value = "";
         int err;
         if (!may_have_variables(check, setting->name))
-            err = connect_fail(&error, OE_INVALID,
-                               "A provider's variable cannot stand here, because its value would be shown");
+            err = connect_fail(
+                &error, OE_INVALID,
+                "A config provider's variable cannot be used here, because its value would be shown");
         else if (--*left < 0)
             err = connect_fail(&error, OE_INVALID, "A connector has at most %d variables", VARIABLES_MAX);
         else

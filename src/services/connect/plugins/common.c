@@ -19,10 +19,10 @@
 #define CONNECTOR_KEYS \
     {"name", CONNECT_KEY_STRING, CONNECT_REQUIRED, NULL, "The connector's name, unique in the cluster."}, \
     {"connector.class", CONNECT_KEY_STRING, CONNECT_REQUIRED, NULL, \
-     "The connector's class. Its package, and the word Connector, may be left out."}, \
+     "The connector's class. Its package, and the word Connector, may be omitted."}, \
     VERSION_KEY("connector.plugin.version"), \
     {"tasks.max", CONNECT_KEY_INT, CONNECT_IMPORTANT, "1", \
-     "The most tasks that it has. A source always has one.", NULL, 1, INT32_MAX}, \
+     "The maximum number of tasks. A source always has one.", NULL, 1, INT32_MAX}, \
     {"tasks.max.enforce", CONNECT_KEY_BOOLEAN, CONNECT_IGNORED, "true", \
      "Ignored: no connector has more tasks than tasks.max."}, \
     {"key.converter", CONNECT_KEY_CLASS, 0, NULL, \
@@ -45,9 +45,9 @@
     {"errors.retry.delay.max.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, "60000", \
      "Ignored: the backoff between attempts is fixed."}, \
     {"errors.tolerance", CONNECT_KEY_STRING, 0, "none", \
-     "none: a bad record fails the task. all: it is left out, and counted.", "none,all"}, \
+     "none: a bad record fails the task. all: it is skipped, and counted.", "none,all"}, \
     {"errors.log.enable", CONNECT_KEY_BOOLEAN, 0, "false", "Log each bad record's cause."}, \
-    {"errors.log.include.messages", CONNECT_KEY_BOOLEAN, 0, "false", "Also log which record it is."}, \
+    {"errors.log.include.messages", CONNECT_KEY_BOOLEAN, 0, "false", "Also log which record failed."}, \
     {"producer.override.compression.type", CONNECT_KEY_STRING, CONNECT_IGNORED, "none", \
      "Ignored: set the topic's compression.type instead.", "none,gzip,snappy,lz4,zstd"}, \
     {"producer.override.acks", CONNECT_KEY_STRING, CONNECT_IGNORED, "all", \
@@ -84,13 +84,14 @@ const struct connect_key connect_source_keys[] = {
 
 const struct connect_key connect_sink_keys[] = {
     CONNECTOR_KEYS,
-    {"topics", CONNECT_KEY_LIST, CONNECT_IMPORTANT, "", "The topics to read. Give this or topics.regex."},
+    {"topics", CONNECT_KEY_LIST, CONNECT_IMPORTANT, "", "The topics to read. Set either this or "
+                                                        "topics.regex."},
     {"topics.regex", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "",
      "Read the topics whose whole names match this pattern, in Java's syntax."},
     {"errors.deadletterqueue.topic.name", CONNECT_KEY_STRING, 0, "",
-     "The topic that gets the records which errors.tolerance=all leaves out."},
+     "The topic for the records that errors.tolerance=all skips."},
     {"errors.deadletterqueue.topic.replication.factor", CONNECT_KEY_INT, 0, "-1",
-     "Of that topic, if it must be created. -1 is the cluster's default.", NULL, -1, INT16_MAX},
+     "The replication factor of the dead-letter topic, if it must be created. -1 is the cluster's default.", NULL, -1, INT16_MAX},
     {"errors.deadletterqueue.context.headers.enable", CONNECT_KEY_BOOLEAN, 0, "false",
      "Give each dead letter headers that say where it came from, and why."},
     {"consumer.override.isolation.level", CONNECT_KEY_STRING, 0, "read_committed",
@@ -98,7 +99,7 @@ const struct connect_key connect_sink_keys[] = {
     {"consumer.override.auto.offset.reset", CONNECT_KEY_STRING, 0, "earliest",
      "Where a partition is first read.", "earliest,latest"},
     {"consumer.override.max.poll.records", CONNECT_KEY_INT, 0, NULL,
-     "The most records that the sink is given at once.", NULL, 1, INT32_MAX},
+     "The maximum number of records that the sink gets at once.", NULL, 1, INT32_MAX},
     {"consumer.override.metadata.max.age.ms", CONNECT_KEY_LONG, 0, NULL,
      "How often new topics and partitions are looked for, in milliseconds.", NULL, 0, INT64_MAX},
     TUNING_KEY("consumer.override.fetch.max.bytes", CONNECT_KEY_INT),
@@ -129,9 +130,9 @@ const struct connect_key connect_predicate_keys[] = {
 
 const struct connect_key connect_topic_group_keys[] = {
     {"partitions", CONNECT_KEY_INT, 0, NULL,
-     "Of a new topic. -1 is the cluster's default.", NULL, -1, INT32_MAX},
+     "For a new topic. -1 is the cluster's default.", NULL, -1, INT32_MAX},
     {"replication.factor", CONNECT_KEY_INT, 0, NULL,
-     "Of a new topic. -1 is the cluster's default.", NULL, -1, INT16_MAX},
+     "For a new topic. -1 is the cluster's default.", NULL, -1, INT16_MAX},
     {"include", CONNECT_KEY_LIST, 0, "", "Patterns of the group's topics. The default group has all others."},
     {"exclude", CONNECT_KEY_LIST, 0, "", "Patterns of topics that are not in the group, even if included."},
     {"", CONNECT_KEY_STRING, CONNECT_PREFIX, NULL, "A configuration of new topics, such as cleanup.policy."},

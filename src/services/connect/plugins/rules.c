@@ -111,7 +111,8 @@ static void check_topic_names(struct connect_check *check, const struct connect_
                               const char *name, struct config_list topics) {
     for (int32_t i = 0; i < topics.n; i++) {
         if (!*topics.items[i] || is_topic_name(topics.items[i])) continue;
-        refuse_value(check, section, name, "A topic's name has 1 to 249 of the characters a-z A-Z 0-9 . _ -");
+        refuse_value(check, section, name,
+                     "A topic's name must have 1 to 249 of the characters a-z A-Z 0-9 . _ -");
         return;
     }
 }

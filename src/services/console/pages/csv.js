@@ -96,7 +96,7 @@ export function* csvRows(text, notes) {
     }
     const { cells } = row;
     while (cells.length > names.length && cells.at(-1) === null) cells.pop();
-    if (cells.length !== names.length) throw new Error(`line ${number}: it has ${cells.length} cell${cells.length === 1 ? "" : "s"}, and the header ${names.length}`);
+    if (cells.length !== names.length) throw new Error(`line ${number}: the row has ${cells.length} cell${cells.length === 1 ? "" : "s"}, but the header has ${names.length}`);
     yield [number, new Map(names.map((name, i) => [name, cells[i]?.replace(/^'('*[=+\-@\t\r])/, "$1") ?? null]))];
     number += text.slice(at, row.end).split("\n").length - 1;
     at = row.end;

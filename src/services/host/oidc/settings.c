@@ -36,7 +36,7 @@ int oidc_settings_set(struct oidc_settings *settings, const char *name, const ch
         *keys[i].place = *value ? value : NULL;
         return 0;
     }
-    return reject_key(name, "there is no such setting", error);
+    return reject_key(name, "unknown setting", error);
 }
 
 bool oidc_url_is_safe(const char *url) {
@@ -94,11 +94,11 @@ int oidc_settings_finish(struct oidc_settings *settings, struct strbuf *error) {
     const char *token = settings->token ? settings->token : own_default(OWN_REST_OIDC_TOKEN);
     settings->uses_id_token = !strcmp(token, "id");
     if (!settings->uses_id_token && strcmp(token, "access") != 0)
-        return reject_key("token", "write access or id", error);
+        return reject_key("token", "expected access or id", error);
 
     const char *logout = settings->logout ? settings->logout : own_default(OWN_REST_OIDC_LOGOUT);
     settings->logs_out_at_provider = !strcmp(logout, "provider");
     if (!settings->logs_out_at_provider && strcmp(logout, "console") != 0)
-        return reject_key("logout", "write provider or console", error);
+        return reject_key("logout", "expected provider or console", error);
     return 0;
 }

@@ -54,7 +54,7 @@ static int read_start(const char *text, const struct sql_context *context, int64
     struct sql_value value;
     if (read_time(is_relative ? SQL_INTERVAL : SQL_TIMESTAMPTZ, text, context, &value, error))
         return sql_add_hint(
-            error, "start is 'latest', 'earliest', a timestamp, or an interval such as '1 hour ago'.");
+            error, "start must be 'latest', 'earliest', a timestamp, or an interval such as '1 hour ago'.");
 
     *us = is_relative ? context->statement_us : value.integer;
     if (is_relative && sql_timestamp_add(us, value.interval, sql_session_zone(context), error))
@@ -211,7 +211,7 @@ static void restore_place(struct sql_stream *stream, const struct position *posi
 
 static int fail_lost(const struct sql_stream *stream, const char *group, int32_t partition,
                      struct sql_error *error) {
-    sql_fail(error, "72000", "the query has lost its place in partition %d of topic \"%s\"", partition,
+    sql_fail(error, "72000", "the query has lost its position in partition %d of topic \"%s\"", partition,
              stream->topic->name);
     return sql_add_detail(
         error, "The group \"%s\" has no offset there. It has expired, or the topic or the group was deleted.",

@@ -63,7 +63,7 @@ static bool take_bytes(struct copy_reader *reader, int32_t n) {
 
 static int check_line_size(struct copy_reader *reader) {
     if (strbuf_ok(&reader->line)) return 0;
-    return sql_fail(reader->error, "54000", "a row of COPY has at most %d MB", SQL_COPY_ROW_MAX >> 20);
+    return sql_fail(reader->error, "54000", "a row of COPY can have at most %d MB", SQL_COPY_ROW_MAX >> 20);
 }
 
 /* ---- lines ---- */

@@ -60,8 +60,8 @@ static const struct jvalue *replace_defaults(const struct jvalue *lists, struct 
 static int refuse_clauses(const struct jvalue *node, struct sql_error *error) {
     if (jvalue_get(node, "onConflictClause")) {
         sql_fail(error, "0A000", "ON CONFLICT is not supported");
-        return sql_add_hint(error,
-                            "Records never conflict. The schema latest has the newest one of each _key.");
+        return sql_add_hint(
+            error, "Records never conflict. The schema \"latest\" has the newest record of each _key.");
     }
     if (jvalue_get(node, "returningList")) {
         sql_fail(error, "0A000", "RETURNING is not supported");

@@ -180,7 +180,7 @@ int sql_portal_add_row(struct sql_portal *portal, const struct sql_value *row, s
 
     portal->session->stored_bytes += portal->store.used - before;
     if (!fits || (portal->kind->next && portal->session->stored_bytes > STORED_MAX)) {
-        sql_fail(error, "54000", "the SCROLL cursors of a session keep at most %d MB of rows",
+        sql_fail(error, "54000", "the SCROLL cursors of a session can keep at most %d MB of rows",
                  STORED_MAX >> 20);
         return sql_add_hint(error, "A cursor without SCROLL keeps none.");
     }
@@ -275,7 +275,7 @@ int sql_portals_add(struct sql_portal *portal, const char *name, struct sql_erro
 
     int named = session->portals.n - (find_index(session, "") >= 0);
     if (*name && named >= PORTALS_MAX) {
-        sql_fail(error, "54000", "a session has at most %d open cursors and portals", PORTALS_MAX);
+        sql_fail(error, "54000", "a session can have at most %d open cursors and portals", PORTALS_MAX);
         return sql_add_hint(error, "CLOSE those that are no longer needed.");
     }
 

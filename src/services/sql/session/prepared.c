@@ -56,8 +56,8 @@ static int check_room(const struct sql_session *session, const struct sql_prepar
     if (!*prepared->name ||
         (named < PREPARED_MAX && session->prepared_bytes + prepared->bytes <= PREPARED_BYTES_MAX))
         return 0;
-    sql_fail(error, "54000", "a session has at most %d prepared statements, of %d MB in all", PREPARED_MAX,
-             PREPARED_BYTES_MAX >> 20);
+    sql_fail(error, "54000", "a session can have at most %d prepared statements, of %d MB in total",
+             PREPARED_MAX, PREPARED_BYTES_MAX >> 20);
     return sql_add_hint(error, "DEALLOCATE those that are no longer needed.");
 }
 

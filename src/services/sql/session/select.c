@@ -269,7 +269,7 @@ const struct sql_statement_kind sql_select_kind = {"SELECT",      analyze_select
 
 static int analyze_parquet(struct sql_portal *portal, struct sql_error *error) {
     if (portal->session->has_written_file)
-        return sql_fail(error, "0A000", "a Parquet file holds the rows of one query");
+        return sql_fail(error, "0A000", "a Parquet file can hold the rows of only one query");
 
     int rc = analyze_select(portal, error);
     portal->rows.columns_n = -1;

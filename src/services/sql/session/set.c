@@ -60,7 +60,8 @@ static int set_to_arguments(struct sql_portal *portal, const char *name, bool is
     }
 
     if (!rc && !strbuf_ok(&text))
-        rc = sql_fail(error, "54000", "the settings of a session have at most %d bytes", SQL_SETTINGS_MAX);
+        rc =
+            sql_fail(error, "54000", "the settings of a session can have at most %d bytes", SQL_SETTINGS_MAX);
     if (!rc) rc = sql_transaction_set(portal->session, name, strbuf_str(&text), is_local, error);
     strbuf_free(&text);
     return rc;

@@ -363,7 +363,8 @@ int sql_setting_read(const char *name, const char *text, const char *user, struc
                      struct sql_error *error) {
     const struct sql_setting_rule *rule = sql_setting_rule_find(name);
     if (strlen(name) + strlen(text) >= SQL_SETTINGS_MAX)
-        return sql_fail(error, "54000", "the settings of a session have at most %d bytes", SQL_SETTINGS_MAX);
+        return sql_fail(error, "54000", "the settings of a session can have at most %d bytes",
+                        SQL_SETTINGS_MAX);
     if (!rule) {
         strbuf_adds(out, text);
         return check_own_name(name, error);

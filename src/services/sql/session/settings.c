@@ -102,11 +102,12 @@ int sql_settings_change(struct sql_setting_values **holder, const char *name, co
     int built_in;
     sql_setting_rules(&built_in);
     if (!row && (*holder)->n - built_in >= OWN_SETTINGS_MAX)
-        return sql_fail(error, "54000", "a session has at most %d settings of its own", OWN_SETTINGS_MAX);
+        return sql_fail(error, "54000", "a session can have at most %d custom settings", OWN_SETTINGS_MAX);
 
     size_t freed = row ? strlen(name) + strlen(row->value) : 0;
     if ((*holder)->bytes - freed + strlen(name) + strlen(value) > SQL_SETTINGS_MAX)
-        return sql_fail(error, "54000", "the settings of a session have at most %d bytes", SQL_SETTINGS_MAX);
+        return sql_fail(error, "54000", "the settings of a session can have at most %d bytes",
+                        SQL_SETTINGS_MAX);
 
     sql_settings_put(holder, name, value);
     return 0;

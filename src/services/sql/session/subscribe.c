@@ -106,7 +106,7 @@ static void tell_late_records(struct subscription *subscription) {
 
     struct sql_error warning;
     sql_fail(&warning, "01000",
-             "records came after their window had closed: %" PRId64 ", and %" PRId64 " in all",
+             "records arrived after their window had closed: %" PRId64 ", and %" PRId64 " in all",
              late - subscription->late, late);
     sql_add_hint(&warning, "The option grace keeps windows open for longer.");
     sql_session_notify(subscription->portal->session, "WARNING", &warning);

@@ -419,11 +419,11 @@ static int check_schema_known(const struct sql_decoder *decoder, const struct va
     }
 
     sql_fail(error, "22000",
-             "a record of topic \"%s\" has a schema that the registry lacks, or that cannot be used",
+             "a record of topic \"%s\" has a schema that is missing from the registry, or cannot be used",
              decoder->table->topic->name);
     if (is_in_header)
-        sql_add_detail(error, "Partition %d names it in a header at offset %lld.", partition,
-                       (long long)record->offset);
+        sql_add_detail(error, "The record in partition %d at offset %lld names the schema in a header.",
+                       partition, (long long)record->offset);
     else
         sql_add_detail(error, "Partition %d has the schema id %d at offset %lld.", partition, id,
                        (long long)record->offset);

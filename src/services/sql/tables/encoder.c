@@ -334,7 +334,7 @@ static int encode_value(struct encoding *e, struct sql_encoded_row *out) {
     bool names_whole = e->given[e->layout->fields_n + SQL_OWN_VALUE] != NULL;
     if (whole && out->is_free_form)
         return sql_fail(e->error, "22000",
-                        "a row cannot have both _value and fields that are no columns yet");
+                        "a row cannot have both _value and fields that are not columns yet");
 
     struct kstr value = KSTR_NULL;
     int err = 0;

@@ -24,7 +24,7 @@ void sql_row_memory_release(struct sql_row_memory *memory) {
 static int check_writable(const struct sql_relation *relation, struct sql_error *error) {
     if (relation->source != &sql_topic_source || ((const struct sql_table *)relation)->is_latest) {
         sql_fail(error, "42809", "cannot insert into \"%s.%s\"", relation->schema, relation->name);
-        return sql_add_hint(error, "Only the tables of the schema public take rows.");
+        return sql_add_hint(error, "Only tables of the schema public accept rows.");
     }
 
     const char *holds = internal_topic_holds(relation->name, (int32_t)strlen(relation->name));

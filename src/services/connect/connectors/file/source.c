@@ -42,7 +42,7 @@ static const struct connect_key keys[] = {
      "The file to follow: an absolute path beneath ottla.connect.allowed.paths."},
     {"topic", CONNECT_KEY_STRING, CONNECT_REQUIRED, NULL, "The topic that gets a record for each line."},
     {"batch.size", CONNECT_KEY_INT, CONNECT_IGNORED, "2000",
-     "Not used: a batch takes the lines that are there, up to some megabytes."},
+     "Ignored: a batch has all available lines, up to a few megabytes."},
     {0},
 };
 
@@ -332,7 +332,7 @@ static int file_source_start(struct connect_task *task, const struct connect_con
 
 const struct connect_source file_stream_source = {
     .plugin = {CONNECT_SOURCE, "org.apache.kafka.connect.file.FileStreamSourceConnector",
-               "Follows a file, and makes a record of each line", keys, file_path_validate},
+               "Follows a file, and writes one record for each line", keys, file_path_validate},
     .task_class = "org.apache.kafka.connect.file.FileStreamSourceTask",
     .is_pinned = file_path_is_pinned,
     .check_offset = file_source_check_offset,

@@ -104,8 +104,8 @@ static int check_position(const struct source *source, const struct cdc_slot *sl
 
     if (!slot->exists)
         return connect_fail(error, OE_INVALID,
-                            "The replication slot %s is gone, and with it the changes since the connector's "
-                            "offset. " CDC_START_AGAIN,
+                            "The replication slot %s is gone, so the changes since the connector's offset "
+                            "are lost. " CDC_START_AGAIN,
                             name);
     if (stored->done_lsn > slot->wal_end_lsn && !slot->is_standby)
         return connect_fail(error, OE_INVALID,
