@@ -414,7 +414,7 @@ static int run_restore(struct cli *c) {
 
 /* clang-format off */
 #define STORE_OPTIONS \
-    {0, "s3-endpoint", "URL", "the URL of an S3-compatible server (default: $AWS_ENDPOINT_URL, or Amazon S3)"}, \
+    {0, "s3-endpoint", "URL", "an S3-compatible server (default: $AWS_ENDPOINT_URL, or Amazon S3)"}, \
     {0, "retry-ms", "MS", "how long to retry a failed request to the store (default: 60000)"}
 #define FROM_OPTION {0, "from", "URL", "the backup's location", .hint = HINT_DIR}
 #define SELECTION_OPTIONS \
