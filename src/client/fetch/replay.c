@@ -5,6 +5,14 @@
 
 enum { FETCH_BYTES = 1 << 20 };
 
+void replay_aim(struct admin_fetch *fetch, const struct leader *leader) {
+    fetch->topic = leader->topic;
+    fetch->topic_id = leader->topic_id;
+    fetch->partition = leader->partition;
+    fetch->leader = leader->node;
+    fetch->leader_epoch = leader->epoch;
+}
+
 int16_t replay_fetch(struct admin *a, struct admin_fetch *fetch) {
     fetch->withheld = false;
     int16_t code = admin_fetch(a, fetch);

@@ -4,6 +4,7 @@
 #define OTTLA_CLIENT_FETCH_REPLAY_H
 
 #include "client/fetch/fetch.h"
+#include "client/fetch/leaders.h"
 
 struct replay {
     /* Says where to read and from which offset, and who gets the records. The replay sets `to` and `bytes`.
@@ -16,6 +17,8 @@ struct replay {
     bool (*fetched)(void *ctx, const struct admin_fetch *fetch);
 };
 
+/* Addresses a fetch to this leader. Any other broker, epoch or topic id refuses it. */
+void replay_aim(struct admin_fetch *fetch, const struct leader *leader);
 /* 0, or an error of replay_fetch; KERR_OFFSET_NOT_AVAILABLE: the leader has no records at its own first
  * offset yet. */
 int16_t replay_to_end(struct admin *a, struct replay *replay);

@@ -1,0 +1,60 @@
+/* The compacted topics in which ottla's services keep their state, and how they differ. An option that is
+ * zero is the safe choice; topics.c gives the reason for each one that is set. Pure. Any thread. */
+#ifndef OTTLA_CLIENT_STATE_TOPICS_H
+#define OTTLA_CLIENT_STATE_TOPICS_H
+
+#include "base/kstr.h"
+
+#define ALERTS_TOPIC "__ottla_alerts"
+#define LATEST_BACKUP_TOPIC "__ottla_backups"
+#define REPLAYS_TOPIC "__ottla_replays"
+#define SQL_QUERIES_TOPIC "__ottla_queries"
+
+/* How the leader tells that a writer has missed a change. append.c has the details. */
+enum state_guard {
+    STATE_GUARD_CHAIN,        /* a writer continues the producer of the last batch */
+    STATE_GUARD_ONE_PRODUCER, /* the same, but there is only ever one producer id */
+    STATE_GUARD_OFFSET,       /* each batch has a producer id that follows from its offset */
+    STATE_GUARD_NONE,         /* writers do not depend on what they have read */
+};
+
+enum state_partitions {
+    STATE_PARTITION_FIRST, /* further ones are ignored */
+    STATE_PARTITION_ONLY,  /* further ones are an error */
+    STATE_PARTITIONS_ALL,
+};
+
+struct state_topic {
+    const char *name;
+    enum state_guard guard;
+    enum state_partitions partitions;
+
+    /* For a new topic; NULL: the cluster's default. */
+    const char *segment_bytes, *max_message_bytes;
+
+    /* One replica in sync is enough for a write, and a reader believes a leader that no follower confirms. */
+    bool prefers_availability;
+    bool is_never_flushed;   /* otherwise it is if it has fewer than three replicas */
+    bool survives_retention; /* cleanup.policy=delete is a warning, and no error */
+    bool survives_damage;    /* a damaged batch is logged and left out, and is no error */
+};
+
+enum state_topic_id {
+    STATE_SCHEMAS,
+    STATE_CONNECT_CONFIGS,
+    STATE_CONNECT_OFFSETS,
+    STATE_CONNECT_STATUSES,
+    STATE_QUERIES,
+    STATE_ALERTS,
+    STATE_BACKUPS,
+    STATE_REPLAYS,
+    STATE_TOPICS
+};
+
+/* Connect's have their default names here. A worker copies them, and sets the names that it was given. */
+extern const struct state_topic state_topics[STATE_TOPICS];
+
+/* NULL: no topic of the list has this name. */
+const struct state_topic *state_topic_find(struct kstr name);
+
+#endif
