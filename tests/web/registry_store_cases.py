@@ -13,6 +13,7 @@ import threading
 
 from lib import wire
 from lib.broker import Broker, free_port, ottla_binary
+from lib.cable import Cable, nodes_with_cable
 from lib.case import case, check, equal, frozen, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.subjects import NOOP, Registry, avro, create_topic, read_topic, reference, version_record, write_topic
@@ -381,44 +382,11 @@ def fifty_at_once_on_three_web_processes():
         equal(sorted(pool.map(lambda n: register(n, f"s{n}", avro(f"R{n}")), range(50))), list(range(2, 52)), "the ids of fifty")
 
 
-class Cable:
-    """A way to a port that can be cut."""
-
-    def __init__(self, target):
-        self.server, self.target = socket.create_server(("127.0.0.1", 0)), target
-        self.address, self.is_cut = f"127.0.0.1:{self.server.getsockname()[1]}", False
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        while True:
-            near = self.server.accept()[0]
-            try:
-                far = socket.create_connection(("127.0.0.1", self.target))
-            except OSError:
-                near.close()
-                continue
-            for pair in ((near, far), (far, near)):
-                threading.Thread(target=self.carry, args=pair, daemon=True).start()
-
-    def carry(self, source, sink):
-        with contextlib.suppress(OSError), source:
-            while (data := source.recv(1 << 16)) and not self.is_cut:
-                sink.sendall(data)
-            sink.shutdown(socket.SHUT_RDWR)
-
-
 @case(seconds=180, needs=())
 def a_leader_that_is_cut_off_is_left():
     """Broker 2 loses the controller, and still takes itself for the leader. Two web processes know only its address."""
-    nodes = Nodes("controller", "broker", "broker", "broker", broker_session_timeout_ms=2000, broker_heartbeat_interval_ms=200,
-                  listener_security_protocol_map="CONTROLLER:PLAINTEXT,CABLE:PLAINTEXT,PLAINTEXT:PLAINTEXT")  # fmt: skip
-    cable, old = Cable(free_port()), nodes[2]
-    with open(nodes[1].properties, "a", encoding="utf-8") as out:
-        print("controller.listener.names=CONTROLLER,CABLE", file=out)
-        print(f"listeners=CONTROLLER://{nodes[1].controller},CABLE://127.0.0.1:{cable.target}", file=out)
-        print(f"advertised.listeners=CONTROLLER://{nodes[1].controller},CABLE://{cable.address}", file=out)
-    with open(old.properties, "a", encoding="utf-8") as out:
-        print(f"controller.listener.names=CABLE\ncontroller.quorum.voters=1@{cable.address}", file=out)
+    nodes, cable = nodes_with_cable()
+    old = nodes[2]
     way, hasty = Cable(old.port), ("-X", "ottla.rest.schemas.timeout.ms=1000")
     with nodes, Web(old.bootstrap, *hasty) as one, Web(way.address) as two, Web(nodes[3].bootstrap) as three:
         reader, writer, other = (Registry(web.address) for web in (one, two, three))
@@ -443,7 +411,7 @@ def a_leader_that_is_cut_off_is_left():
         check(reader.get("/schemas/ids/5") in AWAY, "an id is said to be missing on the word of a leader that is alone")
         equal(run([ottla_binary(), "schema", "list", "-b", leader.bootstrap]).split(), ["a", "b", "c", "d"], "a command takes what there is")
         leader.kill()
-        wait_for(lambda: reader.get("/schemas/ids/5") in AWAY and "broker 2 still leads" in reader.own.message, "the old leader", 60)
+        wait_for(lambda: reader.get("/schemas/ids/5") in AWAY and "cannot read the topic" in reader.own.message, "no leader", 60)
         equal(settled(lambda: reader.get("/schemas/ids/2/subjects")), ["b"], "what the old leader lacks")
 
         for door in (one, two, three):  # all at once, because each takes seconds to stop without its cluster

@@ -15,6 +15,7 @@
 #include "cli/terminal.h"
 #include "client/security.h"
 #include "services/alerts/board.h"
+#include "services/alerts/change.h"
 
 enum { PATIENCE_MS = 3000 };
 
@@ -22,8 +23,6 @@ enum { PATIENCE_MS = 3000 };
 struct session {
     struct admin admin;
     struct book book;
-    struct store_record *records;
-    int records_n;
     const char *unread; /* why the topic cannot be read; NULL: it can, or there is none */
 };
 
@@ -32,13 +31,15 @@ static int begin(struct cli *c, struct session *s) {
     int brokers;
     *s = (struct session){0};
     book_init(&s->book, clock_entropy());
-    struct store store = {&s->admin};
     int status = admin_begin(c, &s->admin);
     if (!status) status = admin_done(&s->admin, client_nodes(s->admin.client, &ids, &brokers));
     if (status) return status;
 
-    s->unread = store_read_all(&store, PATIENCE_MS, &s->records, &s->records_n);
-    for (int i = 0; i < s->records_n; i++) book_apply(&s->book, &s->records[i], clock_wall_ms());
+    struct state_news saved;
+    struct state_log log = {&state_topics[STATE_ALERTS]};
+    int16_t code = state_log_read_once(log, &s->admin, PATIENCE_MS, &saved);
+    if (code) s->unread = state_log_why(&s->admin, code);
+    for (int i = 0; i < saved.n; i++) book_apply(&s->book, &saved.records[i], clock_wall_ms());
     return 0;
 }
 
@@ -51,6 +52,13 @@ static int begin_reading(struct cli *c, struct session *s) {
 static int end(struct session *s, int status) {
     book_free(&s->book);
     admin_end(&s->admin);
+    return status;
+}
+
+static int save_change(struct admin *a, const struct state_record *records, int n) {
+    struct state_message warning;
+    int status = alerts_change(a, records, n, &warning);
+    if (!status && *warning.text) fprint_escaped(stderr, "ottla: warning: %s\n", warning.text);
     return status;
 }
 
@@ -133,7 +141,7 @@ static int alert_show_rules(struct cli *c) {
 
 /* The arguments after the rule are NAME=VALUE, or to unset, NAME; none: all. */
 static int change_rule(struct cli *c, bool sets) {
-    struct store_record records[RULE_SETTINGS];
+    struct state_record records[RULE_SETTINGS];
     struct admin a;
     int rule = rule_find(c->args[0]), n = 0;
     if (rule < 0) return cli_wrong_usage("there is no rule %s; `ottla alert rules` lists them", c->args[0]);
@@ -150,7 +158,7 @@ static int change_rule(struct cli *c, bool sets) {
         if (wrong) status = cli_wrong_usage("%s: %s", c->args[i], wrong);
         records[n++] = setting_record(&a.arena, rule, name, value);
     }
-    if (!status) status = store_change(&a, records, n);
+    if (!status) status = save_change(&a, records, n);
     if (!status) print_done(c, "changed", "changed", alert_rules[rule].name);
     admin_end(&a);
     return status;
@@ -184,8 +192,8 @@ static int alert_silence(struct cli *c) {
     if (status) return end(&s, status);
     wanted.by = s.admin.security && s.admin.security->who.user ? s.admin.security->who.user : getenv("USER");
     wanted.reason = cli_get(c, "reason");
-    struct store_record r = silence_record(&s.admin.arena, wanted.id, &wanted);
-    status = store_change(&s.admin, &r, 1);
+    struct state_record r = silence_record(&s.admin.arena, wanted.id, &wanted);
+    status = save_change(&s.admin, &r, 1);
     if (!status)
         printf("%s\n",
                c->json ? r.value : arena_printf(&s.admin.arena, "silenced until %s", end_of(&wanted, date)));
@@ -202,8 +210,8 @@ static int alert_unsilence(struct cli *c) {
         status =
             cli_fail("no silence has exactly this rule and these options; `ottla alert silences` lists them");
     if (status) return end(&s, status);
-    struct store_record r = silence_record(&s.admin.arena, named.id, NULL);
-    status = store_change(&s.admin, &r, 1);
+    struct state_record r = silence_record(&s.admin.arena, named.id, NULL);
+    status = save_change(&s.admin, &r, 1);
     if (!status) print_done(c, "removed", "removed the silence", named.id);
     return end(&s, status);
 }

@@ -8,7 +8,6 @@
 #include "cli/manage/period.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
-#include "kafka/wire/kerr.h"
 #include "services/alerts/history.h"
 
 enum { TEST_MS = 20000 }; /* a receiver may take ten seconds for each of two messages */
@@ -104,24 +103,22 @@ static void print_history(const struct jvalue *answer) {
 
 /* What a web process would answer. NULL: see link->why. */
 static const struct jvalue *read_topic(struct connector_link *link, int64_t from_ms, int64_t to_ms) {
-    struct store store = {link->admin};
-    struct store_record *records;
-    int n;
-    bool is_new;
+    struct state_news saved;
     strbuf_reset(&link->why);
-    int16_t code = store_read(&store, &records, &n, &is_new);
-    if (code) {
+    int16_t code =
+        state_log_read_once((struct state_log){&state_topics[STATE_ALERTS]}, link->admin, 0, &saved);
+    if (!saved.has_topic) {
         strbuf_addf(&link->why,
                     "no web process was found, and the topic " ALERTS_TOPIC
                     " cannot be read (%s); specify a web process with --web URL",
-                    code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? "it does not exist" : store_why(&store, code));
+                    code ? state_log_why(link->admin, code) : "it does not exist");
         return NULL;
     }
 
     struct alert_history history = {0};
     struct board board = {
         link->admin, .notice = "No web process was found. This is the history saved in " ALERTS_TOPIC "."};
-    for (int i = 0; i < n; i++) alert_history_apply(&history, &records[i], 0);
+    for (int i = 0; i < saved.n; i++) alert_history_apply(&history, &saved.records[i], 0);
 
     struct json j;
     json_init(&j);

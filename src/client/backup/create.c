@@ -139,11 +139,15 @@ int backup_create(struct backup *backup, const struct backup_selection *selectio
 
     created->time_ms = point.time_ms;
     created->totals = point_totals(&point);
-    const char *problem = latest_backup_note(&backup->main.admin, backup->url, point.time_ms);
+
+    struct state_message warning;
+    const char *problem = latest_backup_note(&backup->main.admin, backup->url, point.time_ms, &warning);
     if (problem)
         backup_warn(backup,
                     "the restore point is complete, but its time could not be recorded in the topic %s: %s",
                     LATEST_BACKUP_TOPIC, problem);
+    else if (*warning.text)
+        backup_warn(backup, "%s", warning.text);
 
 out:
     point_free(&point);

@@ -1,79 +1,82 @@
 #include "client/backup/latest.h"
 
-#include <stdio.h>
+#include <string.h>
 
-#include "api/create_topics.h"
 #include "base/io/clock.h"
 #include "base/json/value.h"
-#include "client/admin/send.h"
-#include "client/fetch/replay.h"
-#include "client/producer/append.h"
+#include "base/mem.h"
+#include "client/state/log.h"
+#include "client/state/table.h"
+#include "client/state/topic.h"
 #include "kafka/wire/kerr.h"
 
-enum { PAUSE_MS = 20, NOTE_MS = 10000, NOTE_MAX = 8 << 10 };
+enum { NOTE_MS = 10000, URL_MAX = 8 << 10, TREE_MAX = 1 << 20 };
 
-static int16_t find_leader(struct admin *admin, int32_t *leader) {
-    struct metadata_request request;
-    struct metadata_response response;
-    typeof(*request.topics) asked = {.name = KSTR(LATEST_BACKUP_TOPIC)};
-    metadata_request_init(&request);
-    request.allow_auto_topic_creation = false;
-    request.topics = &asked;
-    request.topics_n = 1;
-    if (admin_send(admin, API_METADATA, &request, &response) || response.topics_n != 1)
-        return KERR_NETWORK_EXCEPTION;
-
-    *leader = -1;
-    for (int i = 0; i < response.topics->partitions_n; i++)
-        if (!response.topics->partitions[i].partition_index)
-            *leader = response.topics->partitions[i].leader_id;
-    if (response.topics->error_code) return response.topics->error_code;
-    return *leader < 0 ? KERR_LEADER_NOT_AVAILABLE : 0;
+/* -1: the value is a tombstone, or cannot be read. */
+static int64_t time_of_note(const char *value) {
+    int64_t time_ms = -1;
+    struct arena tree;
+    struct jvalue note;
+    arena_init(&tree, TREE_MAX);
+    if (value && !jvalue_parse(value, strlen(value), &tree, &note, NULL))
+        jvalue_integer(jvalue_get(&note, "time_ms"), 0, INT64_MAX, &time_ms);
+    arena_free(&tree);
+    return time_ms;
 }
 
 /* ---- writing ---- */
 
-static int16_t create_topic(struct admin *admin) {
-    struct create_topics_request request = {.topics_n = 1, .timeout_ms = admin->timeout_ms};
-    struct create_topics_response response;
-    typeof(*request.topics->configs) compact = {KSTR("cleanup.policy"), KSTR("compact")};
-    typeof(*request.topics) topic = {.name = KSTR(LATEST_BACKUP_TOPIC),
-                                     .num_partitions = 1,
-                                     .replication_factor = -1,
-                                     .configs = &compact,
-                                     .configs_n = 1};
-    request.topics = &topic;
-    if (admin_send_controller(admin, API_CREATE_TOPICS, &request, &response)) return KERR_NETWORK_EXCEPTION;
+struct note {
+    const char *key;
+    int64_t time_ms; /* -1: a tombstone */
+};
 
-    int16_t code = admin_response_error(API_CREATE_TOPICS, &response);
-    return code == KERR_TOPIC_ALREADY_EXISTS ? 0 : code;
+static void write_value(const struct note *note, struct json *value) {
+    json_init(value);
+    json_open(value, '{');
+    json_int(value, "time_ms", note->time_ms);
+    json_close(value, '}');
 }
 
-static int16_t append_note(struct admin *admin, const struct producer_records *records) {
-    struct producer_append append = {.topic = KSTR(LATEST_BACKUP_TOPIC),
-                                     .options = BATCH_OPTIONS_NONE,
-                                     .max_bytes = NOTE_MAX,
-                                     .timeout_ms = admin->timeout_ms};
-    int16_t code = find_leader(admin, &append.leader);
-    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION && !(code = create_topic(admin)))
-        code = find_leader(admin, &append.leader);
-    if (code) return code;
+/* Compaction keeps the last record, so that one must have the latest time. A time in the future is wrong. */
+static bool decide_note(void *context, const struct state_table *table, struct state_batch *batch) {
+    const struct note *note = context;
+    if (note->time_ms < 0) {
+        state_batch_add(batch, xstrdup(note->key), NULL, NULL);
+        return true;
+    }
 
-    return producer_append(admin->client, &append, records, &admin->arena) ? KERR_NETWORK_EXCEPTION
-                                                                           : append.error;
+    const struct state_entry *entry = state_table_get(table, note->key, "");
+    int64_t noted_ms = entry ? time_of_note(entry->value.s) : -1;
+    if (noted_ms > note->time_ms && noted_ms <= clock_wall_ms()) return true;
+
+    struct json value;
+    write_value(note, &value);
+    state_batch_add(batch, xstrdup(note->key), &value, NULL);
+    return true;
 }
 
-/* value NULL: a tombstone. */
-static const char *write_note(struct admin *admin, const char *key, const char *value) {
-    struct producer_records records = {0};
-    producer_records_add_text(&records, key, value);
+static int16_t write_unread(struct admin *admin, const struct note *note, int patience_ms) {
+    struct json value;
+    struct state_message ignored;
+    write_value(note, &value);
+    struct state_record record = {note->key, note->time_ms < 0 ? NULL : strbuf_str(&value.out)};
 
-    int64_t deadline_ms = clock_mono_ms() + (admin->timeout_ms < NOTE_MS ? admin->timeout_ms : NOTE_MS);
-    int16_t code;
-    while ((code = append_note(admin, &records)) && client_retriable(code) && clock_mono_ms() < deadline_ms)
-        clock_sleep_ms(PAUSE_MS);
+    int16_t code = state_log_write(&state_topics[STATE_BACKUPS], admin, &record, 1, patience_ms, &ignored);
+    strbuf_free(&value.out);
+    return code;
+}
 
-    vec_free(&records);
+static const char *write_note(struct admin *admin, struct note note) {
+    int patience_ms = admin->timeout_ms < NOTE_MS ? admin->timeout_ms : NOTE_MS;
+    struct state_table table;
+    struct state_message ignored;
+    state_table_init(&table, &state_topics[STATE_BACKUPS]);
+    int16_t code = state_table_change(&table, admin, decide_note, &note, patience_ms, &ignored);
+    state_table_free(&table);
+
+    /* A backup's user needs only Create and Write on the topic. */
+    if (code == KERR_TOPIC_AUTHORIZATION_FAILED) code = write_unread(admin, &note, patience_ms);
     return code ? kerr_name(code) : NULL;
 }
 
@@ -84,10 +87,11 @@ static const char *key_of(struct admin *admin, const char *url) {
     return admin_cstr(admin, key);
 }
 
-const char *latest_backup_note(struct admin *admin, const char *url, int64_t time_ms) {
-    char value[48];
-    snprintf(value, sizeof value, "{\"time_ms\":%lld}", (long long)time_ms);
-    return write_note(admin, key_of(admin, url), value);
+const char *latest_backup_note(struct admin *admin, const char *url, int64_t time_ms,
+                               struct state_message *warning) {
+    /* If this fails, the write tries again, and tells why. */
+    if (state_topic_prepare(&state_topics[STATE_BACKUPS], admin, warning)) *warning->text = 0;
+    return write_note(admin, (struct note){key_of(admin, url), time_ms});
 }
 
 const char *latest_backup_forget(struct admin *admin, const char *url) {
@@ -98,39 +102,22 @@ const char *latest_backup_forget(struct admin *admin, const char *url) {
     const char *key = key_of(admin, url), *known = "none";
     for (int i = 0; i < backups.n; i++) {
         const char *noted = backups.at[i].url;
-        if (!strcmp(noted, url) || !strcmp(noted, key)) return write_note(admin, noted, NULL);
+        if (!strcmp(noted, url) || !strcmp(noted, key)) return write_note(admin, (struct note){noted, -1});
         known = i ? arena_printf(&admin->arena, "%s, %s", known, noted) : noted;
     }
 
     /* A full list may have left it out. */
-    if (backups.n == LATEST_BACKUPS_MAX) return write_note(admin, key, NULL);
+    if (backups.n == LATEST_BACKUPS_MAX) return write_note(admin, (struct note){key, -1});
     return arena_printf(&admin->arena, "the cluster knows of no backup there; it knows of %s", known);
 }
 
 /* ---- reading ---- */
 
-struct reading {
-    struct admin *admin;
-    struct latest_backups *backups;
-};
-
-static void read_note(void *ctx, const struct record *record) {
-    struct reading *reading = ctx;
-    struct latest_backups *backups = reading->backups;
-    if (!record->key || record->key_len > NOTE_MAX) return;
-
-    int64_t time_ms = -1;
-    struct arena tree;
-    struct jvalue value;
-    arena_init(&tree, 1 << 20);
-    if (record->value &&
-        !jvalue_parse((const char *)record->value, (size_t)record->value_len, &tree, &value, NULL))
-        jvalue_integer(jvalue_get(&value, "time_ms"), 0, INT64_MAX, &time_ms);
-    arena_free(&tree);
-
-    struct kstr url = {(const char *)record->key, record->key_len};
+/* The latest time of a place counts, because an earlier release may write an older one after it. */
+static void apply_note(struct latest_backups *backups, const struct state_record *record) {
+    int64_t time_ms = time_of_note(record->value);
     int index = 0, oldest = 0;
-    for (; index < backups->n && !kstr_is(url, backups->at[index].url); index++)
+    for (; index < backups->n && strcmp(record->key, backups->at[index].url) != 0; index++)
         if (backups->at[index].time_ms < backups->at[oldest].time_ms) oldest = index;
 
     if (index < backups->n && !record->value) {
@@ -139,21 +126,16 @@ static void read_note(void *ctx, const struct record *record) {
         if (time_ms > backups->at[index].time_ms) backups->at[index].time_ms = time_ms;
     } else if (time_ms >= 0) {
         index = backups->n < LATEST_BACKUPS_MAX ? backups->n++ : oldest;
-        backups->at[index] = (struct latest_backup){admin_cstr(reading->admin, url), time_ms};
+        backups->at[index] = (struct latest_backup){record->key, time_ms};
     }
 }
 
-static void forget_notes(void *ctx, int64_t offset) { ((struct reading *)ctx)->backups->n = 0; }
-static bool read_on(void *ctx, const struct admin_fetch *fetch) { return true; }
-
 int16_t latest_backups_read(struct admin *admin, struct latest_backups *backups) {
-    struct reading reading = {admin, backups};
-    struct replay replay = {.fetch = {.topic = KSTR(LATEST_BACKUP_TOPIC), .each = read_note, .ctx = &reading},
-                            .restart = forget_notes,
-                            .fetched = read_on};
-    backups->n = 0;
+    struct state_news notes;
+    int16_t code = state_log_read_once((struct state_log){&state_topics[STATE_BACKUPS]}, admin, 0, &notes);
 
-    int16_t code = find_leader(admin, &replay.fetch.leader);
-    if (code) return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : code;
-    return replay_to_end(admin, &replay);
+    backups->n = 0;
+    for (int i = 0; i < notes.n; i++)
+        if (strlen(notes.records[i].key) <= URL_MAX) apply_note(backups, &notes.records[i]);
+    return code;
 }

@@ -4,9 +4,8 @@
 #ifndef OTTLA_CLIENT_BACKUP_LATEST_H
 #define OTTLA_CLIENT_BACKUP_LATEST_H
 
-#include "client/admin/admin.h"
-
-#define LATEST_BACKUP_TOPIC "__ottla_backups"
+#include "client/state/message.h"
+#include "client/state/topics.h"
 
 enum { LATEST_BACKUPS_MAX = 32 };
 
@@ -18,9 +17,11 @@ struct latest_backups {
     int n;
 };
 
-/* Makes the topic if it is missing. NULL, or why it failed; nothing goes to the asker's `fail`. */
-const char *latest_backup_note(struct admin *admin, const char *url, int64_t time_ms);
-/* Writes the tombstone for a place, and returns the same. It also fails if the place is not noted. */
+/* Makes the topic if it is missing. NULL, or why it failed; nothing goes to the asker's `fail`. After NULL,
+ * `warning` says why the topic might lose the note, or is empty. */
+const char *latest_backup_note(struct admin *admin, const char *url, int64_t time_ms,
+                               struct state_message *warning);
+/* Writes the tombstone for a place. NULL, or why it failed, as it does if the place is not noted. */
 const char *latest_backup_forget(struct admin *admin, const char *url);
 /* 0 or Kafka's error code. A cluster that was never backed up has no entry. */
 int16_t latest_backups_read(struct admin *admin, struct latest_backups *backups);

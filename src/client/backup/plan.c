@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "base/time/date.h"
 #include "client/admin/sort.h"
-#include "client/schemas/schema_topic.h"
+#include "client/state/append.h"
 #include "kafka/link/copied_configs.h"
 #include "kafka/link/state.h"
 #include "kafka/record/batch.h"
@@ -213,7 +213,7 @@ static void measure_piece(struct plan_piece *piece, const uint8_t *bytes, int64_
         piece->crc = crc32c(piece->crc, batch, BATCH_HEADER);
         if (batch_leader_epoch(batch) > piece->epoch) piece->epoch = batch_leader_epoch(batch);
         if (timestamp > piece->timestamp) piece->timestamp = timestamp;
-        if (producer_id > piece->producer_id && producer_id != SCHEMA_PRODUCER_ID)
+        if (producer_id > piece->producer_id && producer_id < STATE_ONE_PRODUCER_ID)
             piece->producer_id = producer_id;
     }
 }

@@ -2,7 +2,7 @@
  *
  * Changes: most requests change nothing, and are answered from a snapshot. The others take turns:
  *
- *   catch up -> decide -> append if nobody else has (client/schemas/schema_writer.c) -> catch up -> answer
+ *   catch up -> decide -> append if nobody else has (client/state/append.h) -> catch up -> answer
  *
  * A store that loses the race decides again. If it keeps losing, it appends a NOOP, and the others then hold
  * back for a moment. That is only for fairness: no promise rests on time.
@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/schemas/schema_topic.h"
+#include "client/state/topic.h"
 #include "kafka/wire/kerr.h"
 
 enum {
@@ -32,6 +33,7 @@ enum {
     YIELD_MS = 1000, /* to a store that has announced a change */
     LOSSES = 4,      /* in a row, before a store does so */
     CHECK_MS = 1000, /* for which the topic's configuration is trusted */
+    STAY_MS = 1000,
     STALL_MS = 5000, /* of a turn, after which the topic is taken to be away */
     LOOK_MS = 250,   /* between two looks at that */
     WAITING_MAX = 16,
@@ -59,12 +61,14 @@ struct schema_store {
     int16_t failure; /* of the last read */
     int64_t failed_ms;
     int64_t fresh_ms; /* when the last read began that did not fail */
-    char why[SCHEMA_WHY];
+    struct state_message why;
 
     struct mutex turn; /* of this paragraph; taken before `lock` */
     struct schema_client writer;
-    int64_t checked_ms; /* the topic; 0: not with success */
-    int64_t heeded;     /* the end of the topic after a NOOP that need not be waited for */
+    int64_t checked_ms;           /* the topic; 0: not with success */
+    struct state_message warning; /* about the topic, as it was logged last */
+    int64_t stays_ms; /* until when the writer keeps to the broker that it asks about the cluster */
+    int64_t heeded;   /* the end of the topic after a NOOP that need not be waited for */
     enum { COMPANY_UNKNOWN, ALONE, FOLLOWING } company;
 };
 
@@ -102,6 +106,7 @@ void schema_store_free(struct schema_store *s) {
     if (!s) return;
     registry_release(s->view.snapshot);
     registry_release(s->reader.registry);
+    state_reader_free(&s->reader.topic);
     close_client(&s->reader.client);
     close_client(&s->writer);
     cond_destroy(&s->read);
@@ -142,7 +147,7 @@ static void catch_up(struct schema_store *s, int64_t deadline) {
     mutex_lock(&s->lock);
     if (failure) {
         s->failed_ms = clock_mono_ms();
-        memcpy(s->why, r->client.why, sizeof s->why);
+        s->why = r->client.why;
     } else {
         s->fresh_ms = began;
     }
@@ -183,7 +188,7 @@ static bool read_view(struct schema_store *s, int64_t deadline, bool is_hasty, s
     bool ok = s->ended >= wanted && !s->failure;
     if (!ok)
         refuse(a, s->failure ?: KERR_REQUEST_TIMED_OUT,
-               s->failure ? s->why : "the topic " SCHEMAS_TOPIC " is still being read");
+               s->failure ? s->why.text : "the topic " SCHEMAS_TOPIC " is still being read");
     *v = s->view;
     if (v->snapshot) registry_hold(v->snapshot);
     mutex_unlock(&s->lock);
@@ -296,7 +301,7 @@ static bool decide(struct attempt *t) {
 static int16_t check_alone(struct schema_store *s) {
     int16_t code = schema_writer_check_alone(&s->writer);
     if (code && code != KERR_NON_EMPTY_GROUP) return s->company == ALONE ? 0 : code;
-    if (code && s->company != FOLLOWING) LOG_WARN("schemas", "changes are refused. %s", s->writer.why);
+    if (code && s->company != FOLLOWING) LOG_WARN("schemas", "changes are refused. %s", s->writer.why.text);
     if (!code && s->company == FOLLOWING)
         LOG_INFO("schemas", "the other registry has stopped; changes are accepted");
     s->company = code ? FOLLOWING : ALONE;
@@ -305,46 +310,43 @@ static int16_t check_alone(struct schema_store *s) {
 
 static int16_t check_topic(struct schema_store *s) {
     if (s->checked_ms && clock_mono_ms() < s->checked_ms + CHECK_MS) return 0;
-    int16_t code = schema_writer_check_topic(&s->writer);
+    struct state_message *said = &s->writer.why;
+    int16_t code = state_topic_prepare(&state_topics[STATE_SCHEMAS], &s->writer.admin, said);
     s->checked_ms = code ? 0 : clock_mono_ms();
-    return code;
+    if (code) return schema_explain(&s->writer, code);
+
+    if (*said->text && strcmp(said->text, s->warning.text) != 0) LOG_WARN("schemas", "%s", said->text);
+    s->warning = *said;
+    return 0;
+}
+
+static int16_t create_topic(struct schema_client *c) {
+    return schema_explain(c, state_topic_create(&state_topics[STATE_SCHEMAS], &c->admin, &c->why));
+}
+
+/* After a retriable error, whose cause may be a broker with old news of the cluster. */
+static void doubt_broker(struct schema_store *s) {
+    if (clock_mono_ms() < s->stays_ms) return;
+    s->stays_ms = clock_mono_ms() + STAY_MS;
+    client_move_on(s->writer.admin.client);
 }
 
 static bool yields(struct attempt *t) {
     struct schema_store *s = t->store;
-    if (!t->view.place.ends_in_noop || t->view.place.end == s->heeded) return false;
+    if (!t->view.place.ends_in_noop || t->view.place.at.end == s->heeded) return false;
     if (!t->yields_until) t->yields_until = clock_mono_ms() + YIELD_MS;
     if (clock_mono_ms() < t->yields_until) return true;
-    s->heeded = t->view.place.end;
+    s->heeded = t->view.place.at.end;
     return false;
 }
 
 static int16_t announce(struct attempt *t) {
     int64_t offset;
-    int16_t code = schema_writer_announce(&t->store->writer, &t->view.place, &offset);
+    int16_t code = schema_writer_announce(&t->store->writer, t->view.place.at, t->deadline, &offset);
     if (code) return code;
     t->store->heeded = offset + 1;
     t->losses = 0;
     return 0;
-}
-
-/* Sends the same batch until its fate is known. */
-static int16_t append(struct attempt *t, int64_t *offset) {
-    struct schema_place at = t->view.place;
-    for (;;) {
-        /* the process may have been frozen since it read */
-        if (clock_mono_ms() >= t->deadline) return schema_refused(&t->store->writer, KERR_REQUEST_TIMED_OUT);
-        int16_t code = schema_writer_append(&t->store->writer, &at, t->answer->records, offset);
-        if (!client_retriable(code) || clock_mono_ms() + PAUSE_MS >= t->deadline) return code;
-        schema_doubt(&t->store->writer);
-        clock_sleep_ms(PAUSE_MS);
-        if (!read_again(t)) return code;
-        if (!t->view.place.exists || !uuid_equal(&at.topic_id, &t->view.place.topic_id) ||
-            t->view.place.end < at.end)
-            return code;
-        at.leader = t->view.place.leader;
-        at.leader_epoch = t->view.place.leader_epoch;
-    }
 }
 
 /* The change is in the topic. false: a writer that is no store has come in between, and taken the id. */
@@ -362,22 +364,22 @@ static bool confirm(struct attempt *t, bool is_direct) {
 /* Takes the next step towards the change, after a read. *is_done: the answer is final. */
 static int16_t step(struct attempt *t, bool *is_done) {
     struct schema_store *s = t->store;
-    int64_t offset = -1, end = t->view.place.end;
+    int64_t offset = -1, end = t->view.place.at.end;
     if (yields(t))
-        return schema_fail(&s->writer, KERR_REQUEST_TIMED_OUT, "another web process is about to write");
+        return state_say(&s->writer.why, KERR_REQUEST_TIMED_OUT, "another web process is about to write");
     if ((*is_done = !decide(t))) return 0;
-    if (!t->view.place.exists) return schema_writer_create_topic(&s->writer);
+    if (!t->view.place.exists) return create_topic(&s->writer);
     if (t->view.place.is_damaged)
-        return schema_fail(
-            &s->writer, KERR_INVALID_RECORD,
+        return state_say(
+            &s->writer.why, KERR_INVALID_RECORD,
             ADMIN_DAMAGED
             " and cannot be read, so a change might give its id again; make an "
             "intact replica the leader, or restore the topic if there is none, and restart `ottla web`",
             SCHEMAS_TOPIC, 0, (long long)t->view.place.damaged_offset);
     int16_t code = check_topic(s);
     if (code) return code;
-    if (t->view.place.sequence < 0 || t->losses >= LOSSES) return announce(t);
-    code = append(t, &offset);
+    if (!t->view.place.at.chain.producer_id || t->losses >= LOSSES) return announce(t);
+    code = schema_writer_append(&s->writer, &t->view.place.at, t->answer->records, t->deadline, &offset);
     t->losses += code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     *is_done = !code && confirm(t, offset == end);
     return code;
@@ -394,15 +396,15 @@ static void write_in_turn(struct attempt *t) {
         arena_reset(&s->writer.admin.arena);
         if (is_done || t->answer->code) break;
         if (code && code != KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && !client_retriable(code)) {
-            refuse(t->answer, code, s->writer.why);
+            refuse(t->answer, code, s->writer.why.text);
             break;
         }
         if (clock_mono_ms() >= t->deadline) {
             refuse(t->answer, code ?: KERR_REQUEST_TIMED_OUT,
-                   code ? s->writer.why : "the topic " SCHEMAS_TOPIC " is not ready");
+                   code ? s->writer.why.text : "the topic " SCHEMAS_TOPIC " is not ready");
             break;
         }
-        if (client_retriable(code) && !t->yields_until) schema_doubt(&s->writer);
+        if (client_retriable(code) && !t->yields_until) doubt_broker(s);
         if (client_retriable(code) || !t->view.place.exists) clock_sleep_ms(PAUSE_MS);
     }
 }

@@ -12,13 +12,13 @@ const char *key_after(const char *text, const char *prefix) {
     return strncmp(text, prefix, strlen(prefix)) ? NULL : text + strlen(prefix);
 }
 
-struct store_record json_record(struct arena *a, const char *key, struct json *j) {
+struct state_record json_record(struct arena *a, const char *key, struct json *j) {
     const char *value = arena_strndup(a, strbuf_str(&j->out), j->out.len);
     strbuf_free(&j->out);
-    return (struct store_record){value ? key : NULL, value};
+    return (struct state_record){value ? key : NULL, value};
 }
 
-const struct jvalue *json_of_record(struct arena *a, const struct store_record *r) {
+const struct jvalue *json_of_record(struct arena *a, const struct state_record *r) {
     struct jvalue_rules rules = {.no_nul = true, .int64_only = true};
     return r->value ? jvalue_load(r->value, strlen(r->value), rules, a, NULL) : NULL;
 }
@@ -119,10 +119,10 @@ void silence_write(struct json *j, const struct silence *s) {
     json_close(j, '}');
 }
 
-struct store_record silence_record(struct arena *a, const char *id, const struct silence *s) {
+struct state_record silence_record(struct arena *a, const char *id, const struct silence *s) {
     struct json j;
     const char *key = arena_printf(a, "silence/%s", id);
-    if (!s) return (struct store_record){key};
+    if (!s) return (struct state_record){key};
     json_init(&j);
     silence_write(&j, s);
     return json_record(a, key, &j);
@@ -140,7 +140,7 @@ static bool read_silence(struct silence *s, const struct jvalue *object, int64_t
     return jvalue_integer(jvalue_get(object, "until"), 0, TIME_MOST_MS, &s->until_ms);
 }
 
-static void apply_silence(struct book *b, const char *id, const struct store_record *r, int64_t wall_ms) {
+static void apply_silence(struct book *b, const char *id, const struct state_record *r, int64_t wall_ms) {
     if (strlen(id) != ALERT_ID - 1 || strspn(id, "0123456789abcdef") != ALERT_ID - 1) return;
     free_silence(hashmap_del(&b->silences, id, ALERT_ID));
 
@@ -163,7 +163,7 @@ static void apply_silence(struct book *b, const char *id, const struct store_rec
 
 /* ---- rules ---- */
 
-struct store_record setting_record(struct arena *a, int rule, const char *setting, const char *value) {
+struct state_record setting_record(struct arena *a, int rule, const char *setting, const char *value) {
     /* Earlier versions read only one whole number and one of the units ms to d, and would ignore "2w". */
     int64_t ms;
     char exact[DURATION_EXACT_TEXT];
@@ -171,12 +171,12 @@ struct store_record setting_record(struct arena *a, int rule, const char *settin
         !strcmp(setting, rule_setting_names[SET_FOR]) || !strcmp(setting, rule_setting_names[SET_WINDOW]);
     if (value && is_duration && !duration_parse(kstr_of(value), &ms)) {
         value = arena_printf(a, "%s", duration_exact(ms, exact));
-        if (!value) return (struct store_record){0};
+        if (!value) return (struct state_record){0};
     }
-    return (struct store_record){arena_printf(a, "rule/%s/%s", alert_rules[rule].name, setting), value};
+    return (struct state_record){arena_printf(a, "rule/%s/%s", alert_rules[rule].name, setting), value};
 }
 
-void book_apply(struct book *b, const struct store_record *r, int64_t wall_ms) {
+void book_apply(struct book *b, const struct state_record *r, int64_t wall_ms) {
     const char *id = key_after(r->key, "silence/"), *name = key_after(r->key, "rule/");
     if (id) apply_silence(b, id, r, wall_ms);
     for (int i = 0; name && i < RULES; i++) {

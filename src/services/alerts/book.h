@@ -1,4 +1,5 @@
-/* The state of a cluster's alerts, as the records of its topic (store.h) build it:
+/* The state of a cluster's alerts, as the records of its topic build it. The topic's order settles every
+ * race between web processes.
  *
  *   rule/RULE/SETTING   the value, as rule_set reads it
  *   silence/ID          {"rule", "labels", "until", "by", "reason"}
@@ -12,8 +13,8 @@
 #define OTTLA_SERVICES_ALERTS_BOOK_H
 
 #include "base/hashmap.h"
+#include "client/state/log.h"
 #include "services/alerts/rules.h"
-#include "services/alerts/store.h"
 
 enum { SILENCES_MAX = 1000, RECORD_TREE_MAX = 64 << 20 /* bytes, for json_of_record */ };
 
@@ -35,7 +36,7 @@ struct book {
 void book_init(struct book *b, uint64_t seed);
 void book_free(struct book *b);
 /* Takes a record about a rule or a silence, and skips others. */
-void book_apply(struct book *b, const struct store_record *r, int64_t wall_ms);
+void book_apply(struct book *b, const struct state_record *r, int64_t wall_ms);
 /* Does a silence cover the alert, or is each node that it blames silenced? */
 bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms);
 /* Can this silence be added? Drops those that have ended. */
@@ -50,14 +51,14 @@ const char *silence_prepare(struct silence *s, const char *rule, const char *dur
 void silence_write(struct json *j, const struct silence *s);
 
 /* Records of an operator's changes, in the arena. s NULL: removes the silence. value NULL: the default. */
-struct store_record silence_record(struct arena *a, const char *id, const struct silence *s);
-struct store_record setting_record(struct arena *a, int rule, const char *setting, const char *value);
+struct state_record silence_record(struct arena *a, const char *id, const struct silence *s);
+struct state_record setting_record(struct arena *a, int rule, const char *setting, const char *value);
 
 /* The rest of the text after the prefix; NULL: it does not begin with it. */
 const char *key_after(const char *text, const char *prefix);
 /* A record whose value is the JSON text, which is freed. If the arena is full, its key is NULL. */
-struct store_record json_record(struct arena *a, const char *key, struct json *j);
+struct state_record json_record(struct arena *a, const char *key, struct json *j);
 /* The value as a tree in the arena. NULL: it is a tombstone, or not JSON. */
-const struct jvalue *json_of_record(struct arena *a, const struct store_record *r);
+const struct jvalue *json_of_record(struct arena *a, const struct state_record *r);
 
 #endif

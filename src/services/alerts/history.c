@@ -92,7 +92,7 @@ static struct past_alert *find_entry(struct alert_history *h, const char *name) 
     return NULL;
 }
 
-void alert_history_apply(struct alert_history *h, const struct store_record *r, int64_t mono_ms) {
+void alert_history_apply(struct alert_history *h, const struct state_record *r, int64_t mono_ms) {
     const char *name = key_after(r->key, PREFIX);
     if (!name) return;
 
@@ -125,7 +125,7 @@ void alert_history_start_over(struct alert_history *h) {
     h->evicted.n = 0;
 }
 
-static struct store_record entry_record(const struct past_alert *entry, struct arena *a) {
+static struct state_record entry_record(const struct past_alert *entry, struct arena *a) {
     struct json j;
     json_init(&j);
     json_open(&j, '{');
@@ -136,11 +136,11 @@ static struct store_record entry_record(const struct past_alert *entry, struct a
     return json_record(a, arena_printf(a, "%s", key_of(&entry->alert).text), &j);
 }
 
-int alert_history_unsaved(struct alert_history *h, struct arena *a, struct store_record *v, int most,
+int alert_history_unsaved(struct alert_history *h, struct arena *a, struct state_record *v, int most,
                           size_t room) {
     int n = 0;
     for (; n < most && n < h->evicted.n; n++) {
-        v[n] = (struct store_record){arena_printf(a, "%s", h->evicted.at[n].text)};
+        v[n] = (struct state_record){arena_printf(a, "%s", h->evicted.at[n].text)};
         if (!v[n].key) break;
     }
     h->evicted_saving = n;

@@ -44,11 +44,11 @@ void alert_history_end(struct alert_history *h, const struct alert *a, int64_t w
 void alert_history_update(struct alert_history *h, const struct judge *judge, int64_t wall_ms);
 
 /* Takes a record of the history, and skips others. */
-void alert_history_apply(struct alert_history *h, const struct store_record *r, int64_t mono_ms);
+void alert_history_apply(struct alert_history *h, const struct state_record *r, int64_t mono_ms);
 /* The topic is a new one, and gets all that this process knows. */
 void alert_history_start_over(struct alert_history *h);
 /* Puts unsaved records into v, up to `most` records and about `room` bytes. Returns how many. */
-int alert_history_unsaved(struct alert_history *h, struct arena *a, struct store_record *v, int most,
+int alert_history_unsaved(struct alert_history *h, struct arena *a, struct state_record *v, int most,
                           size_t room);
 /* Those records have been written, or not. */
 void alert_history_saved(struct alert_history *h, bool done);

@@ -97,7 +97,7 @@ static void apply_note(struct ledger *o, struct judge *judge, const char *id, bo
     if (ends) judge_doubt(judge, &n->alert, mono_ms);
 }
 
-void ledger_apply(struct ledger *o, struct judge *judge, const struct store_record *r, int64_t mono_ms) {
+void ledger_apply(struct ledger *o, struct judge *judge, const struct state_record *r, int64_t mono_ms) {
     const char *lease = key_after(r->key, "sender/"), *rest = lease ? lease : key_after(r->key, "sent/");
     if (rest) rest = key_after(rest, o->receiver);
     if (!rest || *rest != (lease ? 0 : '/')) return;
@@ -181,7 +181,7 @@ bool ledger_update(struct ledger *o, const struct ledger_facts *f) {
 
 /* ---- writing records ---- */
 
-static struct store_record lease_record(const struct ledger *o, struct arena *a, const char *process) {
+static struct state_record lease_record(const struct ledger *o, struct arena *a, const char *process) {
     struct json j;
     json_init(&j);
     json_open(&j, '{');
@@ -191,23 +191,23 @@ static struct store_record lease_record(const struct ledger *o, struct arena *a,
     return json_record(a, arena_printf(a, "sender/%s", o->receiver), &j);
 }
 
-struct store_record ledger_lease(struct ledger *o, struct arena *a, int64_t mono_ms) {
+struct state_record ledger_lease(struct ledger *o, struct arena *a, int64_t mono_ms) {
     bool is_own = !strcmp(o->holder, o->process);
     if (mono_ms < o->asked_ms + RENEW_MS || (!is_own && mono_ms < o->heard_ms + LEASE_MS))
-        return (struct store_record){0};
+        return (struct state_record){0};
     o->asked_ms = mono_ms;
     o->asked_term = o->term + 1;
     return lease_record(o, a, o->process);
 }
 
-struct store_record ledger_resign(const struct ledger *o, struct arena *a, int64_t mono_ms) {
-    return mono_ms < o->held_until_ms ? lease_record(o, a, "") : (struct store_record){0};
+struct state_record ledger_resign(const struct ledger *o, struct arena *a, int64_t mono_ms) {
+    return mono_ms < o->held_until_ms ? lease_record(o, a, "") : (struct state_record){0};
 }
 
-static struct store_record note_record(const struct ledger *o, const struct note *n, struct arena *a) {
+static struct state_record note_record(const struct ledger *o, const struct note *n, struct arena *a) {
     struct json j;
     const char *key = arena_printf(a, "sent/%s/%s", o->receiver, n->alert.id);
-    if (n->gone) return (struct store_record){key};
+    if (n->gone) return (struct state_record){key};
     json_init(&j);
     json_open(&j, '{');
     alert_write(&j, &n->alert);
@@ -218,7 +218,7 @@ static struct store_record note_record(const struct ledger *o, const struct note
     return json_record(a, key, &j);
 }
 
-int ledger_unsaved(struct ledger *o, struct arena *a, struct store_record *v, int most, size_t *room) {
+int ledger_unsaved(struct ledger *o, struct arena *a, struct state_record *v, int most, size_t *room) {
     struct hashmap_entry *e;
     int count = 0;
     for (size_t i = 0; count < most && *room && (e = hashmap_next(&o->notes, &i));) {

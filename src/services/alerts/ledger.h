@@ -72,7 +72,7 @@ void ledger_free(struct ledger *o);
 /* ---- the topic ---- */
 
 /* Takes a record about this receiver, and skips others. */
-void ledger_apply(struct ledger *o, struct judge *judge, const struct store_record *r, int64_t mono_ms);
+void ledger_apply(struct ledger *o, struct judge *judge, const struct state_record *r, int64_t mono_ms);
 /* The topic is read from its start. A new topic gets the notes that this process knows. */
 void ledger_start_over(struct ledger *o);
 /* The topic can be read again after a failure. The holder gets a moment to renew its lease. */
@@ -82,11 +82,11 @@ void ledger_resume(struct ledger *o, int64_t mono_ms);
  * not note yet. */
 bool ledger_update(struct ledger *o, const struct ledger_facts *f);
 /* The record that takes or renews the lease. Its key is NULL if that is not due, or the lease is taken. */
-struct store_record ledger_lease(struct ledger *o, struct arena *a, int64_t mono_ms);
+struct state_record ledger_lease(struct ledger *o, struct arena *a, int64_t mono_ms);
 /* The record that frees the lease, so that no peer has to wait. Its key is NULL if it is not held. */
-struct store_record ledger_resign(const struct ledger *o, struct arena *a, int64_t mono_ms);
+struct state_record ledger_resign(const struct ledger *o, struct arena *a, int64_t mono_ms);
 /* Appends the records of unsaved notes to v, up to `most` records and about *room bytes. Returns how many. */
-int ledger_unsaved(struct ledger *o, struct arena *a, struct store_record *v, int most, size_t *room);
+int ledger_unsaved(struct ledger *o, struct arena *a, struct state_record *v, int most, size_t *room);
 /* Those records have been written, or not. */
 void ledger_saved(struct ledger *o, bool done);
 

@@ -9,15 +9,14 @@
 #include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "client/admin/configs.h"
 #include "client/admin/offsets.h"
 #include "client/diagnosis/events.h"
+#include "client/state/topic.h"
 #include "client/text/words.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/event.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/alert.h"
-#include "services/alerts/store.h"
 
 enum {
     REPLICAS_MAX = 32,     /* the bits of in_sync */
@@ -67,10 +66,8 @@ const char *surveyor_notice(const struct surveyor *s) {
         "Alerts may be missing, because their login lacks rights. It needs Describe on the cluster, topics "
         "and "
         "groups, DescribeConfigs on topics, and Create, Read and Write on " ALERTS_TOPIC ".";
-    static const char expires[] =
-        "Silences and changed rules will be lost, because retention deletes the records of " ALERTS_TOPIC
-        ". Run: ottla config set topic " ALERTS_TOPIC " cleanup.policy=compact";
-    return s->is_denied ? denied : s->expires ? expires : NULL;
+    if (s->is_denied) return denied;
+    return *s->state_notice.text ? s->state_notice.text : NULL;
 }
 
 void surveyor_free(struct surveyor *s) {
@@ -308,22 +305,28 @@ static void see_events(struct taking *w, const struct seen_broker *b) {
     }
 }
 
-/* ---- the alerts' topic ---- */
+/* ---- the topics with the services' state ---- */
 
-/* Somebody else may have created it, such as a consumer that has only named it. */
-static void see_policy(struct taking *w) {
-    struct kstr key = KSTR("cleanup.policy");
-    struct describe_configs_request_describe_configs_resource own = {.resource_type = CONFIG_TOPIC,
-                                                                     .resource_name = KSTR(ALERTS_TOPIC),
-                                                                     .configuration_keys = &key,
-                                                                     .configuration_keys_n = 1};
-    struct describe_configs_request q = {.resources = &own, .resources_n = 1};
-    struct describe_configs_response r;
-    if (!hashmap_get(&w->s->topics, ALERTS_TOPIC, strlen(ALERTS_TOPIC)))
-        w->s->expires = false;
-    else if (survey_ask(w->s, w->a, -1, API_DESCRIBE_CONFIGS, 0, &q, &r) && r.results_n == 1 &&
-             r.results->configs_n == 1)
-        w->s->expires = strstr(admin_cstr(w->a, r.results->configs->value), "delete") != NULL;
+/* Somebody else may have created one, such as a consumer that has only named it. Its writers notice that too,
+ * but only when they write, and only if they may see its configuration. The manual gives the users of
+ * continuous queries no such right, so lesser weaknesses of their topic are reported here as well. */
+static void see_state_topics(struct surveyor *s, struct admin *a) {
+    struct state_message found = {""};
+    for (enum state_topic_id id = 0; id < STATE_TOPICS && !*found.text; id++) {
+        const struct state_topic *state = &state_topics[id];
+        if (!hashmap_get(&s->topics, state->name, strlen(state->name))) continue;
+        if (s->end && atomic_load(s->end)) return;
+
+        struct state_message message;
+        int16_t code = state_topic_inspect(state, a, &message);
+        if (code == KERR_NETWORK_EXCEPTION) return; /* the last word holds */
+
+        if (code == KERR_INVALID_CONFIG && id == STATE_ALERTS)
+            state_say(&found, 0, "Silences and changed rules will be lost: %s", message.text);
+        else if (code == KERR_INVALID_CONFIG || (!code && id == STATE_QUERIES && *message.text))
+            state_say(&found, 0, "State may be lost: %s", message.text);
+    }
+    s->state_notice = found;
 }
 
 /* The metadata is newer than the probe. A broker that has died in between has not lost its records. */
@@ -356,7 +359,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
     if (see_topics(&w)) return ADMIN_FAILED;
 
     see_elections(&w);
-    see_policy(&w);
+    see_state_topics(s, a);
     survey_disks(s, a, probe, out);
     survey_replicas(s, a, &w.meta, out);
     for (int i = 0; i < out->brokers_n; i++) see_events(&w, &out->brokers[i]);

@@ -8,6 +8,7 @@
 #include "base/hashmap.h"
 #include "base/vec.h"
 #include "client/admin/admin.h"
+#include "client/state/message.h"
 #include "services/alerts/seen.h"
 
 struct partition_past {
@@ -38,9 +39,9 @@ struct surveyor {
     bool is_single; /* one survey for one user, who sees all of it; it also waits for followers that stall */
     bool awaits_moves; /* a replica that a reassignment is adding counts as behind */
     /* As it was last told: */
-    bool hides_throttle; /* the ACLs do not let it read the brokers' configuration */
-    bool is_denied;      /* the ACLs do not let it describe the cluster */
-    bool expires;        /* retention deletes the records of the alerts' topic */
+    bool hides_throttle;               /* the ACLs do not let it read the brokers' configuration */
+    bool is_denied;                    /* the ACLs do not let it describe the cluster */
+    struct state_message state_notice; /* about a state topic that may lose records; may be empty */
 };
 
 /* Which groups to look at. */
@@ -52,7 +53,7 @@ struct group_choice {
 
 void surveyor_init(struct surveyor *s);
 void surveyor_free(struct surveyor *s);
-/* What an operator should mend, by the last survey: a static text, or NULL. */
+/* What an operator should mend, by the last survey, or NULL. The text lives until the next survey. */
 const char *surveyor_notice(const struct surveyor *s);
 
 /* probe: a recent one; only the nodes that have answered are asked. The result is in the asker's arena. 0,

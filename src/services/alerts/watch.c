@@ -130,6 +130,7 @@ void watch_close(struct watch *w) {
     vec_each (n, &w->nodes) free((char *)n->address);
     vec_free(&w->nodes);
     free(w->survey_failure);
+    free(w->survey_notice);
     free(w->trouble);
     free(w);
 }
@@ -143,16 +144,22 @@ void watch_follow_connectors(struct watch *w, connector_lister *list, void *ctx)
 
 /* ---- for the routes ---- */
 
-static const char *notice_of(const struct watch *w) {
+/* A static text; NULL: they are on. */
+static const char *why_alerts_are_off(const struct watch *w) {
     if (!w->options.enabled) return "Alerts are switched off by " CONFIG_ALERTS "enable=false.";
     if (w->options.lacks_login)
         return "Alerts are off, because they need a login of their own: set " CONFIG_ALERTS
                "client.sasl.username and " CONFIG_ALERTS "client.sasl.password.";
     if (w->options.has_bad_login)
         return "Alerts are off, because their login cannot be set up; the log says why.";
+    return NULL;
+}
+
+static const char *notice_of(const struct watch *w, struct admin *a) {
+    if (why_alerts_are_off(w)) return why_alerts_are_off(w);
     if (w->survey_failure)
         return "Partitions, disks and groups cannot be checked at the moment; the log says why.";
-    return w->survey_notice;
+    return w->survey_notice ? admin_cstr(a, kstr_of(w->survey_notice)) : NULL;
 }
 
 static struct board_receiver describe_sender(const struct sender *s, const struct ledger_facts *facts,
@@ -187,7 +194,7 @@ bool watch_board(struct watch *w, struct board *b) {
     mutex_lock(&w->lock);
     bool fits = add_alerts_and_receivers(w, b);
     b->is_own = w->options.shares_login;
-    b->notice = notice_of(w);
+    b->notice = notice_of(w, b->admin);
     b->trouble = w->trouble ? admin_cstr(b->admin, kstr_of(w->trouble)) : NULL;
     mutex_unlock(&w->lock);
     return fits;
@@ -195,8 +202,8 @@ bool watch_board(struct watch *w, struct board *b) {
 
 const char *watch_cluster_name(const struct watch *w) { return w->options.cluster_name; }
 
-static const char *history_notice(const struct watch *w) {
-    if (!w->senders_n) return notice_of(w);
+static const char *history_notice(const struct watch *w, struct admin *a) {
+    if (!w->senders_n) return notice_of(w, a);
     if (w->trouble || w->failing_ms != INT64_MAX || !w->has_probe)
         return "Alerts may be missing, because the topic " ALERTS_TOPIC " cannot be used at the moment.";
     if (w->has_topic) return NULL;
@@ -208,7 +215,7 @@ bool watch_history(struct watch *w, int64_t from_ms, int64_t to_ms, struct board
     mutex_lock(&w->lock);
     bool fits = alert_history_board(&w->history, from_ms, to_ms, b);
     b->is_own = w->options.shares_login;
-    b->notice = history_notice(w);
+    b->notice = history_notice(w, b->admin);
     mutex_unlock(&w->lock);
     return fits;
 }
@@ -217,7 +224,7 @@ const char *watch_why_mute(struct watch *w) {
     mutex_lock(&w->lock);
     const char *why = NULL;
     if (!w->senders_n)
-        why = notice_of(w);
+        why = why_alerts_are_off(w);
     else if (!watch_has_receivers(w))
         why = "This web process has no receivers. Set " CONFIG_ALERTS "slack.webhooks, .pagerduty.keys, "
               ".alertmanagers, .webhooks or .programs, and restart it.";

@@ -177,8 +177,7 @@ static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch
     if (replace_text(&w->survey_failure, status ? client->failure : NULL) && status)
         LOG_WARN("alerts", "partitions, disks and groups cannot be checked: %s", client->failure);
     const char *notice = surveyor_notice(surveyor);
-    if (notice && notice != w->survey_notice) LOG_WARN("alerts", "%s", notice);
-    w->survey_notice = notice;
+    if (replace_text(&w->survey_notice, notice) && notice) LOG_WARN("alerts", "%s", notice);
 
     if (!status && !w->closing) judge_survey(&w->judge, &seen, began);
     arena_reset(&a->arena);

@@ -59,7 +59,7 @@ struct watch {
 
     /* from the survey */
     char *survey_failure;
-    const char *survey_notice;
+    char *survey_notice;
 
     /* from the topic's thread */
     bool has_work, has_topic, alone;

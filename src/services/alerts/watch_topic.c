@@ -1,7 +1,7 @@
 /* The thread that keeps the book and the ledgers in step with the topic (watch_state.h). In each round it
  * reads the topic to its end, and then writes the leases and notes that are due. */
-#include "base/container_of.h"
 #include "base/log.h"
+#include "client/state/topic.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/watch_state.h"
 
@@ -15,7 +15,6 @@ enum {
      * is no controller that could give it a new leader. */
     HEADLESS_MS = 4000,
 
-    MISSING_READS = 3, /* one broker may not have heard of the topic yet */
     RESTING_FAILURES = 3,
     WRITE_RECORDS = 1024,
     WRITE_BYTES = 512 << 10,
@@ -24,8 +23,8 @@ enum {
 struct topic_thread {
     struct watch *watch;
     struct watch_client client;
-    struct store store;
-    int missing;         /* reads in a row that have found no topic */
+    struct state_log log;
+    bool is_checked;     /* the topic's configuration */
     int16_t write_error; /* of the last write, until anybody's record is read */
     bool has_missed;     /* the last read has failed */
     bool is_denied;      /* by the ACLs; asking often would fill the brokers' logs */
@@ -33,10 +32,9 @@ struct topic_thread {
     bool is_last;        /* the round in which it saves what the senders have delivered last */
 };
 
-/* The store calls it, so the lock is not held. */
-static bool is_node_silent(struct store *store, int32_t id) {
-    struct topic_thread *t = container_of(store, struct topic_thread, store);
-    struct watch *w = t->watch;
+/* The log calls it, so the lock is not held. */
+static bool is_node_silent(void *ctx, int32_t id) {
+    struct watch *w = ctx;
     bool is_silent = false;
 
     mutex_lock(&w->lock);
@@ -54,7 +52,7 @@ static void forget_topic(struct watch *w) {
     for (int i = 0; i < w->senders_n; i++) ledger_start_over(&w->senders[i].ledger);
 }
 
-static void apply_records(struct watch *w, const struct store_record *records, int n) {
+static void apply_records(struct watch *w, const struct state_record *records, int n) {
     struct moment now = moment_now();
 
     for (int i = 0; i < n; i++) {
@@ -68,26 +66,22 @@ static void apply_records(struct watch *w, const struct store_record *records, i
 
 static int16_t read_topic(struct topic_thread *t) {
     struct watch *w = t->watch;
-    struct store_record *records = NULL;
-    int n = 0;
-    bool is_new = false;
+    struct state_news news;
 
     mutex_unlock(&w->lock);
-    int16_t code = store_read(&t->store, &records, &n, &is_new);
+    int16_t code = state_log_read(&t->log, &t->client.admin, 0, &news);
     mutex_lock(&w->lock);
+    if (code) return code;
 
-    /* A topic that was there counts as deleted only after several reads have missed it. */
-    t->missing = code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? t->missing + 1 : 0;
-    bool has_vanished = w->has_topic && t->missing;
-    if (has_vanished && t->missing < MISSING_READS) return KERR_LEADER_NOT_AVAILABLE;
+    if (news.starts_over || (w->has_topic && !news.has_topic)) {
+        forget_topic(w);
+        t->is_checked = false;
+    }
+    w->has_topic = news.has_topic;
 
-    if (is_new || has_vanished) forget_topic(w);
-    if (t->missing) t->store.next = 0;
-    if (!code || t->missing) w->has_topic = !code;
-
-    if (n) t->write_error = 0;
-    apply_records(w, records, n);
-    return code;
+    if (news.n) t->write_error = 0;
+    apply_records(w, news.records, news.n);
+    return 0;
 }
 
 /* Only a web process with receivers needs the topic. */
@@ -95,16 +89,32 @@ static int16_t create_topic_if_needed(struct topic_thread *t) {
     struct watch *w = t->watch;
     if (!watch_has_receivers(w) || w->closing || clock_mono_ms() < w->judge.quiet_until_ms) return 0;
 
+    struct state_message message;
     mutex_unlock(&w->lock);
-    int16_t code = store_create(&t->store);
+    int16_t code = state_topic_create(t->log.topic, &t->client.admin, &message);
     mutex_lock(&w->lock);
 
     t->is_busy = !code;
     return code;
 }
 
+/* An earlier release, or somebody else, may have created it. Alerts must not wait for this, so it is
+ * tried once. */
+static void check_topic(struct topic_thread *t) {
+    struct watch *w = t->watch;
+    if (!watch_has_receivers(w) || w->closing) return;
+
+    struct state_message message;
+    mutex_unlock(&w->lock);
+    int16_t code = state_topic_prepare(t->log.topic, &t->client.admin, &message);
+    mutex_lock(&w->lock);
+
+    t->is_checked = true;
+    if (!code && *message.text) LOG_WARN("alerts", "%s", message.text);
+}
+
 /* Updates the ledgers, and returns how many records are to be written. */
-static int gather_records(struct topic_thread *t, struct store_record *records) {
+static int gather_records(struct topic_thread *t, struct state_record *records) {
     struct watch *w = t->watch;
     struct arena *arena = &t->client.admin.arena;
     struct ledger_facts facts = watch_facts(w);
@@ -135,13 +145,13 @@ static int gather_records(struct topic_thread *t, struct store_record *records) 
 
 static int16_t write_topic(struct topic_thread *t) {
     struct watch *w = t->watch;
-    struct store_record records[WRITE_RECORDS];
+    struct state_record records[WRITE_RECORDS];
 
     int n = gather_records(t, records);
     if (!n) return t->is_busy ? t->write_error : 0;
 
     mutex_unlock(&w->lock);
-    int16_t code = t->write_error = store_write(&t->store, records, n);
+    int16_t code = t->write_error = state_log_append(&t->log, &t->client.admin, records, n);
     mutex_lock(&w->lock);
 
     for (int i = 0; i < w->senders_n; i++) ledger_saved(&w->senders[i].ledger, !code);
@@ -159,8 +169,12 @@ static int16_t sync_topic(struct topic_thread *t) {
     t->has_missed = code && w->has_topic;
     t->is_busy = false;
 
-    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return create_topic_if_needed(t);
-    return code ? code : write_topic(t);
+    if (code) return code;
+    if (!w->has_topic) return create_topic_if_needed(t);
+
+    code = write_topic(t);
+    if (!code && !t->is_checked) check_topic(t);
+    return code;
 }
 
 /* ---- rounds ---- */
@@ -180,7 +194,7 @@ static void run_round(struct topic_thread *t) {
         code && (now - w->options.topic_timeout_ms >= w->failing_ms || now - HEADLESS_MS >= w->headless_ms);
 
     const char *why = NULL;
-    if (is_lost) why = is_reached ? store_why(&t->store, code) : "no broker answers";
+    if (is_lost) why = is_reached ? state_log_why(&t->client.admin, code) : "no broker answers";
     replace_text(&w->trouble, why);
 
     /* Then the senders go on without leases. */
@@ -212,7 +226,7 @@ void *watch_run_topic(void *arg) {
     struct watch *w = arg;
     struct topic_thread t = {.watch = w};
     watch_client_init(&t.client, (int)w->options.timeout_ms);
-    t.store = (struct store){&t.client.admin, is_node_silent};
+    t.log = (struct state_log){&state_topics[STATE_ALERTS], is_node_silent, w};
 
     mutex_lock(&w->lock);
     while (!t.is_last) {
@@ -232,6 +246,7 @@ void *watch_run_topic(void *arg) {
     }
     mutex_unlock(&w->lock);
 
+    state_log_free(&t.log);
     watch_client_free(&t.client);
     return NULL;
 }

@@ -16,9 +16,8 @@ enum {
 /* What operators and web processes have said. */
 struct memory {
     struct book book;
-    struct board watched;         /* from the watch, */
-    struct store_record *records; /* or else from the topic */
-    int records_n;
+    struct board watched;    /* from the watch, */
+    struct state_news saved; /* or else from the topic */
 };
 
 void inspection_free(struct inspection *in) {
@@ -93,7 +92,7 @@ static bool recall_from_watch(struct inspection *in, struct memory *m) {
     watch_rules(in->watch, m->book.values);
     for (const struct silence *s = m->watched.silences; s < m->watched.silences + m->watched.silences_n;
          s++) {
-        struct store_record record = silence_record(&in->admin->arena, s->id, s);
+        struct state_record record = silence_record(&in->admin->arena, s->id, s);
         if (record.key) book_apply(&m->book, &record, clock_wall_ms());
     }
 
@@ -101,22 +100,18 @@ static bool recall_from_watch(struct inspection *in, struct memory *m) {
     return is_complete;
 }
 
-struct probed_store {
-    struct store store; /* first */
-    const struct probe_result *probe;
-};
-
-static bool is_silent(struct store *store, int32_t id) {
-    const struct seen_node *node = probe_find_node(((struct probed_store *)store)->probe, id);
+static bool is_silent(void *probe, int32_t id) {
+    const struct seen_node *node = probe_find_node(probe, id);
     return !node || node->reply != REPLY_CAME;
 }
 
 static void recall_from_topic(struct inspection *in, struct memory *m) {
-    struct probed_store topic = {{in->admin, is_silent}, &in->probe};
+    struct state_log log = {&state_topics[STATE_ALERTS], is_silent, &in->probe};
     int patience_ms = all_brokers_answer(&in->probe) ? PATIENCE_MS : 0;
 
-    in->board.trouble = store_read_all(&topic.store, patience_ms, &m->records, &m->records_n);
-    for (int i = 0; i < m->records_n; i++) book_apply(&m->book, &m->records[i], clock_wall_ms());
+    int16_t code = state_log_read_once(log, in->admin, patience_ms, &m->saved);
+    in->board.trouble = code ? state_log_why(in->admin, code) : NULL;
+    for (int i = 0; i < m->saved.n; i++) book_apply(&m->book, &m->saved.records[i], clock_wall_ms());
 }
 
 /* An alert outlasts its cause by two surveys. Where this look can judge, it has the last word. */
@@ -139,14 +134,14 @@ static void add_notes(struct inspection *in, struct judge *judge, const struct m
     struct hashmap served;
     hashmap_init(&served, clock_entropy());
 
-    for (int i = 0; i < m->records_n && served.count < RECEIVERS_READ; i++) {
-        const char *receiver = key_after(m->records[i].key, "sender/");
-        if (!receiver || m->records[i].timestamp < clock_wall_ms() - FRESH_MS) continue;
+    for (int i = 0; i < m->saved.n && served.count < RECEIVERS_READ; i++) {
+        const char *receiver = key_after(m->saved.records[i].key, "sender/");
+        if (!receiver || m->saved.records[i].timestamp < clock_wall_ms() - FRESH_MS) continue;
         if (hashmap_put(&served, receiver, strlen(receiver), in)) continue;
 
         struct ledger ledger;
         ledger_init(&ledger, receiver, "", clock_entropy());
-        for (int k = 0; k < m->records_n; k++) ledger_apply(&ledger, judge, &m->records[k], 0);
+        for (int k = 0; k < m->saved.n; k++) ledger_apply(&ledger, judge, &m->saved.records[k], 0);
 
         const struct hashmap_entry *e;
         for (size_t at = 0; (e = hashmap_next(&ledger.notes, &at));) {
@@ -162,7 +157,7 @@ static void add_notes(struct inspection *in, struct judge *judge, const struct m
 static bool fill_board(struct inspection *in, struct judge *judge, const struct memory *m) {
     struct board *b = &in->board;
     struct judge_cursor cursor = {0};
-    int most = m->records_n + m->watched.alerts_n;
+    int most = m->saved.n + m->watched.alerts_n;
     while (judge_next(judge, &cursor)) most++;
     if (!board_begin(b, most, &m->book, clock_wall_ms())) return false;
 

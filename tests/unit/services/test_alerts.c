@@ -42,7 +42,7 @@ static struct {
     void (*each_second)(void);
     bool receiver_is_down;
     struct arena arena;
-    struct store_record records[RECORDS];
+    struct state_record records[RECORDS];
     int records_n;
     struct strbuf told;
 } w;
@@ -100,7 +100,7 @@ static int end(void **state) {
     return 0;
 }
 
-static void append(struct store_record r) {
+static void append(struct state_record r) {
     assert_true(w.records_n < RECORDS);
     if (r.key) w.records[w.records_n++] = r;
 }

@@ -9,6 +9,7 @@
 #include "api/create_topics.h"
 #include "api/metadata.h"
 #include "base/hashmap.h"
+#include "client/state/topic.h"
 #include "kafka/record/own_topics.h"
 #include "node/cluster/image/topic_name.h"
 #include "node/server/control/auto_create.h"
@@ -18,7 +19,6 @@
 #include "node/server/network/rights.h"
 
 enum { FIRST_VERSION_WITH_IDS = 12, FIRST_VERSION_WITH_LISTENER_ERROR = 6, FIRST_VERSION_WITH_ERROR = 13 };
-enum { OWN_TOPIC_REPLICAS = 3 };
 
 struct query {
     struct request *request;
@@ -120,15 +120,13 @@ static void answer_missing(struct query *q, struct kstr name, const struct uuid 
 /* With the defaults for topics, a restore of _schemas would lose its records to retention, and a client that
  * merely looks at the topic could leave it with one replica. */
 static void create_own_topic(struct query *q, struct kstr name) {
-    int32_t brokers = image_brokers_n(q->image);
-    struct create_topics_request_creatable_topic_config compacted = {KSTR("cleanup.policy"), KSTR("compact")};
-    struct create_topics_request_creatable_topic topic = {
-        .name = name,
-        .num_partitions = 1,
-        .replication_factor = (int16_t)(brokers < OWN_TOPIC_REPLICAS ? brokers : OWN_TOPIC_REPLICAS),
-        .configs = &compacted,
-        .configs_n = 1};
-    auto_create_add_topic(q->create, &topic, 0);
+    static const struct state_topic unlisted = {0};
+    const struct state_topic *topic = state_topic_find(name);
+
+    struct state_creation creation;
+    state_topic_plan(topic ? topic : &unlisted, image_brokers_n(q->image), &creation);
+    creation.topic.name = name;
+    auto_create_add_topic(q->create, &creation.topic, 0);
 }
 
 static int16_t missing_error(struct query *q, struct kstr name) {

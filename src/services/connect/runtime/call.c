@@ -18,18 +18,18 @@ int connect_call_end(struct connect_call *call, int err) {
     return err;
 }
 
-int connect_call_lock(struct connect_call *call, struct connect_table *table) {
-    return connect_table_lock(table, &call->admin, call->patience_ms, call->error);
+int connect_call_lock(struct connect_call *call, struct state_table *table) {
+    return connect_store_lock(table, &call->admin, call->patience_ms, call->error);
 }
 
 int connect_call_find(struct connect_call *call, const char *name, struct arena *arena,
                       struct connect_definition *out) {
-    struct connect_table *table = &call->worker->store.configs;
+    struct state_table *table = &call->worker->store.configs;
     int err = connect_call_lock(call, table);
     if (err) return err;
 
     err = connect_configs_find(table, name, arena, out, call->error);
-    connect_table_unlock(table);
+    state_table_unlock(table);
     return err;
 }
 

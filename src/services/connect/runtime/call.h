@@ -24,7 +24,7 @@ int connect_call_begin(struct connect_call *call, struct connect_service *servic
 /* Returns err. */
 int connect_call_end(struct connect_call *call, int err);
 
-int connect_call_lock(struct connect_call *call, struct connect_table *table);
+int connect_call_lock(struct connect_call *call, struct state_table *table);
 /* The result is in the arena. */
 int connect_call_find(struct connect_call *call, const char *name, struct arena *arena,
                       struct connect_definition *out);

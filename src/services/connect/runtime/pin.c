@@ -33,8 +33,8 @@ struct pinning {
     struct arena *arena;
 };
 
-static int decide_pin(void *context, const struct connect_table *table, int64_t end,
-                      struct connect_records *records, struct connect_error *error) {
+static int decide_pin(void *context, const struct state_table *table, int64_t end,
+                      struct state_batch *records, struct connect_error *error) {
     const struct pinning *pinning = context;
     struct connect_definition definition;
     int err = connect_configs_find(table, pinning->name, pinning->arena, &definition, error);

@@ -104,9 +104,9 @@ static bool renew_groups(struct connect_retention *retention, struct arena *aren
 
     struct connect_definition *definitions;
     int n;
-    if (connect_table_lock(&worker->store.configs, &retention->admin, 0, &error)) return false;
+    if (connect_store_lock(&worker->store.configs, &retention->admin, 0, &error)) return false;
     int err = connect_configs_list(&worker->store.configs, arena, &definitions, &n, &error);
-    connect_table_unlock(&worker->store.configs);
+    state_table_unlock(&worker->store.configs);
     if (err) return false;
 
     bool is_done = true;

@@ -47,12 +47,12 @@ const struct connect_policy *connect_service_policy(const struct connect_service
 
 static int list_connectors(struct connect_call *call, enum connect_detail detail, struct arena *arena,
                            struct connect_stored **all, int *n) {
-    struct connect_table *table = &call->worker->store.configs;
+    struct state_table *table = &call->worker->store.configs;
     struct connect_definition *definitions;
     int err = connect_call_lock(call, table);
     if (err) return err;
     err = connect_configs_list(table, arena, &definitions, n, call->error);
-    connect_table_unlock(table);
+    state_table_unlock(table);
     if (err) return err;
 
     *all = arena_calloc(arena, (size_t)*n + 1, sizeof **all);
@@ -89,13 +89,13 @@ int connect_service_get(struct connect_service *service, const char *name, enum 
 
 int connect_service_topics(struct connect_service *service, const char *name, struct arena *arena,
                            const char ***topics, int *n, struct connect_error *error) {
-    struct connect_table *table = &service->worker.store.statuses;
+    struct state_table *table = &service->worker.store.statuses;
     struct connect_call call;
     int err = connect_call_begin(&call, service, error);
     if (!err) err = connect_call_lock(&call, table);
     if (err) return connect_call_end(&call, err);
 
     if (!connect_statuses_list_topics(table, name, arena, topics, n)) err = connect_call_fail_memory(&call);
-    connect_table_unlock(table);
+    state_table_unlock(table);
     return connect_call_end(&call, err);
 }

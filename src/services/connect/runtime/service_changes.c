@@ -19,7 +19,7 @@ struct change {
     bool is_chosen[CONNECT_TASKS_MAX]; /* to restart */
 };
 
-static int find_definition(struct change *change, const struct connect_table *table) {
+static int find_definition(struct change *change, const struct state_table *table) {
     return connect_configs_find(table, change->name, change->arena, &change->result, change->call.error);
 }
 
@@ -39,7 +39,7 @@ static int begin_change(struct change *change, struct connect_service *service, 
     return err ? err : connect_call_check_alone(&change->call);
 }
 
-static void add_tasks(struct change *change, struct connect_records *records) {
+static void add_tasks(struct change *change, struct state_batch *records) {
     struct connect_stored stored;
     connect_view_build(&change->call, &change->result, 1, CONNECT_WITHOUT_STATUS, change->arena, &stored);
     connect_configs_add_tasks(records, &change->result, stored.task_class, stored.tasks_n);
@@ -47,8 +47,8 @@ static void add_tasks(struct change *change, struct connect_records *records) {
 
 /* ---- creating and replacing ---- */
 
-static int decide_put(void *context, const struct connect_table *table, int64_t end,
-                      struct connect_records *records, struct connect_error *error) {
+static int decide_put(void *context, const struct state_table *table, int64_t end,
+                      struct state_batch *records, struct connect_error *error) {
     struct change *change = context;
     const struct connect_change *put = change->put;
     struct connect_definition *definition = &change->result;
@@ -105,8 +105,8 @@ int connect_service_put(struct connect_service *service, const struct connect_ch
 
 /* ---- deleting ---- */
 
-static int decide_deletion(void *context, const struct connect_table *table, int64_t end,
-                           struct connect_records *records, struct connect_error *error) {
+static int decide_deletion(void *context, const struct state_table *table, int64_t end,
+                           struct state_batch *records, struct connect_error *error) {
     struct change *change = context;
     int err = find_definition(change, table);
     if (!err) connect_configs_add_deletion(records, change->name);
@@ -114,19 +114,19 @@ static int decide_deletion(void *context, const struct connect_table *table, int
 }
 
 static int delete_statuses(struct connect_call *call, const char *name, bool only_topics) {
-    struct connect_table *table = &call->worker->store.statuses;
-    struct connect_records records = {0};
+    struct state_table *table = &call->worker->store.statuses;
+    struct state_batch records = {0};
     int err = connect_call_lock(call, table);
     if (err) return err;
     connect_statuses_add_deletion(&records, table, name, only_topics);
-    connect_table_unlock(table);
+    state_table_unlock(table);
 
-    if (records.list.n) err = connect_table_write(table, &call->admin, &records, call->error);
-    connect_records_free(&records);
+    if (records.list.n) err = connect_store_write(table, &call->admin, &records, call->error);
+    state_batch_free(&records);
 
     /* Tasks learn of it from the table, and must before their next records. */
     if (!err) err = connect_call_lock(call, table);
-    if (!err) connect_table_unlock(table);
+    if (!err) state_table_unlock(table);
     return err;
 }
 
@@ -149,8 +149,8 @@ int connect_service_reset_topics(struct connect_service *service, const char *na
 
 /* ---- pausing, resuming and stopping ---- */
 
-static int decide_target(void *context, const struct connect_table *table, int64_t end,
-                         struct connect_records *records, struct connect_error *error) {
+static int decide_target(void *context, const struct state_table *table, int64_t end,
+                         struct state_batch *records, struct connect_error *error) {
     struct change *change = context;
     struct connect_definition *definition = &change->result;
     int err = find_definition(change, table);
@@ -176,8 +176,8 @@ int connect_service_set_target(struct connect_service *service, const char *name
 
 /* ---- restarting ---- */
 
-static int decide_restart(void *context, const struct connect_table *table, int64_t end,
-                          struct connect_records *records, struct connect_error *error) {
+static int decide_restart(void *context, const struct state_table *table, int64_t end,
+                          struct state_batch *records, struct connect_error *error) {
     struct change *change = context;
     struct connect_definition *definition = &change->result;
     int err = find_definition(change, table);

@@ -51,12 +51,12 @@ static bool pause_before_retry(const struct offsets_call *request) {
 static int list_source_offsets(struct offsets_call *request, struct arena *arena,
                                struct source_offset **offsets, int *n) {
     struct connect_call *call = &request->call;
-    struct connect_table *table = &call->worker->store.offsets;
+    struct state_table *table = &call->worker->store.offsets;
     int err = connect_call_lock(call, table);
     if (err) return err;
 
     err = connect_offsets_list(table, request->definition.name, arena, offsets, n, call->error);
-    connect_table_unlock(table);
+    state_table_unlock(table);
     return err;
 }
 
@@ -134,9 +134,9 @@ static bool is_flat_object(const struct jvalue *value) {
 static int check_source_offsets(struct offsets_call *request, const struct source_offset *offsets, int n) {
     struct connect_error *error = request->call.error;
     for (int i = 0; i < n; i++) {
-        if (!is_flat_object(connect_entry_parse(offsets[i].partition, request->arena)) ||
+        if (!is_flat_object(connect_store_parse(offsets[i].partition, request->arena)) ||
             (offsets[i].offset.len >= 0 &&
-             !is_flat_object(connect_entry_parse(offsets[i].offset, request->arena))))
+             !is_flat_object(connect_store_parse(offsets[i].offset, request->arena))))
             return connect_fail(error, OE_INVALID,
                                 "A partition and an offset are objects, without arrays or objects in them");
     }
@@ -157,7 +157,7 @@ static int check_source_offsets(struct offsets_call *request, const struct sourc
 /* offsets NULL: deletes all. */
 static int try_source_change(struct offsets_call *request, const struct source_offset *offsets, int n) {
     struct connect_call *call = &request->call;
-    const struct connect_table *table = &call->worker->store.offsets;
+    const struct state_table *table = &call->worker->store.offsets;
     const char *name = request->definition.name;
     struct producer *producer;
     struct source_offset *stored = NULL;
@@ -185,7 +185,7 @@ static int try_source_change(struct offsets_call *request, const struct source_o
     producer_destroy(producer);
     if (!code) return 0;
 
-    connect_cluster_fail(&call->admin, code, call->error, "Cannot write to the topic %s", table->topic);
+    connect_cluster_fail(&call->admin, code, call->error, "Cannot write to the topic %s", table->topic.name);
     return client_retriable(code) ? OE_AGAIN : OE_INVALID;
 }
 
@@ -207,7 +207,7 @@ static bool read_number(const struct jvalue *object, const char *name, int64_t m
 /* An offset to be deleted is -1. */
 static int read_position(struct offsets_call *request, const struct source_offset *given,
                          struct position *out) {
-    const struct jvalue *partition = connect_entry_parse(given->partition, request->arena);
+    const struct jvalue *partition = connect_store_parse(given->partition, request->arena);
     struct kstr topic = jvalue_kstr(jvalue_get(partition, "kafka_topic"));
     int64_t number, offset = -1;
     if (topic.len <= 0 || topic.len > INT16_MAX ||
@@ -217,7 +217,7 @@ static int read_position(struct offsets_call *request, const struct source_offse
             "A sink's partition has the keys kafka_topic and kafka_partition, a number from 0");
 
     if (given->offset.len >= 0 &&
-        !read_number(connect_entry_parse(given->offset, request->arena), "kafka_offset", INT64_MAX, &offset))
+        !read_number(connect_store_parse(given->offset, request->arena), "kafka_offset", INT64_MAX, &offset))
         return connect_fail(request->call.error, OE_INVALID,
                             "A sink's offset is null, or has the key kafka_offset, a number from 0");
 

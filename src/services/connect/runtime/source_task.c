@@ -34,16 +34,16 @@ int connect_source_task_fence(const struct connect_worker *worker, struct admin 
 int connect_source_task_read_offsets(struct connect_worker *worker, struct admin *admin,
                                      const char *connector, struct arena *arena,
                                      struct source_offset **offsets, int *n, struct connect_error *error) {
-    struct connect_table *table = &worker->store.offsets;
-    if (connect_table_lock(table, admin, OFFSETS_WAIT_MS, error)) return OE_AGAIN;
+    struct state_table *table = &worker->store.offsets;
+    if (connect_store_lock(table, admin, OFFSETS_WAIT_MS, error)) return OE_AGAIN;
 
     int err;
     bool exists = table->exists;
     if (!exists)
-        err = connect_fail(error, OE_AGAIN, "The topic %s does not exist yet", table->topic);
+        err = connect_fail(error, OE_AGAIN, "The topic %s does not exist yet", table->topic.name);
     else
         err = connect_offsets_list(table, connector, arena, offsets, n, error);
-    connect_table_unlock(table);
+    state_table_unlock(table);
 
     if (!exists) connect_store_prepare(&worker->store, admin, error);
     return err;
@@ -52,14 +52,14 @@ int connect_source_task_read_offsets(struct connect_worker *worker, struct admin
 /* By the id of the topic of offsets, which is random. Two clusters may well have the same cluster id. */
 static int find_identity(struct connect_run *run, struct connect_error *error) {
     struct connect_task *task = &run->offered.task;
-    struct connect_table *table = &run->worker->store.offsets;
-    if (connect_table_lock(table, &run->admin, OFFSETS_WAIT_MS, error)) return OE_AGAIN;
+    struct state_table *table = &run->worker->store.offsets;
+    if (connect_store_lock(table, &run->admin, OFFSETS_WAIT_MS, error)) return OE_AGAIN;
 
     const char *group = run->worker->settings.group;
     uint64_t hash = hash_bytes(table->id.b, sizeof table->id.b, 0);
     hash = hash_bytes(group, strlen(group), hash);
     task->identity = hash_bytes(task->connector, strlen(task->connector), hash);
-    connect_table_unlock(table);
+    state_table_unlock(table);
     return 0;
 }
 

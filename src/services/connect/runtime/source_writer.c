@@ -235,10 +235,10 @@ static int write_batch(struct connect_source_writer *writer, const struct source
     }
 
     struct connect_run *run = writer->run;
-    const struct connect_table *table = &run->worker->store.offsets;
+    const struct state_table *table = &run->worker->store.offsets;
     int16_t code = connect_offsets_write(table, writer->producer, run->offered.task.connector,
                                          batch->offsets.at, batch->offsets.n, &run->admin.arena);
-    return code ? fail_cluster(writer, code, "write to the topic", table->topic, error) : 0;
+    return code ? fail_cluster(writer, code, "write to the topic", table->topic.name, error) : 0;
 }
 
 /* ---- transactions ---- */

@@ -61,7 +61,7 @@ struct connect_supervisor {
 
 /* ---- definitions ---- */
 
-static int copy_definitions(struct connect_supervisor *supervisor, const struct connect_table *table,
+static int copy_definitions(struct connect_supervisor *supervisor, const struct state_table *table,
                             struct connect_error *error) {
     struct arena memory;
     struct connect_definition *all;
@@ -91,13 +91,13 @@ static int copy_definitions(struct connect_supervisor *supervisor, const struct 
 
 /* Returns whether they are current. */
 static bool read_definitions(struct connect_supervisor *supervisor) {
-    struct connect_table *table = &supervisor->worker->store.configs;
+    struct state_table *table = &supervisor->worker->store.configs;
     struct connect_error error;
-    int err = connect_table_lock(table, &supervisor->admin, 0, &error);
+    int err = connect_store_lock(table, &supervisor->admin, 0, &error);
     if (!err) {
         if (table->version != supervisor->definitions_version)
             err = copy_definitions(supervisor, table, &error);
-        connect_table_unlock(table);
+        state_table_unlock(table);
     }
 
     if (err && supervisor->member && !supervisor->is_stopping)
@@ -286,8 +286,8 @@ static void add_gauge(struct connect_supervisor *supervisor, const char *connect
 }
 
 /* A connector has no thread. The owner of its first task speaks for it, and follows that task in stopping. */
-static void report_connector(struct connect_supervisor *supervisor, int i, const struct connect_table *table,
-                             struct connect_records *records) {
+static void report_connector(struct connect_supervisor *supervisor, int i, const struct state_table *table,
+                             struct state_batch *records) {
     const struct connect_definition *definition = &supervisor->definitions[i];
     if (!supervisor->plugins[i] || !owns_task(supervisor, definition->name, 0, definition->pinned_host))
         return;
@@ -303,7 +303,7 @@ static void report_connector(struct connect_supervisor *supervisor, int i, const
 }
 
 static void report_task(struct connect_supervisor *supervisor, struct connect_slot *slot,
-                        const struct connect_table *table, struct connect_records *records) {
+                        const struct state_table *table, struct state_batch *records) {
     if (!slot->is_wanted || slot->number == CONNECT_NO_TASK) return;
     vec_each (topic, &slot->topics)
         connect_statuses_add_topic(records, table, slot->connector, slot->number, *topic);
@@ -321,8 +321,8 @@ static void report_task(struct connect_supervisor *supervisor, struct connect_sl
 
 /* Is it the status of something that no longer exists, and this worker's to delete? The worker that has
  * written it does that once the task has ended, so that nobody takes a task for stopped which is not. */
-static bool is_left_over(struct connect_supervisor *supervisor, const struct connect_table *table,
-                         const struct connect_entry *entry) {
+static bool is_left_over(struct connect_supervisor *supervisor, const struct state_table *table,
+                         const struct state_entry *entry) {
     struct connect_subject subject;
     if (!connect_statuses_subject(entry, &subject)) return false;
     struct arena *arena = &supervisor->admin.arena;
@@ -342,24 +342,24 @@ static bool is_left_over(struct connect_supervisor *supervisor, const struct con
 
 static int write_statuses(struct connect_supervisor *supervisor, struct connect_error *error) {
     struct connect_store *store = &supervisor->worker->store;
-    struct connect_table *table = &store->statuses;
-    if (connect_table_lock(table, &supervisor->admin, 0, error)) return OE_AGAIN;
+    struct state_table *table = &store->statuses;
+    if (connect_store_lock(table, &supervisor->admin, 0, error)) return OE_AGAIN;
 
-    struct connect_records records = {0};
+    struct state_batch records = {0};
     bool exists = table->exists;
     for (int i = 0; i < supervisor->definitions_n; i++) report_connector(supervisor, i, table, &records);
     hashmap_each (struct connect_slot, slot, &supervisor->slots)
         report_task(supervisor, slot, table, &records);
-    hashmap_each (const struct connect_entry, entry, &table->entries) {
+    hashmap_each (const struct state_entry, entry, &table->entries) {
         if (is_left_over(supervisor, table, entry))
-            connect_records_add(&records, xstrdup(entry->key.s), NULL, NULL);
+            state_batch_add(&records, xstrdup(entry->key.s), NULL, NULL);
     }
-    connect_table_unlock(table);
+    state_table_unlock(table);
 
     int err = 0;
     if (records.list.n && !exists) err = connect_store_prepare(store, &supervisor->admin, error);
-    if (records.list.n && !err) err = connect_table_write(table, &supervisor->admin, &records, error);
-    connect_records_free(&records);
+    if (records.list.n && !err) err = connect_store_write(table, &supervisor->admin, &records, error);
+    state_batch_free(&records);
     if (err) return err;
 
     hashmap_each (struct connect_slot, slot, &supervisor->slots) connect_slot_forget_topics(slot);

@@ -8,7 +8,7 @@ struct view {
     struct connect_call *call;
     struct arena *arena;
     struct connect_roster roster;
-    const struct connect_table *statuses; /* locked */
+    const struct state_table *statuses; /* locked */
 };
 
 static struct connect_stored describe_connector(const struct connect_definition *definition) {
@@ -66,7 +66,7 @@ static void doubt_report(const struct view *view, const char *connector, int tas
             arena_printf(view->arena,
                          "Its state is not known: the worker %s has stopped writing it to the topic %s. "
                          "Check that topic, and the worker's log",
-                         out->worker_id, view->statuses->topic);
+                         out->worker_id, view->statuses->topic.name);
         out->progress = CONNECT_NO_PROGRESS;
     }
 }
@@ -149,7 +149,7 @@ int connect_view_build(struct connect_call *call, const struct connect_definitio
     for (int i = 0; i < n; i++) out[i] = describe_connector(&definitions[i]);
     if (detail == CONNECT_WITHOUT_STATUS || !n) return 0;
 
-    struct connect_table *statuses = &call->worker->store.statuses;
+    struct state_table *statuses = &call->worker->store.statuses;
     struct view view = {call, arena, .statuses = statuses};
     int err = connect_call_ask_roster(call, &view.roster);
     if (!err) err = connect_call_lock(call, statuses);
@@ -157,6 +157,6 @@ int connect_view_build(struct connect_call *call, const struct connect_definitio
 
     for (int i = 0; i < n && !err; i++)
         if (!add_statuses(&view, &definitions[i], &out[i])) err = connect_call_fail_memory(call);
-    connect_table_unlock(statuses);
+    state_table_unlock(statuses);
     return err;
 }

@@ -48,17 +48,13 @@ int connect_worker_init(struct connect_worker *worker, const struct connect_serv
         snprintf(worker->host_name, sizeof worker->host_name, "%s", worker->settings.host);
     else
         machine_name(worker->host_name);
-    connect_table_init(&worker->store.configs, worker->settings.configs_topic);
-    connect_table_init(&worker->store.offsets, worker->settings.offsets_topic);
-    connect_table_init(&worker->store.statuses, worker->settings.statuses_topic);
-    worker->store.statuses.passes_damage = true; /* the workers write their statuses again */
+    connect_store_init(&worker->store, worker->settings.configs_topic, worker->settings.offsets_topic,
+                       worker->settings.statuses_topic);
     return err;
 }
 
 void connect_worker_free(struct connect_worker *worker) {
-    connect_table_free(&worker->store.configs);
-    connect_table_free(&worker->store.offsets);
-    connect_table_free(&worker->store.statuses);
+    connect_store_free(&worker->store);
     schema_store_free(worker->schemas);
     connect_cluster_free(&worker->cluster);
     client_security_free(worker->cluster.security);

@@ -2,11 +2,10 @@
 
 #include <stdio.h>
 
-#include "api/describe_cluster.h"
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
-enum { IDLE_MAX = 8, RESPONSE_MAX = 128 << 20, REPLICAS = 3 };
+enum { IDLE_MAX = 8, RESPONSE_MAX = 128 << 20 };
 
 /* ---- the pool ---- */
 
@@ -76,18 +75,6 @@ bool connect_cluster_is_refusal(int16_t code) {
 }
 
 /* ---- topics ---- */
-
-int connect_cluster_usual_replicas(struct admin *admin, int16_t *replicas, struct connect_error *error) {
-    struct describe_cluster_request request;
-    struct describe_cluster_response response;
-    describe_cluster_request_init(&request);
-    request.include_fenced_brokers = true;
-    if (admin_send(admin, API_DESCRIBE_CLUSTER, &request, &response))
-        return connect_cluster_fail(admin, KERR_NETWORK_EXCEPTION, error, "Cannot count the brokers");
-
-    *replicas = (int16_t)(response.brokers_n < REPLICAS ? response.brokers_n : REPLICAS);
-    return 0;
-}
 
 int connect_cluster_create_topic(struct admin *admin, struct create_topics_request_creatable_topic *topic,
                                  struct connect_error *error) {

@@ -32,8 +32,6 @@ int connect_cluster_fail(const struct admin *admin, int16_t code, struct connect
 /* Will the cluster answer the same until somebody changes a right or a setting? */
 bool connect_cluster_is_refusal(int16_t code);
 
-/* How many brokers there are, also fenced ones, but at most three. 0 or OE_AGAIN. */
-int connect_cluster_usual_replicas(struct admin *admin, int16_t *replicas, struct connect_error *error);
 /* It is no error if the topic exists. 0, OE_AGAIN, or OE_INVALID: the cluster refuses it. */
 int connect_cluster_create_topic(struct admin *admin, struct create_topics_request_creatable_topic *topic,
                                  struct connect_error *error);

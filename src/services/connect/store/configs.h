@@ -13,7 +13,7 @@
 
 #include "services/connect/config/key.h"
 #include "services/connect/store/state.h"
-#include "services/connect/store/table.h"
+#include "services/connect/store/store.h"
 
 struct connect_definition {
     const char *name;
@@ -33,33 +33,32 @@ int64_t connect_definition_task_revision(const struct connect_definition *defini
 const char *connect_definition_get(const struct connect_definition *definition, const char *name);
 
 /* These read a locked table, and copy into the arena. 0, OE_AGAIN: the arena is full, or OE_NOTFOUND. */
-int connect_configs_find(const struct connect_table *table, const char *name, struct arena *arena,
+int connect_configs_find(const struct state_table *table, const char *name, struct arena *arena,
                          struct connect_definition *out, struct connect_error *error);
 /* Sorted by name. */
-int connect_configs_list(const struct connect_table *table, struct arena *arena,
+int connect_configs_list(const struct state_table *table, struct arena *arena,
                          struct connect_definition **all, int *n, struct connect_error *error);
-int connect_configs_count(const struct connect_table *table);
+int connect_configs_count(const struct state_table *table);
 
 /* ---- changing ---- */
 
-void connect_configs_add_connector(struct connect_records *records,
-                                   const struct connect_definition *definition);
-void connect_configs_add_tasks(struct connect_records *records, const struct connect_definition *definition,
+void connect_configs_add_connector(struct state_batch *records, const struct connect_definition *definition);
+void connect_configs_add_tasks(struct state_batch *records, const struct connect_definition *definition,
                                const char *task_class, int tasks_n);
-void connect_configs_add_target(struct connect_records *records, const struct connect_definition *definition);
-void connect_configs_add_restart(struct connect_records *records, const struct connect_definition *definition,
+void connect_configs_add_target(struct state_batch *records, const struct connect_definition *definition);
+void connect_configs_add_restart(struct state_batch *records, const struct connect_definition *definition,
                                  bool includes_tasks, bool only_failed);
-void connect_configs_add_deletion(struct connect_records *records, const char *name);
+void connect_configs_add_deletion(struct state_batch *records, const char *name);
 
 /* Looks at the locked table, and adds the records of a change, or returns an error. `end` is the offset that
  * the first of them will have. */
-typedef int connect_decision(void *context, const struct connect_table *table, int64_t end,
-                             struct connect_records *records, struct connect_error *error);
+typedef int connect_decision(void *context, const struct state_table *table, int64_t end,
+                             struct state_batch *records, struct connect_error *error);
 
 /* Decides, and stores all of the records, unless another process has written meanwhile: then it decides
- * again. The topic must have been created. 0, an error of `decide`, OE_INVALID: the records are too large, or
+ * again. 0, an error of `decide`, OE_INVALID: the records are too large, or
  * OE_AGAIN after about patience_ms: they may be stored. */
-int connect_configs_change(struct connect_table *table, struct admin *admin, connect_decision *decide,
+int connect_configs_change(struct state_table *table, struct admin *admin, connect_decision *decide,
                            void *context, int patience_ms, struct connect_error *error);
 
 #endif

@@ -1,1 +1,1 @@
-sources += files('cluster.c', 'configs.c', 'offsets.c', 'statuses.c', 'store.c', 'table.c')
+sources += files('cluster.c', 'configs.c', 'offsets.c', 'statuses.c', 'store.c')

@@ -17,8 +17,8 @@ static const char *prefix_of(const char *connector, struct arena *arena) {
 }
 
 /* Null: the key is not one of this connector's. */
-static struct kstr partition_of(const struct connect_entry *entry, const char *prefix) {
-    struct kstr rest = kstr_of(connect_entry_name(entry, prefix));
+static struct kstr partition_of(const struct state_entry *entry, const char *prefix) {
+    struct kstr rest = kstr_of(state_entry_name(entry, prefix));
     if (rest.len < 2 || rest.s[rest.len - 1] != ']') return KSTR_NULL;
     return (struct kstr){rest.s, rest.len - 1};
 }
@@ -37,23 +37,23 @@ static int fail_memory(struct connect_error *error) {
     return connect_fail(error, OE_AGAIN, "The connector's offsets take too much memory");
 }
 
-int connect_offsets_list(const struct connect_table *table, const char *connector, struct arena *arena,
+int connect_offsets_list(const struct state_table *table, const char *connector, struct arena *arena,
                          struct source_offset **offsets, int *n, struct connect_error *error) {
     if (!table->is_whole)
         return connect_fail(error, OE_AGAIN, "A task has left a transaction open in the topic %s",
-                            table->topic);
+                            table->topic.name);
 
     const char *prefix = prefix_of(connector, arena);
     if (!prefix) return fail_memory(error);
 
     size_t count = 0;
-    hashmap_each (const struct connect_entry, entry, &table->entries)
+    hashmap_each (const struct state_entry, entry, &table->entries)
         count += partition_of(entry, prefix).len >= 0;
     *n = 0;
     *offsets = arena_calloc(arena, count + 1, sizeof **offsets);
     if (!*offsets) return fail_memory(error);
 
-    hashmap_each (const struct connect_entry, entry, &table->entries) {
+    hashmap_each (const struct state_entry, entry, &table->entries) {
         struct source_offset found = {partition_of(entry, prefix), entry->value};
         if (found.partition.len < 0) continue;
         if (!copy_text(&found.partition, arena) || !copy_text(&found.offset, arena))
@@ -64,7 +64,7 @@ int connect_offsets_list(const struct connect_table *table, const char *connecto
     return 0;
 }
 
-int16_t connect_offsets_write(const struct connect_table *table, struct producer *producer,
+int16_t connect_offsets_write(const struct state_table *table, struct producer *producer,
                               const char *connector, const struct source_offset *offsets, int n,
                               struct arena *arena) {
     const char *prefix = prefix_of(connector, arena);
@@ -82,7 +82,7 @@ int16_t connect_offsets_write(const struct connect_table *table, struct producer
                                               .timestamp = clock_wall_ms()};
         if (offset.len >= 0) records[i].value = (struct kbytes){(const uint8_t *)offset.s, offset.len};
     }
-    return producer_write(producer, &(struct producer_write){.topic = kstr_of(table->topic),
+    return producer_write(producer, &(struct producer_write){.topic = kstr_of(table->topic.name),
                                                              .records = records,
                                                              .records_n = n,
                                                              .arena = arena,

@@ -7,17 +7,17 @@
 #ifndef OTTLA_SERVICES_CONNECT_STORE_OFFSETS_H
 #define OTTLA_SERVICES_CONNECT_STORE_OFFSETS_H
 
-#include "services/connect/store/table.h"
+#include "services/connect/store/store.h"
 
 struct source_offset;
 
 /* A connector's offsets in a locked table, copied into the arena, by partition. 0 or OE_AGAIN, also
  * while newer ones may lie behind an open transaction. */
-int connect_offsets_list(const struct connect_table *table, const char *connector, struct arena *arena,
+int connect_offsets_list(const struct state_table *table, const char *connector, struct arena *arena,
                          struct source_offset **offsets, int *n, struct connect_error *error);
 /* Writes them in the producer's open transaction. An offset with len -1 is deleted. 0 or Kafka's error code.
  * It needs no lock. */
-int16_t connect_offsets_write(const struct connect_table *table, struct producer *producer,
+int16_t connect_offsets_write(const struct state_table *table, struct producer *producer,
                               const char *connector, const struct source_offset *offsets, int n,
                               struct arena *arena);
 

@@ -41,12 +41,12 @@ static char *key_of(const char *connector, int task) {
     return xasprintf(TASK "%s-%d", connector, task);
 }
 
-bool connect_statuses_subject(const struct connect_entry *entry, struct connect_subject *out) {
-    const char *name = connect_entry_name(entry, CONNECTOR);
+bool connect_statuses_subject(const struct state_entry *entry, struct connect_subject *out) {
+    const char *name = state_entry_name(entry, CONNECTOR);
     *out = (struct connect_subject){kstr_of(name), CONNECT_NO_TASK};
     if (name) return true;
 
-    name = connect_entry_name(entry, TASK);
+    name = state_entry_name(entry, TASK);
     const char *dash = name ? strrchr(name, '-') : NULL;
     int64_t task;
     if (!dash || number_parse(kstr_of(dash + 1), 0, INT32_MAX, &task)) return false;
@@ -54,15 +54,15 @@ bool connect_statuses_subject(const struct connect_entry *entry, struct connect_
     return true;
 }
 
-bool connect_statuses_find(const struct connect_table *table, const char *connector, int task,
+bool connect_statuses_find(const struct state_table *table, const char *connector, int task,
                            struct arena *arena, struct connect_report *out) {
     char *key = key_of(connector, task);
-    const struct connect_entry *entry = connect_table_get(table, key, "");
+    const struct state_entry *entry = state_table_get(table, key, "");
     free(key);
 
     *out = (struct connect_report){
         {.worker_id = "", .progress = CONNECT_NO_PROGRESS}, .revision = -1, .member_id = ""};
-    const struct jvalue *value = entry ? connect_entry_parse(entry->value, arena) : NULL;
+    const struct jvalue *value = entry ? connect_store_parse(entry->value, arena) : NULL;
     const char *worker_id = jvalue_text(jvalue_get(value, "worker_id"));
     if (!entry || !worker_id) return false;
 
@@ -73,7 +73,7 @@ bool connect_statuses_find(const struct connect_table *table, const char *connec
         if (kstr_is(jvalue_kstr(jvalue_get(value, "state")), state_names[state])) out->status.state = state;
     out->is_stale = out->status.state == CONNECT_RUNNING && clock_mono_ms() - entry->written_ms > STALE_MS;
 
-    const struct jvalue *note = connect_entry_parse(entry->note, arena);
+    const struct jvalue *note = connect_store_parse(entry->note, arena);
     out->member_id = jvalue_text(jvalue_get(note, "member")) ?: "";
     jvalue_integer(jvalue_get(note, "revision"), 0, INT64_MAX, &out->revision);
     for (const struct figure *figure = figures; figure < figures + FIGURES; figure++)
@@ -104,19 +104,19 @@ static void write_note(struct json *note, const struct connect_report *report) {
     json_close(note, '}');
 }
 
-void connect_statuses_add(struct connect_records *records, const struct connect_table *table,
-                          const char *connector, int task, const struct connect_report *report) {
+void connect_statuses_add(struct state_batch *records, const struct state_table *table, const char *connector,
+                          int task, const struct connect_report *report) {
     struct json value, note;
     char *key = key_of(connector, task);
     write_value(&value, report);
     write_note(&note, report);
 
-    const struct connect_entry *entry = connect_table_get(table, key, "");
+    const struct state_entry *entry = state_table_get(table, key, "");
     bool is_due =
         !entry || (report->status.state == CONNECT_RUNNING && clock_mono_ms() - entry->written_ms > RENEW_MS);
     if (is_due || !kstr_is(entry->value, strbuf_str(&value.out)) ||
         !kstr_is(entry->note, strbuf_str(&note.out))) {
-        connect_records_add(records, key, &value, &note);
+        state_batch_add(records, key, &value, &note);
         return;
     }
     strbuf_free(&value.out);
@@ -127,8 +127,8 @@ void connect_statuses_add(struct connect_records *records, const struct connect_
 /* ---- topics ---- */
 
 /* Null: the entry is not about a topic of this connector. A topic's name has no colon. */
-static struct kstr topic_of(const struct connect_entry *entry, const char *connector) {
-    const char *topic = connect_entry_name(entry, TOPIC);
+static struct kstr topic_of(const struct state_entry *entry, const char *connector) {
+    const char *topic = state_entry_name(entry, TOPIC);
     const char *colon = topic ? strchr(topic, ':') : NULL;
     if (!colon || strncmp(colon, OF_CONNECTOR, sizeof OF_CONNECTOR - 1) != 0) return KSTR_NULL;
     if (strcmp(colon + sizeof OF_CONNECTOR - 1, connector) != 0) return KSTR_NULL;
@@ -139,13 +139,13 @@ static int compare_texts(const void *a, const void *b) {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-bool connect_statuses_list_topics(const struct connect_table *table, const char *connector,
-                                  struct arena *arena, const char ***topics, int *n) {
+bool connect_statuses_list_topics(const struct state_table *table, const char *connector, struct arena *arena,
+                                  const char ***topics, int *n) {
     *n = 0;
     *topics = arena_calloc(arena, table->entries.count + 1, sizeof **topics);
     if (!*topics) return false;
 
-    hashmap_each (const struct connect_entry, entry, &table->entries) {
+    hashmap_each (const struct state_entry, entry, &table->entries) {
         struct kstr topic = topic_of(entry, connector);
         if (topic.len < 0) continue;
 
@@ -157,10 +157,10 @@ bool connect_statuses_list_topics(const struct connect_table *table, const char 
     return true;
 }
 
-void connect_statuses_add_topic(struct connect_records *records, const struct connect_table *table,
+void connect_statuses_add_topic(struct state_batch *records, const struct state_table *table,
                                 const char *connector, int task, const char *topic) {
     char *key = xasprintf(TOPIC "%s" OF_CONNECTOR "%s", topic, connector);
-    if (connect_table_get(table, key, "")) {
+    if (state_table_get(table, key, "")) {
         free(key);
         return;
     }
@@ -175,15 +175,15 @@ void connect_statuses_add_topic(struct connect_records *records, const struct co
     json_int(&value, "discoverTimestamp", clock_wall_ms());
     json_close(&value, '}');
     json_close(&value, '}');
-    connect_records_add(records, key, &value, NULL);
+    state_batch_add(records, key, &value, NULL);
 }
 
-void connect_statuses_add_deletion(struct connect_records *records, const struct connect_table *table,
+void connect_statuses_add_deletion(struct state_batch *records, const struct state_table *table,
                                    const char *connector, bool only_topics) {
-    hashmap_each (const struct connect_entry, entry, &table->entries) {
+    hashmap_each (const struct state_entry, entry, &table->entries) {
         struct connect_subject subject;
         bool is_status = connect_statuses_subject(entry, &subject) && kstr_is(subject.connector, connector);
         if ((is_status && !only_topics) || topic_of(entry, connector).len >= 0)
-            connect_records_add(records, xstrdup(entry->key.s), NULL, NULL);
+            state_batch_add(records, xstrdup(entry->key.s), NULL, NULL);
     }
 }

@@ -11,7 +11,7 @@
 #define OTTLA_SERVICES_CONNECT_STORE_STATUSES_H
 
 #include "services/connect/store/state.h"
-#include "services/connect/store/table.h"
+#include "services/connect/store/store.h"
 
 enum { CONNECT_NO_TASK = -1 }; /* in place of a task's number: the connector itself */
 
@@ -33,23 +33,23 @@ struct connect_subject {
 };
 
 /* false: the entry is of another kind. *out borrows from it. */
-bool connect_statuses_subject(const struct connect_entry *entry, struct connect_subject *out);
+bool connect_statuses_subject(const struct state_entry *entry, struct connect_subject *out);
 /* Copies into the arena. false: there is none that can be read, and *out says UNASSIGNED. */
-bool connect_statuses_find(const struct connect_table *table, const char *connector, int task,
+bool connect_statuses_find(const struct state_table *table, const char *connector, int task,
                            struct arena *arena, struct connect_report *out);
 /* Adds a record unless the table says just this, and that need not be renewed. */
-void connect_statuses_add(struct connect_records *records, const struct connect_table *table,
-                          const char *connector, int task, const struct connect_report *report);
+void connect_statuses_add(struct state_batch *records, const struct state_table *table, const char *connector,
+                          int task, const struct connect_report *report);
 
 /* The topics that a connector has used, sorted, in the arena. false: that is full. */
-bool connect_statuses_list_topics(const struct connect_table *table, const char *connector,
-                                  struct arena *arena, const char ***topics, int *n);
+bool connect_statuses_list_topics(const struct state_table *table, const char *connector, struct arena *arena,
+                                  const char ***topics, int *n);
 /* Adds a record unless the table has one. */
-void connect_statuses_add_topic(struct connect_records *records, const struct connect_table *table,
+void connect_statuses_add_topic(struct state_batch *records, const struct state_table *table,
                                 const char *connector, int task, const char *topic);
 
 /* Adds tombstones for a connector's topics, and for its statuses too unless `only_topics`. */
-void connect_statuses_add_deletion(struct connect_records *records, const struct connect_table *table,
+void connect_statuses_add_deletion(struct state_batch *records, const struct state_table *table,
                                    const char *connector, bool only_topics);
 
 #endif

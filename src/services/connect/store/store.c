@@ -1,76 +1,81 @@
 #include "services/connect/store/store.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
+#include "base/log.h"
 #include "base/number.h"
 #include "client/admin/configs.h"
+#include "client/state/topic.h"
 #include "kafka/wire/kerr.h"
 
-enum { TOPICS = 3, SAFE_REPLICAS = 3, CONFIGS_MAX = 8 };
+enum { TEXT_MAX = 4 << 20 };
 
-/* Small segments keep the part short that is not compacted yet, and that every start has to read. */
-static int create_topic(const struct connect_store *store, struct kstr name, struct admin *admin,
-                        struct connect_error *error) {
-    struct create_topics_request_creatable_topic_config configs[CONFIGS_MAX] = {
-        {KSTR("cleanup.policy"), KSTR("compact")},
-        {KSTR("segment.bytes"), KSTR("4194304")},
-        {KSTR("max.message.bytes"), KSTR("4194304")},
-        {KSTR("unclean.leader.election.enable"), KSTR("false")}};
-    struct create_topics_request_creatable_topic topic = {
-        .name = name, .num_partitions = 1, .configs = configs, .configs_n = 4};
-    if (connect_cluster_usual_replicas(admin, &topic.replication_factor, error)) return OE_AGAIN;
-
-    bool is_safe = topic.replication_factor == SAFE_REPLICAS;
-    configs[topic.configs_n++] =
-        (typeof(*configs)){KSTR("min.insync.replicas"), kstr_of(is_safe ? "2" : "1")};
-
-    /* Not the offsets: after a power cut they would be ahead of the records that they stand for. */
-    if (!is_safe && kstr_is(name, store->configs.topic))
-        configs[topic.configs_n++] = (typeof(*configs)){KSTR("flush.messages"), KSTR("1")};
-    return connect_cluster_create_topic(admin, &topic, error) ? OE_AGAIN : 0;
+static void init_table(struct state_table *table, enum state_topic_id id, const char *name) {
+    struct state_topic topic = state_topics[id];
+    topic.name = name;
+    state_table_init(table, &topic);
 }
 
-/* A login that may not see a topic's configuration is trusted to have a good one. */
-static int check_compaction(const struct kstr *names, struct admin *admin, struct connect_error *error) {
-    struct describe_configs_response response;
-    if (config_try(admin, CONFIG_TOPIC, names, TOPICS, false, &response))
-        return connect_cluster_fail(admin, KERR_NETWORK_EXCEPTION, error, "Cannot check the topic %s",
-                                    names->s);
+void connect_store_init(struct connect_store *store, const char *configs, const char *offsets,
+                        const char *statuses) {
+    init_table(&store->configs, STATE_CONNECT_CONFIGS, configs);
+    init_table(&store->offsets, STATE_CONNECT_OFFSETS, offsets);
+    init_table(&store->statuses, STATE_CONNECT_STATUSES, statuses);
+}
 
-    for (int32_t t = 0; t < response.results_n; t++) {
-        const typeof(*response.results) *topic = &response.results[t];
-        for (int32_t i = 0; i < topic->configs_n; i++) {
-            struct kstr value = topic->configs[i].value;
-            if (kstr_is(topic->configs[i].name, "cleanup.policy") && value.len > 0 &&
-                !kstr_is(value, "compact"))
-                return connect_fail(
-                    error, OE_AGAIN,
-                    "The topic %.*s has cleanup.policy=%.*s, so the state of connectors would "
-                    "be deleted; set cleanup.policy=compact",
-                    topic->resource_name.len, topic->resource_name.s, value.len, value.s);
-        }
-    }
-    return 0;
+void connect_store_free(struct connect_store *store) {
+    state_table_free(&store->configs);
+    state_table_free(&store->offsets);
+    state_table_free(&store->statuses);
+}
+
+int connect_store_fail(struct connect_error *error, const struct state_message *message) {
+    return connect_fail(error, OE_AGAIN, "%c%s", toupper(*message->text), message->text + 1);
 }
 
 int connect_store_prepare(const struct connect_store *store, struct admin *admin,
                           struct connect_error *error) {
-    struct kstr names[TOPICS] = {kstr_of(store->statuses.topic), kstr_of(store->offsets.topic),
-                                 kstr_of(store->configs.topic)};
-    struct metadata_response metadata;
-    int16_t code = ask_topics(admin, names, TOPICS, &metadata);
-    if (code) return connect_cluster_fail(admin, code, error, "Cannot find the topic %s", names->s);
+    /* The configurations come last, so that no connector is defined while its offsets have no topic. */
+    const struct state_table *tables[] = {&store->statuses, &store->offsets, &store->configs};
 
-    for (int32_t i = 0; i < metadata.topics_n; i++) {
-        const struct metadata_response_metadata_response_topic *topic = &metadata.topics[i];
-        if (topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION &&
-            create_topic(store, topic->name, admin, error))
-            return OE_AGAIN;
-        if (topic->partitions_n > 1 && kstr_is(topic->name, store->configs.topic))
-            return connect_fail(error, OE_AGAIN, "The topic %s must have one partition, and has %d",
-                                store->configs.topic, topic->partitions_n);
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
+        struct state_message message;
+        if (state_topic_prepare(&tables[i]->topic, admin, &message))
+            return connect_store_fail(error, &message);
+        if (*message.text) LOG_LIMITED(LOG_WARN, "connect", "%s", message.text);
     }
-    return check_compaction(names, admin, error);
+    return 0;
+}
+
+int connect_store_lock(struct state_table *table, struct admin *admin, int patience_ms,
+                       struct connect_error *error) {
+    struct state_message message;
+    return state_table_lock(table, admin, patience_ms, &message) ? connect_store_fail(error, &message) : 0;
+}
+
+int connect_store_write(const struct state_table *table, struct admin *admin, struct state_batch *records,
+                        struct connect_error *error) {
+    int16_t code = KERR_MESSAGE_TOO_LARGE;
+    if (!records->is_too_large)
+        code = producer_write(producer_of_client(admin->client),
+                              &(struct producer_write){.topic = kstr_of(table->topic.name),
+                                                       .records = records->list.at,
+                                                       .records_n = records->list.n,
+                                                       .arena = &admin->arena,
+                                                       .request_timeout_ms = CONNECT_CALL_MS,
+                                                       .retry_ms = CONNECT_CALL_MS});
+    if (!code) return 0;
+    return connect_cluster_fail(admin, code, error, "Cannot write to the topic %s", table->topic.name);
+}
+
+void connect_json_init(struct json *json) {
+    *json = (struct json){.escapes = ESCAPES_JACKSON_BYTES};
+    strbuf_init(&json->out, TEXT_MAX);
+}
+
+const struct jvalue *connect_store_parse(struct kstr text, struct arena *arena) {
+    return jvalue_load(text.s, (size_t)text.len, (struct jvalue_rules){.lenient = true}, arena, NULL);
 }
 
 int connect_store_ask_retention(struct admin *admin, int64_t *minutes) {

@@ -1,11 +1,21 @@
 /* Alerts, their rules and silences. A change is a record that the user writes to the alerts' topic, so the
  * cluster's ACLs decide who may make it. */
 #include "base/io/clock.h"
+#include "base/log.h"
+#include "services/alerts/change.h"
 #include "services/alerts/history.h"
 #include "services/alerts/watch.h"
 #include "services/console/api/period.h"
 #include "services/console/routes.h"
 #include "services/host/services.h"
+
+/* 0 or ADMIN_FAILED. */
+static int save_records(struct web_request *q, const struct state_record *records, int n) {
+    struct state_message warning;
+    int status = alerts_change(&q->admin, records, n, &warning);
+    if (!status && *warning.text) LOG_LIMITED(LOG_WARN, "alerts", "%s", warning.text);
+    return status;
+}
 
 /* NULL: nobody in particular. The result may borrow from `room`. */
 static const char *name_author(const struct web_request *q, char room[WEB_NAME_MAX]) {
@@ -49,13 +59,13 @@ void api_test_alerts(struct web_request *q) {
     int severity = alert_name_index(severity_names, SEVERITIES, name.s);
     const char *why_mute = watch_why_mute(q->services->alerts);
     char author[WEB_NAME_MAX];
-    struct store_record proof = {"test", name_author(q, author) ?: ""};
+    struct state_record proof = {"test", name_author(q, author) ?: ""};
 
     if (severity < 0)
         web_refuse(q, 400, 0, "severity must be critical, warning or info");
     else if (why_mute)
         web_refuse(q, 409, 0, "%s", why_mute);
-    else if (!store_change(&q->admin, &proof, 1))
+    else if (!save_records(q, &proof, 1))
         watch_test(q->services->alerts, (enum severity)severity, &q->json);
 }
 
@@ -65,15 +75,15 @@ void api_alert_rules(struct web_request *q) {
     rules_write(&q->json, values);
 }
 
-static bool change(struct web_request *q, const struct store_record *v, int n) {
-    if (store_change(&q->admin, v, n)) return false;
+static bool change(struct web_request *q, const struct state_record *v, int n) {
+    if (save_records(q, v, n)) return false;
     watch_catch_up(q->services->alerts);
     return true;
 }
 
 /* PATCH {"for":"10m","threshold":null}: null is the default. */
 void api_set_alert_rule(struct web_request *q) {
-    struct store_record records[RULE_SETTINGS];
+    struct state_record records[RULE_SETTINGS];
     int rule = rule_find(q->args[0].s), n = 0;
     const struct jvalue *body = rule < 0 ? NULL : web_body(q);
     if (rule < 0) web_refuse(q, 404, 0, "there is no such rule");
@@ -118,7 +128,7 @@ void api_silence(struct web_request *q) {
         return;
     }
     s.reason = reason.s;
-    struct store_record r = silence_record(&q->admin.arena, s.id, &s);
+    struct state_record r = silence_record(&q->admin.arena, s.id, &s);
     if (!change(q, &r, 1)) return;
     q->status = 201;
     silence_write(&q->json, &s);
@@ -129,7 +139,7 @@ void api_unsilence(struct web_request *q) {
     int i = 0;
     if (watch_board(q->services->alerts, &b)) board_finish(&b); /* a hidden silence is not there */
     while (i < b.silences_n && !kstr_is(q->args[0], b.silences[i].id)) i++;
-    struct store_record r = silence_record(&q->admin.arena, q->args[0].s, NULL);
+    struct state_record r = silence_record(&q->admin.arena, q->args[0].s, NULL);
     if (i == b.silences_n)
         web_refuse(q, 404, 0, "there is no such silence");
     else if (change(q, &r, 1))

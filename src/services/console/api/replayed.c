@@ -3,8 +3,10 @@
 #include <inttypes.h>
 
 #include "base/io/clock.h"
+#include "base/log.h"
 #include "base/number.h"
 #include "client/admin/sort.h"
+#include "client/state/log.h"
 #include "services/console/api/message_query.h"
 #include "services/console/api/rights.h"
 #include "services/console/routes.h"
@@ -18,8 +20,9 @@ enum {
 
 static const char NO_MEMORY[] = REPLAYS_TOPIC " takes too much memory";
 
-static const char *describe_failure(struct replayed *replayed, const char *why) {
-    const char *text = arena_printf(&replayed->store.admin->arena, "%s: %s", REPLAYS_TOPIC, why);
+static const char *describe_failure(struct replayed *replayed, int16_t code) {
+    const char *why = state_log_why(replayed->admin, code);
+    const char *text = arena_printf(&replayed->admin->arena, "%s: %s", REPLAYS_TOPIC, why);
     return text ? text : NO_MEMORY;
 }
 
@@ -37,7 +40,7 @@ static bool is_of_topic(const struct replayed *replayed, const char *key) {
 }
 
 /* A record that is not understood to its end marks no letter: a newer release may have written it. */
-static void parse_record(struct replayed *replayed, const struct store_record *record) {
+static void parse_record(struct replayed *replayed, const struct state_record *record) {
     const char *key = record->key + UUID_TEXT, *at = record->value;
     int64_t partition, epoch, newest_ms;
     if (!take_number(&key, "/", 0, INT32_MAX, &partition) || !take_number(&key, "/", -1, INT32_MAX, &epoch) ||
@@ -62,7 +65,7 @@ static void parse_record(struct replayed *replayed, const struct store_record *r
 }
 
 /* Keeps the topic's records that no tombstone has deleted, and returns their number. */
-static int keep_live_records(const struct replayed *replayed, struct store_record *records, int n) {
+static int keep_live_records(const struct replayed *replayed, struct state_record *records, int n) {
     int kept = 0;
     sort_by(records, n, key);
 
@@ -76,17 +79,19 @@ static int keep_live_records(const struct replayed *replayed, struct store_recor
 }
 
 /* Returns NULL, or why it has failed. */
-static const char *read_ranges(struct replayed *replayed) {
-    struct store_record *records = NULL;
-    int n;
-    const char *why = store_read_all(&replayed->store, PATIENCE_MS, &records, &n);
-    if (why) return describe_failure(replayed, why);
+static const char *read_ranges(struct replayed *replayed, bool *has_topic) {
+    struct state_news saved;
+    struct state_log log = {&state_topics[STATE_REPLAYS]};
+    int16_t code = state_log_read_once(log, replayed->admin, PATIENCE_MS, &saved);
+    *has_topic = saved.has_topic;
+    if (code) return describe_failure(replayed, code);
 
+    struct state_record *records = saved.records;
     size_t dashes = 0; /* each range has one */
-    n = keep_live_records(replayed, records, n);
+    int n = keep_live_records(replayed, records, saved.n);
     for (int i = 0; i < n; i++)
         for (const char *at = records[i].value; *at; at++) dashes += *at == '-';
-    replayed->ranges = arena_calloc(&replayed->store.admin->arena, dashes + 1, sizeof *replayed->ranges);
+    replayed->ranges = arena_calloc(&replayed->admin->arena, dashes + 1, sizeof *replayed->ranges);
     if (!replayed->ranges) return NO_MEMORY;
 
     for (int i = 0; i < n; i++) parse_record(replayed, &records[i]);
@@ -100,7 +105,7 @@ static const char *read_ranges(struct replayed *replayed) {
 }
 
 void replayed_load(struct replayed *out, struct web_request *q, const struct uuid *topic_id) {
-    *out = (struct replayed){.store = {&q->admin, .topic = REPLAYS_TOPIC}};
+    *out = (struct replayed){&q->admin};
     uuid_format(topic_id, out->topic_id);
     if (uuid_is_zero(topic_id)) {
         out->unreadable = out->unwritable = "that needs topic ids, which Kafka has from 2.8 on";
@@ -114,10 +119,11 @@ void replayed_load(struct replayed *out, struct web_request *q, const struct uui
         return;
     }
 
-    out->unreadable = read_ranges(out);
+    bool has_topic;
+    out->unreadable = read_ranges(out, &has_topic);
     out->has_failed = out->unreadable != NULL;
 
-    bool is_missing = !out->has_failed && !out->store.is_located;
+    bool is_missing = !out->has_failed && !has_topic;
     if (is_missing && !out->unwritable && !(allowed & 1 << ACL_CREATE))
         out->unwritable = "you need the Create permission on " REPLAYS_TOPIC;
 }
@@ -170,8 +176,8 @@ static int join_ranges(struct replayed_range *ranges, int n) {
 
 /* Makes a record of the first ranges, and returns how many it has taken. 0: the arena is full. */
 static int format_record(struct replayed *replayed, const struct replayed_range *ranges, int n,
-                         struct store_record *out) {
-    struct arena *arena = &replayed->store.admin->arena;
+                         struct state_record *out) {
+    struct arena *arena = &replayed->admin->arena;
     struct strbuf offsets;
     int64_t newest_ms = 0;
     int taken = 0;
@@ -190,10 +196,19 @@ static int format_record(struct replayed *replayed, const struct replayed_range 
     return is_whole ? taken : 0;
 }
 
+static int16_t save_records(const struct replayed *replayed, const struct state_record *records, int n,
+                            int patience_ms) {
+    struct state_message warning;
+    int16_t code =
+        state_log_write(&state_topics[STATE_REPLAYS], replayed->admin, records, n, patience_ms, &warning);
+    if (!code && *warning.text) LOG_LIMITED(LOG_WARN, "web", "%s", warning.text);
+    return code;
+}
+
 /* Returns NULL, or why it has failed. */
 static const char *write_ranges(struct replayed *replayed, const struct replayed_range *ranges, int n) {
     for (int done = 0; done < n;) {
-        struct store_record batch[RECORDS_PER_BATCH];
+        struct state_record batch[RECORDS_PER_BATCH];
         int batch_n = 0;
         while (done < n && batch_n < RECORDS_PER_BATCH) {
             int taken = format_record(replayed, ranges + done, n - done, &batch[batch_n++]);
@@ -201,8 +216,8 @@ static const char *write_ranges(struct replayed *replayed, const struct replayed
             done += taken;
         }
 
-        int16_t code = store_write_patiently(&replayed->store, batch, batch_n);
-        if (code) return describe_failure(replayed, store_why(&replayed->store, code));
+        int16_t code = save_records(replayed, batch, batch_n, replayed->admin->timeout_ms);
+        if (code) return describe_failure(replayed, code);
     }
     return NULL;
 }
@@ -215,14 +230,14 @@ void replayed_save(struct replayed *replayed, struct replayed_range *letters, in
     if (replayed->unwritable) return;
 
     /* The next replay deletes what this one leaves, or fails to delete. */
-    struct store_record tombstones[TOMBSTONES_MAX];
+    struct state_record tombstones[TOMBSTONES_MAX];
     int tombstones_n = 0;
     for (int i = 0; i < replayed->ranges_n && tombstones_n < TOMBSTONES_MAX; i++) {
         const struct replayed_range *range = &replayed->ranges[i];
         if (range->key && range->last < log_start(ctx, range->partition))
-            tombstones[tombstones_n++] = (struct store_record){range->key};
+            tombstones[tombstones_n++] = (struct state_record){range->key};
     }
-    if (tombstones_n) (void)store_write(&replayed->store, tombstones, tombstones_n);
+    if (tombstones_n) (void)save_records(replayed, tombstones, tombstones_n, 0);
 }
 
 /* ---- the route ---- */

@@ -13,10 +13,8 @@
 #ifndef OTTLA_SERVICES_CONSOLE_API_REPLAYED_H
 #define OTTLA_SERVICES_CONSOLE_API_REPLAYED_H
 
-#include "services/alerts/store.h"
+#include "client/state/topics.h"
 #include "services/http/request.h"
-
-#define REPLAYS_TOPIC "__ottla_replays"
 
 struct replayed_range {
     int32_t partition;
@@ -29,7 +27,7 @@ struct replayed_range {
 
 /* Of one topic of dead letters. */
 struct replayed {
-    struct store store;
+    struct admin *admin;
     char topic_id[UUID_TEXT];
     struct replayed_range *ranges; /* by partition and first offset */
     int ranges_n;

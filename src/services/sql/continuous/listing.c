@@ -1,7 +1,6 @@
 /* A query's figures come from its group, where each step has stored them with its results. */
 #include "services/sql/continuous/listing.h"
 
-#include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/groups/groups.h"
 #include "services/sql/continuous/positions.h"
@@ -10,8 +9,7 @@
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/system.h"
 
-/* A process that still fails reports again long before this. */
-enum { FAILURE_LASTS_MS = 2 * 60 * 1000, NODES_MAX = 1 << 20 };
+enum { NODES_MAX = 1 << 20 };
 
 enum column {
     NAME,
@@ -152,7 +150,7 @@ static void warn_of_expiry(struct row *row) {
 static void set_failure(struct row *row) {
     const struct sql_failure *failure = &row->definition->failure;
     const struct sql_error *error = &failure->error;
-    if (!failure->is_final && failure->time_ms < clock_wall_ms() - FAILURE_LASTS_MS) return;
+    if (!sql_failure_is_current(failure)) return;
 
     set_text(row, STATE, failure->is_final ? "failed" : "retrying");
     set_text(row, ERROR,
@@ -203,8 +201,7 @@ static int read_row(struct sql_scan *base, int part, struct sql_rows *rows, stru
     if (scan->next == scan->definitions.all.n) return 0;
 
     const struct sql_definition *definition = scan->definitions.all.at[scan->next++];
-    struct row row = {definition, sql_definitions_grant(&scan->definitions, definition),
-                      .arena = rows->arena};
+    struct row row = {definition, definition->grant, .arena = rows->arena};
     if (fill_row(&row, scan->definitions.cluster, error)) return OE_INVALID;
     for (int i = 0; i < scan->request->columns_n; i++)
         rows->columns[i][0] = row.values[scan->request->columns[i]];

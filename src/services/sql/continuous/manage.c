@@ -21,6 +21,8 @@ struct change {
     struct sql_definitions definitions;
     const struct sql_definition *old; /* with this name, until the definitions are read again; may be NULL */
     bool has_authorizer;
+    bool has_records;             /* the last decision has made some */
+    struct state_message warning; /* about the topic with the definitions */
     struct arena arena;
     struct sql_error *error;
 };
@@ -38,7 +40,17 @@ static int begin_change(struct change *change, const struct sql_command *command
     return 0;
 }
 
+/* A statement has one notice, which may be in use already. */
+static void tell_warning(const struct change *change) {
+    struct sql_error *notice = change->command->notice;
+    if (*notice->state)
+        sql_add_detail(notice, "Also, %s", change->warning.text);
+    else
+        sql_fail(notice, "01000", "%s", change->warning.text);
+}
+
 static int end_change(struct change *change, int err) {
+    if (!err && *change->warning.text) tell_warning(change);
     sql_definitions_free(&change->definitions);
     arena_free(&change->arena);
     return err;
@@ -57,8 +69,7 @@ static int check_owner(const struct change *change) {
 }
 
 static void revoke_old_tokens(const struct change *change) {
-    const struct sql_grant grants[] = {sql_definition_first_grant(change->old),
-                                       sql_definitions_grant(&change->definitions, change->old)};
+    const struct sql_grant grants[] = {change->old->first_grant, change->old->grant};
 
     for (size_t i = 0; i < sizeof grants / sizeof *grants; i++) {
         struct sql_delegation token;
@@ -128,7 +139,7 @@ static int describe_query(struct change *change, const struct sql_stream *stream
     return lists && body->id && body->windows ? 0 : sql_fail_memory(change->error);
 }
 
-static int keep_old_place(const struct change *change, struct sql_body *body) {
+static int keep_old_place(struct change *change, struct sql_body *body) {
     const struct sql_body *old = &change->old->body;
     if (check_owner(change)) return OE_INVALID;
     if (strcmp(old->source, body->source) != 0 || !uuid_equal(&old->source_id, &body->source_id) ||
@@ -138,9 +149,9 @@ static int keep_old_place(const struct change *change, struct sql_body *body) {
         return sql_add_hint(change->error, "DROP it, and CREATE it again with a start.");
     }
 
-    body->id = old->id;
+    body->id = arena_printf(&change->arena, "%s", old->id); /* the next read frees the old one */
     body->partitions_n = old->partitions_n;
-    return 0;
+    return body->id ? 0 : sql_fail_memory(change->error);
 }
 
 /* Its places are fixed now, so no record that is written after CREATE is missed. This also tries the rights
@@ -196,25 +207,6 @@ static int get_token(const struct change *change, struct sql_body *body, struct 
     return 0;
 }
 
-static int write_definition(struct change *change, const struct sql_body *body,
-                            const struct sql_delegation *token) {
-    struct strbuf text, signature;
-    strbuf_init(&text, SQL_BODY_MAX);
-    strbuf_init(&signature, SQL_TOKEN_TEXT);
-    sql_body_write(body, &text);
-    if (token->hmac_len) sql_delegation_sign(token, strbuf_str(&text), &signature);
-
-    struct sql_definition definition = {*body, strbuf_str(&text), strbuf_str(&signature),
-                                        change->old && change->old->is_paused};
-    int err = strbuf_ok(&text) && strbuf_ok(&signature)
-                  ? sql_definitions_put(&change->definitions, &definition, change->error)
-                  : sql_fail(change->error, "54000", "the definition of a continuous query has at most %d KB",
-                             SQL_BODY_MAX >> 10);
-    strbuf_free(&text);
-    strbuf_free(&signature);
-    return err;
-}
-
 static int fail_duplicate(const struct change *change) {
     if (!node_flag(change->command->node, "if_not_exists"))
         return sql_fail(change->error, "42710", "continuous query \"%s\" already exists", change->name);
@@ -223,19 +215,59 @@ static int fail_duplicate(const struct change *change) {
     return 0;
 }
 
-/* Of two that are created with one name at the same time, the first in the topic stays. */
-static int check_first(struct change *change, const char *id, bool *is_first) {
-    int64_t until_ms = clock_mono_ms() + WAIT_MS;
-    for (;; clock_sleep_ms(PAUSE_MS)) {
-        if (sql_definitions_read(&change->definitions, change->error)) return OE_INVALID;
-        if (sql_definitions_by_id(&change->definitions, id)) break;
-        if (clock_mono_ms() >= until_ms)
-            return sql_fail(change->error, "08007", "it is not known whether the query has been created");
+static int check_room(const struct change *change) {
+    if (change->definitions.all.n < SQL_QUERIES_MAX) return 0;
+    return sql_fail(change->error, "54000", "a cluster has at most %d continuous queries", SQL_QUERIES_MAX);
+}
+
+struct creation {
+    struct change *change;
+    struct sql_definition definition;
+    bool is_new; /* otherwise it replaces the query with its id */
+};
+
+/* The statement has looked at the definitions before, but that may have been seconds ago. */
+static int decide_creation(void *context, struct state_batch *batch, struct sql_error *error) {
+    struct creation *creation = context;
+    struct change *change = creation->change;
+    const struct sql_definition *old = sql_definitions_by_name(&change->definitions, change->name);
+    change->old = old;
+    change->has_records = false;
+
+    if (creation->is_new) {
+        if (old) return fail_duplicate(change);
+        if (check_room(change)) return OE_INVALID;
+    } else {
+        if (!old || strcmp(old->body.id, creation->definition.body.id) != 0)
+            return sql_fail(error, "40001", "continuous query \"%s\" has been dropped meanwhile",
+                            change->name);
+        if (check_owner(change)) return OE_INVALID;
+        creation->definition.is_paused = old->is_paused;
     }
 
-    *is_first = !strcmp(sql_definitions_by_name(&change->definitions, change->name)->body.id, id);
-    if (*is_first) return 0;
-    return sql_definitions_remove(&change->definitions, id, change->error) ?: fail_duplicate(change);
+    sql_queries_add_definition(batch, &creation->definition);
+    change->has_records = true;
+    return 0;
+}
+
+static int write_definition(struct change *change, const struct sql_body *body,
+                            const struct sql_delegation *token) {
+    struct strbuf text, signature;
+    strbuf_init(&text, SQL_BODY_MAX);
+    strbuf_init(&signature, SQL_TOKEN_TEXT);
+    sql_body_write(body, &text);
+    if (token->hmac_len) sql_delegation_sign(token, strbuf_str(&text), &signature);
+
+    struct creation creation = {change, {*body, strbuf_str(&text), strbuf_str(&signature)}, !change->old};
+    int err;
+    if (strbuf_ok(&text) && strbuf_ok(&signature))
+        err = sql_definitions_change(&change->definitions, decide_creation, &creation, change->error);
+    else
+        err = sql_fail(change->error, "54000", "the definition of a continuous query has at most %d KB",
+                       SQL_BODY_MAX >> 10);
+    strbuf_free(&text);
+    strbuf_free(&signature);
+    return err;
 }
 
 static void tell_expiry(const struct change *change, const struct sql_body *body) {
@@ -259,13 +291,13 @@ static int store_query(struct change *change, struct sql_stream *stream, struct 
     bool is_new = !change->old, is_stored = false, may_be_stored = false;
     int err = change->has_authorizer ? get_token(change, body, token) : 0;
     if (!err && is_new) err = store_first_places(change, stream, body);
+    if (!err) err = sql_definitions_prepare(&change->definitions, &change->warning, change->error);
     if (!err) {
         err = write_definition(change, body, token);
         may_be_stored = err && !strcmp(change->error->state, "58030");
-        is_stored = !err;
+        is_stored = !err && change->has_records;
     }
     if (is_stored && !is_new) revoke_old_tokens(change);
-    if (is_stored && is_new) err = check_first(change, body->id, &is_stored);
 
     if (is_stored && token->hmac_len) tell_expiry(change, body);
     if (is_stored || may_be_stored) return err;
@@ -279,9 +311,7 @@ static int store_query(struct change *change, struct sql_stream *stream, struct 
 
 static int create_query(struct change *change, struct sql_stream *stream, const struct sql_sink *sink) {
     if (change->old && !node_flag(change->command->node, "replace")) return fail_duplicate(change);
-    if (!change->old && change->definitions.all.n >= SQL_QUERIES_MAX)
-        return sql_fail(change->error, "54000", "a cluster has at most %d continuous queries",
-                        SQL_QUERIES_MAX);
+    if (!change->old && check_room(change)) return OE_INVALID;
 
     struct sql_body body;
     if (check_target(change, sink) || describe_query(change, stream, sink, &body) ||
@@ -333,27 +363,55 @@ static void wait_until_stopped(const struct change *change, const char *group) {
                  change->name);
 }
 
-/* The body stays as it was signed, so RESUME lends nobody's rights to a text that they have not written. */
-static int alter_query(struct change *change) {
-    if (!change->old) return fail_missing(change);
-    if (check_owner(change)) return OE_INVALID;
+/* For a decision: finds the query again, and checks that the user may change it. After 0, change->old is NULL
+ * if the query is missing and the statement allows that. */
+static int find_own_query(struct change *change) {
+    change->old = sql_definitions_by_name(&change->definitions, change->name);
+    return change->old ? check_owner(change) : fail_missing(change);
+}
 
+/* A query can be stopped even if its topic is unsafe, so whatever is wrong with that is only a warning. */
+static int change_existing(struct change *change, sql_decision *decide) {
+    if (!change->old) return fail_missing(change);
+
+    struct sql_error ignored;
+    (void)sql_definitions_prepare(&change->definitions, &change->warning, &ignored);
+    return sql_definitions_change(&change->definitions, decide, change, change->error);
+}
+
+/* The body stays as it was signed, so RESUME lends nobody's rights to a text that they have not written. */
+static int decide_alteration(void *context, struct state_batch *batch, struct sql_error *error) {
+    struct change *change = context;
+    int err = find_own_query(change);
     const struct sql_definition *old = change->old;
+    if (err || !old) return err;
+
     struct sql_definition altered = {old->body, old->body_text, old->signature,
                                      node_flag(change->command->node, "pause")};
-    if (sql_definitions_put(&change->definitions, &altered, change->error)) return OE_INVALID;
-
-    char group[SQL_GROUP_SIZE];
-    sql_body_group(&old->body, group);
-    if (altered.is_paused) wait_until_stopped(change, group);
+    sql_queries_add_definition(batch, &altered);
     return 0;
 }
 
+static int alter_query(struct change *change) {
+    int err = change_existing(change, decide_alteration);
+    if (err || !change->old || !node_flag(change->command->node, "pause")) return err;
+
+    char group[SQL_GROUP_SIZE];
+    sql_body_group(&change->old->body, group);
+    wait_until_stopped(change, group);
+    return 0;
+}
+
+static int decide_removal(void *context, struct state_batch *batch, struct sql_error *error) {
+    struct change *change = context;
+    int err = find_own_query(change);
+    if (!err && change->old) sql_queries_add_removal(batch, change->old->body.id);
+    return err;
+}
+
 static int drop_query(struct change *change) {
-    if (!change->old) return fail_missing(change);
-    if (check_owner(change) ||
-        sql_definitions_remove(&change->definitions, change->old->body.id, change->error))
-        return OE_INVALID;
+    int err = change_existing(change, decide_removal);
+    if (err || !change->old) return err;
 
     char group[SQL_GROUP_SIZE];
     sql_body_group(&change->old->body, group);

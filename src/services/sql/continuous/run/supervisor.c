@@ -326,9 +326,8 @@ static struct run *find_run(struct sql_supervisor *supervisor, const struct sql_
 
 static void follow_grant(const struct sql_supervisor *supervisor, struct run *run,
                          const struct sql_definition *definition) {
-    struct sql_grant grant = sql_definitions_grant(&supervisor->definitions, definition);
-    bool is_same = !strcmp(grant.token, run->grant.token);
-    run->grant = grant;
+    bool is_same = !strcmp(definition->grant.token, run->grant.token);
+    run->grant = definition->grant;
     if (is_same) return;
 
     stop_worker(run, supervisor->settings.kill_ms);
