@@ -22,6 +22,7 @@ class Proxy:
         self.api = END_TXN
         self.is_down = False
         self.rate = None  # bytes of a request per second
+        self.inspect = lambda request: None  # sees each request before it goes on, and may hold it up
         self.inits = []  # the InitProducerId requests
 
         behind = free_port()
@@ -46,6 +47,7 @@ class Proxy:
                 key = struct.unpack_from(">h", request, 4)[0]
                 if key == INIT_PRODUCER_ID:
                     self.inits.append(request)
+                self.inspect(request)
                 if self.rate:
                     time.sleep(len(request) / self.rate)
 
