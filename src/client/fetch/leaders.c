@@ -6,11 +6,13 @@
  * answer counts as a confirmation in any case, or else a single dead broker would stop all readers. */
 #include "client/fetch/leaders.h"
 
+#include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "base/vec.h"
 #include "client/admin/sort.h"
 #include "client/node_access.h"
+#include "client/pipeline.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
 
@@ -21,6 +23,7 @@ enum {
     DOUBT_MS = 1000,   /* the client stays with a broker for so long, which may only lag a little */
     PAUSE_FIRST_MS = 5,
     PAUSE_DOUBLINGS = 6,
+    AT_ONCE_MAX = 16, /* requests to followers */
     MEMORY_MAX = 1 << 30,
     ANY_BROKER = -1,
 };
@@ -82,25 +85,45 @@ struct view {
     struct metadata_response metadata; /* topics and partitions are sorted */
 };
 
-/* Asks about the leaders' topics. Free the view's arena in any case. false: the broker has not answered. */
-static bool ask_broker(const struct leaders *leaders, int32_t broker, int timeout_ms, struct view *view) {
-    struct client *client = leaders->admin->client;
-    arena_init(&view->arena, MEMORY_MAX);
-    if (leaders->admin->timeout_ms && timeout_ms > leaders->admin->timeout_ms)
-        timeout_ms = leaders->admin->timeout_ms;
-
-    if (broker != ANY_BROKER) {
-        if (leaders->is_silent && leaders->is_silent(leaders->ctx, broker)) return false;
-        /* client_do would try for the whole time to reach a broker that refuses the connection. */
-        if (client_connect_node(client, broker, clock_mono_ms() + timeout_ms)) return false;
-    }
-
+/* Asks about the leaders' topics. The caller frees `topics`. */
+static struct metadata_request make_request(const struct leaders *leaders) {
     VEC(struct metadata_request_metadata_request_topic) topics = {0};
     for (int i = 0; i < leaders->n; i++) {
         if (!i || !kstr_equal(leaders->at[i].topic, leaders->at[i - 1].topic))
             vec_push(&topics, (typeof(*topics.at)){.name = leaders->at[i].topic});
     }
-    struct metadata_request request = {.topics = topics.at, .topics_n = topics.n};
+    return (struct metadata_request){.topics = topics.at, .topics_n = topics.n};
+}
+
+static void sort_view(struct view *view) {
+    struct metadata_response *metadata = &view->metadata;
+    sort_by(metadata->topics, metadata->topics_n, name);
+    for (int32_t i = 0; i < metadata->topics_n; i++)
+        sort_by(metadata->topics[i].partitions, metadata->topics[i].partitions_n, partition_index);
+}
+
+static bool is_known_silent(const struct leaders *leaders, int32_t broker) {
+    return leaders->is_silent && leaders->is_silent(leaders->ctx, broker);
+}
+
+static int cap_timeout(const struct leaders *leaders, int timeout_ms) {
+    int most_ms = leaders->admin->timeout_ms;
+    return most_ms && most_ms < timeout_ms ? most_ms : timeout_ms;
+}
+
+/* timeout_ms 0: the client's. Free the view's arena in any case. false: the broker has not answered. */
+static bool ask_broker(const struct leaders *leaders, int32_t broker, int timeout_ms, struct view *view) {
+    struct client *client = leaders->admin->client;
+    arena_init(&view->arena, MEMORY_MAX);
+    timeout_ms = cap_timeout(leaders, timeout_ms);
+
+    if (broker != ANY_BROKER) {
+        if (is_known_silent(leaders, broker)) return false;
+        /* client_do would try for the whole time to reach a broker that refuses the connection. */
+        if (client_connect_node(client, broker, clock_mono_ms() + timeout_ms)) return false;
+    }
+
+    struct metadata_request request = make_request(leaders);
     int err =
         client_do(client, &(struct client_call){.key = API_METADATA,
                                                 .target = broker == ANY_BROKER ? CLIENT_ANY : CLIENT_NODE,
@@ -109,14 +132,9 @@ static bool ask_broker(const struct leaders *leaders, int32_t broker, int timeou
                                                 .response = &view->metadata,
                                                 .timeout_ms = timeout_ms,
                                                 .arena = &view->arena});
-    vec_free(&topics);
-    if (err) return false;
-
-    struct metadata_response *metadata = &view->metadata;
-    sort_by(metadata->topics, metadata->topics_n, name);
-    for (int32_t i = 0; i < metadata->topics_n; i++)
-        sort_by(metadata->topics[i].partitions, metadata->topics[i].partitions_n, partition_index);
-    return true;
+    free(request.topics);
+    if (!err) sort_view(view);
+    return !err;
 }
 
 static int compare_with_topic(const void *name, const void *topic) {
@@ -162,17 +180,13 @@ struct survey {
     int32_t best_informed; /* the last broker that knew more than the leaders said; -1: none */
 };
 
-static void ask_follower(struct survey *survey, int32_t broker, int timeout_ms) {
+static void take_answer(struct survey *survey, int32_t broker, const struct view *view) {
     struct leaders *leaders = survey->leaders;
-    struct view view;
-    vec_push(&survey->asked, broker);
-    bool has_answered = ask_broker(leaders, broker, timeout_ms, &view);
-
-    for (int i = 0; has_answered && i < leaders->n; i++) {
+    for (int i = 0; i < leaders->n; i++) {
         struct leader *leader = &leaders->at[i];
         const described_topic *topic;
         const described_partition *partition;
-        bool knows_partition = !find_partition(&view, leader, &topic, &partition);
+        bool knows_partition = !find_partition(view, leader, &topic, &partition);
 
         if (knows_partition && partition->leader_epoch > leader->epoch) {
             take_over(leader, topic, partition);
@@ -184,17 +198,59 @@ static void ask_follower(struct survey *survey, int32_t broker, int timeout_ms) 
 
         /* A follower may not have heard of a new topic yet. But if it takes the leader for fenced, then it is
          * the leader that has missed the topic's deletion. */
-        bool agrees = knows_partition || lists_broker(&view, leader->node);
+        bool agrees = knows_partition || lists_broker(view, leader->node);
         if (agrees && has_follower(leader, broker)) leader->witness = broker;
     }
+}
+
+static void ask_follower(struct survey *survey, int32_t broker, int timeout_ms) {
+    struct view view;
+    vec_push(&survey->asked, broker);
+    if (ask_broker(survey->leaders, broker, timeout_ms, &view)) take_answer(survey, broker, &view);
     arena_free(&view.arena);
 }
 
-/* Asks each follower once, also those of new leaders. */
+/* A client that is kept between requests has these connections, so the check costs it one round trip. */
+static void ask_connected_followers_at_once(struct survey *survey) {
+    const struct leaders *leaders = survey->leaders;
+    struct client *client = leaders->admin->client;
+    int32_t brokers[AT_ONCE_MAX];
+    int n = 0;
+    for (const struct leader *leader = leaders->at; leader < leaders->at + leaders->n; leader++) {
+        for (int i = 0; i < leader->followers_n && n < AT_ONCE_MAX; i++) {
+            int32_t broker = leader->followers[i];
+            if (contains(brokers, n, broker) || !client_node_connection(client, broker)) continue;
+            if (!is_known_silent(leaders, broker)) brokers[n++] = broker;
+        }
+    }
+    if (n < 2) return;
+
+    struct view views[AT_ONCE_MAX];
+    struct pipeline pipelines[AT_ONCE_MAX];
+    struct metadata_request request = make_request(leaders);
+    for (int i = 0; i < n; i++) {
+        arena_init(&views[i].arena, MEMORY_MAX);
+        pipelines[i] = (struct pipeline){client, brokers[i], cap_timeout(leaders, BRIEF_MS), &views[i].arena};
+        pipeline_send(&pipelines[i], API_METADATA, -1, &request, &views[i].metadata);
+    }
+    free(request.topics);
+
+    for (int i = 0; i < n; i++) {
+        pipeline_finish(&pipelines[i]);
+        int err = pipelines[i].err;
+        /* After a connection has broken, a new one is worth a try. */
+        if (!err || err == OE_TIMEOUT) vec_push(&survey->asked, brokers[i]);
+        if (!err) {
+            sort_view(&views[i]);
+            take_answer(survey, brokers[i], &views[i]);
+        }
+        arena_free(&views[i].arena);
+    }
+}
+
+/* Asks each follower that has not been asked, also those of new leaders. */
 static void ask_followers(struct survey *survey, bool only_if_needed, int timeout_ms) {
     struct leaders *leaders = survey->leaders;
-    survey->asked.n = 0;
-
     for (int asked_before = -1; asked_before < survey->asked.n;) {
         asked_before = survey->asked.n;
         for (const struct leader *leader = leaders->at; leader < leaders->at + leaders->n; leader++) {
@@ -210,7 +266,11 @@ bool leaders_confirm(struct leaders *leaders) {
     struct survey survey = {leaders, .best_informed = -1};
     for (int i = 0; i < leaders->n; i++) leaders->at[i].witness = -1;
 
+    ask_connected_followers_at_once(&survey);
     ask_followers(&survey, false, BRIEF_MS);
+
+    /* Where nobody has answered, they get a second chance. */
+    survey.asked.n = 0;
     if (leaders->admin->timeout_ms > BRIEF_MS) ask_followers(&survey, true, PATIENT_MS);
     vec_free(&survey.asked);
 
