@@ -35,6 +35,16 @@ def outcome(words, stdin=""):
 
 
 @case(needs=())
+def an_old_processor_is_explained():
+    """Many virtual machines have one without AVX2. ARM has no such limit."""
+    if os.uname().machine != "x86_64":
+        return
+    with command() as sql:
+        status, _, said = outcome(["qemu-x86_64-static", "-cpu", "Westmere", *sql, "select 1"])
+        check(status == 1 and "AVX2" in said, f"status {status}: {said}")
+
+
+@case(needs=())
 def formats():
     query = 'select id, name, tags from "My.Topic" order by _offset'
     with command() as sql, tempfile.TemporaryDirectory() as folder:

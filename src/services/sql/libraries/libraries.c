@@ -55,7 +55,21 @@ int sql_libraries_fail(struct sql_error *error, const char *format, ...) {
     return sql_fail(error, "58P01", "%s: in ottla's sources, run `make sql INTO='%s'`", what, folder);
 }
 
+/* DuckDB's makers compile it for x86-64-v3. On an older processor it would die of an illegal instruction. */
+static bool processor_runs_engine(void) {
+#if defined(__x86_64__)
+    return __builtin_cpu_supports("avx2") && __builtin_cpu_supports("bmi2") && __builtin_cpu_supports("fma");
+#else
+    return true;
+#endif
+}
+
 static int find_library(enum sql_library library, char path[PATH_MAX], struct sql_error *error) {
+    if (library == SQL_LIBRARY_ENGINE && !processor_runs_engine())
+        return sql_fail(error, "0A000",
+                        "SQL needs a processor with AVX2 (x86-64-v3), and this one lacks it. In a virtual "
+                        "machine, choose a newer processor type, such as that of the host");
+
     const char *name = file_names[library];
     char folder[PATH_MAX], wanted[PATH_MAX];
 

@@ -11,9 +11,9 @@
 enum sql_library { SQL_LIBRARY_ENGINE /* DuckDB */, SQL_LIBRARY_PARSER /* libpg_query */ };
 
 /* *handle: for dlsym; it stays loaded. 58P01: it is missing or does not load, and the message says how to get
- * it. */
+ * it. 0A000: the processor is too old for it. */
 int sql_library_load(enum sql_library library, void **handle, struct sql_error *error);
-/* The same error if one of them is missing. Loads neither. */
+/* The same errors, if one of them is missing or cannot run. Loads neither. */
 int sql_libraries_check(struct sql_error *error);
 /* Fails with 58P01: this text, and then the command that puts the right libraries into their folder. */
 int sql_libraries_fail(struct sql_error *error, const char *format, ...)
