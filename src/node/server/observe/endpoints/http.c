@@ -199,13 +199,13 @@ static void *start(void *arg) {
     }
     for (int i = 0; i < h->n; i++) {
         struct http_listener *l = &h->listeners[i];
-        if (start_one(h, l))
-            LOG_INFO("http", "metrics and health on http://%s:%d", l->host, l->port);
-        else
+        if (!start_one(h, l))
             LOG_ERROR(
                 "http",
                 "metrics and health checks are not served on http://%s:%d: the HTTP server cannot be started",
                 l->host, l->port);
+        else if (!l->is_twin)
+            LOG_INFO("http", "metrics and health on http://%s:%d", l->host, l->port);
     }
     return NULL;
 }
