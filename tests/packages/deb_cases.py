@@ -1,5 +1,5 @@
 """The Debian packages in a root of their own: what users install, upgrade, remove and purge, and what the unit allows. systemd does not
-run there, so the cases start the unit's command as it says."""
+run there, so the cases start the unit's command as it says. deploy/guest_slow has systemd itself."""
 import contextlib
 import glob
 import os
@@ -72,6 +72,8 @@ def system(root: str) -> str:
         os.makedirs(f"{root}/{path}", exist_ok=True)
     for kind in ("passwd", "group"):
         shutil.copy(f"/usr/share/base-passwd/{kind}.master", f"{root}/etc/{kind}")
+    with open(f"{root}/etc/hosts", "w", encoding="ascii") as f:
+        f.write("127.0.0.1 localhost\n::1 localhost\n")
     os.chmod(f"{root}/tmp", 0o1777)
     os.mknod(f"{root}/dev/null", 0o666 | stat.S_IFCHR, os.makedev(1, 3))
     os.chmod(f"{root}/dev/null", 0o666)
