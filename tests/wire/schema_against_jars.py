@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares spec/ with the reference's jars, field by field: messages, error codes, header versions.
 
-The jars are in $KAFKA_REF_HOME/libs or ~/.cache/kafka-reference/libs; without them the test is skipped. With
+The jars are in $KAFKA_REF_HOME/libs or ~/.cache/kafka-reference/libs; if there are none, they are fetched. With
 a new release of Kafka there, what this prints is the list of changes to make in spec/."""
 
 import glob
@@ -147,13 +147,15 @@ def compare_facts(diff, ours, jars):
 
 
 def main():
+    pattern = os.path.join(reference.LIBS, "*.jar")
     try:
-        reference.install()
+        if not glob.glob(pattern):
+            reference.install()
     except reference.Unavailable as e:
         print(e)
         return SKIPPED
 
-    jars = sorted(glob.glob(os.path.join(reference.LIBS, "*.jar")))
+    jars = sorted(glob.glob(pattern))
     ours = {m.name: m for part in ("api", "records") for m in schema.load(os.path.join(root, "spec", part))}
     ours = {name: m for name, m in ours.items() if not (m.api and m.api.own)}
     diff = Differences()
