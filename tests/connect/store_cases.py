@@ -229,7 +229,7 @@ def foreign_records_are_left_alone():
 def wrong_settings_and_topics():
     config = {"connector.class": "HttpSink", "http.api.url": f"http://{dead().address}/", "topics": "t"}
     with ConnectNode({"ottla.connect.grup.id": "a"}) as node:
-        check("grup.id: there is no such setting" in node.expect(503, "GET", "/connectors")["message"], "a node's wrong key")
+        check("grup.id: unknown setting" in node.expect(503, "GET", "/connectors")["message"], "a node's wrong key")
         run([ottla_binary(), "web", "-b", node.bootstrap, "--listen", "HTTP://127.0.0.1:0", "-X", "ottla.connect.run.tasks=no"], status=1)
 
         node.web.create(TOPICS["offset"])

@@ -144,7 +144,7 @@ def prune_keeps_what_points_name():
 
         Backup(f"{backup.url}/").run("forget", "-b", source.bootstrap)
         equal(source.values("__ottla_backups")[-1], None, "the cluster's note")
-        backup.fails("knows of no backup", "forget", "-b", source.bootstrap)
+        backup.fails("has no record of a backup", "forget", "-b", source.bootstrap)
 
 
 @case(needs=())

@@ -234,7 +234,7 @@ class Backups(Topic):
     def add(self, process, n):
         before = len(process.warnings)
         created = json.loads(process.command("backup", "create", f"file://{self.folder.name}/b{n}", "--topics", "source", "--json"))
-        if "could not be noted" in process.warnings[before:]:
+        if "could not be recorded" in process.warnings[before:]:
             raise Refused(process.warnings[before:])
         return created["time_ms"]
 

@@ -108,7 +108,7 @@ const char *latest_backup_forget(struct admin *admin, const char *url) {
 
     /* A full list may have left it out. */
     if (backups.n == LATEST_BACKUPS_MAX) return write_note(admin, (struct note){key, -1});
-    return arena_printf(&admin->arena, "the cluster knows of no backup there; it knows of %s", known);
+    return arena_printf(&admin->arena, "the cluster has no record of a backup there; it knows of %s", known);
 }
 
 /* ---- reading ---- */

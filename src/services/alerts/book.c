@@ -98,7 +98,7 @@ const char *silence_prepare(struct silence *s, const char *rule, const char *dur
             return "a name is empty or too long";
 
     const char *wrong = strcmp(duration, "forever") != 0 ? alert_duration_read(duration, false, &ms) : NULL;
-    if (wrong == duration_unreadable) return "expected a duration such as 30m, 2h or 7d, or forever";
+    if (wrong == duration_unreadable) return "write a duration such as 30m, 2h or 7d, or forever";
     if (wrong) return wrong;
 
     s->until_ms = ms ? wall_ms + ms : 0;

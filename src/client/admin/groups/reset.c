@@ -62,7 +62,7 @@ int reset_plan(struct admin *a, const struct group_view *g, struct group_reset *
         const struct group_partition *k = &g->partitions[i];
         /* The plan would be offset -1, and to commit that makes the group forget where it was. */
         if (k->end < 0 || k->start < 0)
-            return admin_fail(a, "%.*s-%d: cannot get its offsets; check that the partition has a leader",
+            return admin_fail(a, "%.*s-%d: cannot get its offsets; the partition may have no leader",
                               k->topic.len, k->topic.s, k->partition);
         if (p->target == RESET_TO_SHIFT && k->committed < 0)
             return admin_fail(a, "%.*s-%d: the group has no offset to shift; use --to", k->topic.len,

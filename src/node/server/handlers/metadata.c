@@ -270,5 +270,5 @@ void handle_metadata(struct request *r, const struct metadata_request *in) {
     if (ok)
         request_finish(r, out);
     else
-        request_fail(r, "the answer is too large for its memory");
+        request_fail(r, "the response exceeds the memory limit for one request");
 }

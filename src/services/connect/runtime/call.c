@@ -63,5 +63,5 @@ int connect_call_check_own(struct connect_call *call, const struct connect_defin
 }
 
 int connect_call_fail_memory(struct connect_call *call) {
-    return connect_fail(call->error, OE_AGAIN, "The answer takes too much memory");
+    return connect_fail(call->error, OE_AGAIN, "The response exceeds the memory limit for one request");
 }

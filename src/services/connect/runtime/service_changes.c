@@ -62,7 +62,8 @@ static int decide_put(void *context, const struct state_table *table, int64_t en
     if (definition->revision != put->revision)
         return connect_fail(error, OE_EXISTS, "Connector %s has been changed meanwhile", put->name);
     if (is_new && connect_configs_count(table) >= CONNECT_CONNECTORS_MAX)
-        return connect_fail(error, OE_INVALID, "A cluster has at most %d connectors", CONNECT_CONNECTORS_MAX);
+        return connect_fail(error, OE_INVALID, "A cluster can have at most %d connectors",
+                            CONNECT_CONNECTORS_MAX);
 
     if (is_new && put->has_target) {
         definition->target = put->target;

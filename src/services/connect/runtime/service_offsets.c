@@ -137,8 +137,9 @@ static int check_source_offsets(struct offsets_call *request, const struct sourc
         if (!is_flat_object(connect_store_parse(offsets[i].partition, request->arena)) ||
             (offsets[i].offset.len >= 0 &&
              !is_flat_object(connect_store_parse(offsets[i].offset, request->arena))))
-            return connect_fail(error, OE_INVALID,
-                                "A partition and an offset are objects, without arrays or objects in them");
+            return connect_fail(
+                error, OE_INVALID,
+                "A partition and an offset must be objects, without nested arrays or objects");
     }
 
     struct connect_connector *connector;
@@ -214,12 +215,12 @@ static int read_position(struct offsets_call *request, const struct source_offse
         !read_number(partition, "kafka_partition", INT32_MAX, &number))
         return connect_fail(
             request->call.error, OE_INVALID,
-            "A sink's partition has the keys kafka_topic and kafka_partition, a number from 0");
+            "A sink's partition must have the keys kafka_topic and kafka_partition, a number from 0");
 
     if (given->offset.len >= 0 &&
         !read_number(connect_store_parse(given->offset, request->arena), "kafka_offset", INT64_MAX, &offset))
         return connect_fail(request->call.error, OE_INVALID,
-                            "A sink's offset is null, or has the key kafka_offset, a number from 0");
+                            "A sink's offset must be null, or have the key kafka_offset, a number from 0");
 
     *out = (struct position){topic, (int32_t)number, .offset = offset};
     return 0;

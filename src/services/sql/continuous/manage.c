@@ -146,7 +146,7 @@ static int keep_old_place(struct change *change, struct sql_body *body) {
         strcmp(old->windows, body->windows) != 0) {
         sql_fail(change->error, "42P16", "cannot change the topic or the windows of continuous query \"%s\"",
                  change->name);
-        return sql_add_hint(change->error, "DROP it, and CREATE it again with a start.");
+        return sql_add_hint(change->error, "DROP it, and CREATE it again with the start option.");
     }
 
     body->id = arena_printf(&change->arena, "%s", old->id); /* the next read frees the old one */
@@ -217,7 +217,8 @@ static int fail_duplicate(const struct change *change) {
 
 static int check_room(const struct change *change) {
     if (change->definitions.all.n < SQL_QUERIES_MAX) return 0;
-    return sql_fail(change->error, "54000", "a cluster has at most %d continuous queries", SQL_QUERIES_MAX);
+    return sql_fail(change->error, "54000", "a cluster can have at most %d continuous queries",
+                    SQL_QUERIES_MAX);
 }
 
 struct creation {
@@ -263,7 +264,7 @@ static int write_definition(struct change *change, const struct sql_body *body,
     if (strbuf_ok(&text) && strbuf_ok(&signature))
         err = sql_definitions_change(&change->definitions, decide_creation, &creation, change->error);
     else
-        err = sql_fail(change->error, "54000", "the definition of a continuous query has at most %d KB",
+        err = sql_fail(change->error, "54000", "the definition of a continuous query can have at most %d KB",
                        SQL_BODY_MAX >> 10);
     strbuf_free(&text);
     strbuf_free(&signature);
@@ -280,8 +281,8 @@ static void tell_expiry(const struct change *change, const struct sql_body *body
              "the query runs as \"%s\", with a delegation token that ends at %s", body->owner,
              strbuf_str(&time));
     sql_add_hint(change->command->notice,
-                 "It gets the next in time if \"%s\" has CreateTokens on User:%s. Otherwise repeat CREATE OR "
-                 "REPLACE before then.",
+                 "The token is replaced in time if \"%s\" has CreateTokens on User:%s. Otherwise repeat "
+                 "CREATE OR REPLACE before then.",
                  change->command->renewer, body->owner);
     strbuf_free(&time);
 }
@@ -359,7 +360,7 @@ static void wait_until_stopped(const struct change *change, const char *group) {
     }
     pooled_client_return(pooled);
     if (!has_stopped)
-        sql_fail(change->command->notice, "00000", "continuous query \"%s\" may go on for a moment",
+        sql_fail(change->command->notice, "00000", "continuous query \"%s\" may keep running for a moment",
                  change->name);
 }
 
