@@ -4,7 +4,6 @@ import contextlib
 import glob
 import json
 import os
-import shutil
 import socket
 import subprocess
 import tempfile
@@ -430,8 +429,7 @@ def completion():
         for shell in ["bash", "zsh"]:
             with open(f"{folder}/{shell}", "w", encoding="utf-8") as f:
                 f.write(ottla("completion", shell))
-        if shutil.which("zsh"):
-            run(["zsh", "-n", f"{folder}/zsh"])
+        run(["zsh", "-n", f"{folder}/zsh"])
         script = f"source {folder}/bash; COMP_WORDS=(\"$@\"); COMP_CWORD=$(($# - 1)); _ottla; echo \"${{COMPREPLY[*]}}\""
         for words, wanted in [(["ottla", ""], set(VERBS)), (["ottla", "top"], {"topic"}), (["ottla", "topic", "de"], {"describe", "delete"}),
                               (["ottla", "produce", "--comp"], {"--compression"}), (["ottla", "produce", "-z", "l"], {"lz4"}),
