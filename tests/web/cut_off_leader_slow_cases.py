@@ -9,6 +9,7 @@ from lib.backups import Cluster, folder_backup
 from lib.broker import ottla_binary
 from lib.cable import nodes_with_cable
 from lib.case import case, check, equal, main, wait_for
+from lib.receiver import alert
 from lib.sql import Sql
 from lib.subjects import Registry
 from lib.web import Web
@@ -65,11 +66,13 @@ def every_reader_finds_the_new_leader():
     with cluster_with_topic() as (nodes, cable), folder_backup() as backup:
         old = nodes[2]
         create_on_broker_2(nodes, "_schemas", COMPACTED)
+        create_on_broker_2(nodes, "__ottla_alerts", COMPACTED)
 
         with Sql(old.bootstrap, *NO_ALERTS) as web, web.connect() as session, Web(nodes[3].bootstrap, *NO_ALERTS) as other:
             equal(session.rows("select _value from t"), [["before"]], "the session's first answer")
             cluster = replace_broker_2(nodes, cable)
             register(Registry(other.address), "after", '"int"')
+            alert(cluster.bootstrap, "silence", "all", "--reason", "after")
             cluster.create("new", replicas=2)
             cluster.produce("new", b"elsewhere")
 
@@ -82,6 +85,7 @@ def every_reader_finds_the_new_leader():
                     "sql": new_session.rows("select _value from t order by _offset") == [["before"], ["after"]],
                     "sql, in an older session": session.rows("select count(*) from t") == [["2"]],
                     "schemas": Cluster(old.bootstrap).ottla("schema", "list").split() == ["after"],
+                    "alerts": "after" in alert(old.bootstrap, "silences"),
                 }
             equal([reader for reader, has_seen in seen.items() if not has_seen], [], "the readers that miss what the new leader has")
 
