@@ -6,7 +6,8 @@
  * 1. Its offsets name its generation, so the group refuses them after a rebalance, and with them its results.
  * 2. A new owner of a partition reads the offsets only when no transaction has any open (KIP-447).
  * 3. There is a transactional id for each partition, GROUP-PARTITION, and a processor writes with that of its
- *    first. A new owner claims those of all its partitions, which aborts at once what a dead one has left open.
+ *    first. A new owner claims those of all its partitions, which aborts at once what a dead one has left
+ *    open.
  *
  * After any failure it claims its partitions again, and the owner goes back to the committed offsets. One
  * thread; blocks. Functions return 0 or Kafka's error code. */
@@ -64,8 +65,8 @@ int16_t processor_run_step(struct processor *p);
 /* Fences whoever has written for this partition before, and aborts what they left open. Only a processor
  * without a member needs to call this itself. */
 int16_t processor_claim(struct processor *p, int32_t partition);
-/* Runs the transaction, with these n offsets of the group as a part of it. KERR_PRODUCER_FENCED also if it has
- * no claim. */
+/* Runs the transaction, with these n offsets of the group as a part of it. KERR_PRODUCER_FENCED also if it
+ * has no claim. */
 int16_t processor_commit(struct processor *p, struct producer_transaction *transaction,
                          const struct producer_offset *offsets, int n);
 

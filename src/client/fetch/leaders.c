@@ -493,7 +493,7 @@ int16_t leaders_ask_offsets(struct leaders *leaders, struct offset_at *queries, 
                                queries[i].timestamp, .offset = -1,      .error = KERR_LEADER_NOT_AVAILABLE};
     }
 
-    /* A silent leader is left soon, to look for its successor. A slow one gets more time with each attempt. */
+    /* A silent leader is left soon, to look for its successor. A slow one gets more time in each try. */
     int most_ms = leaders->admin->timeout_ms;
     int timeout_ms = leaders->retry_ms && PATIENT_MS < most_ms ? PATIENT_MS : most_ms;
     for (leaders->attempts = 0;;) {

@@ -200,7 +200,7 @@ static int find_topic(struct sql_cluster *cluster, struct pooled_client *pooled,
         int err = look_up_topic(pooled, name, arena, out, error);
         if (err || !*out) return err;
 
-        /* If the broker's news was old, the topic may have more partitions too. The client asks another now. */
+        /* A broker with old news may lack partitions too. The next lookup goes to another one. */
         leaders = sql_leaders(cluster, pooled, cluster->is_cancelled, (*out)->leaders, (*out)->partitions_n);
         if (!leaders_confirm(&leaders) || !is_first) break;
     }
