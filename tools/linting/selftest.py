@@ -11,18 +11,25 @@ GOOD = {
     "src/base/a.h": "/* Doubles numbers. */\n#ifndef A_H\n#define A_H\nint a_twice(int x);\n#endif\n",
     "src/base/a.c": '#include "base/a.h"\n\n/* strcpy(a, b) in a comment is no call. */\n'
                     'int a_twice(int x) {\n    return x + x;\n}\n',
+    "src/main.c": '/* Starts. */\n#include "base/a.h"\n\nint main(void) {\n    return a_twice(0);\n}\n',
+    "src/meson.build": "sources += files('main.c')\n",
     "src/base/meson.build": MESON,
     ".clang-format": "BasedOnStyle: LLVM\nIndentWidth: 4\nAllowShortFunctionsOnASingleLine: None\n",
     ".clang-tidy": "Checks: '-*,bugprone-infinite-loop,clang-analyzer-core.*'\nWarningsAsErrors: '*'\n",
 }
 A = 'int a_twice(int x) {\n    return x + x;\n}\n'
+B = "int b(void) { return 1; }\n"
+# main() reaches b only through a table, a static function and a name that a macro pastes together.
+ROUNDABOUT = {
+    "src/main.c": "int main(void) { return a_twice(table[0]()); }\n",
+    "src/base/b.c": "int b_one(void) { return 1; }\n",
+    "src/base/c.c": "#define CALL(x) ({ int b_##x(void); b_##x(); })\nstatic int c(void) { return CALL(one); }\nint (*const table[])(void) = {c};\n",
+}
 MISSPELLED = {"src/x.js": "/** @param {string} text */\nexport const size = (text) => text.lenght;\n"}
 JS_EXCEPTED = {"tools/lint-exceptions": "jstypes src/x.js because this is a test\n"}
 
-
 def including(folder: str, other: str, header: str = "c.h") -> dict[str, str]:
     return {f"src/{folder}/b.c": f'#include "{other}/{header}"\n', f"src/{other}/{header}": ""}
-
 
 # (check, what the tree differs in, a part of the complaint)
 BAD = [
@@ -73,6 +80,10 @@ BAD = [
     ("globals", {"src/base/b.c": "static int calls;\nint b(void);\nint b(void) { return ++calls; }\n"}, "calls is state"),
     ("globals", {"src/base/b.c": "int b(void);\nint b(void) { static _Thread_local int n = 3; return ++n; }\n"}, "n is state"),
     ("twice", {"src/base/b.c": A}, "is defined in"),
+    ("unreached", {"src/base/b.c": B, "tests/test_b.c": "int main(void) { return b(); }\n"}, "never reaches b:"),
+    ("unreached", {"src/base/b.c": "int c(void) { return 1; }\nint b(void) { return c(); }\n"}, "never reaches c:"),
+    ("unreached", {"src/base/b.c": B + "int (*const table[])(void) = {b};\n"}, "never reaches b:"),
+    ("unreached", {"src/base/b.h": "static inline " + B}, "never reaches b:"),
     ("format", {"src/base/b.c": "int  f( int x ){return x;}\n"}, "clang-format"),
     ("tidy", {"src/base/b.c": "void b(int n);\nvoid b(int n) {\n    int i = 0;\n    while (i < n) {}\n}\n"}, "loop is infinite"),
     ("analyzer", {"src/base/b.c": "int b(void);\nint b(void) {\n    int *p = 0;\n    return *p;\n}\n"}, "Dereference of null"),
@@ -83,8 +94,7 @@ BAD = [
 EXCEPTED = {"tools/lint-exceptions": "banned src/base/b.c:atoi because this is a test\n",
             "src/base/b.c": "int f(char *a) { return atoi(a); }\n"}
 UNUSED = {"tools/lint-exceptions": "banned src/base/b.c:atoi because this is a test\n"}
-PRODUCTS = ("headers", "globals", "twice", "links", "tidy", "analyzer")
-
+PRODUCTS = ("headers", "globals", "twice", "links", "unreached", "tidy", "analyzer")
 
 def make(root, files):
     for path, text in files.items():
@@ -93,20 +103,18 @@ def make(root, files):
         with open(target, "w", encoding="utf-8") as f:
             f.write(text)
 
-
 def build(root, tree):
     """What Meson would leave behind: compile_commands.json and the library."""
     folder = os.path.join(root, "build")
     os.makedirs(folder, exist_ok=True)
     entries, objects = [], []
-    for path in tree.named(".c", under="src/"):
+    for path in tree.named(".c", under="src/base/"):
         objects.append(os.path.join(folder, path.replace("/", "_") + ".o"))
         command = f"cc -I{root}/src -std=gnu17 -fPIE -c {root}/{path} -o {objects[-1]}"
         subprocess.run(command.split(), check=True, capture_output=True)
         entries.append(f'{{"directory": "{folder}", "file": "{root}/{path}", "command": "{command}"}}')
     make(folder, {"compile_commands.json": "[" + ",".join(entries) + "]"})
     subprocess.run(["ar", "csrD", os.path.join(folder, "libottla.a"), *objects], check=True)
-
 
 def complaints(name, files):
     """The check's output for a tree of the good files, replaced or extended by these."""
@@ -117,7 +125,6 @@ def complaints(name, files):
             build(root, tree)
         os.makedirs(tree.build, exist_ok=True)
         return [str(p) for p in CHECKS[name].run(tree)] + [str(p) for p in tree.unused_exceptions()]
-
 
 def run():
     failed = 0
@@ -140,5 +147,7 @@ def run():
     expect(any("needs no exception" in s for s in complaints("banned", UNUSED)), "an unused exception is a problem", [])
     said = complaints("jstypes", {**MISSPELLED, **JS_EXCEPTED})
     expect(not said, "a listed file of JavaScript may have wrong types", said)
-    print(f"lint self-test: {len(CHECKS) + len(BAD) + 3 - failed} passed, {failed} failed")
+    said = complaints("unreached", ROUNDABOUT)
+    expect(not said, "a function may be reached by way of others", said)
+    print(f"lint self-test: {len(CHECKS) + len(BAD) + 4 - failed} passed, {failed} failed")
     return 1 if failed else 0
