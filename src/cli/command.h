@@ -84,8 +84,8 @@ const char *cli_get(const struct cli *c, const char *option);
 static inline bool cli_has(const struct cli *c, const char *option) { return cli_get(c, option) != 0; }
 /* The values of a repeated option, one at each call. Start with *at 0; NULL at the end. */
 const char *cli_next(const struct cli *c, const char *option, int *at);
-/* A whole number in [min, max], or `standard` if the option was not given. If the value is wrong, prints one
- * line, sets c->failed, and returns `standard`. */
+/* A whole number in [min, max], or `standard` if the option was not given. For a wrong value also prints one
+ * line and sets c->failed. An option in a unit of time takes a duration too (cli/time_options.h). */
 int64_t cli_number(struct cli *c, const char *option, int64_t min, int64_t max, int64_t standard);
 /* The same, but the number may end with k, m or g (powers of 1024). */
 int64_t cli_size(struct cli *c, const char *option, int64_t min, int64_t max, int64_t standard);

@@ -17,14 +17,16 @@
  * test_crash kill|cut|unplug|eio|nospc|short|descriptors [first seed] [seeds] [only operation] */
 #include <string.h>
 
+#include "../unit/node/storage/deleting.h"
 #include "base/err.h"
+#include "base/io/sim/sim_disk.h"
+#include "base/io/thread.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "crash_model.h"
-#include "base/io/sim/sim_disk.h"
-#include "base/io/thread.h"
 #include "kafka/record/control.h"
 #include "node/storage/journal/journal.h"
+#include "node/storage/log_internal.h"
 
 enum { LOGS = 2, STEPS = 130, PRODUCERS_USED = 3, EPOCH = 7 };
 
@@ -164,7 +166,7 @@ static int flush(struct world *w, int i, struct log *l) {
     int64_t target = m->written;
     int err = log_flush(l, w->now);
     if (err) return err;
-    CHECK(log_recovery_point(l) >= target);
+    CHECK(l->recovery_point >= target);
     m->flushed = target;
     if (w->cutting[i]) model_free(&w->olds[i]);
     w->cutting[i] = false;

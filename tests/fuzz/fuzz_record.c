@@ -25,7 +25,6 @@ static void mend(uint8_t *b, size_t n) {
 static void read_all(struct codec *c, const uint8_t *b, size_t n) {
     struct record_iter it;
     struct record r;
-    struct strbuf out;
     struct control_record control;
     if (!record_iter_start(&it, c, b, n, PLAIN))
         for (int i = 0; i < 100000 && record_iter_next(&it, &r) > 0; i++) {
@@ -35,9 +34,6 @@ static void read_all(struct codec *c, const uint8_t *b, size_t n) {
             while (record_next_header(&at, end, &left, &h)) ASSERT(h.key_len >= 0);
         }
     record_iter_end(&it);
-    strbuf_init(&out, PLAIN);
-    if (batch_check(b, n) == 0 && batch_magic(b) < 2) legacy_convert(c, b, n, PLAIN, &out);
-    strbuf_free(&out);
     if (n >= BATCH_HEADER) control_read(b, n, &control);
 }
 

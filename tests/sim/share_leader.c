@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "../unit/node/coordinator/share/partition_view.h"
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/mem.h"

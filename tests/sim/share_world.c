@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../unit/node/coordinator/share/partition_view.h"
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/mem.h"

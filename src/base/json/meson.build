@@ -1,1 +1,1 @@
-sources += files('decimal.c', 'json.c', 'json_typed.c', 'quote.c', 'read.c', 'value.c')
+sources += files('decimal.c', 'json.c', 'quote.c', 'read.c', 'value.c')

@@ -402,7 +402,6 @@ int64_t config_log_roll_ms(const struct config *c) { return first_of(c, CFG_LOG_
 int64_t config_log_roll_jitter_ms(const struct config *c) {
     return first_of(c, CFG_LOG_ROLL_JITTER_MS, 3600000);
 }
-int64_t config_log_flush_ms(const struct config *c) { return first_of(c, CFG_LOG_FLUSH_INTERVAL_MS, 1); }
 
 const struct config_node *config_node(const struct config *c) { return &c->node; }
 const struct listeners *config_listeners(const struct config *c) { return &c->listeners; }

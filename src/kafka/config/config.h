@@ -122,7 +122,6 @@ int config_own_bool(const struct config *c, const char *name, bool *value, struc
 int64_t config_log_retention_ms(const struct config *c); /* -1: forever */
 int64_t config_log_roll_ms(const struct config *c);
 int64_t config_log_roll_jitter_ms(const struct config *c);
-int64_t config_log_flush_ms(const struct config *c);
 
 const struct config_node *config_node(const struct config *c);
 const struct listeners *config_listeners(const struct config *c);

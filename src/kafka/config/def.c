@@ -52,8 +52,6 @@ int topic_config_find(const char *name) { return find(tcfg_defs, TCFG_COUNT, nam
 int group_config_find(const char *name) { return find(gcfg_defs, GCFG_COUNT, name); }
 int client_metrics_find(const char *name) { return find(mcfg_defs, MCFG_COUNT, name); }
 
-void config_double_text(double d, char *to) { real_text_java(d, REAL_DOUBLE, to); }
-
 static const char *const type_names[] = {"UNKNOWN", "BOOLEAN", "STRING", "INT",   "SHORT",
                                          "LONG",    "DOUBLE",  "LIST",   "CLASS", "PASSWORD"};
 
@@ -282,7 +280,7 @@ const char *config_value_text(const struct config_def *def, const struct config_
     case CONFIG_TYPE_INT:
     case CONFIG_TYPE_SHORT:
     case CONFIG_TYPE_LONG: snprintf(text, sizeof text, "%lld", (long long)v->i); break;
-    case CONFIG_TYPE_DOUBLE: config_double_text(v->d, text); break;
+    case CONFIG_TYPE_DOUBLE: real_text_java(v->d, REAL_DOUBLE, text); break;
     case CONFIG_TYPE_LIST: return text_join(a, v->list);
     default: return v->s;
     }

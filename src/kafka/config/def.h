@@ -104,8 +104,6 @@ int config_value_parse(const struct config_def *def, const char *raw, struct are
 /* The value as DescribeConfigs shows it (ConfigDef.convertToString), in the arena or static; NULL for no
  * value. */
 const char *config_value_text(const struct config_def *def, const struct config_value *v, struct arena *a);
-/* A double as Java's Double.toString writes it; at least 32 bytes at `to`. */
-void config_double_text(double d, char *to);
 /* PASSWORD, whose value is never shown. */
 static inline bool config_sensitive(const struct config_def *def) {
     return def->type == CONFIG_TYPE_PASSWORD;

@@ -60,20 +60,6 @@ void codec_destroy(struct codec *c) {
 
 const char *compression_name(enum compression c) { return (unsigned)c < COMPRESSION_COUNT ? names[c] : NULL; }
 
-int compression_parse(const char *name) {
-    for (int i = 0; i < COMPRESSION_COUNT; i++)
-        if (!strcmp(name, names[i])) return i;
-    return -1;
-}
-
-void compression_levels(enum compression c, int *min, int *max, int *standard) {
-    static const int levels[][3] = {{0, 0, 0}, {-1, 9, -1}, {0, 0, 0}, {1, 17, 9}, {-131072, 22, 3}};
-    ASSERT((unsigned)c < COMPRESSION_COUNT);
-    *min = levels[c][0];
-    *max = levels[c][1];
-    *standard = levels[c][2];
-}
-
 /* ---- writing ---- */
 
 /* ISA-L has the levels 0 to 3; gzip's 1 to 9 are spread over 1 to 3. */

@@ -26,11 +26,8 @@ struct codec;
 struct codec *codec_create(void); /* small until used */
 void codec_destroy(struct codec *c);
 
-/* "gzip" and so on; NULL when unknown. compression_parse: the number, or -1. */
+/* "gzip" and so on; NULL when unknown. */
 const char *compression_name(enum compression c);
-int compression_parse(const char *name);
-/* The range of levels that compression.<type>.level allows, and its default. */
-void compression_levels(enum compression c, int *min, int *max, int *standard);
 
 /* Compresses n bytes and appends them to `out`. 0, OE_LIMIT (out's limit), OE_NOMEM. */
 int compress(struct codec *c, enum compression how, int level, const void *bytes, size_t n,

@@ -76,37 +76,3 @@ int legacy_iter_next(struct record_iter *it, struct record *r) {
     it->index++;
     return 1;
 }
-
-int legacy_convert(struct codec *c, const uint8_t *message, size_t n, size_t limit, struct strbuf *out) {
-    struct record_iter it;
-    struct batch_builder b;
-    struct record r;
-    bool started = false;
-    int err = record_iter_start(&it, c, message, n, limit), more = 0;
-    struct batch_options o = BATCH_OPTIONS_NONE;
-    o.leader_epoch = NO_LEADER_EPOCH;
-    while (!err && (more = record_iter_next(&it, &r)) > 0) {
-        if (!started) {
-            o.base_offset = r.offset;
-            batch_builder_init(&b, &o, limit);
-            started = true;
-        }
-        if (r.offset <= b.last_offset || r.offset - o.base_offset > INT32_MAX)
-            err = OE_CORRUPT;
-        else
-            err = batch_builder_add_full(&b, r.offset, r.timestamp, r.key, (size_t)(r.key ? r.key_len : 0),
-                                         r.value, (size_t)(r.value ? r.value_len : 0), NULL, 0);
-    }
-    if (!err && more < 0) err = more;
-    if (!err && started) {
-        uint8_t *bytes;
-        size_t len;
-        if (!(err = batch_builder_finish(&b, c, &bytes, &len))) {
-            strbuf_add(out, bytes, len);
-            if (!strbuf_ok(out)) err = OE_LIMIT;
-        }
-    }
-    if (started) batch_builder_free(&b);
-    record_iter_end(&it);
-    return err;
-}

@@ -41,8 +41,4 @@ void record_iter_end(struct record_iter *it);
  * they were checked before. */
 bool record_next_header(const uint8_t **at, const uint8_t *end, int32_t *left, struct record_header *h);
 
-/* Converts messages of magic 0 or 1 into batches of magic 2 and appends them to out, because today's clients
- * cannot read the old formats. The records keep their offsets and timestamps. */
-int legacy_convert(struct codec *c, const uint8_t *message, size_t n, size_t limit, struct strbuf *out);
-
 #endif

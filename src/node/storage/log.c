@@ -302,7 +302,6 @@ int64_t log_start_offset(const struct log *l) { return log_has_remote(l) ? l->re
 int64_t log_local_start_offset(const struct log *l) { return l->start; }
 int64_t log_end_offset(const struct log *l) { return l->end; }
 int64_t log_high_watermark(const struct log *l) { return l->high_watermark; }
-int64_t log_recovery_point(const struct log *l) { return l->recovery_point; }
 int64_t log_size(const struct log *l) { return l->size; }
 int log_segment_count(const struct log *l) { return l->open ? l->open->count : 0; }
 int32_t log_latest_epoch(const struct log *l) {
@@ -397,10 +396,6 @@ int log_assign_epoch(struct log *l, int32_t epoch) {
 bool log_expire_producers(struct log *l, int64_t now_ms) {
     ASSERT(log_is_locked(l));
     return l->open && producers_expire(&l->open->producers, now_ms, l->config->producer_id_expiration_ms);
-}
-
-bool log_has_transaction(struct log *l, int64_t producer_id, int16_t epoch) {
-    return !log_open(l, l->last_used) && producers_in_txn(&l->open->producers, producer_id, epoch);
 }
 
 int log_verification_begin(struct log *l, int64_t producer_id, int16_t epoch, int32_t sequence, bool bumps,

@@ -88,7 +88,6 @@ int64_t log_local_start_offset(const struct log *l);
 int64_t log_end_offset(const struct log *l);
 int64_t log_high_watermark(const struct log *l);
 int64_t log_last_stable_offset(const struct log *l);
-int64_t log_recovery_point(const struct log *l);
 int64_t log_size(const struct log *l); /* bytes of all segments */
 int log_segment_count(const struct log *l);
 /* Clamped to [start, end]; may go back only by truncation. Returns the value set. */
@@ -171,7 +170,6 @@ struct log_slice {
     uint32_t first_batch_len; /* 0 when nothing; without a file: it is larger than max_bytes */
     int64_t offset;           /* of the first batch */
     bool old;                 /* it may have to come from the disk */
-    bool legacy; /* messages of magic 0 or 1 are in it: convert before sending (legacy_convert) */
     /* The bound lies in a later segment: a reader that asked for more bytes than this is answered all the
      * same, as the reference does (DelayedFetch, case H). */
     bool segment_ends;
@@ -240,8 +238,6 @@ struct log_producer {
 int log_producers(struct log *l, struct arena *a, struct log_producer **p, int *n);
 /* How many; 0 while it is not open. */
 int64_t log_producer_count(const struct log *l);
-/* Is a transaction of this producer and epoch open? */
-bool log_has_transaction(struct log *l, int64_t producer_id, int16_t epoch);
 /* Before the first batch of a transaction is appended, the transaction coordinator is asked whether the
  * partition belongs to the transaction. Its answer counts only if nothing of the producer was written
  * meanwhile, so a late batch never begins a transaction that has ended (KIP-890). Source:

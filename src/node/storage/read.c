@@ -116,7 +116,6 @@ static int fill_slice(struct log *l, struct segment *s, const struct batch_place
     if (min_one && max_bytes < first->size) max_bytes = first->size;
     if (len > max_bytes) len = max_bytes;
     out->position = first->position;
-    out->legacy = first->magic < 2;
     out->old = !first->recent;
     if (!len) return 0;
     out->first_batch_len = first->size;

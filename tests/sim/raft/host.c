@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "kafka/record/control.h"
 #include "kafka/wire/writer.h"
+#include "node/cluster/raft/state.h"
 #include "records/control.h"
 
 #include <stdlib.h>
@@ -335,7 +336,7 @@ static void drop_before(struct host *h, int64_t offset) {
 }
 
 void host_snapshot(struct host *h, uint64_t (*digest)(void *ctx, int64_t end), void *ctx) {
-    int64_t end = raft_committed(h->raft);
+    int64_t end = h->raft->committed;
     if (end <= h->start || (h->images_n > 0 && end <= newest(h)->id.offset)) return;
     const struct raft_history *history = raft_history(h->raft);
     const struct voters *voters = raft_history_at(history, end - 1);

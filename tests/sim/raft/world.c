@@ -450,6 +450,15 @@ static void raise_version(struct world *w, struct place *p) {
     step(w, p, &(struct raft_event){.kind = RAFT_ON_UPGRADE, .version = 1});
 }
 
+static bool voters_equal(const struct voters *a, const struct voters *b) {
+    bool same = a->n == b->n;
+    for (int32_t i = 0; same && i < a->n; i++) {
+        const struct voter *other = voters_find(b, a->v[i].id);
+        same = other && voter_equal(&a->v[i], other);
+    }
+    return same;
+}
+
 /* Can the quorum survive the loss of a disk? All nodes must run, with the same voters, which are
  * committed. */
 static bool bears_a_loss(struct world *w) {

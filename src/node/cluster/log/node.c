@@ -92,7 +92,6 @@ bool kraft_is_active(const struct kraft *k) { return k->active && !k->failed && 
 bool kraft_in_transaction(const struct kraft *k) { return k->active ? k->must_abort : k->in_transaction; }
 int32_t kraft_epoch(const struct kraft *k) { return raft_election(k->raft)->epoch; }
 int64_t kraft_end_offset(const struct kraft *k) { return k->end; }
-int64_t kraft_log_start_offset(const struct kraft *k) { return k->start; }
 int64_t kraft_high_watermark(const struct kraft *k) { return k->committed; }
 int64_t kraft_stalled_ms(const struct kraft *k) { return k->stalled_ms; }
 int16_t kraft_version(const struct kraft *k) { return raft_history_version(raft_history(k->raft)); }
@@ -134,11 +133,6 @@ void kraft_request(struct kraft *k, uint64_t ticket, const struct raft_request *
 
 void kraft_raise_version(struct kraft *k, int16_t version) {
     kraft_step(k, &(struct raft_event){.kind = RAFT_ON_UPGRADE, .version = version});
-    kraft_apply(k);
-}
-
-void kraft_resign(struct kraft *k) {
-    kraft_step(k, &(struct raft_event){.kind = RAFT_ON_RESIGN, .epoch = kraft_epoch(k)});
     kraft_apply(k);
 }
 

@@ -142,7 +142,6 @@ int32_t kraft_epoch(const struct kraft *k);
 int32_t kraft_leader(const struct kraft *k); /* the leader's node id, or -1: not known */
 /* The offset that the next record gets. */
 int64_t kraft_end_offset(const struct kraft *k);
-int64_t kraft_log_start_offset(const struct kraft *k);
 int64_t kraft_high_watermark(const struct kraft *k);
 /* For how long, since kraft_open, the owner's thread was too busy to listen, or not scheduled. */
 int64_t kraft_stalled_ms(const struct kraft *k);
@@ -197,8 +196,6 @@ int kraft_append(struct kraft *k, const struct record_list *records, struct kraf
 /* Raises kraft.version to this (raft_can_upgrade must return 0 for it): it is in the log, together with the
  * voters, from now on. To learn when it is committed, append an empty list. */
 void kraft_raise_version(struct kraft *k, int16_t version);
-/* This node should not lead any longer in this epoch. */
-void kraft_resign(struct kraft *k);
 /* A file of a snapshot is damaged: a new snapshot replaces all of them soon. */
 void kraft_renew_snapshot(struct kraft *k);
 

@@ -79,7 +79,6 @@ struct raft_end raft_end_of_epoch(const struct raft *r, int32_t epoch) {
 enum raft_state raft_state(const struct raft *r) { return r->state; }
 const struct raft_election *raft_election(const struct raft *r) { return &r->election; }
 int64_t raft_high_watermark(const struct raft *r) { return r->high_watermark; }
-int64_t raft_committed(const struct raft *r) { return r->committed; }
 bool raft_is_current(const struct raft *r) { return r->current; }
 bool raft_can_append(const struct raft *r) { return r->state == RAFT_LEADER && !r->resign && !r->stopping; }
 const struct raft_history *raft_history(const struct raft *r) { return &r->history; }

@@ -213,7 +213,6 @@ const struct raft_election *raft_election(const struct raft *r);
 int64_t raft_high_watermark(
     /* as other nodes are told; -1: none, also at a new leader */
     const struct raft *r);
-int64_t raft_committed(const struct raft *r); /* the highest since the start; -1: none */
 /* Has this node, at some time since its start, known all that was committed? */
 bool raft_is_current(const struct raft *r);
 /* The leader's owner may append records in raft_election()->epoch. */

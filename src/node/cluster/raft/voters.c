@@ -117,15 +117,6 @@ void voters_copy(struct voters *to, const struct voters *from) {
     memmove(to->v, from->v, (size_t)from->n * sizeof *from->v);
 }
 
-bool voters_equal(const struct voters *a, const struct voters *b) {
-    bool same = a->n == b->n;
-    for (int32_t i = 0; same && i < a->n; i++) {
-        const struct voter *other = voters_find(b, a->v[i].id);
-        same = other && voter_equal(&a->v[i], other);
-    }
-    return same;
-}
-
 bool voters_add(struct voters *s, const struct voter *v) {
     if (voters_find(s, v->id) || s->n == VOTERS_MAX) return false;
     int32_t at = s->n;

@@ -77,7 +77,6 @@ const struct voter *voters_find(const struct voters *s, int32_t id);
 const struct voter *voters_find_key(const struct voters *s, struct raft_key key);
 /* Leaves out the unused places. An assignment would touch all 130 KiB, which slows a node's start. */
 void voters_copy(struct voters *to, const struct voters *from);
-bool voters_equal(const struct voters *a, const struct voters *b);
 /* Keeps the order of ids. False, and nothing changes: the id exists already, or there are VOTERS_MAX. */
 bool voters_add(struct voters *s, const struct voter *v);
 /* False, and nothing changes: there is no such replica, or it is the last voter. */

@@ -142,8 +142,6 @@ void group_shard_committed(struct group_shard *s, int64_t offset) {
     uncommitted_forget(s, offset);
 }
 
-int64_t group_shard_offsets(const struct group_shard *s) { return s->offsets_n; }
-
 /* ---- steps ---- */
 
 void step_reply(struct group_shard *s, void *handle, const void *response) {

@@ -202,6 +202,5 @@ void group_shard_check(struct group_shard *s);
 
 /* For tests and metrics. */
 int32_t group_shard_groups(const struct group_shard *s);
-int64_t group_shard_offsets(const struct group_shard *s);
 
 #endif

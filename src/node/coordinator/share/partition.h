@@ -130,15 +130,8 @@ void share_write_free(struct share_write *w);
 /* The log's start has passed the next offset to fetch. */
 void share_partition_log_start(struct share_partition *p, int64_t offset);
 
-/* For tests, metrics and messages. */
-int64_t share_partition_start(const struct share_partition *p);
-int64_t share_partition_end(const struct share_partition *p);
-int32_t share_partition_complete(const struct share_partition *p);
+/* For metrics and messages. */
 int32_t share_partition_in_flight(const struct share_partition *p); /* offsets */
 int64_t share_partition_batches(const struct share_partition *p);   /* in flight */
-/* The state of one offset, or -1 if it is not in flight; *count may be NULL. */
-int share_partition_state(const struct share_partition *p, int64_t offset, int *count, struct kstr *member);
-/* Asserts the invariants. O(n). */
-void share_partition_check(const struct share_partition *p);
 
 #endif

@@ -277,7 +277,6 @@ static void measure_slice(const struct chunk *chunk, uint32_t position, uint32_t
     if (limit <= position) return;
 
     slice->first_batch_len = (uint32_t)batch_size(first);
-    slice->legacy = batch_magic(first) < 2;
     if (min_one && max_bytes < slice->first_batch_len) max_bytes = slice->first_batch_len;
     uint32_t end = chunk_floor(chunk, (int64_t)position + max_bytes);
     slice->len = (end < limit ? end : limit) - position;

@@ -90,7 +90,7 @@ struct uuid logdir_asking(const struct logdir *d);
 void logdir_set_asking(struct logdir *d, const struct uuid *incarnation);
 
 /* A log by its directory name ("topic-0"); NULL when there is none. The pointer is good until
- * logdir_delete_log. */
+ * logdir_begin_delete. */
 struct log *logdir_find(struct logdir *d, const char *name);
 /* Calls each for all logs, those to be deleted and strays left out; the set must not change in it. */
 void logdir_each(struct logdir *d, void (*each)(void *to, struct log *l), void *to);
@@ -100,10 +100,9 @@ size_t logdir_count(struct logdir *d);
 int logdir_create_log(struct logdir *d, const char *topic, int32_t partition, const struct uuid *topic_id,
                       const struct log_config *config, struct log **l);
 /* Renames its directory to …-delete and forgets it; its files are deleted after file.delete.delay.ms. The log
- * must not be used any more, except that a log_flush() may still run, which then returns OE_OFFLINE. */
-int logdir_delete_log(struct log *l, int64_t now_ms);
-/* The same for many: the disk is waited for once, at the end. Only then are the deletions durable; no
- * directory with one of these names is created before that. */
+ * must not be used any more, except that a log_flush() may still run, which then returns OE_OFFLINE.
+ * logdir_end_deletes waits for the disk once for many logs. Only then are the deletions durable; no directory
+ * with one of these names is created before that. */
 int logdir_begin_delete(struct log *l, int64_t now_ms);
 int logdir_end_deletes(struct logdir *d);
 /* The memory of a log that is deleted or put aside stays until it is released as often as it was held. Any

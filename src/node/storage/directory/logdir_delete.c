@@ -242,23 +242,19 @@ static int rename_away(struct log *l, const char *suffix, struct logdir **where,
     return err;
 }
 
-static int begin_delete(struct log *l, int64_t now_ms, struct logdir **where) {
+int logdir_begin_delete(struct log *l, int64_t now_ms) {
+    struct logdir *d;
     char *path;
     int64_t due;
     log_lock(l);
     if (__builtin_add_overflow(now_ms, l->config->file_delete_delay_ms, &due)) due = INT64_MAX;
     log_unlock(l);
-    int err = rename_away(l, "-delete", where, &path);
+    int err = rename_away(l, "-delete", &d, &path);
     if (!err && path)
-        logdir_doom(*where, path, due, true);
+        logdir_doom(d, path, due, true);
     else
         free(path);
     return err;
-}
-
-int logdir_begin_delete(struct log *l, int64_t now_ms) {
-    struct logdir *d;
-    return begin_delete(l, now_ms, &d);
 }
 
 static int forget_names(struct logdir *d) {
@@ -285,12 +281,6 @@ int logdir_end_deletes(struct logdir *d) {
     mutex_unlock(&d->lock);
     free(names);
     return err;
-}
-
-int logdir_delete_log(struct log *l, int64_t now_ms) {
-    struct logdir *d;
-    int err = begin_delete(l, now_ms, &d);
-    return err ? err : logdir_end_deletes(d);
 }
 
 /* All that l knows of its files is what f knew. */

@@ -214,14 +214,6 @@ int aside_keep_lost(struct log *l, const struct aside_bytes *bytes, int64_t from
     return err;
 }
 
-int log_put_lost_aside(struct log *l, const struct damaged_range *range, int64_t now_ms) {
-    struct segment *s = log_floor(l, range->segment);
-    int err = segment_open(l, s, false);
-    if (err) return err;
-    struct aside_bytes bytes = {s->files->data, range->position, range->size};
-    return aside_keep_lost(l, &bytes, range->from, range->to, now_ms);
-}
-
 /* ---- what is cut ---- */
 
 /* A file that was preallocated ends in zeros, and so may one after a power cut. */

@@ -28,9 +28,6 @@ void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *wh
  * [locked], and the log is open. */
 int log_put_committed_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
 
-/* Keeps the bytes of a range that is about to be given up, and reports the loss. 0 or an error. [locked] */
-int log_put_lost_aside(struct log *l, const struct damaged_range *range, int64_t now_ms);
-
 struct lost_records {
     struct uuid topic_id;
     int32_t partition;

@@ -11,6 +11,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/real_text.h"
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
 #include "kafka/config/outside.h"
@@ -190,7 +191,7 @@ static void doubles_are_javas(void **state) {
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         char text[40];
-        config_double_text(rows[i].d, text);
+        real_text_java(rows[i].d, REAL_DOUBLE, text);
         assert_string_equal(text, rows[i].text);
     }
     value_gives("min.cleanable.dirty.ratio", "1e-1", "0.1");
@@ -678,7 +679,6 @@ static void dynamic_layers(void **state) {
     assert_string_equal(config_string(d, CFG_SSL_KEYSTORE_TYPE), "JKS"); /* only with a listener's prefix */
     assert_int_equal(config_listeners(d)->items[0].port, 9092);          /* not for all brokers */
     assert_string_equal(config_raw(d, "my.own"), "x");
-    assert_int_equal(config_log_flush_ms(d), 9000);
     assert_int_equal(config_log_roll_ms(d), 604800000);
     assert_int_equal(config_log_roll_jitter_ms(d), 0);
     assert_int_equal(config_layer(d, SOURCE_DEFAULT_BROKER).n, 3);

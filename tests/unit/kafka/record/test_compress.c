@@ -26,10 +26,12 @@ static void round_trips(void **state) {
             size_t n = sizes[k / 2];
             uint8_t *in = malloc(n);
             struct strbuf packed, plain;
-            int min, max, standard;
             fill(in, n, k);
-            compression_levels((enum compression)how, &min, &max, &standard);
-            int levels[] = {COMPRESS_LEVEL_DEFAULT, standard, min < -5 ? -5 : min, max > 15 ? 15 : max};
+            /* Kafka's default, a low and a high one; the other codecs have no levels. */
+            static const int chosen[COMPRESSION_COUNT][3] = {[COMPRESSION_GZIP] = {-1, -1, 9},
+                                                             [COMPRESSION_LZ4] = {9, 1, 15},
+                                                             [COMPRESSION_ZSTD] = {3, -5, 15}};
+            int levels[] = {COMPRESS_LEVEL_DEFAULT, chosen[how][0], chosen[how][1], chosen[how][2]};
             strbuf_init(&packed, 4 << 20);
             assert_int_equal(compress(c, (enum compression)how, levels[k % 4], in, n, &packed), 0);
             strbuf_init(&plain, n);
@@ -112,11 +114,7 @@ static void a_bomb_needs_little_memory(void **state) {
     codec_destroy(c);
 }
 
-static void names(void **state) {
-    assert_string_equal(compression_name(COMPRESSION_LZ4), "lz4");
-    assert_int_equal(compression_parse("zstd"), COMPRESSION_ZSTD);
-    assert_int_equal(compression_parse("producer"), -1);
-}
+static void names(void **state) { assert_string_equal(compression_name(COMPRESSION_LZ4), "lz4"); }
 
 int main(void) {
     const struct CMUnitTest tests[] = {

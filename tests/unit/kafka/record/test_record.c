@@ -137,13 +137,6 @@ static void old_messages(void **state) {
             }
             assert_int_equal(count, how ? 3 : 1);
             record_iter_end(&it);
-            struct strbuf out;
-            strbuf_init(&out, 10000);
-            assert_int_equal(legacy_convert(codec, outer, n, 10000, &out), 0);
-            assert_int_equal(batch_check((uint8_t *)out.s, out.len), 0);
-            assert_int_equal(batch_base_offset((uint8_t *)out.s), 100);
-            assert_int_equal(batch_count((uint8_t *)out.s), count);
-            strbuf_free(&out);
         }
     codec_destroy(codec);
 }

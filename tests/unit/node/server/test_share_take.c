@@ -2,6 +2,7 @@
  * request's memory. */
 #include "../replica/world.h"
 
+#include "../coordinator/share/partition_view.h"
 #include "api/share_fetch.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"

@@ -14,15 +14,16 @@
 #include "base/io/sim/sim_disk.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "deleting.h"
 #include "kafka/record/control.h"
 #include "kafka/record/record.h"
 #include "node/storage/cleaner/cleaner.h"
 #include "node/storage/cleaner/digest.h"
-#include "node/storage/repair/damage.h"
-#include "node/storage/log_internal.h"
+#include "node/storage/cleaner/offset_map.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/move.h"
-#include "node/storage/cleaner/offset_map.h"
+#include "node/storage/log_internal.h"
+#include "node/storage/repair/damage.h"
 
 enum { DAY = 86400000 };
 static const int64_t start = INT64_C(1700000000000);

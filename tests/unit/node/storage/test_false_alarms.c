@@ -12,6 +12,7 @@
 #include "base/io/sim/sim_disk.h"
 #include "base/random.h"
 #include "copies.h"
+#include "deleting.h"
 #include "kafka/record/record.h"
 #include "node/storage/cleaner/cleaner.h"
 #include "node/storage/directory/logdir.h"

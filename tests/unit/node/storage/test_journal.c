@@ -17,9 +17,10 @@
 #include "base/io/sim/sim_disk.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
-#include "node/storage/repair/damage.h"
-#include "node/storage/journal/journal.h"
 #include "node/storage/directory/logdir.h"
+#include "node/storage/journal/journal.h"
+#include "node/storage/log_internal.h"
+#include "node/storage/repair/damage.h"
 
 #define JOURNAL "/data/.ottla-journal-1" /* of the first generation */
 #define SEGMENT "/data/t-0/00000000000000000000.log"
@@ -166,11 +167,11 @@ static void one_sync_serves_all_logs_and_a_trim_takes_few(void **state) {
     assert_int_equal(logdir_sync_journal(e->d), 0);
     assert_int_equal(sim_disk_syncs(e->disk) - before, 1);
     for (int i = 0; i < MANY; i++) assert_int_equal(log_flushed_offset(the_log(e, i)), 3);
-    assert_int_equal(log_recovery_point(the_log(e, 0)), 1);
+    assert_int_equal(the_log(e, 0)->recovery_point, 1);
 
     assert_int_equal(logdir_trim_journal(e->d, now), 0);
     assert_in_range(sim_disk_syncs(e->disk) - before, 2, MANY / 4);
-    for (int i = 0; i < MANY; i++) assert_int_equal(log_recovery_point(the_log(e, i)), 3);
+    for (int i = 0; i < MANY; i++) assert_int_equal(the_log(e, i)->recovery_point, 3);
 
     for (int i = 0; i < MANY; i++) produce(e, i, "d");
     cut_power(e);
@@ -251,10 +252,10 @@ static void a_full_journal_leaves_writes_to_flushes_until_it_is_trimmed(void **s
 
     produce(e, 0, "abcdefghijkl");
     struct log *l = the_log(e, 0);
-    assert_int_equal(log_recovery_point(l), 12);
+    assert_int_equal(l->recovery_point, 12);
     assert_int_equal(logdir_trim_journal(e->d, now), 0);
     produce(e, 0, "m");
-    assert_int_equal(log_recovery_point(l), 12);
+    assert_int_equal(l->recovery_point, 12);
 
     cut_power(e);
     assert_int_equal(open_dir(e), 0);

@@ -15,13 +15,14 @@
 #include "base/err.h"
 #include "base/io/memory_file.h"
 #include "base/io/sim/sim_disk.h"
+#include "deleting.h"
 #include "kafka/record/control.h"
 #include "kafka/record/record.h"
 #include "node/storage/directory/checkpoint.h"
-#include "node/storage/repair/damage.h"
+#include "node/storage/directory/logdir_internal.h"
 #include "node/storage/index.h"
 #include "node/storage/log_internal.h"
-#include "node/storage/directory/logdir_internal.h"
+#include "node/storage/repair/damage.h"
 
 enum { NOW = 1700000000 };
 static const int64_t now = (int64_t)NOW * 1000;
@@ -229,7 +230,7 @@ static void clean_restart(void **state) {
     restart(e, true);
     assert_int_equal(log_open(e->l, now), 0);
     assert_int_equal(log_end_offset(e->l), 1500);
-    assert_int_equal(log_recovery_point(e->l), 1500);
+    assert_int_equal(e->l->recovery_point, 1500);
     assert_int_equal(log_high_watermark(e->l), 1500);
     struct uuid id = log_topic_id(e->l);
     assert_int_equal(id.b[2], 3);
@@ -256,7 +257,7 @@ static void killed(void **state) {
     assert_int_equal(log_segment_count(e->l), 4);
     assert_int_equal(read_all(e, 0), 3000);
     assert_int_equal(log_flush(e->l, now), 0);
-    assert_int_equal(log_recovery_point(e->l), 3000);
+    assert_int_equal(e->l->recovery_point, 3000);
     restart(e, true);
     assert_int_equal(log_open(e->l, now), 0);
     assert_int_equal(read_all(e, 1500), 1500);
@@ -566,7 +567,7 @@ static void transactions(void **state) {
     assert_int_equal(log_write_queue(e->l, now), 0);
     log_set_high_watermark(e->l, 13);
     assert_int_equal(log_last_stable_offset(e->l), 3);
-    assert_true(log_has_transaction(e->l, 5, 0));
+    assert_true(producers_in_txn(&e->l->open->producers, 5, 0));
     marker(e, 5, false); /* 13 */
     log_set_high_watermark(e->l, 14);
     assert_int_equal(log_last_stable_offset(e->l), 8);
@@ -663,10 +664,10 @@ static void idle_close(void **state) {
     fill(e, 100, 5, 100);
     assert_int_equal(log_end_offset(e->l), 1000);
     assert_int_equal(read_all(e, 0), 1000);
-    assert_int_equal(log_recovery_point(e->l), 0);
+    assert_int_equal(e->l->recovery_point, 0);
     assert_int_equal(log_close_idle(e->l, now), 0);
     assert_int_equal(log_flush(e->l, now), 0);
-    assert_int_equal(log_recovery_point(e->l), 1000);
+    assert_int_equal(e->l->recovery_point, 1000);
 }
 
 static int descriptors(void) {

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/io/sim/sim_disk.h"
 #include "copies.h"
+#include "deleting.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/manifest.h"
 #include "node/storage/repair/damage.h"

@@ -14,11 +14,12 @@
 #include "base/io/file.h"
 #include "base/io/sim/sim_disk.h"
 #include "base/log.h"
+#include "deleting.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/compress.h"
-#include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/move.h"
+#include "node/storage/log_internal.h"
 #include "node/storage/repair/damage_internal.h"
 
 static const int64_t start = INT64_C(1700000000000);

@@ -14,9 +14,10 @@
 #include "appending.h"
 #include "base/err.h"
 #include "base/io/sim/sim_disk.h"
+#include "deleting.h"
 #include "kafka/record/compress.h"
-#include "node/storage/log_internal.h"
 #include "node/storage/directory/logdir_internal.h"
+#include "node/storage/log_internal.h"
 
 static const int64_t now = INT64_C(1700000000000);
 

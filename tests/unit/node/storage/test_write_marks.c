@@ -12,10 +12,11 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/io/shmem.h"
+#include "deleting.h"
 #include "kafka/record/batch.h"
+#include "node/storage/directory/logdir.h"
 #include "node/storage/repair/damage.h"
 #include "node/storage/repair/loss.h"
-#include "node/storage/directory/logdir.h"
 
 enum { EPOCH = 7, RECORDS = 40 };
 

@@ -15,6 +15,7 @@
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/snapshot.h"
 #include "node/cluster/log/format.h"
+#include "node/cluster/log/node_internal.h"
 #include "node/cluster/raft/convert.h"
 #include "node/storage/directory/logdir.h"
 
@@ -560,4 +561,11 @@ void kworld_free(struct world *w) {
     }
     free(w->asked);
     free(w);
+}
+
+int64_t kraft_log_start_offset(const struct kraft *k) { return k->start; }
+
+void kraft_resign(struct kraft *k) {
+    kraft_step(k, &(struct raft_event){.kind = RAFT_ON_RESIGN, .epoch = kraft_epoch(k)});
+    kraft_apply(k);
 }

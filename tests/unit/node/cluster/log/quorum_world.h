@@ -76,4 +76,10 @@ struct raft_key kworld_key(const struct world *w, int32_t id);
 /* Checks that all running members have the same image, with everything that was committed. */
 void kworld_check(struct world *w);
 
+/* ---- what only tests ask of a node ---- */
+
+int64_t kraft_log_start_offset(const struct kraft *k);
+/* The node should not lead any longer in this epoch. */
+void kraft_resign(struct kraft *k);
+
 #endif

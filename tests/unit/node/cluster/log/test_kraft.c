@@ -10,6 +10,7 @@
 #include "kafka/features/version.h"
 #include "node/cluster/log/format.h"
 #include "node/cluster/log/node.h"
+#include "node/cluster/log/node_internal.h"
 #include "node/cluster/log/snapshot_file.h"
 #include "node/storage/directory/logdir.h"
 
@@ -208,11 +209,11 @@ static void snapshots_replace_the_log(void **state) {
         w->now_ms = 2000;
         if (kraft_due_ms(w->k) <= 2000) kraft_tick(w->k);
     }
-    assert_true(kraft_log_start_offset(w->k) > 0);
+    assert_true(w->k->start > 0);
     struct snapshot_id *ids;
     int32_t n = snapshots(w, &ids);
     assert_in_range(n, 1, 4);
-    assert_int_equal(ids[0].offset, kraft_log_start_offset(w->k));
+    assert_int_equal(ids[0].offset, w->k->start);
     free(ids);
     close_at(w, 2000);
     open_at(w, 3000);

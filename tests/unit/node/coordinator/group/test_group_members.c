@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/coordinator/group/state.h"
 #include "story.h"
 
 /* A consumer is told to join again with the id that it gets. Then it waits for the group's initial delay, and
@@ -388,7 +389,7 @@ static void writes_fail(void **state) {
     assert_int_equal(b->generation, 2);
     t->append_error = KERR_KAFKA_STORAGE_ERROR;
     assert_int_equal(COMMIT(t, .generation = -1, .group = "other")->error, KERR_KAFKA_STORAGE_ERROR);
-    assert_int_equal(group_shard_offsets(t->shard), 0);
+    assert_int_equal(t->shard->offsets_n, 0);
     story_end(t);
 }
 

@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/java/jstring.h"
 #include "kafka/record/shard_topics.h"
+#include "node/coordinator/group/state.h"
 #include "story.h"
 
 enum { DAY = 24 * 3600 * 1000 };
@@ -185,7 +186,7 @@ static void deletion(void **state) {
     assert_ok(story_leave(t, "g", ids[0], NULL, 5));
     assert_ok(story_delete(t, "g"));
     assert_int_equal(group_shard_groups(t->shard), 0);
-    assert_int_equal(group_shard_offsets(t->shard), 0);
+    assert_int_equal(t->shard->offsets_n, 0);
     struct ask *gone = story_describe(t, "g", 6);
     assert_error(gone, GROUP_ID_NOT_FOUND);
     assert_string_equal(gone->state, "Dead");
@@ -232,9 +233,9 @@ static void expiry_of_empty_group(void **state) {
     story_pass(t, 9000);
     assert_ok(story_leave(t, "g", ids[0], NULL, 5));
     story_pass(t, 7ll * DAY - 600000);
-    assert_int_equal(group_shard_offsets(t->shard), 1);
+    assert_int_equal(t->shard->offsets_n, 1);
     story_pass(t, 1200000);
-    assert_int_equal(group_shard_offsets(t->shard), 0);
+    assert_int_equal(t->shard->offsets_n, 0);
     assert_int_equal(group_shard_groups(t->shard), 0);
     story_end(t);
 }
@@ -252,7 +253,7 @@ static void expiry_in_slices(void **state) {
     }
     t->now.wall += 8ll * DAY;
     t->now.mono = group_shard_deadline(t->shard);
-    for (; group_shard_offsets(t->shard); slices++) {
+    for (; t->shard->offsets_n; slices++) {
         assert_true(group_shard_tick(t->shard, t->now, &r));
         assert_in_range(r.records_n, 0, 2100);
         for (int i = 0; i < r.records_n; i++)
@@ -280,7 +281,7 @@ static void expiry_of_stable_group(void **state) {
         story_pass(t, 900000);
         assert_ok(story_heartbeat(t, "g", a->member, NULL, 1));
     }
-    assert_int_equal(group_shard_offsets(t->shard), 1);
+    assert_int_equal(t->shard->offsets_n, 1);
     assert_int_equal(story_fetch(t, "g", "t", 1, false)->offsets[0], 1);
     story_end(t);
 }
@@ -291,9 +292,9 @@ static void expiry_of_commits(void **state) {
     assert_ok(COMMIT(t, .generation = -1, .version = 4, .retention_ms = 1200000, .offset = 1));
     assert_ok(COMMIT(t, .generation = -1, .partition = 1, .offset = 2));
     story_pass(t, 1199999);
-    assert_int_equal(group_shard_offsets(t->shard), 2);
+    assert_int_equal(t->shard->offsets_n, 2);
     story_pass(t, 600001);
-    assert_int_equal(group_shard_offsets(t->shard), 1);
+    assert_int_equal(t->shard->offsets_n, 1);
     story_pass(t, 7ll * DAY);
     assert_int_equal(group_shard_groups(t->shard), 0);
     story_end(t);
@@ -304,7 +305,7 @@ static void longest_retention(void **state) {
     struct story *t = story_begin();
     assert_ok(COMMIT(t, .generation = -1, .version = 4, .retention_ms = INT64_MAX, .offset = 1));
     story_pass(t, 8ll * DAY);
-    assert_int_equal(group_shard_offsets(t->shard), 1);
+    assert_int_equal(t->shard->offsets_n, 1);
     story_end(t);
 }
 
@@ -379,7 +380,7 @@ static void transactions(void **state) {
     group_shard_replay_marker(t->shard, 1000, 88, false);
     f = story_fetch(t, "g", "t", 3, true);
     assert_int_equal(f->offsets[1], 9);
-    assert_int_equal(group_shard_offsets(t->shard), 2);
+    assert_int_equal(t->shard->offsets_n, 2);
     story_end(t);
 }
 
@@ -431,7 +432,7 @@ static void transactions_and_deletion(void **state) {
     assert_ok(story_delete(t, "g"));
     assert_int_equal(t->log_n, before + 2);
     group_shard_replay_marker(t->shard, 1000, 77, true);
-    assert_int_equal(group_shard_offsets(t->shard), 0);
+    assert_int_equal(t->shard->offsets_n, 0);
     assert_int_equal(group_shard_groups(t->shard), 0);
     story_end(t);
 }
@@ -451,7 +452,7 @@ static void deleted_topics(void **state) {
     for (int i = 0; i < 2; i++)
         assert_int_equal(
             group_shard_replay(t->shard, 10 + i, -1, r.records[i].key, r.records[i].value, t->now), 0);
-    assert_int_equal(group_shard_offsets(t->shard), 1);
+    assert_int_equal(t->shard->offsets_n, 1);
     story_end(t);
 }
 

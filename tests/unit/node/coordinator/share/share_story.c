@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "kafka/wire/kerr.h"
+#include "partition_view.h"
 
 void tell_begin(struct share_story *s) {
     memset(s, 0, sizeof *s);

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "kafka/wire/kerr.h"
+#include "partition_view.h"
 
 static void test_accept(void **state) {
     struct share_story s;

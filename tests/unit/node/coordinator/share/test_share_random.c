@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/random.h"
+#include "partition_view.h"
 
 enum { MEMBERS = 4, OFFSETS = 2000, STEPS = 1200 };
 
