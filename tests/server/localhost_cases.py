@@ -166,7 +166,8 @@ def a_machine_without_ipv6():
 @case(needs=())
 def another_program_has_one_of_the_addresses():
     enter_own_network()
-    for host, family, advice in (("127.0.0.1", socket.AF_INET, ""), ("::1", socket.AF_INET6, " on ::1.* listen on 127.0.0.1 instead")):
+    for host, family, advice in (("127.0.0.1", socket.AF_INET, ".* set `listeners`"),
+                                 ("::1", socket.AF_INET6, " on ::1.* listen on 127.0.0.1 instead")):
         with socket.create_server((host, 9092), family=family), tempfile.TemporaryDirectory() as folder:
             got = subprocess.run([os.path.abspath(ottla_binary()), "server"], cwd=folder, capture_output=True, text=True, timeout=40, check=False)
             equal(got.returncode, 1, f"the exit status beside a program at {host}")

@@ -370,7 +370,8 @@ struct acceptor *acceptor_open(struct acceptors *a, const struct listener *l, co
     struct listen_sockets sockets = {0};
     if (!tls_listener_open(config, l, &tls, error) && !sasl_listener_open(config, l, &sasl, error)) {
         if (listen_open(socket_listen, l->host, port, a->backlog, &sockets, &why))
-            strbuf_addf(error, "cannot listen on %s:%d: %s", l->host, l->port, why);
+            strbuf_addf(error, "cannot listen on %s:%d: %s. To use another address or port, set `listeners`",
+                        l->host, l->port, why);
     }
     if (!sockets.n) {
         tls_listener_free(tls);
