@@ -97,6 +97,15 @@ def unpack(package: str, root: str) -> str:
     return f"{fields.strip()}\nStatus: install ok installed\n\n"
 
 
+def keep_links_inside(root: str) -> None:
+    """Makes absolute links relative. Otherwise the linker finds that libm.so leads nowhere, and takes libm.a in its place."""
+    for folder, folders, files in os.walk(root):
+        for path in (os.path.join(folder, name) for name in folders + files):
+            if os.path.islink(path) and os.path.isabs(target := os.readlink(path)):
+                os.remove(path)
+                os.symlink(os.path.relpath(root + target, folder), path)
+
+
 def download_system(machine: str, names: list[str], root: str, avoided: Iterable[tuple[str, str]] = ()) -> None:
     """Replaces root by the current versions of these packages and of what they depend on. dpkg's list of them is written last.
     avoided: source packages, each with a version of its binaries that must not be taken."""
@@ -112,6 +121,7 @@ def download_system(machine: str, names: list[str], root: str, avoided: Iterable
         fail(f"apt cannot download the packages for {machine}:\n{error}")
     paragraphs = [unpack(path, root) for path in sorted(glob.glob(f"{glob.escape(apt.folder)}/cache/archives/*.deb"))]
     shutil.rmtree(apt.folder)
+    keep_links_inside(root)
 
     with open(f"{root}/var/lib/dpkg/status", "w", encoding="utf-8") as f:
         f.write("".join(paragraphs))
