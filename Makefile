@@ -159,7 +159,7 @@ check: build deps-check
 	@tools/lint --build $(B) --analyzed $(ANALYZED) --format $(if $(filter 1,$(FORMAT)),error,warning)
 
 reference: program
-	@python3 -B gen/reference.py $(B)/ottla docs/reference
+	@python3 -B gen/reference_pages.py $(B)/ottla docs/reference
 
 bench-cluster: build deps-bench
 	@bench/cluster $(if $(QUICK),--quick) $(BENCH)

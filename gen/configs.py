@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""spec/configs -> the ids and tables of kafka/config/. reference.py makes their documentation.
+"""spec/configs -> the ids and tables of kafka/config/. reference_pages.py makes their documentation.
 
 usage: configs.py ids  SOURCE... TARGET    enum cfg_id, tcfg_id, gcfg_id, mcfg_id (def.h), or enum own_id (own.h)
        configs.py rows SOURCE... TARGET    the tables of struct config_def (def.c, own.c)

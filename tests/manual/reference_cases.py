@@ -23,7 +23,7 @@ def source_of(path: str) -> str:
 @case(needs=())
 def pages_are_current() -> None:
     with tempfile.TemporaryDirectory() as folder:
-        run([sys.executable, "-B", "gen/reference.py", ottla_binary(), folder], cwd=ROOT)
+        run([sys.executable, "-B", "gen/reference_pages.py", ottla_binary(), folder], cwd=ROOT)
         pages = sorted(pathlib.Path(folder).iterdir())
         equal([page.stem for page in pages], ["alerts", "commands", "metrics", "routes", "settings"], "the pages")
         equal([page.name for page in pages if text_of(page) != text_of(f"reference/{page.name}")], [], "stale pages (run `make reference`)")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes the generated pages of docs/reference.
 
-usage: reference.py PROGRAM FOLDER
+usage: reference_pages.py PROGRAM FOLDER
 
 A page is the hand-written text of the same name in spec/reference, followed by tables. These come from spec/configs,
 spec/metrics, the lists of routes and alert rules in src/services, and the --help texts of PROGRAM.
@@ -189,7 +189,7 @@ def alerts_page() -> Iterator[str]:
 
     rows = []
     for name, values, condition, brief, command in RULE.findall(source):
-        severity, pending, window, threshold, *_ = *values.split(", "), "", "", ""
+        severity, pending, window, threshold = [*values.split(", "), "", "", ""][:4]
         labels = ", ".join(dict.fromkeys(re.findall(r"\{(\w+)\}", brief)))
         first_step, _, remark = c_text(shared.get(command, command)).partition("  # ")
         rows.append((name, c_text(condition), severity.lower(), duration_of(pending), duration_of(window) if window not in ("", "0") else "",
