@@ -70,10 +70,20 @@ static bool is_duration(const struct config_def *def, const char *text) {
     return !strcmp(strrchr(def->name, '.'), ".ms") && digits[strspn(digits, "0123456789 \t")];
 }
 
+/* A number or a duration within the key's limits. */
+static bool read_value(const struct config_def *def, const char *text, int64_t *value) {
+    int64_t ms;
+    if (!is_duration(def, text) || duration_parse(kstr_of(text), &ms)) return read_number(def, text, value);
+
+    char number[24];
+    snprintf(number, sizeof number, "%lld", (long long)ms);
+    return read_number(def, number, value);
+}
+
 int own_parse_number(enum own_id id, const char *text, int64_t *value, struct strbuf *error) {
     const struct config_def *def = own_def(id);
     *value = own_default_number(id);
-    if (!text || read_number(def, text, value)) return 0;
+    if (!text || read_value(def, text, value)) return 0;
 
     char understood[64] = "";
     if (is_duration(def, text)) {
@@ -83,11 +93,7 @@ int own_parse_number(enum own_id id, const char *text, int64_t *value, struct st
             strbuf_addf(error, "%s=%s: %s, or a number of milliseconds", def->name, text, wrong);
             return OE_INVALID;
         }
-
-        char number[24];
-        snprintf(number, sizeof number, "%lld", (long long)ms);
-        if (read_number(def, number, value)) return 0;
-        snprintf(understood, sizeof understood, "that is %s milliseconds; ", number);
+        snprintf(understood, sizeof understood, "that is %lld milliseconds; ", (long long)ms);
     }
 
     strbuf_addf(error, "%s=%s: %sexpected a number ", def->name, text, understood);
@@ -135,7 +141,7 @@ int config_check_own(const struct config *c, struct strbuf *error, const char **
 int64_t config_own_number(const struct config *c, enum own_id id) {
     const char *text = config_layer_get(c->fixed, own_def(id)->name);
     int64_t value;
-    return text && read_number(own_def(id), text, &value) ? value : own_default_number(id);
+    return text && read_value(own_def(id), text, &value) ? value : own_default_number(id);
 }
 
 int config_own_bool(const struct config *c, const char *name, bool *value, struct strbuf *error) {
