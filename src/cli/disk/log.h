@@ -5,6 +5,7 @@
 
 #include "base/io/file.h"
 #include "base/json/json.h"
+#include "base/vec.h"
 #include "cli/command.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/record.h"
@@ -62,6 +63,23 @@ void log_batches_close(struct log_batches *b);
 int log_read_small(const char *path, uint8_t **bytes, size_t *n);
 /* The number of entries of `size` bytes, without the zeros of reserved space at the end of an index. */
 size_t log_index_entries(const uint8_t *bytes, size_t n, size_t size);
+
+/* Which leader epoch began at which offset, ascending in both. */
+struct log_epoch {
+    int64_t offset;
+    int32_t epoch;
+};
+struct log_epochs {
+    VEC_OF(struct log_epoch);
+    const char *file; /* the name of the file that they are from */
+    bool is_complete; /* only after a clean stop; otherwise the newest epochs may be missing */
+};
+/* Reads a line of leader-epoch-checkpoint. false: it is not an entry. */
+bool log_epoch_parse(struct kstr line, struct log_epoch *entry);
+/* The list that lies beside a segment; it is empty if there is none that can be read. Free it with vec_free. */
+struct log_epochs log_epochs_read(const char *segment);
+/* The epoch that a batch with this last offset must have; its own `epoch` if the list cannot tell. */
+int32_t log_epochs_expect(const struct log_epochs *list, int64_t offset, int32_t epoch);
 
 /* How to decode records, which depends on the topic. */
 enum log_decode { DECODE_NONE, DECODE_METADATA, DECODE_OFFSETS, DECODE_TRANSACTIONS, DECODE_SHARE };

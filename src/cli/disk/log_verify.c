@@ -2,7 +2,7 @@
  * what".
  *
  * Segments: batches must be whole and have the right CRC. Offsets must ascend, from the one in the file's
- * name on, and leader epochs must not descend. A batch must have as many records as its header says, at
+ * name on, and leader epochs must not descend, nor contradict the partition's list of them. A batch must have as many records as its header says, at
  * offsets inside the batch. Indexes: an entry of the offset index must have the position where a batch
  * begins, and the last offset of that batch, or, in a compacted log, of a later one before the next entry. An
  * entry of the time index must have an offset whose batch has that timestamp, and no batch before it may have
@@ -46,7 +46,9 @@ struct index_walk {
 struct segment_walk {
     const char *path;
     int64_t base, last; /* last: the last offset seen */
-    int32_t epoch;
+    int32_t epoch;      /* of the last batch that had a right one */
+    int32_t reported;   /* the epoch of the batch before, if it contradicted the list; otherwise -1 */
+    struct log_epochs epochs;
     int64_t max_timestamp; /* the largest so far */
     struct index_walk offsets, times;
 };
@@ -177,6 +179,26 @@ static void check_records(struct verify *v, const char *path, const uint8_t *b, 
     v->records += count;
 }
 
+static void check_epoch(struct verify *v, struct segment_walk *s, int32_t epoch, int64_t last, int64_t at) {
+    if (epoch < s->epoch) {
+        log_problem(v, s->path, at, "leader epoch %d after %d", epoch, s->epoch);
+        return;
+    }
+
+    int32_t expected = log_epochs_expect(&s->epochs, last, epoch);
+    if (epoch == expected || epoch == NO_LEADER_EPOCH) {
+        s->epoch = epoch;
+        s->reported = -1;
+        return;
+    }
+
+    /* If the list is what is damaged, it contradicts a whole run of batches. That is one problem. */
+    if (epoch != s->reported)
+        log_problem(v, s->path, at, "this batch has leader epoch %d, but %s says %d for offset %lld", epoch,
+                    s->epochs.file, expected, (long long)last);
+    s->reported = epoch;
+}
+
 static void check_batch(struct verify *v, struct segment_walk *s, const uint8_t *b, size_t n, int64_t at) {
     v->batches++;
     if (batch_check(b, n)) {
@@ -195,10 +217,7 @@ static void check_batch(struct verify *v, struct segment_walk *s, const uint8_t 
     if (first <= s->last)
         log_problem(v, s->path, at, "this batch begins at offset %lld, the one before it ends at %lld",
                     (long long)base, (long long)s->last);
-    if (batch_magic(b) >= 2 && batch_leader_epoch(b) < s->epoch)
-        log_problem(v, s->path, at, "leader epoch %d after %d", batch_leader_epoch(b), s->epoch);
-    else if (batch_magic(b) >= 2)
-        s->epoch = batch_leader_epoch(b);
+    if (batch_magic(b) >= 2) check_epoch(v, s, batch_leader_epoch(b), last, at);
     check_records(v, s->path, b, n, at);
     walk_offsets(v, s, at, base, last);
     walk_times(v, s, last, timestamp);
@@ -216,8 +235,12 @@ static void show(struct verify *v) {
 
 /* *last: the last offset of the previous segment, then of this one. 0 or an exit status. */
 static int verify_batches(struct verify *v, const char *path, enum log_kind kind, int64_t *last) {
-    struct segment_walk s = {
-        .path = path, .base = log_name_offset(path), .last = -1, .epoch = -1, .max_timestamp = -1};
+    struct segment_walk s = {.path = path,
+                             .base = log_name_offset(path),
+                             .last = -1,
+                             .epoch = -1,
+                             .reported = -1,
+                             .max_timestamp = -1};
     struct log_batches b;
     const uint8_t *batch;
     size_t n;
@@ -230,6 +253,8 @@ static int verify_batches(struct verify *v, const char *path, enum log_kind kind
         log_problem(v, path, 0, "this segment begins at offset %lld, the one before it ends at %lld",
                     (long long)s.base, (long long)*last);
     bool indexed = kind == LOG_SEGMENT && !strcmp(path + strlen(path) - 4, ".log");
+    /* Bytes that were put aside have no offset in their name, and the list no longer describes them. */
+    if (indexed && log_name_offset(path) >= 0) s.epochs = log_epochs_read(path);
     if (indexed) {
         load_index(v, &s.offsets, path, ".index", INDEX_ENTRY);
         load_index(v, &s.times, path, ".timeindex", TIME_INDEX_ENTRY);
@@ -252,6 +277,7 @@ static int verify_batches(struct verify *v, const char *path, enum log_kind kind
         leftovers(v, &s.times, TIME_INDEX_ENTRY);
     }
     if (s.last > *last) *last = s.last;
+    vec_free(&s.epochs);
     free_index(&s.offsets);
     free_index(&s.times);
     log_batches_close(&b);
@@ -303,9 +329,10 @@ static void verify_txns(struct verify *v, const char *path, const uint8_t *p, si
     }
 }
 
-/* Expects "0 <count> " and then count lines with `fields` words. */
+/* Expects "0 <count> " and then count lines, each with an epoch and an offset, or else with three words. */
 static void verify_checkpoint(struct verify *v, const char *path, const char *p, size_t n) {
-    int fields = strstr(log_base_name(path), "leader-epoch") ? 2 : 3;
+    bool has_epochs = strstr(log_base_name(path), "leader-epoch");
+    struct log_epoch entry;
     const char *end = p + n, *at = p;
     long long wanted = -1, seen = 0;
     for (int line = 0; at < end; line++) {
@@ -317,7 +344,8 @@ static void verify_checkpoint(struct verify *v, const char *path, const char *p,
             log_problem(v, path, at - p, "version '%.*s' is not known", (int)len, at);
         else if (line == 1 && (words != 1 || sscanf(at, "%lld", &wanted) != 1))
             log_problem(v, path, at - p, "this is not a number of entries");
-        else if (line > 1 && words != fields)
+        else if (line > 1 &&
+                 !(has_epochs ? log_epoch_parse((struct kstr){at, (int32_t)len}, &entry) : words == 3))
             log_problem(v, path, at - p, "'%.*s' is not an entry", (int)(len < 80 ? len : 80), at);
         seen += line > 1;
         at += len + 1;

@@ -18,11 +18,14 @@
 #include "node/storage/repair/verify.h"
 
 #define SEGMENT "00000000000000000100"
+#define CHECKPOINT "leader-epoch-checkpoint"
+#define CLEAN_MARKER ".kafka_cleanshutdown"
+#define ALL_EPOCHS "0\n3\n0 100\n1 104\n2 108\n"
 
 enum { BATCHES = 3, RECORDS = 4, FIRST = 100 };
 
 struct place {
-    char dir[64], out[96];
+    char root[32], dir[64], out[96]; /* a log directory, a partition's in it, and the output */
     uint8_t bytes[4096];
     size_t size, at[BATCHES + 1]; /* where each batch begins, and where the last one ends */
 };
@@ -40,11 +43,19 @@ static void put_file(const char *suffix, const void *bytes, size_t n) {
     free(path);
 }
 
+static void put_text(const char *dir, const char *name, const char *text) {
+    char *path = xasprintf("%s/%s", dir, name);
+    assert_int_equal(fs_replace(fs_real(), path, text, strlen(text)), 0);
+    free(path);
+}
+
 /* Three batches of four records; with an index entry for each of the last two. */
 static int set_up(void **state) {
-    snprintf(here.dir, sizeof here.dir, "/tmp/test-log-XXXXXX");
-    assert_non_null(mkdtemp(here.dir));
-    snprintf(here.out, sizeof here.out, "%s.out", here.dir);
+    snprintf(here.root, sizeof here.root, "/tmp/test-log-XXXXXX");
+    assert_non_null(mkdtemp(here.root));
+    snprintf(here.dir, sizeof here.dir, "%s/t-0", here.root);
+    assert_int_equal(fs_mkdir(fs_real(), here.dir), 0);
+    snprintf(here.out, sizeof here.out, "%s.out", here.root);
     here.size = 0;
     uint8_t index[2 * INDEX_ENTRY], times[2 * TIME_INDEX_ENTRY];
     for (int i = 0; i < BATCHES; i++) {
@@ -76,7 +87,7 @@ static int set_up(void **state) {
 }
 
 static int tear_down(void **state) {
-    assert_int_equal(fs_remove_tree(fs_real(), here.dir), 0);
+    assert_int_equal(fs_remove_tree(fs_real(), here.root), 0);
     unlink(here.out);
     return 0;
 }
@@ -207,6 +218,69 @@ static void indexes(void **state) {
     assert_non_null(strstr(text, "beyond the end of the segment"));
 }
 
+/* ---- the list of leader epochs ---- */
+
+/* wanted: part of the only problem's line; NULL: there must be none. */
+static void expect_with_list(const char *list, const char *wanted) {
+    char text[8192];
+    put_text(here.dir, CHECKPOINT, list);
+    int status = verify(text);
+    if (wanted ? !strstr(text, wanted) || !strstr(text, ": 1 problem\n") : status != CLI_DONE)
+        fail_msg("with the list\n%s\n%s", list, text);
+}
+
+static void set_epochs(int32_t first, int32_t second, int32_t third) {
+    const int32_t epochs[BATCHES] = {first, second, third};
+    for (int i = 0; i < BATCHES; i++) put_i32(here.bytes + here.at[i] + 12, epochs[i]);
+    put_file(".log", here.bytes, here.size);
+}
+
+static void epochs_that_contradict_the_list(void **state) {
+    set_epochs(0, 0, 2);
+    expect_with_list(ALL_EPOCHS, "has leader epoch 0, but " CHECKPOINT " says 1 for offset 107");
+    set_epochs(0, 9, 2); /* the batch after it is not to blame */
+    expect_with_list(ALL_EPOCHS, "has leader epoch 9, but " CHECKPOINT " says 1 for offset 107");
+    set_epochs(0, 1, 1);
+    expect_with_list(ALL_EPOCHS, "has leader epoch 1, but " CHECKPOINT " says 2 for offset 111");
+    set_epochs(1, 1, 1);
+    expect_with_list("0\n1\n5 100\n", "has leader epoch 1, but " CHECKPOINT " says 5 for offset 103");
+    expect_with_list("0\n1\n1 1o0\n", "'1 1o0' is not an entry");
+}
+
+static void lists_of_healthy_logs(void **state) {
+    put_text(here.root, CLEAN_MARKER, "");
+    expect_with_list("", NULL);
+    expect_with_list("0\n0\n", NULL);
+    expect_with_list("0\n2\n1 106\n2 108\n", NULL);               /* the log starts inside a batch */
+    expect_with_list("0\n1\n2 112\n", NULL);                      /* or at its end */
+    expect_with_list("0\n4\n0 100\n1 104\n2 108\n7 112\n", NULL); /* a leader that has written nothing */
+    expect_with_list("0\n4\n0 100\n5 104\n1 104\n2 108\n", NULL); /* an entry that was superseded */
+
+    /* Earlier epochs are in remote storage, and compaction has removed all batches of epoch 4. */
+    set_epochs(3, 3, 5);
+    expect_with_list("0\n5\n1 0\n2 40\n3 90\n4 108\n5 109\n", NULL);
+    set_epochs(NO_LEADER_EPOCH, 3, 3);
+    expect_with_list("0\n1\n3 100\n", NULL);
+}
+
+static void newest_epochs_are_listed_only_after_a_clean_stop(void **state) {
+    static const char earlier[] = "0\n2\n0 100\n1 104\n";
+    expect_with_list(earlier, NULL);
+
+    /* Epoch 1 began at 102, and was cut off. So far only the node's note knows. */
+    put_text(here.dir, ".ottla-leader-epochs", ALL_EPOCHS);
+    expect_with_list("0\n2\n0 100\n1 102\n", NULL);
+
+    put_text(here.root, CLEAN_MARKER, "");
+    expect_with_list(earlier, "has leader epoch 2, but " CHECKPOINT " says 1 for offset 111");
+
+    char before[sizeof here.dir];
+    memcpy(before, here.dir, sizeof before);
+    snprintf(here.dir, sizeof here.dir, "%s/t-0.1f-delete", here.root);
+    assert_int_equal(fs_rename(fs_real(), before, here.dir), 0);
+    expect_with_list(earlier, NULL);
+}
+
 /* ---- the command and the node's verifier are two programs, and must give the same verdict ---- */
 
 /* As a scrub judges a closed segment. Its sums say that the batches leave no offset out. */
@@ -243,36 +317,24 @@ static bool node_finds_damage(size_t size) {
     return step != VERIFY_END;
 }
 
-static void expect_verdicts(const uint8_t *bytes, size_t size, bool by_node, bool by_command,
-                            const char *change, size_t at) {
+static void expect_verdicts(const uint8_t *bytes, size_t size, bool is_damaged, const char *change,
+                            size_t at) {
     char text[8192];
     put_file(".log", bytes, size);
     bool node = node_finds_damage(size), command = verify(text) != CLI_DONE;
-    if (node != by_node || command != by_command)
+    if (node != is_damaged || command != is_damaged)
         fail_msg("%s at %zu: damage by the node: %d, by the command: %d\n%s", change, at, node, command,
                  text);
 }
 
-/* The command knows only that epochs do not descend. The node also has the list of the log's epochs. */
-static bool has_other_epochs_in_order(const uint8_t *bytes) {
-    bool differs = false;
-    int32_t before = -1;
-    for (int i = 0; i < BATCHES; i++) {
-        int32_t epoch = batch_leader_epoch(bytes + here.at[i]);
-        if (epoch < before) return false;
-        differs |= epoch != i;
-        before = epoch;
-    }
-    return differs;
-}
-
 static void both_checkers_find_a_flipped_bit(void **state) {
-    expect_verdicts(here.bytes, here.size, false, false, "no change", 0);
+    put_text(here.dir, CHECKPOINT, ALL_EPOCHS);
+    put_text(here.root, CLEAN_MARKER, "");
+    expect_verdicts(here.bytes, here.size, false, "no change", 0);
     for (size_t at = 0; at < here.size; at++)
         for (int bit = 0; bit < 8; bit += 7) {
             here.bytes[at] ^= 1 << bit;
-            expect_verdicts(here.bytes, here.size, true, !has_other_epochs_in_order(here.bytes),
-                            "a flipped bit", at);
+            expect_verdicts(here.bytes, here.size, true, "a flipped bit", at);
             here.bytes[at] ^= 1 << bit;
         }
 }
@@ -280,26 +342,25 @@ static void both_checkers_find_a_flipped_bit(void **state) {
 static void both_checkers_find_missing_and_added_bytes(void **state) {
     uint8_t bytes[2 * sizeof here.bytes];
     for (size_t at = 0; at < here.size; at += 5) {
-        expect_verdicts(here.bytes, at, true, true, "the file's end", at);
+        expect_verdicts(here.bytes, at, true, "the file's end", at);
 
         memset(bytes, 0, here.size);
         memcpy(bytes, here.bytes, at);
-        if (memcmp(bytes, here.bytes, here.size) != 0)
-            expect_verdicts(bytes, here.size, true, true, "zeros", at);
+        if (memcmp(bytes, here.bytes, here.size) != 0) expect_verdicts(bytes, here.size, true, "zeros", at);
 
         bytes[at] = 0xEE;
         memcpy(bytes + at + 1, here.bytes + at, here.size - at);
-        expect_verdicts(bytes, here.size + 1, true, true, "an added byte", at);
+        expect_verdicts(bytes, here.size + 1, true, "an added byte", at);
     }
 
     for (int i = 0; i < BATCHES; i++) {
         size_t from = here.at[i], to = here.at[i + 1];
         memcpy(bytes, here.bytes, to);
         memcpy(bytes + to, here.bytes + from, here.size - from);
-        expect_verdicts(bytes, here.size + to - from, true, true, "a repeated batch", from);
+        expect_verdicts(bytes, here.size + to - from, true, "a repeated batch", from);
 
         memcpy(bytes + from, here.bytes + to, here.size - to);
-        expect_verdicts(bytes, here.size - (to - from), true, true, "a missing batch", from);
+        expect_verdicts(bytes, here.size - (to - from), true, "a missing batch", from);
     }
 }
 
@@ -376,6 +437,9 @@ int main(void) {
         cmocka_unit_test_setup_teardown(order, set_up, tear_down),
         cmocka_unit_test_setup_teardown(reserved_space, set_up, tear_down),
         cmocka_unit_test_setup_teardown(indexes, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(epochs_that_contradict_the_list, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(lists_of_healthy_logs, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(newest_epochs_are_listed_only_after_a_clean_stop, set_up, tear_down),
         cmocka_unit_test_setup_teardown(both_checkers_find_a_flipped_bit, set_up, tear_down),
         cmocka_unit_test_setup_teardown(both_checkers_find_missing_and_added_bytes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(producer_snapshot, set_up, tear_down),
