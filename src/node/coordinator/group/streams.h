@@ -88,7 +88,6 @@ void record_streams_topology(struct group_shard *s, struct kstr group,
 void record_streams_target(struct group_shard *s, struct kstr group, struct kstr member,
                            const struct tasks *target);
 void record_streams_current(struct group_shard *s, struct kstr group, const struct streams_member *m);
-/* The three of a member. */
 void record_streams_gone(struct group_shard *s, const struct streams *g); /* all of the group */
 
 /* ---- offsets (streams_offsets.c) ---- */

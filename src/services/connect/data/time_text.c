@@ -1,7 +1,8 @@
-#include "base/time/calendar.h"
 #include "services/connect/data/time_text.h"
 
 #include <inttypes.h>
+
+#include "base/time/calendar.h"
 
 static void print_date(int64_t days, struct strbuf *out) {
     struct date date = calendar_date_of(days);
