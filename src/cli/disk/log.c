@@ -59,6 +59,7 @@ static const char verify_details[] =
     "Reads segments with their indexes, producer snapshots and checkpoints, and prints a line for each "
     "problem: the file, the\n"
     "byte, what is wrong. Nothing is changed. The end of a log that a broker is writing may look torn.\n"
+    "Leader epochs are compared with leader-epoch-checkpoint; the newest ones only after a clean stop.\n"
     "--against compares the range of offsets that both replicas have, batch by batch and byte for byte.\n"
     "In compacted logs it compares the records that both still have.";
 static const struct cli_command commands[] = {

@@ -76,7 +76,7 @@ struct log_epochs {
 };
 /* Reads a line of leader-epoch-checkpoint. false: it is not an entry. */
 bool log_epoch_parse(struct kstr line, struct log_epoch *entry);
-/* The list that lies beside a segment; it is empty if there is none that can be read. Free it with vec_free. */
+/* The list beside a segment; it is empty if there is none that can be read. Free it with vec_free. */
 struct log_epochs log_epochs_read(const char *segment);
 /* The epoch that a batch with this last offset must have; its own `epoch` if the list cannot tell. */
 int32_t log_epochs_expect(const struct log_epochs *list, int64_t offset, int32_t epoch);

@@ -1,7 +1,7 @@
-/* Reads the list of a partition's leader epochs for `ottla log verify` (cli/disk/log.h). No CRC covers the epoch
- * of a batch, so only this list can show one that is wrong but still in order.
+/* Reads the list of a partition's leader epochs for `ottla log verify` (cli/disk/log.h). No CRC covers the
+ * epoch of a batch, so only this list can show one that is wrong but still in order.
  *
- * The node's reader (node/storage/epochs.h) also removes files, and the command is meant as a second opinion. */
+ * The node's reader (node/storage/epochs.h) is not used: it removes files, and this is a second opinion. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,12 +2,12 @@
  * what".
  *
  * Segments: batches must be whole and have the right CRC. Offsets must ascend, from the one in the file's
- * name on, and leader epochs must not descend, nor contradict the partition's list of them. A batch must have as many records as its header says, at
- * offsets inside the batch. Indexes: an entry of the offset index must have the position where a batch
- * begins, and the last offset of that batch, or, in a compacted log, of a later one before the next entry. An
- * entry of the time index must have an offset whose batch has that timestamp, and no batch before it may have
- * a larger one. Directories: each segment must begin after the end of the one before it. Other files: sizes,
- * CRCs and order.
+ * name on, and leader epochs must not descend, nor contradict the partition's list of them. A batch must have
+ * as many records as its header says, at offsets inside the batch. Indexes: an entry of the offset index must
+ * have the position where a batch begins, and the last offset of that batch, or, in a compacted log, of a
+ * later one before the next entry. An entry of the time index must have an offset whose batch has that
+ * timestamp, and no batch before it may have a larger one. Directories: each segment must begin after the end
+ * of the one before it. Other files: sizes, CRCs and order.
  *
  * The log of a running broker may seem to end in the middle of a batch. Zeros at the end are reserved space
  * and not a problem. */
