@@ -5,6 +5,9 @@
 #                              Kafka                                             console, REST, schema registry
 #     from this machine        localhost:19092,localhost:29092,localhost:39092   http://localhost:8080
 #     from other containers    ottla-1:9092,ottla-2:9092,ottla-3:9092            http://console:8080
+#
+# Clients may resolve localhost to 127.0.0.1 or to ::1, so the ports are published on both. On a machine without IPv6, Docker refuses
+# ::1 ("listen tcp6 [::1]:19092"), and Compose has no optional ports. There, set SECOND_LOOPBACK=127.0.0.2.
 name: ottla
 
 x-image: &image
@@ -39,7 +42,7 @@ services:
   ottla-1:
     <<: *node
     hostname: ottla-1
-    ports: ["127.0.0.1:19092:9094", "[::1]:19092:9094"]
+    ports: ["127.0.0.1:19092:9094", "${SECOND_LOOPBACK:-[::1]}:19092:9094"]
     volumes: ["data-1:/var/lib/kafka/data"]
     environment:
       <<: *settings
@@ -49,7 +52,7 @@ services:
   ottla-2:
     <<: *node
     hostname: ottla-2
-    ports: ["127.0.0.1:29092:9094", "[::1]:29092:9094"]
+    ports: ["127.0.0.1:29092:9094", "${SECOND_LOOPBACK:-[::1]}:29092:9094"]
     volumes: ["data-2:/var/lib/kafka/data"]
     environment:
       <<: *settings
@@ -59,7 +62,7 @@ services:
   ottla-3:
     <<: *node
     hostname: ottla-3
-    ports: ["127.0.0.1:39092:9094", "[::1]:39092:9094"]
+    ports: ["127.0.0.1:39092:9094", "${SECOND_LOOPBACK:-[::1]}:39092:9094"]
     volumes: ["data-3:/var/lib/kafka/data"]
     environment:
       <<: *settings
@@ -70,7 +73,7 @@ services:
     <<: *image
     hostname: console
     command: ottla web -b ottla-1:9092,ottla-2:9092,ottla-3:9092 --listen HTTP://0.0.0.0:8080 --name console --open-to-all
-    ports: ["127.0.0.1:8080:8080", "[::1]:8080:8080"]
+    ports: ["127.0.0.1:8080:8080", "${SECOND_LOOPBACK:-[::1]}:8080:8080"]
     healthcheck:
       test: [CMD, wget, -Y, "off", -q, -O, /dev/null, "http://127.0.0.1:8080/"]
       interval: 2s
