@@ -160,7 +160,7 @@ def unsafe_places_are_explained() -> None:
         check("/mnt/shared/config" in refusal({"/opt/kafka/config": of_root}), "settings at the wrong place are ignored")
 
         script = "/etc/kafka/docker/settings > /dev/shm/settings && /etc/kafka/docker/check-data /dev/shm/settings 2>&1"
-        command = Container(engine, "node", {"KAFKA_LOG_DIRS": "/home/appuser/my data,/dev/shm/data"}, {}).command("sh", "-c", script)
+        command = Container(engine, "node", {"KAFKA_LOG_DIRS": "/opt/kafka/logs/my data,/dev/shm/data"}, {}).command("sh", "-c", script)
         command[command.index("--ro-bind")] = "--bind"
         said = run(command)
         check("/my data is not in a volume" in said and "/dev/shm/data is in memory" in said, f"warnings of data that is lost: {said}")
