@@ -190,13 +190,26 @@ static bool try_mend(const struct state_topic *topic, struct admin *admin, const
            response.responses_n == 1 && !response.responses->error_code;
 }
 
+/* Nobody has asked for the change, and it can make writes slower or refuse them. So the user hears of it,
+ * before whatever the message holds. */
+static void tell_mended(const struct state_topic *topic, const struct weakness *weakness,
+                        struct state_message *message) {
+    struct state_message rest = *message;
+    state_say(message, 0, "the topic %s has been given %s=%s, so that %s loses no acknowledged change%s%s",
+              topic->name, weakness->name, weakness->wanted, weakness->risk, *rest.text ? "; also, " : "",
+              rest.text);
+}
+
 /* Puts the worst that is left into the message. The next check names the next one. */
 static void check_durability(const struct state_topic *topic, struct admin *admin, const struct facts *facts,
                              bool mends, struct state_message *message) {
     struct weakness weaknesses[2];
-    for (int i = find_weaknesses(topic, facts, weaknesses); i--;) {
+    bool is_mended[2];
+    int n = find_weaknesses(topic, facts, weaknesses);
+    for (int i = n; i--;) {
         const struct weakness *weakness = &weaknesses[i];
-        if (mends && weakness->is_mendable && facts->may_alter && try_mend(topic, admin, weakness)) continue;
+        is_mended[i] = mends && weakness->is_mendable && facts->may_alter && try_mend(topic, admin, weakness);
+        if (is_mended[i]) continue;
 
         state_say(message, 0,
                   "%s can lose acknowledged changes of the topic %s. Run: ottla config set topic %s %s=%s",
@@ -210,6 +223,9 @@ static void check_durability(const struct state_topic *topic, struct admin *admi
                   "the topic %s has only %d of %d replicas, so a broker that fails can take its state away. "
                   "Run: ottla reassign apply $(ottla reassign propose -r %d %s)",
                   topic->name, facts->replicas, wanted, wanted, topic->name);
+
+    for (int i = n; i--;)
+        if (is_mended[i]) tell_mended(topic, &weaknesses[i], message);
 }
 
 int16_t state_topic_inspect(const struct state_topic *topic, struct admin *admin,

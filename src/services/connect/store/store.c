@@ -43,7 +43,7 @@ int connect_store_prepare(const struct connect_store *store, struct admin *admin
         struct state_message message;
         if (state_topic_prepare(&tables[i]->topic, admin, &message))
             return connect_store_fail(error, &message);
-        if (*message.text) LOG_LIMITED(LOG_WARN, "connect", "%s", message.text);
+        if (*message.text) LOG_WARN("connect", "%s", message.text);
     }
     return 0;
 }
