@@ -3,12 +3,15 @@
 import contextlib
 import json
 import os
+import socket
+import subprocess
 import sys
+import threading
 
-from lib import sasl
+from lib import records, sasl
 from lib.broker import Broker, ottla_binary
 from lib.cable import nodes_with_cable
-from lib.case import ROOT, case, check, equal, main, run, wait_for
+from lib.case import ROOT, case, check, equal, frozen, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.web import AUTHORIZER, SCRAM
 
@@ -80,6 +83,8 @@ def weak_topics_are_strengthened():
 
             for_each(story)
             check("Run:" not in process.warnings, process.warnings)
+            for topic in (topic_of(Queries), topic_of(Backups)):
+                check(f"the topic {topic.name} has been given {name}={wanted}" in process.warnings, f"nobody is told: {process.warnings}")
 
 
 @case(seconds=300, needs=())
@@ -229,6 +234,85 @@ def a_leader_that_is_cut_off_is_left():
         cable.is_cut = True
         for_each(after)
         cable.is_cut = False  # a process takes long to stop without its cluster
+
+
+def create_on_two(bootstrap, assignment, topics):
+    """Source, target and letters too. The coordinators have only the first broker."""
+    create_data(bootstrap, "--assignment", assignment)
+    ottla(bootstrap, "topic", "create", *(t.name for t in topics), "--assignment", assignment, "-c", "cleanup.policy=compact")
+    coordinators = ("__consumer_offsets", "__transaction_state")
+    ottla(bootstrap, "topic", "create", *coordinators, "--assignment", assignment[0], "-c", "cleanup.policy=compact", "-c", "min.insync.replicas=1")
+
+
+@case(seconds=900, needs=())
+def a_leader_that_is_alone_in_sync_needs_no_confirmation():
+    """Its follower hangs, but is not fenced, as one whose heartbeats go on."""
+    lasting = {"broker.session.timeout.ms": 3_600_000, "replica.lag.time.max.ms": 1000}
+    with Nodes(BOTH, "broker", **SINGLE, **lasting) as nodes, Process(nodes[1].bootstrap) as process:
+        create_on_two(process.bootstrap, "1:2", TOPICS)
+        for_each(lambda topic: topic.put(process, 1))
+
+        with frozen(nodes[2].process):
+            # A follower that has all records stays in sync.
+            names = ("source", "target", "letters", *(t.name for t in TOPICS))
+            tombstone = [{"index": 0, "records": records.batch([(b"unused", None, ())])}]
+            nodes[1].ask("Produce", 9, acks=1, timeoutMs=10000, topicData=[{"name": name, "partitionData": tombstone} for name in names])
+            for name in names:
+                nodes.in_sync(nodes[1], name, 1)
+            equal(nodes[1].brokers(), {1, 2}, "the brokers that are not fenced")
+            process.command("find", "letters", "--value", "L1")
+
+            def story(topic):
+                topic.put(process, 2)
+                topic.expect(process, {1, 2}, "what it has")
+
+            # A backup asks every broker for its groups, so only its notes can be read.
+            for_each(story, [topic for topic in TOPICS if not isinstance(topic, Backups)])
+            topic_of(Backups).expect(process, {1}, "the notes of backups")
+
+
+@contextlib.contextmanager
+def mute_listener(port):
+    """Answers nothing. Yields the client ids of those who have asked."""
+    askers = []
+
+    def listen(connection):
+        with connection, contextlib.suppress(OSError):
+            request = connection.recv(1 << 16)
+            askers.append(request[14 : 14 + int.from_bytes(request[12:14], "big")].decode())
+            while connection.recv(1 << 16):
+                pass
+
+    def accept(server):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=listen, args=(server.accept()[0],), daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", port)) as server:
+        threading.Thread(target=accept, args=(server,), daemon=True).start()
+        yield askers
+        server.shutdown(socket.SHUT_RDWR)
+
+
+@case(seconds=300, needs=())
+def a_silent_follower_is_named_and_delays_no_diagnosis():
+    """The follower was also the controller, so nobody fences it."""
+    topics = [topic_of(Queries), topic_of(Backups)]
+    with Nodes(BOTH, "broker", **SINGLE) as nodes:
+        create_on_two(nodes[2].bootstrap, "2:1", topics)
+        for topic in topics:
+            nodes.in_sync(nodes[2], topic.name, 2)
+        nodes[1].kill()
+
+        def try_to(*words):
+            return subprocess.run([ottla_binary(), *words, "-b", nodes[2].bootstrap], capture_output=True, text=True, check=False, timeout=PATIENCE)
+
+        refusal = try_to("backup", "forget", "file:///nonexistent").stderr
+        check("no other replica confirms" in refusal, refusal)
+
+        with mute_listener(nodes[1].port) as askers:
+            check("NoController" in try_to("alert", "list").stdout, "there is no diagnosis")
+            equal(set(askers), {"ottla-alerts"}, "who has waited for the broker; the probe has to")
 
 
 @case(seconds=400, needs=())

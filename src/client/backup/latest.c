@@ -77,7 +77,7 @@ static const char *write_note(struct admin *admin, struct note note) {
 
     /* A backup's user needs only Create and Write on the topic. */
     if (code == KERR_TOPIC_AUTHORIZATION_FAILED) code = write_unread(admin, &note, patience_ms);
-    return code ? kerr_name(code) : NULL;
+    return code ? state_log_why(admin, code) : NULL;
 }
 
 /* Two spellings of one place would make one of them look old. */
@@ -96,8 +96,8 @@ const char *latest_backup_note(struct admin *admin, const char *url, int64_t tim
 
 const char *latest_backup_forget(struct admin *admin, const char *url) {
     struct latest_backups backups;
-    int16_t code = latest_backups_read(admin, &backups);
-    if (code) return kerr_name(code);
+    int16_t code = latest_backups_read(admin, NULL, NULL, &backups);
+    if (code) return state_log_why(admin, code);
 
     const char *key = key_of(admin, url), *known = "none";
     for (int i = 0; i < backups.n; i++) {
@@ -130,9 +130,11 @@ static void apply_note(struct latest_backups *backups, const struct state_record
     }
 }
 
-int16_t latest_backups_read(struct admin *admin, struct latest_backups *backups) {
+int16_t latest_backups_read(struct admin *admin, bool (*is_silent)(void *ctx, int32_t broker), void *ctx,
+                            struct latest_backups *backups) {
     struct state_news notes;
-    int16_t code = state_log_read_once((struct state_log){&state_topics[STATE_BACKUPS]}, admin, 0, &notes);
+    struct state_log log = {&state_topics[STATE_BACKUPS], is_silent, ctx};
+    int16_t code = state_log_read_once(log, admin, 0, &notes);
 
     backups->n = 0;
     for (int i = 0; i < notes.n; i++)

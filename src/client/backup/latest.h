@@ -23,7 +23,9 @@ const char *latest_backup_note(struct admin *admin, const char *url, int64_t tim
                                struct state_message *warning);
 /* Writes the tombstone for a place. NULL, or why it failed, as it does if the place is not noted. */
 const char *latest_backup_forget(struct admin *admin, const char *url);
-/* 0 or Kafka's error code. A cluster that was never backed up has no entry. */
-int16_t latest_backups_read(struct admin *admin, struct latest_backups *backups);
+/* 0 or Kafka's error code. A cluster that was never backed up has no entry.
+ * is_silent may be NULL; it tells of brokers that are known not to answer, so that none is waited for. */
+int16_t latest_backups_read(struct admin *admin, bool (*is_silent)(void *ctx, int32_t broker), void *ctx,
+                            struct latest_backups *backups);
 
 #endif

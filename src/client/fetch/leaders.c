@@ -3,7 +3,10 @@
  * later leader has committed anything. The new leader is one of the old one's followers too.
  *
  * That is certain if all followers answer, or if one does and two of three replicas must have a record. One
- * answer counts as a confirmation in any case, or else a single dead broker would stop all readers. */
+ * answer counts as a confirmation in any case, or else a single dead broker would stop all readers.
+ *
+ * A leader that is alone in sync needs no confirmation: its cluster works without the followers, and one of
+ * them returns only at the leader's request. They are asked nevertheless, in case that has happened. */
 #include "client/fetch/leaders.h"
 
 #include "base/err.h"
@@ -47,6 +50,10 @@ static bool has_follower(const struct leader *leader, int32_t broker) {
     return contains(leader->followers, leader->followers_n, broker);
 }
 
+static bool lacks_witness(const struct leader *leader) {
+    return leader->has_successor && leader->witness < 0;
+}
+
 static void take_over(struct leader *leader, const described_topic *topic,
                       const described_partition *partition) {
     leader->topic_id = topic->topic_id;
@@ -55,10 +62,14 @@ static void take_over(struct leader *leader, const described_topic *topic,
     leader->epoch = partition->leader_epoch;
 
     leader->followers_n = 0;
+    leader->has_successor = false;
     for (int32_t i = 0; i < partition->replica_nodes_n && leader->followers_n < LEADER_FOLLOWERS_MAX; i++) {
         int32_t replica = partition->replica_nodes[i];
         bool is_offline = contains(partition->offline_replicas, partition->offline_replicas_n, replica);
-        if (replica != leader->node && !is_offline) leader->followers[leader->followers_n++] = replica;
+        if (replica == leader->node || is_offline) continue;
+
+        leader->followers[leader->followers_n++] = replica;
+        leader->has_successor |= contains(partition->isr_nodes, partition->isr_nodes_n, replica);
     }
     if (!has_follower(leader, leader->witness)) leader->witness = -1;
 }
@@ -254,7 +265,7 @@ static void ask_followers(struct survey *survey, bool only_if_needed, int timeou
     for (int asked_before = -1; asked_before < survey->asked.n;) {
         asked_before = survey->asked.n;
         for (const struct leader *leader = leaders->at; leader < leaders->at + leaders->n; leader++) {
-            for (int i = 0; i < leader->followers_n && !(only_if_needed && leader->witness >= 0); i++) {
+            for (int i = 0; i < leader->followers_n && (!only_if_needed || lacks_witness(leader)); i++) {
                 if (!contains(survey->asked.at, survey->asked.n, leader->followers[i]))
                     ask_follower(survey, leader->followers[i], timeout_ms);
             }
@@ -271,12 +282,12 @@ bool leaders_confirm(struct leaders *leaders) {
 
     /* Where nobody has answered, they get a second chance. */
     survey.asked.n = 0;
-    if (leaders->admin->timeout_ms > BRIEF_MS) ask_followers(&survey, true, PATIENT_MS);
+    if (!leaders->is_hasty && leaders->admin->timeout_ms > BRIEF_MS) ask_followers(&survey, true, PATIENT_MS);
     vec_free(&survey.asked);
 
     int64_t now = clock_mono_ms();
     for (struct leader *leader = leaders->at; leader < leaders->at + leaders->n; leader++) {
-        leader->is_unconfirmed = leader->node >= 0 && leader->followers_n && leader->witness < 0;
+        leader->is_unconfirmed = leader->node >= 0 && lacks_witness(leader);
         leader->surveyed_ms = now;
     }
 
@@ -306,7 +317,7 @@ static bool do_witnesses_agree(struct leaders *leaders) {
 
     struct survey survey = {leaders, .best_informed = -1};
     for (int i = 0; agree && i < witnesses.n; i++) ask_follower(&survey, witnesses.at[i], BRIEF_MS);
-    for (int i = 0; i < leaders->n; i++) agree &= !leaders->at[i].followers_n || leaders->at[i].witness >= 0;
+    for (int i = 0; i < leaders->n; i++) agree &= !lacks_witness(&leaders->at[i]);
 
     vec_free(&survey.asked);
     vec_free(&witnesses);
@@ -380,9 +391,12 @@ int16_t leaders_find(struct leaders *leaders) {
 
     /* An earlier leader lacks some of what the caller has read. */
     for (int i = 0; i < leaders->n; i++) {
-        if (!leaders->at[i].is_unconfirmed || leaders->at[i].epoch >= before[i].epoch) continue;
-        leaders->at[i] = before[i];
-        leaders->at[i].is_unconfirmed = true;
+        struct leader *leader = &leaders->at[i];
+        bool has_only_silent_followers = leader->node >= 0 && leader->followers_n && leader->witness < 0;
+        if (!has_only_silent_followers || leader->epoch >= before[i].epoch) continue;
+
+        *leader = before[i];
+        leader->is_unconfirmed = true;
     }
     free(before);
     return code;

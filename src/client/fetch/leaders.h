@@ -20,12 +20,13 @@ struct leader {
     int32_t partition;
     int32_t node, epoch;  /* node -1: there is no leader, or it is not known yet */
     int32_t partitions_n; /* of the topic */
-    /* Its followers should be running, but none has confirmed it. The log may go on at another broker. */
+    /* A follower could have replaced it, and none has confirmed it. The log may go on at another broker. */
     bool is_unconfirmed;
 
     /* private */
     int32_t followers[LEADER_FOLLOWERS_MAX]; /* that are running */
     int followers_n;
+    bool has_successor;  /* one of them is in sync, and so could be elected */
     int32_t witness;     /* the follower that has confirmed it last; -1: none */
     int64_t surveyed_ms; /* monotonic time when all followers were asked; 0: never */
     int64_t doubted_ms;  /* the same for the last time that leaders_doubt moved the client */
@@ -50,6 +51,7 @@ struct leaders {
 
     int retry_ms;       /* how long leaders_retry goes on after the first failure */
     bool caller_pauses; /* leaders_retry does not sleep */
+    bool is_hasty;      /* the caller goes on without a confirmation, so followers get no second chance */
     /* Each of these may be NULL. */
     bool (*is_silent)(void *ctx, int32_t broker); /* the caller knows that waiting for it is of no use */
     bool (*gives_up)(void *ctx, const struct leaders *leaders); /* asked before each retry */

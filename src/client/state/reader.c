@@ -26,7 +26,11 @@ struct state_place state_reader_place(const struct state_reader *reader) {
 /* ---- the leaders ---- */
 
 static struct leaders leaders_of(struct state_reader *reader, struct admin *admin) {
-    return (struct leaders){admin, reader->leaders.at, reader->leaders.n, .is_silent = reader->is_silent,
+    return (struct leaders){admin,
+                            reader->leaders.at,
+                            reader->leaders.n,
+                            .is_hasty = reader->topic->prefers_availability,
+                            .is_silent = reader->is_silent,
                             .ctx = reader->ctx};
 }
 
@@ -282,6 +286,7 @@ int16_t state_reader_catch_up(struct state_reader *reader, struct admin *admin,
     reader->unconfirmed = reader->exists ? leaders_first_unconfirmed(&leaders) : NULL;
     if (code || !reader->unconfirmed) return code;
 
-    state_say(message, 0, LEADER_UNCONFIRMED, LEADER_UNCONFIRMED_ARGS(reader->unconfirmed));
-    return reader->trusts_leader || reader->topic->prefers_availability ? 0 : KERR_LEADER_NOT_AVAILABLE;
+    state_say(message, 0, LEADER_UNCONFIRMED " (ottla cluster health)",
+              LEADER_UNCONFIRMED_ARGS(reader->unconfirmed));
+    return reader->trusts_leader || reader->topic->prefers_availability ? 0 : STATE_UNCONFIRMED;
 }

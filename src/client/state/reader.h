@@ -15,6 +15,10 @@
 #include "client/fetch/fetch.h"
 #include "client/state/append.h"
 #include "client/state/message.h"
+#include "kafka/wire/kerr.h"
+
+/* The error of a read whose leader no follower confirms. It is retriable. */
+#define STATE_UNCONFIRMED KERR_REPLICA_NOT_AVAILABLE
 
 /* How far one partition has been read. */
 struct state_progress {

@@ -122,11 +122,17 @@ const char *state_entry_name(const struct state_entry *entry, const char *prefix
 
 /* ---- reading ---- */
 
+static bool is_broker_silent(void *context, int32_t broker) {
+    const struct state_table *table = context;
+    return table->is_silent && table->is_silent(table->ctx, broker);
+}
+
 void state_table_init(struct state_table *table, const struct state_topic *topic) {
     *table = (struct state_table){.topic = *topic,
                                   .reader = {.topic = &table->topic,
                                              .each = apply_record,
                                              .start_over = forget_entries,
+                                             .is_silent = is_broker_silent,
                                              .ctx = table,
                                              .transaction_wait_ms = OPEN_WAIT_MS}};
     mutex_init(&table->lock);

@@ -28,7 +28,10 @@ struct state_entry {
 struct state_table {
     struct state_topic topic;
     const atomic_bool *is_cancelled; /* once it is set, nothing is tried again; may be NULL */
-    _Atomic uint64_t removals;       /* grows when an entry goes; may be read without the lock */
+    /* Is the broker known not to answer? Asking it would only use up the timeout. May be NULL. */
+    bool (*is_silent)(void *ctx, int32_t broker);
+    void *ctx;
+    _Atomic uint64_t removals; /* grows when an entry goes; may be read without the lock */
 
     struct mutex lock; /* of the rest */
     bool exists;

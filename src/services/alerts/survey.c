@@ -89,6 +89,13 @@ bool survey_ask(const struct surveyor *s, struct admin *a, int32_t node, int16_t
                                                        .arena = &a->arena});
 }
 
+bool survey_is_silent(void *context, int32_t broker) {
+    const struct survey_silence *silence = context;
+    const struct surveyor *s = silence->surveyor;
+    const struct seen_broker *seen = survey_broker(silence->survey, broker);
+    return (seen && !seen->up) || (s->is_silent && s->is_silent(s->ctx, broker));
+}
+
 static int by_id(const void *x, const void *y) {
     const struct seen_broker *a = x, *b = y;
     return (a->id > b->id) - (a->id < b->id);

@@ -78,4 +78,13 @@ void *survey_extend(struct admin *a, const void *items, int n, int more, size_t 
 bool survey_ask(const struct surveyor *s, struct admin *a, int32_t node, int16_t key, int16_t at_most,
                 const void *request, void *response);
 
+/* The context of survey_is_silent. */
+struct survey_silence {
+    const struct surveyor *surveyor;
+    const struct survey *survey;
+};
+
+/* For readers of state topics: has the survey's probe, or a later one, got no answer from this broker? */
+bool survey_is_silent(void *silence, int32_t broker);
+
 #endif

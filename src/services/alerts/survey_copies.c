@@ -115,10 +115,11 @@ static bool see_tiers(const struct surveyor *s, struct admin *a, struct survey *
 
 /* ---- backups ---- */
 
-static bool see_backups(const struct surveyor *s, struct admin *a, struct seen_copies *out) {
+static bool see_backups(const struct surveyor *s, struct admin *a, struct survey *survey) {
+    struct seen_copies *out = &survey->copies;
     struct latest_backups latest;
     if (!hashmap_get(&s->topics, LATEST_BACKUP_TOPIC, strlen(LATEST_BACKUP_TOPIC))) return true;
-    if (latest_backups_read(a, &latest)) return false;
+    if (latest_backups_read(a, survey_is_silent, &(struct survey_silence){s, survey}, &latest)) return false;
 
     out->backups = arena_calloc(&a->arena, (size_t)latest.n + 1, sizeof *out->backups);
     for (int i = 0; out->backups && i < latest.n; i++)
@@ -130,5 +131,5 @@ static bool see_backups(const struct surveyor *s, struct admin *a, struct seen_c
 void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out) {
     out->copies.has_links = see_links(s, a, &out->copies);
     out->copies.has_tiers = see_tiers(s, a, out);
-    out->copies.has_backups = see_backups(s, a, &out->copies);
+    out->copies.has_backups = see_backups(s, a, out);
 }

@@ -24,6 +24,8 @@ void survey_queries(const struct surveyor *s, struct admin *a, struct survey *ou
     struct state_table table;
     struct state_message ignored;
     state_table_init(&table, &state_topics[STATE_QUERIES]);
+    table.is_silent = survey_is_silent;
+    table.ctx = &(struct survey_silence){s, out};
     out->queries.is_known = !state_table_lock(&table, a, 0, &ignored);
     if (out->queries.is_known) {
         count_failures(&table, out);
