@@ -11,6 +11,14 @@
 
 enum { GIVING_WAY = 10 }; /* nice: about a tenth of what others get */
 
+/* AddressSanitizer puts red zones around local variables. Recursion that a limit keeps well within a stack
+ * needs several times as much then. */
+#if defined __SANITIZE_ADDRESS__
+enum { STACK_FACTOR = 8 };
+#else
+enum { STACK_FACTOR = 1 };
+#endif
+
 _Thread_local struct thread_state this_thread;
 
 struct beginning {
@@ -35,7 +43,7 @@ static int start(pthread_t *t, int state, const char *name, size_t stack, void *
     snprintf(b->name, sizeof b->name, "%s", name);
     pthread_attr_init(&attr);
     pthread_attr_setdetachstate(&attr, state);
-    if (stack) pthread_attr_setstacksize(&attr, stack);
+    if (stack) pthread_attr_setstacksize(&attr, stack * STACK_FACTOR);
     int e = pthread_create(t, &attr, begin, b);
     pthread_attr_destroy(&attr);
     if (e) free(b);
