@@ -17,6 +17,8 @@ DT_STRTAB, DT_SYMTAB, DT_RELA, DT_RELASZ, DT_JMPREL, DT_PLTRELSZ = 5, 6, 7, 8, 2
 X86_64, AARCH64 = 62, 183
 RELATIVE = {X86_64: {8}, AARCH64: {1027}}
 SYMBOL = {X86_64: {1, 6, 7}, AARCH64: {257, 1025, 1026}}  # 64 bits, GLOB_DAT, JUMP_SLOT
+# On arm64, ISA-L's erasure codes have addresses in their code. ottla does not call them.
+NEVER_CALLED = "gf_"
 
 
 class Library:
@@ -62,13 +64,27 @@ class Library:
                 return f"segment{i} + {address - start}"
         fail(f"a relocation points outside the library: {address:#x}")
 
+    def is_writable(self, address: int) -> bool:
+        return any(flags & 2 and start <= address < start + size for start, _, _, size, flags in self.loads)
+
+    def function_at(self, address: int) -> str:
+        """The last exported symbol before the address. The table of symbols ends where that of their names begins."""
+        symbols = map(self.symbol, range((self.dynamic[DT_STRTAB] - self.dynamic[DT_SYMTAB]) // 24))
+        return max((value, name) for name, _, _, value in symbols if value <= address)[1]
+
     def relocations(self) -> dict[int, str]:
+        """Those in code are left out. The dynamic linker would have to make the program's code writable for them, which systemd's
+        MemoryDenyWriteExecute forbids."""
         found = {}
         for table, size in ((DT_RELA, DT_RELASZ), (DT_JMPREL, DT_PLTRELSZ)):
             at = self.offset(self.dynamic[table])
             for i in range(at, at + self.dynamic[size], 24):
                 address, kind, n, addend = struct.unpack_from("<QIIq", self.bytes, i)
-                if kind in RELATIVE[self.machine]:
+                if not self.is_writable(address):
+                    if not self.function_at(address).startswith(NEVER_CALLED):
+                        fail(f"{self.function_at(address)} of a shared library is not position-independent")
+                    found[address] = "0"
+                elif kind in RELATIVE[self.machine]:
                     found[address] = self.place(addend)
                 elif kind in SYMBOL[self.machine]:
                     name, weak, section, value = self.symbol(n)
@@ -81,7 +97,9 @@ class Library:
 
 def absorb(name: str, path: str, functions: list[str]) -> tuple[str, str]:
     """Assembler text with these functions of the library, and what places it in the linker's script."""
-    library, lines, script = Library(path), [], [f"  {name}_begin = ALIGN(CONSTANT(MAXPAGESIZE));"]
+    library, lines = Library(path), []
+    # Without an empty page in between, the linker joins this code and the data before it into one segment, writable and executable.
+    script = [f"  {name}_begin = ALIGN(CONSTANT(MAXPAGESIZE)) + CONSTANT(MAXPAGESIZE);"]
     relocations = library.relocations()
     for i, (address, offset, in_file, in_memory, flags) in enumerate(library.loads):
         section = f".{name}.{i}"
