@@ -126,8 +126,8 @@ def the_program_alone_has_its_notices() -> None:
 @case(seconds=SECONDS, needs=())
 def every_package_has_the_program_and_its_notices() -> None:
     program, notices = (dist(f"ottla-{MACHINE}{ending}").read_bytes() for ending in ("", ".licenses.txt"))
-    with_sql = ["ottla_*.deb", f"ottla-[0-9]*.{MACHINE}.rpm", "ottla-image.tar", "*.whl"]
-    for pattern in [*with_sql, "*.jar", "ottla-[0-9]*.tgz", "ottla-go-*.tar.gz", "*-sql.tar.gz"]:
+    with_sql = ["ottla_*.deb", f"ottla-[0-9]*.{MACHINE}.rpm", "ottla-image.tar", f"*_{MACHINE}.whl"]
+    for pattern in [*with_sql, "*.jar", "ottla-[0-9]*.tgz", "ottla-go-*.tar.gz", f"*-{MACHINE}-sql.tar.gz"]:
         with tempfile.TemporaryDirectory() as folder:
             unpack(dist(pattern), folder)
             files = [path for path in Path(folder).rglob("*") if path.is_file() and not path.is_symlink()]
@@ -201,7 +201,7 @@ def the_wheel_installs_without_compiling() -> None:
         environment = Environment(folder)
         environment.env.pop("OTTLA_SQL_LIBRARIES", None)
         environment.install("pytest", "wheel")
-        environment.do("-m", "wheel", "unpack", str(dist("*.whl")))  # which checks the hashes in RECORD
+        environment.do("-m", "wheel", "unpack", str(dist(f"*_{MACHINE}.whl")))  # which checks the hashes in RECORD
 
         environment.install("--no-index", "--only-binary=:all:", str(dist(f"*-manylinux_2_28_{MACHINE}.whl")))
         environment.do("-m", "pytest", "-q", environment.write("test_wheel.py", USES_THE_FIXTURE))
