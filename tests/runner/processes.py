@@ -26,7 +26,10 @@ def wait_and_measure(process, seconds, output):
     if not has_ended:
         return Ended(None, stacks_and_logs=diagnostics.examine_hung_test(process.pid, output.fileno()))
 
-    _, status, used = os.wait4(process.pid, 0)
+    try:
+        _, status, used = os.wait4(process.pid, 0)
+    except ChildProcessError:
+        return Ended(-signal.SIGKILL)  # the run is interrupted, and end_all has reaped it
     process.returncode = os.waitstatus_to_exitcode(status)
     return Ended(process.returncode, used.ru_utime + used.ru_stime)
 

@@ -423,7 +423,7 @@ def failures():
         wait_for(lambda: not workers_of(service.process), "the worker to end")
         ottla(service.bootstrap, "group", "delete", shown(c, "q", "group_id"))
         c.rows("alter continuous query q resume")
-        wait_until(c, "q", "state, left(error, 35)", "failed|72000: the query has lost its position")
+        wait_until(c, "q", "state, left(error, 38)", "failed|72000: the query has lost its position")
         expect(c, "select n from o", "1")
 
         # Another topic of that name has other records at the same offsets.

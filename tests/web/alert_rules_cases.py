@@ -257,14 +257,21 @@ def faults_that_only_a_fake_broker_has():
         named = [{"name": t["name"], "partitions": [{"leaderId": 1}]} for t in request["topics"] or []]
         return {**broker.metadata(request), "topics": named}
 
+    settings = {b"rule/%s/for" % rule: b"0s" for rule in (b"TwoControllers", b"NodeDown", b"DiskFilling")}
+    settings[b"rule/DiskFilling/window"] = b"1ms"
+
+    def offsets(request):
+        def end_of(partition):
+            return {"partitionIndex": partition["partitionIndex"], "offset": 0 if partition["timestamp"] == -2 else len(settings)}
+
+        return {"topics": [{"name": t["name"], "partitions": [end_of(p) for p in t["partitions"]]} for t in request["topics"]]}
+
     def fetch(request):
-        settings = {b"rule/%s/for" % rule: b"0s" for rule in (b"TwoControllers", b"NodeDown", b"DiskFilling")}
-        settings[b"rule/DiskFilling/window"] = b"1ms"
         records = b"" if request["topics"][0]["partitions"][0]["fetchOffset"] else batch([(*pair, ()) for pair in settings.items()])
         return {"responses": [{"partitions": [{"lastStableOffset": len(settings), "records": records}]}]}
 
     answers = {"DescribeCluster": cluster, "DescribeQuorum": quorum, "DescribeLogDirs": directories, "Metadata": topics, "Fetch": fetch}
-    with Canned(**answers) as broker, Receiver() as receiver:
+    with Canned(**answers, ListOffsets=offsets) as broker, Receiver() as receiver:
         with Web(broker.bootstrap, *options(alertmanagers=receiver.url, interval_ms=10, topic_timeout_ms=0)):
             now.update(fetched=0, loss=1 << 30)
             equal(receiver.fires("NodeDown", node=4)["summary"], "controller 4 is down", "a node that is no broker")
