@@ -147,6 +147,7 @@ char *real_text_c(double value, unsigned flags, char text[REAL_TEXT]) {
     struct digits digits = digits_of(value, flags);
     int precision = flags & REAL_FLOAT ? FLT_DIG : DBL_DIG;
     if (digits.n > precision && !(flags & REAL_POSTGRES)) precision = digits.n;
+    if (flags & REAL_TERSE) precision = digits.n;
 
     bool is_plain = digits.exponent >= -4 && digits.exponent < precision;
     char *end = put_digits(text, value, &digits, is_plain ? digits.exponent : 0);

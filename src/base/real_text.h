@@ -11,6 +11,7 @@ enum real_flags {
     /* As PostgreSQL: no text that lies halfway between two values, so 1e23 is 9.999999999999999e+22. And in
      * C's notation an exponent from 1e15 (a float: 1e6), however many digits there are. */
     REAL_POSTGRES = 4,
+    REAL_TERSE = 8, /* in C's notation: an exponent in place of zeros at the end, so 100 is 1e+02 */
 };
 
 /* As printf's %g with a precision of 15 (a float: 6), or of more if the value needs it: "100", "0.0001",

@@ -36,6 +36,12 @@ int64_t cli_time(struct cli *c, const char *option, int64_t standard) {
     const char *wrong = time_parse(text, clock_wall_ms(), local_zone_offset, &ms);
     if (wrong) return refuse(c, option, wrong, standard);
 
+    char date[DATE_TEXT];
+    if (time_occurs_twice(text, local_zone_offset))
+        fprintf(stderr,
+                "ottla: --%s %s occurs twice, because the clocks go back then; it is taken as %s. "
+                "For the other one, add its offset, such as +01:00\n",
+                option, text, date_utc(ms, date));
     warn_of_other_unit(option, text);
     return ms;
 }

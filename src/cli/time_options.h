@@ -11,7 +11,7 @@
 
 #include "cli/command.h"
 
-/* In milliseconds since 1970; negative before. Warns of a number that seems to count another unit. */
+/* In milliseconds since 1970; negative before. Warns of a text that may mean another time. */
 int64_t cli_time(struct cli *c, const char *option, int64_t standard);
 /* The same where a search begins or ends: a time before 1970 becomes 0. */
 int64_t cli_time_from_1970(struct cli *c, const char *option, int64_t standard);

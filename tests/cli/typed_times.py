@@ -49,9 +49,9 @@ TABLE = [
     Row("2024-02-30T00:00Z", why="1 to 29"), Row("2024-01-00", why="no such day"), Row("2024-31-01", why="no such month"),
     *[Row(f"2024-01-31T{clock}Z", why="no such time") for clock in ("24:00", "12:60", "12:00:60", "12:00:61")],
     # where the clocks change
-    Row("2024-03-31 02:30", why="does not exist"), Row("2024-10-27 02:30", why="occurs twice", is_quick=True),
+    Row("2024-03-31 02:30", why="does not exist", is_quick=True), Row("2024-10-27 02:30", utc(2024, 10, 27, 1, 30), is_quick=True),
     Row("2024-03-31 03:00", utc(2024, 3, 31, 1)), Row("2024-10-27 03:00", utc(2024, 10, 27, 2)),
-    Row("2024-10-27 02:30+02:00", utc(2024, 10, 27, 0, 30), is_quick=True),
+    Row("2024-10-27 02:30+02:00", utc(2024, 10, 27, 0, 30)),
     # ambiguous, or no time at all
     *[Row(text) for text in ("24-01-31", "31-01-2024", "01/02/2024", "2024-01", "2024-01-31T12", "2024-01-31T12:00.5", "2024-01-31T12:00:00.-1",
                              "2024-01-31 ago", "12:00", "yesterday", "h", "-2h", "1e3s", "1h30", "2 fortnights")],

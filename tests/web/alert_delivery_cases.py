@@ -19,14 +19,12 @@ from lib.web import Web
 
 FULL_DISK = ("set", "DiskLow", "threshold=100", "for=0s")
 
-
 def board(port):
     try:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/api/alerts", timeout=20) as answer:
             return json.load(answer)
     except OSError:
         return None
-
 
 def topic_of(bootstrap):
     """The last value of each key in the alerts' topic."""
@@ -37,14 +35,12 @@ def topic_of(bootstrap):
         last[record["key"]] = json.loads(value) if isinstance(value, str) and value.startswith("{") else value
     return last
 
-
 def three(receiver, **settings):
     """Three nodes, each with a web process; and the web processes' ports."""
     ports = (free_port(), free_port(), free_port())
     alerts = {"webhooks": f"{receiver.url}/hook", "alertmanagers": receiver.url, "start_delay_ms": 0, **settings}
     listeners = tuple(f"HTTP://127.0.0.1:{port}" for port in ports)
     return Nodes(BOTH, BOTH, BOTH, ottla_web_listeners=listeners, **{f"ottla_alerts_{k}": v for k, v in alerts.items()}), ports
-
 
 @case(seconds=240, needs=())
 def a_killed_node_is_told():
@@ -59,7 +55,6 @@ def a_killed_node_is_told():
             equal(receiver.fires("NodeDown", node=node.id)["summary"], f"broker {node.id} is down", "the summary")
             wait_for(lambda: any(n.says(f"NodeDown fires: broker {node.id} is down") for n in nodes.all), "a line in a log")
 
-
 def settle(node, port):
     """Waits until every delivery is noted, and the node's web process knows that. A web process that dies earlier causes a repetition."""
 
@@ -71,7 +66,6 @@ def settle(node, port):
     wait_for(is_noted, "the notes", 60)
     change = urllib.request.Request(f"http://127.0.0.1:{port}/api/alerts/rules/NoController", b'{"for":"1s"}', method="PATCH")
     urllib.request.urlopen(change, timeout=30).close()  # it answers when it has read its own record
-
 
 @case(seconds=240, needs=())
 def the_sender_dies():
@@ -116,7 +110,6 @@ def the_sender_dies():
             alert(to, "unsilence", "DiskLow", "--node", "2")
             wait_for(lambda: receiver.hooked("DiskLow", node=2), "the end of the silence", 60)
 
-
 @case(seconds=120, needs=())
 def a_topic_that_refuses_records():
     """It can be read, so only the writes tell that something is wrong."""
@@ -132,7 +125,6 @@ def a_topic_that_refuses_records():
             wait_for(lambda: any(note["told"] for key, note in topic_of(to).items() if key.startswith("sent/") and note), "the note", 60)
             equal(receiver.hooked("DiskLow"), ["firing"], "what was told")
 
-
 @case(seconds=120, needs=())
 def a_topic_that_somebody_else_has_created():
     with Broker("ottla").start() as broker, Web(broker.bootstrap, *options()) as web:
@@ -140,7 +132,6 @@ def a_topic_that_somebody_else_has_created():
         notice = wait_for(lambda: "Run: " in (n := str(web.ask("/api/alerts")[1]["notice"])) and n, "the advice", 60)
         run([ottla_binary(), *notice.split("Run: ottla ")[1].split(), "-b", broker.bootstrap])
         wait_for(lambda: not web.ask("/api/alerts")[1]["notice"], "the advice to help", 60)
-
 
 @case(seconds=120, needs=())
 def a_receiver_that_is_down_gets_it_later():
@@ -167,7 +158,6 @@ def a_receiver_that_is_down_gets_it_later():
         equal((list(receiver.messages[0]), receiver.messages[0]["version"]), (members.split(), "4"), "the members of a message")
         for name in ("fingerprint", "startsAt", "labels"):
             equal(fired[name], ended[name], name)
-
 
 @case(seconds=120, needs=())
 def https_and_programs():
@@ -202,7 +192,6 @@ def https_and_programs():
                 wait_for(lambda: [r["failure"] for r in board(port)["receivers"]] == [None, "it has ended with status 3", None], "the failure")
                 check(not os.path.exists(f"{folder}/evil.ran"), "a client has run a program")
                 check("no effect" not in broker.log_tail(1000), broker.log_tail(1000))
-
 
 @case(seconds=120, needs=())
 def rights():
@@ -251,7 +240,6 @@ def rights():
             wait_for(lambda: web.ask("/api/alerts/silences", "POST", mine)[0] == 403, "the end of his right")
             equal(web.ask(f"/api/alerts/silences/{made['id']}", "DELETE")[0], 403, "the end of his own")
 
-
 @case(seconds=120, needs=())
 def an_application_cannot_forge_them():
     """bob may produce to every topic. Even a note that is in the topic chooses no words of an alert."""
@@ -277,7 +265,6 @@ def an_application_cannot_forge_them():
         equal((listed["labels"], listed["mend"]), (note["labels"], note["mend"]), "the alert")
         check("forged" not in json.dumps(listed), listed)
 
-
 @case(seconds=120, needs=())
 def a_secured_node_needs_no_settings():
     """Its web process logs in as the node does."""
@@ -291,7 +278,6 @@ def a_secured_node_needs_no_settings():
         alert(broker.bootstrap, *FULL_DISK)
         wait_for(lambda: "DiskLow fires" in broker.log_tail(1000), "the alert")
 
-
 @case(seconds=120, needs=())
 def a_login_in_a_jaas_file():
     """The web process gets the options of the node's module, not only a name and a password."""
@@ -304,7 +290,6 @@ def a_login_in_a_jaas_file():
             alert(broker.bootstrap, *FULL_DISK)
             wait_for(lambda: "DiskLow fires" in broker.log_tail(1000), "the alert", 60)
 
-
 @case(seconds=120, needs=())
 def a_bad_login_leaves_the_console():
     port = free_port()
@@ -314,12 +299,12 @@ def a_bad_login_leaves_the_console():
         broker.wait_for_log("the user name is missing")
         run([ottla_binary(), "web", "-b", broker.bootstrap, "--listen", "HTTP://127.0.0.1:0", *(f"-X{k}={v}" for k, v in bad.items())], status=1)
 
-
 @case(needs=())
 def wrong_input():
     with Broker("ottla") as broker:
         to = broker.start().bootstrap
-        wrong = {"webhook=x": "unknown setting", "webhooks=ftp://127.0.0.1": "expected http", "webhooks=http://127.0.0.1/a b": "must not contain spaces"}
+        wrong = {"webhook=x": "unknown setting", "webhooks=ftp://127.0.0.1": "expected http",
+                 "webhooks=http://127.0.0.1/a b": "must not contain spaces"}
         wrong.update({"programs=tell": "absolute path", "interval.ms=0": "expected a number", "enable=no": "true or false"})
         for setting, said in wrong.items():
             command = [ottla_binary(), "web", "-b", to, "--listen", "HTTP://127.0.0.1:0", "-X", f"ottla.alerts.{setting}"]
@@ -353,7 +338,6 @@ def wrong_input():
             wait_for(lambda: not web.ask("/api/alerts")[1]["silences"], "the silence to go with it")
             alert(to, "silence", "NodeDown")
             wait_for(lambda: [s["rule"] for s in web.ask("/api/alerts")[1]["silences"]] == ["NodeDown"], "a silence in a new topic")
-
 
 if __name__ == "__main__":
     main()

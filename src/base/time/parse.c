@@ -116,6 +116,12 @@ static const char *check_day(struct date date) {
     }
 }
 
+/* Without a zone, as if it were UTC. */
+static int64_t seconds_of(const struct fields *fields) {
+    int of_day = (fields->hour * 60 + fields->minute) * 60 + fields->second;
+    return calendar_days_of(fields->date) * CALENDAR_DAY_SECONDS + of_day - fields->zone_seconds;
+}
+
 static const char *local_to_utc(const struct fields *fields, zone_offset_fn *local, int64_t *seconds) {
     if (!local) return "the time zone is missing; write Z, or an offset such as +01:00";
 
@@ -124,11 +130,10 @@ static const char *local_to_utc(const struct fields *fields, zone_offset_fn *loc
     if (fields->has_clock && moments.n == 0)
         return "that local time does not exist, because the clocks go forward then; "
                "write it in UTC with Z, or add an offset such as +01:00";
-    if (fields->has_clock && moments.n == 2)
-        return "that local time occurs twice, because the clocks go back then; "
-               "write it in UTC with Z, or add an offset such as +01:00";
 
-    *seconds = moments.first;
+    /* Of a time that occurs twice, take the one that mktime takes: scripts may rely on that. */
+    bool is_last = fields->has_clock && *seconds - local(*seconds) == moments.last;
+    *seconds = is_last ? moments.last : moments.first;
     return NULL;
 }
 
@@ -139,14 +144,20 @@ const char *time_parse_date(const char *text, zone_offset_fn *local, int64_t *ms
     if (wrong) return wrong;
     if (fields.hour > 23 || fields.minute > 59 || fields.second > 60) return no_such_clock;
 
-    int of_day = (fields.hour * 60 + fields.minute) * 60 + fields.second;
-    int64_t seconds = calendar_days_of(fields.date) * CALENDAR_DAY_SECONDS + of_day - fields.zone_seconds;
+    int64_t seconds = seconds_of(&fields);
     if (!fields.has_zone && (wrong = local_to_utc(&fields, local, &seconds))) return wrong;
 
     /* A leap second is the last of a day in UTC. As in POSIX, it counts as the first of the next day. */
     if (fields.second == 60 && seconds % CALENDAR_DAY_SECONDS) return no_such_clock;
     *ms = seconds * 1000 + fields.ms;
     return NULL;
+}
+
+bool time_occurs_twice(const char *text, zone_offset_fn *local) {
+    struct fields fields = {0};
+    if (split(text, &fields) || !calendar_has(fields.date) || !fields.has_clock || fields.has_zone)
+        return false;
+    return calendar_find_local(seconds_of(&fields), local).n == 2;
 }
 
 /* ---- dates, ages and numbers ---- */

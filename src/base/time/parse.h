@@ -1,9 +1,9 @@
 /* Points in time as people type and paste them: the one parser for the commands, the console and REST.
  * Kafka's tools, SQL and the record formats have notations of their own. Pure.
  *
- * Both functions set *ms to milliseconds since 1970, and return NULL. Or they return a static text that says
- * what is wrong and what to type, and leave *ms unchanged. They never guess: a day that does not exist is
- * refused, and so is a local time that the clocks skip or show twice. */
+ * Both parsers set *ms to milliseconds since 1970, and return NULL. Or they return a static text that says
+ * what is wrong and what to type, and leave *ms unchanged. A day that does not exist is refused, and so is
+ * a local time that the clocks skip. */
 #ifndef OTTLA_BASE_TIME_PARSE_H
 #define OTTLA_BASE_TIME_PARSE_H
 
@@ -22,6 +22,9 @@ const char *time_parse_date(const char *text, zone_offset_fn *local, int64_t *ms
  *   2h, 1d12h, "90 minutes ago"   that long before now_ms, which is not negative (base/time/duration.h)
  *   1769860800000                 milliseconds since 1970 */
 const char *time_parse(const char *text, int64_t now_ms, zone_offset_fn *local, int64_t *ms);
+
+/* Is this a local time that the clocks show twice? The parsers take one of the two, so warn of it. */
+bool time_occurs_twice(const char *text, zone_offset_fn *local);
 
 /* Where a search for records begins. A time before 1970 becomes 0, because ListOffsets takes negative numbers
  * for other questions. */

@@ -55,11 +55,15 @@ bool field_is_default(const struct field *f, const void *x) {
     }
 }
 
-/* As Jackson prints it. */
+/* As Java prints it from 0.001 to 1e7; beyond that with C's exponent. */
 static void add_double(struct strbuf *out, double d) {
     char text[REAL_TEXT];
-    const char *quote = isfinite(d) ? "" : "\"";
-    strbuf_addf(out, "%s%s%s", quote, real_text_java(d, REAL_DOUBLE, text), quote);
+    if (!isfinite(d)) {
+        strbuf_addf(out, "\"%s\"", real_text_java(d, REAL_DOUBLE, text));
+        return;
+    }
+    strbuf_adds(out, real_text_c(d, fabs(d) < 1e7 ? REAL_DOUBLE : REAL_TERSE, text));
+    if (!strpbrk(text, ".e")) strbuf_adds(out, ".0");
 }
 
 static void write_struct(struct json *j, const struct shape *s, const void *x, int16_t version);

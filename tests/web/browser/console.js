@@ -35,7 +35,7 @@ const stories = {
     await page.getByText("The first records since 2026-01-31 12:00:00.250 in your time zone").waitFor();
 
     // Japan had summer time in 1950.
-    for (const [text, why] of [["2026-11-31", "no such day"], ["1950-05-07 00:30", "does not exist"], ["1950-09-10 00:30", "occurs twice"]]) {
+    for (const [text, why] of [["2026-11-31", "no such day"], ["1950-05-07 00:30", "does not exist"]]) {
       await page.getByLabel("Time, offset, or number of records").fill(text);
       await page.getByText(why).waitFor();
     }

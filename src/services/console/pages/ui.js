@@ -169,7 +169,7 @@ const MINUTE = 60000, DAY = 86400000;
 
 /**
  * The reader's input for the server. A time without a zone is the reader's, as time() shows it; the server would take it for its own. Like the
- * server, this throws an Error for a day that does not exist, and for a time that the clocks skip or show twice.
+ * server, this throws an Error for a day that does not exist, and for a time that the clocks skip. Of one that they show twice, it takes the first.
  * @param {string} at
  */
 export function absolute(at) {
@@ -187,9 +187,8 @@ export function absolute(at) {
   const behind = (ms) => Math.round(new Date(ms).getTimezoneOffset() * MINUTE);
   const candidates = [...new Set([local + behind(local - DAY), local + behind(local + DAY)])];
   const moments = candidates.filter((ms) => ms - behind(ms) === local);
-  if (parts[4] && moments.length !== 1) {
-    const why = moments.length ? "occurs twice, because the clocks go back" : "does not exist, because the clocks go forward";
-    throw wrong(`that local time ${why} then; write it in UTC with Z, or add an offset such as +01:00`);
+  if (parts[4] && !moments.length) {
+    throw wrong("that local time does not exist, because the clocks go forward then; write it in UTC with Z, or add an offset such as +01:00");
   }
   return new Date(moments[0] ?? candidates[0]).toISOString();
 }

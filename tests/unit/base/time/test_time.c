@@ -61,6 +61,11 @@ static void a_date_is_its_first_moment(void **state) {
     check_local("CET-1", "1970-01-01", "1969-12-31T23:00:00.000Z");
 }
 
+static void a_repeated_time_is_the_one_that_mktime_takes(void **state) {
+    check_local("CET-1CEST,M3.5.0,M10.5.0/3", "2024-10-27 02:30", "2024-10-27T01:30:00.000Z");
+    check_local("EST5EDT,M3.2.0,M11.1.0", "2024-11-03 01:30", "2024-11-03T05:30:00.000Z");
+}
+
 static void a_refusal_changes_nothing(void **state) {
     static const char *const wrong[] = {"",    " ", "ago", "5 ago", "-1", "2024-01-31T12:00", "2024-02-30Z",
                                         "1h x"};
@@ -83,9 +88,12 @@ static void durations_are_exact(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_calendar_agrees_with_libc), cmocka_unit_test(times_are_printed_in_utc),
-        cmocka_unit_test(a_date_is_its_first_moment),    cmocka_unit_test(a_refusal_changes_nothing),
+        cmocka_unit_test(the_calendar_agrees_with_libc),
+        cmocka_unit_test(times_are_printed_in_utc),
+        cmocka_unit_test(a_date_is_its_first_moment),
+        cmocka_unit_test(a_refusal_changes_nothing),
         cmocka_unit_test(durations_are_exact),
+        cmocka_unit_test(a_repeated_time_is_the_one_that_mktime_takes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
