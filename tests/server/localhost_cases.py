@@ -154,6 +154,21 @@ def an_address_means_only_that_address():
 
 
 @case(needs=())
+def acls_for_127_0_0_1_hold_on_both_addresses():
+    enter_own_network()
+    settings = ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
+    with ottla("server", *(word for setting in settings for word in ("--override", setting))):
+        check_node(9092)
+        run([ottla_binary(), "topic", "create", "t", "-b", "127.0.0.1:9092"])
+        rule = {"resourceType": 2, "resourceName": "t", "resourcePatternType": 3, "principal": "User:*", "host": "127.0.0.1",
+                "operation": 2, "permissionType": 3}  # fmt: skip
+        with wire.Connection("127.0.0.1:9092") as four, wire.Connection("::1:9092") as six:
+            equal(wire.errors_in(four.call("CreateAcls", 3, creations=[rule])), {0}, "the errors of the rule")
+            wait_for(lambda: "127.0.0.1" in run([ottla_binary(), "acl", "list", "-b", "127.0.0.1:9092"]), "the rule")
+            equal(six.call("Metadata", 1, topics=[{"name": "t"}])["topics"][0]["errorCode"], 0, "the error for a client at ::1")
+
+
+@case(needs=())
 def a_machine_without_ipv6():
     enter_own_network()
     run(["ip", "address", "del", "::1/128", "dev", "lo"])

@@ -569,7 +569,7 @@ def both_loopbacks_are_one_client():
             f.write(settings)
 
         with start_astray(broker, dead), wire.Connection(f"::1:{broker.port}") as six, wire.Connection(broker.bootstrap) as four:
-            wait_for(lambda: ask_for_leaders(six, "t") and "::1" in absentees(broker), "a client that keeps asking", 40)
+            wait_for(lambda: ask_for_leaders(six, "t") and "127.0.0.1" in absentees(broker), "a client that keeps asking", 40)
             produce(four, "t", [b"x"])
             equal(absentees(broker), {}, "after it has arrived from the other address")
 

@@ -5,7 +5,9 @@
  * called for it. */
 #include "node/server/network/acceptor.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/container_of.h"
 #include "base/err.h"
@@ -280,6 +282,13 @@ static int accept_next(int listener, struct socket_peer *peer) {
     return OE_DESCRIPTORS;
 }
 
+/* A client of `localhost` comes from either loopback address by chance. ACLs, quotas and limits that name
+ * 127.0.0.1 must hold for it each time, as in Apache Kafka, which listens only there. */
+static void unify_loopbacks(const struct acceptor *l, struct socket_peer *peer) {
+    bool is_localhost = l->sockets_n > 1;
+    if (is_localhost && !strcmp(peer->host, "::1")) snprintf(peer->host, sizeof peer->host, "127.0.0.1");
+}
+
 static void on_accept(struct loop_fd *f, uint32_t events) {
     struct acceptor *l = container_of(f, struct acceptor_socket, io)->acceptor;
     for (int i = 0; i < ACCEPTED_AT_ONCE && room(l); i++) {
@@ -294,6 +303,8 @@ static void on_accept(struct loop_fd *f, uint32_t events) {
             return;
         }
         if (fd < 0) continue;
+
+        unify_loopbacks(l, &peer);
         int32_t ms = connection_rates_wait(l->all->rates, l->rate, is_protected(l));
         if (ms) {
             slow_down(l, fd, &peer, ms);

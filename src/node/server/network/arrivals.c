@@ -75,11 +75,7 @@ void destinations_add(struct destinations *d, int32_t broker) {
 
 /* ---- hosts that have arrived; with the lock ---- */
 
-/* A client of `localhost` may ask from one loopback address and arrive from the other. */
-static struct kstr machine_of(struct kstr host) { return kstr_is(host, "::1") ? KSTR("127.0.0.1") : host; }
-
 static size_t key_of(char key[KEY_TEXT], struct kstr listener, struct kstr host) {
-    host = machine_of(host);
     snprintf(key, KEY_TEXT, "%.*s %.*s",
              listener.len < ARRIVAL_LISTENER ? listener.len : ARRIVAL_LISTENER - 1,
              listener.s ? listener.s : "", host.len, host.s ? host.s : "");
@@ -239,8 +235,7 @@ void arrivals_see(struct request *r, const void *body) {
     remember(a, listener, KSTR(""));
     for (int i = 0; is_new && i < a->watches_n; i++) {
         struct watch *w = a->watches[i];
-        bool is_same_machine = kstr_equal(machine_of(host), machine_of(kstr_of(w->is.host)));
-        if (is_sent_here(a, w) && kstr_is(listener, w->is.listener) && is_same_machine)
+        if (is_sent_here(a, w) && kstr_is(listener, w->is.listener) && kstr_is(host, w->is.host))
             settle(a, w, ABSENCE_ARRIVED);
     }
     mutex_unlock(&a->lock);
