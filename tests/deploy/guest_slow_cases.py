@@ -93,6 +93,8 @@ def package_under_systemd(guest: Guest) -> None:
 
     check("rm -rf /var/lib/ottla\n" in guest.do("apt-get -y -o Dpkg::Use-Pty=0 purge ottla"), "a purge does not say where the data is")
     guest.do(f"[ ! -e /etc/ottla ]; dpkg -i {SHARED}/new.deb")
+    check(guest.attempt("systemctl is-active ottla")[0], "the node runs on its old data with the default settings")
+    guest.do("systemctl enable --now ottla")
     topic.check("after a purge")
     guest.do("systemctl stop ottla")
 

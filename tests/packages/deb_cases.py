@@ -20,6 +20,7 @@ from lib.case import Skip, case, check, equal, main, run
 from shared import PACKAGING, check_licences, job, own_network, release, sql_job, why_no_network
 
 CONFIG, DATA = "/etc/ottla/server.properties", "/var/lib/ottla"
+ENABLED = "/etc/systemd/system/multi-user.target.wants/ottla.service"
 
 
 def build(folder: str, **variables: str) -> list[str]:
@@ -156,6 +157,7 @@ def life() -> None:
         one = build(folder, VERSION="1.0")
         two = build(folder, VERSION="1.1")
         machine.install(*one)
+        check(os.path.islink(machine.path(ENABLED)), "a new node does not start at boot")
         depends, recommends = machine.do("dpkg-query", "-W", "-f", "${Depends}\t${Recommends}", "ottla").split("\t")
         check("libpq5" in depends and "libsystemd0" in recommends, f"it depends on {depends}, and recommends {recommends}")
         check_licences(machine.path("/usr/lib/ottla"))
@@ -186,9 +188,15 @@ def life() -> None:
         said = machine.do("apt-get", "-y", "purge", "ottla")
         check(not os.path.exists(machine.path("/etc/ottla")), "a purge leaves settings")
         check(f"rm -rf {DATA}" in said, f"a purge does not say how to delete the data: {said}")
-        check("continues with the data" in machine.install(two[0]), "nothing is said of the old data")
+        check("systemctl enable --now ottla" in machine.install(two[0]), "nothing is said of the old data")
+        machine.do("dpkg", "-i", f"/tmp/{os.path.basename(two[0])}")  # as an upgrade
+        check(not os.path.islink(machine.path(ENABLED)), "the default retention would delete old records at the next boot")
         with machine.node():
             equal(topics(), ["orders"], "topics after a purge")
+
+        machine.do("find", DATA, "-mindepth", "1", "-delete")
+        machine.do("dpkg", "--purge", "ottla")
+        check(not os.path.exists(machine.path(DATA)), "an empty folder stays, which the next installation would not format")
 
 
 @case(seconds=500, needs=())
