@@ -149,7 +149,10 @@ static int read_without_echo(int terminal, const char *question, const char *of,
     tcsetattr(terminal, TCSAFLUSH, &shown);
     fputc('\n', stderr);
     text[n > 0 ? n : 0] = 0;
-    if (n > 0 && text[n - 1] == (char)shown.c_cc[VINTR]) raise(SIGINT);
+    if (n > 0 && text[n - 1] == (char)shown.c_cc[VINTR]) {
+        raise(SIGINT);
+        return cli_fail("interrupted"); /* the signal is ignored, but half a password must not count */
+    }
     return take_line(text);
 }
 
