@@ -411,7 +411,7 @@ def a_reversal_cuts_no_record_that_it_has_not_counted():
             wait_for(lambda: takes_records(a, b"late"), "the source to take records")
 
         tap.at(BEFORE_LINK, release)
-        refused(b.verb("reverse"), POLICY_VIOLATION, "both clusters will accept writes")
+        refused(b.verb("reverse"), POLICY_VIOLATION, "both clusters accept writes")
         answer = b.verb("reverse")
         equal((answer["needsForce"], answer["topics"][0]["cutRecords"], a.values("t")), (True, 1, [b"1", b"late"]), "the second try")
 

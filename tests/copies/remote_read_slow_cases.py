@@ -365,7 +365,13 @@ def write_in_second_epoch(nodes, while_stopped=None):
 @case(seconds=180, needs=())
 def a_new_replica_follows_a_leader_that_has_lost_its_epochs():
     with tiered_nodes(BOTH, "broker") as nodes:
-        log = write_in_second_epoch(nodes, lambda: patch(os.path.join(nodes[1].data, "t-0", "leader-epoch-checkpoint"), 0, b"?"))
+
+        def lose_epochs():
+            patch(os.path.join(nodes[1].data, "t-0", "leader-epoch-checkpoint"), 0, b"?")
+            for path in glob.glob(os.path.join(nodes[1].data, "t-0", ".ottla-checksums-*")):  # they have a copy of the epochs
+                os.remove(path)
+
+        log = write_in_second_epoch(nodes, lose_epochs)
         equal(log.ask(EARLIEST)["leaderEpoch"], -1, "the epoch that the leader knows of its start")
 
         move(nodes[1], [2])
