@@ -199,7 +199,7 @@ static void take_piece(struct host *h, const struct raft_action *a) {
     if (a->position == 0) h->piece_len = 0;
     ASSERT((size_t)a->position == h->piece_len);
     h->piece = xrealloc(h->piece, h->piece_len + a->len + 1);
-    memcpy(h->piece + h->piece_len, a->bytes, a->len);
+    if (a->len) memcpy(h->piece + h->piece_len, a->bytes, a->len);
     h->piece_len += a->len;
 }
 
