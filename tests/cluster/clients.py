@@ -33,6 +33,7 @@ TOPICS = {"records": 3, "transactions": 3, "copies": 2}  # and their partitions
 WORK, FINISH, DRAIN, LEAVE = range(4)
 LIMIT = 90  # seconds that any of them may take when there is no trouble any more
 HANGS = DOUBTS = 30
+TRANSACTION_MS = int(os.environ.get("TRANSACTION_TIMEOUT_MS", 20000))
 UNACKNOWLEDGED = 100
 PAUSE = 0.02
 LIVES = 10, 60  # seconds that a member of a group stays
@@ -93,7 +94,7 @@ class Client:
         """Errors that the client's library neither repairs nor recommends to retry."""
         error = error.args[0] if isinstance(error, KafkaException) else error
         if not error.retriable() and error.code() not in ASKED_AGAIN:
-            self.say("refused", text=f"{self.name}: {error}")
+            self.say("refused", text=f"{self.name} at {time.strftime('%T')}: {error}")
 
     def common(self):
         return {
@@ -325,7 +326,7 @@ class Transactional(Client):
     def open(self):
         """Makes a producer like that of a former life, which has ended; this aborts that one's open
         transaction."""
-        producer = Producer({**self.common(), "transactional.id": self.name, "transaction.timeout.ms": 20000,
+        producer = Producer({**self.common(), "transactional.id": self.name, "transaction.timeout.ms": TRANSACTION_MS,
                              "retry.backoff.ms": 50, "linger.ms": 1, "max.in.flight": 1})  # fmt: skip
         end = time.monotonic() + 2 * LIMIT
         while self.is_before(end):

@@ -18,6 +18,8 @@ SETTINGS = {
     "group.consumer.session.timeout.ms": 45000,
     "group.consumer.heartbeat.interval.ms": 5000,
 }
+# No client may see an error here, so no transaction may time out while JVMs start on a busy machine.
+TRANSACTION_TIMEOUT_MS = PATIENCE * 1000
 
 
 def ottla(cluster, *words):
