@@ -545,8 +545,8 @@ static void a_log_is_deleted_while_it_changes_places(void **state) {
     o.path = b;
     assert_int_equal(logdir_open(&o, &e.b), 0);
     for (int round = 0; round < 40; round++) delete_and_move(&e, round);
-    logdir_tick(e.a, INT64_MAX, 0); /* deletes the old files */
-    logdir_tick(e.b, INT64_MAX, 0);
+    logdir_tick(e.a, INT64_MAX / 2, 0); /* deletes the old files */
+    logdir_tick(e.b, INT64_MAX / 2, 0);
     logdir_abandon(e.a);
     logdir_abandon(e.b);
     codec_destroy(e.codec);
