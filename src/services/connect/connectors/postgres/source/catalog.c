@@ -53,6 +53,14 @@ int cdc_list_tables(struct postgres *db, const struct cdc_settings *settings, st
     };
     *list = (struct cdc_list){0};
 
+    /* Without a column list, the snapshot has all columns. attnames is no substitute then: PostgreSQL 18
+     * leaves generated columns out of it. */
+    const char *list_and_filter =
+        "CASE WHEN EXISTS (SELECT FROM pg_publication_rel JOIN pg_publication b ON b.oid = prpubid "
+        "  WHERE pubname = (TABLE wanted) AND prattrs IS NOT NULL AND "
+        "   (prrelid = c.oid OR prrelid IN (SELECT relid FROM pg_partition_ancestors(c.oid)))) "
+        " THEN p.attnames END, p.rowfilter";
+
     struct strbuf sql;
     strbuf_init(&sql, CDC_SQL_MAX);
     strbuf_adds(&sql, "WITH wanted AS (SELECT ");
@@ -74,7 +82,7 @@ int cdc_list_tables(struct postgres *db, const struct cdc_settings *settings, st
         "WHERE c.relkind IN ('r', 'p') AND c.relpersistence = 'p' "
         " AND n.nspname NOT IN ('pg_catalog', 'information_schema') "
         "ORDER BY n.nspname, c.relname",
-        db->pq.serverVersion(db->conn) >= 150000 ? "p.attnames, p.rowfilter" : "NULL, NULL");
+        db->pq.serverVersion(db->conn) >= 150000 ? list_and_filter : "NULL, NULL");
     int rc = cdc_query_buffer(db, &sql, &list->result, error);
     if (rc) return rc;
 
