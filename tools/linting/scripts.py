@@ -65,7 +65,7 @@ def shell(tree: Tree) -> Iterator[Problem]:
     if not shutil.which("shellcheck"):
         yield absent("shellcheck")
     elif sources := list(tree.scripts("shell")):
-        yield from findings(tree, ["shellcheck", "--format=gcc", "--severity=warning", *sources])
+        yield from findings(tree, ["shellcheck", "--format=gcc", "--external-sources", "--severity=warning", *sources])
 
 
 @check("js", "oxlint finds nothing in JavaScript", slow=True)

@@ -125,7 +125,8 @@ void record_streams_current(struct group_shard *s, struct kstr group, const stru
 
 /* The reference replays them one by one and refuses to drop what still has something. */
 void record_streams_gone(struct group_shard *s, const struct streams *g) {
-    modern_record_members_gone(s, &g->m, KSTR_NULL, KSTR_NULL);
+    const struct kstr nobody = KSTR_NULL;
+    modern_record_members_gone(s, &g->m, nobody, nobody);
     record_tombstone(s, GROUP_STREAMS_GROUP_METADATA, g->m.id, KSTR_NULL);
     record_tombstone(s, GROUP_STREAMS_GROUP_TOPOLOGY, g->m.id, KSTR_NULL);
 }
