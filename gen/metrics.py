@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """spec/metrics -> metric_list.h: METRIC(id, type, help, name, alias...) for each family, in order."""
+import os
 import re
 import sys
 
@@ -41,6 +42,12 @@ def families(source):
     if missing:
         sys.exit(f"{source}: no help for {', '.join(missing)}")
     return found
+
+
+def absent(source: str | os.PathLike[str]) -> dict[str, str]:
+    """spec/metrics-absent: {MBean or pattern: why}."""
+    with open(source, encoding="utf-8") as f:
+        return dict(line.rstrip("\n").split(None, 1) for line in f if line.strip() and not line.startswith("#"))
 
 
 def header(found):

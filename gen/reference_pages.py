@@ -134,8 +134,7 @@ def metrics_page() -> Iterator[str]:
             for family in metrics.families(ROOT / "spec/metrics")]
     yield section("Metrics", table(("name", "type", "labels", "MBean in Apache Kafka", "meaning"), rows))
 
-    lines = (ROOT / "spec/metrics-absent").read_text(encoding="utf-8").splitlines()
-    absent = [line.split(None, 1) for line in lines if line.strip() and not line.startswith("#")]
+    absent = metrics.absent(ROOT / "spec/metrics-absent").items()
     yield section("Only in Apache Kafka", table(("MBean", "why not"), ((f"`{mbean}`", why) for mbean, why in absent)))
 
 
