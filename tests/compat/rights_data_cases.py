@@ -279,6 +279,8 @@ def fetch_and_acknowledge(s, v):
 
 
 def only_errors(answer):
+    """The reference leaves out a partition whose state it has not read within maxWaitMs, which is no error either."""
+    answer["responses"] = [t for t in answer["responses"] if any(p["errorCode"] or p["acknowledgeErrorCode"] for p in t["partitions"])]
     for topic in answer["responses"]:
         for p in topic["partitions"]:
             p["records"], p["acquiredRecords"] = None, None
