@@ -127,7 +127,7 @@ dist: deps-rpm deps-packages program deps-sql
 
 # Without the libraries a node still starts, and only the tests of SQL fail.
 sql-if-possible:
-	@$(MAKE) -s sql || echo "make: going on without SQL" >&2
+	@$(MAKE) -s sql || echo "make: continuing without SQL" >&2
 
 run: program sql-if-possible
 	@tools/run $(B)/ottla
