@@ -11,6 +11,7 @@ from unittest import mock
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(sys.path[0], "cluster"))
 import released
+from lib import wire
 from lib.broker import ottla_binary
 from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.connect import PATIENCE, ConnectWeb
@@ -309,6 +310,57 @@ def the_store_is_checked_like_other_state_topics():
         command(standby, *advice.split())
         comes_to_store(standby, {"alert/rule/LinkBehind/for"})
         check("has been given flush.messages=1" in standby.log_tail(1000), "the store of a single node is not flushed")
+
+
+class ShareMember:
+    """Reads `orders` in one share session."""
+
+    ACCEPT = 1
+
+    def __init__(self, site, connection, group):
+        self.connection, self.ids, self.epoch = connection, {"groupId": group, "memberId": "m" * 22}, 0
+        self.topic_id = call(site, "Metadata", 12, topics=[{"name": "orders"}])["topics"][0]["topicId"]
+        command(site, "share", "reset", group, "--topic", "orders", "--to", "earliest", "--execute")
+        equal(call(site, "ShareGroupHeartbeat", 1, **self.ids, memberEpoch=0, subscribedTopicNames=["orders"])["errorCode"], 0, "joining")
+
+    def fetch(self, accepting=()):
+        """The offsets that it acquires."""
+        batches = [{"firstOffset": offset, "lastOffset": offset, "acknowledgeTypes": [self.ACCEPT]} for offset in accepting]
+        topics = [{"topicId": self.topic_id, "partitions": [{"partitionIndex": 0, "acknowledgementBatches": batches}]}]
+        limits = {"maxWaitMs": 100, "minBytes": 1, "maxBytes": 1 << 20, "maxRecords": 100, "batchSize": 100}
+        answer = self.connection.call("ShareFetch", 1, **self.ids, shareSessionEpoch=self.epoch, topics=topics, **limits)
+        self.epoch += 1
+
+        parts = [part for topic in answer["responses"] for part in topic["partitions"]]
+        check(not answer["errorCode"] and not any(part["acknowledgeErrorCode"] for part in parts), f"the fetch has failed: {answer}")
+        return [offset for part in parts for run in part["acquiredRecords"] for offset in range(run["firstOffset"], run["lastOffset"] + 1)]
+
+    def fetch_through(self, last):
+        got = set()
+        wait_for(lambda: got.update(self.fetch()) or last in got, f"the offset {last}", PATIENCE)
+        return got
+
+
+@case(needs=(), seconds=300)
+def share_groups_with_members_skip_nothing_after_a_truncation():
+    with sites({}, {}) as (first, second, _), wire.Connection(first.bootstrap) as one, wire.Connection(first.bootstrap) as other:
+        link(first, second, orders=["copied"])
+        command(second, "link", "failover", "dr", "--yes")
+        write(first, "orders", "stranded", "stranded")
+
+        # One group starts beyond the cut. The other starts before it, but has accepted what follows.
+        ahead, behind = ShareMember(first, one, "ahead"), ShareMember(first, other, "behind")
+        for member, offsets in (ahead, (0, 1, 2)), (behind, (1, 2)):
+            member.fetch_through(2)
+            for offset in offsets:
+                member.fetch(accepting=[offset])
+
+        command(second, "link", "reverse", "dr", "--yes")
+        write(second, "orders", "a", "b", "c")
+        equal((ahead.fetch_through(3), behind.fetch_through(3)), ({1, 2, 3}, {0, 1, 2, 3}), "the offsets that the members get")
+
+        refused = command(first, "share", "reset", "ahead", "--topic", "orders", "--to", "earliest", "--execute", status=1)
+        check("members" in refused.stderr, f"a group with members can be reset while its mirror follows: {refused.stderr}")
 
 
 @case(needs=(), seconds=300)

@@ -338,15 +338,17 @@ int shares_limit(struct service_cluster *cluster, service_end_of *end_of, void *
     service_each(share, &shares) {
         if (share->kind != SERVICE_SHARE) continue;
 
-        struct group_view beyond = {.name = kstr_of(service_group(&shares, share))};
-        beyond.partitions = service_cluster_alloc(cluster, share->commits.n, sizeof *beyond.partitions);
+        /* A group that starts below the end is set too: it may have acknowledged single records beyond. */
+        struct group_view limited = {.name = kstr_of(service_group(&shares, share))};
+        limited.partitions = service_cluster_alloc(cluster, share->commits.n, sizeof *limited.partitions);
         service_each(start, &share->commits) {
             int64_t end = end_of(context, start->topic, start->partition);
-            if (end >= 0 && start->offset > end)
-                beyond.partitions[beyond.partitions_n++] =
-                    (struct group_partition){kstr_of(start->topic), start->partition, .committed = end};
+            if (end >= 0)
+                limited.partitions[limited.partitions_n++] =
+                    (struct group_partition){kstr_of(start->topic), start->partition,
+                                             .committed = start->offset < end ? start->offset : end};
         }
-        if (beyond.partitions_n && write_share_starts(cluster, &beyond)) status = ADMIN_FAILED;
+        if (limited.partitions_n && write_share_starts(cluster, &limited)) status = ADMIN_FAILED;
     }
     services_free(&shares);
     return status;

@@ -8,9 +8,10 @@
  *
  *   clear:  the same for all topics; then the group itself is deleted (GROUP_API_DELETE)
  *
- * Only a group without members is changed. */
+ * Only a group without members is changed, except in mirrors that are being truncated. */
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
+#include "node/cluster/image/links.h"
 #include "node/coordinator/group/share_answer.h"
 #include "node/coordinator/group/share_group.h"
 
@@ -87,10 +88,21 @@ static struct uuid *deleting(struct group_shard *s, const struct share_group *g,
     return list;
 }
 
+/* A link moves share groups back with these. Members cannot interfere: the leaders give them no record
+ * meanwhile, and load the state again afterwards (node/server/share_fetch/shares.c). */
+static bool are_all_rewinding(const struct group_shard *s, const struct group_share_states *q) {
+    for (int32_t i = 0; i < q->topics_n; i++) {
+        const struct topic *topic = s->image ? image_topic_by_id(s->image, &q->topics[i].id) : NULL;
+        if (!topic || image_mirror(s->image, topic).state != MIRROR_REWINDING) return false;
+    }
+    return q->topics_n > 0;
+}
+
 void share_offsets_alter_step(struct group_shard *s, const struct group_event *e) {
     const struct group_share_states *q = e->request;
     const struct share_group *g = share_find(s, q->group);
     int16_t error = check(s, q->group, true);
+    if (error == KERR_NON_EMPTY_GROUP && are_all_rewinding(s, q)) error = KERR_NONE;
     if (error) {
         answer_error(s, e, error);
         return;

@@ -237,19 +237,28 @@ static int64_t end_of_cut(void *context, const char *topic, int32_t partition) {
     return -1;
 }
 
-void carrier_limit_shares(struct work *w, const struct linked_topic *const *rewinding, int32_t n) {
-    if (!image_topic_by_name(w->image, SHARE_STATE_TOPIC, strlen(SHARE_STATE_TOPIC))) return;
+bool carrier_limit_shares(struct work *w, const struct linked_topic *const *rewinding, int32_t n) {
+    const struct topic *states = image_topic_by_name(w->image, SHARE_STATE_TOPIC, strlen(SHARE_STATE_TOPIC));
+    if (!states || image_feature(w->image, "share.version") < 1) return true;
 
     struct link_cluster own;
     link_cluster_open(&own, w, false);
-    if (service_cluster_survey(&own.services) ||
-        shares_limit(&own.services, end_of_cut, &(struct cuts){w, rewinding, n}))
-        LOG_LIMITED(
-            LOG_WARN, "link",
-            "link %s: a share group may start beyond the end of a truncated mirror, and skip records; "
-            "see `ottla share describe`: %s",
-            w->name, own.services.problem.text);
+    bool is_done = !service_cluster_survey(&own.services) &&
+                   !shares_limit(&own.services, end_of_cut, &(struct cuts){w, rewinding, n});
+    if (!is_done)
+        work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE,
+                  "A share group cannot be moved back to the end of a truncated mirror: %s.",
+                  own.services.problem.text);
     link_cluster_close(&own);
+
+    /* Without its share coordinator, a group is described as if it had no position. */
+    for (int32_t p = 0; is_done && p < states->partitions_n; p++) {
+        int32_t leader = states->partitions[p] ? states->partitions[p]->leader : NO_LEADER;
+        if (leader == NO_LEADER || progress_is_silent(w, leader))
+            is_done =
+                work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE, "Some share groups here have no coordinator.");
+    }
+    return is_done;
 }
 
 /* ---- the task ---- */

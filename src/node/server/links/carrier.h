@@ -32,9 +32,8 @@ void link_cluster_open(struct link_cluster *cluster, struct work *w, bool is_sou
 void link_cluster_close(struct link_cluster *cluster);
 
 /* After progress_gather: brings this cluster's share groups back to where these mirrors were cut, or they
- * would skip the records that take those offsets. A group that has members cannot be moved, so a failure is
- * only logged. */
-void carrier_limit_shares(struct work *w, const struct linked_topic *const *rewinding, int32_t n);
+ * would skip the records that take those offsets. A step (work.h). */
+bool carrier_limit_shares(struct work *w, const struct linked_topic *const *rewinding, int32_t n);
 
 /* What the link copies. The source has been surveyed. */
 struct service_selection carrier_selection(struct link_cluster *source);

@@ -400,7 +400,6 @@ static void add_source_commits(struct work *w, struct deliveries *all) {
 bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, int32_t n, bool is_reversal) {
     const struct topic *offsets = offsets_topic(w);
     if (!offsets || !n) return true;
-    carrier_limit_shares(w, rewinding, n);
 
     VEC(copied_commit) limits = {0};
     for (int32_t i = 0; i < n; i++)
@@ -413,7 +412,7 @@ bool commits_limit(struct work *w, const struct linked_topic *const *rewinding, 
         }
 
     struct deliveries all = {0};
-    bool complete = true;
+    bool complete = carrier_limit_shares(w, rewinding, n);
     for (int32_t p = 0; p < offsets->partitions_n; p++) {
         int32_t leader = offsets->partitions[p] ? offsets->partitions[p]->leader : NO_LEADER;
         if (leader == NO_LEADER || progress_is_silent(w, leader)) {

@@ -94,6 +94,9 @@ static int16_t read_locked(struct share_take *t, struct share_part *p, uint32_t 
         p->restoring = p->answered = true;
         return KERR_OFFSET_NOT_AVAILABLE;
     }
+    if (replica->mirror == MIRROR_REWINDING)
+        return 0; /* the fetch waits until the link has moved the group */
+
     int err = replica_open(replica, loop_wall(t->request->net->loop));
     if (err) return kerr_of_storage(err);
     bool committed = t->settings->read_committed;

@@ -16,6 +16,7 @@
 #include "kafka/config/config.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/delta.h"
+#include "node/cluster/image/links.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
 #include "node/server/network/fetch_wait.h"
@@ -442,12 +443,28 @@ static void fence_if_moved(struct shared_partition *p, const void *arg) {
     if (!now || now->leader != p->shares->node->id || now->leader_epoch != p->leader_epoch) fence(p, NULL);
 }
 
+static bool is_rewinding(const struct image *image, const struct uuid *id) {
+    const struct topic *topic = image_topic_by_id(image, id);
+    return topic && image_mirror(image, topic).state == MIRROR_REWINDING;
+}
+
+/* A link replaces the stored states while it truncates a mirror. What was loaded before that must neither be
+ * written meanwhile, nor be used afterwards. */
+static void fence_around_rewind(struct shares *s, const struct image_delta *delta, const char *name) {
+    const struct topic *topic = image_topic_by_name(delta->after, name, strlen(name));
+    if (topic && is_rewinding(delta->before, &topic->id) != is_rewinding(delta->after, &topic->id))
+        visit(s, SHARED_BY_TOPIC, (struct kstr){(const char *)&topic->id, sizeof topic->id}, fence, NULL);
+}
+
 void shares_apply(struct shares *s, const struct image_delta *delta) {
     for (int32_t i = 0; i < delta->topics_n; i++) {
         const struct topic_change *t = &delta->topics[i];
         struct kstr id = {(const char *)&t->id, sizeof t->id};
         if (t->before) visit(s, SHARED_BY_TOPIC, id, fence_if_moved, t);
     }
+    for (int32_t i = 0; i < delta->configs_n; i++)
+        if (delta->configs[i].type == CONFIG_TOPIC) fence_around_rewind(s, delta, delta->configs[i].resource);
+
     if (!delta->features_changed || share_groups_enabled(delta->after)) return;
     share_sessions_clear(s->sessions);
     visit(s, SHARED_ALL, KSTR(""), fence, NULL);
