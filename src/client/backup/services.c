@@ -39,6 +39,10 @@ int saved_services_read(struct backup *backup, struct saved_services *saved) {
     services_free(&saved->list);
     services_init(&saved->list);
     saved->has_failed = services_read(&saved->cluster, parts_to_save(saved->selection), &saved->list);
+    if (saved->cluster.are_notes_unread)
+        backup_warn(backup,
+                    "the topic " SERVICES_TOPIC " cannot be read. If a separate `ottla web` has renamed the "
+                                                "connectors' topics, they are saved with their passwords");
     if (!saved->has_failed) return 0;
 
     /* Without their names, the connectors' topics would be saved with their secrets. */
@@ -261,7 +265,7 @@ void restore_services_store(struct backup *backup, const struct plan *plan) {
     services_free(&list);
 }
 
-/* A point may have the connectors' topics as ordinary ones: if a separate `ottla web` has renamed them, or an
+/* A point may have the connectors' topics as ordinary ones: if their names were not known, or if an
  * earlier release has made it. Returns a status of client/services. */
 static int hold_restored_connectors(struct service_cluster *cluster, const struct plan *plan,
                                     bool *has_held) {

@@ -10,6 +10,7 @@
 #include "client/services/positions.h"
 #include "client/services/read.h"
 #include "client/services/records.h"
+#include "client/services/renamed.h"
 #include "client/services/store.h"
 #include "client/text/words.h"
 #include "kafka/link/state.h"
@@ -268,7 +269,20 @@ static int land_service(struct landing *landing, struct service_copy *service) {
     return 0;
 }
 
+/* Returns a status. */
+static int choose_state_topics(struct landing *landing) {
+    service_each(service, landing->services) {
+        if (service->state_topics.n != CONNECT_TOPICS) continue;
+
+        if (service_cluster_survey(landing->cluster)) return ADMIN_FAILED;
+        return renamed_adopt(landing->cluster, service->state_topics.at, landing->arrival->dry_run);
+    }
+    return 0;
+}
+
 static int look_at_cluster(struct landing *landing) {
+    if (choose_state_topics(landing)) return ADMIN_FAILED;
+
     bool has_definitions = false;
     service_each(service, landing->services) has_definitions |= service->kind < SERVICE_SHARE;
 

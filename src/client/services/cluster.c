@@ -10,6 +10,7 @@
 #include "client/admin/send.h"
 #include "client/admin/sort.h"
 #include "client/admin/why.h"
+#include "client/services/renamed.h"
 #include "client/state/topic.h"
 #include "client/text/words.h"
 #include "kafka/record/murmur2.h"
@@ -97,7 +98,8 @@ static int ask_causes(struct service_cluster *cluster, enum acl_resource type, c
     return 0;
 }
 
-static int ask_for_setup(struct service_cluster *cluster) {
+/* names: gets what the broker calls the connectors' topics. */
+static int ask_for_setup(struct service_cluster *cluster, const char *names[CONNECT_TOPICS]) {
     struct admin *admin = &cluster->admin;
     struct describe_causes_response response;
     if (ask_causes(cluster, ACL_CLUSTER, ACL_CLUSTER_NAME, &response)) return ADMIN_FAILED;
@@ -112,21 +114,16 @@ static int ask_for_setup(struct service_cluster *cluster) {
     cluster->receivers = response.alert_receivers;
     cluster->receivers_n = response.alert_receivers_n;
 
-    for (int i = 0; i < CONNECT_TOPICS; i++) {
-        if (cluster->given_topics[i])
-            name_connect_topic(cluster, i, kstr_of(cluster->given_topics[i]));
-        else if (response.connect_topics_n == CONNECT_TOPICS)
-            name_connect_topic(cluster, i, response.connect_topics[i]);
-    }
+    for (int i = 0; i < CONNECT_TOPICS; i++)
+        names[i] = response.connect_topics_n == CONNECT_TOPICS ? admin_cstr(admin, response.connect_topics[i])
+                                                               : state_topics[connect_table(i)].name;
     return 0;
 }
 
-int service_cluster_survey(struct service_cluster *cluster) {
+static int list_topics(struct service_cluster *cluster) {
     struct admin *admin = &cluster->admin;
     struct metadata_response metadata;
-    cluster->topics.n = cluster->watched.n = 0;
-    arena_reset(&admin->arena);
-    if (ask_for_setup(cluster) || admin_metadata(admin, NULL, 0, &metadata)) return ADMIN_FAILED;
+    if (admin_metadata(admin, NULL, 0, &metadata)) return ADMIN_FAILED;
 
     for (int32_t i = 0; i < metadata.topics_n; i++) {
         typeof(metadata.topics) described = &metadata.topics[i];
@@ -135,6 +132,36 @@ int service_cluster_survey(struct service_cluster *cluster) {
     }
     sort_by(cluster->topics.at, cluster->topics.n, name);
     return 0;
+}
+
+/* A store that cannot be read does not fail the survey, because not every caller needs the connectors. */
+static void name_connect_topics(struct service_cluster *cluster, const char *names[CONNECT_TOPICS]) {
+    const struct state_table *store = NULL;
+    bool is_refused;
+    cluster->are_notes_unread = service_cluster_topic(cluster, SERVICES_TOPIC) &&
+                                service_cluster_read(cluster, STATE_SERVICES, &store, &is_refused);
+    cluster->has_noted_names = store && renamed_choose(cluster, store, names);
+
+    for (int i = 0; i < CONNECT_TOPICS; i++)
+        name_connect_topic(cluster, i, kstr_of(cluster->given_topics[i] ?: names[i]));
+}
+
+int service_cluster_survey(struct service_cluster *cluster) {
+    const char *names[CONNECT_TOPICS];
+    cluster->topics.n = cluster->watched.n = 0;
+    arena_reset(&cluster->admin.arena);
+    if (ask_for_setup(cluster, names)) return ADMIN_FAILED;
+
+    int status = list_topics(cluster);
+    name_connect_topics(cluster, names);
+    return status;
+}
+
+void service_cluster_keep_names(struct service_cluster *cluster, const char *const names[CONNECT_TOPICS]) {
+    for (int i = 0; i < CONNECT_TOPICS; i++) {
+        name_connect_topic(cluster, i, kstr_of(names[i]));
+        cluster->given_topics[i] = cluster->connect_topics[i];
+    }
 }
 
 static int compare_with_topic(const void *name, const void *topic) {

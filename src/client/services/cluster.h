@@ -30,7 +30,7 @@ struct service_cluster {
     /* Gets a sentence without a capital or a full stop. May be NULL. */
     void (*warn)(void *context, const char *sentence);
     void *context;
-    /* The connectors' topics, if the user has named them. Otherwise NULL, and a broker is asked. */
+    /* The connectors' topics, if the user has named them. Otherwise NULL, and a survey finds them. */
     const char *given_topics[CONNECT_TOPICS];
 
     /* From the last survey; in the admin's arena. */
@@ -40,6 +40,8 @@ struct service_cluster {
     int8_t ownership;                        /* enum ownership */
     const struct kstr *receivers;
     int receivers_n;
+    bool has_noted_names;             /* the connectors' topics are those of a note (renamed.h) */
+    bool are_notes_unread;            /* so they may be wrong; `problem` says why */
     VEC(struct service_topic) topics; /* by name */
     VEC(struct leader) watched;
 
@@ -62,6 +64,8 @@ void *service_cluster_alloc(struct service_cluster *cluster, int count, size_t s
 /* Lists the topics, and asks how the services are set up. The other functions need one. It frees what the
  * last one has found. */
 int service_cluster_survey(struct service_cluster *cluster);
+/* Copies these names for the connectors' topics. Later surveys leave them alone. */
+void service_cluster_keep_names(struct service_cluster *cluster, const char *const names[CONNECT_TOPICS]);
 /* NULL: it does not exist, or the user does not see it. */
 struct service_topic *service_cluster_topic(const struct service_cluster *cluster, const char *name);
 /* Is it neither one of Kafka's or ottla's own topics, nor one with the connectors' state? */

@@ -6,6 +6,7 @@
 #include "client/services/logins.h"
 #include "client/services/positions.h"
 #include "client/services/records.h"
+#include "client/services/renamed.h"
 #include "client/services/store.h"
 
 struct reading {
@@ -119,6 +120,9 @@ static void find_topics_of_connectors(struct reading *reading) {
         else if (!connector->topics.n)
             guess_topics_of_source(reading, connector);
         sort_values(connector->topics.at, connector->topics.n);
+
+        for (int i = 0; reading->cluster->has_noted_names && i < CONNECT_TOPICS; i++)
+            add_name(reading->services, &connector->state_topics, reading->cluster->connect_topics[i]);
         connector->has_lost_position |= !connector->is_sink && reading->is_refused[STATE_CONNECT_OFFSETS];
     }
 }
@@ -145,6 +149,7 @@ static void load_alerts(struct service_list *services, const struct state_table 
 static int read_definitions(struct reading *reading, bool with_positions) {
     struct service_list *services = reading->services;
     const struct state_table *const *tables = reading->tables;
+    if (reading->cluster->are_notes_unread) return ADMIN_FAILED;
     if (read_table(reading, STATE_CONNECT_CONFIGS) || read_table(reading, STATE_QUERIES) ||
         read_table(reading, STATE_ALERTS))
         return ADMIN_FAILED;
@@ -225,6 +230,8 @@ int services_read(struct service_cluster *cluster, unsigned parts, struct servic
     service_each(service, services) if (service->kind == SERVICE_QUERY) service->is_signed |=
         service_store_is_signed(reading.tables[STATE_SERVICES], service);
     add_lacking_grants(&reading);
+    if (parts & SERVICES_STORED && reading.tables[STATE_SERVICES])
+        renamed_warn_of_others(cluster, reading.tables[STATE_SERVICES]);
     services_sort(services);
 
     if (parts & SERVICES_STORED) add_stored(&reading, parts);

@@ -180,6 +180,12 @@ void services_select(struct service_list *services, const struct service_selecti
 
 /* ---- printing ---- */
 
+static void print_names(struct json *json, const char *key, const struct service_names *names) {
+    json_open_member(json, key, '[');
+    service_each(name, names) json_text(json, NULL, *name);
+    json_close(json, ']');
+}
+
 static void print_pairs(struct json *json, const char *key, const struct service_pairs *pairs) {
     if (!pairs->n) return;
 
@@ -214,9 +220,8 @@ void service_print(const struct service_copy *service, struct json *json) {
     if (service->is_sink) json_bool(json, "sink", true);
     if (service->is_signed) json_bool(json, "signed", true);
 
-    json_open_member(json, "topics", '[');
-    service_each(topic, &service->topics) json_text(json, NULL, *topic);
-    json_close(json, ']');
+    print_names(json, "topics", &service->topics);
+    if (service->state_topics.n) print_names(json, "state_topics", &service->state_topics);
 
     print_pairs(json, "source_offsets", &service->source_offsets);
     print_offsets(json, "commits", &service->commits);
@@ -241,6 +246,16 @@ const char *service_text(struct service_list *services, const struct service_cop
 static int find_name(const struct jvalue *value, const char *const *names, int n) {
     while (n-- && !kstr_is(jvalue_kstr(value), names[n])) continue;
     return n;
+}
+
+static bool parse_names(struct service_list *services, const struct jvalue *array,
+                        struct service_names *names) {
+    const struct jvalue *name;
+    for (size_t i = 0; (name = jvalue_item(array, i)); i++) {
+        if (!jvalue_text(name)) return false;
+        services_append(services, names, jvalue_text(name));
+    }
+    return true;
 }
 
 static bool parse_pairs(struct service_list *services, const struct jvalue *object, bool allows_null,
@@ -312,13 +327,9 @@ struct service_copy *services_add_parsed(struct service_list *services, const st
                                    .has_lost_position =
                                        jvalue_is(jvalue_get(value, "lost_position"), J_TRUE)};
 
-    const struct jvalue *topic;
-    for (size_t i = 0; (topic = jvalue_item(jvalue_get(value, "topics"), i)); i++) {
-        if (!jvalue_text(topic)) return NULL;
-        services_append(services, &service.topics, jvalue_text(topic));
-    }
-
     bool is_valid =
+        parse_names(services, jvalue_get(value, "topics"), &service.topics) &&
+        parse_names(services, jvalue_get(value, "state_topics"), &service.state_topics) &&
         parse_pairs(services, jvalue_get(value, "settings"), true, &service.settings) &&
         parse_pairs(services, jvalue_get(value, "source_offsets"), false, &service.source_offsets) &&
         parse_offsets(services, &service, jvalue_get(value, "commits"), &service.commits) &&

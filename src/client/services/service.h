@@ -68,6 +68,8 @@ struct service_copy {
     bool is_sink;
     bool is_signed;              /* its owner has signed this query (services/sql/continuous/rights.h) */
     struct service_names topics; /* that it reads or writes. A query reads the first */
+    /* A connector's three state topics, if its cluster's brokers did not know their names (renamed.h). */
+    struct service_names state_topics;
 
     /* Its position. */
     struct service_pairs source_offsets; /* key and value in the connectors' topic of offsets */

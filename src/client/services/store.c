@@ -13,11 +13,15 @@ static struct kstr link_of(const struct state_entry *entry) {
     return (struct kstr){entry->key.s, (int32_t)strcspn(entry->key.s, "/")};
 }
 
+static bool is_service(const struct state_entry *entry) {
+    return !state_entry_name(entry, SIGNED) && !kstr_is(link_of(entry), STORE_WORKERS);
+}
+
 void service_store_load(struct service_list *services, const struct state_table *table, const char *link) {
     if (!table) return;
 
     hashmap_each (const struct state_entry, entry, &table->entries) {
-        if (state_entry_name(entry, SIGNED) || (link && !kstr_is(link_of(entry), link))) continue;
+        if (!is_service(entry) || (link && !kstr_is(link_of(entry), link))) continue;
 
         struct service_copy *service =
             services_add_parsed(services, services_parse_json(services, entry->value));
@@ -31,7 +35,7 @@ struct service_names service_store_links(struct service_list *services, const st
     if (!table) return links;
 
     hashmap_each (const struct state_entry, entry, &table->entries) {
-        bool is_listed = state_entry_name(entry, SIGNED) || kstr_is(link_of(entry), STORE_RESUME);
+        bool is_listed = !is_service(entry) || kstr_is(link_of(entry), STORE_RESUME);
         service_each(link, &links) is_listed |= kstr_is(link_of(entry), *link);
         if (!is_listed) services_append(services, &links, services_keep(services, link_of(entry)));
     }

@@ -4,6 +4,7 @@
  *   LINK/KIND/NAME        a service (service_print) that has not arrived yet
  *   (restore)/KIND/NAME   the same for a restore
  *   (resume)/alert/NAME   a rule or silence that has arrived, and waits for `ottla cluster resume`
+ *   (workers)/CONFIGS     OFFSETS,STATUSES: the topics of this cluster's separate workers (renamed.h)
  *   (signed)/ID           the body of a query that has arrived, and that its owner had signed at the source
  *
  * The last is here, because everybody who may create queries can write their own topic. No I/O. */
@@ -16,6 +17,7 @@
 /* In the place of a link's name, which has no brackets. */
 #define STORE_RESTORE "(restore)"
 #define STORE_RESUME "(resume)"
+#define STORE_WORKERS "(workers)"
 
 /* In these functions, the table may be NULL. */
 

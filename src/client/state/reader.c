@@ -27,6 +27,16 @@ struct state_place state_reader_place(const struct state_reader *reader) {
     return (struct state_place){reader->leaders.at[0], reader->partitions.at[0].next, reader->chain};
 }
 
+int32_t state_reader_era(const struct state_reader *reader) { return era_of(reader->leaders.at[0].epoch); }
+
+bool state_reader_has_own_batch(const struct state_reader *reader, int32_t era) {
+    for (int i = 0; reader->exists && i < reader->partitions.n && i < reader->leaders.n; i++) {
+        int32_t written = reader->partitions.at[i].era;
+        if (written >= era && written == era_of(reader->leaders.at[i].epoch)) return true;
+    }
+    return false;
+}
+
 int64_t state_reader_copied_end(const struct state_reader *reader) {
     ASSERT(reader->exists);
     const struct state_progress *progress = reader->partitions.at;

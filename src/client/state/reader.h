@@ -72,6 +72,10 @@ int16_t state_reader_catch_up(struct state_reader *reader, struct admin *admin,
 struct state_place state_reader_place(const struct state_reader *reader);
 /* For the same partition: a link or a restore has brought the records below this offset. */
 int64_t state_reader_copied_end(const struct state_reader *reader);
+/* For the same partition: its era, which grows whenever a mirror or a restore of it ends. 0: none has. */
+int32_t state_reader_era(const struct state_reader *reader);
+/* Has it read a batch, in any partition, that was written in this cluster, in this era or a later one? */
+bool state_reader_has_own_batch(const struct state_reader *reader, int32_t era);
 /* The next call starts over. */
 void state_reader_rewind(struct state_reader *reader);
 void state_reader_free(struct state_reader *reader);

@@ -154,6 +154,12 @@ bool state_table_is_copied(const struct state_table *table, const struct state_e
     return entry->offset < state_reader_copied_end(&table->reader);
 }
 
+int32_t state_table_era(const struct state_table *table) { return state_reader_era(&table->reader); }
+
+bool state_table_has_own_batch(const struct state_table *table, int32_t era) {
+    return state_reader_has_own_batch(&table->reader, era);
+}
+
 /* One attempt, with the lock. */
 static int16_t read_to_end(struct state_table *table, struct admin *admin, struct state_message *message) {
     const struct state_reader *reader = &table->reader;

@@ -70,6 +70,9 @@ const struct state_entry *state_table_get(const struct state_table *table, const
 int64_t state_table_end(const struct state_table *table);
 /* Needs the lock. Was the entry of partition 0 written in another cluster, before a link or a restore? */
 bool state_table_is_copied(const struct state_table *table, const struct state_entry *entry);
+/* Both need the lock, and the first a topic that exists. reader.h describes them. */
+int32_t state_table_era(const struct state_table *table);
+bool state_table_has_own_batch(const struct state_table *table, int32_t era);
 /* What follows the prefix in an entry's key; NULL: it begins otherwise, or holds a NUL. */
 const char *state_entry_name(const struct state_entry *entry, const char *prefix);
 

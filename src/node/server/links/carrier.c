@@ -48,6 +48,37 @@ struct carrier {
 
 /* ---- what the link copies ---- */
 
+void carrier_find_worker_topics(struct work *w) {
+    if (!work_source_topic(w, KSTR(SERVICES_TOPIC))) return;
+
+    /* Workers note the names before they create the topics. So it looks only when the topics have changed,
+     * and a link that mirrors all of them never waits for the source's store. */
+    uint64_t digest = 0;
+    bool matters = w->worker_topics[0];
+    hashmap_each (const source_topic, topic, &w->source_topics) {
+        digest += hash_bytes(topic->name.s, (size_t)topic->name.len, 0);
+        matters = matters || (!work_topic(w, topic->name) && topics_chooses(w, topic));
+    }
+    if (!matters || digest == w->worker_topics_digest) return;
+    w->worker_topics_digest = digest;
+
+    struct link_cluster source;
+    link_cluster_open(&source, w, true);
+    bool is_known = !service_cluster_survey(&source.services) && !source.services.are_notes_unread;
+    if (!is_known)
+        LOG_LIMITED(LOG_WARN, "link",
+                    "link %s: if a separate `ottla web` has renamed the connectors' topics at the source, "
+                    "they may be mirrored with their passwords: %s",
+                    w->name, source.services.problem.text);
+
+    for (int i = 0; is_known && i < CONNECT_TOPICS; i++) {
+        free(w->worker_topics[i]);
+        w->worker_topics[i] =
+            source.services.has_noted_names ? xstrdup(source.services.connect_topics[i]) : NULL;
+    }
+    link_cluster_close(&source);
+}
+
 static bool copies_topic(void *context, const char *name) {
     const struct work *w = context;
     bool is_to_mirror = w->link.state < LINK_ENDING && pattern_chooses(w->topic_pattern, kstr_of(name)) &&

@@ -35,6 +35,8 @@ void link_cluster_close(struct link_cluster *cluster);
  * would skip the records that take those offsets. A step (work.h). */
 bool carrier_limit_shares(struct work *w, const struct linked_topic *const *rewinding, int32_t n);
 
+/* For work_read_source: brings w->worker_topics up to date. A failure is logged, and holds up no mirror. */
+void carrier_find_worker_topics(struct work *w);
 /* What the link copies. The source has been surveyed. */
 struct service_selection carrier_selection(struct link_cluster *source);
 /* Reads the services that the link copies into an empty list. Returns a status

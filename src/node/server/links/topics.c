@@ -52,6 +52,8 @@ bool topics_chooses_name(const struct work *w, struct kstr name) {
     bool is_of_brokers = own_name_find(ACL_TOPIC, name, &own) && own.keeper != KEEPER_SERVICE;
     bool is_of_services =
         state && state != &state_topics[STATE_SCHEMAS] && state != &state_topics[STATE_REPLAYS];
+    for (size_t i = 0; i < sizeof w->worker_topics / sizeof *w->worker_topics; i++)
+        is_of_services |= w->worker_topics[i] && kstr_is(name, w->worker_topics[i]);
     return !is_of_brokers && !is_of_services && pattern_chooses(w->topic_pattern, name);
 }
 

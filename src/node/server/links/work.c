@@ -9,6 +9,7 @@
 #include "base/search.h"
 #include "base/secret.h"
 #include "client/security.h"
+#include "node/server/links/carrier.h"
 #include "node/server/links/source.h"
 #include "node/server/node.h"
 
@@ -31,6 +32,7 @@ void work_init(struct work *w, struct task *task, const char *name, int64_t dead
 }
 
 void work_free(struct work *w) {
+    for (int i = 0; i < CONNECT_TOPICS; i++) free(w->worker_topics[i]);
     work_close_source(w);
     link_brokers_close(w->own);
     image_unref(w->image);
@@ -247,6 +249,7 @@ bool work_read_source(struct work *w) {
     for (int32_t i = 0; i < r->topics_n; i++)
         if (r->topics[i].name.len > 0)
             hashmap_put(&w->source_topics, r->topics[i].name.s, (size_t)r->topics[i].name.len, &r->topics[i]);
+    carrier_find_worker_topics(w);
     return true;
 }
 

@@ -59,6 +59,9 @@ struct work {
     int64_t metadata_ms;                               /* when it was asked for; monotonic */
     struct hashmap source_topics;                      /* name → source_topic */
     struct arena source_arena;
+    char
+        *worker_topics[3]; /* the state topics of its separate workers (client/services/renamed.h), or NULL */
+    uint64_t worker_topics_digest; /* of the topics that it had when those were looked up */
     struct source_groups *groups;
     bool checks_commits; /* new ones are not written before holds.h has released them */
 };

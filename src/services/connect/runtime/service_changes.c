@@ -126,6 +126,7 @@ int connect_service_put(struct connect_service *service, const char *visitor, st
     if (!err) err = inspect_connector(&change);
     if (!err) err = connect_call_check_alone(call);
     if (!err) put->warning = connect_claims_add(call->worker, &call->admin, put->creator, NULL);
+    if (!err) connect_worker_announce(call->worker, &call->admin);
     if (!err) err = connect_store_prepare(&call->worker->store, &call->admin, error);
 
     /* Before its own tasks can join. */

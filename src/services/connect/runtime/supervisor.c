@@ -9,8 +9,8 @@
  * 3. Tasks start, and statuses are written, only while both the definitions and the roster are current. If a
  *    worker that was frozen writes a status nevertheless, the task's owner corrects it in its next round.
  * 4. While the topic of the definitions is a mirror, they are another cluster's, and it acts as if there were
- *    none. When the mirror has ended, it pauses them before any starts (client/services/hold.h). A link does
- *    that too, but only for the topic that its broker knows of, and a moment later. */
+ *    none. When the mirror has ended, it pauses them before any starts (client/services/hold.h). So does the
+ *    first worker that starts on a copied topic, because a link or a restore may not recognise it. */
 #include "services/connect/runtime/supervisor.h"
 
 #include "base/io/clock.h"
@@ -33,6 +33,7 @@ enum {
     SLOTS_PER_MS = 4,          /* of the rest between two rounds */
     LEASE_MS = 2000,
     RELOAD_MS = 5000,
+    ANNOUNCE_AGAIN_MS = 60000,
     DEFINITIONS_BYTES = 256 << 20,
     ROSTER_BYTES = 16 << 20,
 };
@@ -55,7 +56,10 @@ struct connect_supervisor {
     bool is_standby;                     /* rule 4 */
     struct connect_retention *retention; /* from the first sink on */
     struct connect_claims_timer claims;
-    int64_t may_join_ms; /* when to ask again whether this process may work */
+    struct uuid checked_id; /* rule 4 has been applied to this topic of definitions, */
+    int32_t checked_era;    /* in this era */
+    int64_t announce_ms;    /* when to announce the topics' names; INT64_MAX: that is done */
+    int64_t may_join_ms;    /* when to ask again whether this process may work */
 
     struct member *member; /* NULL: it is not in the group */
     struct arena roster_memory;
@@ -104,9 +108,20 @@ static int copy_definitions(struct connect_supervisor *supervisor, const struct 
     return 0;
 }
 
-/* Rule 4. Like connect_store_lock, it leaves the table locked unless it fails. */
-static int hold_copied_and_lock(struct connect_supervisor *supervisor, struct state_table *table,
-                                struct connect_error *error) {
+/* Connectors that have run here since the copy must go on. Their workers have left statuses. */
+static int ask_whether_any_ran(struct connect_supervisor *supervisor, int32_t era, bool *has_run,
+                               struct connect_error *error) {
+    struct state_table *statuses = &supervisor->worker->store.statuses;
+    int err = connect_store_lock(statuses, &supervisor->admin, 0, error);
+    if (err) return err;
+
+    *has_run = state_table_has_own_batch(statuses, era);
+    state_table_unlock(statuses);
+    return 0;
+}
+
+static int hold_copied(struct connect_supervisor *supervisor, struct state_table *table,
+                       struct connect_error *error) {
     struct state_message message;
     if (state_table_change(table, &supervisor->admin, hold_copied_connectors, NULL, CONNECT_CALL_MS,
                            &message))
@@ -115,6 +130,28 @@ static int hold_copied_and_lock(struct connect_supervisor *supervisor, struct st
     LOG_INFO("connect",
              "connectors that have come with the topic %s stay paused until `ottla cluster resume`",
              table->topic.name);
+    return 0;
+}
+
+/* Rule 4. Like connect_store_lock, it leaves the table locked unless it fails. */
+static int lock_definitions(struct connect_supervisor *supervisor, struct state_table *table,
+                            struct connect_error *error) {
+    int err = connect_store_lock(table, &supervisor->admin, 0, error);
+    if (err || !table->exists || table->is_mirror) return err;
+
+    struct uuid id = table->id;
+    int32_t era = state_table_era(table);
+    bool is_checked = era == supervisor->checked_era && uuid_equal(&id, &supervisor->checked_id);
+    if (era <= 0 || is_checked) return 0;
+    state_table_unlock(table);
+
+    bool has_run = false;
+    if (!supervisor->is_standby) err = ask_whether_any_ran(supervisor, era, &has_run, error);
+    if (!err && !has_run) err = hold_copied(supervisor, table, error);
+    if (err) return err;
+
+    supervisor->checked_id = id;
+    supervisor->checked_era = era;
     return connect_store_lock(table, &supervisor->admin, 0, error);
 }
 
@@ -122,12 +159,7 @@ static int hold_copied_and_lock(struct connect_supervisor *supervisor, struct st
 static bool read_definitions(struct connect_supervisor *supervisor) {
     struct state_table *table = &supervisor->worker->store.configs;
     struct connect_error error;
-    int err = connect_store_lock(table, &supervisor->admin, 0, &error);
-    if (!err && supervisor->is_standby && !table->is_mirror) {
-        state_table_unlock(table);
-        err = hold_copied_and_lock(supervisor, table, &error);
-    }
-
+    int err = lock_definitions(supervisor, table, &error);
     if (!err) {
         if (table->version != supervisor->definitions_version || table->is_mirror != supervisor->is_standby)
             err = copy_definitions(supervisor, table, &error);
@@ -446,6 +478,10 @@ static int run_round(struct connect_supervisor *supervisor) {
     follow_definitions(supervisor, is_current);
     if (is_current) worker->member_until_ms = looked_ms + LEASE_MS;
     connect_pool_renew(worker->pool);
+
+    if (is_current && supervisor->runnable_n && began_ms >= supervisor->announce_ms)
+        supervisor->announce_ms =
+            connect_worker_announce(worker, &supervisor->admin) ? INT64_MAX : began_ms + ANNOUNCE_AGAIN_MS;
 
     struct connect_error error;
     int err = is_current && !supervisor->is_standby ? write_statuses(supervisor, &error) : 0;

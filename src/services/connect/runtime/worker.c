@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "client/schemas/schema_store.h"
 #include "client/security.h"
+#include "client/services/renamed.h"
 #include "services/connect/plugins/find.h"
 
 enum { SENTENCE_MAX = 2000, KEY_MAX = 200, MEMORY_LEAST = 64 << 20 };
@@ -123,6 +124,16 @@ int connect_worker_log_in(struct connect_worker *worker, struct connect_error *e
     worker->is_logged_in = !err;
     mutex_unlock(&worker->login_lock);
     return err;
+}
+
+bool connect_worker_announce(const struct connect_worker *worker, struct admin *own) {
+    const struct connect_worker_settings *settings = &worker->settings;
+    const char *const names[] = {settings->configs_topic, settings->offsets_topic, settings->statuses_topic};
+    struct state_message problem;
+    if (renamed_announce(own, names, &problem)) return true;
+
+    LOG_LIMITED(LOG_WARN, "connect", "%s", problem.text);
+    return false;
 }
 
 void connect_worker_reload(struct connect_worker *worker) {

@@ -1,0 +1,31 @@
+/* The connectors' topics under names that only a separate `ottla web` has been given. No broker knows these
+ * names, so the workers note them in the store (store.h), where a survey finds them. A copy then treats the
+ * topics like those with the usual names.
+ *
+ * 1. The names are noted before their topics are created, so that a running link mirrors none of them.
+ * 2. A note counts only while one of its topics exists.
+ * 3. A copy carries the connectors of one set of topics: the brokers' if it exists, else the newest note's.
+ *
+ * All functions but renamed_announce need a survey, and the cluster's thread (cluster.h). */
+#ifndef OTTLA_CLIENT_SERVICES_RENAMED_H
+#define OTTLA_CLIENT_SERVICES_RENAMED_H
+
+#include "client/services/cluster.h"
+
+/* Rule 3. If a note counts, it replaces the brokers' names by that note's, which last until the next survey,
+ * and returns true. No I/O. */
+bool renamed_choose(struct service_cluster *cluster, const struct state_table *store,
+                    const char *names[CONNECT_TOPICS]);
+/* Warns of each set of topics that rule 3 has passed over. No I/O. */
+void renamed_warn_of_others(struct service_cluster *cluster, const struct state_table *store);
+
+/* For a worker, on any thread that may block: notes its names, unless they are known without that. Returns
+ * false with a sentence in *problem if it cannot. */
+bool renamed_announce(struct admin *admin, const char *const names[CONNECT_TOPICS],
+                      struct state_message *problem);
+
+/* Before connectors arrive that had these topics at their source. The target's `ottla web` may not have run
+ * yet, so a cluster that shows no sign of other names takes the same ones. Returns a status. */
+int renamed_adopt(struct service_cluster *cluster, const char *const names[CONNECT_TOPICS], bool dry_run);
+
+#endif

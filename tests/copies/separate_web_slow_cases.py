@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""Copies of connectors whose topics have names that only a separate `ottla web` has been given."""
+
+import os
+import pathlib
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from lib.broker import ottla_binary
+from lib.case import case, case_folder, check, equal, main, run, wait_for
+from lib.connect import PATIENCE, ConnectWeb
+from link_cli import call, command, comes_to_have, create, link, states, write
+from sites import RENAMED, SECRET, sites
+
+STORE = "__ottla_services"
+
+
+def workers(site):
+    return ConnectWeb(site.bootstrap, {**RENAMED, "ottla.connect.group.id": "separate"})
+
+
+def add_sink(site, web, hook):
+    """`out` has a secret, and has delivered the one record of `orders`."""
+    web.create("out", hook.sink(**{"auth.type": "BEARER", "bearer.token": SECRET}))
+    wait_for(lambda: site.committed("connect-out") == 1, "the sink's commit", PATIENCE)
+
+
+def forget_names(site):
+    """As if an earlier release had run the connectors."""
+    call(site, "DeleteTopics", 4, topicNames=[STORE], timeoutMs=30000)
+    wait_for(lambda: STORE not in {topic["name"] for topic in call(site, "Metadata", 9, topics=None)["topics"]}, "the store to go")
+
+
+def has_secret(folder):
+    return any(SECRET.encode() in path.read_bytes() for path in pathlib.Path(folder).rglob("*") if path.is_file())
+
+
+def first_state(web):
+    """The first one that a worker of this cluster reports for `out`."""
+    wait_for(lambda: web.status("out")["connector"]["state"] != "UNASSIGNED", "a worker to take the sink", PATIENCE, 0.2)
+    return web.status("out")["connector"]["state"]
+
+
+def check_waits_for_secret_and_resume(site, web, hook):
+    write(site, "orders", "second")
+    equal((first_state(web), site.resume(status=1), hook.calls("second")), ("PAUSED", {"out": "blocked"}, 0), "the sink that has arrived")
+
+    web.change("out", {"bearer.token": "new"})
+    equal(site.resume(), {"out": "resumed"}, "with its secret")
+    hook.comes_to_get("second")
+    equal(hook.calls("first"), 1, "the calls for the record that the source has delivered")
+
+
+@case(needs=(), seconds=300)
+def a_backup_has_them_without_secrets():
+    store = case_folder()
+    with sites({}, {}) as (source, target, hook):
+        create(source, "orders", "first")
+        with workers(source) as web:
+            add_sink(source, web, hook)
+        command(source, "backup", "create", "--to", store)
+        check(not has_secret(store), "the backup has the token")
+
+        said = command(target, "backup", "restore", "--from", store).stderr
+        check("the topics connect-config, connect-offset and connect-status" in said, f"the restore does not name the topics: {said}")
+        with workers(target) as web:
+            check_waits_for_secret_and_resume(target, web, hook)
+
+        source.api.create("built-in", hook.sink())
+        said = command(source, "backup", "create", "--to", store).stderr
+        check("'connect-config', which counts as an ordinary topic" in said, f"a second set of workers is not named: {said}")
+
+
+@case(needs=(), seconds=300)
+def a_running_link_carries_them_and_mirrors_none_of_their_topics():
+    with sites({}, {}) as (source, standby, hook), workers(source) as old, workers(standby) as new:
+        link(source, standby, orders=["first"])
+        add_sink(source, old, hook)
+        create(source, "later", "record")
+        comes_to_have(standby, "later", "record")
+        equal(sorted(states(standby)), ["later", "orders"], "the mirrors")
+
+        command(standby, "link", "reverse", "dr", "--yes")
+        wait_for(lambda: old.status("out")["connector"]["state"] == "STOPPED", "the old source's sink to stop", PATIENCE)
+        check_waits_for_secret_and_resume(standby, new, hook)
+        equal(sorted(states(source)), ["later", "orders"], "the mirrors of the reversed link")
+
+
+@case(needs=(), seconds=300)
+def the_first_worker_on_topics_that_were_copied_whole_pauses_them():
+    store = case_folder()
+    with sites({}, {}, {}) as (source, target, upgraded, hook):
+        create(source, "orders", "first")
+        with workers(source) as web:
+            add_sink(source, web, hook)
+        forget_names(source)
+        command(source, "backup", "create", "--to", store)
+
+        command(target, "backup", "restore", "--from", store)
+        write(target, "orders", "second")
+        with workers(target) as web:
+            equal((first_state(web), hook.calls("second")), ("PAUSED", 0), "the restored sink")
+            equal(target.resume(), {"out": "resumed"}, "what waited")
+            hook.comes_to_get("second")
+
+        # Here, a worker of an earlier release has run the sink since the restore, and has written a status.
+        command(upgraded, "backup", "restore", "--from", store)
+        status = b'{"state":"UNASSIGNED"}\n'
+        run([ottla_binary(), "produce", "connect-status", "--key", "status-connector-out", "-b", upgraded.bootstrap], stdin=status)
+        with workers(upgraded) as web:
+            equal(first_state(web), "RUNNING", "the sink after the upgrade")
+
+
+if __name__ == "__main__":
+    main()
