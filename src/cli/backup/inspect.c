@@ -12,6 +12,12 @@
 
 /* Adds the point to the coverage, and shows what it lacks of the earlier ones. */
 static void list_absences(struct listing *listing, struct coverage *coverage, const struct point *point) {
+    /* The point before a topic's deletion is the one that people look for. */
+    char deleted[COVERAGE_NAMES_MAX] = "";
+    struct coverage_loss loss = coverage_compare(coverage, point);
+    if (loss.topics.n) coverage_name_topics(&loss.topics, deleted);
+    vec_free(&loss.topics);
+
     coverage_add(coverage, point);
     struct covered_topics absent = coverage_absent_topics(coverage, ABSENCE_ANY, NULL);
     bool is_much_smaller = point->is_accepted_smaller;
@@ -22,6 +28,8 @@ static void list_absences(struct listing *listing, struct coverage *coverage, co
     json_bool(&listing->json, "much_smaller", is_much_smaller);
     if (absent.n)
         table_add(&listing->table, "lacks %s of earlier points", format_count(topics, absent.n, "topic"));
+    else if (*deleted && !is_much_smaller)
+        table_add(&listing->table, "after the deletion of %s", deleted);
     else
         table_add(&listing->table, "%s", is_much_smaller ? "much smaller than the one before" : "-");
     vec_free(&absent);
@@ -52,6 +60,7 @@ int backup_list_command(struct cli *c) {
     int status = backup_session_begin(c, "from", &session);
     if (!status) status = catalog_list(backup, &catalog);
     if (status) goto out;
+    if (!catalog.n) backup_warn(backup, "there is no restore point at %s: check the URL", backup->url);
 
     struct listing listing;
     struct coverage coverage;

@@ -1,10 +1,13 @@
 /* ottla backup prune. */
 #include <stdio.h>
 
+#include "base/io/clock.h"
 #include "cli/backup/commands.h"
 #include "cli/backup/session.h"
 #include "cli/output.h"
 #include "client/text/units.h"
+
+enum { DAY_MS = 24 * 60 * 60 * 1000 };
 
 int backup_prune_command(struct cli *c) {
     struct prune_options options = {.keep = cli_number(c, "keep", 1, INT32_MAX, 1),
@@ -15,6 +18,12 @@ int backup_prune_command(struct cli *c) {
     if (!cli_has(c, "keep") && !cli_has(c, "older-than"))
         return cli_wrong_usage("specify which restore points to delete: --keep N, --older-than 30d, or both");
     if (backup_read_time(c, "older-than", &options.keep_from_ms)) return CLI_USAGE;
+
+    /* A mistyped year would delete the whole history. A day allows for time zones. */
+    if (cli_has(c, "older-than") && options.keep_from_ms > clock_wall_ms() + DAY_MS)
+        return cli_wrong_usage(
+            "--older-than %s is in the future; to keep only the last points, use --keep N alone",
+            cli_get(c, "older-than"));
 
     struct backup_session session;
     struct backup_pruned pruned = {0};

@@ -36,6 +36,10 @@ static int read_restore_options(struct cli *c, struct backup_session *session,
     struct point_config pair = {0};
     for (int at = 0; (text = cli_next(c, "rename", &at));) {
         if (read_pair(session, "rename", text, &pair)) return CLI_USAGE;
+        vec_each (earlier, &options->renames) {
+            if (!strcmp(earlier->name, pair.name) && strcmp(earlier->value, pair.value) != 0)
+                return cli_wrong_usage("--rename gives '%s' two names: run one restore for each", pair.name);
+        }
         vec_push(&options->renames, pair);
     }
     for (int at = 0; (text = cli_next(c, "config", &at));) {

@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "base/time/date.h"
 #include "cli/output.h"
+#include "cli/pattern_option.h"
 #include "cli/terminal.h"
 #include "cli/time_options.h"
 #include "client/text/units.h"
@@ -68,7 +69,7 @@ static int read_selection(struct cli *c, struct backup_session *session) {
             if (!strcmp(value, parts[i])) session->selection.without |= 1u << i;
 
     char why[REGEX_WHY] = "it is too long";
-    const char *topics = cli_get(c, "topics");
+    const char *topics = session->topics_text = cli_pattern(c, "topics");
     if (topics && regex_compile(topics, strlen(topics), &session->topics, why))
         return cli_wrong_usage("--topics: '%s' is not a regular expression: %s", topics, why);
     session->selection.topics = session->topics;
@@ -142,6 +143,7 @@ int backup_session_end(struct backup_session *session, int status) {
     if (session->has_begun) backup_end(&session->backup);
     object_store_close(session->backup.store);
     regex_free(session->topics);
+    free(session->topics_text);
     admin_end(&session->admin);
     return status;
 }

@@ -34,6 +34,7 @@ struct backup_session {
     struct admin admin; /* owns the login, and the options' memory */
     struct backup_selection selection;
     struct regex *topics;
+    char *topics_text;
     struct progress progress;
     char process[BACKUP_PROCESS_MAX];
 };

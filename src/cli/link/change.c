@@ -16,6 +16,7 @@
 #include "cli/link/commands.h"
 #include "cli/link/source.h"
 #include "cli/output.h"
+#include "cli/pattern_option.h"
 #include "cli/terminal.h"
 #include "client/admin/links.h"
 #include "kafka/link/state.h"
@@ -83,12 +84,20 @@ static int add_source(struct change *x) {
     return 0;
 }
 
+/* The text is in the admin's arena. */
+static struct kstr pattern_or_null(struct change *x, const char *option) {
+    char *pattern = cli_pattern(x->cli, option);
+    struct kstr kept = pattern ? kstr_of(admin_cstr(&x->admin, kstr_of(pattern))) : KSTR_NULL;
+    free(pattern);
+    return kept;
+}
+
 static int add_settings(struct change *x) {
     struct cli *c = x->cli;
     struct alter_link_request *q = &x->request;
     q->source_cluster_id = option_or_null(c, "source-cluster-id");
-    q->topic_pattern = option_or_null(c, "topics");
-    q->group_pattern = option_or_null(c, "groups");
+    q->topic_pattern = pattern_or_null(x, "topics");
+    q->group_pattern = pattern_or_null(x, "groups");
     q->throttle = cli_size(c, "throttle", 0, INT64_MAX / 2, -1);
     if (c->failed) return c->failed;
 

@@ -12,6 +12,7 @@
 #include "cli/login.h"
 #include "cli/manage/cluster.h"
 #include "cli/output.h"
+#include "cli/pattern_option.h"
 #include "cli/outside.h"
 #include "cli/terminal.h"
 #include "client/security.h"
@@ -239,7 +240,6 @@ static int read_options(struct cli *c, struct compare_options *options) {
             if (!strcmp(value, compare_part_name(part))) options->without |= 1u << part;
 
     options->wait_ms = 1000 * cli_number(c, "wait", 0, INT32_MAX, WAIT_SECONDS);
-    options->topics = cli_get(c, "topics");
     if (c->failed || !options->topics) return c->failed;
 
     struct regex *regex;
@@ -268,7 +268,8 @@ static int run_comparison(const struct cli *c, struct compare_options options) {
 }
 
 int cluster_compare(struct cli *c) {
-    struct compare_options options = {0};
+    char *topics = cli_pattern(c, "topics");
+    struct compare_options options = {.topics = topics};
     struct second_cluster second = {0};
     struct admin admin = {0};
     int status = read_options(c, &options);
@@ -285,6 +286,7 @@ int cluster_compare(struct cli *c) {
 
     admin_end(&admin);
     second_cluster_free(&second);
+    free(topics);
     return status;
 }
 

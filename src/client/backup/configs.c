@@ -57,6 +57,12 @@ static bool describes_brokers(int id, const char *value) {
     }
 }
 
+/* The registry gives its topic the values that suit the cluster, before it writes (client/state/topic.h). */
+static bool is_set_by_registry(const struct plan_topic *topic, int id) {
+    return !strcmp(topic->name, BACKUP_SCHEMAS_TOPIC) &&
+           (id == TCFG_MIN_INSYNC_REPLICAS || id == TCFG_UNCLEAN_LEADER_ELECTION_ENABLE);
+}
+
 static bool is_valid(struct plan *plan, int id, const char *value) {
     struct config_value parsed;
     struct strbuf ignored;
@@ -81,6 +87,7 @@ static void take_saved(struct plan *plan, struct plan_topic *topic, struct point
                        struct left_out *left_out) {
     int id = topic_config_find(config.name);
     if (describes_brokers(id, config.value)) {
+        if (is_set_by_registry(topic, id)) return;
         naming_add(&left_out->of_brokers, "%s=%s of '%s'", config.name, config.value, topic->name);
         return;
     }
@@ -101,6 +108,19 @@ static void take_saved(struct plan *plan, struct plan_topic *topic, struct point
     }
 }
 
+static void take_given(struct backup *backup, struct plan_topic *topic, struct point_config config) {
+    if (!strcmp(topic->name, BACKUP_SCHEMAS_TOPIC) && !strcmp(config.name, "cleanup.policy") &&
+        strcmp(config.value, "compact") != 0) {
+        backup_warn(backup,
+                    "'%s' gets cleanup.policy=compact despite --config, so that retention deletes no schema",
+                    topic->name);
+        config.value = "compact";
+    }
+
+    remove_config(topic, config.name);
+    vec_push(&topic->configs, config);
+}
+
 static void take_settings(struct backup *backup, struct plan *plan) {
     struct left_out left_out = {
         .of_brokers = {backup, "these settings depend on the brokers, and are not restored; set them with "
@@ -112,10 +132,7 @@ static void take_settings(struct backup *backup, struct plan *plan) {
         point_each (config, &topic->saved->configs) {
             if (!is_given_by_user(plan, config->name)) take_saved(plan, topic, *config, &left_out);
         }
-        point_each (config, &plan->options->configs) {
-            remove_config(topic, config->name);
-            vec_push(&topic->configs, *config);
-        }
+        point_each (config, &plan->options->configs) take_given(backup, topic, *config);
     }
     naming_flush(&left_out.of_brokers);
     naming_flush(&left_out.unknown);

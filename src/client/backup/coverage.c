@@ -70,6 +70,11 @@ static bool is_lost(const struct covered_topic *covered, const struct point_topi
     return 2 * written < covered->offsets;
 }
 
+bool coverage_has_lost(const struct point *point, const struct point_topic *earlier) {
+    struct covered_topic covered = {.id = earlier->id, .offsets = count_offsets(earlier, false)};
+    return covered.offsets && is_lost(&covered, point_find_topic(point, earlier->name));
+}
+
 struct coverage_loss coverage_compare(const struct coverage *coverage, const struct point *point) {
     struct selector selector = compile_selection(point);
     struct coverage_loss loss = {0};
@@ -144,6 +149,13 @@ static bool point_has_services(const struct point *point) {
     return point->services && !kstr_begins_with(kstr_of(point->services), "[{\"kind\":\"missing\"");
 }
 
+/* A run that was not allowed or not able to read them has not found them deleted. */
+static unsigned parts_left_out(const struct point *point) {
+    static const char unread[] = "{\"kind\":\"missing\",\"name\":\"" MISSING_UNREAD "topics\"";
+    bool has_unread_services = point->services && strstr(point->services, unread);
+    return point->selection.without | (has_unread_services ? BACKUP_SERVICES : 0);
+}
+
 void coverage_add(struct coverage *coverage, const struct point *point) {
     keep_absent_topics(coverage, point);
     point_each (topic, &point->topics) add_topic(coverage, topic, point->time_ms);
@@ -152,7 +164,7 @@ void coverage_add(struct coverage *coverage, const struct point *point) {
                                        point_has_services(point)};
     for (int i = 0; i < COVERED_PARTS; i++) {
         struct covered_part *part = &coverage->parts[i];
-        bool is_left_out = point->selection.without & part->part;
+        bool is_left_out = parts_left_out(point) & part->part;
         if (!is_left_out) part->saved_ms = counts[i] ? point->time_ms : 0;
         part->point_ms = is_left_out ? part->saved_ms : 0;
     }

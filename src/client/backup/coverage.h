@@ -61,6 +61,8 @@ struct coverage_loss {
     bool is_severe; /* and it cannot be just one topic that was deleted */
 };
 
+/* Did this topic of an earlier point have records, and is it gone or replaced by a much smaller one? */
+bool coverage_has_lost(const struct point *point, const struct point_topic *earlier);
 /* The point needs no objects, so a survey is enough. */
 struct coverage_loss coverage_compare(const struct coverage *coverage, const struct point *point);
 

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "api/alter_client_quotas.h"
-#include "api/describe_client_quotas.h"
 #include "base/crc32c.h"
 #include "base/io/clock.h"
 #include "base/io/space.h"
@@ -14,6 +13,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/groups/groups.h"
 #include "client/backup/plan.h"
+#include "client/backup/settings.h"
 #include "client/fetch/log_view.h"
 #include "client/schemas/schema_store.h"
 #include "client/services/read.h"
@@ -257,25 +257,11 @@ static int check_acls(const struct drill *drill) {
 }
 
 static void check_quota(struct backup_worker *worker, void *arg, int index) {
-    enum { MATCH_NAME, MATCH_DEFAULT };
     const struct point_quota *quota = &((const struct drill *)arg)->plan->point.quotas.at[index];
-    struct describe_client_quotas_request request = {.components_n = quota->entity.n, .strict = true};
-    struct describe_client_quotas_response response;
-    BACKUP_ALLOC(worker, request.components, request.components_n);
-    for (int i = 0; i < request.components_n; i++) {
-        const struct point_config *entity = &quota->entity.at[i];
-        request.components[i].entity_type = kstr_of(entity->name);
-        request.components[i].match_type = entity->value ? MATCH_NAME : MATCH_DEFAULT;
-        request.components[i].match = kstr_of(entity->value);
-    }
-
+    double value;
     worker->backup->done++;
-    if (admin_ask(&worker->admin, API_DESCRIBE_CLIENT_QUOTAS, &request, &response)) return;
-    for (int32_t i = 0; response.entries_n == 1 && i < response.entries->values_n; i++)
-        if (kstr_is(response.entries->values[i].key, quota->key) &&
-            response.entries->values[i].value == quota->value)
-            return;
-    backup_fail(worker->backup, "a quota %s has not come back", quota->key);
+    if (!settings_ask_quota(worker, quota, &value) || value != quota->value)
+        backup_fail(worker->backup, "a quota %s has not come back", quota->key);
 }
 
 /* ---- schemas and services ---- */
@@ -344,18 +330,6 @@ static int read_services(const struct drill *drill) {
 
 /* ---- the drill ---- */
 
-/* A drill that passes must not suggest that the point has the whole cluster. */
-static void warn_of_selection(const struct drill *drill) {
-    const struct point *point = &drill->plan->point;
-    if (point->selection.topics)
-        backup_warn(drill->backup, "the point was made with --topics '%s', so it has no other topic",
-                    point->selection.topics);
-    else if (!point->topics.n)
-        backup_warn(drill->backup, "the point has no topic");
-    if (point->selection.without)
-        backup_warn(drill->backup, "the point was made with --without, so it lacks a part of the cluster");
-}
-
 static int check_each(struct drill *drill, backup_task *check, int count) {
     return backup_run_tasks(drill->backup, "checking", count, check, drill, count);
 }
@@ -364,7 +338,6 @@ static int read_back(void *ctx, const struct plan *plan) {
     struct drill *drill = ctx;
     const struct backup_restored *restored = &drill->drilled->restored;
     int64_t began_ms = clock_mono_ms();
-    warn_of_selection(drill);
 
     /* The point may have replaced the quota of the drill's address, so that is lifted again. */
     int status = check_each(drill, check_quota, restored->quotas ? plan->point.quotas.n : 0);

@@ -21,6 +21,9 @@ int backup_fail_at_leader(const struct leaders *leaders, int16_t code, const cha
     const struct leader *leader = &leaders->at[leaders->failed];
     if (code == KERR_NETWORK_EXCEPTION) why = client_why(leaders->admin->client);
     if (leaders->lookup_error == KERR_TOPIC_AUTHORIZATION_FAILED) code = leaders->lookup_error;
+    if (code == KERR_LEADER_NOT_AVAILABLE && !(why && *why))
+        why = "it has no leader. Start the brokers that `ottla cluster health` reports, or leave the topic "
+              "out with --topics";
     if (leaders->lookup_error == KERR_UNKNOWN_TOPIC_OR_PARTITION && !leader->partitions_n)
         why = "the topic has been deleted";
 

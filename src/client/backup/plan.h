@@ -53,6 +53,7 @@ struct plan_topic {
     const struct point_topic *saved;
     const char *name; /* in the target */
     struct uuid id;   /* in the target; zero until it is made */
+    int16_t replicas; /* -1: the target's default */
     VEC(struct point_config) configs;
     struct plan_log *logs; /* its partitions, among the plan's */
     int32_t logs_n;        /* with --until there may be more than saved->partitions.n */

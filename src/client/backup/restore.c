@@ -13,6 +13,7 @@
 #include "client/backup/acls.h"
 #include "client/backup/configs.h"
 #include "client/backup/feed.h"
+#include "client/backup/replicas.h"
 #include "client/backup/schemas.h"
 #include "client/backup/services.h"
 #include "client/backup/settings.h"
@@ -52,7 +53,7 @@ static void describe_topic(struct backup_worker *worker, const struct plan *plan
     /* With an id of its own, it never shares a topic with another restore. */
     to->source_topic_id = plan->id;
     to->partition_count = topic->logs_n;
-    to->replication_factor = plan->options->replicas;
+    to->replication_factor = topic->replicas;
     to->configs_n = topic->configs.n;
     BACKUP_ALLOC(worker, to->configs, to->configs_n);
     for (int i = 0; i < to->configs_n; i++) {
@@ -299,6 +300,7 @@ int backup_restore(struct backup *backup, const struct restore_options *options,
 
     /* The target comes first, since checking the objects may take hours. */
     int status = plan_choose(backup, options, &plan);
+    if (!status) restore_replicas_choose(backup, &plan);
     if (!status && options->until_ms >= 0) status = go_to_time(backup, &plan, restored);
     if (!status && observer) status = observer->planned(observer->ctx, &plan);
     if (!status) status = restore_configs_choose(backup, &plan);

@@ -1,6 +1,7 @@
 #include "client/backup/settings.h"
 
 #include "api/alter_client_quotas.h"
+#include "api/describe_client_quotas.h"
 #include "api/list_groups.h"
 #include "api/offset_commit.h"
 #include "client/admin/groups/groups.h"
@@ -150,14 +151,57 @@ static void commit_group(struct backup_worker *worker, void *arg, int index) {
 
 /* ---- quotas ---- */
 
+bool settings_ask_quota(struct backup_worker *worker, const struct point_quota *quota, double *value) {
+    enum { MATCH_NAME, MATCH_DEFAULT };
+    struct describe_client_quotas_request request = {.components_n = quota->entity.n, .strict = true};
+    struct describe_client_quotas_response response;
+    BACKUP_ALLOC(worker, request.components, request.components_n);
+    for (int i = 0; i < request.components_n; i++) {
+        const struct point_config *entity = &quota->entity.at[i];
+        request.components[i].entity_type = kstr_of(entity->name);
+        request.components[i].match_type = entity->value ? MATCH_NAME : MATCH_DEFAULT;
+        request.components[i].match = kstr_of(entity->value);
+    }
+
+    if (admin_ask(&worker->admin, API_DESCRIBE_CLIENT_QUOTAS, &request, &response)) return false;
+    for (int32_t i = 0; response.entries_n == 1 && i < response.entries->values_n; i++) {
+        if (!kstr_is(response.entries->values[i].key, quota->key)) continue;
+        *value = response.entries->values[i].value;
+        return true;
+    }
+    return false;
+}
+
+static bool warn_if_target_has_own(struct backup_worker *worker, const struct point_quota *quota) {
+    double own;
+    if (!settings_ask_quota(worker, quota, &own) || own == quota->value) return false;
+
+    struct strbuf whose;
+    strbuf_init(&whose, BACKUP_LINE_MAX);
+    point_each (entity, &quota->entity) {
+        if (whose.len) strbuf_addf(&whose, " with ");
+        if (entity->value)
+            strbuf_addf(&whose, "%s '%s'", entity->name, entity->value);
+        else
+            strbuf_addf(&whose, "the default %s", entity->name);
+    }
+    backup_warn(
+        worker->backup,
+        "this cluster keeps its own %s=%.15g for %s; the backup has %.15g, which `ottla quota set` can set",
+        quota->key, own, strbuf_str(&whose), quota->value);
+    strbuf_free(&whose);
+    return true;
+}
+
 struct quota_change {
     const struct point *point;
-    bool validate_only;
+    bool validate_only, replaces_own;
+    _Atomic int64_t accepted;
 };
 
 /* One request for each, since a request may name an entity only once. */
 static void set_quota(struct backup_worker *worker, void *arg, int index) {
-    const struct quota_change *change = arg;
+    struct quota_change *change = arg;
     const struct point_quota *quota = &change->point->quotas.at[index];
     struct alter_client_quotas_request request = {.entries_n = 1, .validate_only = change->validate_only};
     struct alter_client_quotas_response response;
@@ -172,6 +216,9 @@ static void set_quota(struct backup_worker *worker, void *arg, int index) {
     }
 
     worker->backup->done++;
+    if (!change->replaces_own && warn_if_target_has_own(worker, quota)) return;
+
+    change->accepted++;
     if (admin_ask(&worker->admin, API_ALTER_CLIENT_QUOTAS, &request, &response)) return;
     if (response.entries_n != 1)
         backup_fail(worker->backup, "the cluster did not accept the quota %s", quota->key);
@@ -181,16 +228,19 @@ static void set_quota(struct backup_worker *worker, void *arg, int index) {
             admin_error_text(&worker->admin, response.entries->error_code, response.entries->error_message));
 }
 
-static int set_quotas(struct backup *backup, const struct plan *plan, bool validate_only) {
-    struct quota_change change = {&plan->point, validate_only};
+/* `accepted` may be NULL. */
+static int set_quotas(struct backup *backup, const struct plan *plan, bool validate_only, int64_t *accepted) {
+    /* A drill's node has only the quotas that the drill has set for itself. */
+    struct quota_change change = {&plan->point, validate_only, .replaces_own = plan->options->observer};
     int count = restores_part(plan, BACKUP_QUOTAS) ? plan->point.quotas.n : 0;
-    return backup_run_tasks(backup, "quotas", count, set_quota, &change, count);
+    int status = backup_run_tasks(backup, "quotas", count, set_quota, &change, count);
+    if (accepted) *accepted = change.accepted;
+    return status;
 }
 
 /* ---- all ---- */
 
 int settings_check(struct backup *backup, const struct plan *plan, struct backup_restored *restored) {
-    restored->quotas = restores_part(plan, BACKUP_QUOTAS) ? plan->point.quotas.n : 0;
     restored->totals.groups = 0;
 
     int status =
@@ -199,11 +249,11 @@ int settings_check(struct backup *backup, const struct plan *plan, struct backup
     if (!status)
         status =
             backup_run_tasks(backup, "checking rights", groups, check_commit_rights, (void *)plan, groups);
-    return status ? status : set_quotas(backup, plan, true);
+    return status ? status : set_quotas(backup, plan, true, &restored->quotas);
 }
 
 int settings_restore(struct backup *backup, const struct plan *plan) {
     int groups = plan->point.groups.n;
     int status = backup_run_tasks(backup, "committing", groups, commit_group, (void *)plan, groups);
-    return status ? status : set_quotas(backup, plan, false);
+    return status ? status : set_quotas(backup, plan, false, NULL);
 }

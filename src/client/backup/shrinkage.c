@@ -1,8 +1,14 @@
 #include "client/backup/shrinkage.h"
 
+#include <stdio.h>
+
 #include "base/err.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
 #include "base/time/date.h"
 #include "client/backup/latest.h"
+#include "client/backup/naming.h"
+#include "client/backup/omissions.h"
 #include "kafka/wire/kerr.h"
 
 /* ---- the store ---- */
@@ -175,12 +181,73 @@ static void warn_of_other_absences(struct backup *backup, const struct restore_o
         backup_warn(backup, "this restore point lacks %s, deleted or left out since the point %s",
                     coverage_name_topics(&topics, names), date_utc(coverage_latest_point(&topics), time));
     vec_free(&topics);
+}
 
+/* Whoever restores may not know the options of the job that has made the point. */
+static void warn_of_saved_selection(struct backup *backup, const struct backup_selection *wanted,
+                                    const struct coverage *coverage, const struct point_selection *saved) {
+    if (saved->topics && !wanted->topics)
+        backup_warn(backup, "the point was made with --topics '%s', so it has no other topic", saved->topics);
+
+    char time[DATE_TEXT];
     for (const struct covered_part *part = coverage->parts; part < coverage->parts + COVERED_PARTS; part++) {
-        if (part->point_ms && !(options->selection.without & part->part))
-            backup_warn(backup, "this restore point was created `--without %s`; the last one with them is %s",
+        if (!(saved->without & ~wanted->without & part->part)) continue;
+
+        if (part->point_ms)
+            backup_warn(backup, "the point was made with --without %s; the last one with them is %s",
                         part->name, date_utc(part->point_ms, time));
+        else
+            backup_warn(backup, "the point was made with --without %s, so none are restored", part->name);
     }
+}
+
+/* named: the set of topics that a later point has been offered for; it owns them. */
+static void offer_earlier_point(struct backup *backup, const struct backup_selection *selection,
+                                const struct point *point, const struct point *earlier,
+                                struct hashmap *named) {
+    char sentence[BACKUP_LINE_MAX / 3], time[DATE_TEXT];
+    snprintf(sentence, sizeof sentence,
+             "these topics were deleted before this restore point; `--point %s` has their old records",
+             date_utc(earlier->time_ms, time));
+
+    struct naming deleted = {backup, sentence};
+    point_each (topic, &earlier->topics) {
+        if (!backup_selects(selection, topic->name) || !coverage_has_lost(point, topic)) continue;
+        if (hashmap_get(named, topic->name, strlen(topic->name))) continue;
+
+        char *name = xstrdup(topic->name);
+        hashmap_put(named, name, strlen(name), name);
+        naming_add(&deleted, "'%s'", name);
+    }
+    naming_flush(&deleted);
+}
+
+/* People restore single topics because they were deleted. By then the backup has often run again, and a
+ * client may have created an empty topic of that name. The limits keep a long history from delaying them. */
+static void warn_of_deleted_topics(struct backup *backup, const struct backup_selection *selection,
+                                   const struct catalog *catalog, const struct point *point) {
+    enum { POINTS_MAX = 100, OBJECTS_MAX = 1000000 };
+    struct hashmap named;
+    hashmap_init(&named, clock_entropy());
+
+    int err = 0;
+    int64_t points = 0, objects = 0;
+    for (int i = catalog->n - 1; i >= 0 && !err && points < POINTS_MAX && objects < OBJECTS_MAX; i--) {
+        if (catalog->at[i] >= point->time_ms) continue;
+
+        /* The restore does not need this point, so it goes on if the point cannot be read. */
+        struct point earlier;
+        point_init(&earlier);
+        err = catalog_read_point(&backup->main, catalog->at[i], &earlier);
+        if (!err) {
+            offer_earlier_point(backup, selection, point, &earlier, &named);
+            objects += point_totals(&earlier).objects;
+        }
+        if (err == OE_CORRUPT || err == OE_NOTFOUND) err = 0;
+        points++;
+        point_free(&earlier);
+    }
+    hashmap_free_with_values(&named);
 }
 
 /* Whoever restores may not be the one who has accepted the loss. */
@@ -217,22 +284,35 @@ static void warn_of_doubts(struct backup *backup, const struct restore_options *
         }
 }
 
-int shrinkage_check_restore(struct backup *backup, const struct restore_options *options,
-                            const struct point *point, const struct point *next) {
+/* Fills the coverage if the point has a narrower selection than the restore. */
+static int check_earlier_points(struct backup *backup, const struct restore_options *options,
+                                const struct point *point, const struct point *next,
+                                struct coverage *coverage) {
     const struct point_selection wanted = {true, options->selection.topics_text, options->selection.without};
-    warn_of_doubts(backup, options, point);
-    if (point->is_accepted_smaller && warn_of_accepted_loss(backup, point)) return BACKUP_FAILED;
-    if (options->point_ms >= 0 || includes(&point->selection, &wanted)) return 0;
+    bool is_narrower = !includes(&point->selection, &wanted);
+    bool may_want_deleted = wanted.topics && options->until_ms < 0 && point->selection.is_known;
+    if (!is_narrower && !may_want_deleted) return 0;
 
     struct catalog catalog = {0};
+    int status = catalog_list(backup, &catalog);
+    if (!status && is_narrower) status = shrinkage_read_coverage(backup, &catalog, point, &wanted, coverage);
+    if (!status) status = refuse_absent_topics(backup, options, coverage, point, next);
+    if (!status) warn_of_other_absences(backup, options, coverage);
+    if (!status && may_want_deleted) warn_of_deleted_topics(backup, &options->selection, &catalog, point);
+    vec_free(&catalog);
+    return status;
+}
+
+int shrinkage_check_restore(struct backup *backup, const struct restore_options *options,
+                            const struct point *point, const struct point *next) {
+    warn_of_doubts(backup, options, point);
+    omissions_warn_of_unmatched(backup, &options->selection, point, next);
+    if (point->is_accepted_smaller && warn_of_accepted_loss(backup, point)) return BACKUP_FAILED;
+
     struct coverage coverage;
     coverage_init(&coverage);
-    int status = catalog_list(backup, &catalog);
-    if (!status) status = shrinkage_read_coverage(backup, &catalog, point, &wanted, &coverage);
-    if (!status) status = refuse_absent_topics(backup, options, &coverage, point, next);
-    if (!status) warn_of_other_absences(backup, options, &coverage);
-
+    int status = options->point_ms < 0 ? check_earlier_points(backup, options, point, next, &coverage) : 0;
+    if (!status) warn_of_saved_selection(backup, &options->selection, &coverage, &point->selection);
     coverage_free(&coverage);
-    vec_free(&catalog);
     return status;
 }

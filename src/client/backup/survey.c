@@ -17,6 +17,7 @@
 #include "client/admin/read_only.h"
 #include "client/admin/sort.h"
 #include "client/backup/ends.h"
+#include "client/backup/omissions.h"
 #include "kafka/link/copied_configs.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
@@ -113,6 +114,7 @@ static int note_topics(struct backup *backup, const struct backup_selection *sel
         if (!strcmp(name, "__consumer_offsets") && !(selection->without & BACKUP_GROUPS) &&
             lacks_a_leader(listed))
             return refuse_part(&backup->main, "groups", KERR_COORDINATOR_NOT_AVAILABLE, KSTR_NULL);
+        if (!listed->is_internal) omissions_warn_of_topic(backup, selection, name);
         if (!backup_selects(selection, name) || skip_if_being_restored(backup, &read_only, name)) continue;
         if (listed->error_code) return admin_reject(admin, name, listed->error_code, KSTR_NULL);
         if (!point_topic_name_is_legal(name) || listed->partitions_n < 1)
@@ -127,8 +129,12 @@ static int note_topics(struct backup *backup, const struct backup_selection *sel
         vec_push(&point->topics, topic);
     }
 
-    if (selection->topics && !point->topics.n) return backup_fail(backup, "no topic matches --topics");
+    if (selection->topics && !point->topics.n)
+        return backup_fail(
+            backup, "no topic matches --topics, which must match whole names, as in 'orders|payments'");
     warn_of_claimed_topics(backup, selection, point);
+    omissions_warn_of_unmatched(backup, selection, point, NULL);
+    omissions_warn_of_group_settings(backup, selection);
     return 0;
 }
 

@@ -9,7 +9,9 @@
 #include "client/admin/configs.h"
 #include "client/admin/sort.h"
 #include "client/compare/comparison.h"
+#include "client/text/alternatives.h"
 #include "client/text/words.h"
+#include "data/subjects/registry.h"
 #include "kafka/link/copied_configs.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
@@ -163,6 +165,21 @@ static void note_common_topics(struct cluster_comparison *comparison, const stru
     }
 }
 
+static void warn_of_unmatched(struct cluster_comparison *comparison, const struct metadata_response *lists) {
+    struct alternatives unmatched = alternatives_split(comparison->options->topics);
+    alternatives_remove_matching(&unmatched,
+                                 SCHEMAS_TOPIC); /* it selects the schemas, even if there are none */
+    for (int side = 0; side < COMPARE_SIDES; side++) {
+        struct admin *admin = &comparison_client(comparison, side)->admin;
+        for (int32_t i = 0; i < lists[side].topics_n && unmatched.n; i++)
+            alternatives_remove_matching(&unmatched, admin_cstr(admin, lists[side].topics[i].name));
+    }
+
+    vec_each (alternative, &unmatched)
+        comparison_warn(comparison, "'%s' in --topics matches no topic of either cluster", alternative->text);
+    alternatives_free(&unmatched);
+}
+
 void compare_read_topics(struct cluster_comparison *comparison) {
     struct metadata_response lists[COMPARE_SIDES];
     for (int side = 0; side < COMPARE_SIDES; side++) {
@@ -178,6 +195,7 @@ void compare_read_topics(struct cluster_comparison *comparison) {
 
     for (int side = 0; side < COMPARE_SIDES; side++) add_topic_facts(comparison, side, lists);
     note_common_topics(comparison, lists);
+    if (comparison->facts.round == 1) warn_of_unmatched(comparison, lists);
 }
 
 /* ---- settings ---- */

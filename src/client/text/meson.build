@@ -1,1 +1,1 @@
-sources += files('units.c', 'words.c')
+sources += files('alternatives.c', 'units.c', 'words.c')

@@ -1,0 +1,52 @@
+#include "client/backup/omissions.h"
+
+#include "base/java/regex.h"
+#include "client/admin/configs.h"
+#include "client/backup/naming.h"
+#include "client/text/alternatives.h"
+#include "kafka/security/own_names.h"
+
+void omissions_warn_of_unmatched(struct backup *backup, const struct backup_selection *selection,
+                                 const struct point *point, const struct point *next) {
+    struct alternatives unmatched = alternatives_split(selection->topics_text);
+    point_each (topic, &point->topics) alternatives_remove_matching(&unmatched, topic->name);
+    for (int i = 0; next && i < next->topics.n; i++)
+        alternatives_remove_matching(&unmatched, next->topics.at[i].name);
+
+    /* It is right to list this topic before the first schema has created it. */
+    alternatives_remove_matching(&unmatched, BACKUP_SCHEMAS_TOPIC);
+
+    vec_each (alternative, &unmatched)
+        backup_warn(backup, "'%s' in --topics matches no topic of this restore point", alternative->text);
+    alternatives_free(&unmatched);
+}
+
+void omissions_warn_of_topic(struct backup *backup, const struct backup_selection *selection,
+                             const char *topic) {
+    if (strncmp(topic, "__", 2) != 0 || own_name_find(ACL_TOPIC, kstr_of(topic), NULL)) return;
+    if (selection->topics && !regex_matches(selection->topics, topic, strlen(topic))) return;
+    for (size_t i = 0; i < sizeof selection->connect_topics / sizeof *selection->connect_topics; i++)
+        if (kstr_is(kstr_of(selection->connect_topics[i]), topic)) return;
+
+    backup_warn(backup, "the topic '%s' is not saved, because its name begins with __; a link can copy it",
+                topic);
+}
+
+void omissions_warn_of_group_settings(struct backup *backup, const struct backup_selection *selection) {
+    if (selection->topics || selection->without & BACKUP_GROUPS) return;
+
+    /* Apache Kafka cannot list them before 4.1. */
+    struct list_config_resources_response response;
+    if (config_try_list(&backup->main.admin, CONFIG_GROUP, &response)) return;
+
+    struct naming groups = {backup,
+                            "the settings of these groups are not saved; note what `ottla config describe "
+                            "group NAME` shows, and set it again after a restore"};
+    for (int32_t i = 0; i < response.config_resources_n; i++) {
+        struct kstr name = response.config_resources[i].resource_name;
+        if (response.config_resources[i].resource_type == CONFIG_GROUP &&
+            !own_name_find(ACL_GROUP, name, NULL))
+            naming_add(&groups, "'%.*s'", name.len, name.s);
+    }
+    naming_flush(&groups);
+}

@@ -1,0 +1,16 @@
+/* Warnings about what a user may expect of a point, but does not get. The owner's thread. */
+#ifndef OTTLA_CLIENT_BACKUP_OMISSIONS_H
+#define OTTLA_CLIENT_BACKUP_OMISSIONS_H
+
+#include "client/backup/verbs.h"
+
+/* Names each alternative of --topics that matches no topic of either point. `next` may be NULL. */
+void omissions_warn_of_unmatched(struct backup *backup, const struct backup_selection *selection,
+                                 const struct point *point, const struct point *next);
+/* Names the topic if it is an application's, and only the "__" of its name keeps it out of the point. */
+void omissions_warn_of_topic(struct backup *backup, const struct backup_selection *selection,
+                             const char *topic);
+/* Asks the cluster for the groups with settings of their own, and names them. */
+void omissions_warn_of_group_settings(struct backup *backup, const struct backup_selection *selection);
+
+#endif

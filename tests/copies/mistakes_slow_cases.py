@@ -1,0 +1,161 @@
+"""Backups in the hands of an operator: typing errors, defaults that nobody has set, and jobs that ran once too often."""
+
+import json
+import pathlib
+import subprocess
+
+from lib.backups import AUTHORIZER, cluster, folder_backup
+from lib.broker import ottla_binary
+from lib.case import case, case_folder, check, equal, main, run, wait_for
+from link_cli import TARGET_ID
+
+
+def fill(source):
+    for topic in "orders", "payments", "users":
+        source.create(topic)
+        source.produce(topic, b"one", b"two", b"three")
+
+
+def register(target, subject):
+    schema = pathlib.Path(case_folder(), "schema.avsc")
+    schema.write_text('{"type": "string"}')
+    target.ottla("schema", "register", subject, str(schema))
+
+
+def partition_of(target, topic):
+    return target.insist("Metadata", 9, topics=[{"name": topic}])["topics"][0]["partitions"][0]
+
+
+@case(300, needs=())
+def every_listed_topic_is_taken_or_named():
+    both = ("--topics", "orders", "--topics", "payments")
+    with cluster() as source, cluster() as target, cluster(cluster_id=TARGET_ID) as standby, folder_backup() as backup:
+        fill(source)
+        backup.create(source, "--topics", "(orders|none)|paymnts|pay[|m].*|_schemas")
+        equal(backup.warnings, "ottla: warning: 'paymnts' in --topics matches no topic of this restore point\n", "the warnings")
+        equal(backup.create(source, *both)["topics"], 2, "the saved topics")
+
+        backup.restore(target, *both, "--topics", "users")
+        backup.said("'users' in --topics matches no topic")
+        equal(target.topics(), ["orders", "payments"], "the restored topics")
+
+        words = ["cluster", "compare", "-b", source.bootstrap, "--with", target.bootstrap, "--json", *both, "--topics", "usrs"]
+        compared = subprocess.run([ottla_binary(), *words], capture_output=True, text=True, timeout=120, check=True)
+        equal(json.loads(compared.stdout)["found_equal"]["topics"], 2, "the compared topics")
+        check("'usrs' in --topics matches no topic" in compared.stderr, compared)
+
+        standby.ottla("link", "create", "dr", "--from", source.bootstrap, *both)
+        wait_for(lambda: standby.topics() == ["orders", "payments"], "both mirrors")
+
+
+@case(300, needs=())
+def a_deleted_topic_is_found_although_the_backup_has_run_since():
+    with cluster() as source, folder_backup() as backup:
+        fill(source)
+        backup.create(source)
+        good = backup.create(source)["point"]
+        advice = f"`--point {good}` has their old records: 'orders'"
+
+        source.delete("orders")
+        backup.create(source)
+        backup.fails(advice, "restore", "-b", source.bootstrap, "--topics", "orders")
+
+        source.create("orders")  # as a client would
+        backup.create(source)
+        backup.restore(source, "--topics", "orders|users", "--prefix", "empty.")
+        backup.said(advice + "\n")
+        equal(backup.warnings.count("\n"), 1, "the warnings")
+
+        rows = run([ottla_binary(), "backup", "list", backup.url]).splitlines()[1:]
+        equal(["after the deletion of topic 'orders'" in row for row in rows], [False, False, True, False], "the notes")
+        backup.restore(source, "--topics", "orders", "--prefix", "old.", "--point", good)
+        equal(source.values("old.orders"), [b"one", b"two", b"three"], "the records")
+
+
+@case(300, needs=())
+def what_a_point_lacks_is_named():
+    with cluster() as source, cluster() as target, folder_backup() as backup, folder_backup() as partial:
+        fill(source)
+        source.create("__mine")
+        source.ottla("config", "set", "group", "billing", "consumer.session.timeout.ms=50000")
+        backup.create(source)
+        backup.said("the topic '__mine' is not saved")
+        backup.said("set it again after a restore: 'billing'")
+
+        point = partial.create(source, "--topics", "orders", "--without", "groups", "--without", "acls")["point"]
+        equal(partial.warnings, "", "the warnings about what was not asked for")
+        for words in (), ("--point", point):
+            partial.restore(target, "--dry-run", "--without", "acls", *words)
+            partial.said("was made with --topics 'orders'")
+            partial.said("was made with --without groups")
+            check("acls" not in partial.warnings, partial.warnings)
+
+
+@case(300, needs=())
+def a_lost_right_costs_the_services_no_backup():
+    with cluster(allow_everyone_if_no_acl_found="true", **AUTHORIZER) as source, folder_backup() as backup:
+        fill(source)
+        source.ottla("acl", "add", "ANONYMOUS", "all", "topic", "__ottla_*")
+        source.ottla("alert", "set", "NodeDown", "for=2m")
+        backup.create(source)
+
+        deny = {"resourceType": 2, "resourceName": "__ottla_alerts", "resourcePatternType": 3, "principal": "User:ANONYMOUS",
+                "host": "*", "operation": 3, "permissionType": 2}  # fmt: skip
+        source.insist("CreateAcls", 2, creations=[deny])
+        wait_for(lambda: backup.create(source) and "are not copied" in backup.warnings, "a point without the services")
+
+        equal(backup.run("prune", "--keep", 1)["kept_last_backups"], 1, "the points that no rule keeps")
+        backup.said("the last backup of the services")
+
+
+@case(300, needs=())
+def schemas_are_safe_whatever_the_target_s_defaults_and_the_options():
+    with cluster() as source, cluster(3) as target, folder_backup() as backup:
+        fill(source)
+        register(source, "orders-value")
+        backup.create(source)
+        backup.restore(target, "--dry-run", "--replicas", 1)
+        equal(backup.warnings, "", "the warnings")
+
+        backup.restore(target, "--config", "cleanup.policy=delete")
+        backup.said("only one replica")
+        equal([len(partition_of(target, topic)["replicaNodes"]) for topic in ("_schemas", "orders")], [3, 1], "the replicas")
+        equal(target.config("_schemas", "cleanup.policy"), "compact", "the policy")
+        register(target, "users-value")
+
+
+@case(300, needs=())
+def a_partition_without_a_leader_fails_the_run_with_advice():
+    with cluster(2) as source, folder_backup() as backup:
+        source.create("orders", 2)
+        source.nodes[2].kill()
+        wait_for(lambda: len(source.nodes[1].brokers()) == 1, "the broker to be fenced", 60)
+        backup.fails("it has no leader. Start the brokers", "create", "-b", source.bootstrap, "--timeout-ms", 3000)
+
+
+@case(300, needs=())
+def the_target_keeps_its_own_quotas():
+    with cluster() as source, cluster() as target, folder_backup() as backup:
+        fill(source)
+        source.ottla("quota", "set", "--user", "alice", "producer_byte_rate=1111", "consumer_byte_rate=2222")
+        target.ottla("quota", "set", "--user", "alice", "producer_byte_rate=3333")
+        backup.create(source)
+
+        equal(backup.restore(target)["quotas"], 1, "the restored quotas")
+        backup.said("keeps its own producer_byte_rate=3333 for user 'alice'; the backup has 1111")
+        equal([row.split()[-1] for row in target.ottla("quota", "describe").splitlines()[1:]], ["2222", "3333"], "the quotas")
+
+
+@case(300, needs=())
+def words_that_cannot_be_meant_are_noticed():
+    with cluster() as source, folder_backup() as backup:
+        (backup.folder / "photos").mkdir(parents=True)
+        backup.run("list")
+        backup.said("there is no restore point")
+
+        backup.fails("is in the future", "prune", "--older-than", "2206-01-31", status=2)
+        backup.fails("two names", "restore", "-b", source.bootstrap, "--rename", "a=b", "--rename", "a=c", status=2)
+
+
+if __name__ == "__main__":
+    main()
