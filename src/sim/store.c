@@ -20,7 +20,6 @@
 #include "sim/cluster.h"
 
 enum { LOOK_MS = 50, SLOW_MOST_MS = 200, FAULT_MOST_MS = 6000, LONG_FAULT_MOST_MS = 30000 };
-enum { OPERATOR_MS = 10000 }; /* from then on, somebody creates the folder if no node has */
 
 enum store_fault {
     STORE_WORKS,
@@ -329,26 +328,14 @@ void sim_store_fail(struct sim_store *s) {
     for (int i = 0; i < s->cluster->brokers_n; i++) s->ways[i] = (struct outage){fault, INT64_MAX};
 }
 
-/* A node that has restarted before it could create the folder cannot tell it from one that is not mounted. It
- * waits, and asks the operator for this. */
-static void create_folder_if_missing(struct sim_store *s) {
-    struct fs_stat status;
-    if (fs_stat(s->inner, STORE_FOLDER "/.partial", &status) != OE_NOTFOUND) return;
-
-    fs_mkdir(s->inner, STORE_FOLDER);
-    fs_mkdir(s->inner, STORE_FOLDER "/.partial");
-}
-
 void sim_store_mend(struct sim_store *s, bool all) {
     int64_t now = all ? INT64_MAX : sim_now_ns(s->cluster->sim);
     for (int i = 0; i < s->cluster->brokers_n; i++)
         if (s->ways[i].until_ns <= now) s->ways[i].fault = STORE_WORKS;
+    if (!s->own.fault || s->own.until_ns > now) return;
 
-    if (s->own.fault && s->own.until_ns <= now) {
-        if (s->own.fault == STORE_FLIPS) flip(s);
-        sim_disk_fill(s->disk, false);
-        sim_disk_fault_at(s->disk, 0, SIM_NONE);
-        s->own.fault = STORE_WORKS;
-    }
-    if (!s->own.fault && now / 1000000 >= OPERATOR_MS) create_folder_if_missing(s);
+    if (s->own.fault == STORE_FLIPS) flip(s);
+    sim_disk_fill(s->disk, false);
+    sim_disk_fault_at(s->disk, 0, SIM_NONE);
+    s->own.fault = STORE_WORKS;
 }

@@ -338,6 +338,69 @@ def a_clone_deletes_nothing():
             equal(findings(nodes, "TierShared"), [], "the original's findings")
 
 
+@case(needs=(), seconds=300)
+def a_clone_deletes_nothing_while_its_original_is_down():
+    with tiered() as nodes, Nodes(BOTH, later=1, **tiering.settings(f"file://{nodes.store}")) as clone:
+        filled(nodes, count=5)
+        stop(nodes[1])
+        before = objects(nodes.store)
+
+        restore_snapshot(clone[1], take_snapshot(nodes[1]))
+        start(clone[1])
+        clone.complete()
+        tiering.delete_topic(clone[1], "t")
+        wait_for(lambda: findings(clone, "TierShared") or objects(nodes.store) != before, "the clone to act", 120, 0.5)
+        equal(objects(nodes.store), before, "the objects")
+        check(clone[1].says("ran elsewhere"), "nothing is logged")
+
+        # The operator says that the broker has moved.
+        (folder,) = (word for word in await_finding(clone, "TierShared", "ran elsewhere")["mend"].split() if word.startswith("tiering/"))
+        shutil.rmtree(os.path.join(nodes.store, folder))
+        wait_for(lambda: not objects(nodes.store), "the objects to go", 60)
+        await_no_finding(clone, "TierShared")
+
+
+# ---- a restart while the store is away ----
+
+
+@case(needs=(), seconds=300)
+def retention_that_waits_for_the_store_is_reported_and_can_be_set_anew():
+    with tiered() as nodes:
+        node, p = nodes[1], filled(nodes, count=3, retention_bytes=4 * BATCH_BYTES)
+        stop(node)
+        with store_away(nodes):
+            start(node)
+            nodes.complete(120)
+            p.write(8)
+            await_finding(nodes, "TierAwaited", "t:0 keeps expired records")
+            check(node.says("t-0: keeps expired records"), "nothing is logged")
+            equal(p.start(), 0, "the start")
+
+            equal(configure(node, "t", retention_bytes=3 * BATCH_BYTES), 0, "a new retention")
+            wait_for(lambda: p.local_bases(node) == [8, 10], "expired segments to leave the disk", 60)
+            await_no_finding(nodes, "TierAwaited")
+        p.wait_until(localStartOffset=10, remoteSegments=1, problem=None)
+        has_records(p, range(8, 11))
+
+
+@case(needs=(), seconds=300)
+def a_node_restarts_before_it_has_created_the_store():
+    with tiered() as nodes:
+        node = nodes[1]
+        with open(nodes.store, "w", encoding="ascii"):  # no folder can be made in the place of a file
+            p = Partition(nodes)
+        p.wait_for_problem(nodes.store)
+        with stopped(nodes):
+            os.remove(os.path.join(node.data, "t-0", ".ottla-remote"))  # as if it had stopped before it noted that the log is empty
+            os.remove(nodes.store)
+
+        wait_for(lambda: os.path.isdir(nodes.store) or findings(nodes, "TierAwaited"), "the node to act", 60, 0.3)
+        check(os.path.isdir(nodes.store), "it waits for the operator")
+        p.write(3)
+        p.wait_until(localStartOffset=2, problem=None)
+        equal(glob.glob(f"{node.data}/.ottla-new-store"), [], "the notes that the store is new")
+
+
 # ---- logs are lost, or have gone back ----
 
 
@@ -478,6 +541,48 @@ def without_a_sign_of_a_loss_nothing_waits_for_the_store():
             if "/t-" in path and int(os.path.basename(path)[:20]) >= 2:
                 os.remove(path)
         await_no_finding(nodes, "TierForgotten")
+
+
+@case(needs=(), seconds=400)
+def both_histories_stay_after_offsets_were_used_again():
+    """The store has nothing left at those offsets; or the new records have left the disk, and end before or after the old ones."""
+    ends = {"expired": 4, "shorter": 6, "longer": 14}
+    with tiered() as nodes:
+        node, logs = nodes[1], {topic: filled(nodes, topic, 3) for topic in ends}
+        with stopped(nodes):
+            snapshot = take_snapshot(node)
+        for p in logs.values():
+            p.write(8)
+            p.wait_until(localStartOffset=10)
+        logs["expired"].delete_records(6)
+        logs["expired"].wait_until(remoteSegments=2)
+        before = objects(nodes.store)
+
+        stop(node)
+        with store_away(nodes):
+            restore_snapshot(node, snapshot)
+            start(node)
+            nodes.complete(120)
+            for topic, end in ends.items():
+                for _ in range(3, end):
+                    logs[topic].produce(records.batch([b"%-400s" % b"other"]))
+            logs["expired"].delete_records(3)
+
+        def check_both_stay():
+            for topic, end in ends.items():
+                equal(logs[topic].offset(-1), end, f"the end of {topic}")
+                await_finding(nodes, "TierForgotten", f"other records than {topic}:0")
+                written = [offset for offset, value in logs[topic].read().items() if value.startswith(b"other")]
+                equal(written, list(range(3, end)), f"the new records of {topic}")
+            check(set(before) <= set(objects(nodes.store)), "objects were deleted")
+
+        for topic in ("shorter", "longer"):
+            equal(configure(node, topic, local_retention_ms=1), 0, "a short local retention")
+            logs[topic].wait_until(localStartOffset=ends[topic])
+        check_both_stay()
+        with stopped(nodes):
+            pass
+        check_both_stay()
 
 
 @case(needs=(), seconds=300)

@@ -142,6 +142,10 @@ def another_cluster_with_the_same_id_has_the_store() -> None:
             check("then restart broker 1" in scene.all_name("TierShared", node=1)["advice"], "it does not say what to do")
             tiering.stop(original[1])
             scene.restart(1)
+
+            advice = scene.all_name("TierShared", saying="ran elsewhere", node=1)["advice"]
+            (folder,) = (word for word in advice.split() if word.startswith("tiering/"))
+            shutil.rmtree(os.path.join(original.store, folder))
             scene.await_end("TierShared")
 
 

@@ -14,8 +14,10 @@ enum tier_finding_kind {
     FINDING_FORGOTTEN_RETENTION, /* that its retention was raised */
     FINDING_OTHER_HISTORY,       /* the records themselves, and the log has used their offsets again */
 
-    FINDING_AWAITS_STORE, /* a leader that may lack records cannot ask the store, and serves nobody */
-    FINDING_CLONE,        /* another process writes to the store as this broker of this cluster */
+    FINDING_AWAITS_STORE,    /* a leader that may lack records cannot ask the store, and serves nobody */
+    FINDING_CLONE,           /* another process writes to the store as this broker of this cluster */
+    FINDING_OTHER_OWNER,     /* the last one that did ran elsewhere; the folder is that of its heartbeat */
+    FINDING_RETENTION_WAITS, /* expired records stay until the store has confirmed their retention */
     FINDING_KINDS
 };
 

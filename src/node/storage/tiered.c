@@ -7,7 +7,8 @@
  *    records; the leader corrects one that is too low (node/server/tiering/gaps.c).
  * 3. Before the local start moves, .ottla-remote says which records are left to the store. So they are missed
  *    even if all else that tells of them is lost. It holds the first offset and the end, with 8 bytes each,
- *    and their CRC-32C. A log without records has it too, with an empty range. */
+ *    and their CRC-32C. A log without records has it too, with an empty range.
+ * 4. .ottla-unchecked has the same layout, with the offsets that a leader may have used a second time. */
 #include "node/storage/tiered.h"
 
 #include <stdio.h>
@@ -21,8 +22,10 @@
 #include "node/storage/repair/damage_internal.h"
 #include "node/storage/directory/logdir.h"
 
+#define UNCHECKED_FILE ".ottla-unchecked"
+
 enum { DROP_SLICE = 16 }; /* segments that go while the log's lock is held */
-enum { NOTE_AT_END = 8, NOTE_AT_CRC = 16, NOTE_BYTES = 20, NOTE_PATH = LOG_PATH + sizeof REMOTE_FILE };
+enum { NOTE_AT_END = 8, NOTE_AT_CRC = 16, NOTE_BYTES = 20, NOTE_PATH = LOG_PATH + sizeof UNCHECKED_FILE };
 
 void log_lineage(const struct log *l, struct lineage *lineage) {
     ASSERT(l->open && log_is_locked(l));
@@ -53,10 +56,10 @@ bool log_may_be_copied(const struct log *l, int64_t offset) {
 
 /* ---- what is left to the store ---- */
 
-static void note_path(const struct log *l, char path[NOTE_PATH]) {
+static void note_path(const struct log *l, const char *name, char path[NOTE_PATH]) {
     char dir[LOG_PATH];
     log_path(l, dir);
-    snprintf(path, NOTE_PATH, "%s/" REMOTE_FILE, dir);
+    snprintf(path, NOTE_PATH, "%s/%s", dir, name);
 }
 
 static int write_note(struct fs *fs, const char *path, int64_t from, int64_t to) {
@@ -68,12 +71,12 @@ static int write_note(struct fs *fs, const char *path, int64_t from, int64_t to)
 }
 
 /* With the lock, because a move renames the folder. */
-static void read_note(const struct log *l, int64_t *from, int64_t *to) {
+static void read_note(const struct log *l, const char *name, int64_t *from, int64_t *to) {
     char path[NOTE_PATH];
     uint8_t *note = NULL;
     size_t len = 0;
 
-    note_path(l, path);
+    note_path(l, name, path);
     int err = fs_read_all(log_fs(l), path, NOTE_BYTES, &note, &len);
 
     *from = 0;
@@ -87,14 +90,14 @@ static void read_note(const struct log *l, int64_t *from, int64_t *to) {
 
 void log_left_to_store(struct log *l, int64_t *from, int64_t *to) {
     log_lock(l);
-    read_note(l, from, to);
+    read_note(l, REMOTE_FILE, from, to);
     log_unlock(l);
 }
 
 /* One that stays only keeps the log start from moving by itself. */
 void log_forget_left_to_store(const struct log *l) {
     char path[NOTE_PATH];
-    note_path(l, path);
+    note_path(l, REMOTE_FILE, path);
     fs_unlink(log_fs(l), path);
 }
 
@@ -106,7 +109,7 @@ int log_lower_start(struct log *l, int64_t start, int64_t now_ms) {
     bool moves = !err && l->config->remote_storage && start < log_start_offset(l);
 
     if (moves) {
-        note_path(l, path);
+        note_path(l, REMOTE_FILE, path);
         err = log_prepare(l, now_ms);
         if (!err) err = write_note(log_fs(l), path, start, l->start);
         if (!err) move_local_start(l, start, l->start);
@@ -131,20 +134,43 @@ bool log_is_blank(const struct log *l) {
     struct fs_stat st;
     if (l->end > 0) return false;
 
-    note_path(l, path);
+    note_path(l, REMOTE_FILE, path);
     return !l->on_disk || fs_stat(log_fs(l), path, &st);
 }
 
 int log_note_no_records(struct log *l, int64_t now_ms) {
     char path[NOTE_PATH];
     ASSERT(!l->end);
-    note_path(l, path);
+    note_path(l, REMOTE_FILE, path);
 
     int err = log_prepare(l, now_ms);
     if (!err) err = write_note(log_fs(l), path, 0, 0);
     if (!err) err = fs_sync_dir(log_fs(l), logdir_path(l->dir));
     if (err == OE_NOSPC) return err; /* the log can do without */
     return err ? log_failed(l, err, "writing " REMOTE_FILE) : 0;
+}
+
+int log_note_unchecked(struct log *l, int64_t now_ms) {
+    char path[NOTE_PATH];
+    if (log_unchecked_from(l) <= l->end) return 0;
+    note_path(l, UNCHECKED_FILE, path);
+
+    int err = log_prepare(l, now_ms);
+    if (!err) err = write_note(log_fs(l), path, l->end, INT64_MAX);
+    if (err == OE_NOSPC) return err;
+    return err ? log_failed(l, err, "writing " UNCHECKED_FILE) : 0;
+}
+
+int64_t log_unchecked_from(const struct log *l) {
+    int64_t from, to;
+    read_note(l, UNCHECKED_FILE, &from, &to);
+    return from < to ? from : INT64_MAX;
+}
+
+void log_forget_unchecked(const struct log *l) {
+    char path[NOTE_PATH];
+    note_path(l, UNCHECKED_FILE, path);
+    fs_unlink(log_fs(l), path);
 }
 
 /* ---- snapshots of the producers ---- */
@@ -184,7 +210,7 @@ bool log_misses_remote_producers(const struct log *l) {
 
     int64_t base = o->segments[0].base, from, to;
     if (log_start_offset(l) >= base || producers_has_snapshot(&o->producers, base)) return false;
-    read_note(l, &from, &to);
+    read_note(l, REMOTE_FILE, &from, &to);
     return from < base && from < to;
 }
 
@@ -245,7 +271,7 @@ static int skip_to_local_start(struct log *l, const struct lineage *lineage, con
     char dir[LOG_PATH], path[LOG_PATH], note[NOTE_PATH];
     log_path(l, dir);
     log_file_path(l, offset, ".snapshot", path);
-    note_path(l, note);
+    note_path(l, REMOTE_FILE, note);
 
     int err = write_note(log_fs(l), note, lineage->start, offset);
     if (!err) err = fs_write_atomic(log_fs(l), path, snapshot, len);
@@ -368,7 +394,7 @@ static int note_drop(struct log *l, const struct lineage *lineage, int64_t to) {
     log_lock(l);
     struct fs *fs = log_fs(l);
     log_path(l, dir);
-    note_path(l, note);
+    note_path(l, REMOTE_FILE, note);
     log_unlock(l);
 
     snprintf(next, sizeof next, "%s.next", note);

@@ -44,6 +44,14 @@ bool log_is_blank(const struct log *l);
 /* The partition has never had a record, so the log is not blank from now on. Waits for the disk. */
 int log_note_no_records(struct log *l, int64_t now_ms);
 
+/* It is about to take writes, although it could not be compared with the store. Notes its end, unless a lower
+ * one is noted. Waits for the disk. */
+int log_note_unchecked(struct log *l, int64_t now_ms);
+/* That end; INT64_MAX: none is noted; 0 also if the note is damaged. */
+int64_t log_unchecked_from(const struct log *l);
+/* The store has turned out to agree with the log. */
+void log_forget_unchecked(const struct log *l);
+
 /* ---- copying ---- */
 
 /* A closed segment, with everything that goes into remote storage. */

@@ -193,12 +193,36 @@ void check_tier_forgotten(struct look *l) {
     }
 }
 
+static bool awaits_store(const struct seen_copies *copies, const char *topic) {
+    for (int i = 0; i < copies->tier_findings_n; i++) {
+        const struct seen_tier_finding *f = &copies->tier_findings[i];
+        if (f->kind == FINDING_AWAITS_STORE && !strcmp(f->topic, topic)) return true;
+    }
+    return false;
+}
+
+static void report_waiting_retention(struct look *l, const struct seen_tier_finding *f) {
+    look_found(l, &(struct subject){.labels[LABEL_TOPIC] = f->topic},
+               look_text(l, "%s:%d keeps expired records until its leader can read tiered storage", f->topic,
+                         f->partition),
+               look_text(l,
+                         "broker %d has not reached the store since its start, so it cannot tell whether a "
+                         "snapshot has brought back a shorter retention; its disks may fill up",
+                         f->node),
+               look_text(l,
+                         "ottla topic describe %s  # shows the store's error; a new value of the topic's "
+                         "retention.ms or retention.bytes applies without the store",
+                         look_word(l, f->topic)));
+}
+
 void check_tier_awaited(struct look *l) {
     const struct seen_copies *copies = &l->survey->copies;
     l->is_blind = !copies->has_tiers;
 
     for (int i = 0; i < copies->tier_findings_n; i++) {
         const struct seen_tier_finding *f = &copies->tier_findings[i];
+        if (f->kind == FINDING_RETENTION_WAITS && !awaits_store(copies, f->topic))
+            report_waiting_retention(l, f);
         if (f->kind != FINDING_AWAITS_STORE) continue;
 
         look_found(
@@ -212,12 +236,24 @@ void check_tier_awaited(struct look *l) {
     }
 }
 
+static void report_other_owner(struct look *l, const struct seen_tier_finding *f) {
+    look_found_on_node(
+        l, f->node, look_text(l, "tiered storage belongs to a broker %d that ran elsewhere", f->node),
+        "this broker has moved, or is a clone whose original is down; it copies nothing to "
+        "the store and deletes nothing there, so its disks fill up",
+        look_text(l,
+                  "# if it has moved, remove the objects in %s from the store; give a clone a copy of the "
+                  "store, and remove them there",
+                  look_word(l, f->folder)));
+}
+
 void check_tier_shared(struct look *l) {
     const struct seen_copies *copies = &l->survey->copies;
     l->is_blind = !copies->has_tiers;
 
     for (int i = 0; i < copies->tier_findings_n; i++) {
         const struct seen_tier_finding *f = &copies->tier_findings[i];
+        if (f->kind == FINDING_OTHER_OWNER) report_other_owner(l, f);
         if (f->kind != FINDING_CLONE) continue;
 
         look_found_on_node(l, f->node,

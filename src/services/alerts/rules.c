@@ -225,7 +225,7 @@ const struct rule alert_rules[] = {
      "the cluster has forgotten tiered records of {topic}",
      "ottla cluster health  # says how to bring them back"},
     {"TierAwaited", FROM_SURVEY, check_tier_awaited, {SEVERITY_CRITICAL, 10 * SECOND},
-     "a leader may lack records that tiered storage has, and cannot read the store",
+     "a leader cannot read tiered storage, and needs it before it serves clients or applies retention",
      "{topic} waits for tiered storage", "ottla topic describe {topic}  # shows the store's error"},
     {"TierShared", FROM_SURVEY, check_tier_shared, {SEVERITY_CRITICAL},
      "a broker and its copy, in a clone of the cluster, use the same tiered storage",

@@ -84,7 +84,7 @@ static int64_t longer_retention(int64_t a, int64_t b) {
 
 static void add_finding(struct admin *a, int32_t broker, const struct describe_tiers_response_finding *told,
                         struct seen_copies *out) {
-    bool is_of_node = told->kind == FINDING_CLONE;
+    bool is_of_node = told->kind == FINDING_CLONE || told->kind == FINDING_OTHER_OWNER;
     if (told->kind < 0 || told->kind >= FINDING_KINDS || (!is_of_node && !fits_label(told->topic))) return;
 
     for (int i = 0; i < out->tier_findings_n && !is_of_node; i++) {

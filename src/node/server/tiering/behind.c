@@ -11,7 +11,8 @@
  *
  * A store that is away must not stop every partition after a restart. So a leader waits for it only if there
  * is a sign of a loss: its log is blank, or the metadata lists later records. Otherwise it serves after a
- * moment, and compares when the store is back. */
+ * moment, and compares when the store is back. It notes where its log ended: what it has acknowledged since
+ * is kept, even if the store has nothing left at those offsets to compare it with. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -30,18 +31,17 @@
 #include "node/storage/repair/aside.h"
 #include "node/storage/repair/loss.h"
 
-enum { STORE_WAIT_MS = 5000 }; /* without a sign of a loss, and since the store has last answered any check */
-
 struct check {
     struct tiering *tiering;
     struct tier *tier;
     struct strbuf *problem;
     struct tier_view view;
-    int64_t has_to;       /* the log has the records below this offset, as far as it knows */
-    int32_t last_epoch;   /* of its last record; -1: there is none */
-    bool is_suspect;      /* by the log alone, it may have lost records */
-    bool was_out_of_sync; /* when it was elected */
-    bool keeps_its_log;   /* whatever the store has */
+    int64_t has_to;         /* the log has the records below this offset, as far as it knows */
+    int64_t unchecked_from; /* it has taken records from here on without a check; INT64_MAX: it has not */
+    int32_t last_epoch;     /* of its last record; -1: there is none */
+    bool is_suspect;        /* by the log alone, it may have lost records */
+    bool was_out_of_sync;   /* when it was elected */
+    bool keeps_its_log;     /* whatever the store has */
 
     struct stored_segment_ids stored;
     struct remote_list listed; /* by the metadata, as far as this node has read it */
@@ -77,6 +77,7 @@ static void look_at_log(struct check *c) {
     c->is_suspect = has_lost_all || (may_have_had_records && log_is_blank(p->log));
     c->has_to = has_lost_all ? c->view.log.start : c->view.log.end;
     c->last_epoch = log_epoch_for_offset(p->log, c->view.log.end - 1);
+    c->unchecked_from = log_unchecked_from(p->log);
 
     /* As in Apache Kafka: the topic prefers a replica that lags to none, and that needs no store. */
     c->was_out_of_sync = p->store.elected_uncleanly;
@@ -108,6 +109,16 @@ static void let_it_lead(struct check *c) {
     if (is_as_checked(c)) replica_end_store_check(p, clock_wall_ms());
     p->store.wants_job = true;
     log_unlock(p->log);
+}
+
+/* A mirror needs no note, because its source has its records. A disk that is too full for one still serves
+ * readers. */
+static void let_it_lead_unchecked(struct check *c) {
+    struct log *log = c->tier->replica->log;
+    log_lock(log);
+    if (is_as_checked(c) && !mirror_state_is_mirror(c->view.mirror)) log_note_unchecked(log, clock_wall_ms());
+    log_unlock(log);
+    let_it_lead(c);
 }
 
 /* ---- the metadata and the store ---- */
@@ -174,42 +185,75 @@ static int keep_header(void *header, const uint8_t *batches, size_t len) {
     return 0;
 }
 
-/* Epochs cannot tell: a controller that has gone back hands out the same ones again. An offset that is not on
- * this disk counts as the same. */
-static int has_same_batch(struct check *c, struct remote_found *segment, int64_t offset, bool *same) {
+/* Metadata from a snapshot also lists segments that were deleted since. */
+static bool is_stored(struct check *c, const struct remote_found *segment) {
+    vec_each (stored, &c->stored)
+        if (uuid_equal(&stored->id, &segment->id)) return true;
+    return false;
+}
+
+/* The header of the log's batch at *offset, from the disk or from its copy. *offset moves to the batch's last
+ * one. A copy in which no batch ends there leaves the header as it is. OE_NOTFOUND: neither has it. */
+static int read_own_header(struct check *c, int64_t *offset, uint8_t header[BATCH_HEADER]) {
     struct log *log = c->tier->replica->log;
-    uint8_t stored[BATCH_HEADER] = {0}, *own = NULL;
-    size_t len;
+    uint8_t *batch = NULL;
+    size_t len = 0;
 
     log_lock(log);
-    int err = log_read_batch(log, offset, &own, &len);
+    bool is_local = *offset >= log_local_start_offset(log);
+    int err = is_local ? log_read_batch(log, *offset, &batch, &len) : 0;
     log_unlock(log);
+    if (err) return err;
+
+    if (is_local) {
+        keep_header(header, batch, len);
+        *offset = batch_last_offset(batch);
+        free(batch);
+        return 0;
+    }
+
+    struct remote_found copy;
+    if (remote_segments_find(c->tiering->segments, &c->view.log, *offset, &copy) || !is_stored(c, &copy))
+        return OE_NOTFOUND;
+    return tiering_download(c->tiering, &copy, *offset, *offset + 1, keep_header, header, c->problem);
+}
+
+/* Epochs cannot tell: a controller that has gone back hands out the same ones again. An offset that the log
+ * no longer has counts as the same. */
+static int has_same_batch(struct check *c, struct remote_found *segment, int64_t offset, bool *same) {
+    uint8_t stored[BATCH_HEADER] = {0}, own[BATCH_HEADER] = {0};
+    int err = read_own_header(c, &offset, own);
     *same = err == OE_NOTFOUND;
     if (err) return *same ? 0 : err;
 
-    int64_t end = batch_last_offset(own) + 1;
-    err = tiering_download(c->tiering, segment, end - 1, end, keep_header, stored, c->problem);
-    *same = !memcmp(own, stored, len < BATCH_HEADER ? len : BATCH_HEADER);
-    free(own);
+    err = tiering_download(c->tiering, segment, offset, offset + 1, keep_header, stored, c->problem);
+    *same = !memcmp(own, stored, BATCH_HEADER);
     return err;
 }
 
-/* Do all segments with the log's last offset have another batch there? */
+/* Are the store's later records of another history than the log's last batch? A listed segment that ends with
+ * that batch may be the log's own copy, and so does not show that they continue it. */
 static int contradicts_log(struct check *c, bool *contradicts) {
     int64_t last = c->view.log.end - 1;
+    bool has_own_copy = false, listed_differs = false, unlisted_differs = false;
     *contradicts = false;
 
     for (int at = lower_bound(i, c->stored.n, c->stored.at[i].start_offset <= last); at-- > 0;) {
         struct remote_found segment;
-        bool same = false;
+        bool is_listed = find_listed(c, &c->stored.at[at]), same = false;
         int err = describe_stored(c, at, &segment);
-        if (!err && segment.state == REMOTE_DELETE_STARTED) continue;
-        if (!err && segment.end_offset < last) break;
-        if (!err) err = has_same_batch(c, &segment, last, &same);
+        if (err) return err;
+        if (segment.end_offset < last && !is_listed) break;
+        if (segment.end_offset < last || segment.state == REMOTE_DELETE_STARTED) continue;
 
-        *contradicts = !same;
-        if (err || same) return err;
+        err = has_same_batch(c, &segment, last, &same);
+        if (err || (same && (!is_listed || segment.end_offset > last))) return err;
+        has_own_copy |= same;
+        listed_differs |= !same && is_listed;
+        unlisted_differs |= !same && !is_listed;
     }
+
+    *contradicts = unlisted_differs || (listed_differs && !has_own_copy) || last >= c->unchecked_from;
     return 0;
 }
 
@@ -227,7 +271,11 @@ static int find_later_records(struct check *c, bool *behind) {
     }
 
     bool contradicts = false;
-    if (*behind) err = contradicts_log(c, &contradicts);
+    if (*behind && c->has_to == c->view.log.end) {
+        c->tier->is_behind = true; /* it must not lead unchecked while the metadata is read */
+        err = read_listed(c);
+        if (!err) err = contradicts_log(c, &contradicts);
+    }
     if (!err) c->tiering->checked_ms = clock_mono_ms();
     if (contradicts) {
         *behind = false;
@@ -462,7 +510,7 @@ bool tier_awaits_check(struct tiering *t, struct tier *tier) {
 
         int64_t since_ms = t->checked_ms > tier->waits_since_ms ? t->checked_ms : tier->waits_since_ms;
         bool is_over = (is_read && tier->check_failed) || now_ms - since_ms >= STORE_WAIT_MS;
-        if (is_over && !tier->needs_store && !tier->is_behind) let_it_lead(&c);
+        if (is_over && !tier->needs_store && !tier->is_behind) let_it_lead_unchecked(&c);
     }
 
     strbuf_free(&ignored);
@@ -479,7 +527,7 @@ static int agrees_with_log(struct check *c, struct remote_found *segment, bool *
     int begun = lower_bound(i, log->n, log->at[i].offset <= segment->end_offset);
 
     *agrees = segment->end_offset < log->end && (!begun || log->at[begun - 1].epoch == segment->last_epoch);
-    if (!*agrees || !*may_download || segment->end_offset < log->local_start) return 0;
+    if (!*agrees || !*may_download) return 0;
     *may_download = false;
     return has_same_batch(c, segment, segment->end_offset, agrees);
 }
@@ -502,6 +550,12 @@ static void report_unelected_records(struct check *c) {
     }
 }
 
+/* The metadata may have been away too when the leader began to serve unchecked. */
+static bool may_be_overwritten(const struct check *c, const struct remote_found *listed) {
+    return listed->end_offset >= c->unchecked_from && listed->last_epoch < c->view.leader_epoch &&
+           !c->was_out_of_sync;
+}
+
 static int find_other_history(struct check *c) {
     bool may_download = true, agrees = true;
     struct remote_found segment;
@@ -509,10 +563,13 @@ static int find_other_history(struct check *c) {
     /* A copy is listed before its objects are written, so the metadata is read after the store. */
     int err = read_listed(c);
     for (int i = c->stored.n; !err && agrees && i-- > 0;) {
-        if (find_listed(c, &c->stored.at[i])) continue;
+        const struct remote_found *listed = find_listed(c, &c->stored.at[i]);
+        if (listed && !may_be_overwritten(c, listed)) continue;
+
+        bool never = false; /* the epochs of a listed segment are enough */
         err = describe_stored(c, i, &segment);
         if (!err && segment.state == REMOTE_COPY_FINISHED && segment.end_offset >= c->view.log.start)
-            err = agrees_with_log(c, &segment, &may_download, &agrees);
+            err = agrees_with_log(c, &segment, listed ? &never : &may_download, &agrees);
     }
     if (err) return err;
     if (c->was_out_of_sync && !mirror_state_is_mirror(c->view.mirror)) report_unelected_records(c);
@@ -542,6 +599,13 @@ static int stop_serving(struct check *c) {
     return OE_AGAIN;
 }
 
+static void forget_unchecked(struct check *c) {
+    struct log *log = c->tier->replica->log;
+    log_lock(log);
+    if (tier_is_as_seen(c->tier, &c->view)) log_forget_unchecked(log);
+    log_unlock(log);
+}
+
 /* The report ends when the operator has moved the objects away. */
 static bool is_worth_comparing(struct tiering *t, struct tier *tier, struct strbuf *problem) {
     char name[REMOTE_NAME_MAX];
@@ -568,6 +632,7 @@ int tier_compare_with_store(struct tiering *t, struct tier *tier, const struct t
 
         if (!err && !c.keeps_its_log) err = find_later_records(&c, &behind);
         if (!err) err = behind ? stop_serving(&c) : find_other_history(&c);
+        if (!err && !*tier->other_history && c.unchecked_from < INT64_MAX) forget_unchecked(&c);
         tier->is_compared = !err;
     }
 

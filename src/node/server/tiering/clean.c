@@ -196,7 +196,7 @@ enum outcome tier_clean(struct tier_job *job) {
     if (!tier_look(tier, &view)) return JOB_DONE;
 
     /* The original may delete the objects on which its clone would rely. */
-    if (tier->sound_in == view.leader_epoch && job->tiering->standing != STANDING_CLONED) {
+    if (tier->sound_in == view.leader_epoch && !tiering_may_be_clone(job->tiering)) {
         restore_first_snapshot(job->tiering, tier, &view);
         err = drop_local(job->tiering, tier, &view, &more, &job->problem);
 

@@ -244,7 +244,7 @@ enum outcome tier_copy(struct tier_job *job) {
         err = tiering_check_store(t, &job->problem);
         if (!err && !atomic_exchange(&t->store_answered, true)) t->rounds_are_due = true;
     }
-    if (!err && view.leads && t->standing == STANDING_CLONED) err = tiering_check_alone(t, &job->problem);
+    if (!err && view.leads && tiering_may_be_clone(t)) err = tiering_check_alone(t, &job->problem);
 
     /* If the topic is gone, there is no later job. */
     if (err == OE_NOT_LEADER && tier->has_failed_copy) err = delete_failed_copy(t, tier, &job->problem);

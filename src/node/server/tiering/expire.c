@@ -1,7 +1,7 @@
 /* The first job of each round. It brings the partition's metadata up to date, checks that it is whole
  * (gaps.c), and on the leader applies retention.bytes and retention.ms. That only moves the log start, which
  * needs no store, so expired segments leave the disk even while the store is away (KAFKA-19952). clean.c
- * deletes the objects. */
+ * deletes the objects. Only a broker that has never read the partition's stamp waits for the store. */
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "node/replica/replica.h"
@@ -105,10 +105,25 @@ static void move_start(struct tier *tier, const struct tier_view *view, int64_t 
     log_unlock(p->log);
 }
 
+static void report_waiting_retention(struct tier *tier, bool keeps_expired) {
+    bool waits = keeps_expired && clock_mono_ms() - tier->added_ms >= STORE_WAIT_MS;
+    if (!atomic_exchange(&tier->retention_waits, waits) && waits)
+        LOG_ERROR("tiering",
+                  "%s: keeps expired records until the store has confirmed their retention, so the disk may "
+                  "fill up. A new value of the topic's retention.ms or retention.bytes applies without the "
+                  "store",
+                  log_name(tier->replica->log));
+}
+
 static int apply_retention(struct tiering *t, struct tier *tier, struct tier_view *view,
                            struct strbuf *problem) {
-    tier_limit_retention(t, tier, view);
-    if (retained_from(t, tier, view) == view->log.start) return 0;
+    struct tier_view limited = *view;
+    bool has_stamp = tier_limit_retention(t, tier, &limited);
+    bool expires_any = retained_from(t, tier, &limited) > view->log.start;
+
+    report_waiting_retention(tier,
+                             !has_stamp && !expires_any && retained_from(t, tier, view) > view->log.start);
+    if (!expires_any) return 0;
 
     int err = tiering_await_controller(t, problem);
     if (err) return err;
@@ -154,6 +169,7 @@ enum outcome tier_expire(struct tier_job *job) {
     if (!err) err = tier_check_gaps(t, tier, &view.log, &start, &job->problem);
     if (!err) tier->true_start = start;
     tier->sound_in = err ? -1 : view.leader_epoch;
+    if (!view.leads) tier->retention_waits = false;
 
     if (!err && view.leads && start > view.log.start) {
         err = tiering_await_controller(t, &job->problem);

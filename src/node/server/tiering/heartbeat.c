@@ -1,28 +1,39 @@
 /* A cluster that is started from a copy of another's disks has the same ids and metadata, and would delete
  * the other's objects. Nothing on its disks tells it from one that was restored, but the original is still
- * alive. So each broker keeps renaming a small object:
+ * alive, or ran elsewhere. So each broker keeps renaming a small object, which says where it runs:
  *
  *     tiering/CLUSTERID/brokers/ID/COUNT-RUN      RUN is random for each process
  *
- * A process that finds one of another run watches it. If it stays the same for a while, that was the
- * predecessor. If it keeps changing, this process is a clone, or has one. It then leaves the store alone
- * until it is restarted, because the other may only be down for a moment. */
+ * A process that finds one of another run watches it:
+ *
+ *   the object                          this process                and leaves the store alone
+ *   keeps changing                      is a clone, or has one      until it is restarted
+ *   stays, and names another place      is a clone, or has moved    until the operator removes the object
+ *   stays, and names this one or none   is the successor            no longer */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/connect.h"
+#include "base/io/machine.h"
 #include "base/io/objects/store.h"
 #include "base/log.h"
 #include "node/server/node.h"
+#include "node/server/control/node_dirs.h"
 #include "node/server/tiering/internal.h"
+#include "node/storage/directory/logdir.h"
 
 #define CLONED                                                                                               \
     "another process uses this store as the same broker of the same cluster, so this one copies and "        \
     "deletes "                                                                                               \
     "nothing. Stop the cluster that was started from a copy of the disks, or give it a copy of the store; "  \
     "then restart this broker"
+#define OTHER_OWNER                                                                                          \
+    "the last process that used this store as this broker ran elsewhere, so this one copies and deletes "    \
+    "nothing. If the broker has moved, remove the objects in %s from the store. If this cluster is a "       \
+    "clone, give it a copy of the store, and remove them there"
 
 enum {
     BEAT_LEAST_MS = 1000,
@@ -30,6 +41,7 @@ enum {
     SILENT_BEATS = 3, /* after so many, the other process counts as gone */
     LIVE_BEATS = 2,   /* one may have been on its way when the predecessor was killed */
     COUNT_DIGITS = 20,
+    PLACE_MAX = 16 << 10, /* bytes */
 };
 
 int64_t tiering_beat_ms(const struct tiering *t) {
@@ -37,11 +49,51 @@ int64_t tiering_beat_ms(const struct tiering *t) {
     return t->interval_ms < BEAT_MOST_MS ? t->interval_ms : BEAT_MOST_MS;
 }
 
+char *tiering_beat_folder(const struct tiering *t, char folder[OWN_NAME_MAX]) {
+    return tiering_own_name(t, folder, "brokers/%d/", t->node->id);
+}
+
+bool tiering_may_be_clone(const struct tiering *t) {
+    enum standing standing = t->standing;
+    return standing == STANDING_CLONED || standing == STANDING_OTHER_OWNER;
+}
+
 int tiering_check_alone(const struct tiering *t, struct strbuf *problem) {
+    char folder[OWN_NAME_MAX];
     enum standing standing = t->standing;
     if (standing == STANDING_CLONED) strbuf_adds(problem, CLONED);
+    if (standing == STANDING_OTHER_OWNER) strbuf_addf(problem, OTHER_OWNER, tiering_beat_folder(t, folder));
     return standing == STANDING_ALONE ? 0 : OE_AGAIN;
 }
+
+/* ---- where a broker runs ---- */
+
+/* Initializes *place. Two places are the same if they share a line, so a broker may get another port, another
+ * disk or, like a pod, another IP address. Each line has a newline on both sides. */
+static void describe_place(const struct node *node, struct strbuf *place) {
+    const struct node_endpoint *endpoint = node->endpoints;
+    while (endpoint->controller && endpoint + 1 < node->endpoints + node->endpoints_n) endpoint++;
+    const char *dir = logdir_path(node->dirs->logdirs[0]);
+    char machine[MACHINE_NAME];
+    machine_name(machine);
+
+    strbuf_init(place, PLACE_MAX);
+    strbuf_addf(place, "\n%s:%d\n%s:%s\n", endpoint->host, endpoint->port, endpoint->host, dir);
+    if (connect_is_numeric(endpoint->host)) strbuf_addf(place, "%s:%s\n", machine, dir);
+}
+
+static bool is_elsewhere(const struct node *node, const struct strbuf *place) {
+    struct strbuf own;
+    bool differs = place->len > 1; /* an older ottla writes only a newline */
+    describe_place(node, &own);
+
+    for (const char *line = own.s, *end; differs && (end = strchr(line + 1, '\n')); line = end)
+        differs = !memmem(place->s, place->len, line, (size_t)(end + 1 - line));
+    strbuf_free(&own);
+    return differs;
+}
+
+/* ---- heartbeats ---- */
 
 struct beat {
     int64_t count;
@@ -83,14 +135,34 @@ static enum standing watch_others(struct tiering *t, struct beats *beats) {
     return is_silent ? STANDING_ALONE : STANDING_UNKNOWN;
 }
 
+/* The other runs are silent. *standing: STANDING_OTHER_OWNER, unless they were this broker's predecessors. */
+static int check_places(struct tiering *t, struct beats *beats, enum standing *standing,
+                        struct strbuf *problem) {
+    char name[OWN_NAME_MAX];
+    struct strbuf place;
+    int err = 0;
+    strbuf_init(&place, PLACE_MAX);
+
+    vec_each (beat, beats) {
+        if (err || uuid_equal(&beat->run, &t->heartbeat.run)) continue;
+        err = object_store_get_all(t->store, name_beat(t, beat, name), &place, problem);
+        if (!err && is_elsewhere(t->node, &place)) *standing = STANDING_OTHER_OWNER;
+    }
+    strbuf_free(&place);
+    return err;
+}
+
 /* The new object comes first, so that there always is one. */
 static int write_beat(struct tiering *t, struct beats *old, bool others_are_gone, struct strbuf *problem) {
     struct heartbeat *h = &t->heartbeat;
     char name[OWN_NAME_MAX];
+    struct strbuf place;
+    describe_place(t->node, &place);
     struct object object = {
-        .name = name_beat(t, &(struct beat){++h->count, h->run}, name), .bytes = "\n", .len = 1};
+        .name = name_beat(t, &(struct beat){++h->count, h->run}, name), .bytes = place.s, .len = place.len};
 
     int err = object_store_put(t->store, &object, problem);
+    strbuf_free(&place);
     vec_each (beat, old)
         if (!err && (others_are_gone || uuid_equal(&beat->run, &h->run)))
             err = object_store_delete(t->store, name_beat(t, beat, name), problem);
@@ -99,7 +171,7 @@ static int write_beat(struct tiering *t, struct beats *old, bool others_are_gone
 
 static int list_beats(struct tiering *t, struct beats *beats, struct strbuf *problem) {
     char folder[OWN_NAME_MAX];
-    tiering_own_name(t, folder, "brokers/%d/", t->node->id);
+    tiering_beat_folder(t, folder);
     int err = object_store_list(t->store, folder, OBJECT_LIST_ALL, note_beat, beats, problem);
 
     /* A store with this broker's heartbeat is the right one. Nothing is written to one that may not be. */
@@ -111,7 +183,12 @@ static int list_beats(struct tiering *t, struct beats *beats, struct strbuf *pro
 }
 
 static void set_standing(struct tiering *t, enum standing standing) {
-    if (atomic_exchange(&t->standing, standing) != standing) t->rounds_are_due = true;
+    char folder[OWN_NAME_MAX];
+    if (atomic_exchange(&t->standing, standing) == standing) return;
+
+    t->rounds_are_due = true;
+    if (standing == STANDING_CLONED) LOG_ERROR("tiering", CLONED);
+    if (standing == STANDING_OTHER_OWNER) LOG_ERROR("tiering", OTHER_OWNER, tiering_beat_folder(t, folder));
 }
 
 enum outcome tiering_beat(struct tier_job *job) {
@@ -121,10 +198,11 @@ enum outcome tiering_beat(struct tier_job *job) {
 
     int err = list_beats(t, &beats, &job->problem);
     if (!err && !atomic_exchange(&t->store_answered, true)) t->rounds_are_due = true;
+    if (!err) first_use_end(t);
 
     enum standing seen = err ? STANDING_UNKNOWN : watch_others(t, &beats);
-    if (seen != STANDING_UNKNOWN) set_standing(t, seen);
-    if (seen == STANDING_CLONED) LOG_ERROR("tiering", CLONED);
+    if (seen == STANDING_ALONE) err = check_places(t, &beats, &seen, &job->problem);
+    if (!err && seen != STANDING_UNKNOWN) set_standing(t, seen);
     if (!err && t->standing == STANDING_ALONE)
         err = write_beat(t, &beats, seen == STANDING_ALONE, &job->problem);
 

@@ -36,7 +36,8 @@ enum job_kind { JOB_EXPIRE, JOB_COPY, JOB_CLEAN, JOB_RECONCILE, JOB_KINDS };
 /* The heartbeat has a queue of its own, so that it is on time. */
 enum { HEARTBEAT_QUEUE = JOB_KINDS, JOB_QUEUES };
 
-enum { OWN_NAME_MAX = 768 }; /* bytes, with the NUL */
+enum { OWN_NAME_MAX = 768 };   /* bytes, with the NUL */
+enum { STORE_WAIT_MS = 5000 }; /* after so long without an answer, the store counts as away */
 
 /* What a job returns. */
 enum outcome {
@@ -94,6 +95,11 @@ struct tier {
 
     int64_t restored_at; /* the clean job's: the last local start whose snapshot it has asked the store for */
 
+    /* For retention while the stamp is not known. */
+    int64_t added_ms;                           /* monotonic */
+    struct remote_decisions decided_when_added; /* later ones cannot come from a snapshot */
+    _Atomic bool retention_waits;               /* expired records stay */
+
     /* behind.c */
     _Atomic bool needs_store; /* there is a sign that the log lacks records, so it does not lead unchecked */
     _Atomic bool has_remote_part; /* by its own note; not kept up once the store has answered */
@@ -133,7 +139,12 @@ struct tier_findings {
 };
 
 /* Is this the only process that uses the store as this broker of this cluster (heartbeat.c)? */
-enum standing { STANDING_UNKNOWN, STANDING_ALONE, STANDING_CLONED };
+enum standing {
+    STANDING_UNKNOWN,
+    STANDING_ALONE,
+    STANDING_CLONED,      /* another one is alive */
+    STANDING_OTHER_OWNER, /* another one is silent, but ran elsewhere */
+};
 
 struct heartbeat {
     struct uuid run;               /* of this process */
@@ -151,7 +162,7 @@ struct tiering {
     int64_t interval_ms;
     _Atomic bool stopping;
     _Atomic bool store_answered; /* it was the right one, and took this node's keys, once in this run */
-    bool is_first_use;           /* the cluster had no __remote_log_metadata when the part started */
+    bool is_first_use;           /* the cluster had not used the store when the part started */
     _Atomic int64_t checked_ms;  /* when the store has last answered a check (behind.c); monotonic */
     _Atomic enum standing standing;
     struct heartbeat heartbeat; /* its job's */
@@ -180,6 +191,10 @@ struct tiering {
     struct tier_findings forgotten; /* by the last sweep */
     struct random random;
     bool stopped; /* the loop starts no more jobs */
+
+    /* first_use.c */
+    struct mutex first_use_lock; /* held while the notes are written or removed */
+    bool first_use_is_noted;
 
     /* metadata.c */
     struct rwlock topic_lock; /* of the rest; held for reading while a shard is in use */
@@ -280,8 +295,20 @@ void tiering_witness(struct tiering *t, const struct image_delta *delta);
 struct remote_decisions tiering_decisions(struct tiering *t, const struct image *image,
                                           const struct uuid *topic_id);
 
+/* ---- first_use.c; each waits for the disks ---- */
+
+/* Sets t->is_first_use, before any job runs. */
+void first_use_detect(struct tiering *t);
+/* Before this broker asks for __remote_log_metadata to be created. */
+void first_use_begin(struct tiering *t);
+/* After the store has answered, and before anything is written to it. */
+void first_use_end(struct tiering *t);
+
 /* ---- heartbeat.c ---- */
 
+/* The folder of this broker's heartbeats. Returns its last argument. */
+char *tiering_beat_folder(const struct tiering *t, char folder[OWN_NAME_MAX]);
+bool tiering_may_be_clone(const struct tiering *t);
 int64_t tiering_beat_ms(const struct tiering *t);
 /* May this broker add segments and stamps to the store, and delete them? 0, or OE_AGAIN. */
 int tiering_check_alone(const struct tiering *t, struct strbuf *problem);
@@ -299,8 +326,9 @@ int stamps_list(struct tiering *t, struct remote_partitions *partitions, struct 
 /* The reconcile job: follows the metadata, and on the leader brings the store's stamp up to date. */
 int tier_update_stamp(struct tiering *t, struct tier *tier, const struct tier_view *view,
                       struct strbuf *problem);
-/* Lengthens the retention where the metadata has forgotten that it was raised. */
-void tier_limit_retention(struct tiering *t, struct tier *tier, struct tier_view *view);
+/* Lengthens the retention where the metadata has forgotten that it was raised. false: the stamp is not
+ * known, so it has lifted each limit that may be such a one. */
+bool tier_limit_retention(struct tiering *t, struct tier *tier, struct tier_view *view);
 /* Has retention or a client moved the log start to where it is? Otherwise nothing below it is deleted. */
 bool tier_start_is_sure(struct tiering *t, struct tier *tier, const struct tier_view *view);
 

@@ -382,6 +382,7 @@ int metadata_read(struct tiering *t, const struct uuid *topic_id, int32_t partit
     rwlock_unlock(&t->topic_lock);
 
     if (err == OE_NOTFOUND && !problem->len && !t->stopping) {
+        first_use_begin(t);
         struct auto_create *creation = auto_create_begin_own(t->node);
         auto_create_add(creation, KSTR(REMOTE_METADATA_TOPIC));
         auto_create_submit(creation);

@@ -51,6 +51,7 @@ static void add_findings_of_tier(struct tier_findings *findings, const struct ti
         bool holds;
     } states[] = {{FINDING_FORGOTTEN_RETENTION, tier->keeps_retention},
                   {FINDING_OTHER_HISTORY, tier->has_other_history},
+                  {FINDING_RETENTION_WAITS, tier->retention_waits},
                   {FINDING_AWAITS_STORE, tier->needs_store && tier->check_failed}};
 
     for (size_t i = 0; i < sizeof states / sizeof *states; i++)
@@ -59,10 +60,18 @@ static void add_findings_of_tier(struct tier_findings *findings, const struct ti
                      finding_about(states[i].kind, tier->replica->topic->name, &tier->stored, &tier->stamp));
 }
 
+static struct tier_finding finding_of_other_owner(const struct tiering *t) {
+    char folder[OWN_NAME_MAX];
+    struct tier_finding finding = {.kind = FINDING_OTHER_OWNER};
+    snprintf(finding.folder, sizeof finding.folder, "%.255s", tiering_beat_folder(t, folder));
+    return finding;
+}
+
 /* With the part's lock. false: the arena is full. */
 static bool add_findings(struct tiering *t, struct arena *arena, struct tiering_report *report) {
     struct tier_findings all = {0};
     if (t->standing == STANDING_CLONED) vec_push(&all, (struct tier_finding){.kind = FINDING_CLONE});
+    if (t->standing == STANDING_OTHER_OWNER) vec_push(&all, finding_of_other_owner(t));
     vec_each (finding, &t->forgotten) vec_push(&all, *finding);
     hashmap_each (const struct tier, tier, &t->tiers) add_findings_of_tier(&all, tier);
 

@@ -298,20 +298,30 @@ static bool copy_stamp(struct tiering *t, const struct tier *tier, struct stamp 
     return has_stamp;
 }
 
-void tier_limit_retention(struct tiering *t, struct tier *tier, struct tier_view *view) {
+/* A decision that was made while this broker ran is later than any that a snapshot has undone. The value is
+ * the log's, which may be from before that decision. */
+static bool is_newly_decided(const struct tier *tier, const struct settings *now, int limit, int64_t value) {
+    return now->stamp.decided.at_ms[limit] > tier->decided_when_added.at_ms[limit] &&
+           !is_shorter(value, now->stamp.limits[limit].value);
+}
+
+bool tier_limit_retention(struct tiering *t, struct tier *tier, struct tier_view *view) {
     int64_t *values[RETENTION_LIMITS] = {&view->config.retention_ms, &view->config.retention_bytes};
     struct stamp stamp;
     struct settings now;
-    bool is_known = copy_stamp(t, tier, &stamp) && read_settings(t, tier, &now);
+    bool is_tiered = read_settings(t, tier, &now);
+    bool is_known = is_tiered && copy_stamp(t, tier, &stamp);
 
     /* Without records in the store, nothing there is at stake. */
     int64_t last;
     bool has_copies = view->log.start < view->log.local_start ||
                       !remote_segments_last_copied(t->segments, &view->log, &last);
     for (int i = 0; i < RETENTION_LIMITS; i++) {
-        if (!is_known && has_copies) *values[i] = -1;
+        bool needs_stamp = has_copies && !(is_tiered && is_newly_decided(tier, &now, i, *values[i]));
+        if (!is_known && needs_stamp) *values[i] = -1;
         if (is_known && keeps_limit(&stamp, &now, i, *values[i])) *values[i] = stamp.limits[i].value;
     }
+    return is_known;
 }
 
 bool tier_start_is_sure(struct tiering *t, struct tier *tier, const struct tier_view *view) {

@@ -181,6 +181,8 @@ static struct tier *add_tier(struct tiering *t, struct replica *replica, const s
     tier->needs_store = !t->is_first_use; /* until its log has been looked at */
     tier->stored = (struct remote_partition){.topic_id = replica->topic->id, .partition = replica->index};
     tier->is_recovered = image_stored_name(image, topic, &replica->topic->id, tier->stored.topic);
+    tier->added_ms = clock_mono_ms();
+    tier->decided_when_added = tiering_decisions(t, image, &replica->topic->id);
     tier->status.waiting_since_ms = -1;
     for (int i = 0; i < TIER_FIGURES; i++) tier->status.figures[i] = -1;
     for (int kind = 0; kind < JOB_KINDS; kind++) init_job(&tier->jobs[kind], t, tier, kind, runs[kind]);
@@ -364,6 +366,7 @@ int tiering_create(struct node *node, struct strbuf *error) {
     t->topic_seen_at = -1;
 
     mutex_init(&t->lock);
+    mutex_init(&t->first_use_lock);
     cond_init(&t->wake);
     rwlock_init(&t->topic_lock);
     hashmap_init(&t->tiers, node->seed + 21);
@@ -424,7 +427,7 @@ void tiering_start(struct tiering *t, struct replicas *replicas) {
     t->tick.on_due = on_tick;
     t->changed = true;
     t->tidy_at_ms = clock_mono_ms() + FIRST_TIDY_MS;
-    t->is_first_use = !tiering_is_in_use(t);
+    first_use_detect(t);
 
     for (int kind = 0; kind < JOB_QUEUES; kind++) t->queues[kind].workers = workers_create(THREADS_MAX);
     init_job(&t->sweep, t, NULL, JOB_CLEAN, tiering_sweep);
@@ -504,6 +507,7 @@ void tiering_destroy(struct tiering *t) {
     object_store_close(t->store);
     rwlock_destroy(&t->topic_lock);
     cond_destroy(&t->wake);
+    mutex_destroy(&t->first_use_lock);
     mutex_destroy(&t->lock);
     free(t);
 }
