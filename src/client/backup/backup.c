@@ -99,9 +99,14 @@ void backup_end(struct backup *backup) {
 
 uint8_t *backup_buffer(struct backup_worker *worker, size_t size) {
     size_t wanted = size > BACKUP_BUFFER_SIZE ? size : BACKUP_BUFFER_SIZE;
+    wanted += -wanted % OBJECT_ALIGNMENT;
+
     if (wanted != worker->buffer_size) {
+        /* Not from malloc, whose large blocks begin 16 bytes into a page: AMD's Zen 3 takes more than twice
+         * as long to copy from the page cache to such an address. */
         free(worker->buffer);
-        worker->buffer = xmalloc(wanted);
+        worker->buffer = aligned_alloc(OBJECT_ALIGNMENT, wanted);
+        ASSERT(worker->buffer);
         worker->buffer_size = wanted;
     }
     return worker->buffer;

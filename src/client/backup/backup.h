@@ -86,7 +86,7 @@ void backup_forget_failure(struct backup *backup);
 /* The status for a result of the store, whose line is in the worker's `error`. */
 int backup_store_done(struct backup_worker *worker, int err);
 
-/* The worker's buffer, with room for `size` bytes. Its contents are lost. */
+/* The worker's buffer, with room for `size` bytes from the start of a page. Its contents are lost. */
 uint8_t *backup_buffer(struct backup_worker *worker, size_t size);
 /* Cleared memory for a request, in the worker's arena. */
 void *backup_alloc(struct backup_worker *worker, int64_t count, size_t size);

@@ -83,12 +83,11 @@ static int fetch_object(struct backup_worker *worker, struct save *save, struct 
  * whether they are aligned now. */
 static bool align_for_direct_write(struct backup_worker *worker, struct fetched *fetched, size_t len) {
     uintptr_t buffer = (uintptr_t)worker->buffer, bytes = (uintptr_t)fetched->bytes;
-    size_t padding = -buffer % OBJECT_ALIGNMENT;
     bool is_in_buffer = bytes >= buffer && bytes < buffer + worker->buffer_size;
-    if (len < DIRECT_MIN || !is_in_buffer || padding + len > worker->buffer_size) return false;
+    if (len < DIRECT_MIN || !is_in_buffer) return false;
 
     arena_free(&fetched->arena);
-    fetched->bytes = memmove(worker->buffer + padding, fetched->bytes, len);
+    fetched->bytes = memmove(worker->buffer, fetched->bytes, len);
     return true;
 }
 
