@@ -10,9 +10,10 @@ from lib import records
 from lib.backups import AUTHORIZER, SMALL, Cluster, cluster, folder_backup
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
+from lib.nodes import BOTH, Nodes
 from lib.proxy import Proxy
 
-FETCH, LIST_OFFSETS, DESCRIBE_CONFIGS = 1, 2, 32
+FETCH, LIST_OFFSETS, LIST_GROUPS, DESCRIBE_CONFIGS = 1, 2, 16, 32
 EAGER = {"cleanup_policy": "compact", "segment_ms": 1, "min_cleanable_dirty_ratio": 0}
 KEYS = [b"%03d" % number for number in range(100)]
 
@@ -314,6 +315,57 @@ def schemas_are_saved_up_to_a_later_moment_than_records():
         chosen.said("--topics leaves out _schemas")
         chosen.create(source, "--topics", "orders", "--without", "schemas")
         equal(chosen.warnings, "", "the warnings")
+
+
+@contextlib.contextmanager
+def two_brokers_with_a_group(before_listing):
+    """Calls before_listing(cluster, id) before a backup asks that broker for its groups. Yields the cluster as backups reach it."""
+    nodes = Nodes(BOTH, BOTH, "controller", **{**SMALL, "offsets_topic_num_partitions": 1})
+    proxies = {number: Proxy(nodes[number]) for number in (1, 2)}
+    with nodes:
+        source = Cluster(nodes[1].bootstrap, nodes)
+        source.create("orders")
+        move(source, "orders", 1)
+        source.commit("billing", "orders", 0)
+        move_coordinator(source, 1)
+
+        for number, proxy in proxies.items():
+            proxy.inspect = lambda request, n=number: struct.unpack_from(">h", request, 4)[0] == LIST_GROUPS and before_listing(source, n)
+        yield Cluster(proxies[1].address)
+
+
+def move(source, topic, to):
+    asked = [{"name": topic, "partitions": [{"partitionIndex": 0, "replicas": [to]}]}]
+    source.insist("AlterPartitionReassignments", 0, timeoutMs=30000, topics=asked)
+    wait_for(lambda: source.ask("Metadata", 9, topics=[{"name": topic}])["topics"][0]["partitions"][0]["replicaNodes"] == [to], "the move", 60)
+
+
+def move_coordinator(source, to):
+    move(source, "__consumer_offsets", to)
+    wait_for(lambda: [n for n in (1, 2) if source.nodes[n].ask("ListGroups", 4)["groups"]] == [to], "the coordinator", 60)
+
+
+@case(seconds=300, needs=())
+def a_group_whose_coordinator_moves_during_the_survey_is_saved():
+    requests = itertools.count()
+
+    def evade(source, asked):
+        if next(requests) < 4:  # each broker is asked for its share groups, and then for the others
+            move_coordinator(source, 3 - asked)
+
+    with two_brokers_with_a_group(evade) as source, folder_backup() as backup:
+        equal(backup.create(source, "--timeout-ms", 200000)["groups"], 1, "the saved groups")
+
+
+@case(seconds=300, needs=())
+def a_broker_that_dies_during_the_survey_does_not_fail_the_run():
+    def kill(source, asked):
+        if asked == 2 and len(source.nodes[1].brokers()) == 2:
+            source.nodes[2].kill()
+            wait_for(lambda: len(source.nodes[1].brokers()) == 1, "the broker to be fenced", 60)
+
+    with two_brokers_with_a_group(kill) as source, folder_backup() as backup:
+        equal(backup.create(source)["groups"], 1, "the saved groups")
 
 
 if __name__ == "__main__":

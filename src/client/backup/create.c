@@ -147,22 +147,50 @@ static int digest_topics(struct backup *backup, const struct backup_selection *s
     return 0;
 }
 
-/* A survey takes many requests. *is_outdated: topics or partitions have come or gone between them, so the
- * point may not be a state that the cluster had, and a failure may be due to that. */
-static int survey_once(struct creation *creation, bool *is_outdated) {
+/* Brokers list their groups one after another, so a group whose coordinator moves meanwhile may be in no
+ * list. *digest changes with the running brokers and the coordinators. */
+static int digest_coordinators(struct backup *backup, uint64_t *digest) {
+    struct metadata_response response;
+    if (admin_metadata(&backup->main.admin, NULL, 0, &response)) return BACKUP_FAILED;
+
+    *digest = 0;
+    for (int32_t i = 0; i < response.brokers_n; i++)
+        *digest += hash_bytes(&response.brokers[i].node_id, sizeof(int32_t), 0);
+
+    for (int32_t i = 0; i < response.topics_n; i++) {
+        if (!kstr_is(response.topics[i].name, "__consumer_offsets")) continue;
+        for (int32_t k = 0; k < response.topics[i].partitions_n; k++) {
+            typeof(response.topics->partitions) partition = &response.topics[i].partitions[k];
+            int32_t facts[] = {partition->partition_index, partition->leader_id, partition->leader_epoch};
+            *digest += hash_bytes(facts, sizeof facts, 0);
+        }
+    }
+    arena_reset(&backup->main.admin.arena);
+    return 0;
+}
+
+/* A survey takes many requests. *is_outdated: topics, partitions or coordinators have changed between them,
+ * so the point may not be a state that the cluster had, and a failure may be due to that. */
+static int survey_once(struct creation *creation, bool is_last, bool *is_outdated) {
     struct backup *backup = creation->backup;
     const struct backup_selection *selection = &creation->options->selection;
     point_free(&creation->point);
     point_init(&creation->point);
     creation->leaders.n = 0;
 
-    uint64_t before, after;
+    uint64_t before, after, coordinators_before, coordinators_after;
+    if (digest_coordinators(backup, &coordinators_before)) return BACKUP_FAILED;
     if (saved_services_read(backup, &creation->services)) return BACKUP_FAILED;
     if (digest_topics(backup, selection, &before)) return BACKUP_FAILED;
     int status = survey_cluster(backup, selection, &creation->point, &creation->leaders);
     if (digest_topics(backup, selection, &after)) return BACKUP_FAILED;
+    if (digest_coordinators(backup, &coordinators_after)) return BACKUP_FAILED;
 
-    *is_outdated = after != before;
+    bool have_moved = coordinators_after != coordinators_before;
+    if (have_moved && is_last && !status && !(selection->without & BACKUP_GROUPS))
+        backup_warn(backup, "this restore point may lack groups, because their coordinators were moving: run "
+                            "the backup again");
+    *is_outdated = after != before || have_moved;
     return status;
 }
 
@@ -172,7 +200,7 @@ static int save_cluster(struct creation *creation, struct save *save, struct bac
 
     for (int round = 1; !is_done; round++) {
         bool is_last = round == ROUNDS_MAX, is_outdated = false;
-        int status = survey_once(creation, &is_outdated);
+        int status = survey_once(creation, is_last, &is_outdated);
         if (is_outdated && !is_last) {
             backup_forget_failure(backup);
             continue;
