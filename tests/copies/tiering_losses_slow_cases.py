@@ -5,6 +5,7 @@ import contextlib
 import glob
 import json
 import os
+import pathlib
 import shlex
 import shutil
 import sys
@@ -12,6 +13,7 @@ import tempfile
 from unittest import mock
 
 from lib import records, tiering
+from lib.broker import free_port
 from lib.case import ROOT, case, check, equal, main, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.tiering import BATCH_BYTES, Partition, configure, objects, restore_snapshot, start, stop, take_snapshot, tiered, value_of
@@ -358,6 +360,25 @@ def a_clone_deletes_nothing_while_its_original_is_down():
         shutil.rmtree(os.path.join(nodes.store, folder))
         wait_for(lambda: not objects(nodes.store), "the objects to go", 60)
         await_no_finding(clone, "TierShared")
+
+
+@case(needs=(), seconds=300)
+def a_broker_with_another_port_or_disk_is_no_clone():
+    with tiered() as nodes:
+        node = nodes[1]
+        filled(nodes, count=3)
+        properties = pathlib.Path(node.properties)
+
+        with stopped(nodes):
+            old, node.port = node.bootstrap, free_port()
+            properties.write_text(properties.read_text("utf-8").replace(old, node.bootstrap), "utf-8")
+        filled(nodes, "after-the-port", 3)
+
+        with stopped(nodes):
+            old, node.data = node.data, shutil.move(node.data, f"{node.data}-moved")
+            properties.write_text(properties.read_text("utf-8").replace(old, node.data), "utf-8")
+        filled(nodes, "after-the-disk", 3)
+        check(not node.says("ran elsewhere"), "the broker takes itself for a clone")
 
 
 # ---- a restart while the store is away ----
