@@ -11,10 +11,11 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from lib.broker import free_port, ottla_binary
 from lib.case import case, case_folder, check, equal, main, run, wait_for
 from lib.connect import PATIENCE
+from lib.nodes import BOTH, Nodes
 from link_acls import PASSWORDS, grant, secured
 from link_cli import command, create, read, write
 from link_verbs_slow_cases import Transaction
-from sites import RENAMED, RESUME, SECRET, Hook, add_services, add_source, check_paused, check_resumed, silenced_rules, sites
+from sites import RENAMED, RESUME, SECRET, SMALL, Hook, add_services, add_source, check_paused, check_resumed, silenced_rules, sites
 
 
 def says(got, *words):
@@ -199,6 +200,22 @@ def it_takes_named_grants_and_lends_no_rights():
         grant(target, "alice write topic out --deny")
         write(target, "hers", "denied")
         wait_for(lambda: "42501" in command(target, "sql", "SELECT error FROM ottla.queries").stdout, "her query to be denied", PATIENCE, 0.3)
+
+
+@case(needs=(), seconds=300)
+def a_share_group_without_its_coordinator_is_named():
+    with Nodes(BOTH, "broker", **SMALL) as nodes:
+        for topic, node in ("__consumer_offsets", 1), ("orders", 1), ("__share_group_state", 2):
+            asked = {"name": topic, "numPartitions": -1, "replicationFactor": -1, "assignments": [{"partitionIndex": 0, "brokerIds": [node]}]}
+            nodes[1].ask("CreateTopics", 5, topics=[asked], timeoutMs=30000)
+            nodes.in_sync(nodes[1], topic, 1)
+        write(nodes[1], "orders", "first")
+        command(nodes[1], "share", "reset", "workers", "--topic", "orders", "--to", "latest", "--execute")
+
+        nodes[2].process.terminate()
+        nodes[2].ended()
+        nodes.complete()
+        says(command(nodes[1], "backup", "create", "--to", os.path.join(case_folder(), "store"), status=1), "the share group 'workers'")
 
 
 if __name__ == "__main__":

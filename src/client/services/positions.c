@@ -195,6 +195,9 @@ static int read_share_group(struct service_cluster *cluster, struct service_list
             services_printf(services, "the share group '%s' is not copied: that takes Describe on it", name));
         return 0;
     }
+    if (group.start_error)
+        return admin_fail(&cluster->admin, "cannot read the positions of the share group '%s' (%s)", name,
+                          kerr_name(group.start_error));
 
     group_sort(&group);
     for (int32_t i = 0; i < group.partitions_n; i++) {

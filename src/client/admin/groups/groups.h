@@ -43,6 +43,7 @@ struct group_view {
     int32_t tasks_n;
     struct group_partition *partitions; /* by topic and number */
     int32_t partitions_n, partitions_cap;
+    int16_t start_error; /* why the start of some partition of a share group is unknown; or 0 */
 };
 
 /* Gets state and members. *missing: the group does not exist; that is not an error here. 0 or an exit

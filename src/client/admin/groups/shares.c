@@ -34,7 +34,10 @@ int share_ask_starts(struct admin *a, struct group_view *g) {
             struct group_partition *p =
                 group_partition(a, g, topic->topic_name, topic->partitions[i].partition_index);
             if (!p) return admin_fail(a, "%s: the group is too large", g->name.s);
-            if (topic->partitions[i].error_code) continue;
+            if (topic->partitions[i].error_code) {
+                g->start_error = topic->partitions[i].error_code;
+                continue;
+            }
             p->committed = topic->partitions[i].start_offset;
             p->unacknowledged = topic->partitions[i].lag;
         }

@@ -11,6 +11,7 @@
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/share_answer.h"
 #include "node/server/coordination/partition_ends.h"
+#include "node/server/coordination/share_retry.h"
 #include "node/server/network/access.h"
 #include "node/server/share_fetch/share_settings.h"
 #include "node/server/share_fetch/share_state_call.h"
@@ -61,7 +62,14 @@ static void read_share_state(struct request *r, struct describing *d, const stru
     const struct topic *t = image_topic_by_id(request_image(r), &asked->topic);
     o->start_offset = UNKNOWN;
     o->lag = UNKNOWN;
+
+    /* Apache Kafka hides every error here. A backup would then take the group for one without a position. */
+    if (share_retry_helps(s->error)) {
+        o->error_code = KERR_COORDINATOR_NOT_AVAILABLE;
+        o->error_message = kstr_of(kerr_message(o->error_code));
+    }
     if (s->error) return;
+
     o->start_offset = s->start_offset;
     o->leader_epoch = s->leader_epoch;
     if (s->start_offset == UNKNOWN || s->delivery_complete == UNKNOWN) return;

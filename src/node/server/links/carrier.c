@@ -281,14 +281,6 @@ bool carrier_limit_shares(struct work *w, const struct linked_topic *const *rewi
                   "A share group cannot be moved back to the end of a truncated mirror: %s.",
                   own.services.problem.text);
     link_cluster_close(&own);
-
-    /* Without its share coordinator, a group is described as if it had no position. */
-    for (int32_t p = 0; is_done && p < states->partitions_n; p++) {
-        int32_t leader = states->partitions[p] ? states->partitions[p]->leader : NO_LEADER;
-        if (leader == NO_LEADER || progress_is_silent(w, leader))
-            is_done =
-                work_fail(w, KERR_COORDINATOR_NOT_AVAILABLE, "Some share groups here have no coordinator.");
-    }
     return is_done;
 }
 
