@@ -147,6 +147,21 @@ def the_target_keeps_its_own_quotas():
 
 
 @case(300, needs=())
+def the_advice_of_verify_leads_to_an_intact_backup():
+    with cluster() as source, folder_backup() as backup:
+        fill(source)
+        backup.create(source)
+        backup.files()[0].unlink()
+        backup.fails("the next `ottla backup create` saves", "verify")
+
+        for _ in range(2):
+            backup.create(source)
+        backup.fails("`ottla backup prune --keep 2`", "verify")
+        backup.run("prune", "--keep", 2)
+        equal(backup.run("verify")["points"], 2, "the intact points")
+
+
+@case(300, needs=())
 def words_that_cannot_be_meant_are_noticed():
     with cluster() as source, folder_backup() as backup:
         (backup.folder / "photos").mkdir(parents=True)

@@ -1,6 +1,7 @@
 /* Points are read one at a time, oldest first. Most of their objects are shared, so each is read once, and
  * its verdict is remembered under all that a point claims about it. */
 #include <openssl/sha.h>
+#include <stdio.h>
 
 #include "base/err.h"
 #include "base/hashmap.h"
@@ -97,6 +98,20 @@ static int verify_point(struct backup *backup, const struct point *point, const 
     return status;
 }
 
+/* intact: how many points come after the last damaged one. A new run never mends an old point. */
+static int report_damage(struct backup *backup, const struct backup_verified *verified, int64_t intact) {
+    char advice[160] =
+        "delete the damaged objects, and the next `ottla backup create` saves their records again";
+    if (intact)
+        snprintf(advice, sizeof advice,
+                 "the latest one is intact, and `ottla backup prune --keep %lld` deletes all points up to "
+                 "the last damaged one",
+                 (long long)intact);
+
+    return backup_fail(backup, "the backup at %s is damaged, in %lld of %lld restore points: %s", backup->url,
+                       (long long)verified->damaged_points, (long long)verified->points, advice);
+}
+
 int backup_verify(struct backup *backup, struct backup_verified *verified) {
     struct catalog catalog = {0};
     struct hashmap verdicts;
@@ -108,7 +123,9 @@ int backup_verify(struct backup *backup, struct backup_verified *verified) {
     int status = catalog_list_some(backup, &catalog);
     if (!status) status = inventory_list(backup, "", &inventory);
 
+    int64_t up_to_damage = 0; /* points, including the last damaged one */
     for (int i = 0; i < catalog.n && !status; i++) {
+        int64_t damaged_before = verified->damaged_points;
         struct point point;
         point_init(&point);
         int err = catalog_read_point(&backup->main, catalog.at[i], &point);
@@ -120,16 +137,14 @@ int backup_verify(struct backup *backup, struct backup_verified *verified) {
             status = backup_store_done(&backup->main, err);
             if (!status) status = verify_point(backup, &point, &inventory, &verdicts, verified);
         }
+        if (verified->damaged_points > damaged_before) up_to_damage = verified->points;
         point_free(&point);
     }
 
     if (!status && !verified->points)
         status = backup_fail(backup, "all restore points at %s were deleted during this check", backup->url);
     if (!status && verified->damaged_points)
-        status = backup_fail(backup,
-                             "the backup at %s is damaged, in %lld of %lld restore points: delete the "
-                             "damaged objects, and the next `ottla backup create` saves their records again",
-                             backup->url, (long long)verified->damaged_points, (long long)verified->points);
+        status = report_damage(backup, verified, verified->points - up_to_damage);
     inventory_free(&inventory);
     hashmap_free(&verdicts);
     vec_free(&catalog);
