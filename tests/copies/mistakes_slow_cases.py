@@ -7,7 +7,10 @@ import subprocess
 from lib.backups import AUTHORIZER, cluster, folder_backup
 from lib.broker import ottla_binary
 from lib.case import case, case_folder, check, equal, main, run, wait_for
-from link_cli import TARGET_ID
+from link_cli import TARGET_ID, command, create
+from sites import sites
+
+UNMATCHED = "warning: 'usrs' in --topics matches no topic at the source yet"
 
 
 def fill(source):
@@ -44,7 +47,8 @@ def every_listed_topic_is_taken_or_named():
         equal(json.loads(compared.stdout)["found_equal"]["topics"], 2, "the compared topics")
         check("'usrs' in --topics matches no topic" in compared.stderr, compared)
 
-        standby.ottla("link", "create", "dr", "--from", source.bootstrap, *both)
+        linked = command(standby, "link", "create", "dr", "--from", source.bootstrap, *both, "--topics", "usrs")
+        equal([line for line in linked.stderr.splitlines() if "matches" in line], [UNMATCHED], "the link's warning")
         wait_for(lambda: standby.topics() == ["orders", "payments"], "both mirrors")
 
 
@@ -170,6 +174,30 @@ def words_that_cannot_be_meant_are_noticed():
 
         backup.fails("is in the future", "prune", "--older-than", "2206-01-31", status=2)
         backup.fails("two names", "restore", "-b", source.bootstrap, "--rename", "a=b", "--rename", "a=c", status=2)
+
+
+@case(300, needs=())
+def a_store_in_a_log_directory_and_a_renamed_validated_topic_are_warned_of():
+    with sites({}) as (site, _):
+        create(site, "plain", "one")
+        command(site, "topic", "create", "checked", "--config", "ottla.value.validation=id")
+        store = f"{site.data}/backups/nightly"
+        check("inside the log directory" in command(site, "backup", "create", "--to", store).stderr, "the store's place goes unnoticed")
+
+        said = command(site, "backup", "restore", "--from", store, "--prefix", "old.", "--without", "schemas").stderr
+        check("has created the new ones: 'old.checked'\n" in said, said)
+
+
+@case(300, needs=())
+def resuming_a_standby_names_the_missing_step():
+    with sites({}, {}) as (source, standby, hook):
+        create(source, "orders")
+        source.api.create("out", hook.sink())
+        command(standby, "link", "create", "dr", "--from", source.bootstrap)
+        wait_for(lambda: "ottla link promote" in command(standby, "cluster", "resume").stderr, "the advice", 120, 0.3)
+
+        command(standby, "link", "failover", "dr", "--yes")
+        equal(command(standby, "cluster", "resume").stderr, "", "the warnings after the failover")
 
 
 if __name__ == "__main__":

@@ -1,12 +1,32 @@
 /* ottla backup create and forget: the verbs that change what a cluster remembers of its backups. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
 
+#include "base/mem.h"
 #include "cli/backup/commands.h"
 #include "cli/backup/session.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/backup/latest.h"
 #include "client/text/units.h"
+
+/* After the store's folder has been created. */
+static void warn_if_in_log_directory(struct backup *backup) {
+    const char *url = backup->url;
+    char *folder = realpath(strncmp(url, "file:", strlen("file:")) ? url : url + strlen("file:"), NULL);
+
+    for (; folder && *folder; *strrchr(folder, '/') = 0) {
+        char *marker = xasprintf("%s/meta.properties", folder);
+        if (!access(marker, F_OK))
+            backup_warn(backup,
+                        "this backup is inside the log directory %s, and would be lost with it: move it to "
+                        "another disk",
+                        folder);
+        free(marker);
+    }
+    free(folder);
+}
 
 int backup_create_command(struct cli *c) {
     struct backup_session session;
@@ -16,6 +36,7 @@ int backup_create_command(struct cli *c) {
                                      .is_new_store = cli_has(c, "new-store"),
                                      .accepts_smaller = cli_has(c, "accept-smaller")};
     if (!status) status = backup_create(&session.backup, &options, &created);
+    if (!status && backup_is_in_folder(&session.backup)) warn_if_in_log_directory(&session.backup);
     status = backup_session_end(&session, status);
     if (status) return status;
 

@@ -19,6 +19,7 @@
 #include "cli/pattern_option.h"
 #include "cli/terminal.h"
 #include "client/admin/links.h"
+#include "client/text/alternatives.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/kerr.h"
 
@@ -206,6 +207,19 @@ static void print_json(struct change *x) {
     json_print(&j);
 }
 
+/* The broker warns only if nothing matches at all. */
+static void warn_of_unmatched_topics(struct change *x) {
+    if (x->verb != LINK_VERB_CREATE || x->request.topic_pattern.len <= 0 || x->answer.topics_n <= 0) return;
+
+    struct alternatives unmatched = alternatives_split(x->request.topic_pattern.s);
+    for (int32_t i = 0; i < x->answer.topics_n; i++)
+        alternatives_remove_matching(&unmatched, admin_cstr(&x->admin, x->answer.topics[i].name));
+    vec_each (alternative, &unmatched)
+        fprint_escaped(stderr, "warning: '%s' in --topics matches no topic at the source yet\n",
+                       alternative->text);
+    alternatives_free(&unmatched);
+}
+
 static void print_outcome(struct change *x) {
     static const struct {
         const char *did, *result;
@@ -243,6 +257,7 @@ static void print_outcome(struct change *x) {
     }
     fflush(stdout);
     print_warnings(x);
+    warn_of_unmatched_topics(x);
 }
 
 /* ---- consent ---- */

@@ -208,8 +208,31 @@ static int fit_tiering(struct backup *backup, struct plan *plan) {
     return 0;
 }
 
+/* ---- validation ---- */
+
+/* ottla's, Confluent's and Redpanda's keys all end in the same word. */
+static bool is_validated(const struct plan_topic *topic) {
+    point_each (config, &topic->configs) {
+        bool is_off = !strcasecmp(config->value, "none") || !strcasecmp(config->value, "false");
+        if (!is_off && strstr(config->name, ".validation")) return true;
+    }
+    return false;
+}
+
+static void warn_of_renamed_subjects(struct backup *backup, const struct plan *plan) {
+    struct naming renamed = {
+        backup, "these topics validate new records, and get another name. If their subjects are named "
+                "after them, they reject writes until `ottla schema register` has created the new ones"};
+    point_each (topic, &plan->topics) {
+        if (strcmp(topic->name, topic->saved->name) != 0 && is_validated(topic))
+            naming_add(&renamed, "'%s'", topic->name);
+    }
+    naming_flush(&renamed);
+}
+
 int restore_configs_choose(struct backup *backup, struct plan *plan) {
     take_settings(backup, plan);
+    warn_of_renamed_subjects(backup, plan);
     return fit_tiering(backup, plan);
 }
 

@@ -265,9 +265,21 @@ static int read_own(struct resuming *resuming) {
         service_cluster_grant(cluster, is_refused ? STATE_SERVICES : STATE_CONNECT_CONFIGS, SERVICE_CHANGES));
 }
 
+/* The services of a link that has ended have left the store by now. */
+static void warn_of_standby(struct resuming *resuming) {
+    struct service_names links = service_store_links(&resuming->own, resuming->store);
+    service_each(link, &links) {
+        if (strcmp(*link, STORE_RESTORE) != 0)
+            service_cluster_warn(resuming->cluster,
+                                 "the link %s still holds services of its source; they can be resumed after "
+                                 "`ottla link promote` or `ottla link failover`",
+                                 *link);
+    }
+}
+
 int services_resume(struct service_cluster *cluster, const struct resume_options *options) {
     struct arrival arrival = {cluster, options->dry_run};
-    char words[ARRIVAL_TEXT];
+    char words[ARRIVAL_TEXT] = "";
     int arrival_status = services_arrive_from_store(&arrival, NULL, false);
     struct state_message arrival_problem = cluster->problem;
     if (options->dry_run && *arrival_words(arrival.arrived, words))
@@ -277,6 +289,7 @@ int services_resume(struct service_cluster *cluster, const struct resume_options
     struct resuming resuming = {cluster, options};
     services_init(&resuming.own);
     int status = read_own(&resuming);
+    if (!status && !arrival_status && !(options->dry_run && *words)) warn_of_standby(&resuming);
     for (int i = 0; !status && i < resuming.own.n; i++)
         if (resuming.own.at[i].hold.is_held) resume_and_report(&resuming, &resuming.own.at[i]);
     if (!status) status = resume_alerts(&resuming);
