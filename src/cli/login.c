@@ -3,6 +3,7 @@
  * which does not show it. A server whose certificate is not trusted ends the search. */
 #include "cli/login.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,7 +12,7 @@
 #include "base/strbuf.h"
 #include "cli/admin.h"
 #include "cli/client_config.h"
-#include "cli/input.h"
+#include "cli/confirm.h"
 #include "cli/outside.h"
 #include "client/security.h"
 
@@ -20,13 +21,33 @@ enum { CONNECT_MS = 5000, ANSWER_MAX = 1 << 20 };
 static const char *const protocols[] = {"SASL_SSL", "SASL_PLAINTEXT"};
 static const char *const mechanisms[] = {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"};
 
+static int take_variable(const char *name, const char *value, char secret[INPUT_SECRET_MAX]) {
+    if (strlen(value) >= INPUT_SECRET_MAX) return cli_wrong_usage("$%s is too long", name);
+    memcpy(secret, value, strlen(value) + 1);
+    return 0;
+}
+
 static int password(struct cli *c, const char *user, char secret[INPUT_SECRET_MAX]) {
     const char *path = cli_get(c, "login-file"), *env = getenv("OTTLA_PASSWORD");
     if (path) return input_secret_file(path, secret);
     if (!env || !*env) return input_secret_of_login(user, secret);
-    if (strlen(env) >= INPUT_SECRET_MAX) return cli_wrong_usage("$OTTLA_PASSWORD is too long");
-    memcpy(secret, env, strlen(env) + 1);
-    return 0;
+    return take_variable("OTTLA_PASSWORD", env, secret);
+}
+
+int login_read_second_password(const struct cli *c, const struct second_login *login,
+                               char secret[INPUT_SECRET_MAX]) {
+    const char *path = cli_get(c, login->file_option), *value = getenv(login->variable);
+    if (path) return input_secret_file(path, secret);
+    if (value && *value) return take_variable(login->variable, value, secret);
+
+    const char *user = cli_get(c, login->option);
+    if (!confirm_can_ask())
+        return cli_wrong_usage("--%s %s: the password is missing; set $%s, or use --%s", login->option, user,
+                               login->variable, login->file_option);
+
+    char whose[256];
+    snprintf(whose, sizeof whose, "%s at %s", user, login->cluster);
+    return input_secret_of_login(whose, secret);
 }
 
 /* One login with the settings as they are. 0, or why not, as client_connection_open. */

@@ -2,6 +2,8 @@
 #ifndef OTTLA_CLI_LOGIN_H
 #define OTTLA_CLI_LOGIN_H
 
+#include "cli/input.h"
+
 struct cli;
 struct client_config;
 
@@ -12,6 +14,18 @@ int login_add(struct cli *c, struct client_config *f);
  * has given the user, for errors. */
 int login_add_password(struct client_config *f, const char *bootstrap, const char *option, const char *user,
                        const char *secret);
+
+/* How a command takes the login for a second cluster. */
+struct second_login {
+    const char *option, *file_option; /* without their dashes */
+    const char *variable;
+    const char *cluster; /* for the prompt, such as "the source" */
+};
+
+/* Gets the password of the user that `option` names: from the file, the variable or the terminal. Wipe it
+ * after use. 0, or an exit status after one line. */
+int login_read_second_password(const struct cli *c, const struct second_login *login,
+                               char secret[INPUT_SECRET_MAX]);
 
 /* What to append to a connection's error if the broker's certificate is of an unknown authority;
  * otherwise "". Static. */

@@ -9,8 +9,8 @@
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "cli/command.h"
-#include "cli/confirm.h"
 #include "cli/input.h"
+#include "cli/login.h"
 #include "kafka/security/keystore.h"
 #include "kafka/security/references.h"
 
@@ -107,27 +107,13 @@ static int read_reference(const struct cli *c, char password[INPUT_SECRET_MAX]) 
     return 0;
 }
 
-static int read_password(const struct cli *c, const char *user, char password[INPUT_SECRET_MAX]) {
+static int read_password(const struct cli *c, char password[INPUT_SECRET_MAX]) {
+    static const struct second_login login = {.option = "source-login",
+                                              .file_option = "source-login-file",
+                                              .variable = "OTTLA_SOURCE_PASSWORD",
+                                              .cluster = "the source"};
     if (cli_has(c, "source-password")) return read_reference(c, password);
-
-    const char *path = cli_get(c, "source-login-file"), *variable = getenv("OTTLA_SOURCE_PASSWORD");
-    if (path) return input_secret_file(path, password);
-
-    if (variable && *variable) {
-        if (strlen(variable) >= INPUT_SECRET_MAX)
-            return cli_wrong_usage("$OTTLA_SOURCE_PASSWORD is too long");
-        memcpy(password, variable, strlen(variable) + 1);
-        return 0;
-    }
-
-    if (!confirm_can_ask())
-        return cli_wrong_usage("--source-login %s: the password is missing; set $OTTLA_SOURCE_PASSWORD, or "
-                               "use --source-login-file",
-                               user);
-
-    char whose[256];
-    snprintf(whose, sizeof whose, "%s at the source", user);
-    return input_secret_of_login(whose, password);
+    return login_read_second_password(c, &login, password);
 }
 
 static int add_login(const struct cli *c, struct client_config *f) {
@@ -140,7 +126,7 @@ static int add_login(const struct cli *c, struct client_config *f) {
     if (!user) return 0;
 
     char password[INPUT_SECRET_MAX];
-    int status = read_password(c, user, password);
+    int status = read_password(c, password);
     if (!status) {
         set(f, "sasl.jaas.config", NULL);
         set(f, "sasl.username", user);

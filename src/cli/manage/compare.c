@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "cli/admin.h"
 #include "cli/client_config.h"
-#include "cli/confirm.h"
 #include "cli/input.h"
 #include "cli/login.h"
 #include "cli/manage/cluster.h"
@@ -28,25 +27,10 @@ struct second_cluster {
     struct client_security *security;
 };
 
-static int read_password(struct cli *c, const char *user, char password[INPUT_SECRET_MAX]) {
-    const char *path = cli_get(c, "with-login-file"), *variable = getenv("OTTLA_WITH_PASSWORD");
-    if (path) return input_secret_file(path, password);
-
-    if (variable && *variable) {
-        if (strlen(variable) >= INPUT_SECRET_MAX) return cli_wrong_usage("$OTTLA_WITH_PASSWORD is too long");
-        memcpy(password, variable, strlen(variable) + 1);
-        return 0;
-    }
-
-    if (!confirm_can_ask())
-        return cli_wrong_usage("--with-login %s: the password is missing; set $OTTLA_WITH_PASSWORD, or use "
-                               "--with-login-file",
-                               user);
-
-    char whose[256];
-    snprintf(whose, sizeof whose, "%s at the other cluster", user);
-    return input_secret_of_login(whose, password);
-}
+static const struct second_login with_login = {.option = "with-login",
+                                               .file_option = "with-login-file",
+                                               .variable = "OTTLA_WITH_PASSWORD",
+                                               .cluster = "the other cluster"};
 
 static int add_short_forms(struct cli *c, struct second_cluster *cluster) {
     const char *authority = cli_get(c, "with-ca"), *user = cli_get(c, "with-login");
@@ -60,7 +44,7 @@ static int add_short_forms(struct cli *c, struct second_cluster *cluster) {
         return cli_has(c, "with-login-file") ? cli_wrong_usage("--with-login-file needs --with-login") : 0;
 
     char password[INPUT_SECRET_MAX];
-    int status = read_password(c, user, password);
+    int status = login_read_second_password(c, &with_login, password);
     if (!status)
         status = login_add_password(cluster->config, cluster->bootstrap, "with-login", user, password);
     explicit_bzero(password, sizeof password);
