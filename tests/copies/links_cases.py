@@ -185,7 +185,7 @@ def reversing_and_failing_back():
         equal(a.do("reverse", force=True)["topics"][0]["cutRecords"], 3, "the records that were cut")
         b.await_end("t", 7)
         equal(b.batches("t"), a.batches("t"), "the logs")
-        equal(b.committed("only-here", "t"), 3, "a commit beyond the cut")
+        equal(b.committed("only-here", "t"), None, "a commit that only the old source had")
 
 
 def join(cluster, group):

@@ -375,6 +375,24 @@ def commits_wait_for_their_transactions_and_go_with_them():
         source.await_commit(successor.name, "in", 1)
 
 
+@case(300)
+def a_reversal_drops_the_commits_that_only_the_old_source_had():
+    with gated_source() as source, Cluster() as target:
+        source.commit("app-known", "in", 7)
+        target.do("create", source=source.bootstrap, groupPattern="app-.*")
+        target.await_commit("app-known", "in", 7)
+        target.do("promote")
+        for group in ("app-known", "app-stranded"):
+            source.commit(group, "in", 50)
+        cut = source.offset("in")
+        source.produce("in", [b"stranded"] * 10)
+        source.commit("local", "in", cut + 5)  # the link does not copy this group, so it only goes back to the cut
+
+        for active in (target, source):
+            command(active, "link", "reverse", "dr", "--yes")
+            equal([source.committed(group, "in") for group in ("app-known", "app-stranded", "local")], [7, None, cut], "the old source's commits")
+
+
 def pretend_committing(source, producer, is_committing):
     def add(body):
         if is_committing():

@@ -17,9 +17,9 @@
  * A commit that the source has deleted goes only if it is what the link wrote last, and the group has had no
  * members here. So cleaning up the source after a move harms no group that has moved.
  *
- * A rewind brings commits back to the cut. After a reversal that is not enough for one that was made in a
- * transaction, whose records may have been cut from another topic. It goes back to the source's commit, or
- * goes if the source has none. */
+ * A rewind brings commits back to the cut. After a reversal that is not enough: what the group made of the
+ * records may have been cut from another topic, so it must read them again. A commit from before the reversal
+ * goes back to the source's, or is deleted if the source has none. */
 #include "node/coordinator/group/copied_commits.h"
 
 #include "kafka/wire/kerr.h"
@@ -136,7 +136,7 @@ static void limit_commit(struct group_shard *s, const struct group_copied_commit
                                 .topic_id = topic->id,
                                 .metadata = here->metadata};
 
-    if (q->is_reversal && is_former && here->is_transactional) {
+    if (q->is_reversal && is_former) {
         const copied_commit *at_source = find_at_source(q, limit);
         if (!at_source) {
             record_offset_tombstone(s, q->group_id, name, limit->partition_index);

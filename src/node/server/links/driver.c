@@ -251,7 +251,13 @@ static void finish_rewinds(struct work *w, bool reversed, bool has_commits) {
         settled[q->topics_n] = t;
         change_add(q, t);
     }
-    if (commits_limit(w, settled, q->topics_n, reversed && has_commits)) change_apply(w, q);
+    if (!commits_limit(w, settled, q->topics_n, reversed && has_commits) || !change_apply(w, q)) return;
+
+    if (reversed && !has_commits && q->topics_n)
+        LOG_WARN("link",
+                 "link %s: not all commits of the source can be read, so %d mirror(s) keep commits that it "
+                 "may lack; check them with `ottla cluster compare` before clients move back",
+                 w->name, q->topics_n);
 }
 
 /* Done as the ids arrive, so that a failover need not hear from every leader. */
