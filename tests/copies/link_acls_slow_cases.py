@@ -3,6 +3,8 @@
 
 import os
 import random
+import re
+import shlex
 import signal
 import sys
 from unittest import mock
@@ -214,17 +216,77 @@ def the_sources_prefixes_do_not_shut_out_the_targets_applications():
         check(may_commit(target, "bob", "a-new"), "his new group is refused")
 
 
+def advice(warnings, verb):
+    """The arguments of each `ottla acl VERB` that ends a warning."""
+    return {warning.partition(f"ottla acl {verb} ")[2] for warning in warnings} - {""}
+
+
+def rules_of(broker):
+    return set(re.sub(" +", " ", command(broker, "acl", "list").stdout).splitlines())
+
+
 @case(needs=(), seconds=180)
-def a_fail_back_warns_of_the_acls_that_the_old_source_keeps():
+def what_the_standby_has_revoked_stays_revoked_after_a_fail_back():
+    """alice loses her rights before the old source follows, and bob while it does. carol keeps hers."""
+
+    def rules_for(user):
+        return {f"{user} read topic t", f"{user} write topic t", f"{user} read group {user}", f"{user} write transactional-id {user}"}
+
+    def rights_of(user):
+        return bool(on_topic(source, user, "t")), may_commit(source, user, user), may_use_id(source, user, user)
+
     with secured() as (source, target):
-        grant(source, "alice read topic t")
         create(source, "t", "a")
+        for user in ("alice", "bob", "carol"):
+            grant(source, *rules_for(user))
+            commit(source, user, "t")
+            use_id(source, user)
+        before = rules_of(source)
         link(source, target, "--acls")
         comes_to_have(target, "t", "a")
+        comes_to(lambda: before - rules_of(target), set(), "the ACLs that are not copied")
         command(target, "link", "failover", "dr", "--yes")
         command(target, "acl", "remove", "alice")
+
+        equal(advice(as_json(target, "link", "reverse", "dr", "--dry-run")["warnings"], "add"), rules_for("alice"), "what a dry run names")
+        equal(rules_of(source), before, "the ACLs after a dry run")
         warnings = as_json(target, "link", "reverse", "dr", "--yes")["warnings"]
-        check(any("keeps its own ACLs" in warning for warning in warnings), f"no word of her rule: {warnings}")
+        equal((advice(warnings, "add"), advice(warnings, "remove")), (rules_for("alice"), set()), "what is revoked, and what is left")
+        equal((rights_of("alice"), rights_of("bob")), ((False,) * 3, (True,) * 3), "their rights at the old source")
+
+        source.kill()
+        source.start()
+        command(target, "acl", "remove", "bob")
+        command(source, "link", "reverse", "dr", "--yes")
+        equal(rights_of("bob"), (False,) * 3, "his rights after the fail-back")
+        equal(rules_of(source), {rule for rule in before if not rule.startswith(("alice", "bob"))}, "the ACLs after the fail-back")
+
+
+@case(needs=(), seconds=180)
+def a_fail_back_names_the_revoked_acls_that_it_must_not_remove():
+    left = {"alice read topic 't*'", "bob read group g", "operator read topic t", "node write topic t", "eve read topic t --deny"}
+    with secured() as (source, target):
+        grant(source, *left, "bob read topic t", "bob read topic t-local", "operator alter cluster", "node cluster-action cluster")
+        grant(source, "carol read topic *", "carol read topic t", "carol read group *")
+        create(source, "t-local")
+        link(source, target, "--acls", "--topics", "t", t="a")
+        commit(source, "g", "t")
+        command(target, "link", "promote", "dr")
+        for user in ("alice", "bob", "operator", "node", "eve"):
+            command(target, "acl", "remove", user)
+
+        before = rules_of(source)
+        warnings = as_json(target, "link", "reverse", "dr", "--yes")["warnings"]
+        equal(advice(warnings, "remove"), {f"{rule} -b {source.bootstrap}" for rule in left}, "what the reversal names")
+        equal(before - rules_of(source), {"bob yes READ TOPIC t *"}, "what it has removed")
+        equal(advice(described(source)["acl_warnings"], "remove"), left, "what describe names")
+        for option in ("--dry-run", "--yes"):
+            equal(advice(as_json(source, "link", "reverse", "dr", option)["warnings"], "remove"), left, f"what the fail-back names with {option}")
+        equal([on_topic(source, user, "t-local") for user in ("alice", "bob")], [READS] * 2, "their rights outside the link")
+
+        for rule in left:
+            command(source, "acl", "remove", *shlex.split(rule))
+        comes_to(lambda: (on_topic(source, "alice", "t"), may_commit(source, "bob", "g")), (NOTHING, False), "their rights after the advice")
 
 
 @case(needs=(), seconds=180)

@@ -285,8 +285,9 @@ def a_stopped_mirror_keeps_its_share_positions():
 
 @case(needs=(), seconds=300)
 def a_share_group_goes_back_with_a_truncated_mirror():
+    """The link does not copy this group, so its position is the old source's own."""
     with sites({}, {}) as (first, second, _):
-        link(first, second, orders=["copied"])
+        link(first, second, "--groups", "app-.*", orders=["copied"])
         check("no users or quotas" in command(second, "link", "failover", "dr", "--yes").stdout, "a failover without a store")
         write(first, "orders", "stranded", "stranded")
         command(first, "share", "reset", "workers", "--topic", "orders", "--to", "latest", "--execute")
@@ -295,6 +296,21 @@ def a_share_group_goes_back_with_a_truncated_mirror():
         write(second, "orders", "a", "b", "c")
         command(first, "link", "reverse", "dr", "--yes")
         equal((first.values("orders"), first.share_start()), (["copied", "a", "b", "c"], {"orders": 1}), "the records, and the share group")
+
+
+@case(needs=(), seconds=300)
+def a_reversal_drops_the_share_positions_that_only_the_old_source_had():
+    with sites({}, {}) as (first, second, _):
+        link(first, second, orders=["copied"], other=["copied"])
+        command(first, "share", "reset", "workers", "--topic", "other", "--to", "earliest", "--execute")
+        command(second, "link", "promote", "dr")
+        for topic in ("orders", "other"):
+            command(first, "share", "reset", "workers", "--topic", topic, "--to", "latest", "--execute")
+
+        said = command(second, "link", "reverse", "dr", "--yes").stderr
+        check("'workers' in 'orders' are deleted" in said and "'other'" not in said, said)
+        command(first, "link", "reverse", "dr", "--yes")
+        equal(first.share_start(), {"other": 0}, "the positions after the fail-back")
 
 
 @case(needs=(), seconds=300)

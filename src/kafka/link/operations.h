@@ -25,7 +25,7 @@
 /* In brackets: the fields of a topic that count. */
 enum mirrors_operation {
     /* `value` is from link_config_print, running or paused. With `replace`, it takes the place of an ended
-     * link of that name. */
+     * link of that name. Those of `acls` that exist count as copied by it from then on. */
     MIRRORS_CREATE_LINK = 0,
     /* `value` has the revision that the sender has read. Pauses, resumes, and changes settings or the
      * commit fence. */

@@ -13,6 +13,7 @@
 #include "kafka/security/acl_copy.h"
 
 #include "base/mem.h"
+#include "base/prefix.h"
 #include "base/search.h"
 #include "kafka/security/authorizer.h"
 #include "kafka/security/own_names.h"
@@ -41,7 +42,7 @@ int acl_rule_compare(const void *a, const void *b) {
     return order ? order : x->permission - y->permission;
 }
 
-static void sort_rules(struct acl_rules *rules) {
+void acl_rules_sort(struct acl_rules *rules) {
     if (rules->n) qsort(rules->at, (size_t)rules->n, sizeof *rules->at, acl_rule_compare);
 
     int kept = 0;
@@ -60,6 +61,11 @@ static bool is_wildcard(const struct acl_rule *rule) {
 
 bool acl_rule_is_wide(const struct acl_rule *rule) {
     return rule->pattern == ACL_PREFIXED || is_wildcard(rule);
+}
+
+bool acl_rule_applies_to(const struct acl_rule *rule, const char *name) {
+    if (rule->pattern == ACL_PREFIXED) return kstr_begins_with(kstr_of(name), rule->resource);
+    return is_wildcard(rule) || !strcmp(rule->resource, name);
 }
 
 /* A vendor may have codes of its own. */
@@ -419,6 +425,10 @@ static bool is_covered(const struct acl_rules *wide, const struct acl_rule *part
     return found;
 }
 
+bool acl_rules_cover(const struct acl_rules *rules, const struct acl_rule *rule) {
+    return has_wider(rules, rule, rule->resource, rule->pattern) || is_covered(rules, rule);
+}
+
 /* After a link has been reversed, the parts of a wildcard would come back beside the wildcard itself. Whoever
  * then removed that would revoke nothing. */
 static void drop_covered(struct acl_copy *copy) {
@@ -470,9 +480,9 @@ void acl_copy_plan(struct acl_copy *copy) {
     struct pass pass = {.copy = copy};
     hashmap_init(&pass.users, copy->topics.names.seed);
     hashmap_init(&pass.writers, copy->topics.names.seed);
-    sort_rules(&copy->source);
-    sort_rules(&copy->held);
-    sort_rules(&copy->own);
+    acl_rules_sort(&copy->source);
+    acl_rules_sort(&copy->held);
+    acl_rules_sort(&copy->own);
 
     plan_type(&pass, &copy->topics, NULL);
     find_users(&pass);
@@ -481,7 +491,7 @@ void acl_copy_plan(struct acl_copy *copy) {
     hashmap_free(&pass.users);
     hashmap_free(&pass.writers);
 
-    sort_rules(&copy->rules);
+    acl_rules_sort(&copy->rules);
     if (copy->topics.takes_prefixes) drop_repeats_of_prefixes(copy);
     drop_covered(copy);
 

@@ -97,8 +97,14 @@ const char *acl_skipped_reason(const struct acl_skipped *skipped);
 
 /* For qsort and bsearch of struct acl_rule: by type, pattern and resource first. */
 int acl_rule_compare(const void *a, const void *b);
+/* Into that order, and without repeats. */
+void acl_rules_sort(struct acl_rules *rules);
 /* rules: in that order. */
 bool acl_rules_have(const struct acl_rules *rules, const struct acl_rule *rule);
+/* The same, but one for all operations, or for a wider resource, counts too. */
+bool acl_rules_cover(const struct acl_rules *rules, const struct acl_rule *rule);
+/* Is it for this name, for a prefix of it, or for the wildcard? */
+bool acl_rule_applies_to(const struct acl_rule *rule, const char *name);
 /* Is it for the wildcard or a prefix? */
 bool acl_rule_is_wide(const struct acl_rule *rule);
 

@@ -98,14 +98,9 @@ static struct kbytes key_of(const creation *in, struct arena *a) {
     return acl_key(&exact, a);
 }
 
-/* link: the id of the link that copies it, or NULL. False: no memory. */
-static bool create(struct controller *c, const creation *in, const struct uuid *link, struct hashmap *seen,
-                   struct arena *a, struct record_list *records) {
-    struct kbytes key = key_of(in, a);
-    if (!key.p) return false;
-    if (pmap_get(&c->image->acls_by_rule, key.p, (size_t)key.len) ||
-        hashmap_put(seen, key.p, (size_t)key.len, seen))
-        return true;
+/* link: the id of the link that copies it, or NULL. */
+static void add_record(struct controller *c, const creation *in, const struct uuid *link,
+                       struct record_list *records) {
     struct access_control_entry_record rec = {.id = uuid_random(&c->random),
                                               .resource_type = in->resource_type,
                                               .resource_name = in->resource_name,
@@ -116,6 +111,17 @@ static bool create(struct controller *c, const creation *in, const struct uuid *
                                               .permission_type = in->permission_type};
     if (link) memcpy(rec.id.b, link->b, LINK_MARK_BYTES);
     record_add_access_control_entry(records, 0, &rec);
+}
+
+/* The same unless it exists. False: no memory. */
+static bool create(struct controller *c, const creation *in, const struct uuid *link, struct hashmap *seen,
+                   struct arena *a, struct record_list *records) {
+    struct kbytes key = key_of(in, a);
+    if (!key.p) return false;
+    if (pmap_get(&c->image->acls_by_rule, key.p, (size_t)key.len) ||
+        hashmap_put(seen, key.p, (size_t)key.len, seen))
+        return true;
+    add_record(c, in, link, records);
     return true;
 }
 
@@ -295,4 +301,28 @@ struct api_error acls_set_for_link(struct link_step *s) {
     hashmap_free(&wanted);
     hashmap_free(&created);
     return API_OK;
+}
+
+void acls_adopt_for_link(struct link_step *s) {
+    const struct alter_mirrors_request *q = s->request;
+    struct hashmap seen;
+    hashmap_init(&seen, s->c->config.seed);
+
+    for (int32_t k = 0; k < q->acls_n && !batch_is_full(s); k++) {
+        creation in = creation_of(&q->acls[k]);
+        if (api_failed(check(&in, s->x->arena))) continue;
+
+        struct kbytes key = key_of(&in, s->x->arena);
+        if (!key.p) s->records->failed = true;
+        const struct acl *acl = key.p ? pmap_get(&s->c->image->acls_by_rule, key.p, (size_t)key.len) : NULL;
+        if (!acl || link_has_marked(&q->link_id, &acl->id)) continue;
+        if (hashmap_put(&seen, key.p, (size_t)key.len, &seen)) continue;
+
+        /* The mark is part of the id, so the ACL is replaced. In one batch, no client notices that. */
+        s->records->atomic = true;
+        record_add_remove_access_control_entry(s->records, 0,
+                                               &(struct remove_access_control_entry_record){.id = acl->id});
+        add_record(s->c, &in, &q->link_id, s->records);
+    }
+    hashmap_free(&seen);
 }

@@ -191,6 +191,10 @@ static struct api_error create_link(struct link_step *s, const struct link_confi
         return api_error_printf(s->x->arena, KERR_POLICY_VIOLATION,
                                 "A cluster can have at most %d links. Delete one that has ended.", LINKS_MAX);
 
+    /* The link comes last: a driver that planned without these ACLs would delete them. */
+    acls_adopt_for_link(s);
+    if (s->response->more) return API_OK;
+
     link.revision = 0;
     link.created_ms = link.since_ms = s->x->now_ms;
     return write_link(s, &link);

@@ -24,6 +24,8 @@ struct api_error mirrors_end_all(struct link_step *s);
 struct api_error mirrors_release_all(struct link_step *s, enum mirror_state state);
 
 struct api_error acls_set_for_link(struct link_step *s);
+/* Marks those of the request's ACLs that exist as its link's, as many as fit the batch. */
+void acls_adopt_for_link(struct link_step *s);
 
 /* Is there a link that has not ended, or a topic that refuses writes? Then all nodes must know links. */
 bool links_in_use(const struct image *i);

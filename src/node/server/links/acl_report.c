@@ -2,10 +2,13 @@
  * as texts for the operator. */
 #include <stdio.h>
 
+#include "base/prefix.h"
 #include "client/admin/access/acls.h"
+#include "kafka/security/own_names.h"
 #include "node/server/links/acls.h"
+#include "node/server/links/groups.h"
 
-enum { SKIPPED_MAX = 20000 };
+enum { SKIPPED_MAX = 20000, LEFTOVERS_MAX = 2000, NAME_SHOWN = 255 };
 
 static struct kstr keep(struct arena *a, struct kstr text) { return kstr_of(work_text(a, text)); }
 
@@ -128,6 +131,92 @@ void acl_report_warn_of_wildcards(struct acl_report *report, struct arena *a, co
             "also apply to this cluster's own topics and groups: check them with `ottla acl list`.",
             n, rule_text(a, &first));
 }
+
+/* ---- what an old source has kept ---- */
+
+/* A mirror forgets why it was rewound, so `resume --yes` counts too. The warnings are true in either case. */
+static bool may_have_been_source(const struct work *w) {
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++)
+        if (t->mirror.state == MIRROR_READ_ONLY || t->mirror.reason == MIRROR_REVERSED ||
+            t->mirror.rewound_ms)
+            return true;
+    return false;
+}
+
+static bool source_lacks_part(const struct acl_copy *copy, const struct acl_rule *rule, const char *name) {
+    struct acl_rule part = *rule;
+    part.resource = name;
+    part.pattern = ACL_LITERAL;
+
+    /* On ottla's own names, a wildcard gives less than it spells, and is copied so. */
+    if (part.type == ACL_TOPIC && part.permission == ACL_ALLOW && acl_rule_is_wide(rule)) {
+        if (acl_scope_is_claimed(&copy->topics, name)) return false;
+        if (own_name_find(ACL_TOPIC, kstr_of(name), NULL)) {
+            if (part.operation != ACL_READ && part.operation != ACL_ALL) return false;
+            part.operation = ACL_READ;
+        }
+    }
+    return !acl_rules_cover(&copy->source, &part);
+}
+
+/* These two return a name of the link's for which the source lacks the rule, or NULL. */
+static const char *find_mirror_lacking(const struct work *w, const struct acl_copy *copy,
+                                       const struct acl_rule *rule) {
+    if (!acl_rule_is_wide(rule)) {
+        const struct linked_topic *t = work_topic(w, kstr_of(rule->resource));
+        return t && t->mirror.state != MIRROR_ENDED ? rule->resource : NULL;
+    }
+
+    for (const struct linked_topic *t = w->topics; t < w->topics + w->topics_n; t++)
+        if (t->mirror.state != MIRROR_ENDED && acl_rule_applies_to(rule, t->topic->name) &&
+            source_lacks_part(copy, rule, t->topic->name))
+            return t->topic->name;
+    return NULL;
+}
+
+static const char *find_group_lacking(const struct work *w, const struct acl_copy *copy,
+                                      const struct acl_rule *rule) {
+    if (!w->groups) return NULL;
+    if (!acl_rule_is_wide(rule))
+        return hashmap_get(&w->groups->by_id, rule->resource, strlen(rule->resource)) ? rule->resource : NULL;
+
+    hashmap_each (const struct source_group, g, &w->groups->by_id)
+        if (g->commits.n && acl_rule_applies_to(rule, g->id) && source_lacks_part(copy, rule, g->id))
+            return g->id;
+    return NULL;
+}
+
+void acl_report_warn_of_leftovers(struct acl_report *report, struct work *w, const struct acl_copy *copy) {
+    if (!may_have_been_source(w)) return;
+
+    struct arena *a = &w->scratch;
+    struct kstr *warnings = work_array(a, report->warnings_n + copy->own.n, sizeof *warnings);
+    for (int32_t i = 0; i < report->warnings_n; i++) warnings[i] = report->warnings[i];
+    report->warnings = warnings;
+
+    int found = 0;
+    acl_rules_each (rule, &copy->own) {
+        bool is_topic = rule->type == ACL_TOPIC;
+        if (!is_topic && rule->type != ACL_GROUP) continue;
+        if (!kstr_begins_with(kstr_of(rule->principal), "User:") || acl_rules_cover(&copy->source, rule))
+            continue;
+
+        const char *name = is_topic ? find_mirror_lacking(w, copy, rule) : find_group_lacking(w, copy, rule);
+        if (!name || ++found > LEFTOVERS_MAX) continue;
+        if (strlen(name) > NAME_SHOWN) name = "…"; /* a group's could fill the response's string */
+
+        warnings[report->warnings_n++] = kstr_of(arena_printf(
+            a, ACL_LEFTOVER "an ACL that stays in force for the %s '%s'%s. To remove it: ottla acl remove %s",
+            is_topic ? "mirror" : "group", name, acl_rule_is_wide(rule) ? ", among other names" : "",
+            rule_text(a, rule)));
+    }
+
+    if (found > LEFTOVERS_MAX)
+        acl_report_warn(report, a, ACL_LEFTOVER "%d more ACL(s) that stay in force. See: ottla acl list",
+                        found - LEFTOVERS_MAX);
+}
+
+/* ---- copies of a report ---- */
 
 struct acl_report acl_report_copy(const struct acl_report *report, struct arena *a) {
     struct acl_report copy = *report;

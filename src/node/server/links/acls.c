@@ -134,7 +134,7 @@ static void add_source_groups(struct plan *plan) {
 }
 
 /* False: the source has not told its ACLs. */
-static bool read_source(struct plan *plan) {
+static bool read_source_rules(struct plan *plan) {
     struct work *w = plan->work;
     const struct describe_acls_request all = {.resource_type_filter = ACL_ANY,
                                               .resource_name_filter = KSTR_NULL,
@@ -167,11 +167,28 @@ static bool read_source(struct plan *plan) {
             add_source_rule(plan, rule, resource->resource_name, acl->principal, acl->host);
         }
     }
+    return true;
+}
+
+/* The same, with the names that the source's clients use. */
+static bool read_source(struct plan *plan) {
+    if (!read_source_rules(plan)) return false;
+    if (!plan->source_has_authorizer) return true;
 
     add_source_groups(plan);
     read_source_transactions(plan);
     plan->has_source = true;
     return true;
+}
+
+bool acls_read_source(struct work *w, struct acl_rules *rules, enum acl_default *source_default) {
+    struct plan plan = {.work = w};
+    bool is_read = read_source_rules(&plan);
+
+    *rules = plan.copy.source;
+    *source_default = plan.copy.source_default;
+    acl_rules_sort(rules);
+    return is_read;
 }
 
 static void do_without_source(struct acl_copy *copy) {
@@ -240,13 +257,7 @@ static bool plan_decide(struct plan *plan) {
 
 /* ---- the result ---- */
 
-static bool send_rules(struct plan *plan, bool has_ended) {
-    struct work *w = plan->work;
-    const struct acl_rules *rules = &plan->copy.rules;
-    if (!plan->is_last && !acl_copy_changes_target(&plan->copy)) return true;
-
-    struct alter_mirrors_request *q = change_begin(w, MIRRORS_SET_ACLS, -1);
-    q->replace = has_ended;
+void acls_put(struct work *w, struct alter_mirrors_request *q, const struct acl_rules *rules) {
     q->acls = work_array(&w->scratch, rules->n, sizeof *q->acls);
     acl_rules_each (rule, rules)
         q->acls[q->acls_n++] = (struct alter_mirrors_request_acl){.resource_type = rule->type,
@@ -256,13 +267,26 @@ static bool send_rules(struct plan *plan, bool has_ended) {
                                                                   .host = kstr_of(rule->host),
                                                                   .operation = rule->operation,
                                                                   .permission_type = rule->permission};
+}
+
+static bool send_rules(struct plan *plan, bool has_ended) {
+    struct work *w = plan->work;
+    const struct acl_rules *rules = &plan->copy.rules;
+    if (!plan->is_last && !acl_copy_changes_target(&plan->copy)) return true;
+
+    struct alter_mirrors_request *q = change_begin(w, MIRRORS_SET_ACLS, -1);
+    q->replace = has_ended;
+    acls_put(w, q, rules);
     return change_send(w, q);
 }
 
 static struct acl_report make_report(const struct plan *plan) {
     struct work *w = plan->work;
     struct acl_report report = {.is_known = !plan->source_has_authorizer};
-    if (plan->has_source) report = acl_report_make(&plan->copy, &w->scratch);
+    if (plan->has_source) {
+        report = acl_report_make(&plan->copy, &w->scratch);
+        acl_report_warn_of_leftovers(&report, w, &plan->copy);
+    }
 
     if (!plan->source_has_authorizer)
         acl_report_warn(&report, &w->scratch,

@@ -26,6 +26,11 @@ struct acl_report {
 
 /* Any thread. Does this node let everybody use what has no ACL? */
 bool acls_allow_everyone(const struct node *n);
+/* The source's ACLs, sorted, with their texts in `scratch`. The caller frees the list, which is empty after a
+ * failure. */
+bool acls_read_source(struct work *w, struct acl_rules *rules, enum acl_default *source_default);
+/* Sets the request's ACLs; in `scratch`. It borrows their texts. */
+void acls_put(struct work *w, struct alter_mirrors_request *q, const struct acl_rules *rules);
 /* After work_read_source: brings the link's ACLs in line with the source's. Topics that are about to be
  * created get only claims and the rules that deny. If the source does not tell its ACLs, it does what
  * acls_narrow does, and fails. is_last: mirrors are about to end, so the controller is asked even if nothing
@@ -50,6 +55,11 @@ void acl_report_warn(struct acl_report *report, struct arena *a, const char *for
 /* Warns of wildcards that an earlier release has copied for this link, and that nobody narrows any more. */
 void acl_report_warn_of_wildcards(struct acl_report *report, struct arena *a, const struct image *image,
                                   const struct link_config *link);
+/* The task's thread; in `scratch`. If this cluster was the source: names each of its own ACLs that applies to
+ * a mirror or a copied group, and that the source lacks. Each warning begins with ACL_LEFTOVER, and ends with
+ * a command. */
+#define ACL_LEFTOVER "The source lacks "
+void acl_report_warn_of_leftovers(struct acl_report *report, struct work *w, const struct acl_copy *copy);
 struct acl_report acl_report_copy(const struct acl_report *report, struct arena *a);
 /* To and from the fields of DescribeLinks. Both borrow. */
 void acl_report_put(const struct acl_report *report, struct describe_links_response_link *link);

@@ -195,6 +195,19 @@ static void take_drivers_acl_report(struct verb *v) {
                      "transactional ids.");
 }
 
+void ending_preview_acls(struct verb *v) {
+    struct work *w = &v->work;
+    if (!w->link.acls) return;
+
+    w->wants_acl_report = true;
+    progress_gather(w, false);
+    w->wants_acl_report = false;
+
+    struct acl_report report = acl_report_of(w->driven);
+    v->acls = acl_report_copy(&report, &v->arena);
+    if (!report.is_known) verb_preview_acls(v, true);
+}
+
 bool verb_failover(struct verb *v) {
     struct work *w = &v->work;
     bool has_acls = w->link.acls && w->link.state != LINK_ENDED;

@@ -3,7 +3,7 @@
  *     1. check that it is ottla, and that it can reach this cluster; count what it would lose
  *     2. pause its connectors and queries, and make its topics read-only
  *     3. drain and end this link, if it runs
- *     4. create the link there, and give it those topics
+ *     4. create the link there, and give it those topics and their ACLs (acl_handover.h)
  *
  * Every step can be repeated, so the same verb finishes a reversal that was interrupted. Two rules keep both
  * sides from taking records:
@@ -20,10 +20,17 @@
 #include "client/services/service.h"
 #include "kafka/config/properties.h"
 #include "kafka/link/verbs.h"
-#include "node/server/links/verb.h"
+#include "node/server/links/acl_handover.h"
 #include "node/server/node.h"
 
-enum { CALL_MS = 30000, UNDO_MS = 10000, FOLLOW_MS = 30000, BROKERS_GIVEN = 16 };
+enum {
+    CALL_MS = 30000,
+    UNDO_MS = 10000,
+    FOLLOW_MS = 30000,
+    ACLS_MS = 10000,
+    LAST_LOOK_MS = 1000,
+    BROKERS_GIVEN = 16
+};
 
 struct reversal {
     struct verb *verb;
@@ -32,6 +39,7 @@ struct reversal {
     bool was_read_only;      /* an earlier try has left topics there read-only */
     struct hashmap given;    /* a topic's name → its state in that link; in the verb's arena */
     struct arena secrets;
+    struct acl_handover acls;
     struct service_list held; /* the connectors and queries that this try has paused there */
 };
 
@@ -370,11 +378,27 @@ static bool freeze_and_drain(struct reversal *r) {
 
 /* ---- the new link ---- */
 
-static bool hand_over(struct reversal *r) {
+static bool plan_acls(struct reversal *r, bool ended) {
+    return acl_handover_plan(&r->acls, r->verb, change_there(r, MIRRORS_ADOPT), ended);
+}
+
+/* A running link may be on its way back, so its driver tells which ACLs this cluster has kept. */
+static bool preview_acls(struct reversal *r, bool ended) {
+    if (!ended) ending_preview_acls(r->verb);
+    if (!r->exists && !plan_acls(r, ended)) return false;
+
+    acl_handover_preview(&r->acls, r->verb);
+    return true;
+}
+
+static bool hand_over(struct reversal *r, bool ended) {
     struct work *w = &r->verb->work;
     if (!r->exists) {
+        if (!plan_acls(r, ended)) return false;
+
         struct alter_mirrors_request *q = change_begin(w, MIRRORS_CREATE_LINK, -1);
         change_set_link(w, q, &r->link);
+        acls_put(w, q, &r->acls.adopted);
         q->replace = true;
         if (!change_send_to_source(w, q)) return false;
     }
@@ -430,10 +454,7 @@ static bool reverse(struct reversal *r) {
         return false;
 
     ending_warn_of_topics(v);
-    if (ended && w->link.acls)
-        verb_warn(v, "The other side keeps its own ACLs, also those that were revoked here since "
-                     "the link ended. Compare `ottla acl list` on both sides, and remove them there.");
-    if (v->in->validate_only) return true;
+    if (v->in->validate_only) return preview_acls(r, ended);
 
     /* Once the link there exists, whatever runs there is that standby's own. */
     if (!r->exists) services_stop_at_source(v, &r->held);
@@ -446,13 +467,21 @@ static bool reverse(struct reversal *r) {
     bool done = ended || ending_end(v);
     if (done && !ended) verb_await_brokers(v);
     if (work_timeout(w, UNDO_MS) < UNDO_MS) w->deadline_ms = clock_mono_ms() + UNDO_MS;
-    if (!done || !hand_over(r)) {
+    if (!done || !hand_over(r, ended)) {
         verb_warn(v, "The other side does not follow yet, and stays read-only unless it has been released. "
                      "Reverse again to finish.");
         return false;
     }
 
     await_following(r);
+
+    /* If the time is over, the client still waits long enough for one look at the ACLs. */
+    w->deadline_ms += LAST_LOOK_MS;
+    w->deadline_ms = clock_mono_ms() + work_timeout(w, ACLS_MS);
+    acl_handover_confirm(&r->acls, v);
+
+    /* Not earlier: a rewind moves the positions there, and could bring deleted ones back. */
+    if (ended) stranded_shares_drop(v, change_there(r, MIRRORS_ADOPT), r->was_read_only);
     w->deadline_ms = clock_mono_ms() + UNDO_MS;
     return true;
 }
@@ -463,6 +492,7 @@ bool verb_reverse(struct verb *v) {
     hashmap_init(&r.given, v->work.task->node->seed);
     services_init(&r.held);
     bool done = reverse(&r);
+    acl_handover_free(&r.acls);
     services_free(&r.held);
     hashmap_free(&r.given);
     secret_arena_free(&r.secrets);

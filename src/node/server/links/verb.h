@@ -143,6 +143,8 @@ bool verb_promote(struct verb *v);
 bool verb_failover(struct verb *v);
 /* Gathers the progress, and lists what each mirror would lose. */
 void ending_preview(struct verb *v);
+/* If the link copies ACLs: lets the response say what its driver knows of them. */
+void ending_preview_acls(struct verb *v);
 /* Waits until the source's topics, partitions and configurations are here. */
 bool ending_copy_topics(struct verb *v);
 /* After verb_reach_source: fails unless the link runs, and its mirrors follow topics that the source has. */
@@ -155,6 +157,12 @@ bool ending_drain(struct verb *v, bool frozen);
 void ending_warn_of_topics(struct verb *v);
 /* After progress_gather: makes the mirrors topics of their own. */
 bool ending_end(struct verb *v);
+
+/* ---- stranded_shares.c ---- */
+
+/* When an ended link is reversed: deletes and names the source's positions of share groups that this cluster
+ * lacks. topics: a request that lists the reversed ones. was_interrupted: it only names them. */
+void stranded_shares_drop(struct verb *v, const struct alter_mirrors_request *topics, bool was_interrupted);
 
 /* ---- reverse.c ---- */
 
