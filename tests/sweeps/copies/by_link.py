@@ -28,7 +28,7 @@ class LinkStory:
         self.tiering = self.dice.pick("tiering", ["none"] * 3 + ["source", "both", "one-store"])
         self.source, self.target = (world.start_site(name, self.site_settings(name)) for name in ("main", "standby"))
         self.history, self.said = world.use_main(self.source), ""
-        self.before = world.use_target(self.target, self.history)
+        self.before, self.has_swapped = world.use_target(self.target, self.history), False
         if self.services:
             self.services.set_up(self.history)
 
@@ -67,8 +67,15 @@ class LinkStory:
         own = self.before.topics.keys() - self.topics_that_are("following", "rewinding", "stopped", "ended")
         claim.name_of = lambda name: name if self.is_wanted(name) and name not in own else None
         claim.has_group = lambda group: re.fullmatch(self.groups or ".*", group)
-        claim.limits = {judge.DELETED_COMMIT, judge.OWN_COMMIT}
+        claim.limits, claim.was_source = {judge.DELETED_COMMIT}, self.has_swapped
         return claim
+
+    def change_acls(self, how, count=1):
+        """A random history has too few ACLs for the way back to meet a revoked one."""
+        if self.has_acls:
+            for _ in range(count):
+                self.history.change_rights(how)
+            self.trial.step(f"change_rights: {how}")
 
     def play(self):
         options = {"--topics": self.topics, "--groups": self.groups, "--throttle": "50m" if self.dice.chance("throttle", 1) else None}
@@ -78,6 +85,7 @@ class LinkStory:
             if kind in (USER, QUOTA) and not judge.has_word(self.said, user):
                 self.trial.find(f"link create: a {kind} is left out in silence", user, "")
 
+        self.change_acls(ACL, 4)
         self.world.run(self.history, 8)
         if self.dice.chance("pause", 2):
             self.link("pause")
@@ -222,14 +230,16 @@ class LinkStory:
         stranded, stranded_past = self.history, self.history.past
         self.history = self.world.go_on_in(self.target, copy, "s")
         self.source.gate.is_cut, self.source.gate.slow = False, set()
+        self.change_acls("revoke")
         if not is_reversed:
             stranded.end_transactions()
             self.match_partitions(stranded_past)
         self.before, self.said = dump(self.source), self.said if is_reversed else ""
         if not is_reversed:
             self.link("reverse", "--yes")
-        self.source, self.target = self.target, self.source
+        self.source, self.target, self.has_swapped = self.target, self.source, True
 
+        self.change_acls("revoke")
         self.world.run(self.history, 6)
         self.history.end_transactions()
         self.catch_up("the old source as a mirror", self.said)

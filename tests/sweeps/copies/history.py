@@ -337,9 +337,9 @@ class History:
 
     # ---- rights ----
 
-    def change_rights(self):
+    def change_rights(self, kind=None):
         """Each ACL, quota and password has a user of its own, so that a command can name it."""
-        user, kind = self.unique("user"), self.random.choice([QUOTA, USER, *([ACL, ACL, ACL, "revoke"] if self.site.has_acls else [])])
+        user, kind = self.unique("user"), kind or self.random.choice([QUOTA, USER, *([ACL, ACL, ACL, "revoke"] if self.site.has_acls else [])])
         granted = [key for key, line in self.past.facts.items() if key[0] == ACL and line.latest]
         if kind == "revoke" and granted:
             (kind, user), value = self.random.choice(granted), None

@@ -9,7 +9,7 @@ import dataclasses
 import re
 import typing
 
-from sweeps.copies import batches, groups
+from sweeps.copies import batches
 from sweeps.copies.dump import ACL, COMMIT, QUOTA, SCHEMAS, SHARE_POSITION, USER, Dump
 from sweeps.copies.past import Past, Timeline
 from sweeps.copies.settings import LOCAL
@@ -17,7 +17,7 @@ from sweeps.copies.settings import LOCAL
 EVERYTHING = frozenset([COMMIT, SHARE_POSITION, ACL, QUOTA, USER, SCHEMAS])
 MIRRORED = frozenset([COMMIT, ACL])  # what a running link must keep equal, besides topics
 DELETED_COMMIT = "a commit that the source has deleted is still there"
-OWN_COMMIT = "a commit that only the target had is still there"
+ALLOW = 3  # the last field of an ACL
 SCHEMA_WORD = ("schema", "schemas", SCHEMAS)
 OTHER_MATTERS = re.compile(r"^.*(settings|ACL|tiered,|only in earlier restore points).*$", re.MULTILINE)
 
@@ -54,6 +54,7 @@ class Claim:
     settings: dict = dataclasses.field(default_factory=dict)  # that were asked for instead of the source's
     before: Dump = dataclasses.field(default_factory=Dump)  # the target's own
     until: Moment | None = None  # within the window: the time that the records are wanted for
+    was_source: bool = False  # the target, until a reversal: its own commits and ACLs give way
     is_live: bool = False  # transactions may be open
     may_tear: bool = False  # a transaction may be there in part, if it is named
     is_inexact: bool = False  # a compacted topic may be in a state that it never had, if it is named
@@ -229,8 +230,8 @@ class Judge:
                 yield Difference(f"a {kind} is beyond the end", subject, f"{got[0]}, and the log ends at {log.end}")
             elif got and had == [None] * len(had) and self.was_committed(topic.name, key, got):
                 yield Difference(DELETED_COMMIT, subject, str(got), (group,))
-            elif got and had == [None] * len(had) and self.is_own_position(topic.name, key, got):
-                yield Difference(OWN_COMMIT, subject, str(got), (group,))
+            elif got and had == [None] * len(had) and self.claim.was_source:
+                yield Difference(f"a {kind} that only the old source had is still there", subject, str(got))
             elif got and not any(value and self.is_same_position(got, value, log) for value in had):
                 yield Difference(f"a {kind} is wrong", subject, f"{got}, not one of {had}", (group,))
             elif not got and None not in had:
@@ -242,11 +243,6 @@ class Judge:
         """For any topic of this name. It may have been moved back since."""
         lines = [topic.positions[key] for topic in self.claim.past.topics if topic.name == name and key in topic.positions]
         return any(value and value[1] == got[1] and value[0] >= got[0] for line in lines for _, value in line.changes)
-
-    def is_own_position(self, name, key, got):
-        """An old source keeps those, unless a transaction has made them: its records may be gone."""
-        own = self.claim.before.topics[name].positions.get(key) if name in self.claim.before.topics else None
-        return own and own[1] == got[1] and own[0] >= got[0] and not key[1].startswith(groups.TRANSACTIONAL)
 
     @staticmethod
     def is_same_position(got, value, log):
@@ -296,7 +292,11 @@ class Judge:
         for key in sorted({*claim.past.facts, *self.copy.facts, *claim.before.facts}):
             (kind, user), got = key, self.copy.facts.get(key)
             had = claim.past.facts.get(key, Timeline()).between(claim.first, claim.last)
-            if kind == ACL and not got and key not in claim.before.facts:
+            follows = kind == ACL and kind in claim.parts and claim.was_source
+            if follows and got and got not in had and all(self.is_copied(rule[1]) for rule in got):
+                yield from self.check_revoked(user, got)
+                continue
+            if kind == ACL and not got and (follows or key not in claim.before.facts):
                 topics = [rule[1] for rules in had if rules for rule in rules]
                 if not all(map(self.is_copied, topics)):
                     continue  # an ACL need not come without its topic
@@ -307,6 +307,13 @@ class Judge:
             elif key in claim.past.facts and kind in claim.parts and got not in had and not is_own:
                 symptom = f"{'an' if kind == ACL else 'a'} {kind} is {'wrong' if got else 'missing'}"
                 yield Difference(symptom, user, f"{got}, not {had[-1]}", (user,))
+
+    def check_revoked(self, user, rules):
+        """An old source must lose what allows something on a topic that it has handed over. The fail-back must name the rest."""
+        if any(rule[-1] == ALLOW and rule[1] in self.claim.before.topics for rule in rules):
+            yield Difference("a revoked ACL is in force at the old source", user, str(rules))
+        elif not self.claim.is_live:
+            yield Difference("the old source keeps an ACL in silence", user, str(rules), (user,))
 
     def check_own_topics(self, copied):
         own = {name: topic for name, topic in self.claim.before.topics.items() if name not in copied}
