@@ -160,7 +160,7 @@ class Comparison:
     def restore(self, name: str, url: str, size: int) -> None:
         """Like the plain copy, it writes to the disk alone."""
         local = ("--config", "remote.storage.enable=false", "--config", "remote.log.copy.disable=false")
-        words = ("--from", url, "--rename", f"{self.topic}=restored", "--without", "schemas", *local, *RESTORES[name])
+        words = ("--from", url, "--topics", self.topic, "--rename", f"{self.topic}=restored", "--without", "schemas", *local, *RESTORES[name])
         self.measure(name, size, lambda: self.backup("restore", *words))
         self.delete("restored")
 

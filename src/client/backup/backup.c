@@ -7,9 +7,10 @@
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/io/clock.h"
+#include "base/io/pages.h"
 #include "base/mem.h"
 
-enum { PROGRESS_NS = 200 * 1000 * 1000 };
+enum { PROGRESS_NS = 200 * 1000 * 1000, LARGEST_PAGE = 64 << 10 };
 
 int backup_fail(struct backup *backup, const char *format, ...) {
     mutex_lock(&backup->lock);
@@ -74,7 +75,7 @@ static void worker_free(struct backup_worker *worker) {
     client_destroy(worker->admin.client);
     arena_free(&worker->admin.arena);
     strbuf_free(&worker->error);
-    free(worker->buffer);
+    pages_free(worker->buffer, worker->buffer_size);
 }
 
 int backup_begin(struct backup *backup) {
@@ -99,13 +100,14 @@ void backup_end(struct backup *backup) {
 
 uint8_t *backup_buffer(struct backup_worker *worker, size_t size) {
     size_t wanted = size > BACKUP_BUFFER_SIZE ? size : BACKUP_BUFFER_SIZE;
-    wanted += -wanted % OBJECT_ALIGNMENT;
+    wanted += -wanted % LARGEST_PAGE;
 
     if (wanted != worker->buffer_size) {
         /* Not from malloc, whose large blocks begin 16 bytes into a page: AMD's Zen 3 takes more than twice
-         * as long to copy from the page cache to such an address. */
-        free(worker->buffer);
-        worker->buffer = aligned_alloc(OBJECT_ALIGNMENT, wanted);
+         * as long to copy from the page cache to such an address. Huge pages let a direct write reach the
+         * disk in a few large pieces. */
+        pages_free(worker->buffer, worker->buffer_size);
+        worker->buffer = worker->backup->is_saving ? pages_alloc_huge(wanted) : pages_alloc(wanted);
         ASSERT(worker->buffer);
         worker->buffer_size = wanted;
     }
