@@ -30,10 +30,8 @@ DIFFERENT = {
     "a list as a value": (400, "A list is a string with commas"),
     "a wrong initial state": (400, "RUNNING, PAUSED or STOPPED"),
     "a mistyped member": (400, "initialState"),
-    # Connect ignores these keys.
+    # Connect ignores this key.
     "a mistyped key": (200, "Unknown configuration task.max. Did you mean tasks.max?"),
-    "a key of no listed transformation": (200, "Its alias must be listed in transforms"),
-    "a converter's key without the converter": (200, "has no effect unless the connector also sets value.converter"),
     # Connect accepts these, and its task fails.
     "a predicate that is not listed": (200, "It must be listed in predicates"),
     # Guards.

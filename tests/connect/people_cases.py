@@ -100,7 +100,8 @@ def the_command():
         connector(node, "stop", "o ut")
         equal(states(node), {"in": "PAUSED", "o ut": "STOPPED"}, "the states")
         says(connector(node, "restart", "o ut", status=1), "is stopped", "ottla connector resume 'o ut'")
-        equal(connector(node, "update", "in", "batch.size=7", "--no-wait"), "updated in\n", "what --no-wait says")
+        equal(connector(node, "update", "in", "batch.size=7", "--no-wait"),
+              "updated in\nwarning: batch.size has no effect: a batch has all available lines, up to a few megabytes.\n", "what --no-wait says")
         says(connector(node, "update", "in", "--unset", "batch.sise", status=1), "no key batch.sise")
         connector(node, "update", "in", "batch.size=8", "--unset", "batch.size", status=2)
         says(connector(node, "update", "in", "--unset", "batch.size"), "it is PAUSED until")

@@ -73,11 +73,14 @@ class Connect:
     def offsets(self, name):
         return self.expect(200, "GET", route(name, "/offsets"))["offsets"]
 
-    def problems(self, config):
+    def problems(self, config, kind="errors"):
         """What validation finds: {key: [message]}."""
         path = f"/connector-plugins/{quote(config['connector.class'])}/config/validate"
         values = [c["value"] for c in self.expect(200, "PUT", path, {"name": "validated", **config})["configs"]]
-        return {v["name"]: v["errors"] for v in values if v["errors"]}
+        return {v["name"]: v[kind] for v in values if v.get(kind)}
+
+    def warnings(self, config):
+        return self.problems(config, "warnings")
 
     def wait_tasks(self, name, state, tasks=1):
         """Returns the tasks' statuses. A task that fails unexpectedly ends the wait, with its trace."""

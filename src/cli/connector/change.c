@@ -112,6 +112,7 @@ int connector_create(struct connector_link *link) {
 
     const struct jvalue *created = connector_link_ask(link, "POST", "/connectors", body);
     if (!created) return connector_link_fail(link);
+    connector_print_warnings(created);
     return report_effect(link, connector_text(created, "name"), "created", NULL);
 }
 
@@ -143,8 +144,10 @@ int connector_update(struct connector_link *link) {
     }
     if (!body) return cli_fail("out of memory");
 
-    if (!connector_link_ask_about(link, settings.file ? "PUT" : "PATCH", settings.name, "/config", body))
-        return connector_link_fail(link);
+    const struct jvalue *updated =
+        connector_link_ask_about(link, settings.file ? "PUT" : "PATCH", settings.name, "/config", body);
+    if (!updated) return connector_link_fail(link);
+    connector_print_warnings(updated);
     return report_effect(link, settings.name, "updated", NULL);
 }
 

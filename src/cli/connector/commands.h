@@ -16,5 +16,7 @@ int connector_tell_failure(struct connector_link *link, const char *name, const 
 /* change.c */
 connector_command connector_create, connector_update, connector_pause, connector_resume, connector_stop,
     connector_restart, connector_delete, connector_offsets;
+/* Prints the `warnings` of an answer to standard error. */
+void connector_print_warnings(const struct jvalue *answer);
 
 #endif

@@ -24,6 +24,14 @@ int connector_tell_failure(struct connector_link *link, const char *name, const 
                     format_shell_word(&link->arena, kstr_of(name)));
 }
 
+void connector_print_warnings(const struct jvalue *answer) {
+    const struct jvalue *warnings = jvalue_get(answer, "warnings");
+
+    fflush(stdout);
+    for (uint32_t i = 0; i < jvalue_count(warnings); i++)
+        fprint_escaped(stderr, "warning: %s\n", jvalue_text(jvalue_item(warnings, i)) ?: "");
+}
+
 /* ---- cells ---- */
 
 static void add_bytes(struct table *t, int64_t bytes) {
@@ -179,7 +187,8 @@ static void print_description(const struct jvalue *status, const struct jvalue *
 
 int connector_describe(struct connector_link *link) {
     const char *name = link->c->args[0];
-    const struct jvalue *status = connector_link_ask_about(link, "GET", name, CONNECTOR_WITH_PROGRESS, NULL);
+    const struct jvalue *status =
+        connector_link_ask_about(link, "GET", name, CONNECTOR_WITH_PROGRESS "&expand=warnings", NULL);
     const struct jvalue *config =
         status ? connector_link_ask_about(link, "GET", name, "/config", NULL) : NULL;
     const struct jvalue *used = config ? connector_link_ask_about(link, "GET", name, "/topics", NULL) : NULL;
@@ -200,6 +209,7 @@ int connector_describe(struct connector_link *link) {
         json_print(&j);
     } else {
         print_description(status, config, topics);
+        connector_print_warnings(status);
     }
     return connector_is(&summary, "FAILED") ? connector_tell_failure(link, name, summary.cause) : 0;
 }

@@ -44,17 +44,12 @@ static void refuse_problems(struct web_request *q, const struct connect_check *c
     strbuf_free(&text);
 }
 
-static bool is_acceptable(struct web_request *q, struct kc_settings settings) {
-    struct connect_check check;
+static bool is_acceptable(struct web_request *q, struct connect_check *check) {
+    if (!kc_may_use_topics(q, check)) return false;
 
-    connect_check_init(&check, connect_service_policy(q->services->connect), settings.at, settings.n);
-    bool may = kc_may_use_topics(q, &check);
-    if (may) connect_check_target(&check);
-
-    bool is_right = !check.problems.all.n;
-    if (may && !is_right) refuse_problems(q, &check);
-    connect_check_free(&check);
-    return may && is_right;
+    connect_check_target(check);
+    if (check->problems.all.n) refuse_problems(q, check);
+    return !check->problems.all.n;
 }
 
 /* ---- the new configuration ---- */
@@ -93,7 +88,7 @@ static void apply_patch(struct kc_settings *settings, struct kc_settings patch) 
     }
 }
 
-/* Steps 2 and 3. Fills in the change's settings and revision. */
+/* Step 2. Fills in the change's settings and revision. */
 static bool prepare(struct web_request *q, enum change_kind kind, struct kc_settings given,
                     struct connect_change *change) {
     struct connect_stored stored = {.revision = CONNECT_REVISION_NONE}, nothing = stored;
@@ -121,7 +116,7 @@ static bool prepare(struct web_request *q, enum change_kind kind, struct kc_sett
     change->settings = settings.at;
     change->settings_n = settings.n;
     change->revision = stored.revision;
-    return is_acceptable(q, settings);
+    return true;
 }
 
 /* ---- storing ---- */
@@ -154,26 +149,12 @@ static const char *join_notes(struct web_request *q, const char *first, const ch
     return arena_printf(&q->admin.arena, "%s; also, %s", first, second);
 }
 
-static void store_change(struct web_request *q, enum change_kind kind, struct kc_settings given,
-                         struct connect_change *change) {
-    struct connect_stored stored;
-    struct connect_error error;
-    int err = OE_EXISTS;
-
-    change->creator = &q->admin;
-    for (int attempt = 0; err == OE_EXISTS && attempt < ATTEMPTS_MAX; attempt++) {
-        if (!prepare(q, kind, given, change)) return;
-        err = connect_service_put(q->services->connect, web_visitor(q), change, &q->admin.arena, &stored,
-                                  &error);
-        if (err == OE_EXISTS && kind == CHANGE_CREATE) {
-            web_refuse(q, 409, 0, "Connector %s already exists", change->name);
-            return;
-        }
-    }
-    if (!kc_succeeded(q, err, &error) || !kc_show_info(q, &stored)) return;
+static void show_stored(struct web_request *q, const struct connect_change *change,
+                        const struct connect_stored *stored, const struct connect_check *check) {
+    if (!kc_show_info(q, stored, check)) return;
 
     /* It is stored even without room: other workers may have some, or this one may have it soon. */
-    const char *shortage = connect_service_shortage(q->services->connect, stored.name, stored.tasks_n);
+    const char *shortage = connect_service_shortage(q->services->connect, stored->name, stored->tasks_n);
     const char *note = join_notes(q, change->used_group, join_notes(q, shortage, change->warning));
     if (note) add_note(q, note);
 
@@ -181,6 +162,39 @@ static void store_change(struct web_request *q, enum change_kind kind, struct kc
         q->status = 201;
         add_location(q, change->name);
     }
+}
+
+/* Step 4. false: the connector has changed meanwhile, and no answer is set yet. */
+static bool try_store(struct web_request *q, enum change_kind kind, struct connect_change *change,
+                      const struct connect_check *check, struct connect_error *error) {
+    struct connect_stored stored;
+    int err =
+        connect_service_put(q->services->connect, web_visitor(q), change, &q->admin.arena, &stored, error);
+    if (err == OE_EXISTS && kind != CHANGE_CREATE) return false;
+
+    if (err == OE_EXISTS)
+        web_refuse(q, 409, 0, "Connector %s already exists", change->name);
+    else if (kc_succeeded(q, err, error))
+        show_stored(q, change, &stored, check);
+    return true;
+}
+
+static void store_change(struct web_request *q, enum change_kind kind, struct kc_settings given,
+                         struct connect_change *change) {
+    struct connect_error error;
+
+    change->creator = &q->admin;
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+        if (!prepare(q, kind, given, change)) return;
+
+        struct connect_check check;
+        connect_check_init(&check, connect_service_policy(q->services->connect), change->settings,
+                           change->settings_n);
+        bool is_answered = !is_acceptable(q, &check) || try_store(q, kind, change, &check, &error);
+        connect_check_free(&check);
+        if (is_answered) return;
+    }
+    kc_succeeded(q, OE_EXISTS, &error);
 }
 
 static bool is_blank(char c) { return (unsigned char)c <= ' '; }
@@ -234,9 +248,9 @@ static bool read_initial_state(struct web_request *q, const struct jvalue *value
     return false;
 }
 
-/* `tasks` and `type` pass, so that what GET gives can be posted elsewhere. */
+/* The last three pass, so that an answer can be posted elsewhere. */
 static bool check_members(struct web_request *q, const struct jvalue *body) {
-    static const char *const known[] = {"name", "config", "initial_state", "tasks", "type"};
+    static const char *const known[] = {"name", "config", "initial_state", "tasks", "type", "warnings"};
 
     if (!jvalue_is(jvalue_get(body, "config"), J_OBJECT)) {
         web_refuse(q, 400, 0,

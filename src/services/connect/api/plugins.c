@@ -106,9 +106,14 @@ static int place_in_group(const struct entries *entries, const struct entry *ent
     return place;
 }
 
+/* Forms and lists leave out such a key unless it is set. */
+static bool is_only_for_compatibility(const struct connect_key *key) {
+    return key->flags & (CONNECT_IGNORED | CONNECT_UNSUPPORTED) || key->new_name;
+}
+
 static const char *importance_of(const struct connect_key *key) {
     if (key->flags & (CONNECT_REQUIRED | CONNECT_IMPORTANT)) return "HIGH";
-    return key->flags & (CONNECT_IGNORED | CONNECT_UNSUPPORTED) ? "LOW" : "MEDIUM";
+    return is_only_for_compatibility(key) ? "LOW" : "MEDIUM";
 }
 
 static const char *documentation_of(struct entries *entries, const struct connect_key *key) {
@@ -185,6 +190,20 @@ static void show_recommendations(struct json *j, struct entries *entries, const 
     }
 }
 
+static bool has_message(const struct connect_problem_list *list, const char *name) {
+    for (int i = 0; i < list->n; i++)
+        if (!strcmp(list->at[i].name, name)) return true;
+    return false;
+}
+
+static void show_messages(struct json *j, const char *member, const struct connect_problem_list *list,
+                          const char *name) {
+    json_open_member(j, member, '[');
+    for (int i = 0; i < list->n; i++)
+        if (!strcmp(list->at[i].name, name)) json_text(j, NULL, list->at[i].text);
+    json_close(j, ']');
+}
+
 static void show_value(struct json *j, struct entries *entries, const struct entry *entry,
                        const struct connect_check *check) {
     struct connect_setting given = {entry->name,
@@ -202,14 +221,12 @@ static void show_value(struct json *j, struct entries *entries, const struct ent
     if (entry->key) show_recommendations(j, entries, entry);
     json_close(j, ']');
 
-    json_open_member(j, "errors", '[');
-    for (int i = 0; i < check->problems.all.n; i++)
-        if (!strcmp(check->problems.all.at[i].name, entry->name))
-            json_text(j, NULL, check->problems.all.at[i].text);
-    json_close(j, ']');
+    bool has_warning = has_message(&check->problems.warnings, entry->name);
+    show_messages(j, "errors", &check->problems.all, entry->name);
+    if (has_warning) show_messages(j, "warnings", &check->problems.warnings, entry->name);
 
-    bool has_no_effect = entry->key && entry->key->flags & (CONNECT_IGNORED | CONNECT_UNSUPPORTED);
-    json_bool(j, "visible", given.value || !has_no_effect);
+    bool is_hidden = entry->key && is_only_for_compatibility(entry->key);
+    json_bool(j, "visible", given.value || has_warning || !is_hidden);
     json_close(j, '}');
 }
 
@@ -224,6 +241,8 @@ static void show_validation(struct json *j, const char *class_name, const struct
         add_name(&entries, &check->layout, check->settings.at[i].name);
     for (int i = 0; i < check->problems.all.n; i++)
         add_name(&entries, &check->layout, check->problems.all.at[i].name);
+    for (int i = 0; i < check->problems.warnings.n; i++)
+        add_name(&entries, &check->layout, check->problems.warnings.at[i].name);
 
     json_open(j, '{');
     json_text(j, "name", class_name);
@@ -276,7 +295,7 @@ void kc_validate(struct web_request *q) {
     connect_check_init(&check, connect_service_policy(q->services->connect), settings.at, settings.n);
     if (!check.layout.plugin) {
         web_refuse(q, 400, 0, "%s", check.problems.all.at[0].text);
-    } else if (check.layout.plugin != connect_plugin_find(q->args[0].s, CONNECT_CONNECTORS)) {
+    } else if (!connect_plugin_is_called(check.layout.plugin, q->args[0].s)) {
         web_refuse(q, 400, 0, "Included connector type %s does not match request type %.600s", class_name,
                    q->args[0].s);
     } else if (kc_may_use_topics(q, &check)) {

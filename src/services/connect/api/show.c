@@ -6,6 +6,21 @@ static const char *type_of(const struct connect_stored *connector) {
     return connector->plugin ? connect_kind_name(connector->plugin->kind) : "unknown";
 }
 
+static void add_warnings(struct json *j, const struct connect_check *check) {
+    enum { WARNING_MAX = 16 << 10 };
+    struct strbuf text;
+
+    strbuf_init(&text, WARNING_MAX);
+    json_open_member(j, "warnings", '[');
+    for (int i = 0; i < check->problems.warnings.n; i++) {
+        strbuf_reset(&text);
+        connect_problem_print(&check->problems.warnings.at[i], &text);
+        json_text(j, NULL, strbuf_str(&text));
+    }
+    json_close(j, ']');
+    strbuf_free(&text);
+}
+
 /* ---- configurations ---- */
 
 static void add_settings(struct json *j, struct kc_settings settings) {
@@ -29,7 +44,8 @@ bool kc_show_config(struct web_request *q, const struct connect_stored *connecto
     return true;
 }
 
-bool kc_show_info(struct web_request *q, const struct connect_stored *connector) {
+bool kc_show_info(struct web_request *q, const struct connect_stored *connector,
+                  const struct connect_check *check) {
     struct json *j = &q->json;
 
     json_open(j, '{');
@@ -41,6 +57,7 @@ bool kc_show_info(struct web_request *q, const struct connect_stored *connector)
     for (int task = 0; task < connector->tasks_n; task++) add_task_id(j, connector, task);
     json_close(j, ']');
     json_text(j, "type", type_of(connector));
+    if (check && check->problems.warnings.n) add_warnings(j, check);
     json_close(j, '}');
     return true;
 }
@@ -116,5 +133,13 @@ void kc_show_status(struct web_request *q, const struct connect_stored *connecto
     for (int task = 0; task < connector->task_statuses_n; task++) kc_show_task_status(q, connector, task);
     json_close(j, ']');
     json_text(j, "type", type_of(connector));
+
+    if (kc_expands(q, "warnings")) {
+        struct connect_check check;
+        connect_check_init(&check, connect_service_policy(q->services->connect), connector->settings,
+                           connector->settings_n);
+        add_warnings(j, &check);
+        connect_check_free(&check);
+    }
     json_close(j, '}');
 }

@@ -36,7 +36,7 @@ static void show_expanded(struct web_request *q, const struct connect_stored *al
         }
         if (kc_expands(q, "info")) {
             json_key(j, "info");
-            if (!kc_show_info(q, &all[i])) return;
+            if (!kc_show_info(q, &all[i], NULL)) return;
         }
         json_close(j, '}');
     }
@@ -64,7 +64,7 @@ void kc_list(struct web_request *q) {
 
 void kc_describe(struct web_request *q) {
     struct connect_stored connector;
-    if (kc_may_read(q) && kc_find(q, CONNECT_WITHOUT_STATUS, &connector)) kc_show_info(q, &connector);
+    if (kc_may_read(q) && kc_find(q, CONNECT_WITHOUT_STATUS, &connector)) kc_show_info(q, &connector, NULL);
 }
 
 void kc_config(struct web_request *q) {

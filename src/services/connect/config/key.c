@@ -39,6 +39,10 @@ int connect_key_choice(const struct connect_key *key, const char *value) {
     return -1;
 }
 
+bool connect_config_has(const struct connect_config *config, const char *name) {
+    return connect_settings_get(config->settings, config->settings_n, name) != NULL;
+}
+
 const char *connect_config_text(const struct connect_config *config, const char *name) {
     const struct connect_key *key = connect_key_find(config->keys, name);
     ASSERT(key);

@@ -18,12 +18,14 @@ enum connect_key_type {
 enum connect_key_flag {
     CONNECT_REQUIRED = 1,
     CONNECT_IMPORTANT = 2, /* a form shows it at once, as it does the required ones */
-    CONNECT_IGNORED = 4,   /* it only tunes the original: accepted, and not used */
+    CONNECT_IGNORED = 4,   /* it cannot change the data: accepted with a warning, and not used */
     /* The original has it, and ottla lacks what it does. Any value but the default is an error. */
     CONNECT_UNSUPPORTED = 8,
     CONNECT_PREFIX = 16, /* it stands for all keys that begin with its name */
     CONNECT_TARGET = 32, /* it says where secrets are sent: if it changes, they must be given again */
     CONNECT_HOST = 64,   /* a host's name is made from it: it is a part of one, or a URL */
+    /* The value ends up in records. It is not trimmed, and cannot have a provider's variable. */
+    CONNECT_VERBATIM = 128,
 };
 
 struct connect_key {
@@ -34,7 +36,23 @@ struct connect_key {
     const char *documentation; /* a sentence or two */
     const char *choices;       /* "a,b,c": the value, or each item of a list, is one of them, in any case */
     int64_t least, most;       /* of a number; both 0: any */
+    const char *new_name;      /* this row is an older spelling, and its value goes to the key of that name */
 };
+
+/* Rows for the keys of an original that ottla does not read. */
+/* clang-format off */
+#define CONNECT_OLD_NAME(name, now) \
+    {name, CONNECT_KEY_STRING, 0, NULL, "The former name of " now ".", .new_name = (now)}
+#define CONNECT_UNUSED(name, why) {name, CONNECT_KEY_STRING, CONNECT_IGNORED, NULL, why}
+#define CONNECT_UNUSED_PREFIX(prefix, why) \
+    {prefix, CONNECT_KEY_STRING, CONNECT_IGNORED | CONNECT_PREFIX, NULL, why}
+#define CONNECT_TUNING(name) CONNECT_UNUSED(name, "It only tunes the Java implementation.")
+#define CONNECT_TUNING_PREFIX(prefix) CONNECT_UNUSED_PREFIX(prefix, "It only tunes the Java implementation.")
+#define CONNECT_LACKING(name, default_value, advice) \
+    {name, CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, default_value, advice}
+#define CONNECT_LACKING_PREFIX(prefix, advice) \
+    {prefix, CONNECT_KEY_STRING, CONNECT_UNSUPPORTED | CONNECT_PREFIX, NULL, advice}
+/* clang-format on */
 
 struct connect_setting {
     const char *name, *value;
@@ -58,6 +76,8 @@ struct connect_config {
     int settings_n;
 };
 
+/* Is the key set? A default does not count. */
+bool connect_config_has(const struct connect_config *config, const char *name);
 /* These give the key's default if it is not set. The key must be among config->keys. */
 const char *connect_config_text(const struct connect_config *config, const char *name); /* NULL: neither */
 int64_t connect_config_number(const struct connect_config *config, const char *name);   /* 0: neither */
@@ -73,6 +93,9 @@ struct connect_problems;
 
 /* name: as the plug-in knows the key. The text says what would be right. */
 void connect_problem_add(struct connect_problems *problems, const char *name, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* The same for what the user should know about a configuration that is accepted. */
+void connect_warning_add(struct connect_problems *problems, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 #endif

@@ -9,18 +9,37 @@
 
 enum { TEXT_MAX = 1500 };
 
-void connect_problem_add(struct connect_problems *problems, const char *name, const char *format, ...) {
+__attribute__((format(printf, 3, 0))) static struct connect_problem format_problem(
+    const struct connect_problems *problems, const char *name, const char *format, va_list args) {
     char text[TEXT_MAX];
+    vsnprintf(text, sizeof text, format, args);
+
+    const char *prefix = problems->prefix ? problems->prefix : "";
+    return (struct connect_problem){text_format(problems->arena, "%s%s", prefix, name),
+                                    text_copy(problems->arena, text)};
+}
+
+void connect_problem_add(struct connect_problems *problems, const char *name, const char *format, ...) {
     va_list args;
     if (problems->all.n >= CONNECT_PROBLEMS_MAX) return;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    vec_push(&problems->all, format_problem(problems, name, format, args));
     va_end(args);
+}
 
-    const char *prefix = problems->prefix ? problems->prefix : "";
-    vec_push(&problems->all, (struct connect_problem){text_format(problems->arena, "%s%s", prefix, name),
-                                                      text_copy(problems->arena, text)});
+void connect_warning_add(struct connect_problems *problems, const char *name, const char *format, ...) {
+    va_list args;
+    if (problems->warnings.n >= CONNECT_WARNINGS_MAX) return;
+
+    va_start(args, format);
+    vec_push(&problems->warnings, format_problem(problems, name, format, args));
+    va_end(args);
+}
+
+void connect_problems_free(struct connect_problems *problems) {
+    vec_free(&problems->all);
+    vec_free(&problems->warnings);
 }
 
 int connect_plugin_check(void (*validate)(const struct connect_config *, const struct connect_guards *,
@@ -34,7 +53,7 @@ int connect_plugin_check(void (*validate)(const struct connect_config *, const s
 
     const struct connect_problem *first = problems.all.at;
     int err = problems.all.n ? connect_fail(error, OE_INVALID, "%s: %s", first->name, first->text) : 0;
-    vec_free(&problems.all);
+    connect_problems_free(&problems);
     arena_free(&arena);
     return err;
 }

@@ -7,18 +7,27 @@
 #include "services/connect/config/guards.h"
 #include "services/connect/config/key.h"
 
-enum { CONNECT_PROBLEMS_MAX = 200 }; /* further ones are left out */
+/* Further ones are left out. Each setting of the largest configuration can have a warning. */
+enum { CONNECT_PROBLEMS_MAX = 200, CONNECT_WARNINGS_MAX = 2000 };
 
 struct connect_problem {
     const char *name; /* with its prefix */
     const char *text;
 };
 
+struct connect_problem_list {
+    VEC_OF(struct connect_problem);
+};
+
 struct connect_problems {
     struct arena *arena; /* for names and texts; it has no limit */
     const char *prefix;  /* of the plug-in that is being checked, such as "transforms.a."; NULL: none */
-    VEC(struct connect_problem) all;
+    struct connect_problem_list all; /* any of these refuses the configuration */
+    struct connect_problem_list warnings;
 };
+
+/* Frees the lists, but not the arena. */
+void connect_problems_free(struct connect_problems *problems);
 
 /* Checks one value of a key. shown: what a message quotes in its place. */
 void connect_key_check(const struct connect_key *key, const struct connect_setting *setting,

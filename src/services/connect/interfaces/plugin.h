@@ -20,6 +20,9 @@ struct connect_plugin {
      * seconds, to try its target. Any thread; may be NULL. */
     void (*validate)(const struct connect_config *config, const struct connect_guards *guards,
                      struct connect_problems *problems);
+    /* Adds the warnings and problems that follow from the values alone. Unlike a connector's `validate` it is
+     * pure, so it also runs when a task starts and when a status is shown. Any thread; may be NULL. */
+    void (*review)(const struct connect_config *config, struct connect_problems *problems);
 };
 
 #endif

@@ -2,7 +2,7 @@
  *
  *   1. The server's converters are added where the connector names none.
  *   2. Each setting goes to the sections that know it (layout.h), with its variables replaced, and is checked
- *      against their keys. A setting that none knows is a problem.
+ *      against their keys. unknown.h judges a setting that none knows.
  *   3. Required keys, and the rules across the common keys (rules.c).
  *   4. Each plug-in whose keys are right checks the rest.
  *
@@ -14,6 +14,7 @@
 #include "services/connect/plugins/find.h"
 #include "services/connect/plugins/masks.h"
 #include "services/connect/plugins/rules.h"
+#include "services/connect/plugins/unknown.h"
 
 enum {
     MESSAGE_MAX = 8 << 10,
@@ -87,41 +88,11 @@ void connect_explain_class(const char *name, unsigned kinds, struct strbuf *out)
                      "a Kafka Connect cluster, with ottla as its broker.");
 }
 
-/* "transforms.a.x" where `transforms` lacks a. Returns the list's key, or NULL. */
-static const char *list_that_lacks(const struct connect_check *check, const char *name) {
-    static const char *const lists[][2] = {{"transforms.", "transforms"},
-                                           {"predicates.", "predicates"},
-                                           {"topic.creation.", "topic.creation.groups"}};
-
-    for (int i = 0; i < check->layout.sections.n; i++) {
-        const struct connect_section *section = &check->layout.sections.at[i];
-        if (*section->prefix && connect_name_after(name, section->prefix)) return NULL;
-    }
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-        bool has_list = connect_key_find(check->layout.sections.at[0].keys, lists[i][1]);
-        if (has_list && connect_name_after(name, lists[i][0])) return lists[i][1];
-    }
-    return NULL;
-}
-
-static void refuse_unknown(struct connect_check *check, const char *name) {
-    if (check->problems.all.n >= CONNECT_PROBLEMS_MAX) return; /* spares the guessing */
-
-    const char *guess = connect_layout_guess(&check->layout, name), *list = list_that_lacks(check, name);
-    const char *advice = "";
-
-    if (guess)
-        advice = text_format(&check->arena, " Did you mean %s?", guess);
-    else if (list)
-        advice = text_format(&check->arena, " Its alias must be listed in %s.", list);
-    connect_problem_add(&check->problems, name, "Unknown configuration %.200s.%s", name, advice);
-}
-
 /* ---- 1. the server's converters ---- */
 
 static void add_setting(struct connect_check *check, const char *name, const char *value) {
     vec_push(&check->settings, (struct connect_setting){text_copy(&check->arena, name),
-                                                        value ? text_trim(&check->arena, value) : NULL});
+                                                        value ? text_copy(&check->arena, value) : NULL});
 }
 
 static bool is_converters_key(const char *name, const char *converter) {
@@ -129,18 +100,33 @@ static bool is_converters_key(const char *name, const char *converter) {
     return rest && *rest == '.' && strcmp(rest, ".plugin.version") != 0;
 }
 
+/* Kafka Connect ignores value.converter.KEY without value.converter. To obey it would change the format of a
+ * connector that is taken over. Returns the key that is missing, or NULL. */
+static const char *missing_converter(const struct connect_setting *settings, int n, const char *name) {
+    for (int part = 0; part < CONNECT_CONVERTER_PARTS; part++) {
+        const char *converter = connect_converter_names[part];
+        if (is_converters_key(name, converter) && !connect_settings_get(settings, n, converter))
+            return converter;
+    }
+    return NULL;
+}
+
+static void add_given_settings(struct connect_check *check, const struct connect_setting *settings, int n) {
+    for (const struct connect_setting *setting = settings; setting < settings + n; setting++) {
+        const char *converter = setting->value ? missing_converter(settings, n, setting->name) : NULL;
+        if (converter)
+            connect_warning_add(&check->problems, setting->name,
+                                "%.200s has no effect unless the connector also sets %s.", setting->name,
+                                converter);
+        else
+            add_setting(check, setting->name, setting->value);
+    }
+}
+
 static void add_default_converter(struct connect_check *check, enum converter_part part) {
     const struct connect_policy *policy = check->policy;
     const char *name = connect_converter_names[part];
     if (connect_settings_get(check->settings.at, check->settings.n, name)) return;
-
-    /* Kafka Connect ignores such a key. To obey it would change the format of a connector that is taken over.
-     */
-    vec_each (setting, &check->settings) {
-        if (!is_converters_key(setting->name, name)) continue;
-        connect_problem_add(&check->problems, setting->name,
-                            "%.200s has no effect unless the connector also sets %s.", setting->name, name);
-    }
 
     const char *class_name = connect_settings_get(policy->settings, policy->settings_n, name);
     if (!class_name)
@@ -158,6 +144,7 @@ static void add_default_converter(struct connect_check *check, enum converter_pa
 static bool may_have_variables(const struct connect_check *check, const char *name) {
     for (struct connect_owner owner = {0}; connect_layout_next_owner(&check->layout, name, &owner);) {
         enum section_role role = owner.section->role;
+        if (owner.key->flags & CONNECT_VERBATIM) return false;
         if (role != SECTION_CONNECTOR && role != SECTION_CONVERTER && role != SECTION_LEFTOVERS) return false;
     }
     return !strstr(name, "topic") && strcmp(name, "file") != 0;
@@ -206,11 +193,6 @@ static const char *replace_variables(struct connect_check *check, const struct c
 /* What the plug-ins get. NULL: a problem has been added. */
 static const char *value_to_use(struct connect_check *check, const struct connect_setting *setting,
                                 int *variables_left) {
-    if (!setting->value) {
-        connect_problem_add(&check->problems, setting->name,
-                            "Null value can not be supplied as the configuration value.");
-        return NULL;
-    }
     if (!strcmp(setting->value, CONNECT_MASK)) {
         connect_problem_add(&check->problems, setting->name,
                             "Give the secret itself. " CONNECT_MASK " stands for the stored one only while "
@@ -233,11 +215,57 @@ static bool may_have_variable_in_host(const char *value) {
     return host + strcspn(host, "/") >= variable.s;
 }
 
+static void trim_value(struct connect_check *check, struct connect_setting *setting) {
+    struct connect_owner owner = {0};
+    bool is_verbatim = connect_layout_next_owner(&check->layout, setting->name, &owner) &&
+                       owner.key->flags & CONNECT_VERBATIM;
+    if (setting->value && !is_verbatim) setting->value = text_trim(&check->arena, setting->value);
+}
+
+/* Gives an older spelling its current name. false: that key is set too, and wins. */
+static bool rename_old_key(struct connect_check *check, struct connect_setting *setting) {
+    struct connect_owner owner = {0};
+    if (!connect_layout_next_owner(&check->layout, setting->name, &owner) || !owner.key->new_name)
+        return true;
+
+    const char *old = setting->name;
+    const char *name = text_format(&check->arena, "%s%s", owner.section->prefix, owner.key->new_name);
+    if (setting->value && connect_settings_get(check->settings.at, check->settings.n, name)) {
+        connect_warning_add(&check->problems, old,
+                            "%s has no effect. It is the former name of %s, which is also set.", old, name);
+        return false;
+    }
+
+    connect_warning_add(&check->problems, old, "%s is read as %s, which has replaced it.", old, name);
+    setting->name = name;
+    return true;
+}
+
+static void warn_if_ignored(struct connect_check *check, const char *name) {
+    const struct connect_key *key = NULL;
+    for (struct connect_owner owner = {0}; connect_layout_next_owner(&check->layout, name, &owner);) {
+        if (!(owner.key->flags & CONNECT_IGNORED)) return;
+        if (!key) key = owner.key;
+    }
+    if (!key || !key->documentation) return; /* an unknown key or class is reported as such */
+
+    const char *reason = connect_name_after(key->documentation, "Ignored:");
+    if (reason)
+        connect_warning_add(&check->problems, name, "%.200s has no effect:%s", name, reason);
+    else
+        connect_warning_add(&check->problems, name, "%.200s has no effect. %s", name, key->documentation);
+}
+
 static void place_setting(struct connect_check *check, const struct connect_setting *setting,
                           int *variables_left) {
     struct connect_owner owner = {0};
+    if (!setting->value) {
+        connect_problem_add(&check->problems, setting->name,
+                            "Null value can not be supplied as the configuration value.");
+        return;
+    }
     if (!connect_layout_next_owner(&check->layout, setting->name, &owner)) {
-        refuse_unknown(check, setting->name);
+        connect_check_unknown(check, setting->name);
         return;
     }
 
@@ -296,31 +324,48 @@ static bool has_problem(const struct connect_check *check, const struct connect_
     return false;
 }
 
-static void ask_plugin(struct connect_check *check, const struct connect_section *section) {
-    if (!section->plugin || !section->plugin->validate || has_problem(check, section)) return;
-
-    struct connect_config config = connect_section_config(section);
-    int first = check->problems.all.n;
-    check->problems.prefix = section->prefix;
-    section->plugin->validate(&config, check->guards, &check->problems);
-    check->problems.prefix = NULL;
-
+/* Takes secrets out of a plug-in's messages, from `first` on. */
+static void redact_messages(struct connect_check *check, struct connect_problem_list *list, int first,
+                            const char *verdict) {
     struct strbuf text;
+
     strbuf_init(&text, MESSAGE_MAX);
-    for (int i = first; i < check->problems.all.n; i++) {
+    for (int i = first; i < list->n; i++) {
         strbuf_reset(&text);
-        connect_check_redact(check, check->problems.all.at[i].text, &text);
-        check->problems.all.at[i].text = has_part_of_variable(check, strbuf_str(&text))
-                                             ? "The value is not accepted. The cause is not shown, because "
-                                               "it may quote a provider's secret."
-                                             : text_copy(&check->arena, strbuf_str(&text));
+        connect_check_redact(check, list->at[i].text, &text);
+        if (has_part_of_variable(check, strbuf_str(&text))) {
+            strbuf_reset(&text);
+            strbuf_addf(&text, "%s The cause is not shown, because it may quote a provider's secret.",
+                        verdict);
+        }
+        list->at[i].text = text_copy(&check->arena, strbuf_str(&text));
     }
     strbuf_free(&text);
 }
 
+enum plugin_step { STEP_REVIEW, STEP_VALIDATE };
+
+static void ask_plugin(struct connect_check *check, const struct connect_section *section,
+                       enum plugin_step step) {
+    const struct connect_plugin *plugin = section->plugin;
+    if (!plugin || has_problem(check, section)) return;
+
+    struct connect_problems *problems = &check->problems;
+    struct connect_config config = connect_section_config(section);
+    int problems_n = problems->all.n, warnings_n = problems->warnings.n;
+
+    problems->prefix = section->prefix;
+    if (step == STEP_REVIEW && plugin->review) plugin->review(&config, problems);
+    if (step == STEP_VALIDATE && plugin->validate) plugin->validate(&config, check->guards, problems);
+    problems->prefix = NULL;
+
+    redact_messages(check, &problems->all, problems_n, "The value is not accepted.");
+    redact_messages(check, &problems->warnings, warnings_n, "The value has a warning.");
+}
+
 void connect_check_target(struct connect_check *check) {
     const struct connect_section *own = connect_layout_section(&check->layout, SECTION_CONNECTOR, NULL);
-    if (own) ask_plugin(check, own);
+    if (own) ask_plugin(check, own, STEP_VALIDATE);
 }
 
 /* ---- the whole ---- */
@@ -357,25 +402,33 @@ void connect_check_init(struct connect_check *check, const struct connect_policy
         return;
     }
 
-    for (int i = 0; i < n; i++) add_setting(check, settings[i].name, settings[i].value);
+    add_given_settings(check, settings, n);
+    int given_n = check->settings.n;
     for (int part = 0; part < CONNECT_CONVERTER_PARTS; part++)
         add_default_converter(check, (enum converter_part)part);
     connect_layout_init(&check->layout, check->settings.at, check->settings.n);
 
     int variables_left = REFERENCES_MAX;
-    vec_each (setting, &check->settings) place_setting(check, setting, &variables_left);
+    vec_each (setting, &check->settings) {
+        if (!rename_old_key(check, setting)) continue;
+        trim_value(check, setting);
+        place_setting(check, setting, &variables_left);
+    }
+    for (int i = 0; i < given_n; i++) warn_if_ignored(check, check->settings.at[i].name);
+
     vec_each (section, &check->layout.sections) require_keys(check, section);
     connect_check_rules(check);
 
     vec_each (section, &check->layout.sections) {
-        if (section->role != SECTION_CONNECTOR) ask_plugin(check, section);
+        ask_plugin(check, section, STEP_REVIEW);
+        if (section->role != SECTION_CONNECTOR) ask_plugin(check, section, STEP_VALIDATE);
     }
 }
 
 void connect_check_free(struct connect_check *check) {
     connect_layout_free(&check->layout);
     vec_free(&check->settings);
-    vec_free(&check->problems.all);
+    connect_problems_free(&check->problems);
     vec_free(&check->secrets);
     arena_free(&check->arena);
 }

@@ -3,6 +3,7 @@
 
 #include "base/container_of.h"
 #include "base/java/regex.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/text.h"
 #include "services/connect/plugins/check.h"
@@ -142,6 +143,19 @@ void connect_connector_close(struct connect_connector *connector) {
 }
 
 /* ---- using ---- */
+
+void connect_connector_log_warnings(const struct connect_connector *connector) {
+    const struct connect_problem_list *warnings = &whole_of(connector)->check.problems.warnings;
+    struct strbuf text;
+
+    strbuf_init(&text, MESSAGE_MAX);
+    for (int i = 0; i < warnings->n; i++) {
+        strbuf_reset(&text);
+        connect_problem_print(&warnings->at[i], &text);
+        LOG_WARN("connect", "connector %s: %s", connector->name, strbuf_str(&text));
+    }
+    strbuf_free(&text);
+}
 
 void connect_connector_redact(const struct connect_connector *connector, struct connect_error *error) {
     const struct connect_check *check = &whole_of(connector)->check;

@@ -49,6 +49,9 @@ int connect_connector_open(const struct connect_policy *policy, const struct con
                            struct connect_connector **out, struct connect_error *error);
 void connect_connector_close(struct connect_connector *connector); /* NULL is allowed */
 
+/* Logs a line for each warning about the configuration, such as a key that has no effect. */
+void connect_connector_log_warnings(const struct connect_connector *connector);
+
 /* Takes the connector's secrets out of a message. Call it before a message of a plug-in goes into a status,
  * the log or a dead letter: a plug-in cannot know which of its values came from a provider. */
 void connect_connector_redact(const struct connect_connector *connector, struct connect_error *error);

@@ -28,7 +28,7 @@ const char *connect_plugin_short_name(const struct connect_plugin *plugin) {
     return without_package(plugin->class_name);
 }
 
-static bool is_called(const struct connect_plugin *plugin, const char *name) {
+bool connect_plugin_is_called(const struct connect_plugin *plugin, const char *name) {
     const char *own = connect_plugin_short_name(plugin);
     size_t len = strlen(name);
 
@@ -38,7 +38,7 @@ static bool is_called(const struct connect_plugin *plugin, const char *name) {
 
 const struct connect_plugin *connect_plugin_find(const char *name, unsigned kinds) {
     for (const struct connect_plugin *const *plugin = connect_plugins; name && *plugin; plugin++)
-        if (kinds & 1u << (*plugin)->kind && is_called(*plugin, name)) return *plugin;
+        if (kinds & 1u << (*plugin)->kind && connect_plugin_is_called(*plugin, name)) return *plugin;
     return NULL;
 }
 

@@ -12,6 +12,8 @@ extern const struct connect_plugin *const connect_plugins[]; /* ends with NULL *
 /* The name may lack the class's package, and then also the word for its kind: "FileStreamSinkConnector",
  * "FileStreamSink", "Json", "Cast$Value". NULL: there is none of these kinds, or the name is NULL. */
 const struct connect_plugin *connect_plugin_find(const char *name, unsigned kinds);
+/* Two vendors' classes can have the same short name. connect_plugin_find then returns the first. */
+bool connect_plugin_is_called(const struct connect_plugin *plugin, const char *name);
 /* The one that a mistyped name is most like, or NULL. */
 const struct connect_plugin *connect_plugin_guess(const char *name, unsigned kinds);
 /* Its class without the package. */

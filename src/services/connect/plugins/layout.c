@@ -1,8 +1,5 @@
 #include "services/connect/plugins/layout.h"
 
-#include <stdio.h>
-
-#include "base/typo.h"
 #include "kafka/config/text.h"
 #include "services/connect/plugins/common.h"
 #include "services/connect/plugins/find.h"
@@ -150,29 +147,4 @@ bool connect_layout_next_owner(const struct connect_layout *layout, const char *
         return true;
     }
     return false;
-}
-
-const char *connect_layout_guess(struct connect_layout *layout, const char *name) {
-    enum { MISTAKES_MAX = 3 };
-    char candidate[TYPO_LONGEST + 2];
-    const char *best = NULL;
-
-    /* Of a short name, not much may be wrong. */
-    size_t allowed = (strlen(name) + 1) / 3;
-    int least = (allowed < MISTAKES_MAX ? (int)allowed : MISTAKES_MAX) + 1;
-
-    vec_each (section, &layout->sections) {
-        if (section->role == SECTION_LEFTOVERS) continue;
-        for (const struct connect_key *key = section->keys; key->name; key++) {
-            if (key->flags & CONNECT_PREFIX) continue;
-            int len = snprintf(candidate, sizeof candidate, "%s%s", section->prefix, key->name);
-            if (abs(len - (int)strlen(name)) >= least) continue;
-
-            int distance = typo_distance(name, candidate);
-            if (distance >= least) continue;
-            least = distance;
-            best = text_copy(&layout->arena, candidate);
-        }
-    }
-    return best;
 }

@@ -56,7 +56,5 @@ struct connect_owner {
 /* Goes on to the next one; begin with zeros. false: there is no further one. */
 bool connect_layout_next_owner(const struct connect_layout *layout, const char *name,
                                struct connect_owner *owner);
-/* The key that a mistyped name is most like, in the layout's arena, or NULL. */
-const char *connect_layout_guess(struct connect_layout *layout, const char *name);
 
 #endif

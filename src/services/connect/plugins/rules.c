@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "kafka/config/text.h"
 #include "services/connect/plugins/find.h"
+#include "services/connect/plugins/unknown.h"
 
 enum { TOPIC_NAME_BYTES = 249, MESSAGE_MAX = 2 << 10 };
 
@@ -219,7 +220,7 @@ static void check_topic_group(struct connect_check *check, const struct connect_
         if (!is_config || topic_config_find(setting->name) >= 0) continue;
 
         const char *name = text_format(&check->arena, "%s%s", group->prefix, setting->name);
-        const char *guess = connect_layout_guess(&check->layout, name);
+        const char *guess = connect_guess_key(check, name);
         connect_problem_add(&check->problems, name, "Unknown configuration %.200s. %s", name,
                             guess ? text_format(&check->arena, "Did you mean %s?", guess)
                                   : "Topics have no such key.");

@@ -77,6 +77,7 @@ static int open_connector(struct connect_run *run, struct connect_error *error) 
 static int run_task(struct connect_run *run, struct connect_error *error) {
     int err = open_connector(run, error);
     if (err) return err;
+    if (run->offered.task.number == 0) connect_connector_log_warnings(run->connector);
 
     if (!run->has_host && connect_pin_is_needed(run->connector))
         return connect_run_attempts(run, pin_connector, error);

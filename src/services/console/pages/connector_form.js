@@ -13,13 +13,13 @@ function keyField(id, { definition: key, value: { name, recommended_values: choi
   const offered = key?.type === "BOOLEAN" ? ["true", "false"] : choices, isSecret = key?.type === "PASSWORD";
   const hasLines = !isSecret && (name.endsWith(".certificates") || text.includes("\n"));
   const control = h(hasLines ? "textarea" : "input", { value: text, class: "mono", type: isSecret && "password", autocomplete: isSecret ? "new-password" : "off", spellcheck: "false",
-    placeholder: key?.default_value, list: offered.length > 0 && `${id}-list`, "aria-describedby": `${id}-errors ${id}-about`, "aria-required": key?.required && "true" });
+    placeholder: key?.default_value, list: offered.length > 0 && `${id}-list`, "aria-describedby": `${id}-errors ${id}-warnings ${id}-about`, "aria-required": key?.required && "true" });
   control.oninput = () => input(control.value);
   if (isSecret) control.onfocus = () => control.select(); // typing replaces the mask of the stored one
-  const errors = h("div", { id: `${id}-errors`, class: "bad" });
-  const element = h("div", {}, h("label", {}, h("span", { class: "caption" }, name, key?.required && h("small", {}, " required")), control), errors,
+  const errors = h("div", { id: `${id}-errors`, class: "bad" }), warnings = h("div", { id: `${id}-warnings` });
+  const element = h("div", {}, h("label", {}, h("span", { class: "caption" }, name, key?.required && h("small", {}, " required")), control), errors, warnings,
     h("div", { id: `${id}-about`, class: "about" }, key?.documentation), h("datalist", { id: `${id}-list` }, offered.map((value) => h("option", { value }))));
-  return { element, control, errors };
+  return { element, control, errors, warnings };
 }
 
 /** stored: the name of the connector that is edited; none: a new one. */
@@ -64,12 +64,13 @@ export async function connectorForm(config, left, stored) {
       fields.delete(name);
     }
     for (const c of shown) {
-      const { name, errors } = c.value;
+      const { name, errors, warnings = [] } = c.value;
       if (!fields.has(name)) {
         fields.set(name, keyField(`key-${++made}`, c, values.get(name) ?? "", (text) => typed(name, text)));
         fields.get(name).control.readOnly = Boolean(stored) && name === "name";
         placeOf(c, isLate).append(fields.get(name).element);
       }
+      redraw(fields.get(name).warnings, warnings.map((text) => h("p", { class: "note warning" }, text)));
       if (showsAll && errors.length) touched.add(name);
       if (!errors.length || !touched.has(name)) continue;
       const f = fields.get(name);

@@ -104,7 +104,7 @@ async function details(name, left) {
   const offsets = pairs("Offsets", ["Partition", "Offset"], "No offsets are stored."), keys = pairs("Configuration", ["Key", "Value"], "");
 
   await live(left, async () => {
-    const [status, config, topics] = await Promise.all(["/status?expand=progress", "/config", "/topics"].map((rest) => ask(route(name, rest), "GET", undefined, left)));
+    const [status, config, topics] = await Promise.all(["/status?expand=progress&expand=warnings", "/config", "/topics"].map((rest) => ask(route(name, rest), "GET", undefined, left)));
     const { state, pinned_host: host } = status.connector, isIdle = state === "PAUSED" || state === "STOPPED";
     const unlessStopped = state === "STOPPED" ? unavailable("It is stopped. Resume it first.") : needs("Alter", "cluster");
     redraw(head, h("h1", {}, name, " ", h("small", {}, `${status.type}, ${short(config["connector.class"])}${host ? `, pinned to host ${host}` : ""}`), tag(summary(status))),
@@ -114,7 +114,8 @@ async function details(name, left) {
       h("a", { class: "button", ...needs("Alter", "cluster"), href: `#${route(name, "/edit")}` }, "Edit"),
       h("button", { class: "danger", ...needs("Alter", "cluster"), onclick: () => remove(name) }, "Delete"));
     redraw(causes, [status.connector, ...status.tasks].filter((part) => part.trace).map((part) => h("p", { class: part.state === "FAILED" ? "note error" : "note warning" },
-      h("b", {}, `${"id" in part ? `Task ${part.id}` : "The connector"} ${part.state === "FAILED" ? "has failed" : "is waiting"}: `), part.trace)));
+      h("b", {}, `${"id" in part ? `Task ${part.id}` : "The connector"} ${part.state === "FAILED" ? "has failed" : "is waiting"}: `), part.trace)),
+    (status.warnings ?? []).map((text) => h("p", { class: "note warning" }, text)));
     const names = topics[name].topics;
     redraw(used, names.length ? names.map((topic, i) => [i ? ", " : "", h("a", { href: `#/topics/${url(topic)}` }, topic)]) : "No topics yet.");
     tasks.update(status.tasks);

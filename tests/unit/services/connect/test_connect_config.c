@@ -145,9 +145,13 @@ static void a_foreign_connectors_secrets_are_known_by_their_names(void **state) 
 static void every_plugin_is_found_by_its_names(void **state) {
     for (const struct connect_plugin *const *plugin = connect_plugins; *plugin; plugin++) {
         assert_ptr_equal(connect_plugin_find((*plugin)->class_name, CONNECT_ALL_KINDS), *plugin);
-        assert_ptr_equal(connect_plugin_find(connect_plugin_short_name(*plugin), CONNECT_ALL_KINDS), *plugin);
+
+        const char *name = connect_plugin_short_name(*plugin);
+        assert_string_equal(connect_plugin_short_name(connect_plugin_find(name, CONNECT_ALL_KINDS)), name);
     }
 
+    assert_string_equal(connect_plugin_find("JdbcSink", CONNECT_CONNECTORS)->class_name,
+                        "io.debezium.connector.jdbc.JdbcSinkConnector");
     assert_non_null(connect_plugin_find("Json", 1 << CONNECT_CONVERTER));
     assert_null(connect_plugin_find("Json", CONNECT_CONNECTORS));
     assert_null(connect_plugin_find("FileStream", CONNECT_CONNECTORS));
@@ -219,6 +223,7 @@ static void the_keys_of_every_plugin_are_sound(void **state) {
             bool is_used = !(key->flags & (CONNECT_IGNORED | CONNECT_UNSUPPORTED));
 
             if (connect_key_find((*plugin)->keys, key->name) != key ||
+                (key->new_name && !connect_key_find((*plugin)->keys, key->new_name)) ||
                 (has_default && is_choice && connect_key_choice(key, key->default_value) < 0) ||
                 (is_used && strstr(key->name, "password") && key->type != CONNECT_KEY_PASSWORD))
                 fail_msg("%s: %s", (*plugin)->class_name, key->name);
