@@ -1,6 +1,7 @@
 #include "services/sql/tables/layout.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/charset.h"
 #include "data/formats/framing.h"
@@ -108,7 +109,43 @@ static bool add_sampled_columns(struct building *building, const struct sql_samp
     return ok;
 }
 
-static bool add_declared_columns(struct building *building) {
+/* SQL folds a name without quotes to lower case, so the column userid also stands for the field userId. */
+static const char *find_declared_field(const struct sql_declared_columns *declared, const char *column,
+                                       const struct sql_fields *sampled) {
+    for (int i = 0; i < declared->n; i++) {
+        const char *other = declared->columns[i].name;
+        if (other != column && !strcasecmp(other, column)) return column;
+    }
+
+    const char *found = NULL;
+    for (int i = 0; i < sampled->n; i++) {
+        const char *name = sampled->at[i]->name;
+        if (!strcmp(name, column)) return column;
+        if (!found && !strcasecmp(name, column)) found = name;
+    }
+    return found ?: column;
+}
+
+static bool add_declared_columns(struct building *building, const struct sql_declared_columns *declared,
+                                 const struct sql_sample *sample) {
+    struct sql_layout *layout = building->layout;
+    layout->is_declared = true;
+    if (!begin_columns(building, declared->n)) return false;
+
+    for (int i = 0; i < declared->n; i++) {
+        const struct sql_column *column = &declared->columns[i];
+        int index = layout->fields_n;
+        if (!add_column(building, &(struct schema_field){kstr_of(column->name)}, column->type)) return false;
+        if (index == layout->fields_n) continue;
+
+        const char *field = find_declared_field(declared, column->name, &sample->fields);
+        layout->fields[index].name = kstr_of(arena_strndup(building->arena, field, strlen(field)));
+        if (!layout->fields[index].name.s) return false;
+    }
+    return true;
+}
+
+static bool add_schema_columns(struct building *building) {
     struct sql_subject *value = &building->layout->value;
     struct schema_outline outline;
     if (schema_outline(value->schema, &value->message, SQL_FIELDS_MAX, building->arena, &outline))
@@ -220,7 +257,8 @@ static void find_schemas(struct sql_layout *layout, const struct sql_sample *sam
     if (layout->value.schema) choose_message(registry, written, sample, &layout->value);
 }
 
-int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample, struct registry *registry,
+int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample,
+                     const struct sql_declared_columns *declared, struct registry *registry,
                      const struct sql_error *registry_error, struct arena *arena, struct sql_error *error) {
     *layout = (struct sql_layout){0};
     if (registry) find_schemas(layout, sample, registry);
@@ -241,7 +279,13 @@ int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample,
     if (key.is_string) find_key_ids(layout, sample, arena);
 
     struct building building = {layout, arena};
-    bool ok = layout->value.schema ? add_declared_columns(&building) : add_sampled_columns(&building, sample);
+    bool ok;
+    if (layout->value.schema)
+        ok = add_schema_columns(&building);
+    else if (declared)
+        ok = add_declared_columns(&building, declared, sample);
+    else
+        ok = add_sampled_columns(&building, sample);
     if (!ok) return sql_fail_memory(error);
     memcpy(layout->columns + layout->fields_n, own_columns, sizeof own_columns);
     return 0;

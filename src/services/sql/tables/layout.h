@@ -31,11 +31,18 @@ struct sql_subject {
     bool is_string; /* each key or value is one */
 };
 
+/* The columns that a user has declared for a topic of plain JSON. Only their names and types count. */
+struct sql_declared_columns {
+    const struct sql_column *columns;
+    int n;
+};
+
 struct sql_layout {
     struct sql_column *columns;  /* fields_n + SQL_OWN_COLUMNS */
     struct schema_field *fields; /* without a schema they have only names */
     bool *is_untyped;            /* by field: it is text only because it has always been null */
     int fields_n;
+    bool is_declared;
     struct sql_subject key, value;
     struct registry *registry; /* held; NULL if neither has a schema */
 
@@ -50,10 +57,11 @@ struct sql_layout {
 };
 
 /* By the subjects TOPIC-key and TOPIC-value. If the latter is missing and the sample has no fields, the first
- * record with a schema's id names the subject. Otherwise the sample gives the columns. The registry may be
- * NULL. registry_error: why it is missing or incomplete, or NULL; copied. Call sql_layout_free also after an
- * error. */
-int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample, struct registry *registry,
+ * record with a schema's id names the subject. Without a schema, the declared columns count, and if they are
+ * NULL the sample gives the columns. The registry may be NULL. registry_error: why it is missing or
+ * incomplete, or NULL. It is copied, as are the columns. Call sql_layout_free also after an error. */
+int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample,
+                     const struct sql_declared_columns *declared, struct registry *registry,
                      const struct sql_error *registry_error, struct arena *arena, struct sql_error *error);
 void sql_layout_free(struct sql_layout *layout);
 

@@ -291,7 +291,8 @@ static int find_layout(struct sql_snapshot *snapshot, const struct sql_topic *to
     }
 
     const struct sql_error *registry_error = *tables->registry_error.state ? &tables->registry_error : NULL;
-    int err = sql_layout_build(layout, sample, tables->registry, registry_error, &snapshot->arena, error);
+    int err =
+        sql_layout_build(layout, sample, NULL, tables->registry, registry_error, &snapshot->arena, error);
     sample->has_schema = layout->registry != NULL;
     sample->has_value_schema = layout->value.schema != NULL;
     return err;
@@ -392,7 +393,7 @@ static bool search_fields(struct sql_snapshot *snapshot, struct sql_error *error
         const struct sql_table *table = &found->whole;
         if (is_missing && table->relation.columns_error) hidden = table->relation.columns_error;
         if (table->layout->value.schema || table->relation.columns_error || !table->topic->may_read) continue;
-        if (!is_missing && !has_untyped_field(table->layout)) continue;
+        if (table->layout->is_declared || (!is_missing && !has_untyped_field(table->layout))) continue;
 
         struct sql_error failure;
         int64_t before = table->sample->offsets_read;
@@ -462,7 +463,8 @@ int sql_relation_drop_fields(const struct sql_relation *relation, const struct s
                              struct sql_error *error) {
     const struct sql_table *table = (const struct sql_table *)relation;
     mutex_lock(table->sample_lock);
-    bool has_schema = table->layout->value.schema || sql_sample_names_schema(table->sample);
+    bool has_schema =
+        table->layout->value.schema || table->layout->is_declared || sql_sample_names_schema(table->sample);
     struct sql_table *copy = arena_memdup(&table->snapshot->arena, table, sizeof *table);
     struct sql_layout *layout = arena_memdup(&table->snapshot->arena, table->layout, sizeof *layout);
     mutex_unlock(table->sample_lock);

@@ -8,6 +8,11 @@
 struct sql_column {
     const char *name;
     struct sql_type type;
+
+    /* The rest is only for the fields of topics. */
+    bool is_guessed;  /* the type comes from a sample of plain JSON */
+    bool is_untyped;  /* guessed, and text only because no value has been seen */
+    bool holds_times; /* guessed, and the sample has ISO times among its strings */
 };
 
 enum sql_comparison { SQL_EQUAL, SQL_AT_LEAST, SQL_AT_MOST };
