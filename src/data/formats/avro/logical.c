@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/time/calendar.h"
 
@@ -65,6 +66,14 @@ void logical_recognize(struct avro_type *t, const struct jvalue *json) {
             t->logical = known[i].logical;
             t->scale = known[i].scale;
         }
+    }
+}
+
+const char *logical_name(const struct avro_type *t) {
+    for (size_t i = 0;; i++) {
+        ASSERT(i < sizeof known / sizeof *known);
+        if (known[i].logical == t->logical && (!known[i].scale || known[i].scale == t->scale))
+            return known[i].name;
     }
 }
 

@@ -25,6 +25,8 @@ struct logical_bytes {
 /* Sets the logical type, precision and scale from the type's JSON. An invalid logical type is ignored, as
  * the specification says. */
 void logical_recognize(struct avro_type *t, const struct jvalue *json);
+/* The name of the logical type that `t` has, such as "timestamp-micros". */
+const char *logical_name(const struct avro_type *t);
 
 /* Both append JSON. false: the value has no such form, and nothing was appended. */
 bool logical_show_time(const struct avro_type *t, int64_t value, struct strbuf *out);

@@ -2,7 +2,7 @@
  * struct with a field for each type, of which one is set. Defaults are left out: they are for a reader whose
  * writer lacks a field, and would turn a null into something else. */
 #include "base/bytes.h"
-#include "data/formats/avro/types.h"
+#include "data/formats/avro/logical.h"
 #include "services/connect/converters/mapping.h"
 #include "services/connect/data/typed_json.h"
 
@@ -92,13 +92,18 @@ static bool describe_scalar(const struct mapping *mapping, const struct avro_typ
     if (type->kind == AVRO_INT && kstr_is(narrow, "int8")) draft->type = CONNECT_INT8;
     if (type->kind == AVRO_INT && kstr_is(narrow, "int16")) draft->type = CONNECT_INT16;
 
-    /* Connect has no logical types for µs and ns. */
+    if (!type->logical || type->kind == AVRO_STRING) return draft->type != CONNECT_NULL;
+
     enum connect_logical logical = CONNECT_AS_IT_IS;
     if (type->logical == LOGICAL_DECIMAL) logical = CONNECT_AS_DECIMAL;
     if (type->logical == LOGICAL_DATE) logical = CONNECT_AS_DATE;
     if (type->logical == LOGICAL_TIME && type->scale == 3) logical = CONNECT_AS_TIME;
     if (type->logical == LOGICAL_TIMESTAMP && type->scale == 3) logical = CONNECT_AS_TIMESTAMP;
-    if (!logical) return draft->type != CONNECT_NULL;
+    if (!logical) {
+        /* Kafka has no such type. Without a name, a sink would have to guess the unit. */
+        draft->name = arena_printf(mapping->arena, CONNECT_AVRO "%s", logical_name(type));
+        return draft->name != NULL;
+    }
 
     const struct connect_schema *schema = connect_schema_logical(mapping->pool, logical, type->scale);
     if (schema) *draft = *schema;

@@ -11,7 +11,7 @@
 
 #define OWN_NAMESPACE "io.confluent.connect.avro."
 
-enum { USUAL_PRECISION = 64, RECORDS_MAX = 5000 };
+enum { USUAL_PRECISION = 64, RECORDS_MAX = 5000, UUID_BYTES = 16, DURATION_BYTES = 12 };
 
 /* Only the default of a scalar is written. */
 static bool has_default(const struct connect_schema *schema) {
@@ -39,7 +39,7 @@ struct schema_writer {
     const struct mapping *mapping;
     struct json json;
     VEC(struct defined_record) records; /* a name is defined once, and then only used */
-    int unnamed_structs, unnamed_entries;
+    int unnamed_structs, unnamed_entries, fixed_types;
 };
 
 static void write_type(struct schema_writer *writer, const struct connect_schema *schema);
@@ -81,25 +81,44 @@ static void write_metadata(struct schema_writer *writer, const struct connect_sc
     if (schema->type == CONNECT_INT16) json_text(json, "connect.type", "int16");
 }
 
+/* NULL: it has none. */
+static const char *logical_type_of(const struct connect_schema *schema) {
+    static const char logical_types[][20] = {[CONNECT_AS_DECIMAL] = "decimal",
+                                             [CONNECT_AS_DATE] = "date",
+                                             [CONNECT_AS_TIME] = "time-millis",
+                                             [CONNECT_AS_TIMESTAMP] = "timestamp-millis"};
+
+    if (schema->logical == CONNECT_AS_DECIMAL || connect_schema_is_time(schema))
+        return logical_types[schema->logical];
+    return connect_schema_avro_type(schema);
+}
+
+/* The size of the fixed type that its logical type needs, or 0. */
+static int fixed_size_of(const struct connect_schema *schema) {
+    if (schema->logical == CONNECT_AS_AVRO_UUID) return UUID_BYTES;
+    return schema->logical == CONNECT_AS_AVRO_DURATION ? DURATION_BYTES : 0;
+}
+
 static void write_scalar(struct schema_writer *writer, const struct connect_schema *schema) {
     static const char types[][8] = {
         [CONNECT_INT8] = "int",    [CONNECT_INT16] = "int",     [CONNECT_INT32] = "int",
         [CONNECT_INT64] = "long",  [CONNECT_FLOAT32] = "float", [CONNECT_FLOAT64] = "double",
         [CONNECT_BYTES] = "bytes", [CONNECT_STRING] = "string", [CONNECT_BOOLEAN] = "boolean"};
-    static const char logical_types[][20] = {[CONNECT_AS_DECIMAL] = "decimal",
-                                             [CONNECT_AS_DATE] = "date",
-                                             [CONNECT_AS_TIME] = "time-millis",
-                                             [CONNECT_AS_TIMESTAMP] = "timestamp-millis"};
     struct json *json = &writer->json;
-    bool is_logical = schema->logical == CONNECT_AS_DECIMAL || connect_schema_is_time(schema);
+    const char *logical_type = logical_type_of(schema);
 
-    if (!is_logical && !has_metadata(writer, schema)) {
+    if (!logical_type && !has_metadata(writer, schema)) {
         json_text(json, NULL, types[schema->type]);
         return;
     }
 
     json_open(json, '{');
-    json_text(json, "type", types[schema->type]);
+    json_text(json, "type", fixed_size_of(schema) ? "fixed" : types[schema->type]);
+    if (fixed_size_of(schema)) {
+        write_name(writer, "name",
+                   arena_printf(writer->mapping->arena, OWN_NAMESPACE "Fixed%d", ++writer->fixed_types));
+        json_int(json, "size", fixed_size_of(schema));
+    }
     if (schema->logical == CONNECT_AS_DECIMAL) {
         const char *given = connect_schema_parameter(schema, "connect.decimal.precision");
         int64_t precision = USUAL_PRECISION;
@@ -108,7 +127,7 @@ static void write_scalar(struct schema_writer *writer, const struct connect_sche
         json_int(json, "precision", precision);
     }
     write_metadata(writer, schema);
-    if (is_logical) json_text(json, "logicalType", logical_types[schema->logical]);
+    if (logical_type) json_text(json, "logicalType", logical_type);
     json_close(json, '}');
 }
 
@@ -258,7 +277,11 @@ static int write_datum(const struct mapping *mapping, struct connect_data data, 
     case CONNECT_FLOAT64: strbuf_add(out, &value->real, sizeof value->real); break;
     case CONNECT_STRING:
     case CONNECT_BYTES:
-        add_long(out, value->text.len);
+        if (!fixed_size_of(data.schema))
+            add_long(out, value->text.len);
+        else if (value->text.len != fixed_size_of(data.schema))
+            return connect_fail(mapping->error, OE_MALFORMED, "A value of %s must have %d bytes.",
+                                data.schema->name, fixed_size_of(data.schema));
         strbuf_add(out, value->text.s, (size_t)value->text.len);
         break;
     default: add_long(out, value->integer);

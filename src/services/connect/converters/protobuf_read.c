@@ -260,6 +260,7 @@ static int32_t find_int32(struct pb_items parts, int number) {
 static int read_time(const struct mapping *mapping, const struct connect_schema *schema,
                      struct pb_items parts, struct connect_value *out) {
     int64_t first = find_int32(parts, 1), second = find_int32(parts, 2), third = find_int32(parts, 3), number;
+    int64_t nanos = 0;
     bool fits;
 
     if (schema->logical == CONNECT_AS_DATE) {
@@ -267,14 +268,17 @@ static int read_time(const struct mapping *mapping, const struct connect_schema 
         fits = llabs(first) < YEAR_MAX && calendar_has(date);
         number = fits ? calendar_days_of(date) : 0;
     } else if (schema->logical == CONNECT_AS_TIME) {
-        number = ((first * 60 + second) * 60 + third) * 1000 + find_int32(parts, 4) / MS_NANOS;
+        nanos = find_int32(parts, 4);
+        number = ((first * 60 + second) * 60 + third) * 1000 + floor_div(nanos, MS_NANOS);
         fits = number >= 0 && number <= CALENDAR_DAY_MS;
     } else {
+        nanos = second;
         fits = !__builtin_mul_overflow((int64_t)find_last(parts, PB_TAG(1, PB_VARINT)).n, 1000, &number) &&
-               !__builtin_add_overflow(number, second / MS_NANOS, &number);
+               !__builtin_add_overflow(number, floor_div(nanos, MS_NANOS), &number);
     }
 
     *out = connect_integer(schema->type, number);
+    out->extra_nanos = (int32_t)floor_mod(nanos, MS_NANOS);
     return fits ? 0 : fail_range(mapping, schema);
 }
 

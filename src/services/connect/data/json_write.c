@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/json/value.h"
 #include "data/formats/avro/json.h"
+#include "services/connect/data/avro_bytes.h"
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/time_text.h"
 
@@ -143,9 +144,14 @@ static bool write_logical(const struct json_writer *writer, const struct connect
         is_written = !connect_decimal_print(value->text, schema->scale, out);
     } else if (schema->logical == CONNECT_AS_DEBEZIUM_DECIMAL) {
         is_written = write_debezium_decimal(value, out);
+    } else if (schema->logical == CONNECT_AS_AVRO_DECIMAL) {
+        is_written = connect_avro_bytes_print(schema, value->text, out);
     } else {
         put(out, "\"", 1);
-        is_written = connect_time_print(schema, value->integer, out);
+        if (schema->type == CONNECT_BYTES)
+            is_written = connect_avro_bytes_print(schema, value->text, out);
+        else
+            is_written = connect_time_print_exact(&(struct connect_data){schema, *value}, out);
         put(out, "\"", 1);
     }
 

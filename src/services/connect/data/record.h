@@ -8,6 +8,9 @@
 /* Zeroed, it is null. */
 struct connect_value {
     enum connect_type type;
+    /* Kafka's Time and Timestamp count ms. A finer time, such as Protobuf's, has the ns after its ms here: 0
+     * to 999,999. Sinks write them, but converters have no place for them. */
+    int32_t extra_nanos;
     union {
         bool boolean;
         int64_t integer;

@@ -205,6 +205,15 @@ static void recognize_logical_type(struct connect_schema *schema) {
         {"io.debezium.time.Timestamp", CONNECT_INT64, CONNECT_AS_DEBEZIUM_TIMESTAMP, 3},
         {"io.debezium.time.MicroTimestamp", CONNECT_INT64, CONNECT_AS_DEBEZIUM_TIMESTAMP, 6},
         {"io.debezium.time.NanoTimestamp", CONNECT_INT64, CONNECT_AS_DEBEZIUM_TIMESTAMP, 9},
+        {CONNECT_AVRO "time-micros", CONNECT_INT64, CONNECT_AS_DEBEZIUM_TIME, 6},
+        {CONNECT_AVRO "timestamp-micros", CONNECT_INT64, CONNECT_AS_TIMESTAMP, 6},
+        {CONNECT_AVRO "timestamp-nanos", CONNECT_INT64, CONNECT_AS_TIMESTAMP, 9},
+        {CONNECT_AVRO "local-timestamp-millis", CONNECT_INT64, CONNECT_AS_DEBEZIUM_TIMESTAMP, 3},
+        {CONNECT_AVRO "local-timestamp-micros", CONNECT_INT64, CONNECT_AS_DEBEZIUM_TIMESTAMP, 6},
+        {CONNECT_AVRO "local-timestamp-nanos", CONNECT_INT64, CONNECT_AS_DEBEZIUM_TIMESTAMP, 9},
+        {CONNECT_AVRO "big-decimal", CONNECT_BYTES, CONNECT_AS_AVRO_DECIMAL},
+        {CONNECT_AVRO "uuid", CONNECT_BYTES, CONNECT_AS_AVRO_UUID},
+        {CONNECT_AVRO "duration", CONNECT_BYTES, CONNECT_AS_AVRO_DURATION},
     };
 
     for (size_t i = 0; i < sizeof known / sizeof *known; i++) {
@@ -224,6 +233,15 @@ static void recognize_logical_type(struct connect_schema *schema) {
     if (connect_schema_is(schema, "io.debezium.data.VariableScaleDecimal") && schema->fields_n == 2 &&
         schema->fields[0].schema->type == CONNECT_INT32 && schema->fields[1].schema->type == CONNECT_BYTES)
         schema->logical = CONNECT_AS_DEBEZIUM_DECIMAL;
+}
+
+static bool has_times(const struct connect_schema *schema) {
+    bool found = connect_type_is_integer(schema->type) && schema->scale > 0;
+
+    if (schema->keys) found |= schema->keys->has_times;
+    if (schema->items) found |= schema->items->has_times;
+    for (int i = 0; i < schema->fields_n; i++) found |= schema->fields[i].schema->has_times;
+    return found;
 }
 
 /* The key begins with the addresses of the draft's parts. */
@@ -266,6 +284,7 @@ static const struct connect_schema *add_schema(struct connect_schemas *pool,
     if (pool->is_full) return NULL;
 
     recognize_logical_type(schema);
+    schema->has_times = has_times(schema);
     hashmap_put(&pool->by_key, parts, key_len, schema);
     return schema;
 }
@@ -331,6 +350,11 @@ int connect_schema_find_field(const struct connect_schema *schema, struct kstr n
         if ((name.len <= 0 || *candidate == *name.s) && kstr_is(name, candidate)) return i;
     }
     return -1;
+}
+
+const char *connect_schema_avro_type(const struct connect_schema *schema) {
+    size_t len = strlen(CONNECT_AVRO);
+    return schema && schema->logical && !strncmp(schema->name, CONNECT_AVRO, len) ? schema->name + len : NULL;
 }
 
 const char *connect_type_name(enum connect_type type) {

@@ -34,6 +34,8 @@ enum connect_type {
 #define CONNECT_DATE "org.apache.kafka.connect.data.Date"
 #define CONNECT_TIME "org.apache.kafka.connect.data.Time"
 #define CONNECT_TIMESTAMP "org.apache.kafka.connect.data.Timestamp"
+/* Where Kafka has no name for one of Avro's logical types, Avro's own name follows this prefix. */
+#define CONNECT_AVRO "avro."
 
 /* What a value means, by its schema's name. The first four are Kafka's own. */
 enum connect_logical {
@@ -41,11 +43,14 @@ enum connect_logical {
     CONNECT_AS_DECIMAL,
     CONNECT_AS_DATE,               /* days since 1970 */
     CONNECT_AS_TIME,               /* ms since midnight */
-    CONNECT_AS_TIMESTAMP,          /* ms since 1970 in UTC */
+    CONNECT_AS_TIMESTAMP,          /* 10^-scale seconds since 1970 in UTC; Kafka's own counts ms */
     CONNECT_AS_DEBEZIUM_DECIMAL,   /* a struct of the scale and the unscaled bytes */
     CONNECT_AS_DEBEZIUM_DATE,      /* days since 1970 */
     CONNECT_AS_DEBEZIUM_TIME,      /* 10^-scale seconds since midnight */
     CONNECT_AS_DEBEZIUM_TIMESTAMP, /* 10^-scale seconds since 1970, in no time zone */
+    CONNECT_AS_AVRO_DECIMAL,       /* bytes that hold the unscaled number and the scale */
+    CONNECT_AS_AVRO_UUID,          /* 16 bytes */
+    CONNECT_AS_AVRO_DURATION,      /* 12 bytes: months, days and ms */
 };
 
 enum { CONNECT_DEPTH_MAX = 100 }; /* of schemas and of values; a converter refuses what is deeper */
@@ -77,6 +82,7 @@ struct connect_schema {
     /* Set by the pool, which ignores them in a draft. */
     enum connect_logical logical;
     int32_t scale;                     /* digits after the point, of a decimal or of a time's seconds */
+    bool has_times;                    /* it is a time or a timestamp, or has one at any depth */
     const struct connect_schema *self; /* tells it from a copy */
 };
 
@@ -98,6 +104,8 @@ const struct connect_schema *connect_schema_plain(enum connect_type type, bool i
 bool connect_schema_is(const struct connect_schema *schema, const char *name);
 const char *connect_schema_parameter(const struct connect_schema *schema, const char *name); /* or NULL */
 int connect_schema_find_field(const struct connect_schema *schema, struct kstr name);        /* or -1 */
+/* Avro's name for its logical type, if that is one with the prefix CONNECT_AVRO; or NULL. */
+const char *connect_schema_avro_type(const struct connect_schema *schema);
 
 /* As in Java's messages: "INT32". */
 const char *connect_type_name(enum connect_type type);

@@ -5,6 +5,7 @@
 #include "base/base64.h"
 #include "base/number.h"
 #include "base/time/calendar.h"
+#include "services/connect/data/avro_bytes.h"
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/json.h"
 #include "services/connect/data/time_text.h"
@@ -20,8 +21,16 @@ static void write_real(const struct connect_value *value, struct strbuf *out) {
         connect_json_write_real(value->real, value->type == CONNECT_FLOAT32, out);
 }
 
-static void write_integer(const struct connect_schema *schema, int64_t integer, struct strbuf *out) {
-    if (!connect_schema_is_time(schema) || !connect_time_print(schema, integer, out)) {
+/* Debezium's times stay numbers, as they do in Kafka Connect. */
+static bool is_shown_as_time(const struct connect_schema *schema) {
+    return connect_schema_is_time(schema) || connect_schema_avro_type(schema);
+}
+
+static void write_integer(const struct connect_data *data, struct strbuf *out) {
+    const struct connect_schema *schema = data->schema;
+    int64_t integer = data->value.integer;
+
+    if (!is_shown_as_time(schema) || !connect_time_print_exact(data, out)) {
         strbuf_add_int(out, integer);
         return;
     }
@@ -29,8 +38,9 @@ static void write_integer(const struct connect_schema *schema, int64_t integer, 
     if (schema->logical == CONNECT_AS_TIME) strbuf_add(out, "Z", 1);
 
     /* Java shows midnight as its date. */
-    if (schema->logical == CONNECT_AS_TIMESTAMP && integer > 0 && integer % CALENDAR_DAY_MS == 0 &&
-        strbuf_ok(out)) {
+    bool is_in_ms = schema->scale == 3 && !data->value.extra_nanos;
+    if (schema->logical == CONNECT_AS_TIMESTAMP && is_in_ms && integer > 0 &&
+        integer % CALENDAR_DAY_MS == 0 && strbuf_ok(out)) {
         out->len -= strlen("T00:00:00.000Z");
         out->s[out->len] = '\0';
     }
@@ -57,7 +67,8 @@ static void write_bytes(const struct connect_data *data, bool is_quoted, struct 
     }
 
     if (is_quoted) strbuf_add(out, "\"", 1);
-    base64_add(out, data->value.text.s, (size_t)data->value.text.len);
+    if (!connect_avro_bytes_print(data->schema, data->value.text, out))
+        base64_add(out, data->value.text.s, (size_t)data->value.text.len);
     if (is_quoted) strbuf_add(out, "\"", 1);
 }
 
@@ -111,7 +122,7 @@ static void write_data(const struct connect_data *data, bool as_java, bool is_qu
     case CONNECT_STRUCT: write_struct(data, as_java, out); break;
     case CONNECT_ARRAY:
     case CONNECT_MAP: write_collection(data, as_java, out); break;
-    default: write_integer(data->schema, value->integer, out);
+    default: write_integer(data, out);
     }
 }
 

@@ -20,7 +20,8 @@ static inline bool connect_integer_fits(enum connect_type type, int64_t integer)
 
 /* Is it one of Kafka's own Date, Time and Timestamp? Takes NULL. */
 static inline bool connect_schema_is_time(const struct connect_schema *schema) {
-    return schema && schema->logical >= CONNECT_AS_DATE && schema->logical <= CONNECT_AS_TIMESTAMP;
+    return schema && schema->logical >= CONNECT_AS_DATE && schema->logical <= CONNECT_AS_TIMESTAMP &&
+           schema->scale <= 3;
 }
 
 /* Makes *out an array, a map or a struct of n nulls, and returns them. NULL: the arena is full. */

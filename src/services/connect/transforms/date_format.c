@@ -102,16 +102,19 @@ static bool is_number(const struct date_part *part) {
     return part->letter && !strchr("GEazZX", part->letter);
 }
 
-static void print_number(const struct date_part *part, int64_t number, struct strbuf *out) {
-    if (part->is_fraction) {
-        /* Zeros fill it up at the end, and no digit is dropped. */
-        int digits = 3;
-        for (; digits > part->count && number % 10 == 0; digits--) number /= 10;
-        strbuf_addf(out, "%0*" PRId64, digits, number);
-        for (; digits < part->count; digits++) strbuf_add(out, "0", 1);
-        return;
-    }
+/* No digit of the ms is dropped. Finer digits follow as far as the pattern asks for them. */
+static void print_fraction(const struct date_part *part, int ms, int32_t extra_nanos, struct strbuf *out) {
+    int digits = 3;
+    for (; digits > part->count && ms % 10 == 0; digits--) ms /= 10;
+    strbuf_addf(out, "%0*d", digits, ms);
 
+    for (; digits < part->count; digits++) {
+        strbuf_add_int(out, extra_nanos / 100000);
+        extra_nanos = extra_nanos % 100000 * 10;
+    }
+}
+
+static void print_number(const struct date_part *part, int64_t number, struct strbuf *out) {
     if (part->count == 2 && (part->letter == 'y' || part->letter == 'Y')) number %= 100;
     strbuf_addf(out, "%0*" PRId64, part->count, number);
 }
@@ -132,6 +135,11 @@ static void print_name(const struct date_part *part, const struct moment *moment
 }
 
 void date_format_print(const struct date_format *format, int64_t ms, struct strbuf *out) {
+    date_format_print_exact(format, ms, 0, out);
+}
+
+void date_format_print_exact(const struct date_format *format, int64_t ms, int32_t extra_nanos,
+                             struct strbuf *out) {
     int64_t days = floor_div(ms, CALENDAR_DAY_MS);
     const struct moment moment = {days, calendar_date_of(days), calendar_weekday(days),
                                   (int)floor_mod(ms, CALENDAR_DAY_MS)};
@@ -141,6 +149,8 @@ void date_format_print(const struct date_format *format, int64_t ms, struct strb
 
         if (!part->letter)
             strbuf_add(out, &part->literal, 1);
+        else if (part->is_fraction)
+            print_fraction(part, moment.ms % 1000, extra_nanos, out);
         else if (is_number(part))
             print_number(part, number_for(part->letter, &moment), out);
         else

@@ -22,6 +22,9 @@ struct date_format {
 const char *date_format_compile(const char *pattern, struct arena *arena, struct date_format *out);
 /* ms: since 1970. */
 void date_format_print(const struct date_format *format, int64_t ms, struct strbuf *out);
+/* The same for a time that is 0 to 999,999 ns later. A fraction with more than three S shows them. */
+void date_format_print_exact(const struct date_format *format, int64_t ms, int32_t extra_nanos,
+                             struct strbuf *out);
 /* As in Java, text after the pattern's end is ignored. false: it does not fit. */
 bool date_format_parse(const struct date_format *format, struct kstr text, int64_t *ms);
 

@@ -1,5 +1,6 @@
-/* TimestampConverter. Every time goes by way of ms since 1970. Without a schema, Java makes an object of a
- * Date, a Time or a Timestamp that no converter can write. Here that is its text in ISO 8601. */
+/* TimestampConverter. A logical type says in which unit a number is read; only a plain number is read in
+ * unix.precision, and is cut to ms as in Java. Without a schema, Java makes an object of a Date, a Time or a
+ * Timestamp that no converter can write. Here that is its text in ISO 8601. */
 #include "base/time/calendar.h"
 #include "services/connect/data/time_text.h"
 #include "services/connect/transforms/date_format.h"
@@ -77,17 +78,15 @@ static int rescale(struct timestamp_converter *converter, enum unix_precision fr
     return 0;
 }
 
-static int read_time(struct timestamp_converter *converter, const struct connect_data *data, int64_t *ms) {
+static int read_time(struct timestamp_converter *converter, const struct connect_data *data,
+                     struct connect_time *time) {
     const struct connect_value *value = &data->value;
     struct connect_error *error = converter->base.error;
 
-    if (connect_schema_is_time(data->schema)) {
-        *ms = value->integer * (data->schema->logical == CONNECT_AS_DATE ? CALENDAR_DAY_MS : 1);
-        return 0;
-    }
+    if (connect_time_of(data, time)) return 0;
     if (value->type == CONNECT_INT64) {
-        *ms = value->integer;
-        return rescale(converter, converter->precision, IN_MILLISECONDS, ms);
+        time->ms = value->integer;
+        return rescale(converter, converter->precision, IN_MILLISECONDS, &time->ms);
     }
 
     if (value->type != CONNECT_STRING)
@@ -99,37 +98,51 @@ static int read_time(struct timestamp_converter *converter, const struct connect
     if (!converter->format.can_parse)
         return connect_fail(error, OE_MALFORMED,
                             "A format with Y, w, W or F cannot be read. The year is yyyy.");
-    if (!date_format_parse(&converter->format, value->text, ms))
+    if (!date_format_parse(&converter->format, value->text, &time->ms))
         return connect_fail(error, OE_MALFORMED, "The string is no valid time in the format.");
     return 0;
+}
+
+static int write_unix(struct timestamp_converter *converter, struct connect_time time,
+                      struct connect_value *out) {
+    int64_t whole = time.ms, extra = time.extra_nanos;
+
+    int err = rescale(converter, IN_MILLISECONDS, converter->precision, &whole);
+    if (!err) err = rescale(converter, IN_NANOSECONDS, converter->precision, &extra);
+    if (err) return err;
+
+    *out = (struct connect_value){CONNECT_INT64};
+    return __builtin_add_overflow(whole, extra, &out->integer) ? fail_range(converter) : 0;
 }
 
 static int convert_time(struct timestamp_converter *converter, struct connect_data data,
                         struct connect_value *out) {
     struct transform *transform = &converter->base;
     const struct connect_schema *schema = converter->new_schemas[0];
-    int64_t time = 0;
+    struct connect_time time = {0};
 
     *out = (struct connect_value){0};
     if (data.value.type == CONNECT_NULL) return 0;
 
     int err = read_time(converter, &data, &time);
-    if (!err && converter->target == TO_UNIX)
-        err = rescale(converter, IN_MILLISECONDS, converter->precision, &time);
     if (err) return err;
-    if (converter->target == TO_DATE) time = floor_div(time, CALENDAR_DAY_MS);
-    if (converter->target == TO_TIME) time = floor_mod(time, CALENDAR_DAY_MS);
+    if (converter->target == TO_UNIX) return write_unix(converter, time, out);
 
-    if (converter->target == TO_UNIX || (converter->target != TO_STRING && data.schema)) {
-        *out = connect_integer(schema->type, time);
-        return connect_integer_fits(schema->type, time) ? 0 : fail_range(converter);
+    struct connect_value value = {schema->type, time.extra_nanos, .integer = time.ms};
+    if (converter->target == TO_DATE)
+        value = connect_integer(schema->type, floor_div(time.ms, CALENDAR_DAY_MS));
+    if (converter->target == TO_TIME) value.integer = floor_mod(time.ms, CALENDAR_DAY_MS);
+
+    if (converter->target != TO_STRING && data.schema) {
+        *out = value;
+        return connect_integer_fits(schema->type, value.integer) ? 0 : fail_range(converter);
     }
 
     strbuf_reset(&transform->text);
     if (converter->target == TO_STRING)
-        date_format_print(&converter->format, time, &transform->text);
+        date_format_print_exact(&converter->format, time.ms, time.extra_nanos, &transform->text);
     else
-        connect_time_print(schema, time, &transform->text);
+        connect_time_print(schema, value.integer, &transform->text);
     out->type = CONNECT_STRING;
     return transform_take_text(transform, &out->text);
 }

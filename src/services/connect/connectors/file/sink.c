@@ -96,9 +96,9 @@ static int add_json_string(struct strbuf *lines, struct kstr json, struct connec
 /* Text and bytes are written as they are, and everything else as JSON. */
 static int add_value(struct strbuf *lines, const struct connect_data *data, struct connect_error *error) {
     const struct connect_value *value = &data->value;
-    bool is_decimal = data->schema && data->schema->logical == CONNECT_AS_DECIMAL;
+    bool is_logical = data->schema && data->schema->logical;
 
-    if (value->type == CONNECT_STRING || (value->type == CONNECT_BYTES && !is_decimal)) {
+    if (value->type == CONNECT_STRING || (value->type == CONNECT_BYTES && !is_logical)) {
         strbuf_add(lines, value->text.s, (size_t)value->text.len);
         return 0;
     }

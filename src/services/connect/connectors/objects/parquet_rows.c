@@ -4,6 +4,7 @@
 
 #include "base/json/json.h"
 #include "base/time/calendar.h"
+#include "services/connect/data/avro_bytes.h"
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/json.h"
 #include "services/connect/data/time_text.h"
@@ -19,8 +20,14 @@ static int write_text(const struct connect_data *data, bool strings_as_json, str
                       struct connect_error *error) {
     struct strbuf text;
     strbuf_init(&text, OUTPUT_RECORD_MAX);
-    int err = strings_as_json ? connect_json_write(data, CONNECT_JSON_READABLE, &text, error)
-                              : output_write_text(data, &text, error);
+
+    int err = 0;
+    if (!strings_as_json)
+        err = output_write_text(data, &text, error);
+    else if (data->value.type != CONNECT_BYTES ||
+             !connect_avro_bytes_print(data->schema, data->value.text, &text))
+        err = connect_json_write(data, CONNECT_JSON_READABLE, &text, error);
+
     json_quote(out, strbuf_str(&text), text.len, ESCAPES_DEFAULT);
     strbuf_free(&text);
     return err;
@@ -79,7 +86,7 @@ static int write_time(const struct connect_data *data, struct strbuf *out, struc
     }
 
     strbuf_adds(out, "\"");
-    if (day < FIRST_DAY || day > LAST_DAY || !connect_time_print(schema, number, out))
+    if (day < FIRST_DAY || day > LAST_DAY || !connect_time_print_exact(data, out))
         return connect_fail(error, OE_MALFORMED,
                             "For Parquet, a year must be from 1 to 9999, and a time within its day.");
     strbuf_adds(out, "\"");

@@ -119,8 +119,8 @@ int output_write_json(const struct output_format *format, const struct connect_r
 }
 
 int output_write_text(const struct connect_data *data, struct strbuf *out, struct connect_error *error) {
-    bool is_decimal = data->schema && data->schema->logical == CONNECT_AS_DECIMAL;
-    if (data->value.type != CONNECT_STRING && (data->value.type != CONNECT_BYTES || is_decimal))
+    bool is_logical = data->schema && data->schema->logical;
+    if (data->value.type != CONNECT_STRING && (data->value.type != CONNECT_BYTES || is_logical))
         return connect_json_write(data, CONNECT_JSON_READABLE, out, error);
 
     strbuf_add(out, data->value.text.s, data->value.text.len > 0 ? (size_t)data->value.text.len : 0);

@@ -14,8 +14,10 @@
 #include "base/json/value.h"
 #include "base/number.h"
 #include "base/time/calendar.h"
+#include "services/connect/data/avro_bytes.h"
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/json.h"
+#include "services/connect/data/value.h"
 
 /* From here on a timestamp is infinite. Java's driver and Debezium have their own numbers near the ends. */
 #define TIMESTAMP_INFINITY INT64_C(9223372036825200000)
@@ -156,9 +158,14 @@ static int plain_decimals(const struct pgsink_printer *printer) {
     return is_coarse || type->kind == PGSINK_TIMESTAMPTZ || printer->encoding->has_times_in_ms ? 3 : 6;
 }
 
+/* Such a column gets a time as the number that the record has. */
+static bool holds_numbers(const struct pgsink_printer *printer) {
+    return printer->type.kind == PGSINK_INTEGER || printer->type.kind == PGSINK_NUMERIC;
+}
+
 static int print_integer(const struct pgsink_printer *printer, const struct pgsink_logical *logical,
                          int64_t number) {
-    if (printer->type.kind == PGSINK_INTEGER) logical = NULL;
+    if (holds_numbers(printer)) logical = NULL;
     enum pgsink_kind kind = logical ? logical->kind : printer->type.kind;
     int decimals = logical ? logical->decimals : plain_decimals(printer);
 
@@ -170,6 +177,19 @@ static int print_integer(const struct pgsink_printer *printer, const struct pgsi
     else
         strbuf_add_int(printer->out, number);
     return 0;
+}
+
+/* Kafka's Time or Timestamp with extra_nanos, in µs. PostgreSQL has no finer unit. */
+static int print_finer_time(const struct pgsink_printer *printer, const struct pgsink_logical *logical,
+                            const struct connect_value *value) {
+    int64_t micros;
+    if (__builtin_mul_overflow(value->integer, 1000, &micros) ||
+        __builtin_add_overflow(micros, value->extra_nanos / 1000, &micros))
+        return refuse(printer, "the time is out of PostgreSQL's range");
+
+    struct pgsink_logical finer = *logical;
+    finer.decimals = 6;
+    return print_integer(printer, &finer, micros);
 }
 
 /* ---- bytes and bits ---- */
@@ -457,6 +477,10 @@ static int print_bytes(const struct pgsink_printer *printer, const struct connec
         return print_decimal(printer, data->value.text,
                              pgsink_number_parameter(data->schema, "scale", INT32_MIN, 0));
 
+    if (printer->type.kind != PGSINK_BYTEA &&
+        connect_avro_bytes_print(data->schema, data->value.text, printer->out))
+        return 0;
+
     if (printer->type.kind == PGSINK_BIT || printer->type.kind == PGSINK_VARBIT)
         add_bits(printer, data->value.text);
     else
@@ -479,6 +503,8 @@ static int print_item(const struct pgsink_printer *printer, const struct connect
     enum pgsink_kind kind = printer->type.kind;
     if (value->type == CONNECT_STRING) return print_string(printer, data);
     if (kind == PGSINK_JSON) return print_json(printer, data);
+    if (value->extra_nanos && connect_schema_is_time(data->schema) && !holds_numbers(printer))
+        return print_finer_time(printer, pgsink_logical_of(data->schema), value);
     if (connect_type_is_integer(value->type))
         return print_integer(printer, pgsink_logical_of(data->schema), value->integer);
 

@@ -41,6 +41,15 @@ static const struct pgsink_logical logicals[] = {
     {"io.debezium.data.Ltree", CONNECT_STRING, PGSINK_OTHER, "ltree"},
     {"io.debezium.data.Tsvector", CONNECT_STRING, PGSINK_OTHER, "tsvector"},
     {"io.debezium.data.geometry.Point", CONNECT_STRUCT, PGSINK_POINT, "point"},
+    {CONNECT_AVRO "time-micros", CONNECT_INT64, PGSINK_TIME, "time", 6},
+    {CONNECT_AVRO "timestamp-micros", CONNECT_INT64, PGSINK_TIMESTAMPTZ, "timestamptz", 6},
+    {CONNECT_AVRO "timestamp-nanos", CONNECT_INT64, PGSINK_TIMESTAMPTZ, "timestamptz", 9},
+    {CONNECT_AVRO "local-timestamp-millis", CONNECT_INT64, PGSINK_TIMESTAMP, "timestamp", 3},
+    {CONNECT_AVRO "local-timestamp-micros", CONNECT_INT64, PGSINK_TIMESTAMP, "timestamp", 6},
+    {CONNECT_AVRO "local-timestamp-nanos", CONNECT_INT64, PGSINK_TIMESTAMP, "timestamp", 9},
+    {CONNECT_AVRO "big-decimal", CONNECT_BYTES, PGSINK_OTHER, "numeric"},
+    {CONNECT_AVRO "uuid", CONNECT_BYTES, PGSINK_OTHER, "uuid"},
+    {CONNECT_AVRO "duration", CONNECT_BYTES, PGSINK_OTHER, "interval"},
 };
 
 enum pgsink_kind pgsink_kind_of(const char *name) {
