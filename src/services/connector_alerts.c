@@ -4,7 +4,7 @@
 
 static const char *cause_of_waiting(const struct connect_status *task) {
     if (task->state == CONNECT_FAILED || task->state == CONNECT_PAUSED) return NULL;
-    if (task->trace && *task->trace) return task->trace;
+    if (connect_trace_is_wait(task->trace)) return task->trace;
     return task->state == CONNECT_RUNNING ? NULL : "no worker has started its task";
 }
 

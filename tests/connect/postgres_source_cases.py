@@ -50,7 +50,7 @@ def validation():
         refused({"table.include.list": "public.("}, "table.include.list", "not a regular expression")
         refused({"table.include.list": "a", "table.exclude.list": "b"}, "table.exclude.list", "not both")
         refused({"message.key.columns": "public.a"}, "message.key.columns", "TABLE:COLUMN")
-        refused({"snapshot.mode": "always"}, "snapshot.mode", "no_data")
+        refused({"snapshot.mode": "custom"}, "snapshot.mode", "no_data")
         refused({"database.dbname": "none"}, "database.dbname", "does not exist")
         refused({"database.sslmode": "require"}, "database.hostname", "does not support SSL")
         refused({"database.sslrootcert": f"{database.folder}/PG_VERSION"}, "database.hostname", "ottla.connect.allowed.paths")

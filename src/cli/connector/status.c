@@ -1,5 +1,7 @@
 #include "cli/connector/status.h"
 
+#include "services/connect/interfaces/task.h"
+
 /* A higher one hides a lower one. A connector is not paused or stopped while a task still runs. */
 static int rank_of(const char *state) {
     static const char *const states[] = {"STOPPED",    "PAUSED",  "RUNNING", "RESTARTING",
@@ -26,7 +28,7 @@ struct connector_summary connector_summarize_task(const struct jvalue *task) {
                                         .behind_bytes = figure_of(task, "behind_bytes"),
                                         .slot_bytes = figure_of(task, "slot_bytes")};
 
-    if (connector_is(&summary, "RUNNING") && *summary.cause) summary.state = "WAITING";
+    if (connector_is(&summary, "RUNNING") && connect_trace_is_wait(summary.cause)) summary.state = "WAITING";
     summary.tasks_running = connector_is(&summary, "RUNNING");
     return summary;
 }
@@ -45,7 +47,8 @@ struct connector_summary connector_summarize(const struct jvalue *status) {
 
     for (int i = 0; i < whole.tasks; i++) {
         struct connector_summary task = connector_summarize_task(jvalue_item(tasks, (size_t)i));
-        if (rank_of(task.state) > rank_of(whole.state)) {
+        int lead = rank_of(task.state) - rank_of(whole.state);
+        if (lead > 0 || (lead == 0 && !*whole.cause)) {
             whole.state = task.state;
             whole.cause = task.cause;
         }

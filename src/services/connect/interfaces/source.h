@@ -14,6 +14,10 @@ struct source_offset {
     struct kstr partition, offset;
 };
 
+/* A partition that begins like this holds a source's own bookkeeping, which the original does not have. The
+ * API does not list it, but deletes it with the other offsets. */
+#define SOURCE_PRIVATE_PARTITION "{\"ottla_private\":"
+
 /* A poll ends when it has this many records, or when its arena has used bytes_enough. It also ends when the
  * instance is due to be replaced (source_batch_needs_restart). */
 enum { SOURCE_RECORDS_ENOUGH = 20000 };

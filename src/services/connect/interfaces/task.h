@@ -8,7 +8,15 @@
 #include "services/connect/interfaces/plugin.h"
 
 struct config_outside;
+struct connect_connector;
 struct schema_store;
+
+#define CONNECT_WARNING "Warning: "
+
+/* Does the trace of a running task say what it waits for, and not only warn? The trace may be NULL. */
+static inline bool connect_trace_is_wait(const char *trace) {
+    return trace && *trace && strncmp(trace, CONNECT_WARNING, strlen(CONNECT_WARNING)) != 0;
+}
 
 /* The runtime fills it in. It outlives the plug-ins' instances. */
 struct connect_task {
@@ -17,6 +25,7 @@ struct connect_task {
     /* Of a source, from its start on. Each owner of this task has the same, and no other task of any cluster.
      * The former owners are fenced by then. */
     uint64_t identity;
+    const struct connect_connector *pipeline; /* its converters and transformations (plugins/connector.h) */
     const struct connect_guards *guards;
     const struct config_outside *outside; /* for whom to trust over TLS */
     /* An instance takes it when it starts, and it outlives that instance. A source has one of its own, so
@@ -33,6 +42,9 @@ struct connect_task {
     bool (*wait)(struct connect_task *task, const struct connect_error *cause, int least_ms);
     /* It is back. This is cheap, and may be called after each success. */
     void (*resume)(struct connect_task *task);
+    /* The task continues, but its user must know something. The log gets the text, and the status shows the
+     * latest warnings until the task is restarted. A text that the status still shows is ignored. */
+    void (*warn)(struct connect_task *task, const char *format, ...) __attribute__((format(printf, 2, 3)));
     /* The cluster's registry, with the rights of the task. It is a copy of all schemas, and is freed soon
      * after its last release. So hold it only for one question. */
     struct schema_store *(*hold_registry)(struct connect_task *task);

@@ -29,6 +29,7 @@ int connect_chain_start(struct connect_chain *chain, struct connect_task *task,
                                     .transforms = xcalloc((size_t)connector->stages_n + 1, sizeof(void *)),
                                     .predicates = xcalloc((size_t)connector->stages_n + 1, sizeof(void *))};
     task->schemas = chain->schemas;
+    task->pipeline = connector;
     int err = start_converters(chain, task, error);
 
     for (int i = 0; i < connector->stages_n && !err; i++) {

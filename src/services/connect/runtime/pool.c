@@ -64,7 +64,8 @@ static int64_t smaller_of(int64_t a, int64_t b) { return a < b ? a : b; }
 
 /* One that waits for its target may have records in hand. */
 static bool is_idle(const struct connect_handle *handle, int64_t now) {
-    return handle->phase == CONNECT_RUNS && !handle->trace && now - handle->busy_ms > BUSY_MS;
+    return handle->phase == CONNECT_RUNS && !connect_trace_is_wait(handle->trace) &&
+           now - handle->busy_ms > BUSY_MS;
 }
 
 /* except: a connector that is left out, or NULL. */

@@ -1,5 +1,8 @@
 #include "services/connect/runtime/run.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 #include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/socket.h"
@@ -51,7 +54,31 @@ void connect_run_resume(struct connect_run *run) {
 
     run->is_well = true;
     run->pause_ms = 0;
-    set_state(run, CONNECT_RUNNING, NULL);
+    set_state(run, CONNECT_RUNNING, *run->warnings.message ? run->warnings.message : NULL);
+}
+
+__attribute__((format(printf, 2, 3))) static void add_warning(struct connect_task *task, const char *format,
+                                                              ...) {
+    struct connect_run *run = container_of(task, struct connect_run, offered.task);
+    struct connect_error warning, earlier = run->warnings;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(warning.message, sizeof warning.message, format, arguments);
+    va_end(arguments);
+
+    connect_connector_redact(run->connector, &warning);
+    if (strstr(earlier.message, warning.message)) return;
+    LOG_WARN("connect", "task %d of %s: %s", task->number, task->connector, warning.message);
+
+    /* The oldest warnings make room. */
+    while (*earlier.message && sizeof CONNECT_WARNING + strlen(warning.message) + strlen(earlier.message) >=
+                                   sizeof earlier.message) {
+        char *last_line = strrchr(earlier.message, '\n');
+        *(last_line ? last_line : earlier.message) = 0;
+    }
+    connect_fail(&run->warnings, 0, CONNECT_WARNING "%s%s%s", warning.message, *earlier.message ? "\n" : "",
+                 earlier.message);
+    if (run->is_well) set_state(run, CONNECT_RUNNING, run->warnings.message);
 }
 
 void connect_run_fail(struct connect_run *run, struct connect_error *error) {
@@ -213,6 +240,7 @@ struct connect_run *connect_run_create(struct connect_worker *worker,
                                               .outside = worker->visitors.outside,
                                               .wait = wait_at_least,
                                               .resume = resume_task,
+                                              .warn = add_warning,
                                               .hold_registry = hold_registry,
                                               .release_registry = release_registry,
                                               .behind_bytes = -1,

@@ -29,9 +29,10 @@ struct connect_run {
     /* Called after each pause; may be NULL. false: the work in hand is no longer this task's. */
     bool (*after_pause)(struct connect_run *run);
     int pause_ms;
-    uint64_t waits;        /* how often a cause has been shown */
-    bool is_well;          /* it has started, and no cause is shown */
-    struct hashmap topics; /* that it has used */
+    uint64_t waits;                /* how often a cause has been shown */
+    bool is_well;                  /* it has started, and no cause is shown */
+    struct hashmap topics;         /* that it has used */
+    struct connect_error warnings; /* a line for each, the latest first */
 
     /* Any thread reads these. */
     _Atomic int64_t records, skipped, lag;

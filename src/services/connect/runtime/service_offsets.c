@@ -57,7 +57,17 @@ static int list_source_offsets(struct offsets_call *request, struct arena *arena
 
     err = connect_offsets_list(table, request->definition.name, arena, offsets, n, call->error);
     state_table_unlock(table);
-    return err;
+    if (err) return err;
+
+    const struct kstr hidden = KSTR(SOURCE_PRIVATE_PARTITION);
+    int shown = 0;
+    for (int i = 0; i < *n; i++) {
+        struct kstr partition = (*offsets)[i].partition;
+        if (partition.len < hidden.len || memcmp(partition.s, hidden.s, (size_t)hidden.len) != 0)
+            (*offsets)[shown++] = (*offsets)[i];
+    }
+    *n = shown;
+    return 0;
 }
 
 static int16_t fetch_error(const void *response) {

@@ -149,7 +149,9 @@ static bool was_sent_whole(const struct cdc_changes *changes) {
     return changes->resumed.commit_lsn && !cdc_position_is_in_transaction(&changes->resumed);
 }
 
-static int fail_history(const struct cdc_position *resumed, struct connect_error *error) {
+static int fail_history(struct cdc_changes *changes, struct connect_error *error) {
+    const struct cdc_position *resumed = &changes->resumed;
+    changes->is_history_lost = true;
     return connect_fail(
         error, OE_INVALID,
         "PostgreSQL does not have the last transaction that the connector has sent (%u, at " CDC_LSN
@@ -185,7 +187,7 @@ static int add_keepalive(struct cdc_changes *changes, int64_t lsn, struct connec
     struct cdc_position *now = &changes->position;
     if (cdc_position_is_in_transaction(now) || lsn <= now->done_lsn) return 0;
     if (cdc_changes_is_catching_up(changes) && lsn > changes->resumed.commit_lsn)
-        return fail_history(&changes->resumed, error);
+        return fail_history(changes, error);
 
     now->done_lsn = lsn;
     return 0;
@@ -219,7 +221,7 @@ static int add_begin(struct cdc_changes *changes, const struct pgoutput_message 
 
     /* Its record has been sent then, and there are no counts to forget. */
     if (is_resumed_transaction(changes)) return 0;
-    if (cdc_changes_is_catching_up(changes)) return fail_history(&changes->resumed, error);
+    if (cdc_changes_is_catching_up(changes)) return fail_history(changes, error);
 
     changes->resumed = (struct cdc_position){0};
     struct cdc_moment moment = moment_at(changes, lsn);

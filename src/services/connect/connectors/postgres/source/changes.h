@@ -19,6 +19,7 @@ struct cdc_changes {
     struct postgres *catalog;
     struct cdc_events *events;
     struct cdc_position position; /* after the last message */
+    bool is_history_lost;         /* it has failed by rule 1 */
 
     /* private */
     struct cdc_position resumed; /* as stored; zeroed once the stream has passed it */

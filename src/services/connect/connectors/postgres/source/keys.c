@@ -54,8 +54,10 @@ const struct connect_key cdc_keys[] = {
     {"publish.via.partition.root", CONNECT_KEY_BOOLEAN, 0, "false",
      "A new publication sends the changes of partitions as those of their partitioned table."},
     {"snapshot.mode", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "initial",
-     "Whether the existing rows are sent before the changes. 'never' is the old name of 'no_data'.",
-     "initial,no_data,never"},
+     "When the existing rows are sent: at the first start (initial), at every start (always), also when the "
+     "slot has lost changes (when_needed), once and without any changes (initial_only), or not at all "
+     "(no_data). The other values are older names.",
+     "initial,no_data,always,when_needed,initial_only,exported,never,schema_only"},
     {"snapshot.include.collection.list", CONNECT_KEY_STRING, 0, NULL,
      "Patterns of SCHEMA.TABLE. The snapshot has only these tables."},
 

@@ -102,6 +102,7 @@ int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struc
 
     *slot = (struct cdc_slot){
         .exists = postgres_bool(db, result, 0, EXISTS),
+        .is_lost = postgres_bool(db, result, 0, IS_LOST),
         .user_pid = (int)postgres_number(db, result, 0, PID),
         .is_user_idle = postgres_bool(db, result, 0, IS_IDLE),
         .confirmed_lsn = postgres_number(db, result, 0, CONFIRMED),
@@ -115,12 +116,6 @@ int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struc
         rc = connect_fail(error, OE_INVALID,
                           "The slot %s belongs to another database, or does not use pgoutput. Give another "
                           "slot.name.",
-                          name);
-    else if (postgres_bool(db, result, 0, IS_LOST))
-        rc = connect_fail(error, OE_INVALID,
-                          "PostgreSQL has removed WAL that the slot %s needed (max_slot_wal_keep_size), so "
-                          "changes are lost. For a new snapshot drop the slot, stop the connector, delete "
-                          "its offsets and resume it.",
                           name);
     db->pq.clear(result);
     return rc;

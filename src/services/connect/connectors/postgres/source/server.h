@@ -19,6 +19,7 @@ void cdc_server_close(struct cdc_server *server);
 
 struct cdc_slot {
     bool exists;
+    bool is_lost;      /* the server has removed WAL that it needs */
     int user_pid;      /* of the server's process that has it; 0: it is free */
     bool is_user_idle; /* that process waits for WAL or for its client */
     int64_t confirmed_lsn;
@@ -30,7 +31,7 @@ struct cdc_slot {
     bool has_free_slot;
 };
 
-/* OE_INVALID: a slot has the name, and is of no use. */
+/* OE_INVALID: the slot of that name belongs to another database, or to another plug-in. */
 int cdc_server_read_slot(struct cdc_server *server, struct cdc_slot *slot, struct connect_error *error);
 /* Ends the session that has the slot, if it has this one's role and application_name. *is_ending: it has been
  * told to end. */

@@ -208,6 +208,14 @@ static int check_names(const struct cdc_settings *settings, struct cdc_problem *
     return 0;
 }
 
+static enum cdc_snapshot_mode read_snapshot_mode(const struct connect_config *config) {
+    /* The key's choices are those of the enum, and then the older names. */
+    enum { EXPORTED = CDC_SNAPSHOT_INITIAL_ONLY + 1 };
+    int choice = connect_config_choice(config, "snapshot.mode");
+    if (choice < EXPORTED) return (enum cdc_snapshot_mode)choice;
+    return choice == EXPORTED ? CDC_SNAPSHOT_INITIAL : CDC_SNAPSHOT_NO_DATA;
+}
+
 int cdc_settings_read(const struct connect_config *config, struct cdc_settings *settings,
                       struct cdc_problem *problem) {
     *settings = (struct cdc_settings){
@@ -216,7 +224,7 @@ int cdc_settings_read(const struct connect_config *config, struct cdc_settings *
         .publication = connect_config_text(config, "publication.name"),
         .publish = connect_config_choice(config, "publication.autocreate.mode"),
         .publishes_roots = connect_config_bool(config, "publish.via.partition.root"),
-        .takes_snapshot = connect_config_choice(config, "snapshot.mode") == 0,
+        .snapshot_mode = read_snapshot_mode(config),
     };
     read_connection(config, settings);
     read_modes(config, &settings->modes);

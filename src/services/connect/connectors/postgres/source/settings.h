@@ -25,6 +25,14 @@ struct cdc_filter {
     struct cdc_patterns include, exclude;
 };
 
+enum cdc_snapshot_mode {
+    CDC_SNAPSHOT_INITIAL,
+    CDC_SNAPSHOT_NO_DATA,
+    CDC_SNAPSHOT_ALWAYS,
+    CDC_SNAPSHOT_WHEN_NEEDED,
+    CDC_SNAPSHOT_INITIAL_ONLY,
+};
+
 /* It borrows from the configuration. */
 struct cdc_settings {
     struct postgres_target target;
@@ -32,7 +40,8 @@ struct cdc_settings {
 
     const char *prefix, *slot, *publication;
     enum { CDC_PUBLISH_ALL, CDC_PUBLISH_NEVER, CDC_PUBLISH_FILTERED, CDC_PUBLISH_EMPTY } publish;
-    bool publishes_roots, takes_snapshot;
+    bool publishes_roots;
+    enum cdc_snapshot_mode snapshot_mode;
 
     struct cdc_filter schemas, tables, columns;
     struct cdc_patterns snapshot_tables;

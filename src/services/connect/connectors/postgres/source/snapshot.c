@@ -41,12 +41,20 @@ static int compare_steps(const void *left, const void *right) {
     return (a->listed > b->listed) - (a->listed < b->listed);
 }
 
+/* Without a publication, partitions are named as a new publication would name them. */
+static bool is_read_by_its_name(const struct cdc_listed *table, const struct cdc_settings *settings) {
+    if (settings->publishes_roots) return !table->root || table->root == table->id;
+    return !table->is_partitioned;
+}
+
 static void choose_steps(struct cdc_snapshot *snapshot) {
     const struct cdc_settings *settings = snapshot->server->settings;
     const struct cdc_patterns *only = &settings->snapshot_tables;
 
     vec_each (table, &snapshot->list) {
-        if (!table->is_wanted || !table->is_published) continue;
+        bool needs_publication = settings->snapshot_mode != CDC_SNAPSHOT_INITIAL_ONLY;
+        bool has_own_topic = needs_publication ? table->is_published : is_read_by_its_name(table, settings);
+        if (!table->is_wanted || !has_own_topic) continue;
         if (only->n && cdc_patterns_find(only, table->schema, table->name, NULL) < 0) continue;
 
         int rank = cdc_patterns_find(&settings->tables.include, table->schema, table->name, NULL);

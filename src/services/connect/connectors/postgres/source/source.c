@@ -9,6 +9,9 @@
  *   of the stream  exists   streams from the offset, as changes.h says
  *   any            missing  fails, because the changes since the offset are lost
  *
+ * With snapshot.mode=always, every start ignores the offset. With when_needed, a start ignores one that the
+ * slot cannot serve. Both replace a slot that has lost its WAL. initial_only needs no slot or publication.
+ *
  * A former owner of the task that hangs would keep the slot until wal_sender_timeout. It is fenced already,
  * so a start ends its session, which it knows by the task's identity in application_name.
  *
@@ -46,6 +49,7 @@ struct source {
     struct cdc_snapshot *snapshot; /* or NULL */
     bool is_unstored;              /* no offset has that position yet */
     bool is_streaming;
+    bool must_restart; /* the last batch's offset asks for a new snapshot */
     struct cdc_stream stream;
     int64_t watched_ms;
     int64_t slot_lsn; /* confirmed, as of then */
@@ -96,12 +100,26 @@ static int create_slot(struct source *source, struct connect_error *error) {
     return rc ? rc : postgres_finish(db, NULL, error);
 }
 
+static bool recovers_by_snapshot(const struct cdc_settings *settings) {
+    return settings->snapshot_mode == CDC_SNAPSHOT_ALWAYS ||
+           settings->snapshot_mode == CDC_SNAPSHOT_WHEN_NEEDED;
+}
+
+static int fail_lost_slot(const struct cdc_settings *settings, struct connect_error *error) {
+    return connect_fail(error, OE_INVALID,
+                        "PostgreSQL has removed WAL that the slot %s needed (max_slot_wal_keep_size), so "
+                        "changes are lost. For a new snapshot drop the slot, stop the connector, delete "
+                        "its offsets and resume it.",
+                        settings->slot);
+}
+
 /* Can the slot give each change after the stored position? */
 static int check_position(const struct source *source, const struct cdc_slot *slot,
                           struct connect_error *error) {
     const struct cdc_position *stored = &source->position;
     const char *name = source->settings.slot;
 
+    if (slot->is_lost) return fail_lost_slot(&source->settings, error);
     if (!slot->exists)
         return connect_fail(error, OE_INVALID,
                             "The replication slot %s is gone, so the changes since the connector's offset "
@@ -135,11 +153,26 @@ static int claim_slot(struct source *source, const struct cdc_slot *slot, struct
                                   : "If that serves another connector, give this one its own slot.name.");
 }
 
-static int check_slot(struct source *source, const struct cdc_slot *slot, bool has_offset,
+/* Decides for a snapshot if the slot has lost changes, and snapshot.mode allows that. */
+static int check_slot(struct source *source, struct cdc_slot *slot, bool has_offset,
                       struct connect_error *error) {
     if (slot->user_pid) return claim_slot(source, slot, error);
-    if (has_offset) return check_position(source, slot, error);
-    return slot->exists ? 0 : cdc_slot_check_room(slot, error);
+
+    int rc = has_offset || slot->is_lost ? check_position(source, slot, error) : 0;
+    if (rc && !recovers_by_snapshot(&source->settings)) return rc;
+    if (rc) {
+        source->task->warn(
+            source->task,
+            "The slot %s has lost changes, so the connector takes a new snapshot. That sends no "
+            "deletes for the rows that were deleted meanwhile.",
+            source->settings.slot);
+        source->position.is_in_snapshot = true;
+    }
+
+    if (!slot->is_lost) return slot->exists ? 0 : cdc_slot_check_room(slot, error);
+    slot->exists = false;
+    return postgres_query(&source->server.catalog, "SELECT pg_drop_replication_slot($1)",
+                          &source->settings.slot, 1, NULL, error);
 }
 
 static int begin_snapshot(struct source *source, struct connect_error *error) {
@@ -156,14 +189,35 @@ static int begin_snapshot(struct source *source, struct connect_error *error) {
     return rc;
 }
 
+static int begin_transaction(struct source *source, struct connect_error *error) {
+    return postgres_run(&source->server.replication, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ",
+                        error);
+}
+
+/* A slot that nobody reads would fill the database's disk, so initial_only creates none. */
+static int prepare_without_slot(struct source *source, struct connect_error *error) {
+    if (!source->position.is_in_snapshot) return 0;
+
+    struct cdc_slot slot;
+    int rc = cdc_server_read_slot(&source->server, &slot, error);
+    if (!rc) rc = begin_transaction(source, error);
+    if (rc) return rc;
+
+    source->position = (struct cdc_position){.done_lsn = slot.wal_end_lsn, .is_in_snapshot = true};
+    return begin_snapshot(source, error);
+}
+
 /* The publication comes before the slot, because the server looks it up as of the time of each change. */
 static int prepare(struct source *source, bool has_offset, struct cdc_problem *problem) {
     struct cdc_server *server = &source->server;
     struct cdc_position *position = &source->position;
     struct connect_error *error = &problem->error;
 
-    position->is_in_snapshot = source->settings.takes_snapshot && (!has_offset || position->is_in_snapshot);
+    enum cdc_snapshot_mode mode = source->settings.snapshot_mode;
+    bool is_due = !has_offset || position->is_in_snapshot || mode == CDC_SNAPSHOT_ALWAYS;
+    position->is_in_snapshot = is_due && mode != CDC_SNAPSHOT_NO_DATA;
     source->is_unstored = !has_offset;
+    if (mode == CDC_SNAPSHOT_INITIAL_ONLY) return prepare_without_slot(source, error);
 
     struct cdc_slot slot;
     int rc = cdc_server_read_slot(server, &slot, error);
@@ -171,8 +225,7 @@ static int prepare(struct source *source, bool has_offset, struct cdc_problem *p
     if (!rc)
         rc = cdc_publication_prepare(&server->catalog, &source->settings, false, position->is_in_snapshot,
                                      problem);
-    if (!rc && position->is_in_snapshot)
-        rc = postgres_run(&server->replication, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ", error);
+    if (!rc && position->is_in_snapshot) rc = begin_transaction(source, error);
     if (!rc && !slot.exists) {
         rc = create_slot(source, error);
         if (!rc) rc = cdc_server_read_slot(server, &slot, error);
@@ -258,8 +311,8 @@ static int watch_slot(struct source *source, struct connect_error *error) {
     if (rc) return rc;
 
     /* Until the stream has the slot, another program can drop or read it. */
-    if (!source->is_streaming) rc = check_position(source, &slot, error);
-    if (rc) return rc;
+    if (!source->is_streaming || slot.is_lost) rc = check_position(source, &slot, error);
+    if (rc) return recovers_by_snapshot(&source->settings) ? OE_AGAIN : rc;
 
     const struct cdc_position *position =
         source->is_streaming ? &source->stream.changes.position : &source->position;
@@ -301,6 +354,16 @@ static int poll_snapshot(struct source *source, struct source_batch *batch, int 
     return add_offset(source, &source->position, batch, error);
 }
 
+/* Stores the offset of an unfinished snapshot, which the next start will take. */
+static int request_snapshot(struct source *source, struct source_batch *batch, struct connect_error *error) {
+    source->task->warn(source->task,
+                       "The database has lost transactions that were sent, so the connector takes a new "
+                       "snapshot. That sends no deletes for their rows.");
+    source->must_restart = true;
+    return add_offset(source, &(struct cdc_position){.done_lsn = source->slot_lsn, .is_in_snapshot = true},
+                      batch, error);
+}
+
 static int poll_stream(struct source *source, struct source_batch *batch, int wait_ms,
                        struct connect_error *error) {
     struct cdc_stream *stream = &source->stream;
@@ -315,6 +378,8 @@ static int poll_stream(struct source *source, struct source_batch *batch, int wa
 
     bool is_to_store;
     int rc = cdc_stream_poll(stream, batch, wait_ms, &is_to_store, error);
+    if (stream->changes.is_history_lost && recovers_by_snapshot(&source->settings))
+        return request_snapshot(source, batch, error);
     if (rc) return rc;
 
     /* The two clocks may differ. */
@@ -326,8 +391,22 @@ static int poll_stream(struct source *source, struct source_batch *batch, int wa
     return is_to_store ? add_offset(source, position, batch, error) : 0;
 }
 
+static int poll_without_slot(struct source *source, struct source_batch *batch, int wait_ms,
+                             struct connect_error *error) {
+    if (source->position.is_in_snapshot) return poll_snapshot(source, batch, wait_ms, error);
+
+    cdc_server_close(&source->server);
+    source->task->behind_ms = 0;
+    clock_sleep_ms(wait_ms);
+    return 0;
+}
+
 static int poll_source(void *instance, struct source_batch *batch, int wait_ms, struct connect_error *error) {
     struct source *source = instance;
+    if (source->must_restart) return connect_fail(error, OE_AGAIN, "The task restarts for a new snapshot.");
+    if (source->settings.snapshot_mode == CDC_SNAPSHOT_INITIAL_ONLY)
+        return as_source_error(poll_without_slot(source, batch, wait_ms, error));
+
     int rc = watch_slot(source, error);
     if (rc) return as_source_error(rc);
 
@@ -350,16 +429,18 @@ static void confirm_batch(void *instance) {
 static int try_server(struct cdc_server *server, const struct cdc_settings *settings,
                       const struct connect_guards *guards, struct cdc_problem *problem) {
     int rc = cdc_server_open(server, settings, guards, NULL, problem);
-    if (rc) return rc;
+    if (rc || settings->snapshot_mode == CDC_SNAPSHOT_INITIAL_ONLY) return rc;
 
     struct cdc_slot slot;
     problem->key = "slot.name";
     rc = cdc_server_read_slot(server, &slot, &problem->error);
+    if (!rc && slot.is_lost && !recovers_by_snapshot(settings))
+        rc = fail_lost_slot(settings, &problem->error);
     if (!rc && !slot.exists) rc = cdc_slot_check_room(&slot, &problem->error);
     if (rc) return rc;
 
     /* A table that is locked for the moment says nothing about the configuration. */
-    bool will_read = settings->takes_snapshot && !slot.exists;
+    bool will_read = settings->snapshot_mode != CDC_SNAPSHOT_NO_DATA && !slot.exists;
     rc = cdc_publication_prepare(&server->catalog, settings, true, will_read, problem);
     return rc == OE_AGAIN && !strcmp(server->catalog.state, "55P03") ? 0 : rc;
 }
@@ -394,6 +475,8 @@ static int measure_slot(struct connect_task *task, const struct connect_config *
 }
 
 static const char *parting_note(const struct connect_config *config, struct arena *arena) {
+    if (connect_config_choice(config, "snapshot.mode") == CDC_SNAPSHOT_INITIAL_ONLY) return NULL;
+
     const char *slot = connect_config_text(config, "slot.name");
     return arena_printf(
         arena,
