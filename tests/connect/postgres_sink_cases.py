@@ -368,7 +368,7 @@ def check_validation(node, database):
     wrong = [
         ("connection.url", "jdbc:mysql://127.0.0.1/a", "Other databases"),
         ("connection.url", f"{url},{dead().address}/ottla", "one host"),
-        ("connection.url", f"{url}/ottla?password=secret", "parameter password"),
+        ("connection.url", f"{url}/ottla?socketFactory=secret", "parameter socketFactory"),
         ("connection.url", f"{url}/ottla?sslmode=secret", "sslmode must be"),
         ("connection.url", f"{url}/no%20such", '"no such" does not exist'),
         ("delete.enabled", "true", "record_key"),

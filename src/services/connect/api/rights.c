@@ -150,6 +150,9 @@ static void need_new_name(struct needs *needs, const char *name, bool is_whole) 
 static void find_transform_needs(struct needs *needs, const struct connect_section *section) {
     if (section->plugin == &regex_router_transform.plugin) {
         need_new_name(needs, text_in(section, "replacement"), replaces_whole_name(text_in(section, "regex")));
+    } else if (section->plugin == &table_router_transform.plugin) {
+        need_new_name(needs, text_in(section, "topic.replacement"),
+                      replaces_whole_name(text_in(section, "topic.regex")));
     } else if (section->plugin == &timestamp_router_transform.plugin) {
         need_new_name(needs, text_in(section, "topic.format"), true);
     } else if (section->plugin == &outbox_transform.plugin) {

@@ -7,6 +7,7 @@
     STRATEGY "TopicNameStrategy," STRATEGY "RecordNameStrategy," STRATEGY "TopicRecordNameStrategy"
 #define OWN_REGISTRY "The cluster's own registry is used, whatever this says."
 #define OWN_CACHE "The cache has a fixed size."
+#define ID_IN_DATA "The id of a schema is always in front of the data."
 #define MUST_FIT "Each record must fit the schema that it is written with."
 #define NULL_STAYS "A null stays null in an optional field."
 
@@ -32,6 +33,16 @@
     {"ignore.default.for.nullables", CONNECT_KEY_BOOLEAN, CONNECT_IGNORED, "true", NULL_STAYS}, \
     {"generalized.sum.type.support", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, "false", \
      "The fields of a union are named as the format names them."}, \
+    CONNECT_LACKING_PREFIX("rule.", "Rules of data contracts, such as encryption, are not run."), \
+    CONNECT_LACKING_PREFIX("key.schema.id.", ID_IN_DATA), \
+    CONNECT_LACKING_PREFIX("value.schema.id.", ID_IN_DATA), \
+    CONNECT_LACKING("context.name.strategy", NULL, "Subjects are in the default context."), \
+    CONNECT_LACKING("use.latest.with.metadata", NULL, "Choose the schema with use.schema.id."), \
+    CONNECT_LACKING("use.schema.guid", NULL, "Choose the schema with use.schema.id."), \
+    CONNECT_LACKING("propagate.schema.tags", "false", "A new version does not inherit tags."), \
+    CONNECT_UNUSED_PREFIX("latest.cache.", "The latest schema is looked up when the task starts."), \
+    CONNECT_UNUSED_PREFIX("http.", OWN_REGISTRY), \
+    CONNECT_UNUSED_PREFIX("proxy.", OWN_REGISTRY), \
     {"schemas.enable", CONNECT_KEY_BOOLEAN, CONNECT_IGNORED, NULL, "There is always a schema."}, \
     {"schemas.cache.", CONNECT_KEY_STRING, CONNECT_IGNORED | CONNECT_PREFIX, NULL, OWN_CACHE}, \
     {"max.schemas.per.subject", CONNECT_KEY_INT, CONNECT_IGNORED, "1000", OWN_CACHE}
@@ -65,6 +76,10 @@ static const struct connect_key avro_keys[] = {
      "Names, versions and parameters of Connect's schemas go into Avro's."},
     {"enhanced.avro.schema.support", CONNECT_KEY_BOOLEAN, 0, "false",
      "The fields of a union have the full names of their types."},
+    CONNECT_LACKING("discard.type.doc.default", "false", "Schemas keep their documentation and defaults."),
+    CONNECT_LACKING("allow.optional.map.keys", "false",
+                    "Only a map with required string keys is an Avro map."),
+    CONNECT_LACKING("flatten.singleton.unions", "false", "Use the transformation ExtractField or Flatten."),
     {0},
 };
 

@@ -51,7 +51,7 @@
     {"producer.override.compression.type", CONNECT_KEY_STRING, CONNECT_IGNORED, "none", \
      "Ignored: set the topic's compression.type instead.", "none,gzip,snappy,lz4,zstd"}, \
     {"producer.override.acks", CONNECT_KEY_STRING, CONNECT_IGNORED, "all", \
-     "All replicas in sync acknowledge each record.", "all,-1"}, \
+     "All replicas in sync acknowledge each record.", "all,-1,0,1"}, \
     {"producer.override.enable.idempotence", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, "true", \
      "No record is stored twice."}, \
     TUNING_KEY("producer.override.batch.size", CONNECT_KEY_INT), \
@@ -61,6 +61,15 @@
     TUNING_KEY("producer.override.metadata.max.age.ms", CONNECT_KEY_LONG), \
     TUNING_KEY("producer.override.request.timeout.ms", CONNECT_KEY_INT), \
     TUNING_KEY("producer.override.retries", CONNECT_KEY_INT), \
+    TUNING_KEY("producer.override.client.id", CONNECT_KEY_STRING), \
+    TUNING_KEY("producer.override.connections.max.idle.ms", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.delivery.timeout.ms", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.max.block.ms", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.max.in.flight.requests.per.connection", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.reconnect.backoff.max.ms", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.reconnect.backoff.ms", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.retry.backoff.ms", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.send.buffer.bytes", CONNECT_KEY_LONG), \
     REFUSED_OVERRIDES("producer.override."), \
     REFUSED_OVERRIDES("admin.override.")
 
@@ -68,7 +77,7 @@ const struct connect_key connect_source_keys[] = {
     CONNECTOR_KEYS,
     {"topic.creation.groups", CONNECT_KEY_LIST, 0, "",
      "Groups of topics that are created with other settings than those of topic.creation.default."},
-    {"topic.creation.enable", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, "true",
+    {"topic.creation.enable", CONNECT_KEY_BOOLEAN, CONNECT_IGNORED, "true",
      "A source creates the topics that it lacks."},
     {"exactly.once.support", CONNECT_KEY_STRING, CONNECT_IGNORED, "requested",
      "A source is always exactly once.", "required,requested"},
@@ -76,6 +85,7 @@ const struct connect_key connect_source_keys[] = {
      "Each batch of records is one transaction."},
     {"transaction.boundary.interval.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
      "Ignored: each batch of records is one transaction.", NULL, 0, INT64_MAX},
+    CONNECT_UNUSED("offset.storage.topic", "It is a worker's key: see ottla.connect.offset.storage.topic."),
     {"offsets.storage.topic", CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, NULL,
      "All sources share one topic of offsets."},
     REFUSED_OVERRIDES("consumer.override."),
@@ -103,6 +113,16 @@ const struct connect_key connect_sink_keys[] = {
      "The maximum number of records that the sink gets at once.", NULL, 1, INT32_MAX},
     {"consumer.override.metadata.max.age.ms", CONNECT_KEY_LONG, 0, NULL,
      "How often new topics and partitions are looked for, in milliseconds.", NULL, 0, INT64_MAX},
+    TUNING_KEY("consumer.override.client.id", CONNECT_KEY_STRING),
+    TUNING_KEY("consumer.override.connections.max.idle.ms", CONNECT_KEY_LONG),
+    TUNING_KEY("consumer.override.default.api.timeout.ms", CONNECT_KEY_LONG),
+    TUNING_KEY("consumer.override.partition.assignment.strategy", CONNECT_KEY_STRING),
+    TUNING_KEY("consumer.override.receive.buffer.bytes", CONNECT_KEY_LONG),
+    TUNING_KEY("consumer.override.reconnect.backoff.max.ms", CONNECT_KEY_LONG),
+    TUNING_KEY("consumer.override.reconnect.backoff.ms", CONNECT_KEY_LONG),
+    TUNING_KEY("consumer.override.retry.backoff.ms", CONNECT_KEY_LONG),
+    CONNECT_LACKING("consumer.override.enable.auto.commit", "false", "Offsets are committed after the write."),
+    CONNECT_LACKING("consumer.override.group.id", NULL, "A sink's group is always connect-NAME."),
     TUNING_KEY("consumer.override.fetch.max.bytes", CONNECT_KEY_INT),
     TUNING_KEY("consumer.override.fetch.max.wait.ms", CONNECT_KEY_INT),
     TUNING_KEY("consumer.override.fetch.min.bytes", CONNECT_KEY_INT),

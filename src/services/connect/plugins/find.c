@@ -17,6 +17,15 @@ static const struct {
     [CONNECT_PREDICATE] = {"predicate", "Predicate"},
 };
 
+/* Classes that have other names in other versions. */
+static const struct {
+    const char *name;
+    const struct connect_plugin *plugin;
+} other_names[] = {
+    {"io.debezium.transforms.UnwrapFromEnvelope", &new_record_state_transform.plugin},
+    {"io.debezium.transforms.ToLogicalTopicRouter", &table_router_transform.plugin},
+};
+
 const char *connect_kind_name(enum connect_kind kind) { return kinds_table[kind].name; }
 
 static const char *without_package(const char *class_name) {
@@ -32,6 +41,8 @@ bool connect_plugin_is_called(const struct connect_plugin *plugin, const char *n
     const char *own = connect_plugin_short_name(plugin);
     size_t len = strlen(name);
 
+    for (size_t i = 0; i < sizeof other_names / sizeof *other_names; i++)
+        if (other_names[i].plugin == plugin && !strcmp(other_names[i].name, name)) return true;
     if (!strcmp(name, plugin->class_name) || !strcmp(name, own)) return true;
     return len && !strncmp(own, name, len) && !strcmp(own + len, kinds_table[plugin->kind].suffix);
 }

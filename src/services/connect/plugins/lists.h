@@ -16,6 +16,7 @@
     PLUGIN(connect_source, postgres_source) \
     /* PostgreSQL out */ \
     PLUGIN(connect_sink, postgres_sink) \
+    PLUGIN(connect_sink, confluent_jdbc_sink) \
     /* HTTP and objects */ \
     PLUGIN(connect_sink, connect_http_sink) \
     PLUGIN(connect_sink, connect_object_sink) \
@@ -62,6 +63,7 @@
     PLUGIN(connect_transform, value_to_key_transform) \
     PLUGIN(connect_transform, new_record_state_transform) \
     PLUGIN(connect_transform, outbox_transform) \
+    PLUGIN(connect_transform, table_router_transform) \
     /* predicates */ \
     PLUGIN(connect_predicate, has_header_predicate) \
     PLUGIN(connect_predicate, tombstone_predicate) \

@@ -14,6 +14,8 @@ static const struct connect_key replace_field_keys[] = {
     {"exclude", CONNECT_KEY_LIST, CONNECT_IMPORTANT, "", "The fields to drop."},
     {"include", CONNECT_KEY_LIST, CONNECT_IMPORTANT, "", "If any are named, all other fields are dropped."},
     {"renames", CONNECT_KEY_LIST, CONNECT_IMPORTANT, "", "The fields to rename, such as old:new,a:b."},
+    CONNECT_OLD_NAME("blacklist", "exclude"),
+    CONNECT_OLD_NAME("whitelist", "include"),
     TRANSFORM_DEFAULTS_KEY,
     {0},
 };

@@ -5,7 +5,9 @@
  *   tombstone                        null, with the row's schema            is dropped
  *   delete-to-tombstone              null                                   is dropped
  *   rewrite                          the old row, with __deleted = "true"   is dropped
- *   rewrite-with-tombstone           the same                               stays */
+ *   rewrite-with-tombstone           the same                               stays
+ *
+ * Older versions had a key for each of the two columns. They apply if one of them is set, and this key is not. */
 #include "services/connect/transforms/debezium.h"
 
 enum delete_mode {
@@ -30,15 +32,16 @@ struct additions {
 struct new_record_state {
     struct transform base;
     enum delete_mode mode;
+    bool keeps_tombstones;
     const char *route_field; /* "": none */
     struct additions fields, headers;
     const struct connect_schema *envelope; /* of the current record */
 };
 
-#define REMOVED_BY_DEBEZIUM "Debezium has replaced it by delete.tombstone.handling.mode."
+#define MODE_KEY "delete.tombstone.handling.mode"
 
 static const struct connect_key new_record_state_keys[] = {
-    {"delete.tombstone.handling.mode", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "tombstone",
+    {MODE_KEY, CONNECT_KEY_STRING, CONNECT_IMPORTANT, "tombstone",
      "What becomes of a delete and of its tombstone. The rewrite modes keep the old row, with the field "
      "__deleted.",
      "drop,tombstone,rewrite,rewrite-with-tombstone,delete-to-tombstone"},
@@ -56,8 +59,13 @@ static const struct connect_key new_record_state_keys[] = {
      "It belongs to drop.fields.header.name."},
     {"drop.fields.keep.schema.compatible", CONNECT_KEY_BOOLEAN, CONNECT_IGNORED, "true",
      "It belongs to drop.fields.header.name."},
-    {"drop.tombstones", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, NULL, REMOVED_BY_DEBEZIUM},
-    {"delete.handling.mode", CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, NULL, REMOVED_BY_DEBEZIUM},
+    {"drop.tombstones", CONNECT_KEY_BOOLEAN, 0, "true",
+     "The older way to say whether the tombstone after a delete is dropped."},
+    {"delete.handling.mode", CONNECT_KEY_STRING, 0, "drop",
+     "The older way to say what becomes of a delete. With none, its value becomes null.",
+     "drop,none,rewrite"},
+    CONNECT_LACKING("add.source.fields", NULL, "Use add.fields."),
+    CONNECT_LACKING("operation.header", "false", "Use add.headers=op."),
     {0},
 };
 
@@ -110,10 +118,29 @@ static bool rewrites(const struct new_record_state *state) {
     return state->mode == DELETES_REWRITE || state->mode == DELETES_REWRITE_WITH_TOMBSTONE;
 }
 
+static void read_delete_mode(struct new_record_state *state, const struct connect_config *config) {
+    static const char *const old_keys[] = {"delete.handling.mode", "drop.tombstones"};
+    static const enum delete_mode old_modes[] = {DELETES_DROP, DELETES_TOMBSTONE, DELETES_REWRITE};
+
+    state->mode = (enum delete_mode)connect_config_choice(config, MODE_KEY);
+    state->keeps_tombstones = state->mode == DELETES_REWRITE_WITH_TOMBSTONE;
+
+    for (size_t i = 0; i < sizeof old_keys / sizeof *old_keys; i++) {
+        if (!connect_config_has(config, old_keys[i])) continue;
+
+        if (connect_config_has(config, MODE_KEY)) {
+            transform_warn(&state->base, old_keys[i], "It has no effect, because " MODE_KEY " is also set.");
+        } else {
+            state->mode = old_modes[connect_config_choice(config, "delete.handling.mode")];
+            state->keeps_tombstones = !connect_config_bool(config, "drop.tombstones");
+        }
+    }
+}
+
 static int new_record_state_configure(struct transform *transform, const struct connect_config *config) {
     struct new_record_state *state = (struct new_record_state *)transform;
 
-    state->mode = (enum delete_mode)connect_config_choice(config, "delete.tombstone.handling.mode");
+    read_delete_mode(state, config);
     state->route_field = connect_config_text(config, "route.by.field");
 
     /* In the original, only the step that adds __deleted puts in defaults. */
@@ -240,7 +267,7 @@ static int new_record_state_apply(struct transform *transform, struct connect_re
 
     int err = add_headers(state, record);
     if (err || is_tombstone) {
-        transform->is_dropped = !err && state->mode != DELETES_REWRITE_WITH_TOMBSTONE;
+        transform->is_dropped = !err && !state->keeps_tombstones;
         return err;
     }
 

@@ -60,7 +60,13 @@ static const struct connect_key outbox_keys[] = {
      "Whether a member that is an empty array is left out of that struct.", "ignore,optional_string"},
     {"table.field.event.type", CONNECT_KEY_STRING, CONNECT_IGNORED, "type",
      "Debezium does not use it either."},
-    {"tracing.", CONNECT_KEY_STRING, CONNECT_PREFIX | CONNECT_UNSUPPORTED, NULL, "There is no tracing."},
+    {"table.fields.additional.error.on.missing", CONNECT_KEY_BOOLEAN, 0, "true",
+     "false is the older way to say table.field.additional.missing=ignore."},
+    CONNECT_OLD_NAME("table.field.event.payload.id", "table.field.event.key"),
+    CONNECT_OLD_NAME("debezium.op.invalid.behavior", "table.op.invalid.behavior"),
+    CONNECT_OLD_NAME("debezium.expand.json.payload", "table.expand.json.payload"),
+    CONNECT_UNUSED_PREFIX("tracing.",
+                          "ottla creates no spans, like Debezium without OpenTelemetry installed."),
     {0},
 };
 
@@ -105,7 +111,8 @@ static int outbox_configure(struct transform *transform, const struct connect_co
     outbox->timestamp = connect_config_text(config, "table.field.event.timestamp");
     outbox->version = connect_config_text(config, "table.field.event.schema.version");
 
-    outbox->ignores_missing = connect_config_choice(config, "table.field.additional.missing") == 1;
+    outbox->ignores_missing = connect_config_choice(config, "table.field.additional.missing") == 1 ||
+                              !connect_config_bool(config, "table.fields.additional.error.on.missing");
     outbox->on_update = (enum on_update)connect_config_choice(config, "table.op.invalid.behavior");
     outbox->makes_tombstones = connect_config_bool(config, "route.tombstone.on.empty.payload");
     outbox->expands_json = connect_config_bool(config, "table.expand.json.payload");

@@ -42,6 +42,7 @@ void transform_validate(const struct transform_class *class, const struct connec
     struct connect_schemas *pool = connect_schemas_create();
     struct transform *transform = create_transform(class, pool, config, &error);
 
+    transform->problems = problems;
     if (class->configure(transform, config))
         connect_problem_add(problems, transform->refused_key, "%s", error.message);
     transform_stop(transform);
@@ -89,6 +90,10 @@ int transform_refuse(struct transform *transform, const char *key, const char *f
     transform->refused_key = key;
     connect_fail(transform->error, OE_INVALID, "%s", text);
     return OE_INVALID;
+}
+
+void transform_warn(struct transform *transform, const char *key, const char *text) {
+    if (transform->problems) connect_warning_add(transform->problems, key, "%s", text);
 }
 
 int transform_read_list(struct transform *transform, const struct connect_config *config, const char *key,

@@ -37,6 +37,7 @@ struct transform {
     struct regex *regex;     /* for transform_route_topic, or NULL */
     const char *replacement; /* likewise */
     const char *refused_key;
+    struct connect_problems *problems; /* only while a configuration is validated */
 
     /* These belong to the current call. */
     struct arena *arena;
@@ -103,6 +104,8 @@ struct name_list {
 /* Says what is wrong with a key. */
 int transform_refuse(struct transform *transform, const char *key, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Warns about a key, if the configuration is being validated. */
+void transform_warn(struct transform *transform, const char *key, const char *text);
 /* is_needed: it must not be empty. */
 int transform_read_list(struct transform *transform, const struct connect_config *config, const char *key,
                         bool is_needed, struct name_list *out);

@@ -30,7 +30,8 @@ const lag = { name: "Lag", number: true, cell: (r) => ("lag" in r.progress ? num
 
 async function chooseClass() {
   const plugins = await ask("/connector-plugins");
-  dialog("New connector", "Continue", choice("Class", "class", plugins.map((p) => [p.class, `${short(p.class)} (${p.type})`])), (form) => {
+  const label = (p) => (plugins.some((other) => other !== p && short(other.class) === short(p.class)) ? p.class : short(p.class));
+  dialog("New connector", "Continue", choice("Class", "class", plugins.map((p) => [p.class, `${label(p)} (${p.type})`])), (form) => {
     location.hash = `#/connectors?new=${url(form.get("class"))}`;
   });
 }

@@ -7,7 +7,10 @@
  * A name that PostgreSQL would cut is refused, because two such names could become one. */
 #include "services/connect/connectors/postgres/sink/change.h"
 
+#include <stdio.h>
+
 #include "base/log.h"
+#include "services/connect/connectors/postgres/sink/scan.h"
 #include "services/connect/connectors/postgres/sink/text.h"
 
 /* What is being read. */
@@ -56,7 +59,7 @@ static int extend_name_by_variable(const struct reading *reading, struct pgsink_
     if (kstr_is(variable, "topic")) {
         int32_t begin = name->len;
         int rc = extend_name(reading, name, kstr_of(reading->record->topic));
-        for (int32_t i = begin; i < name->len; i++)
+        for (int32_t i = begin; i < name->len && !reading->settings->keeps_dots; i++)
             if (name->text[i] == '.') name->text[i] = '_';
         return rc;
     }
@@ -71,6 +74,12 @@ static int extend_name_by_variable(const struct reading *reading, struct pgsink_
                             "collection.name.format needs a change event with the text %.*s.", variable.len,
                             variable.s);
     return extend_name(reading, name, part.value.text);
+}
+
+static int add_name_part(const struct reading *reading, const struct pgsink_name *name) {
+    if (!name->len) return connect_fail(reading->error, OE_MALFORMED, "The name of the table is empty.");
+    postgres_add_name(&reading->change->table, pgsink_name_text(name));
+    return 0;
 }
 
 /* The format has been checked: each ${ has its }. */
@@ -88,13 +97,42 @@ static int add_table_name(const struct reading *reading, struct kstr format) {
         if (rc) return rc;
     }
 
-    if (!name.len) return connect_fail(reading->error, OE_MALFORMED, "The name of the table is empty.");
-    postgres_add_name(&reading->change->table, pgsink_name_text(&name));
-    return 0;
+    return add_name_part(reading, &name);
+}
+
+/* Confluent's sink puts the topic into the format first, and reads the result as [[DATABASE.]SCHEMA.]TABLE. */
+static int add_split_table_name(const struct reading *reading, struct kstr format) {
+    char whole[4 * PGSINK_NAME_MAX] = ""; /* if it is cut, one of three parts is too long anyway */
+    size_t len = 0;
+    for (const char *at = format.s; at < format.s + format.len && len < sizeof whole;) {
+        struct kstr part =
+            take_prefix(&at, "${topic}") ? kstr_of(reading->record->topic) : (struct kstr){at++, 1};
+        len += (size_t)snprintf(whole + len, sizeof whole - len, "%.*s", part.len, part.s);
+    }
+
+    const char *rest = whole;
+    int dots = 0;
+    for (const char *c = whole; *c; c++) dots += *c == '.';
+    if (dots > 2 || (dots == 2 && !kstr_is(take_until(&rest, "."), reading->settings->target.database)))
+        return connect_fail(reading->error, OE_INVALID,
+                            "The name %s is read as DATABASE.SCHEMA.TABLE, and is not in this database. Set "
+                            "table.name.format, or shorten the topic with the transformation RegexRouter.",
+                            whole);
+    if (dots == 2) rest++;
+
+    for (;; strbuf_adds(&reading->change->table, ".")) {
+        struct pgsink_name name = {0};
+        int rc = extend_name(reading, &name, take_until(&rest, "."));
+        if (!rc) rc = add_name_part(reading, &name);
+        if (rc || !take_prefix(&rest, ".")) return rc;
+    }
 }
 
 static int read_table_name(const struct reading *reading) {
     strbuf_reset(&reading->change->table);
+    if (reading->settings->splits_topic && strchr(reading->record->topic, '.'))
+        return add_split_table_name(reading, reading->settings->table_format);
+
     if (reading->settings->schema_format.len) {
         int rc = add_table_name(reading, reading->settings->schema_format);
         if (rc) return rc;
@@ -146,10 +184,14 @@ static bool is_among(const struct pgsink_names *names, struct kstr name) {
     return false;
 }
 
+static bool is_key_field(const struct reading *reading, struct kstr name) {
+    const struct pgsink_settings *settings = reading->settings;
+    if (settings->key_fields.n) return is_among(&settings->key_fields, name);
+    return !settings->filters_key_fields || is_field_wanted(reading, name);
+}
+
 /* Adds the fields of a struct or a map, in their order. */
 static int add_fields(const struct reading *reading, const struct connect_data *row, bool is_key) {
-    const struct pgsink_names *key_fields = &reading->settings->key_fields;
-
     for (int32_t i = 0; i < row->value.n; i += row->value.type == CONNECT_MAP ? 2 : 1) {
         struct kstr name = KSTR_NULL;
         if (row->value.type == CONNECT_STRUCT)
@@ -158,8 +200,7 @@ static int add_fields(const struct reading *reading, const struct connect_data *
             name = row->value.items[i].text;
         struct connect_data data = connect_data_item(row, row->value.type == CONNECT_MAP ? i + 1 : i);
 
-        bool is_wanted =
-            is_key && key_fields->n ? is_among(key_fields, name) : is_field_wanted(reading, name);
+        bool is_wanted = is_key ? is_key_field(reading, name) : is_field_wanted(reading, name);
         int rc = is_wanted ? add_field(reading, name, data, is_key) : 0;
         if (rc) return rc;
     }
@@ -175,9 +216,8 @@ static int add_key_fields(const struct reading *reading, const struct connect_da
     for (int i = 0; i < names->n; i++) {
         struct connect_data member;
         if (!connect_data_member(holder, kstr_of(names->at[i]), &member))
-            return connect_fail(reading->error, OE_MALFORMED,
-                                "The record's %s lacks the field %s of primary.key.fields.", part,
-                                names->at[i]);
+            return connect_fail(reading->error, OE_MALFORMED, "The record's %s lacks the field %s of %s.",
+                                part, names->at[i], reading->settings->vendor->key_fields);
     }
     return add_fields(reading, holder, true);
 }
@@ -185,32 +225,29 @@ static int add_key_fields(const struct reading *reading, const struct connect_da
 static int add_record_key(const struct reading *reading) {
     const struct connect_data *key = &reading->record->key;
     if (key->value.type == CONNECT_NULL)
-        return connect_fail(reading->error, OE_MALFORMED,
-                            "The record has no key, which primary.key.mode=record_key needs.");
+        return connect_fail(reading->error, OE_MALFORMED, "The record has no key, which %s=record_key needs.",
+                            reading->settings->vendor->key_mode);
     if (has_fields(key)) return add_key_fields(reading, key, "key");
 
     if (reading->settings->key_fields.n != 1)
-        return connect_fail(
-            reading->error, OE_MALFORMED,
-            "The record's key has no fields, so primary.key.fields must name one column for it.");
+        return connect_fail(reading->error, OE_MALFORMED,
+                            "The record's key has no fields, so %s must name one column for it.",
+                            reading->settings->vendor->key_fields);
     return add_field(reading, kstr_of(reading->settings->key_fields.at[0]), *key, true);
 }
 
 static int add_origin(const struct reading *reading) {
     const struct connect_origin *origin = &reading->record->origin;
-    const struct {
-        const char *name;
-        struct connect_value value;
-    } parts[] = {
-        {"__connect_topic", {CONNECT_STRING, .text = kstr_of(origin->topic)}},
-        {"__connect_partition", {CONNECT_INT32, .integer = origin->partition}},
-        {"__connect_offset", {CONNECT_INT64, .integer = origin->offset}},
+    const struct connect_value parts[] = {
+        {CONNECT_STRING, .text = kstr_of(origin->topic)},
+        {CONNECT_INT32, .integer = origin->partition},
+        {CONNECT_INT64, .integer = origin->offset},
     };
 
     int rc = 0;
     for (size_t i = 0; !rc && i < sizeof parts / sizeof *parts; i++) {
-        struct connect_data data = {connect_schema_plain(parts[i].value.type, false), parts[i].value};
-        rc = add_field(reading, kstr_of(parts[i].name), data, true);
+        struct connect_data data = {connect_schema_plain(parts[i].type, false), parts[i]};
+        rc = add_field(reading, kstr_of(reading->settings->origin_columns[i]), data, true);
     }
     return rc;
 }
@@ -242,7 +279,8 @@ static int add_key(const struct reading *reading, const struct connect_data *row
 
     if (!rc && !reading->change->fields.n)
         return connect_fail(reading->error, OE_MALFORMED,
-                            "The record has nothing where primary.key.mode looks for its key.");
+                            "The record has nothing where %s looks for its key.",
+                            reading->settings->vendor->key_mode);
     return rc;
 }
 

@@ -34,7 +34,7 @@ struct pgsink_change {
 
 void pgsink_change_init(struct pgsink_change *change);
 void pgsink_change_free(struct pgsink_change *change);
-/* 0 or OE_MALFORMED. */
+/* 0, OE_MALFORMED, or OE_INVALID if the record's topic cannot name a table. */
 int pgsink_change_read(struct pgsink_change *change, const struct pgsink_settings *settings,
                        const struct connect_record *record, struct connect_error *error);
 

@@ -56,6 +56,10 @@ static int open_connection(struct sink *sink, struct connect_error *error) {
     struct connect_task *task = &sink->task->task;
     int rc = postgres_connect(&sink->db, &sink->settings.target, task->guards, &task->is_stopping, error);
     if (!rc) rc = postgres_run(&sink->db, setup, error);
+    if (!rc && sink->settings.search_path)
+        rc = postgres_query(&sink->db, "SELECT set_config('search_path', $1, false)",
+                            &sink->settings.search_path, 1, NULL, error);
+    if (rc == OE_MALFORMED) rc = OE_INVALID; /* no record is at fault */
     if (rc) postgres_close(&sink->db);
     return rc;
 }
@@ -64,9 +68,11 @@ static int open_connection(struct sink *sink, struct connect_error *error) {
 
 /* The first field that the table has no column for, or NULL. */
 static const struct pgsink_field *find_new_field(const struct sink *sink, const struct pgsink_table *table) {
+    bool makes_columns = sink->settings.creates_tables || sink->settings.evolves_tables;
+
     for (int i = 0; i < sink->change.fields.n; i++) {
         const struct pgsink_field *field = &sink->change.fields.at[i];
-        bool is_needed = !sink->settings.evolves_tables || pgsink_field_needs_column(field);
+        bool is_needed = !makes_columns || pgsink_field_needs_column(field);
         if (is_needed && !pgsink_table_column(table, pgsink_name_text(&field->column))) return field;
     }
     return NULL;
@@ -80,17 +86,16 @@ static int find_table(struct sink *sink, struct pgsink_table **table, struct con
     if (rc) return rc;
 
     bool evolves = sink->settings.evolves_tables, is_write = sink->change.action == PGSINK_WRITE;
-    if (!*table && !evolves)
-        return connect_fail(error, OE_INVALID,
-                            "The table %s does not exist. Create it, or set schema.evolution=basic.", name);
+    if (!*table && !sink->settings.creates_tables)
+        return connect_fail(error, OE_INVALID, "The table %s does not exist. Create it, or set %s.", name,
+                            sink->settings.vendor->to_create);
     if (!*table) return is_write ? OE_NOTFOUND : 0;
 
     const struct pgsink_field *field = find_new_field(sink, *table);
     if (!field) return 0;
     if (evolves && is_write) return OE_NOTFOUND;
-    return connect_fail(
-        error, OE_MALFORMED, "The table %s has no column %s.%s", (*table)->name, field->column.text,
-        evolves ? "" : " Add it, list it in field.exclude.list, or set schema.evolution=basic.");
+    return connect_fail(error, OE_MALFORMED, "The table %s has no column %s.%s", (*table)->name,
+                        field->column.text, evolves ? "" : sink->settings.vendor->to_add_column);
 }
 
 /* Only while the batch is empty. */
@@ -292,9 +297,23 @@ const struct connect_sink postgres_sink = {
     .plugin = {.kind = CONNECT_SINK,
                .class_name = "io.debezium.connector.jdbc.JdbcSinkConnector",
                .summary = "Writes records to tables of PostgreSQL",
-               .keys = pgsink_keys,
-               .validate = sink_validate},
+               .keys = pgsink_debezium_keys,
+               .validate = sink_validate,
+               .review = pgsink_settings_review},
     .task_class = "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
+    .start = sink_start,
+    .put = sink_put,
+    .stop = sink_stop,
+};
+
+const struct connect_sink confluent_jdbc_sink = {
+    .plugin = {.kind = CONNECT_SINK,
+               .class_name = "io.confluent.connect.jdbc.JdbcSinkConnector",
+               .summary = "Writes records to tables of PostgreSQL, with Confluent's keys",
+               .keys = pgsink_confluent_keys,
+               .validate = sink_validate,
+               .review = pgsink_settings_review},
+    .task_class = "io.confluent.connect.jdbc.sink.JdbcSinkTask",
     .start = sink_start,
     .put = sink_put,
     .stop = sink_stop,

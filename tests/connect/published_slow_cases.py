@@ -1,0 +1,221 @@
+"""Configurations as people write them for the originals: with leftovers, older spellings, and another vendor's class."""
+
+import json
+import pathlib
+import subprocess
+
+from lib.broker import ottla_binary
+from lib.case import case, check, equal, main, wait_for
+from lib.connect import PATIENCE, ConnectNode, route
+from lib.postgres import Postgres
+
+from postgres_sink.tools import Table, produce, schema, sink_config
+from postgres_source.tools import config_of, logical_postgres, values_of, wait_streaming
+
+CONFLUENT = "io.confluent.connect.jdbc.JdbcSinkConnector"
+UNWRAP = "io.debezium.transforms.ExtractNewRecordState"
+
+
+def command(node, *words):
+    """Returns its standard error."""
+    done = subprocess.run([ottla_binary(), *words, "-b", node.bootstrap], capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+    equal(done.returncode, 0, f"the status of {words}, with {done.stderr}")
+    return done.stderr
+
+
+def check_refused(node, config, key, words):
+    problems = node.problems(config)
+    check(list(problems) == [key] and words in problems[key][0], f"{key} with {words!r}: {problems}")
+
+
+def wait_rows(node, database, name, sql, wanted):
+    def has_committed():
+        node.wait_running(name)
+        return node.offsets(name)
+
+    wait_for(has_committed, f"a commit of {name}", PATIENCE, 0.2)
+    wait_for(lambda: has_committed() and database.rows(sql) == wanted, f"{wanted} from {sql}, at first {database.rows(sql)}", PATIENCE, 0.2)
+
+
+# ---- the rule for keys ----
+
+
+@case(seconds=600, needs=())
+def keys_without_effect():
+    with ConnectNode() as node:
+        pathlib.Path(node.path("in")).write_text("a\n", encoding="ascii")
+        config = {"connector.class": "FileStreamSource", "file": node.path("in"), "topic": "lines", "transforms": "a",
+                  "transforms.a.type": "HoistField$Value", "transforms.a.field": "line"}  # fmt: skip
+        idle = {"_comment": "mine", "_topic": "off", "batch.size": "5", "value.converter.schemas.enable": "false",
+                "transforms.b.type": "Filter", "transforms.a.colour": "red", "vault.token": "a-secret-of-mine"}  # fmt: skip
+        equal(node.warnings(config), {}, "the warnings of a clean configuration")
+        equal(sorted(node.warnings(config | idle)), sorted(idle), "the keys with warnings")
+
+        created = command(node, "connector", "create", "in", *(f"{key}={value}" for key, value in (config | idle).items()))
+        [record] = node.wait_records("lines", 1)
+        equal(json.loads(record["value"])["payload"], {"line": "a"}, "the record, in the server's format")
+        places = {
+            "create": created,
+            "describe": command(node, "connector", "describe", "in"),
+            "PATCH": json.dumps(node.change("in", {})),
+            "the status": json.dumps(node.expect(200, "GET", route("in", "/status?expand=warnings"))),
+            "the log": node.broker.log_tail(1000),
+        }
+        for place, text in places.items():
+            check(all(f"{key} has no effect" in text for key in idle) and "a-secret-of-mine" not in text, f"{place}: {text}")
+
+        near_misses = {"TASKS_MAX": "tasks.max", "error.tolerance": "errors.tolerance", "transforms.a.feild": "transforms.a.field",
+                       "errors.log.include": "errors.log.include.messages", "admin.overide.anything": "admin.override.*"}  # fmt: skip
+        for typed, meant in near_misses.items():
+            check_refused(node, config | {typed: "1"}, typed, f"Did you mean {meant}?")
+
+
+# ---- the JDBC sinks ----
+
+
+def confluent_config(database, topic, more=None):
+    return {"connector.class": CONFLUENT, "topics": topic, "connection.url": f"jdbc:postgresql://127.0.0.1:{database.port}/ottla",
+            "connection.user": "ottla", **(more or {})}  # fmt: skip
+
+
+def start_sink(node, config, records):
+    """The connector is named after its topic."""
+    node.web.create(config["topics"])
+    produce(node.bootstrap, config["topics"], records)
+    return node.create(config["topics"], config)
+
+
+def check_create_and_evolve(node, database):
+    narrow, wide = Table({"Item": schema("string")}), Table({"Item": schema("string"), "size": schema("int32")})
+    config = confluent_config(database, "Orders", {"insert.mode": "UPSERT", "pk.mode": "record_key", "delete.enabled": "true", "auto.evolve": "true"})
+    start_sink(node, config, [narrow.flat(id=1, Item="tea"), narrow.flat(id=2, Item="jam"), narrow.flat(id=1, Item="oil"), narrow.tombstone(id=2)])
+    node.wait_trace("Orders", "set auto.create=true")
+
+    node.change("Orders", {"auto.create": "true", "auto.evolve": None})
+    wait_rows(node, database, "Orders", 'select id, "Item" from "Orders"', [["1", "oil"]])
+    produce(node.bootstrap, "Orders", [wide.flat(id=1, Item="oil", size=3)])
+    node.wait_trace("Orders", "set auto.evolve=true")
+
+    node.change("Orders", {"auto.evolve": "true"})
+    wait_rows(node, database, "Orders", 'table "Orders"', [["1", "oil", "3"]])
+
+
+def check_names(node, database):
+    database.rows("create schema shop")
+    records = [Table({"Item": schema("string"), "note": schema("string")}).flat(id=1, Item="tea", note="x")]
+    sinks = [
+        ("shop.a", {"pk.mode": "record_key", "fields.whitelist": "Item"}, "table shop.a", ["1", "tea"]),
+        ("ottla.shop.B", {"quote.sql.identifiers": "never"}, "select item from shop.b", ["tea"]),
+        ("c", {"pk.mode": "kafka", "pk.fields": "t,p,o", "table.name.format": "shop.of_${topic}"}, "select t, p, o from shop.of_c", ["c", "0", "0"]),
+    ]
+    for topic, more, _, _ in sinks:
+        start_sink(node, confluent_config(database, topic, {"auto.create": "true", **more}), records)
+    for topic, _, sql, row in sinks:
+        wait_rows(node, database, topic, sql, [row])
+
+    start_sink(node, confluent_config(database, "other.shop.a", {"errors.tolerance": "all"}), records)
+    check("is not in this database" in node.wait_failed("other.shop.a"), "a topic that names another database")
+
+
+@case(seconds=600, needs=())
+def confluent_jdbc_sink():
+    with Postgres(fsync="off") as database, ConnectNode() as node:
+        check_create_and_evolve(node, database)
+        check_names(node, database)
+
+        for more, words in [({"delete.enabled": "true"}, "pk.mode=record_key"), ({"pk.fields": "a", "pk.mode": "kafka"}, "three columns"),
+                            ({"dialect.name": "OracleDatabaseDialect"}, "PostgreSql"), ({"pk.field": "id"}, "pk.fields?"),
+                            ({"timestamp.fields.list": "at"}, "TimestampConverter")]:  # fmt: skip
+            check_refused(node, confluent_config(database, "t", more), next(iter(more)), words)
+        mixed = {"primary.key.mode": "record_key", "pk.fields": "id"}
+        equal(sorted(node.warnings(confluent_config(database, "t", mixed))), sorted(mixed), "the warnings")
+
+
+@case(seconds=600, needs=())
+def logins_in_jdbc_urls():
+    with Postgres(fsync="off") as database, ConnectNode() as node:
+        database.rows("create role writer login password 'sesame&1'; create schema mine authorization writer")
+        rules = "host all ottla 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
+        pathlib.Path(database.folder, "pg_hba.conf").write_text(rules, encoding="ascii")
+        database.kill()
+        database.start()
+
+        server = f"jdbc:postgresql://127.0.0.1:{database.port}/ottla"
+        url = f"{server}?user=writer&password=sesame%261"
+        configs = [{"connector.class": CONFLUENT, "topics": "a", "connection.url": f"{url}&currentSchema=mine", "auto.create": "true"},
+                   sink_config(database.port, "b", {"connection.url": f"{url}&options=-c%20search_path=mine", "schema.evolution": "basic"})]  # fmt: skip
+        shown = [start_sink(node, config, [Table({}).flat(id=1)]) for config in configs]
+        for name in "ab":
+            wait_rows(node, database, name, f"table mine.{name}", [["1"]])
+        equal(database.rows("select distinct tableowner from pg_tables where schemaname = 'mine'"), [["writer"]], "who has logged in")
+
+        wrong = {"?user=writer&password=sesame2": "authentication failed", ";password=sesame": "question mark",
+                 "?user=writer;password=sesame": "separated by &", "?user=writer&password=sesame%": "%25",
+                 "?user=ottla&currentschema=mine": "Did you mean currentSchema?", "?user=ottla&ssl=true": "does not support SSL",
+                 f"?user=ottla&sslrootcert={database.folder}/PG_VERSION": "allowed.paths", "": "connection.user"}  # fmt: skip
+        for rest, words in wrong.items():
+            shown.append(node.expect(400, "PATCH", route("a", "/config"), {"connection.url": server + rest}))
+            check(words in shown[-1]["message"], f"{rest}: {shown[-1]}")
+
+        shown += [node.change("a", {"tasks.max": "1"}), node.expect(200, "GET", route("a", "/tasks")), node.broker.log_tail(1000),
+                  node.expect(200, "GET", "/connectors?expand=info&expand=status&expand=warnings")]  # fmt: skip
+        check("sesame" not in str(shown), f"the password is in {shown}")
+
+        command(node, "backup", "create", node.path("backup"))
+        with ConnectNode() as restored:
+            command(restored, "backup", "restore", node.path("backup"))
+            stored = str(restored.records("__ottla_connect_configs"))
+            check("connection.url" in stored and "sesame" not in stored, f"the restored configurations: {stored}")
+
+
+# ---- Debezium's transformations ----
+
+
+def transformed_by(class_name, keys):
+    return {"transforms": "t", "transforms.t.type": class_name, **{f"transforms.t.{key}": value for key, value in keys.items()}}
+
+
+@case(seconds=600, needs=())
+def older_keys_for_deletes():
+    kept, rewritten = [{"id": 1}], [{"id": 1, "__deleted": "false"}, {"id": 1, "__deleted": "true"}]
+    variants = [
+        ({"drop.tombstones": "true"}, kept),
+        ({"drop.tombstones": "false"}, [*kept, None]),
+        ({"drop.tombstones": "false", "delete.handling.mode": "none"}, [*kept, None, None]),
+        ({"delete.handling.mode": "rewrite"}, rewritten),
+        ({"drop.tombstones": "false", "delete.handling.mode": "rewrite"}, [*rewritten, None]),
+        ({"drop.tombstones": "false", "delete.tombstone.handling.mode": "drop"}, kept),
+    ]
+    with ConnectNode() as node:
+        table = Table({})
+        node.web.create("changes")
+        produce(node.bootstrap, "changes", [table.change("c", id=1), table.change("d", id=1), table.tombstone(id=1), table.flat(id=99)])
+
+        for i, (keys, wanted) in enumerate(variants):
+            file = pathlib.Path(node.path(f"out{i}"))
+            answer = node.create(file.name, {"connector.class": "FileStreamSink", "topics": "changes", "file": str(file), **transformed_by(UNWRAP, keys)})
+            equal("warnings" in answer, "delete.tombstone.handling.mode" in keys, f"whether {keys} has a warning")
+            wait_for(lambda file=file: file.exists() and "99" in file.read_text(), "the last record", PATIENCE)
+            equal([json.loads(line) for line in file.read_text().splitlines()[:-1]], wanted, f"the records with {keys}")
+
+
+@case(seconds=600, needs=())
+def several_tables_in_one_topic():
+    with logical_postgres() as database, ConnectNode() as node:
+        for table in ("part_a", "part_b", "other"):
+            database.rows(f"create table {table} (id int primary key); insert into {table} values (1)")
+        keys = {"topic.regex": "(.*)_.", "topic.replacement": "$1s", "key.field.name": "shard", "key.field.regex": ".*_(.)", "key.field.replacement": "$1"}
+        router = transformed_by("io.debezium.transforms.ByLogicalTableRouter", keys)
+        node.create("s", config_of(database, "s", {**router, "value.converter.schemas.enable": "true"}))
+        wait_streaming(database)
+        database.rows("delete from part_a")
+
+        records = node.wait_records("s.public.parts", 4)
+        equal([json.loads(record["key"]) for record in records], [{"id": 1, "shard": shard} for shard in "abaa"], "the keys")
+        names = {(value["schema"]["name"], value["schema"]["fields"][1]["name"]) for value in values_of(records)}
+        equal(names, {("s.public.parts.Envelope", "s.public.parts.Value")}, "the names of the schemas")
+        equal(node.wait_records("s.public.other", 1)[0]["key"], '{"id":1}', "the key of a table that does not match")
+
+
+if __name__ == "__main__":
+    main()
