@@ -23,7 +23,7 @@ from lib.nodes import BOTH
 
 VERSIONS = (1, 2)
 LIST_GROUPS, DESCRIBE_CONFIGS, LIST_TRANSACTIONS = 16, 32, 66
-TOPIC_AUTHORIZATION_FAILED = 29
+COORDINATOR_NOT_AVAILABLE, TOPIC_AUTHORIZATION_FAILED = 15, 29
 
 
 def through_gate(source):
@@ -342,6 +342,25 @@ def a_failover_completes_or_lists_what_lacks_a_marker():
             wait_for(lambda p=partition: source.batches("out", p) == target.batches("out", p), "the old source to follow", 60)
         for producer in producers:
             equal(source.committed(producer.name, "in"), 1, "the commit at the old source")
+
+
+@case(300)
+def a_failover_names_the_producer_of_offsets_that_it_has_never_seen():
+    with gated_source() as source, Cluster() as target:
+        link(source, target)
+        source.commit("reader", "in", 7)
+        target.await_commit("reader", "in", 7)
+        rewrite_answers(source, "ListGroups", LIST_GROUPS, lambda body: body.update(errorCode=COORDINATOR_NOT_AVAILABLE, groups=[]))
+        producer = Transactor(source, 1)
+        producer.transact()
+        for partition in range(PARTITIONS):
+            wait_for(lambda p=partition: source.batches("out", p) == target.batches("out", p), "the transaction to arrive", 60)
+
+        await_rounds(target)  # so that the transaction is no longer among the last batches
+        source.gate.is_cut = True
+        said = command(target, "link", "failover", "dr").stderr
+        equal(target.committed(producer.name, "in"), None, "the commit")
+        check(f"repeat that work: id {producer.id}." in said, said)
 
 
 @case(300)

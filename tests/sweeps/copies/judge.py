@@ -272,7 +272,8 @@ class Judge:
             if shown and transaction.committed > claim.last:
                 yield Difference("an aborted or open transaction is served", transaction.name, detail)
             elif shown and lost and set(lost) <= readers:
-                yield Difference("a transaction's records are there without its offsets", transaction.name, detail, (*names, *readers))
+                excuses = (*names, *readers, f"id {transaction.producer_id}") if claim.may_tear else (*names, *readers)
+                yield Difference("a transaction's records are there without its offsets", transaction.name, detail, excuses)
             elif shown and lost and set(shown) <= readers:
                 excuses = (*names, *readers) if claim.may_tear or claim.is_inexact else ()
                 yield Difference("a transaction's offsets are there without its records", transaction.name, detail, excuses)

@@ -66,10 +66,10 @@ static void take_answer(struct missing *m, const struct mirror_commits_response 
         if (log && tail->end_offset >= 0) log->now = *tail;
     }
 
+    if (answer->held_commits_ms > 0) m->held_commits_ms = answer->held_commits_ms;
     if (answer->held_groups_n <= 0) return;
     m->held_groups = answer->held_groups;
     m->held_groups_n = answer->held_groups_n;
-    m->held_commits_ms = answer->held_commits_ms;
 }
 
 static bool is_silent(struct missing *m, int32_t broker) {
@@ -269,10 +269,37 @@ static void warn_of_skews(struct missing *m) {
     vec_free(&skews);
 }
 
+/* Such a transaction may have the first offsets of a group, which the link has then never seen. So only its
+ * producer can be named. Returns whether there is one. */
+static bool warn_of_later_transactions(struct missing *m) {
+    int64_t named[WARNINGS_MAX];
+    int count = 0;
+    struct strbuf ids;
+    strbuf_init(&ids, WORK_PROBLEM_MAX);
+
+    vec_each (part, &m->parts) {
+        bool is_new = part->is_kept && part->marker.time_ms >= m->held_commits_ms - SLACK_MS;
+        for (int i = 0; is_new && i < count; i++) is_new = named[i] != part->marker.producer_id;
+        if (!is_new) continue;
+        if (count == WARNINGS_MAX) {
+            strbuf_adds(&ids, " and more");
+            break;
+        }
+        strbuf_addf(&ids, "%sid %lld", count ? ", " : "", (long long)part->marker.producer_id);
+        named[count++] = part->marker.producer_id;
+    }
+
+    if (count)
+        verb_warn(m->verb,
+                  "Transactions here are newer than the offsets that the link has copied. If their producers "
+                  "commit offsets in them, they will repeat that work: %s.",
+                  strbuf_str(&ids));
+    strbuf_free(&ids);
+    return count > 0;
+}
+
 static void warn_of_held_commits(struct missing *m) {
-    bool has_later_commit = false;
-    vec_each (part, &m->parts)
-        has_later_commit |= part->is_kept && part->marker.time_ms >= m->held_commits_ms - SLACK_MS;
+    bool has_later_commit = warn_of_later_transactions(m);
 
     int count = 0;
     for (int32_t i = 0; i < m->held_groups_n; i++) {
@@ -490,6 +517,8 @@ void missing_report(struct missing *m) {
     }
 
     int64_t since_ms = earliest_doubt_ms(m);
+    if (m->held_commits_ms > SLACK_MS && m->held_commits_ms - SLACK_MS < since_ms)
+        since_ms = m->held_commits_ms - SLACK_MS;
     struct copied *schemas = lagging_schemas(m);
     int32_t largest_id = schemas ? read_largest_schema_id(m, schemas) : -1;
     if (schemas && schemas->before.complete_ms < 0) since_ms = 0;
