@@ -306,4 +306,5 @@ def plans_and_schemas():
         equal(run([os.environ["OTTLA"], "consume", "u", "-e", "-b", to]), "a\nb\nc\n\n", "lines as Java reads them")
 
 
-main()
+if __name__ == "__main__":
+    main()

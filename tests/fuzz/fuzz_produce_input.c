@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "cli/records/produce_csv.h"
 #include "cli/records/produce_json.h"
+#include "cli/records/produce_sheet.h"
 #include "fuzz.h"
 
 enum { RECORDS_MAX = 1000 }; /* gzip makes many of little */
@@ -38,6 +39,30 @@ static size_t read_all(struct lines *l, bool is_csv) {
     return bytes;
 }
 
+/* Whatever the cells are, each row of a sheet is valid JSON. */
+static void read_sheet(struct lines *l) {
+    static const struct sheet_options options;
+    static const struct object_target target;
+    struct produce_record r;
+    struct sheet sheet;
+    produce_record_init(&r);
+    sheet_init(&sheet, l, &options, &target);
+
+    enum read_result result = sheet_survey(&sheet);
+    ASSERT(result != READ_FAILED || *l->why);
+    lines_look_ahead(l);
+    for (int i = 0; i < RECORDS_MAX && result <= READ_BAD_RECORD; i++) {
+        struct jvalue object;
+        produce_record_reset(&r);
+        result = sheet_next(&sheet, &r);
+        int err = result ? 0 : jvalue_parse(r.value, r.value_len, &r.tree, &object, NULL);
+        ASSERT(!err);
+    }
+
+    sheet_free(&sheet);
+    produce_record_free(&r);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     char path[40];
     struct lines l;
@@ -51,6 +76,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         size_t first = read_all(&l, is_csv), second = read_all(&l, is_csv);
         ASSERT(first == second);
     }
+    read_sheet(&l);
     lines_close(&l);
     close(fd);
     return 0;

@@ -65,7 +65,8 @@ def files_as_people_save_them():
 
         for name, (_, _, words) in bad.items():
             check("cannot be imported" in said[name] and words in said[name], said[name])
-        for name, words in (("csv-cp1252", "windows-1252"), ("csv-title", "line 3"), ("csv-other-column", "comment")):
+        notes = {"csv-cp1252": "windows-1252", "csv-title": "line 3", "csv-other-column": "comment", "json-other-member": "comment"}
+        for name, words in notes.items():
             check(words in said[name], said[name])
         got = [(r["key"] and r["key"]["text"], r["value"] and r["value"]["text"]) for r in web.messages("t", limit=1000, **{"from": "start"})[:-1]]
         for at, name in enumerate(sorted(good)):

@@ -411,6 +411,7 @@ void lines_close(struct lines *l) {
 void lines_look_ahead(struct lines *l) {
     l->is_looking_ahead = true;
     l->patience_ms = -1;
+    *l->why = 0;
 }
 
 void lines_rewind(struct lines *l) {
@@ -423,5 +424,8 @@ void lines_rewind(struct lines *l) {
 
     decoder_free(&s->decoder);
     decoder_init(&s->decoder, &s->options);
-    *l = (struct lines){.name = l->name, .stream = s};
+
+    struct lines rewound = {.name = l->name, .stream = s};
+    memcpy(rewound.why, l->why, sizeof rewound.why);
+    *l = rewound;
 }

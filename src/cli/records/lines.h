@@ -55,7 +55,7 @@ enum read_result lines_next(struct lines *l);
 /* Call it before the first read. What is read from now on comes again after lines_rewind. Of a pipe that is
  * kept in memory, so the look ahead stops after 64 MiB, or when `patience_ms` is used up. */
 void lines_look_ahead(struct lines *l);
-void lines_rewind(struct lines *l);
+void lines_rewind(struct lines *l); /* keeps `why`; another look ahead may follow */
 
 /* These set `why`, and return READ_FAILED and READ_BAD_RECORD. */
 enum read_result lines_fail(struct lines *l, const char *format, ...) __attribute__((format(printf, 2, 3)));

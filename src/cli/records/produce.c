@@ -3,7 +3,10 @@
  *
  * JSON and CSV are read twice. The first pass sends nothing, and finds what would leave half a dump in the
  * topic: a partition that the topic lacks, a file that breaks off. A pipe may never end, so only its
- * beginning is checked; if such a fault comes later, sending stops there. */
+ * beginning is checked; if such a fault comes later, sending stops there.
+ *
+ * Such a file holds either records, with their keys and values, or the user's own objects, each of which
+ * becomes a value. Its header or its first object tells which. */
 #include "cli/records/produce.h"
 
 #include <errno.h>
@@ -22,20 +25,26 @@
 #include "cli/records/kafka.h"
 #include "cli/records/produce_csv.h"
 #include "cli/records/produce_json.h"
+#include "cli/records/produce_object.h"
 #include "cli/records/produce_sender.h"
+#include "cli/records/produce_sheet.h"
 #include "cli/records/record_schemas.h"
 #include "cli/terminal.h"
 #include "cli/text.h"
 
-enum { PIPE_PATIENCE_MS = 1000 }; /* how long in all the check waits for more of a dump */
 static const int64_t end_of_1970_ms = INT64_C(365) * 86400000;
 
 enum format { FORMAT_VALUE, FORMAT_JSON, FORMAT_CSV, FORMAT_WHOLE };
+enum content { CONTENT_UNKNOWN, CONTENT_RECORDS, CONTENT_OBJECTS };
 
 struct producer {
     struct cli *c;
     enum format format;
+    enum content content; /* by the options */
     struct lines_options reading;
+    struct sheet_options sheets;
+    struct object_target target;
+    bool has_asked_for_schemas;
     char *delimiter;
     size_t delimiter_len;
     const char *key;
@@ -59,6 +68,9 @@ struct input {
     struct lines lines;
     struct json_reader json;
     struct csv_reader csv;
+    struct sheet sheet;
+    enum content content;
+    bool has_noticed_member;
     struct produce_place place; /* of the last record */
 };
 
@@ -80,6 +92,7 @@ static bool schema_takes_array(void *producer, const char *line, size_t n) {
 }
 
 static void begin_pass(struct producer *p, struct input *in) {
+    in->has_noticed_member = false;
     csv_reader_init(&in->csv, &in->lines);
     json_reader_init(&in->json, &in->lines);
     if (p->format != FORMAT_VALUE) return;
@@ -107,6 +120,24 @@ static int64_t highest_partition_named(const char *json) {
     return highest;
 }
 
+/* After p->record has been parsed from a file of records. */
+static enum read_result check_members(struct producer *p, struct input *in) {
+    const char *unknown = object_unknown_member(p->record.object);
+    if (!unknown) return READ_OK;
+
+    if (!p->content && object_is_users_own(p->record.object))
+        return lines_reject(&in->lines,
+                            "the member '%.60s' would be lost; `--as objects` sends whole objects, and `--as "
+                            "records` only their values",
+                            unknown);
+    if (!in->has_noticed_member)
+        lines_notice(&in->lines,
+                     "line %lld: members such as '%.60s' are ignored; `--as objects` sends whole objects",
+                     (long long)in->json.line, unknown);
+    in->has_noticed_member = true;
+    return READ_OK;
+}
+
 static enum read_result read_json(struct producer *p, struct input *in) {
     const struct json_reader *j = &in->json;
     char why[PRODUCE_WHY];
@@ -121,6 +152,8 @@ static enum read_result read_json(struct producer *p, struct input *in) {
             produce_split(&p->record, j->text, j->len, NULL, 0);
             return READ_OK;
         }
+        if (in->content == CONTENT_OBJECTS)
+            return in->lines.is_looking_ahead ? READ_OK : object_take(&p->target, j, &p->record);
         if (in->lines.is_looking_ahead) {
             int64_t highest = p->keeps_partitions ? highest_partition_named(j->text) : -1;
             if (highest < p->partitions) {
@@ -130,7 +163,7 @@ static enum read_result read_json(struct producer *p, struct input *in) {
         }
 
         int err = produce_parse_json(&p->record, j->text, j->len, why);
-        if (err != PRODUCE_NO_RECORD) return err ? lines_reject(&in->lines, "%s", why) : READ_OK;
+        if (err != PRODUCE_NO_RECORD) return err ? lines_reject(&in->lines, "%s", why) : check_members(p, in);
         produce_record_reset(&p->record);
     }
 }
@@ -159,9 +192,12 @@ static enum read_result read_record(struct producer *p, struct input *in) {
     if (is_at_end(p)) return READ_STOPPED;
     produce_record_reset(&p->record);
 
-    if (p->format == FORMAT_CSV) {
+    if (p->format == FORMAT_CSV && in->content == CONTENT_OBJECTS) {
+        result = sheet_next(&in->sheet, &p->record);
+        in->place.number = (uint64_t)in->sheet.row.line;
+    } else if (p->format == FORMAT_CSV) {
         result = csv_reader_next(&in->csv, &p->record);
-        in->place.number = (uint64_t)in->csv.line;
+        in->place.number = (uint64_t)in->csv.row.line;
     } else if (p->format == FORMAT_JSON || (p->has_schema && !p->delimiter)) {
         result = read_json(p, in);
     } else {
@@ -188,18 +224,59 @@ static int check_partition(struct producer *p, struct produce_place place) {
                     p->partitions == 1 ? "" : "s");
 }
 
+/* ---- opening a file ---- */
+
+static int find_schemas(struct producer *p) {
+    struct object_target *target = &p->target;
+    if (p->has_asked_for_schemas) return 0;
+    p->has_asked_for_schemas = true;
+
+    int status =
+        record_schemas_outline(p->schemas, p->sender.topic, false, &target->value_id, &target->value);
+    if (status || !target->key_column) return status;
+    return record_schemas_outline(p->schemas, p->sender.topic, true, &target->key_id, &target->key);
+}
+
+/* 0, or an exit status after one line. Call close_input in either case. */
+static int open_input(struct producer *p, int file, struct input *in) {
+    struct lines *l = &in->lines;
+    *in = (struct input){.content = p->content, .place.file = (uint64_t)file};
+    lines_open(l, path_of(p, file), &p->reading);
+    sheet_init(&in->sheet, l, &p->sheets, &p->target);
+    if (p->format == FORMAT_VALUE) return 0;
+
+    if (!in->content) {
+        bool has_objects =
+            p->format == FORMAT_CSV ? csv_lacks_value_column(l) : object_begins_file(l, &p->record);
+        in->content = has_objects ? CONTENT_OBJECTS : CONTENT_RECORDS;
+    }
+    if (in->content == CONTENT_RECORDS) return 0;
+
+    int status = find_schemas(p);
+    if (!status && p->format == FORMAT_CSV && sheet_survey(&in->sheet) == READ_FAILED)
+        status = cli_fail("%s: %s", l->name, l->why);
+    return status;
+}
+
+static void close_input(struct input *in) {
+    sheet_free(&in->sheet);
+    lines_close(&in->lines);
+}
+
 /* ---- the first pass ---- */
 
 static int check_input(struct producer *p, struct input *in) {
     struct lines *l = &in->lines;
     enum read_result result = READ_END;
     int status = 0;
+    if (p->format == FORMAT_CSV && in->content == CONTENT_OBJECTS) return 0; /* the survey has read it */
+
     lines_look_ahead(l);
     begin_pass(p, in);
 
     while (!status && (result = read_record(p, in)) <= READ_BAD_RECORD) {
         bool is_dump = !result && p->keeps_partitions && p->record.partition >= 0;
-        if (l->patience_ms < 0) l->patience_ms = is_dump ? PIPE_PATIENCE_MS : 0;
+        if (l->patience_ms < 0) l->patience_ms = is_dump ? PRODUCE_PIPE_PATIENCE_MS : 0;
         if (is_dump) status = check_partition(p, in->place);
     }
     if (result == READ_FAILED) status = cli_fail("%s: %s", l->name, l->why);
@@ -212,13 +289,12 @@ static int check_input(struct producer *p, struct input *in) {
 /* Checks a file after the first. A pipe is left out: the files before it should not wait for it. */
 static int check_later_file(struct producer *p, int file) {
     const char *path = path_of(p, file);
-    struct input in = {.place.file = (uint64_t)file};
+    struct input in;
     struct stat about;
     if (!strcmp(path, "-") || (!stat(path, &about) && !S_ISREG(about.st_mode))) return 0;
 
-    lines_open(&in.lines, path, &p->reading);
-    int status = check_input(p, &in);
-    lines_close(&in.lines);
+    int status = open_input(p, file, &in) ?: check_input(p, &in);
+    close_input(&in);
     return status;
 }
 
@@ -251,13 +327,23 @@ static void send_record(struct producer *p, struct produce_place place) {
     if (encode(p, true, place) && encode(p, false, place)) sender_send(&p->sender, r, place);
 }
 
-/* Lines are what was asked for, but perhaps not what was meant. */
-static void notice_format(const struct producer *p, const struct lines *l) {
-    if (cli_has(p->c, "format") || p->delimiter || p->has_schema || l->number != 1) return;
+/* Lines are the default, but perhaps not what was meant. 0, or an exit status after one line. */
+static int check_format(const struct producer *p, const struct lines *l) {
+    if (cli_has(p->c, "format") || p->delimiter || p->has_schema || l->number != 1) return 0;
+
+    const char *rest = l->len ? l->text + 1 + strspn(l->text + 1, " \t") : "";
+    bool is_array = *l->text == '[' && (!*rest || *rest == '{');
+    bool is_torn = (*l->text == '{' && !*rest) || (is_array && !strchr(rest, ']'));
+    if (is_torn && strcasestr(l->name, ".json"))
+        return cli_fail("%s: its JSON spans several lines; use -f json to send each object, or -f value to "
+                        "send each line",
+                        l->name);
+
     if (strcasestr(l->name, ".csv"))
         lines_notice(l, "each line is sent unchanged, including the header; use -f csv to read the columns");
-    else if (!strcmp(l->text, "["))
-        lines_notice(l, "each line is sent unchanged; use -f json to read an array of records");
+    else if (is_array || is_torn)
+        lines_notice(l, "each line is sent unchanged; use -f json to send each object as a record");
+    return 0;
 }
 
 /* Seconds since 1970, and the days that spreadsheets count, look like milliseconds. */
@@ -276,10 +362,12 @@ static int send_input(struct producer *p, struct input *in) {
     enum read_result result = READ_END;
     int status = 0;
     begin_pass(p, in);
+    if (p->format == FORMAT_JSON && in->content == CONTENT_OBJECTS && !p->content)
+        lines_notice(&in->lines, "each object is sent whole, as the value of a record");
 
     while (!status && !rdk()->fatal_error(p->sender.rk, NULL, 0) &&
            (result = read_record(p, in)) <= READ_BAD_RECORD) {
-        notice_format(p, &in->lines);
+        if ((status = check_format(p, &in->lines))) break;
         if (!result) notice_time(p, in);
         if (result)
             sender_complain(&p->sender, in->place, in->lines.why);
@@ -330,21 +418,19 @@ static int send_files(struct producer *p) {
     }
 
     /* The first file stays open between the passes, because it may be a pipe. */
-    struct input in = {.place.file = (uint64_t)first};
-    lines_open(&in.lines, path_of(p, first), &p->reading);
-    if (p->format != FORMAT_VALUE) {
+    struct input in;
+    status = open_input(p, first, &in);
+    if (!status && p->format != FORMAT_VALUE) {
         status = check_input(p, &in);
         for (int file = first + 1; file < end && !status; file++) status = check_later_file(p, file);
         p->read = 0;
     }
     if (!status) status = send_input(p, &in);
-    lines_close(&in.lines);
+    close_input(&in);
 
     for (int file = first + 1; file < end && !status; file++) {
-        in = (struct input){.place.file = (uint64_t)file};
-        lines_open(&in.lines, path_of(p, file), &p->reading);
-        status = send_input(p, &in);
-        lines_close(&in.lines);
+        status = open_input(p, file, &in) ?: send_input(p, &in);
+        close_input(&in);
     }
     return status;
 }
@@ -383,6 +469,34 @@ static int parse_format(struct producer *p) {
     return 0;
 }
 
+/* Each option that concerns only the user's own objects says that the files have such. */
+static int parse_content(struct producer *p) {
+    static const char names[][12] = {"key-column", "text-column", "header-line", "decimal"};
+    struct cli *c = p->c;
+    const char *as = cli_get(c, "as"), *decimal = cli_get(c, "decimal"), *column;
+    bool is_structured = p->format == FORMAT_JSON || p->format == FORMAT_CSV;
+    if (as && !is_structured) return cli_wrong_usage("--as works only with -f csv or -f json");
+    if (as) p->content = strcmp(as, "records") ? CONTENT_OBJECTS : CONTENT_RECORDS;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        bool suits_json = i == 0;
+        if (!cli_has(c, names[i])) continue;
+        if (!(suits_json ? is_structured : p->format == FORMAT_CSV))
+            return cli_wrong_usage("--%s works only with -f csv%s", names[i],
+                                   suits_json ? " or -f json" : "");
+        if (p->content == CONTENT_RECORDS)
+            return cli_wrong_usage("--%s and `--as records` cannot be used together", names[i]);
+        p->content = CONTENT_OBJECTS;
+    }
+
+    p->target.key_column = cli_get(c, "key-column");
+    p->sheets.header_line = cli_number(c, "header-line", 1, INT32_MAX, 0);
+    p->sheets.constant_key = p->key;
+    if (decimal) p->sheets.decimal_mark = strcmp(decimal, "comma") ? '.' : ',';
+    for (int at = 0; (column = cli_next(c, "text-column", &at));) vec_push(&p->sheets.text_columns, column);
+    return 0;
+}
+
 static int parse_options(struct producer *p) {
     struct cli *c = p->c;
     const char *delimiter = cli_get(c, "key-delimiter");
@@ -393,7 +507,7 @@ static int parse_options(struct producer *p) {
     p->keeps_partitions = p->partition < 0 && !cli_has(c, "repartition");
     p->limit = cli_number(c, "count", 1, INT64_MAX, 0);
     p->timeout_ms = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);
-    int status = parse_format(p);
+    int status = parse_format(p) ?: parse_content(p);
     if (status) return status;
 
     if (p->partition >= 0 && cli_has(c, "repartition"))
@@ -483,6 +597,7 @@ out:
     produce_record_free(&p.record);
     record_schemas_free(p.schemas);
     free(p.delimiter);
+    vec_free(&p.sheets.text_columns);
     return status;
 }
 
@@ -493,6 +608,14 @@ static const struct cli_option options[] = {
     {'H', "header", "NAME=VALUE", "add this header to every record; may be repeated"},
     {'f', "format", "FORMAT", "one record per line (the default), JSON object, CSV row or file",
      "value json csv whole"},
+    {0, "as", "KIND",
+     "what CSV rows and JSON objects are: records with a key and a value, or your own objects, which are "
+     "sent whole (default: detected)",
+     "records objects"},
+    {0, "key-column", "NAME", "take each record's key from this CSV column or JSON member"},
+    {0, "text-column", "NAME", "keep this CSV column as text, even if it has numbers; may be repeated"},
+    {0, "header-line", "N", "the line that names the CSV columns (default: detected)"},
+    {0, "decimal", "MARK", "the decimal separator of numbers in CSV (default: detected)", "point comma"},
     {0, "encoding", "NAME",
      "the input's encoding (default: detected); binary sends all bytes unchanged, including CR and gzip",
      "utf-8 utf-16le utf-16be windows-1252 binary"},
@@ -510,6 +633,7 @@ static const struct cli_option options[] = {
      "encode JSON keys with this schema: latest (of TOPIC-key), an id, or SUBJECT[@VERSION]"},
     {0, "value-message", "NAME", "the message type in the values' Protobuf schema (default: the first)"},
     {0, "key-message", "NAME", "the message type in the keys' Protobuf schema (default: the first)"},
+    {0, "no-schema", NULL, "do not look for the topic's schema: send your own objects as plain JSON"},
     SCHEMA_REGISTRY_OPTION,
     CONFIRM_OPTION,
     {0},
@@ -521,6 +645,8 @@ static const struct cli_example examples[] = {
     {"ottla produce smaller -f json --repartition dump.jsonl.gz",
      "load a dump into a topic with a different number of partitions"},
     {"ottla produce prices -f csv prices.csv", "a CSV file with the columns key and value"},
+    {"ottla produce orders -f csv --key-column id orders.csv",
+     "any other sheet: each row becomes a JSON object"},
     {"ottla produce orders -s latest orders.jsonl", "JSON lines, encoded with the schema of orders-value"},
     {"ottla produce pictures -f whole -H type=png *.png", "one record per file"},
     {0},

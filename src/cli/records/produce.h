@@ -7,6 +7,7 @@
 #include "base/strbuf.h"
 
 enum { PRODUCE_HEADERS_MAX = 100, PRODUCE_LINE_MAX = 1 << 30, PRODUCE_WHY = 200 };
+enum { PRODUCE_PIPE_PATIENCE_MS = 1000 }; /* how long in all a check waits for more of a pipe */
 /* What produce_parse_json returns for the lines between the records of /api/topics/T/messages. */
 enum { PRODUCE_NO_RECORD = 1 };
 
@@ -36,8 +37,9 @@ struct produce_record {
     struct produce_header headers[PRODUCE_HEADERS_MAX];
     int headers_n;
     struct produce_schema key_schema, value_schema;
-    struct strbuf bytes; /* decoded base64 and values that are JSON */
-    struct arena tree;   /* the parsed line */
+    const struct jvalue *object; /* the line of JSON, also if it is no record; NULL: it is no object */
+    struct strbuf bytes;         /* decoded base64 and values that are JSON */
+    struct arena tree;           /* the parsed line */
 };
 
 void produce_record_init(struct produce_record *r);

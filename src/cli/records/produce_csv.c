@@ -10,101 +10,18 @@
 
 #include "base/mem.h"
 
-enum { TITLE_LINES_MAX = 20, CELLS_MAX = 1 << 16, SHOWN = 60 /* bytes of a cell in a message */ };
+enum { TITLE_LINES_MAX = 20 };
 
-static const char separators[] = ",;\t|";
-
-struct csv_cell {
-    size_t at, len; /* in `bytes` */
-    bool is_null;
-};
+static const char separators[] = CSV_SEPARATORS;
 
 void csv_reader_init(struct csv_reader *c, struct lines *lines) {
     *c = (struct csv_reader){.lines = lines};
-    strbuf_init(&c->bytes, PRODUCE_LINE_MAX);
+    csv_row_init(&c->row, lines);
 }
 
 void csv_reader_free(struct csv_reader *c) {
     free(c->header);
-    vec_free(&c->cells);
-    strbuf_free(&c->bytes);
-}
-
-/* ---- rows ---- */
-
-static const char *line_end(const struct csv_reader *c) { return c->lines->text + c->lines->len; }
-
-static const char *skip_spaces(const char *at) { return at + strspn(at, " "); }
-
-/* Appends the cell whose opening quote is at *at, and moves behind its closing one. */
-static enum read_result read_quoted(struct csv_reader *c, const char **at, bool may_span_lines) {
-    struct lines *l = c->lines;
-
-    for (const char *p = *at + 1;;) {
-        const char *quote = memchr(p, '"', (size_t)(line_end(c) - p));
-        strbuf_add(&c->bytes, p, (size_t)((quote ? quote : line_end(c)) - p));
-        if (quote && quote[1] != '"') {
-            *at = quote + 1;
-            return READ_OK;
-        }
-        if (quote) {
-            strbuf_adds(&c->bytes, "\"");
-            p = quote + 2;
-            continue;
-        }
-
-        strbuf_adds(&c->bytes, l->ending);
-        enum read_result result = may_span_lines ? lines_next(l) : READ_END;
-        if (result == READ_END) return lines_fail(l, "line %lld: a quote is not closed", (long long)c->line);
-        if (result) return result;
-        p = l->text;
-    }
-}
-
-static void add_cell(struct csv_reader *c, struct csv_cell cell) {
-    vec_push(&c->cells, cell);
-    strbuf_add(&c->bytes, "", 1);
-}
-
-/* Splits the row that begins with the last line. */
-static enum read_result split_row(struct csv_reader *c, char separator, bool is_header) {
-    struct lines *l = c->lines;
-    c->line = l->number;
-    c->cells.n = 0;
-    strbuf_reset(&c->bytes);
-
-    for (const char *at = l->text;; at++) {
-        if (is_header || c->has_spaces) at = skip_spaces(at);
-        size_t start = c->bytes.len;
-        bool is_quoted = *at == '"';
-        if (is_quoted) {
-            enum read_result result = read_quoted(c, &at, !is_header);
-            if (result) return result;
-            at = skip_spaces(at);
-            if (at < line_end(c) && *at != separator)
-                return lines_fail(l,
-                                  "line %lld: text follows a closing quote; double the quotes within a cell",
-                                  (long long)l->number);
-        } else {
-            const char *end = memchr(at, separator, (size_t)(line_end(c) - at)) ?: line_end(c);
-            strbuf_add(&c->bytes, at, (size_t)(end - at));
-            at = end;
-        }
-
-        size_t len = c->bytes.len - start;
-        add_cell(c, (struct csv_cell){start, len, !is_quoted && !len});
-        if (!strbuf_ok(&c->bytes) || c->cells.n > CELLS_MAX)
-            return lines_fail(l, "line %lld: the row is too large", (long long)c->line);
-        if (at == line_end(c)) return READ_OK;
-    }
-}
-
-/* The text of a cell without the blanks around it, which are cut off in place. */
-static const char *trimmed(struct csv_reader *c, int index) {
-    char *text = c->bytes.s + c->cells.at[index].at;
-    size_t n = strlen(text);
-    while (n && (text[n - 1] == ' ' || text[n - 1] == '\t')) text[--n] = 0;
-    return text + strspn(text, " \t");
+    csv_row_free(&c->row);
 }
 
 /* ---- the header ---- */
@@ -124,11 +41,12 @@ static enum csv_column column_named(const char *name) {
 static bool is_header(struct csv_reader *c, char separator, int *widest) {
     int filled = 0, known = 0;
     bool has_value = false;
-    if (split_row(c, separator, true)) return false;
+    if (csv_row_split(&c->row, (struct csv_dialect){separator, .has_spaces = true, .has_one_line = true}))
+        return false;
 
-    for (int i = 0; i < c->cells.n; i++) {
-        enum csv_column column = column_named(trimmed(c, i));
-        filled += *trimmed(c, i) != 0;
+    for (int i = 0; i < c->row.cells.n; i++) {
+        enum csv_column column = column_named(csv_row_trim(&c->row, i));
+        filled += *csv_row_trim(&c->row, i) != 0;
         known += column < CSV_COLUMNS;
         has_value |= column == CSV_VALUE;
     }
@@ -142,21 +60,23 @@ static enum read_result take_header(struct csv_reader *c, char separator) {
     struct lines *l = c->lines;
     for (int column = 0; column < CSV_COLUMNS; column++) c->columns[column] = -1;
 
-    for (int i = 0; i < c->cells.n; i++) {
-        const char *name = trimmed(c, i);
+    for (int i = 0; i < c->row.cells.n; i++) {
+        const char *name = csv_row_trim(&c->row, i);
         enum csv_column column = column_named(name);
         if (*name) c->width = i + 1;
         if (column == CSV_COLUMNS) {
-            if (*name) lines_notice(l, "the column '%.*s' is ignored", SHOWN, name);
+            if (*name)
+                lines_notice(l, "the column '%.*s' is ignored; `--as objects` sends whole rows", CSV_SHOWN,
+                             name);
         } else if (c->columns[column] >= 0) {
-            return lines_fail(l, "line %lld has the column '%s' twice", (long long)c->line, name);
+            return lines_fail(l, "line %lld has the column '%s' twice", (long long)c->row.line, name);
         } else {
             c->columns[column] = i;
         }
     }
 
-    c->separator = separator;
-    c->has_spaces = strstr(l->text, (char[]){separator, ' ', 0}) != NULL;
+    c->dialect.separator = separator;
+    c->dialect.has_spaces = strstr(l->text, (char[]){separator, ' ', 0}) != NULL;
     c->header = xstrdup(l->text);
     return READ_OK;
 }
@@ -166,9 +86,10 @@ static enum read_result read_header(struct csv_reader *c) {
     int widest[sizeof separators] = {0};
     char first = 0; /* of the first line that has text */
 
-    while (l->number <= TITLE_LINES_MAX) {
+    for (int rows = 0; l->number <= TITLE_LINES_MAX;) {
         enum read_result result = lines_next(l);
-        if (result == READ_END && first) break;
+        if ((result == READ_END && first) || (result == READ_STOPPED && l->is_looking_ahead && rows > 1))
+            break;
         if (result) return result;
 
         for (size_t i = 0; separators[i]; i++) {
@@ -179,11 +100,26 @@ static enum read_result read_header(struct csv_reader *c) {
             return take_header(c, separators[i]);
         }
         if (!first) first = l->text[strspn(l->text, " ,;\t|")];
-        if (first == '{' || (first == '[' && strchr("{\n", *skip_spaces(l->text + 1) ?: '\n')))
+        if (first == '{' || (first == '[' && strchr("{\n", l->text[1 + strspn(l->text + 1, " ")] ?: '\n')))
             return lines_fail(l, "the input is JSON, not CSV: use -f json");
+
+        /* A sheet has no such header, and a pipe may take long to bring the lines that would prove it. */
+        if (strpbrk(l->text, separators) && ++rows == 2) l->patience_ms = PRODUCE_PIPE_PATIENCE_MS;
     }
+
+    c->lacks_header = true;
     return lines_fail(l, "the CSV has no header with a column 'value'; add a first row like key,value, or "
                          "omit -f csv to send each line unchanged");
+}
+
+bool csv_lacks_value_column(struct lines *lines) {
+    struct csv_reader reader;
+    csv_reader_init(&reader, lines);
+    lines_look_ahead(lines);
+    read_header(&reader);
+    lines_rewind(lines);
+    csv_reader_free(&reader);
+    return reader.lacks_header;
 }
 
 /* ---- records ---- */
@@ -192,19 +128,19 @@ static enum read_result read_header(struct csv_reader *c) {
 static const char *text_of(const struct csv_reader *c, enum csv_column column, size_t *len) {
     int index = c->columns[column];
     *len = 0;
-    if (index < 0 || c->cells.at[index].is_null) return NULL;
+    if (index < 0 || c->row.cells.at[index].is_null) return NULL;
 
     /* The export puts an apostrophe before what a spreadsheet would take for a formula. */
-    const char *text = c->bytes.s + c->cells.at[index].at;
+    const char *text = c->row.bytes.s + c->row.cells.at[index].at;
     size_t apostrophes = strspn(text, "'");
     bool is_guarded = apostrophes && text[apostrophes] && strchr("=+-@\t\r", text[apostrophes]);
-    *len = c->cells.at[index].len - is_guarded;
+    *len = c->row.cells.at[index].len - is_guarded;
     return text + is_guarded;
 }
 
 /* The cell of a column that holds no data of the record, trimmed; "" if it has none. */
 static const char *word_of(struct csv_reader *c, enum csv_column column) {
-    return c->columns[column] < 0 ? "" : trimmed(c, c->columns[column]);
+    return c->columns[column] < 0 ? "" : csv_row_trim(&c->row, c->columns[column]);
 }
 
 static enum read_result take_place(struct csv_reader *c, struct produce_record *r) {
@@ -212,21 +148,16 @@ static enum read_result take_place(struct csv_reader *c, struct produce_record *
     int64_t number = -1;
 
     if (*partition && produce_parse_number(kstr_of(partition), -1, INT32_MAX, &number))
-        return lines_reject(c->lines, "the partition '%.*s' is not a whole number", SHOWN, partition);
+        return lines_reject(c->lines, "the partition '%.*s' is not a whole number", CSV_SHOWN, partition);
     r->partition = (int32_t)number;
 
     const char *wrong = *time ? produce_parse_time(time, &r->timestamp) : NULL;
-    if (wrong) return lines_reject(c->lines, "the time '%.*s' is unclear: %s", SHOWN, time, wrong);
+    if (wrong) return lines_reject(c->lines, "the time '%.*s' is unclear: %s", CSV_SHOWN, time, wrong);
     return READ_OK;
 }
 
 static enum read_result take_record(struct csv_reader *c, struct produce_record *r) {
-    int filled = c->cells.n;
-    while (filled > c->width && c->cells.at[filled - 1].is_null) filled--;
-    if (filled != c->width)
-        return lines_reject(c->lines, "the row has %d cell%s, but the header has %d", filled,
-                            filled == 1 ? "" : "s", c->width);
-    if (take_place(c, r)) return READ_BAD_RECORD;
+    if (csv_row_check_width(&c->row, c->width, c->width) || take_place(c, r)) return READ_BAD_RECORD;
 
     const char *encoding = word_of(c, CSV_ENCODING);
     if (strstr(encoding, "=cut")) return lines_reject(c->lines, PRODUCE_CUT);
@@ -242,25 +173,13 @@ static enum read_result take_record(struct csv_reader *c, struct produce_record 
         lines_notice(
             c->lines,
             "line %lld has no value; such rows are sent as tombstones (write \"\" for an empty string)",
-            (long long)c->line);
+            (long long)c->row.line);
     c->has_tombstones |= !r->value;
     return READ_OK;
 }
 
-/* Has the last line nothing but separators and spaces? */
-static bool is_empty_row(const struct csv_reader *c) {
-    return strspn(c->lines->text, (char[]){c->separator, ' ', 0}) == c->lines->len;
-}
-
 enum read_result csv_reader_next(struct csv_reader *c, struct produce_record *r) {
-    struct lines *l = c->lines;
-    enum read_result result = c->separator ? READ_OK : read_header(c);
-
-    while (!result && !(result = lines_next(l))) {
-        if (c->width > 1 && !strcmp(l->text, c->header)) /* of files that were joined */
-            lines_notice(l, "line %lld repeats the header, and is not sent", (long long)l->number);
-        else if (!is_empty_row(c))
-            return split_row(c, c->separator, false) ?: take_record(c, r);
-    }
-    return result;
+    enum read_result result = c->header ? READ_OK : read_header(c);
+    if (!result) result = csv_row_next(&c->row, c->dialect, c->width > 1 ? c->header : NULL);
+    return result ?: take_record(c, r);
 }

@@ -26,6 +26,7 @@ void produce_record_reset(struct produce_record *r) {
     r->partition = -1;
     r->timestamp = 0;
     r->headers_n = 0;
+    r->object = NULL;
     r->key_schema = r->value_schema = (struct produce_schema){0};
     strbuf_reset(&r->bytes);
     arena_reset(&r->tree);
@@ -261,7 +262,7 @@ int produce_parse_json(struct produce_record *r, const char *line, size_t n, cha
         return reject_record(why, "expected a JSON object: {\"key\": …, \"value\": …}; for CSV, use -f csv");
 
     char malformed[JVALUE_WHY];
-    const struct jvalue *top = parse_line(line, n, &r->tree, malformed);
+    const struct jvalue *top = r->object = parse_line(line, n, &r->tree, malformed);
     if (!top) return reject_record(why, malformed);
 
     struct side sides[2];
@@ -289,8 +290,8 @@ int produce_parse_json(struct produce_record *r, const char *line, size_t n, cha
         bool is_report = jvalue_is(jvalue_get(top, "progress"), J_OBJECT) ||
                          (jvalue_get(top, "end") && jvalue_get(top, "seen"));
         if (is_report) return PRODUCE_NO_RECORD;
-        return reject_record(
-            why, "the object has neither \"value\" nor \"valueBase64\"; use \"value\": null for a tombstone");
+        return reject_record(why, "the object has neither \"value\" nor \"valueBase64\"; use \"value\": null "
+                                  "for a tombstone, or `--as objects` to send it whole");
     }
     point_into_buffer(r, sides);
     return 0;

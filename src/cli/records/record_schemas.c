@@ -19,11 +19,13 @@ enum {
     MISS_MS = 100, /* earns the credit for one more */
     REST_MS = 30000,
     PART_MAX = 1 << 30,
+    FIELDS_MAX = 1 << 16,
 };
 
 /* What there is for keys, and again for values. */
 struct side {
     struct schema *schema; /* of the options, or NULL */
+    struct schema *latest; /* of the topic, if record_schemas_outline has looked for it; or NULL */
     int32_t id;
     const char *message;
     struct strbuf bytes;
@@ -41,6 +43,7 @@ struct record_schemas {
     struct message_indexes message;
     struct side sides[2]; /* by is_key */
     struct strbuf why;
+    struct arena outlines;
 };
 
 void record_schemas_free(struct record_schemas *s) {
@@ -49,10 +52,12 @@ void record_schemas_free(struct record_schemas *s) {
     if (s->state != LINK_CLOSED) schema_link_close(&s->link);
     for (int i = 0; i < 2; i++) {
         schema_release(s->sides[i].schema);
+        schema_release(s->sides[i].latest);
         strbuf_free(&s->sides[i].bytes);
         strbuf_free(&s->sides[i].decoded.message);
     }
     strbuf_free(&s->why);
+    arena_free(&s->outlines);
     free(s);
 }
 
@@ -125,6 +130,7 @@ struct record_schemas *record_schemas_create(struct cli *c) {
     schema_codec_init(&s->codec);
 
     strbuf_init(&s->why, PART_MAX);
+    arena_init(&s->outlines, PART_MAX);
     for (int i = 0; i < 2; i++) {
         strbuf_init(&s->sides[i].bytes, PART_MAX);
         strbuf_init(&s->sides[i].decoded.message, PART_MAX);
@@ -188,6 +194,36 @@ int record_schemas_choose(struct record_schemas *s, const char *topic, bool is_k
     if (status) return status;
     if (schema_find_message(side->schema, side->message, &s->message)) return 0;
     return cli_fail("schema %d has no Protobuf message with the full name '%s'", side->id, side->message);
+}
+
+/* A registry that cannot be asked is an error: plain JSON would break the consumers of a topic with a
+ * schema. */
+static int find_latest(struct record_schemas *s, const char *topic, bool is_key, int32_t *id) {
+    struct side *side = &s->sides[is_key];
+    int status = open_link(s);
+    if (status) return status;
+
+    char *subject = xasprintf("%s-%s", topic, name_of(is_key));
+    side->latest = fetch(s, &(struct schema_request){ASK_VERSION, subject, VERSION_LATEST}, id);
+    if (!side->latest && (*id || !schema_link_lacks(&s->link)))
+        status = cli_fail("cannot look up the schema of %s: %s; --no-schema sends plain JSON", subject,
+                          schema_link_why(&s->link));
+    free(subject);
+    return status;
+}
+
+int record_schemas_outline(struct record_schemas *s, const char *topic, bool is_key, int32_t *id,
+                           struct schema_outline *outline) {
+    const struct side *side = &s->sides[is_key];
+    *id = side->id;
+    int status = side->schema || cli_has(s->c, "no-schema") ? 0 : find_latest(s, topic, is_key, id);
+    const struct schema *schema = side->schema ?: side->latest;
+    if (status || !schema) return status;
+
+    if (!schema_find_message(schema, side->message, &s->message) ||
+        schema_outline(schema, &s->message, FIELDS_MAX, &s->outlines, outline))
+        return cli_fail("the fields of schema %d cannot be listed", *id);
+    return 0;
 }
 
 const char *record_schemas_encode(struct record_schemas *s, const struct record_part *json, int32_t id,

@@ -5,6 +5,7 @@
 
 #include "cli/manage/schema_link.h"
 #include "client/schemas/schema_codec.h"
+#include "data/formats/outline.h"
 
 struct record_schemas;
 
@@ -25,6 +26,11 @@ bool record_schemas_has_failed(const struct record_schemas *s);
 
 /* Finds the schema that --key-schema, or --value-schema, names. 0, or an exit status after one line. */
 int record_schemas_choose(struct record_schemas *s, const char *topic, bool is_key);
+/* The schema that the options have chosen, or else the latest of the topic's subject: its id, or 0 if there
+ * is none, and its fields, which last as long as `s`. Call it once for each side. 0, or an exit status after
+ * one line. */
+int record_schemas_outline(struct record_schemas *s, const char *topic, bool is_key, int32_t *id,
+                           struct schema_outline *outline);
 /* Encodes JSON by the options' schema, else by `id` and `message`, which may be 0 and NULL. Without a schema,
  * *bytes and *len stay; otherwise they hold until the next key, or value. Returns why it cannot, or NULL. */
 const char *record_schemas_encode(struct record_schemas *s, const struct record_part *json, int32_t id,

@@ -69,7 +69,7 @@ function findHeader(text, notes) {
     }
     at += line.length + matchAt(LINE_END, text, at + line.length).length;
   }
-  throw new Error("it has no header with a column `value`; add a first row like key,value");
+  throw new Error("it has no header with a column `value`; add a first row like key,value, or load your own columns with `ottla produce -f csv`");
 }
 
 /** Each row below the header as [its line, its cells by the columns' names]. Adds to `notes` what is left out. */

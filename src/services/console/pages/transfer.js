@@ -184,6 +184,9 @@ function fromRow(cells) {
   return { timestamp: time ? timeOf(time) : null, partition: partition ? Number(partition) : null, key: part("key"), value: part("value"), headers: headersOf(word("headers") || "null") };
 }
 
+const RECORD_MEMBER = /^((key|value)(Base64|SchemaId|Message)?|headers|topic|partition|offset|timestamp(Type)?|cut)$/i;
+const SEND_WHOLE = "`ottla produce -f json --as objects` sends whole objects";
+
 /** null: it is a line between the records of the API. */
 function fromJson(json, notes) {
   const r = JSON.parse(json);
@@ -193,9 +196,11 @@ function fromJson(json, notes) {
   if (new Set(all.map(([name]) => name)).size < all.length) throw new Error("it has a name twice");
   if (typed("value") === undefined && r.valueBase64 === undefined) {
     if (r.progress || (r.end && "seen" in r)) return null;
-    throw new Error("it has no value; that of a tombstone is null");
+    throw new Error(`it has no value; that of a tombstone is null, and ${SEND_WHOLE}`);
   }
   if (r.cut === true) throw new Error(CUT);
+  const unknown = Object.keys(r).find((name) => !RECORD_MEMBER.test(name));
+  if (unknown !== undefined) notes.push(`The member "${unknown.slice(0, 60)}" is left out; ${SEND_WHOLE}.`);
 
   // A value of the user's may look wrapped, so the record must show its origin in another way.
   const isOfApi = typeof r.offset === "string" || (Array.isArray(r.headers) && isObject(r.headers[0]));

@@ -1,0 +1,101 @@
+#include "cli/records/sheet_number.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "base/assert.h"
+
+static bool skip(struct kstr *rest, const char *prefix) {
+    int32_t len = (int32_t)strlen(prefix);
+    if (rest->len < len || memcmp(rest->s, prefix, (size_t)len) != 0) return false;
+
+    *rest = (struct kstr){rest->s + len, rest->len - len};
+    return true;
+}
+
+static void append(struct sheet_number *number, char c) {
+    ASSERT(number->len + 1 < (int)sizeof number->json); /* only the zero before ".5" is not in the cell */
+    number->json[number->len++] = c;
+    number->json[number->len] = 0;
+}
+
+/* Returns how many there were. */
+static int take_digits(struct kstr *rest, struct sheet_number *number) {
+    int count = 0;
+    for (; rest->len && *rest->s >= '0' && *rest->s <= '9'; rest->len--, count++) append(number, *rest->s++);
+    return count;
+}
+
+/* Takes the groups of three digits after the first. false: one has another length. */
+static bool take_groups(struct kstr *rest, char mark, struct sheet_number *number) {
+    const char *separators[] = {mark == '.' ? "," : ".", " ", "'", "\u00a0", "\u202f", "\u2019"};
+
+    for (size_t i = 0; i < sizeof separators / sizeof *separators && !number->has_groups; i++) {
+        while (skip(rest, separators[i])) {
+            if (take_digits(rest, number) != 3) return false;
+            number->has_groups = true;
+        }
+    }
+    return true;
+}
+
+static bool take_exponent(struct kstr *rest, struct sheet_number *number) {
+    if (!skip(rest, "e") && !skip(rest, "E")) return true;
+
+    append(number, 'e');
+    if (skip(rest, "-"))
+        append(number, '-');
+    else if (!skip(rest, "+") && !number->has_fraction)
+        number->may_be_code = true;
+
+    int digits = take_digits(rest, number);
+    return digits > 0 && digits <= 3;
+}
+
+bool sheet_number_parse(struct kstr text, char mark, struct sheet_number *number) {
+    number->len = 0;
+    number->has_groups = number->may_be_code = false;
+    if (text.len > SHEET_NUMBER_MAX) return false;
+
+    bool has_plus = skip(&text, "+");
+    if (!has_plus && (skip(&text, "-") || skip(&text, "\u2212"))) append(number, '-');
+
+    int zeros = 0;
+    while (skip(&text, "0")) zeros++;
+    int digits = take_digits(&text, number);
+    if (!digits) append(number, '0');
+    if (!zeros && digits && digits <= 3 && !take_groups(&text, mark, number)) return false;
+
+    number->has_fraction = skip(&text, (char[]){mark, 0});
+    if (number->has_fraction) append(number, '.');
+    if (number->has_fraction ? !take_digits(&text, number) : !zeros && !digits) return false;
+
+    number->may_be_code = (zeros && zeros + digits > 1) || (has_plus && !number->has_fraction);
+    return take_exponent(&text, number) && !text.len;
+}
+
+struct kstr sheet_cell_trim(struct kstr text) {
+    while (skip(&text, " ") || skip(&text, "\t")) continue;
+    while (text.len && (text.s[text.len - 1] == ' ' || text.s[text.len - 1] == '\t')) text.len--;
+    return text;
+}
+
+static bool is_word(struct kstr text, const char *word) {
+    return (size_t)text.len == strlen(word) && !strncasecmp(text.s, word, strlen(word));
+}
+
+enum cell_form sheet_cell_form(struct kstr text) {
+    if (!text.len) return CELL_EMPTY;
+    if (is_word(text, "true") || is_word(text, "false")) return CELL_BOOLEAN;
+
+    struct sheet_number by_point, by_comma;
+    bool takes_point = sheet_number_parse(text, '.', &by_point);
+    bool takes_comma = sheet_number_parse(text, ',', &by_comma);
+    if (!takes_point && !takes_comma) return CELL_TEXT;
+    if (takes_point && takes_comma && by_point.has_fraction != by_comma.has_fraction) return CELL_AMBIGUOUS;
+
+    const struct sheet_number *number = takes_point ? &by_point : &by_comma;
+    if (number->may_be_code) return CELL_CODE;
+    if (number->has_fraction) return takes_point ? CELL_POINT : CELL_COMMA;
+    return number->has_groups ? CELL_GROUPED : CELL_INTEGER;
+}
