@@ -76,10 +76,10 @@ def formats():
 @case(needs=())
 def a_rare_value_of_another_type():
     """It lies between the two ends that are sampled, so each new command begins with the wrong type."""
-    values = ["x" if i == 9000 else str(i) for i in range(60000)]
+    values = ["0.5" if i == 9000 else str(i) for i in range(60000)]
     with command() as sql, tempfile.TemporaryDirectory() as folder:
         run([ottla_binary(), "topic", "create", "t", "-p", "1", *sql[2:]])
-        run([ottla_binary(), "produce", "t", *sql[2:]], stdin="".join(f'{{"n": {v}}}\n' for v in values).replace("x", '"x"').encode())
+        run([ottla_binary(), "produce", "t", *sql[2:]], stdin="".join(f'{{"n": {v}}}\n' for v in values).encode())
         equal(run([*sql, "select n from t where _offset <= 9000"]).split(), ["n", *values[:9001]], "a table")
 
         path = pathlib.Path(folder, "rows.csv")

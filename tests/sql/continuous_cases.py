@@ -78,7 +78,7 @@ def subscriptions():
         equal([row[0] for row in c.rows("fetch 100 from c")], ["7"], "the rows since yesterday")
         write(service, "t", [{"n": 8, "more": True}, {"n": 9}])
         equal([(row[0], len(row)) for row in c.rows("fetch 1 from c") + c.rows("fetch all from c")], [("8", 7), ("9", 7)], "the next rows")
-        write(service, "t", [{"n": "text"}])
+        write(service, "t", [{"n": 0.5}])
         check("has changed" in sql.fails(c, "fetch c", "0A000")["M"], "the error about a column that has another type")
         c.rows("rollback")
 

@@ -27,7 +27,7 @@ def types_of_json():
         write(service, "t", [
             '{"i": 1, "f": 1, "big": 1, "id": 9007199254740993, "s": "a", "b": true, "j": {"z": 1, "a": [1.50]}, "mix": 1, "none": null}',
             '{"j": "x", "i": -9223372036854775808, "f": 2.5e-3, "big": 18446744073709551615, "id": 0.5, "s": 7, "b": false, "mix": true}',
-            ' {"s": "first", "s": "\\u00e9\\n\\ud83d\\ude00", "\\u0069": 3, "late": [], "f": 0.1234567890123456789}\n',
+            ' {"s": "first", "s": "\\u00e9\\n\\ud83d\\ude00", "\\u0069": 3, "late": [], "f": 0.12345678901234568}\n',
             None, "", "[1]", '"text"', '{"i": 1', '{"i": 1} x', '{"i": 01}', '{"i": 1, "j": [1,]}', "{}",
         ])  # fmt: skip
         equal(fields(c, "t"), "i int8, f float8, big numeric, id numeric, s text, b bool, j jsonb, mix text, none text, late jsonb", "t")
@@ -38,7 +38,7 @@ def types_of_json():
         expect(c, "select count(*), count(i), count(j), count(_value) from t where _offset >= 3", "9|0|0|8")
 
         write(service, "t", [{"new": 1, "none": 5, "i": 0.5}])
-        wanted = "i float8, f float8, big numeric, id numeric, s text, b bool, j jsonb, mix text, none int8, late jsonb, new int8"
+        wanted = "i numeric, f float8, big numeric, id numeric, s text, b bool, j jsonb, mix text, none int8, late jsonb, new int8"
         equal(fields(c, "t"), wanted, "after another record")
         with service.connect() as other:
             equal(fields(other, "t"), wanted, "in another session")

@@ -12,6 +12,7 @@
 #include "services/sql/session/setting_list.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/tables/tables.h"
+#include "services/sql/tables/warnings.h"
 
 enum { TAG_SIZE = 64, ATTEMPTS_MAX = 8 };
 
@@ -134,6 +135,7 @@ static int begin_statement(struct sql_session *session, const struct sql_script 
 
 static int end_statement(struct sql_session *session, int rc, struct sql_error *error) {
     sql_session_leave_engine(session);
+    if (rc) sql_warnings_clear(sql_tables_warnings(session->tables));
     if (!sql_alarm_clear(&session->alarm)) return rc;
 
     /* A statement that has come to its end in spite of the alarm must not take the next one with it. */
@@ -255,6 +257,10 @@ static int send_rows(struct sql_portal *portal, const struct sql_value *row, int
         if (++*count == rows_max) break;
         if (sql_portal_next(portal, &row, error)) return OE_INVALID;
     }
+
+    struct sql_warning warning;
+    while (sql_warnings_take(sql_tables_warnings(session->tables), &warning))
+        sql_session_notify(session, "WARNING", &warning.report);
     return 0;
 }
 
@@ -287,6 +293,7 @@ static bool undo_for_next_attempt(struct attempts *attempts, const struct sql_po
         return false;
 
     sql_tables_roll_back(failed->session->tables, attempts->rows_mark);
+    sql_warnings_clear(sql_tables_warnings(failed->session->tables));
     failed->session->transaction.has_read_topics = attempts->had_read_topics;
     return true;
 }

@@ -1,5 +1,6 @@
 #include "services/sql/tables/cell.h"
 
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,19 +9,17 @@
 #include "base/json/decimal.h"
 #include "base/number.h"
 #include "services/sql/tables/bytes.h"
+#include "services/sql/values/json/json.h"
 
 enum {
     MISFIT = OE_MALFORMED,
     SAFE_DIGITS = 18,      /* fit an int64_t */
+    DOUBLE_DIGITS = 17,    /* no double needs more */
     LAST_DAY = 2145042905, /* PostgreSQL's */
     DECIMAL_SCALE_MAX = 1000,
 };
 
 #define EXACT_INTEGER_MAX (INT64_C(1) << 53) /* in a double */
-
-static bool is_number(const struct sql_token *token) {
-    return token->kind == SQL_TOKEN_INTEGER || token->kind == SQL_TOKEN_REAL;
-}
 
 static struct kstr text_of(const struct sql_token *token) { return (struct kstr){token->text, token->len}; }
 static struct kstr within_quotes(const struct sql_token *token) {
@@ -74,7 +73,7 @@ static bool read_short_fraction(const struct sql_token *token, double *out) {
         else
             digits = digits * 10 + (c - '0');
     }
-    if (digits > EXACT_INTEGER_MAX) return false;
+    if (digits > EXACT_INTEGER_MAX / 2) return false; /* beyond it, two decimals may share one double */
 
     *out = (double)digits / powers[decimals];
     if (is_negative) *out = -*out;
@@ -85,18 +84,36 @@ static bool is_zero(const struct sql_token *number) {
     return !decimal_of(&(struct jvalue){J_NUMBER, (uint32_t)number->len, .text = number->text}).sign;
 }
 
+/* Is the double right to the number's last digit? So it is for every number that was printed from a double,
+ * but not for 99999999999999.99. */
+static bool keeps_digits(const struct sql_token *number, double value) {
+    struct decimal decimal =
+        decimal_of(&(struct jvalue){J_NUMBER, (uint32_t)number->len, .text = number->text});
+    if (decimal.count <= DBL_DIG) return true;
+    if (decimal.count > DOUBLE_DIGITS) return false;
+
+    int64_t digits = 0;
+    const char *at = decimal.digits;
+    for (int32_t i = 0; i < decimal.count; i++) {
+        at += *at == '.';
+        digits = digits * 10 + (*at++ - '0');
+    }
+
+    /* Half a unit of the last digit, and a little for the rounding of this calculation. */
+    long double scaled = fabs(value) * __builtin_powil(10, (int)(decimal.count - decimal.exponent));
+    return fabsl(scaled - (long double)digits) < 0.52L;
+}
+
 static bool read_real(const struct sql_token *token, const struct sql_cell_form *form, double *out) {
     bool is_single = form->type == SQL_FLOAT4 || form->written == OUTLINE_FLOAT;
     bool has_schema = form->written != OUTLINE_NESTED;
 
     if (token->kind == SQL_TOKEN_STRING) {
-        struct kstr word = within_quotes(token);
-        if (!has_schema || !(kstr_is(word, "NaN") || kstr_is(word, "Infinity") || kstr_is(word, "-Infinity")))
-            return false;
-        *out = strtod(word.s, NULL);
+        if (!has_schema || !sql_token_is_non_finite(token)) return false;
+        *out = strtod(token->text + 1, NULL);
         return true;
     }
-    if (!is_number(token)) return false;
+    if (!sql_token_is_number(token)) return false;
     if (!is_single && read_short_fraction(token, out)) return true;
 
     /* Without a schema, nothing says that an integer may be rounded: it may be an id. */
@@ -104,11 +121,11 @@ static bool read_real(const struct sql_token *token, const struct sql_cell_form 
     if (token->kind == SQL_TOKEN_INTEGER && !has_schema) {
         if (!read_integer(token, &integer)) return false;
         *out = (double)integer;
-        return (__int128)*out == integer;
+        return integer >= -EXACT_INTEGER_MAX && integer <= EXACT_INTEGER_MAX;
     }
 
     *out = is_single ? strtof(token->text, NULL) : strtod(token->text, NULL);
-    return isfinite(*out) && (*out != 0 || is_zero(token));
+    return isfinite(*out) && (*out != 0 || is_zero(token)) && (has_schema || keeps_digits(token, *out));
 }
 
 /* ---- texts and bytes ---- */
@@ -210,12 +227,11 @@ static char *print_big_integer(uint8_t *bytes, int32_t n, char *end) {
     return end;
 }
 
-static int read_decimal_message(const struct jvalue *message, struct arena *arena, struct sql_value *out,
-                                struct sql_error *error) {
+int sql_cell_read_decimal(struct kstr base64, int32_t scale, struct arena *arena, struct sql_value *out,
+                          struct sql_error *error) {
     enum { BYTES_MAX = 416 }; /* for 1000 digits */
-    struct kstr bytes = jvalue_kstr(jvalue_get(message, "value"));
-    int32_t scale = integer_member(message, "scale");
-    int err = bytes.len < 0 ? MISFIT : decode_base64(bytes, arena, &bytes, error);
+    struct kstr bytes;
+    int err = base64.len < 0 ? MISFIT : decode_base64(base64, arena, &bytes, error);
     if (err) return err;
     if (bytes.len > BYTES_MAX || scale > DECIMAL_SCALE_MAX || scale < -DECIMAL_SCALE_MAX) return MISFIT;
 
@@ -232,7 +248,8 @@ static int read_message(const struct sql_token *token, const struct sql_cell_for
     struct jvalue message;
     if (jvalue_parse(token->text, (size_t)token->len, arena, &message, NULL)) return MISFIT;
     if (form->type == SQL_NUMERIC && form->written == OUTLINE_DECIMAL_MESSAGE)
-        return read_decimal_message(&message, arena, out, error);
+        return sql_cell_read_decimal(jvalue_kstr(jvalue_get(&message, "value")),
+                                     integer_member(&message, "scale"), arena, out, error);
     if (form->type != SQL_DATE || form->written != OUTLINE_DATE_MESSAGE) return MISFIT;
 
     /* A zero stands for a part that is not known, as the year of a birthday. */
@@ -248,14 +265,28 @@ static int read_message(const struct sql_token *token, const struct sql_cell_for
 
 /* ---- times ---- */
 
-static bool read_counted_time(const struct sql_token *token, const struct sql_cell_form *form, int64_t *out) {
-    if (!form->counts_time || !read_integer(token, out)) return false;
-    if (form->type == SQL_DATE) return *out >= SQL_FIRST_DAY && *out <= LAST_DAY;
+bool sql_time_of_count(uint32_t type, int scale, int64_t *count) {
+    if (type == SQL_DATE) return *count >= SQL_FIRST_DAY && *count <= LAST_DAY;
 
-    if (form->scale == 9) *out = (int64_t)roundl((long double)*out / 1000);
-    if (form->scale == 3 && __builtin_mul_overflow(*out, 1000, out)) return false;
-    if (form->type == SQL_TIME) return *out >= 0 && *out <= SQL_DAY_US;
-    return sql_timestamp_in_range(*out);
+    if (scale == 9) *count = (int64_t)roundl((long double)*count / 1000);
+    if (scale == 3 && __builtin_mul_overflow(*count, 1000, count)) return false;
+    if (type == SQL_TIME) return *count >= 0 && *count <= SQL_DAY_US;
+    return sql_timestamp_in_range(*count);
+}
+
+static bool read_counted_time(const struct sql_token *token, const struct sql_cell_form *form, int64_t *out) {
+    return form->counts_time && read_integer(token, out) && sql_time_of_count(form->type, form->scale, out);
+}
+
+bool sql_cell_has_nanoseconds(const struct sql_token *token, const struct sql_cell_form *form) {
+    int64_t count;
+    if (token->kind != SQL_TOKEN_STRING)
+        return form->scale == 9 && read_integer(token, &count) && count % 1000;
+
+    const char *point = memchr(token->text, '.', (size_t)token->len);
+    for (int i = 1; point && point[i] >= '0' && point[i] <= '9'; i++)
+        if (i > 6 && point[i] != '0') return true;
+    return false;
 }
 
 static int read_time(const struct sql_token *token, const struct sql_cell_form *form, struct arena *arena,
@@ -282,7 +313,7 @@ static int read_rare_cell(const struct sql_token *token, const struct sql_cell_f
                               out, error);
     case SQL_BYTEA: return read_bytes(token, form->written, arena, &out->text, error);
     case SQL_NUMERIC:
-        if (is_number(token)) return read_as_input(SQL_NUMERIC, text_of(token), arena, out, error);
+        if (sql_token_is_number(token)) return read_as_input(SQL_NUMERIC, text_of(token), arena, out, error);
         if (token->kind == SQL_TOKEN_NESTED) return read_message(token, form, arena, out, error);
         if (form->written != OUTLINE_UINT64) return MISFIT;
         break;
@@ -304,7 +335,7 @@ int sql_cell_read(const struct sql_token *token, const struct sql_cell_form *for
     bool fits;
     switch (form->type) {
     case SQL_TEXT:
-        if (form->is_untyped && token->kind != SQL_TOKEN_STRING) return MISFIT;
+        if (form->is_guessed && token->kind != SQL_TOKEN_STRING) return MISFIT;
         return read_text_cell(token, form->written, arena, &out->text, error);
     case SQL_INT8: fits = read_integer(token, &out->integer); break;
     case SQL_INT4: fits = read_integer(token, &out->integer) && out->integer == (int32_t)out->integer; break;
@@ -318,4 +349,100 @@ int sql_cell_read(const struct sql_token *token, const struct sql_cell_form *for
     default: return read_rare_cell(token, form, arena, out, error);
     }
     return fits ? 0 : MISFIT;
+}
+
+/* ---- declared columns ---- */
+
+static int convert_array(const struct sql_token *token, struct sql_type element, struct arena *arena,
+                         struct sql_value *out, bool *is_rounded, struct sql_error *error) {
+    if (*token->text != '[') return MISFIT;
+    int32_t n = sql_json_count(text_of(token));
+    struct sql_value *items = arena_calloc(arena, (size_t)n + 1, sizeof *items);
+    if (!items) return sql_fail_memory(error);
+
+    for (struct sql_json_walk walk = sql_json_walk(text_of(token)); sql_json_next(&walk);) {
+        struct sql_token item;
+        const char *text = sql_copy_padded(arena, walk.value.s, (size_t)walk.value.len);
+        if (!text) return sql_fail_memory(error);
+        if (!sql_token_read(text, (size_t)walk.value.len, &item)) return MISFIT;
+
+        int err = sql_cell_convert(&item, element, arena, &items[walk.index], is_rounded, error);
+        if (err) return err;
+    }
+    *out = (struct sql_value){.array = {items, n}};
+    return 0;
+}
+
+/* A text is read as the next wider type, since PostgreSQL would drop the offset of a timestamp, and the time
+ * of a date, without a word. */
+static int convert_time(const struct sql_token *token, struct sql_type type, struct arena *arena,
+                        struct sql_value *out, bool *is_rounded, struct sql_error *error) {
+    bool is_date_text = type.oid == SQL_DATE && token->kind == SQL_TOKEN_STRING;
+    struct sql_cell_form form = {type.oid, .counts_time = true, .scale = 3};
+    if (type.oid == SQL_TIMESTAMP) form.type = SQL_TIMESTAMPTZ;
+    if (is_date_text) form.type = SQL_TIMESTAMP;
+    int err = read_time(token, &form, arena, out, error);
+    if (err) return err;
+
+    int64_t exact = out->integer;
+    if (is_date_text) {
+        out->integer = floor_div(exact, SQL_DAY_US);
+        *is_rounded |= exact % SQL_DAY_US != 0;
+        return 0;
+    }
+    if (type.modifier >= 0 && sql_time_apply_modifier(type, out, error)) return MISFIT;
+    *is_rounded |= out->integer != exact || sql_cell_has_nanoseconds(token, &form);
+    return 0;
+}
+
+static bool are_same_number(struct kstr a, struct kstr b) {
+    if (kstr_equal(a, b)) return true;
+
+    struct decimal first = decimal_of(&(struct jvalue){J_NUMBER, (uint32_t)a.len, .text = a.s});
+    struct decimal second = decimal_of(&(struct jvalue){J_NUMBER, (uint32_t)b.len, .text = b.s});
+    return !decimal_compare(&first, &second);
+}
+
+static int convert_by_text(const struct sql_token *token, struct sql_type type, struct arena *arena,
+                           struct sql_value *out, bool *is_rounded, struct sql_error *error) {
+    struct kstr text;
+    if (!read_text(token, type.oid == SQL_JSON || type.oid == SQL_JSONB, arena, &text))
+        return sql_fail_memory(error);
+    int err = read_as_input(type.oid, text, arena, out, error);
+    if (err || type.modifier < 0) return err;
+
+    struct sql_value exact = *out;
+    if (sql_value_read(type, SQL_FORMAT_TEXT, text, &(struct sql_context){0}, arena, out, error))
+        return MISFIT;
+    *is_rounded |= type.oid == SQL_NUMERIC && !are_same_number(exact.text, out->text);
+    return 0;
+}
+
+int sql_cell_convert(const struct sql_token *token, struct sql_type type, struct arena *arena,
+                     struct sql_value *out, bool *is_rounded, struct sql_error *error) {
+    out->is_null = token->kind == SQL_TOKEN_NULL;
+    if (out->is_null) return 0;
+
+    switch (type.oid) {
+    case SQL_DATE:
+    case SQL_TIME:
+    case SQL_TIMESTAMP:
+    case SQL_TIMESTAMPTZ: return convert_time(token, type, arena, out, is_rounded, error);
+    case SQL_BOOL:
+    case SQL_INT2:
+    case SQL_INT4:
+    case SQL_INT8:
+    case SQL_FLOAT8:
+    case SQL_TEXT:
+        if (!sql_cell_read(token, &(struct sql_cell_form){type.oid}, arena, out, error)) return 0;
+        break;
+    default: break;
+    }
+
+    const struct sql_type_info *info = sql_type_by_oid(type.oid);
+    if (info->storage == SQL_STORE_ARRAY)
+        return convert_array(token, (struct sql_type){info->element, type.modifier}, arena, out, is_rounded,
+                             error);
+    if (sql_type_names_object(type.oid)) return MISFIT; /* reading one needs the catalog */
+    return convert_by_text(token, type, arena, out, is_rounded, error);
 }

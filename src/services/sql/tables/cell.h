@@ -1,5 +1,5 @@
 /* From a field's JSON to the value of its column. Records with a schema come here as JSON, too. A value is
- * taken exactly or not at all; only a fraction is rounded to a float, and a time to microseconds. Pure. */
+ * taken exactly or not at all; only a schema's float is rounded, and a time to microseconds. Pure. */
 #ifndef OTTLA_SERVICES_SQL_TABLES_CELL_H
 #define OTTLA_SERVICES_SQL_TABLES_CELL_H
 
@@ -13,13 +13,28 @@ struct sql_cell_form {
     enum outline_kind written; /* what the writer's schema says; OUTLINE_NESTED without one */
     bool counts_time;          /* as Avro: a number stands for days, or for 10^-scale seconds */
     int scale;
-    bool is_untyped; /* the column is text only for want of a value, so only strings fit */
+    bool is_guessed; /* then only strings fit text */
 };
 
 /* *out borrows from the token and the arena. OE_MALFORMED: the value does not fit, and the error is not
  * filled in. */
 int sql_cell_read(const struct sql_token *token, const struct sql_cell_form *form, struct arena *arena,
                   struct sql_value *out, struct sql_error *error);
+
+/* The same for a declared column, whose type may be any. It also converts between JSON's types: "30" is a
+ * number, 7 a text, and an integer a time in milliseconds or a date in days. Sets *is_rounded if the type
+ * cannot hold all of the value. */
+int sql_cell_convert(const struct sql_token *token, struct sql_type type, struct arena *arena,
+                     struct sql_value *out, bool *is_rounded, struct sql_error *error);
+/* Does a time or an interval have digits beyond microseconds, which reading rounds? */
+bool sql_cell_has_nanoseconds(const struct sql_token *token, const struct sql_cell_form *form);
+
+/* As sql_cell_read, for a numeric whose unscaled value is a big-endian two's complement integer. */
+int sql_cell_read_decimal(struct kstr base64, int32_t scale, struct arena *arena, struct sql_value *out,
+                          struct sql_error *error);
+/* Turns a count of days, or of 10^-scale seconds, into the value of a date, time or timestamp. false: it is
+ * out of range. */
+bool sql_time_of_count(uint32_t type, int scale, int64_t *count);
 
 /* A record's time in microseconds. One beyond PostgreSQL's range is infinite. */
 static inline int64_t sql_time_of_record(int64_t ms) {

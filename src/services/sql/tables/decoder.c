@@ -6,6 +6,7 @@
 #include "data/formats/framing.h"
 #include "services/sql/tables/bytes.h"
 #include "services/sql/tables/cell.h"
+#include "services/sql/tables/plain_json.h"
 #include "services/sql/tables/reader.h"
 #include "services/sql/tables/tables.h"
 
@@ -37,6 +38,12 @@ struct sql_decoder {
     int columns_n;
     unsigned needs;
     bool wants_value;
+    bool wants_payload; /* a field that may lie within an envelope */
+    bool checks_times;  /* a wanted field is a time, which reading may round */
+
+    /* The record at hand. */
+    const struct record *record;
+    int32_t partition;
 
     /* A slot for each wanted field. */
     int *slots;  /* by wanted column; -1: it is no field */
@@ -56,7 +63,7 @@ static struct sql_cell_form form_of(const struct sql_layout *layout, int field) 
     const struct schema *schema = layout->value.schema;
     return (struct sql_cell_form){layout->columns[field].type.oid, layout->fields[field].kind,
                                   schema && schema->type == SCHEMA_AVRO, layout->fields[field].scale,
-                                  layout->is_untyped[field]};
+                                  layout->columns[field].is_guessed};
 }
 
 static bool begin_resolution(const struct sql_decoder *decoder, struct resolution *resolution) {
@@ -182,6 +189,10 @@ static bool look_up_schema(struct schema_codec *codec, const struct schema_query
     return true;
 }
 
+static bool has_microseconds(uint32_t type) {
+    return type == SQL_TIMESTAMPTZ || type == SQL_TIMESTAMP || type == SQL_TIME || type == SQL_INTERVAL;
+}
+
 static void add_wanted_column(struct sql_decoder *decoder, int i) {
     const struct sql_layout *layout = decoder->layout;
     int column = decoder->columns[i], own = column - layout->fields_n;
@@ -195,6 +206,8 @@ static void add_wanted_column(struct sql_decoder *decoder, int i) {
 
     decoder->slots[i] = -1;
     if (own >= 0) return;
+    decoder->wants_payload |= !sql_is_envelope_member(layout->fields[column].name);
+    decoder->checks_times |= has_microseconds(layout->columns[column].type.oid);
 
     int slot = 0;
     while (slot < decoder->slots_n && decoder->fields[slot] != column) slot++;
@@ -373,10 +386,25 @@ static int show_headers(struct sql_decoder *decoder, const struct record *record
                           error);
 }
 
-/* ---- rows ---- */
+/* ---- fields ---- */
 
-static int fail_misfit(const struct sql_decoder *decoder, int slot, const struct record *record,
-                       int32_t partition, struct sql_error *error) {
+/* slot -1: it is about the whole value. */
+static void report_odd(const struct sql_decoder *decoder, int slot, enum sql_oddity oddity) {
+    if (decoder->partition < 0) return;
+
+    /* The decoders of one scan share its list of columns. */
+    struct sql_odd_record odd = {
+        decoder->columns,       oddity, decoder->table->topic->name, "", 0, decoder->partition,
+        decoder->record->offset};
+    if (slot >= 0) {
+        odd.column = decoder->layout->columns[decoder->fields[slot]].name;
+        odd.type = decoder->layout->columns[decoder->fields[slot]].type.oid;
+    }
+    sql_warnings_count(decoder->table->warnings, &odd);
+}
+
+static int fail_misfit(const struct sql_decoder *decoder, int slot, struct sql_error *error) {
+    const struct record *record = decoder->record;
     const struct sql_table *table = decoder->table;
     const struct sql_column *column = &decoder->layout->columns[decoder->fields[slot]];
     struct kstr name = decoder->layout->fields[decoder->fields[slot]].name;
@@ -389,7 +417,7 @@ static int fail_misfit(const struct sql_decoder *decoder, int slot, const struct
 
     int shown = 0;
     while (shown < token->len && shown < SHOWN_BYTES && (uint8_t)token->text[shown] < 0x80) shown++;
-    sql_add_detail(error, "Partition %d has %.*s%s at offset %lld.", partition, shown, token->text,
+    sql_add_detail(error, "Partition %d has %.*s%s at offset %lld.", decoder->partition, shown, token->text,
                    shown < token->len ? "..." : "", (long long)record->offset);
     if (!is_sampled) return sql_add_hint(error, "The column _value has the whole record.");
 
@@ -402,6 +430,64 @@ static int fail_misfit(const struct sql_decoder *decoder, int slot, const struct
     return sql_add_hint(error, "In this session the column is now %s. Run the statement again.",
                         sql_type_label(type));
 }
+
+/* For a value that does not fit its guessed column as it is. OE_MALFORMED: it cannot be converted. */
+static int convert_to_guess(const struct sql_decoder *decoder, int slot, struct arena *arena,
+                            struct sql_value *cell, struct sql_error *error) {
+    const struct sql_column *column = &decoder->layout->columns[decoder->fields[slot]];
+    const struct sql_token *token = &decoder->tokens[slot];
+    if (decoder->partition >= 0 && sql_guess_is_too_narrow(column->is_untyped ? 0 : column->type.oid, token))
+        return fail_misfit(decoder, slot, error);
+
+    struct sql_token number;
+    if (sql_token_unquote_number(token, &number)) token = &number;
+    int err = sql_cell_read(token, &(struct sql_cell_form){column->type.oid}, arena, cell, error);
+    if (!err) report_odd(decoder, slot, SQL_ODD_CONVERTED);
+    return err;
+}
+
+static int read_misfit(const struct sql_decoder *decoder, int slot, struct arena *arena,
+                       struct sql_value *cell, struct sql_error *error) {
+    if (decoder->layout->value.schema) return fail_misfit(decoder, slot, error);
+    if (!decoder->layout->is_declared) {
+        int err = convert_to_guess(decoder, slot, arena, cell, error);
+        if (err != OE_MALFORMED) return err;
+    }
+
+    *cell = SQL_NULL;
+    report_odd(decoder, slot, SQL_ODD_MISFIT);
+    return 0;
+}
+
+static bool has_replaced_characters(const struct sql_token *token, uint32_t type,
+                                    const struct sql_value *cell) {
+    if (type != SQL_TEXT && type != SQL_JSONB && type != SQL_VARCHAR && type != SQL_JSON) return false;
+
+    /* U+FFFD begins with this byte, which few texts have. */
+    return memchr(cell->text.s, 0xEF, (size_t)cell->text.len) && sql_token_loses_characters(token);
+}
+
+static int read_field(const struct sql_decoder *decoder, int slot, const struct sql_cell_form *form,
+                      struct arena *arena, struct sql_value *cell, struct sql_error *error) {
+    const struct sql_layout *layout = decoder->layout;
+    const struct sql_token *token = &decoder->tokens[slot];
+    bool is_rounded = false;
+
+    int err = layout->is_declared ? sql_cell_convert(token, layout->columns[decoder->fields[slot]].type,
+                                                     arena, cell, &is_rounded, error)
+                                  : sql_cell_read(token, form, arena, cell, error);
+    if (err == OE_MALFORMED) return read_misfit(decoder, slot, arena, cell, error);
+    if (err) return err;
+
+    if (is_rounded ||
+        (decoder->checks_times && has_microseconds(form->type) && sql_cell_has_nanoseconds(token, form)))
+        report_odd(decoder, slot, SQL_ODD_ROUNDED);
+    if (token->is_irregular && has_replaced_characters(token, form->type, cell))
+        report_odd(decoder, slot, SQL_ODD_CHARACTER);
+    return 0;
+}
+
+/* ---- rows ---- */
 
 /* For a value that is no JSON object. If it names a schema that is not at hand, it may well have fields. */
 static int check_schema_known(const struct sql_decoder *decoder, const struct value *value,
@@ -442,6 +528,31 @@ static bool pick_fields(struct sql_decoder *decoder, const struct value *value) 
     return false;
 }
 
+/* Fills the slots. The value is a copy, because _value shows a record as it was sent. */
+static int find_fields(struct sql_decoder *decoder, struct value value, struct arena *arena,
+                       struct sql_error *error) {
+    bool is_object = pick_fields(decoder, &value);
+    if (!value.text.s) return 0;
+
+    if (!is_object) {
+        if (check_schema_known(decoder, &value, decoder->record, decoder->partition, error))
+            return OE_INVALID;
+        int err = sql_json_repair(&value.text, arena);
+        if (err == OE_LIMIT) return sql_fail_memory(error);
+        if (err || !pick_fields(decoder, &value)) {
+            report_odd(decoder, -1, SQL_ODD_UNREADABLE);
+            return 0;
+        }
+    }
+
+    bool may_be_envelope = decoder->layout->has_envelopes || sql_begins_like_envelope(value.text.s);
+    if (!may_be_envelope || !decoder->wants_payload || value.is_schema_known) return 0;
+
+    int err = sql_envelope_unwrap(&value.text, arena);
+    if (!err) pick_fields(decoder, &value);
+    return err == OE_LIMIT ? sql_fail_memory(error) : 0;
+}
+
 int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record, int32_t partition,
                         struct sql_rows *rows, struct sql_error *error) {
     const struct sql_layout *layout = decoder->layout;
@@ -449,9 +560,10 @@ int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record
     if (layout->value.schema && record->value && decoder->needs & SQL_KEEP_VALUE &&
         decode_value(decoder, record, rows->arena, &value, error))
         return OE_INVALID;
-    if (decoder->slots_n && !pick_fields(decoder, &value) &&
-        check_schema_known(decoder, &value, record, partition, error))
-        return OE_INVALID;
+
+    decoder->record = record;
+    decoder->partition = partition;
+    if (decoder->slots_n && find_fields(decoder, value, rows->arena, error)) return OE_INVALID;
 
     for (int i = 0; i < decoder->columns_n; i++) {
         struct sql_value *cell = &rows->columns[i][rows->n];
@@ -474,12 +586,9 @@ int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record
             cell->is_null = !record->value;
             ok = cell->is_null || show_json(value.text, &layout->value, rows->arena, cell);
             break;
-        default:
-            err = sql_cell_read(&decoder->tokens[slot], &value.resolution->forms[slot], rows->arena, cell,
-                                error);
+        default: err = read_field(decoder, slot, &value.resolution->forms[slot], rows->arena, cell, error);
         }
 
-        if (err == OE_MALFORMED) return fail_misfit(decoder, slot, record, partition, error);
         if (err || !ok) return err ?: sql_fail_memory(error);
     }
     rows->n++;

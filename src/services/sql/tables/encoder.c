@@ -303,7 +303,7 @@ static int check_agreement(struct encoding *e, const struct record *record, cons
     for (int i = 0; i < n; i++) read.columns[i] = &values[i];
 
     struct sql_decoder *decoder = sql_decoder_create(e->table, columns, n);
-    int err = decoder ? sql_decoder_add_row(decoder, record, 0, &read, e->error) : sql_fail_memory(e->error);
+    int err = decoder ? sql_decoder_add_row(decoder, record, -1, &read, e->error) : sql_fail_memory(e->error);
     sql_decoder_destroy(decoder);
 
     for (int i = 0; i < n && !err; i++) {

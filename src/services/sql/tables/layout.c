@@ -60,9 +60,7 @@ static bool begin_columns(struct building *building, int fields_n) {
     layout->columns =
         arena_calloc(building->arena, (size_t)fields_n + SQL_OWN_COLUMNS, sizeof *layout->columns);
     layout->fields = arena_calloc(building->arena, (size_t)fields_n, sizeof *layout->fields);
-    layout->is_untyped = arena_calloc(building->arena, (size_t)fields_n, sizeof *layout->is_untyped);
-    return layout->columns && layout->fields && layout->is_untyped &&
-           sql_picker_init(&building->taken, fields_n, building->arena);
+    return layout->columns && layout->fields && sql_picker_init(&building->taken, fields_n, building->arena);
 }
 
 /* false: the arena is full. */
@@ -101,9 +99,12 @@ static bool add_sampled_columns(struct building *building, const struct sql_samp
     for (int i = 0; i < fields->n && ok; i++) {
         const struct sql_field *field = fields->at[i];
         const char *name = arena_strndup(building->arena, field->name, strlen(field->name));
-        building->layout->is_untyped[building->layout->fields_n] = !field->type;
+        struct sql_column *column = &building->layout->columns[building->layout->fields_n];
         ok = name && add_column(building, &(struct schema_field){kstr_of(name)},
                                 sql_type_of(field->type ?: SQL_TEXT));
+        column->is_guessed = true;
+        column->is_untyped = !field->type;
+        column->holds_times = field->holds_times;
     }
     sql_fields_clear(&merged);
     return ok;
@@ -277,6 +278,10 @@ int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample,
         return sql_fail_memory(error);
     layout->key.is_string = key.is_string;
     if (key.is_string) find_key_ids(layout, sample, arena);
+
+    layout->has_envelopes = sample->fields.has_envelopes || sample->uncommitted.has_envelopes;
+    layout->has_only_envelopes =
+        layout->has_envelopes && !sample->fields.has_bare_objects && !layout->value.schema;
 
     struct building building = {layout, arena};
     bool ok;

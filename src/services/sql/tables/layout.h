@@ -40,9 +40,9 @@ struct sql_declared_columns {
 struct sql_layout {
     struct sql_column *columns;  /* fields_n + SQL_OWN_COLUMNS */
     struct schema_field *fields; /* without a schema they have only names */
-    bool *is_untyped;            /* by field: it is text only because it has always been null */
     int fields_n;
     bool is_declared;
+    bool has_envelopes, has_only_envelopes; /* Connect's, among the sampled values */
     struct sql_subject key, value;
     struct registry *registry; /* held; NULL if neither has a schema */
 

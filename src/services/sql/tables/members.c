@@ -186,6 +186,13 @@ bool sql_token_read(const char *text, size_t len, struct sql_token *out) {
     return end && skip_blanks(end) == text + len;
 }
 
+bool sql_token_unquote_number(const struct sql_token *string, struct sql_token *out) {
+    if (string->kind != SQL_TOKEN_STRING) return false;
+
+    *out = (struct sql_token){string->text + 1, string->len - 2};
+    return skip_number(out->text, &out->kind) == out->text + out->len;
+}
+
 /* ---- characters ---- */
 
 /* Reads a \u escape, or two that are a surrogate pair. */
@@ -229,6 +236,21 @@ static size_t copy_characters(const char *p, const char *end, bool keeps_escapes
     return (size_t)(to - out);
 }
 
+bool sql_token_loses_characters(const struct sql_token *token) {
+    for (const char *p = token->text, *end = p + token->len; p < end;) {
+        size_t length = *p == '\\' ? 2 : 1;
+        int unit = read_code_unit(p);
+        if (unit >= 0) {
+            if (take_escaped(&p) == REPLACEMENT && unit != REPLACEMENT) return true;
+            continue;
+        }
+        if ((uint8_t)*p >= 0x80 && !(length = utf8_sequence((const uint8_t *)p, (size_t)(end - p))))
+            return true;
+        p += length;
+    }
+    return false;
+}
+
 size_t sql_token_unescape(const struct sql_token *string, char *out) {
     return copy_characters(string->text + 1, string->text + string->len - 1, false, out);
 }
@@ -266,7 +288,7 @@ HOT bool walk_members(const char *text, size_t len, sql_member_visit *visit, voi
         has_more = *p == ',';
         if (has_more) p = skip_blanks(p + 1);
     }
-    return *p == '}' && skip_blanks(p + 1) == text + len;
+    return *p == '}' && skip_blanks(p + 1) >= text + len; /* blanks may follow a token's text */
 }
 
 bool sql_members_each(const char *text, size_t len, sql_member_visit *visit, void *context) {

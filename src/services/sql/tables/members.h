@@ -42,16 +42,30 @@ struct sql_token {
     bool is_irregular; /* it has an escape, or a byte beyond ASCII */
 };
 
+static inline bool sql_token_is_number(const struct sql_token *token) {
+    return token->kind == SQL_TOKEN_INTEGER || token->kind == SQL_TOKEN_REAL;
+}
+
+/* Is it the string "NaN", "Infinity" or "-Infinity"? */
+static inline bool sql_token_is_non_finite(const struct sql_token *token) {
+    struct kstr text = {token->text, token->len};
+    return kstr_is(text, "\"NaN\"") || kstr_is(text, "\"Infinity\"") || kstr_is(text, "\"-Infinity\"");
+}
+
 /* false: the text is not exactly one JSON value. */
 bool sql_token_read(const char *text, size_t len, struct sql_token *out);
+/* Gives the number in a string such as "30". false: the token is no string, or has anything else. */
+bool sql_token_unquote_number(const struct sql_token *string, struct sql_token *out);
 /* Writes a string's characters as UTF-8, and returns their length: at most three times the token's. NUL, half
  * a surrogate pair and bytes that are no UTF-8 become U+FFFD. */
 size_t sql_token_unescape(const struct sql_token *string, char *out);
 /* Writes a token as JSON in which just those are replaced. The same bound holds. */
 size_t sql_token_clean(const struct sql_token *token, char *out);
+/* Would those two functions replace a character? */
+bool sql_token_loses_characters(const struct sql_token *token);
 
 /* Calls `visit` for each member, in their order. The name lives until it returns. false: the text is no
- * object, which may show only after some calls. */
+ * object, which may show only after some calls. The text may also be that of a token. */
 typedef void sql_member_visit(void *context, struct kstr name, const struct sql_token *value);
 bool sql_members_each(const char *text, size_t len, sql_member_visit *visit, void *context);
 

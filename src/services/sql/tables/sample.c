@@ -3,7 +3,6 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "data/formats/framing.h"
-#include "services/sql/tables/cell.h"
 #include "services/sql/tables/reader.h"
 
 enum {
@@ -12,8 +11,6 @@ enum {
     PARTITION_RECORDS_LEAST = 50,
     PARTITION_BYTES_LEAST = 32 << 10,
     UNREAD_RANGES_MAX = 256, /* of a partition */
-    NUMBER_MEMORY = 4 << 20,
-    SHORT_NUMBER = 15, /* characters; without an exponent, float8 holds it */
 };
 
 /* What may be read of a topic. Its partitions share that, but each gets some. */
@@ -23,100 +20,6 @@ struct budget {
 
 static const struct budget brief_look = {4000, 2 << 20}, full_look = {50000, 16 << 20},
                            search = {250000, 64 << 20};
-
-/* ---- types ---- */
-
-static bool fits(const struct sql_token *value, uint32_t type) {
-    size_t len = (size_t)value->len;
-    if (len <= SHORT_NUMBER && (value->kind == SQL_TOKEN_INTEGER ||
-                                (!memchr(value->text, 'e', len) && !memchr(value->text, 'E', len))))
-        return true;
-
-    struct arena arena;
-    struct sql_value cell;
-    struct sql_error error;
-    arena_init(&arena, NUMBER_MEMORY);
-    int err = sql_cell_read(value, &(struct sql_cell_form){type}, &arena, &cell, &error);
-    arena_free(&arena);
-    return !err;
-}
-
-static uint32_t type_of_value(const struct sql_token *value) {
-    switch (value->kind) {
-    case SQL_TOKEN_NULL: return 0;
-    case SQL_TOKEN_FALSE:
-    case SQL_TOKEN_TRUE: return SQL_BOOL;
-    case SQL_TOKEN_STRING: return SQL_TEXT;
-    case SQL_TOKEN_NESTED: return SQL_JSONB;
-    default: break;
-    }
-
-    uint32_t usual = value->kind == SQL_TOKEN_INTEGER ? SQL_INT8 : SQL_FLOAT8;
-    if (fits(value, usual)) return usual;
-    return fits(value, SQL_NUMERIC) ? SQL_NUMERIC : SQL_TEXT;
-}
-
-static uint32_t join_types(uint32_t known, uint32_t seen) {
-    if (!known) return seen;
-    if (!seen || seen == known || known == SQL_TEXT || known == SQL_JSONB) return known;
-    if (seen == SQL_TEXT || seen == SQL_JSONB) return seen;
-    if (seen == SQL_BOOL || known == SQL_BOOL) return SQL_TEXT;
-    return seen == SQL_NUMERIC || known == SQL_NUMERIC ? SQL_NUMERIC : SQL_FLOAT8;
-}
-
-/* ---- fields ---- */
-
-static uint32_t widen_field(struct sql_fields *fields, struct kstr name, uint32_t type,
-                            bool is_wide_integer) {
-    if (!fields->n) hashmap_init(&fields->by_name, clock_entropy());
-
-    struct sql_field *field = hashmap_get(&fields->by_name, name.s, (size_t)name.len);
-    if (!field && fields->n == SQL_FIELDS_MAX) return 0;
-    if (!field) {
-        field = xcalloc(1, sizeof *field + (size_t)name.len + 1);
-        memcpy(field->name, name.s, (size_t)name.len);
-        hashmap_put(&fields->by_name, field->name, (size_t)name.len, field);
-        vec_push(fields, field);
-    }
-
-    field->has_wide_integer |= is_wide_integer;
-    field->type = join_types(field->type, type);
-    if (field->type == SQL_FLOAT8 && field->has_wide_integer) field->type = SQL_NUMERIC;
-    return field->type;
-}
-
-uint32_t sql_fields_widen(struct sql_fields *fields, struct kstr name, const struct sql_token *value) {
-    bool is_wide_integer = value->kind == SQL_TOKEN_INTEGER && !fits(value, SQL_FLOAT8);
-    return widen_field(fields, name, type_of_value(value), is_wide_integer);
-}
-
-void sql_fields_assume(struct sql_fields *fields, struct kstr name, uint32_t type) {
-    widen_field(fields, name, type, false);
-}
-
-static void learn_member(void *fields, struct kstr name, const struct sql_token *value) {
-    sql_fields_widen(fields, name, value);
-}
-
-void sql_fields_learn(struct sql_fields *fields, const char *text, size_t len) {
-    struct sql_token whole;
-    if (sql_token_read(text, len, &whole)) sql_members_each(text, len, learn_member, fields);
-}
-
-void sql_fields_merge(struct sql_fields *fields, const struct sql_fields *other) {
-    for (int i = 0; i < other->n; i++) {
-        const struct sql_field *field = other->at[i];
-        widen_field(fields, kstr_of(field->name), field->type, field->has_wide_integer);
-    }
-}
-
-void sql_fields_clear(struct sql_fields *fields) {
-    vec_each (field, fields) free(*field);
-    vec_free(fields);
-    hashmap_free(&fields->by_name);
-}
-
-/* ---- sampling ---- */
 
 struct sql_sample *sql_sample_create(const char *topic) {
     size_t len = strlen(topic);
@@ -147,6 +50,19 @@ bool sql_sample_is_due(const struct sql_sample *sample, const struct sql_topic *
 
     return offsets <= SMALL_TOPIC || !sample->sampled_ms ||
            clock_mono_ms() - sample->sampled_ms >= FRESH_MS || !uuid_equal(&sample->topic_id, &topic->id);
+}
+
+int64_t sql_sample_count_unread(const struct sql_sample *sample, const struct sql_topic *topic) {
+    int64_t unread = 0;
+    for (int i = 0; i < topic->partitions_n; i++) {
+        int64_t from = topic->partitions[i].start;
+        if (i < sample->partitions.n) {
+            unread += sql_ranges_count(&sample->partitions.at[i].unread);
+            if (from < sample->partitions.at[i].to) from = sample->partitions.at[i].to;
+        }
+        if (from < topic->partitions[i].end) unread += topic->partitions[i].end - from;
+    }
+    return unread;
 }
 
 /* One look at a topic. */

@@ -14,6 +14,7 @@ struct sql_row_memory {
 
 struct sql_tables {
     struct sql_cluster cluster;
+    struct sql_warnings warnings;
     const struct sql_relation *offered; /* may be NULL */
 
     struct mutex lock;      /* of this paragraph, of the samples, and of what snapshots have found */

@@ -4,6 +4,7 @@
 
 #include "kafka/record/record.h"
 #include "services/sql/tables/layout.h"
+#include "services/sql/tables/warnings.h"
 
 /* A row of the session's transaction. Rows never change, so a snapshot only needs to know the newest. */
 struct sql_pending_row {
@@ -25,6 +26,7 @@ struct sql_table {
 
     struct sql_sample *sample; /* the session's; it may only be used under the lock */
     struct mutex *sample_lock;
+    struct sql_warnings *warnings; /* the session's */
 
     const struct sql_range *pinned;        /* for each partition; or NULL */
     const struct sql_pending_row *pending; /* the newest row, of any topic; or NULL */

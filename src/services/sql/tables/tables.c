@@ -44,6 +44,7 @@ struct sql_tables *sql_tables_create(const struct client_options *cluster) {
     struct sql_tables *tables = xcalloc(1, sizeof *tables);
     sql_cluster_init(&tables->cluster, cluster);
     mutex_init(&tables->lock);
+    sql_warnings_init(&tables->warnings);
     hashmap_init(&tables->samples, clock_entropy());
     tables->committer.cluster = &tables->cluster;
     return tables;
@@ -59,6 +60,7 @@ void sql_tables_destroy(struct sql_tables *tables) {
     registry_release(tables->registry);
     schema_store_free(tables->store);
     mutex_destroy(&tables->lock);
+    sql_warnings_free(&tables->warnings);
     sql_cluster_free(&tables->cluster);
     free(tables);
 }
@@ -69,6 +71,10 @@ void sql_tables_cancel_by(struct sql_tables *tables, const atomic_bool *is_cance
 
 struct sql_cluster *sql_tables_cluster(struct sql_tables *tables) {
     return &tables->cluster;
+}
+
+struct sql_warnings *sql_tables_warnings(struct sql_tables *tables) {
+    return &tables->warnings;
 }
 
 void sql_tables_offer(struct sql_tables *tables, const struct sql_relation *relation) {
@@ -317,6 +323,7 @@ static void make_tables(struct sql_snapshot *snapshot, const struct sql_topic *t
                                       .layout = &found->layout,
                                       .sample = sample,
                                       .sample_lock = &snapshot->tables->lock,
+                                      .warnings = &snapshot->tables->warnings,
                                       .pending = snapshot->pending};
     found->latest = found->whole;
     found->latest.is_latest = true;
@@ -379,12 +386,14 @@ int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const c
 
 static bool has_untyped_field(const struct sql_layout *layout) {
     for (int i = 0; i < layout->fields_n; i++)
-        if (layout->is_untyped[i]) return true;
+        if (layout->columns[i].is_untyped) return true;
     return false;
 }
 
 /* With the lock. */
 static bool search_fields(struct sql_snapshot *snapshot, struct sql_error *error) {
+    if (!strcmp(error->state, SQL_STATE_WIDENED)) return true; /* the search has been made */
+
     bool is_missing = !strcmp(error->state, "42703"), has_read = false;
     if (!is_missing && strcmp(error->state, "42883") != 0 && strcmp(error->state, "42804") != 0) return false;
 
