@@ -143,7 +143,8 @@ def logins_in_jdbc_urls():
         server = f"jdbc:postgresql://127.0.0.1:{database.port}/ottla"
         url = f"{server}?user=writer&password=sesame%261"
         configs = [{"connector.class": CONFLUENT, "topics": "a", "connection.url": f"{url}&currentSchema=mine", "auto.create": "true"},
-                   sink_config(database.port, "b", {"connection.url": f"{url}&options=-c%20search_path=mine", "schema.evolution": "basic"})]  # fmt: skip
+                   sink_config(database.port, "b", {"connection.url": f"{url}&options=-c%20search_path=mine",
+                                                    "schema.evolution": "basic"})]  # fmt: skip
         shown = [start_sink(node, config, [Table({}).flat(id=1)]) for config in configs]
         for name in "ab":
             wait_rows(node, database, name, f"table mine.{name}", [["1"]])
@@ -193,7 +194,8 @@ def older_keys_for_deletes():
 
         for i, (keys, wanted) in enumerate(variants):
             file = pathlib.Path(node.path(f"out{i}"))
-            answer = node.create(file.name, {"connector.class": "FileStreamSink", "topics": "changes", "file": str(file), **transformed_by(UNWRAP, keys)})
+            sink = {"connector.class": "FileStreamSink", "topics": "changes", "file": str(file)}
+            answer = node.create(file.name, sink | transformed_by(UNWRAP, keys))
             equal("warnings" in answer, "delete.tombstone.handling.mode" in keys, f"whether {keys} has a warning")
             wait_for(lambda file=file: file.exists() and "99" in file.read_text(), "the last record", PATIENCE)
             equal([json.loads(line) for line in file.read_text().splitlines()[:-1]], wanted, f"the records with {keys}")
@@ -204,7 +206,8 @@ def several_tables_in_one_topic():
     with logical_postgres() as database, ConnectNode() as node:
         for table in ("part_a", "part_b", "other"):
             database.rows(f"create table {table} (id int primary key); insert into {table} values (1)")
-        keys = {"topic.regex": "(.*)_.", "topic.replacement": "$1s", "key.field.name": "shard", "key.field.regex": ".*_(.)", "key.field.replacement": "$1"}
+        keys = {"topic.regex": "(.*)_.", "topic.replacement": "$1s", "key.field.name": "shard",
+                "key.field.regex": ".*_(.)", "key.field.replacement": "$1"}  # fmt: skip
         router = transformed_by("io.debezium.transforms.ByLogicalTableRouter", keys)
         node.create("s", config_of(database, "s", {**router, "value.converter.schemas.enable": "true"}))
         wait_streaming(database)

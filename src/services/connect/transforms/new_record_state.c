@@ -7,7 +7,8 @@
  *   rewrite                          the old row, with __deleted = "true"   is dropped
  *   rewrite-with-tombstone           the same                               stays
  *
- * Older versions had a key for each of the two columns. They apply if one of them is set, and this key is not. */
+ * Older versions had a key for each of the two columns. They apply if one of them is set, and this key is
+ * not. */
 #include "services/connect/transforms/debezium.h"
 
 enum delete_mode {

@@ -100,7 +100,7 @@ static int add_table_name(const struct reading *reading, struct kstr format) {
     return add_name_part(reading, &name);
 }
 
-/* Confluent's sink puts the topic into the format first, and reads the result as [[DATABASE.]SCHEMA.]TABLE. */
+/* Confluent's sink puts the topic into the format first. The result is [[DATABASE.]SCHEMA.]TABLE. */
 static int add_split_table_name(const struct reading *reading, struct kstr format) {
     char whole[4 * PGSINK_NAME_MAX] = ""; /* if it is cut, one of three parts is too long anyway */
     size_t len = 0;

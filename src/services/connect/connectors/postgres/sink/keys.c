@@ -11,7 +11,7 @@
 #define DRIVER_KEY(name, type)                                                                               \
     { "connection." name, type, CONNECT_TARGET, NULL, "The same as the URL's parameter " name "." }
 
-/* These have the names of the source's keys. They say how to read plain JSON, which neither original takes. */
+/* Named after the source's keys, these say how to read plain JSON, which neither original takes. */
 /* clang-format off */
 #define ENCODING_KEYS \
     {"decimal.handling.mode", CONNECT_KEY_STRING, 0, NULL, \
