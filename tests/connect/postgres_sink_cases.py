@@ -409,7 +409,7 @@ def wait_for_lock(database):
 
 
 def check_altered_table(node, database):
-    sink = Sink(node, database, "altered", UPSERT, EVOLVE)
+    sink = Sink(node, database, "altered", UPSERT, EVOLVE, {"rounding.enabled": "true"})
     database.rows("create table altered (id int primary key, r real, gone text)")
     sink.write(row(1, r=0.5, gone="a"))
 

@@ -151,7 +151,7 @@ SCENARIOS = {
                           [(*record, [("tenant", b"acme")]) for record in FLAT]),
     "two_keys": Scenario(UPSERT | EVOLVE, [PAIR.flat(id=1, part="a", v="1"), PAIR.flat(id=1, part="b", v="2"), PAIR.tombstone(id=1, part="a")]),
     "updated": Scenario({"insert.mode": "update", "primary.key.mode": "record_key"}, [ONE.flat(id=1, v="new"), ONE.flat(id=9, v="none")]),
-    "existing": Scenario(UPSERT, [EXISTING.flat(id=1, u=UUID, j='{"a":1}', n=unscaled(1235), v=None)]),
+    "existing": Scenario(UPSERT | {"rounding.enabled": "true"}, [EXISTING.flat(id=1, u=UUID, j='{"a":1}', n=unscaled(1235), v=None)]),
     "grown": Scenario(UPSERT | EVOLVE, [ONE.flat(id=1, v="a"), TWO.flat(id=2, v="b", w=2)]),
     "grown_required": Scenario(UPSERT | EVOLVE, [ONE.flat(id=1, v="a"), REQUIRED.flat(id=2, v="b", w=2)]),
     "filtered": Scenario(UPSERT | EVOLVE | {"field.exclude.list": "filtered:w,other:v"}, FLAT),

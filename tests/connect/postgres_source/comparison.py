@@ -8,6 +8,7 @@ import os
 
 from lib.case import check, equal, wait_for
 from lib.connect import PATIENCE
+from lib.postgres import VERSION
 from postgres_source.tools import HERE, config_of, values_of, wait_streaming
 
 RECORDED = os.path.join(HERE, "debezium.jsonl")
@@ -36,7 +37,7 @@ def play(node, database, create):
     with open(os.path.join(HERE, "before.sql"), encoding="utf-8") as before:
         database.rows(before.read())
     for name, more in CONNECTORS.items():
-        create(name, config_of(database, name, {**WITH_SCHEMAS, **more}))
+        create(name, config_of(database, name, {**WITH_SCHEMAS, "snapshot.after.migration": "false", **more}))
     wait_streaming(database, len(CONNECTORS))
 
     with open(os.path.join(HERE, "changes.sql"), encoding="utf-8") as changes:
@@ -107,7 +108,7 @@ def steady(topics):
     for record in records:
         if "__debezium.context.runId" in record["headers"]:
             record["headers"]["__debezium.context.runId"] = len(record["headers"]["__debezium.context.runId"])
-        record["headers"] = " ".join(f"{name}={value}" for name, value in record["headers"].items())
+        record["headers"] = " ".join(f"{name}={value}" for name, value in record["headers"].items() if not name.startswith("__ottla.exact."))
         if record["value"] and "op" in record["value"]["payload"]:
             steady_envelope(record["value"]["payload"], xids, lsns)
             record["value"]["payload"] = shortened(record["value"]["payload"])
@@ -202,11 +203,8 @@ def a_snapshot_has_no_transaction_id(record):
 
 
 @difference("plain.public.defaults", "shaped.public.defaults")
-def schemas_have_no_defaults(record):
-    """Converters would send them in place of NULL. Without them a column that a delete lacks is 0, or null if it is the key."""
-    for column in columns_of(record) + record["key"]["schema"]["fields"]:
-        del column["default"]
-
+def keys_and_optional_fields_have_no_defaults(record):
+    """Converters would send them in place of NULL. A column that a delete lacks is 0, or null if it is the key."""
     before, key = record["value"]["payload"]["before"], record["key"]
     if before and "n" in key["payload"]:
         before["n"] = key["payload"]["n"] = None
@@ -214,6 +212,20 @@ def schemas_have_no_defaults(record):
             column["optional"] |= column["field"] == "n"
     elif before:
         before["n"] = 0
+
+    for column in [column for column in columns_of(record) if column["optional"]] + key["schema"]["fields"]:
+        del column["default"]
+
+
+@difference("plain.public.computed", "shaped.public.computed")
+def the_snapshot_and_the_changes_have_the_same_columns(record):
+    """Debezium has a generated column only in the snapshot, so its value goes stale. PostgreSQL 18 can send it."""
+    is_sent, after = int(VERSION) >= 18, after_of(record)
+    for row in record["value"]["schema"]["fields"][:2]:
+        row["fields"][1:] = [{"type": "int32", "optional": True, "field": "twice"}] if is_sent else []
+    after["twice"] = 2 * after["id"]
+    if not is_sent:
+        del after["twice"]
 
 
 @difference("plain.public.others")

@@ -8,7 +8,6 @@
 #include "services/connect/interfaces/plugin.h"
 
 struct config_outside;
-struct connect_connector;
 struct schema_store;
 
 #define CONNECT_WARNING "Warning: "
@@ -18,6 +17,15 @@ static inline bool connect_trace_is_wait(const char *trace) {
     return trace && *trace && strncmp(trace, CONNECT_WARNING, strlen(CONNECT_WARNING)) != 0;
 }
 
+/* What a connector's transformations and its value converter do to records. */
+struct connect_pipeline {
+    /* No transformation changes, hides or renames a field. */
+    bool keeps_fields;
+    bool is_outbox;      /* each row is an event, which must not be sent twice */
+    bool keeps_schemas;  /* consumers get the names and parameters of the fields' schemas */
+    bool empties_arrays; /* a null array arrives as an empty one */
+};
+
 /* The runtime fills it in. It outlives the plug-ins' instances. */
 struct connect_task {
     const char *connector; /* its name */
@@ -25,7 +33,7 @@ struct connect_task {
     /* Of a source, from its start on. Each owner of this task has the same, and no other task of any cluster.
      * The former owners are fenced by then. */
     uint64_t identity;
-    const struct connect_connector *pipeline; /* its converters and transformations (plugins/connector.h) */
+    struct connect_pipeline pipeline;
     const struct connect_guards *guards;
     const struct config_outside *outside; /* for whom to trust over TLS */
     /* An instance takes it when it starts, and it outlives that instance. A source has one of its own, so

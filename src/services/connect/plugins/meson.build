@@ -1,1 +1,1 @@
-sources += files('check.c', 'common.c', 'connector.c', 'find.c', 'layout.c', 'masks.c', 'rules.c', 'unknown.c')
+sources += files('check.c', 'common.c', 'connector.c', 'find.c', 'layout.c', 'masks.c', 'pipeline.c', 'rules.c', 'unknown.c')

@@ -1,6 +1,7 @@
 #include "services/connect/runtime/chain.h"
 
 #include "base/mem.h"
+#include "services/connect/plugins/pipeline.h"
 
 static const char *const converter_stages[] = {"KEY_CONVERTER", "VALUE_CONVERTER", "HEADER_CONVERTER"};
 
@@ -29,7 +30,7 @@ int connect_chain_start(struct connect_chain *chain, struct connect_task *task,
                                     .transforms = xcalloc((size_t)connector->stages_n + 1, sizeof(void *)),
                                     .predicates = xcalloc((size_t)connector->stages_n + 1, sizeof(void *))};
     task->schemas = chain->schemas;
-    task->pipeline = connector;
+    task->pipeline = connect_pipeline_of(connector);
     int err = start_converters(chain, task, error);
 
     for (int i = 0; i < connector->stages_n && !err; i++) {

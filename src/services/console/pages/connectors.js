@@ -10,7 +10,8 @@ const CAUSE_IN_LIST = 300; // characters
 
 const route = (name, rest = "") => `/connectors/${url(name)}${rest}`;
 const short = (name = "") => name.slice(name.lastIndexOf(".") + 1);
-const stateOf = (part) => (part.state === "RUNNING" && part.trace ? "WAITING" : part.state);
+const stateOf = (part) => (part.state === "RUNNING" && part.trace && !part.trace.startsWith("Warning: ") ? "WAITING" : part.state);
+const PHRASES = { FAILED: "has failed", RUNNING: "is running" };
 const rank = (part) => Object.keys(STATES).indexOf(stateOf(part));
 const tag = (part) => h("span", { class: `tag ${STATES[stateOf(part)]}` }, stateOf(part).toLowerCase());
 
@@ -115,7 +116,7 @@ async function details(name, left) {
       h("a", { class: "button", ...needs("Alter", "cluster"), href: `#${route(name, "/edit")}` }, "Edit"),
       h("button", { class: "danger", ...needs("Alter", "cluster"), onclick: () => remove(name) }, "Delete"));
     redraw(causes, [status.connector, ...status.tasks].filter((part) => part.trace).map((part) => h("p", { class: part.state === "FAILED" ? "note error" : "note warning" },
-      h("b", {}, `${"id" in part ? `Task ${part.id}` : "The connector"} ${part.state === "FAILED" ? "has failed" : "is waiting"}: `), part.trace)),
+      h("b", {}, `${"id" in part ? `Task ${part.id}` : "The connector"} ${PHRASES[stateOf(part)] ?? "is waiting"}: `), part.trace)),
     (status.warnings ?? []).map((text) => h("p", { class: "note warning" }, text)));
     const names = topics[name].topics;
     redraw(used, names.length ? names.map((topic, i) => [i ? ", " : "", h("a", { href: `#/topics/${url(topic)}` }, topic)]) : "No topics yet.");

@@ -46,6 +46,7 @@ enum {
     X(char *, errorMessage, (const struct pg_conn *))                                                        \
     X(int, setErrorVerbosity, (struct pg_conn *, int verbosity))                                             \
     X(void *, setNoticeProcessor, (struct pg_conn *, void (*)(void *, const char *), void *))                \
+    X(void *, setNoticeReceiver, (struct pg_conn *, void (*)(void *, const struct pg_result *), void *))     \
     X(int, setnonblocking, (struct pg_conn *, int is_on))                                                    \
     X(int, sendQuery, (struct pg_conn *, const char *sql))                                                   \
     X(int, sendQueryParams,                                                                                  \

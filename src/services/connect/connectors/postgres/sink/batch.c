@@ -16,6 +16,8 @@
 
 #include <stddef.h>
 
+#include "services/connect/connectors/postgres/hints.h"
+#include "services/connect/connectors/postgres/sink/rounding.h"
 #include "services/connect/connectors/postgres/sink/statement.h"
 #include "services/connect/connectors/postgres/sink/text.h"
 
@@ -134,6 +136,66 @@ static bool may_keep_values(const struct pgsink_settings *settings, const struct
     return settings->applies_deletes || pgsink_record_may_be_update(change->record);
 }
 
+/* Is it of a type that the source sends exact values for? Any other column gets the field, in all its
+ * rows. */
+static bool takes_exact_values(const struct pgsink_type *type) {
+    switch (type->kind) {
+    case PGSINK_NUMERIC:
+    case PGSINK_DATE:
+    case PGSINK_TIME:
+    case PGSINK_TIMETZ:
+    case PGSINK_TIMESTAMP:
+    case PGSINK_TIMESTAMPTZ:
+    case PGSINK_INTERVAL:
+    case PGSINK_BIT:
+    case PGSINK_VARBIT: return true;
+    default: return type->is_array;
+    }
+}
+
+/* The text from the field's header, or null if the field itself is to be written. */
+static struct kstr find_exact_text(const struct pgsink_column *column, const struct pgsink_field *field) {
+    const struct kstr mark = KSTR(POSTGRES_EXACT_MARK), exact = field->exact;
+    if (exact.len < mark.len || memcmp(exact.s, mark.s, (size_t)mark.len) != 0 ||
+        !takes_exact_values(&column->type))
+        return KSTR_NULL;
+
+    /* Without a schema, a time is a count, and may have got a column for numbers. */
+    const struct connect_value *value = &field->data.value;
+    if (value->type == CONNECT_ARRAY && value->n) value = value->items;
+    bool is_count = connect_type_is_integer(value->type) && exact.len > mark.len && exact.s[mark.len] != '[';
+    if (is_count && (column->type.kind == PGSINK_NUMERIC || column->type.kind == PGSINK_INTEGER))
+        return KSTR_NULL;
+    return (struct kstr){exact.s + mark.len, exact.len - mark.len};
+}
+
+static int check_rounding(struct pgsink_batch *batch, const struct pgsink_column *column,
+                          enum connect_type type, struct connect_error *error) {
+    enum pgsink_kind kind = column->type.kind;
+    bool is_wide_enough = (kind == PGSINK_DOUBLE && connect_type_is_real(type)) ||
+                          (kind == PGSINK_REAL && type == CONNECT_FLOAT32);
+    if (is_wide_enough || batch->settings->allows_rounding) return 0;
+
+    const char *loss = pgsink_find_rounding(&column->type, strbuf_str(&batch->text));
+    if (!loss) return 0;
+    return connect_fail(error, OE_MALFORMED,
+                        "the value would lose %s. Widen the column with ALTER TABLE and restart the task, or "
+                        "set rounding.enabled=true",
+                        loss);
+}
+
+/* Null equals nothing, so a change would miss its row, or add a second one. */
+static int check_null_key(const struct pgsink_settings *settings, const struct pgsink_change *change,
+                          struct connect_error *error) {
+    bool must_find_row = change->action == PGSINK_DELETE || settings->mode == PGSINK_UPDATE ||
+                         (settings->mode == PGSINK_UPSERT && change->is_envelope &&
+                          pgsink_record_may_be_update(change->record));
+    if (!must_find_row) return 0;
+    return connect_fail(error, OE_MALFORMED,
+                        "it is a part of the key, and null identifies no row. Use a key without nulls, "
+                        "which at a PostgreSQL source must be a part of the replica identity");
+}
+
 static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const struct pgsink_column *column,
                      const struct pgsink_change *change, const struct pgsink_field *field,
                      struct connect_error *error) {
@@ -152,7 +214,10 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
     }
 
     *cell = field->is_key ? PGSINK_CELL_KEY : PGSINK_CELL_VALUE;
-    if (field->data.value.type == CONNECT_NULL) return 0;
+    struct kstr exact = find_exact_text(column, field);
+    bool is_null =
+        field->data.value.type == CONNECT_NULL || kstr_equal(field->exact, KSTR(POSTGRES_EXACT_NULL));
+    if (is_null && !exact.s) return field->is_key ? check_null_key(batch->settings, change, error) : 0;
 
     struct pgsink_printer printer = {.encoding = encoding,
                                      .is_envelope = change->is_envelope,
@@ -161,7 +226,12 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
                                      .scratch = &batch->arena,
                                      .error = error};
     strbuf_reset(&batch->text);
-    int rc = pgsink_print(&printer, &field->data);
+    int rc = 0;
+    if (exact.s)
+        strbuf_add(&batch->text, exact.s, (size_t)exact.len);
+    else
+        rc = pgsink_print(&printer, &field->data);
+    if (!rc) rc = check_rounding(batch, column, field->data.value.type, error);
     if (rc) return rc;
 
     row->texts[i] = keep_text(batch);

@@ -9,7 +9,9 @@
 
 #include <stdio.h>
 
+#include "base/hashmap.h"
 #include "base/log.h"
+#include "services/connect/connectors/postgres/hints.h"
 #include "services/connect/connectors/postgres/sink/scan.h"
 #include "services/connect/connectors/postgres/sink/text.h"
 
@@ -19,6 +21,7 @@ struct reading {
     const struct pgsink_settings *settings;
     const struct connect_record *record;
     struct connect_error *error;
+    bool has_exact_values;
 };
 
 void pgsink_change_init(struct pgsink_change *change) {
@@ -54,11 +57,16 @@ static int extend_name(const struct reading *reading, struct pgsink_name *name, 
     return 0;
 }
 
+static int extend_table_name(const struct reading *reading, struct pgsink_name *name, struct kstr part) {
+    reading->change->spelling = hash_bytes(part.s, (size_t)part.len, reading->change->spelling);
+    return extend_name(reading, name, part);
+}
+
 static int extend_name_by_variable(const struct reading *reading, struct pgsink_name *name,
                                    struct kstr variable) {
     if (kstr_is(variable, "topic")) {
         int32_t begin = name->len;
-        int rc = extend_name(reading, name, kstr_of(reading->record->topic));
+        int rc = extend_table_name(reading, name, kstr_of(reading->record->topic));
         for (int32_t i = begin; i < name->len && !reading->settings->keeps_dots; i++)
             if (name->text[i] == '.') name->text[i] = '_';
         return rc;
@@ -73,7 +81,7 @@ static int extend_name_by_variable(const struct reading *reading, struct pgsink_
         return connect_fail(reading->error, OE_MALFORMED,
                             "collection.name.format needs a change event with the text %.*s.", variable.len,
                             variable.s);
-    return extend_name(reading, name, part.value.text);
+    return extend_table_name(reading, name, part.value.text);
 }
 
 static int add_name_part(const struct reading *reading, const struct pgsink_name *name) {
@@ -146,11 +154,36 @@ static int read_table_name(const struct reading *reading) {
 
 /* ---- fields ---- */
 
+/* The field whose exact value the header has, or null. */
+static struct kstr field_of_header(const struct connect_header *header) {
+    const struct kstr prefix = KSTR(POSTGRES_EXACT_HEADER), name = header->name;
+    if (name.len < prefix.len || memcmp(name.s, prefix.s, (size_t)prefix.len) != 0 ||
+        header->data.value.type != CONNECT_STRING)
+        return KSTR_NULL;
+    return (struct kstr){name.s + prefix.len, name.len - prefix.len};
+}
+
+static bool has_exact_values(const struct connect_record *record) {
+    for (int i = 0; i < record->headers_n; i++)
+        if (field_of_header(&record->headers[i]).s) return true;
+    return false;
+}
+
+static struct kstr find_exact_value(const struct connect_record *record, struct kstr field) {
+    for (int i = 0; field.len > 0 && i < record->headers_n; i++)
+        if (kstr_equal(field_of_header(&record->headers[i]), field))
+            return record->headers[i].data.value.text;
+    return KSTR("");
+}
+
 static int add_field(const struct reading *reading, struct kstr name, struct connect_data data, bool is_key) {
     struct pgsink_change *change = reading->change;
     if (change->fields.n == 2 * PGSINK_COLUMNS_MAX)
         return connect_fail(reading->error, OE_MALFORMED,
                             "The record has more fields than a table can have.");
+
+    struct kstr exact =
+        reading->has_exact_values && !is_key ? find_exact_value(reading->record, name) : KSTR("");
 
     /* Debezium adds this where it has had to change a name, if it is told to propagate columns' types. */
     const char *source_name = connect_schema_parameter(data.schema, "__debezium.source.column.name");
@@ -162,6 +195,7 @@ static int add_field(const struct reading *reading, struct kstr name, struct con
     field->column.len = 0;
     field->data = data;
     field->is_key = is_key;
+    field->exact = exact;
     return extend_name(reading, &field->column, name);
 }
 
@@ -365,10 +399,12 @@ static bool is_action_wanted(const struct reading *reading) {
 
 int pgsink_change_read(struct pgsink_change *change, const struct pgsink_settings *settings,
                        const struct connect_record *record, struct connect_error *error) {
-    const struct reading reading = {change, settings, record, error};
+    const struct reading reading = {change, settings, record, error,
+                                    settings->follows_hints && has_exact_values(record)};
     change->record = record;
     change->action = PGSINK_NOTHING;
-    change->is_envelope = false;
+    change->is_envelope = change->is_skipped_truncate = false;
+    change->spelling = 0;
     change->fields.n = 0;
 
     const struct connect_schema *schema = record->value.schema;
@@ -382,6 +418,7 @@ int pgsink_change_read(struct pgsink_change *change, const struct pgsink_setting
     int rc = read_action(&reading, &row);
     if (rc) return rc;
     if (!is_action_wanted(&reading)) {
+        change->is_skipped_truncate = change->action == PGSINK_TRUNCATE;
         change->action = PGSINK_NOTHING;
         return 0;
     }

@@ -20,13 +20,16 @@ struct pgsink_field {
     struct pgsink_name column;
     struct connect_data data;
     bool is_key;
+    struct kstr exact; /* the value of its header (hints.h); empty: it has none */
 };
 
 /* It borrows from its record, and is used again for the next one. */
 struct pgsink_change {
     const struct connect_record *record;
     enum pgsink_action action;
-    bool is_envelope;    /* the record is Debezium's change event */
+    bool is_envelope; /* the record is Debezium's change event */
+    bool is_skipped_truncate;
+    uint64_t spelling;   /* a hash of the table's name before capitals and dots were replaced */
     struct strbuf table; /* quoted for SQL, perhaps with a schema */
     /* Those of the key come first, and may come again as fields of the value. A delete has only the key. */
     VEC(struct pgsink_field) fields;

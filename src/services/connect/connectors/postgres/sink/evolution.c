@@ -3,6 +3,7 @@
  * fails there. No column is ever changed or dropped. */
 #include "services/connect/connectors/postgres/sink/evolution.h"
 
+#include "services/connect/connectors/postgres/hints.h"
 #include "services/connect/connectors/postgres/sink/text.h"
 
 enum { STATEMENT_BYTES_MAX = 16 << 20 };
@@ -58,8 +59,18 @@ static int add_column(struct evolution *evolution, const struct pgsink_field *fi
     pgsink_add_column_type(sql, &field->data, field->is_key);
     if (!strbuf_ok(sql)) return connect_fail_size(evolution->error);
 
-    bool has_default = takes_default(schema, sql->s + type_at);
-    int rc = has_default ? add_default(evolution, schema, sql->s + type_at) : 0;
+    /* The initial value stays the default: another partition may still have rows from before the column. */
+    const char *initial =
+        evolution->settings->follows_hints ? connect_schema_parameter(schema, POSTGRES_INITIAL_VALUE) : NULL;
+    bool has_default = initial || takes_default(schema, sql->s + type_at);
+    int rc = 0;
+    if (initial) {
+        strbuf_adds(sql, " DEFAULT ");
+        postgres_add_text(sql, kstr_of(initial));
+    } else if (has_default) {
+        rc = add_default(evolution, schema, sql->s + type_at);
+    }
+
     if (schema && !schema->is_optional && (is_table_new || has_default)) strbuf_adds(sql, " NOT NULL");
     return rc;
 }

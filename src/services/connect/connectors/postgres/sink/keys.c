@@ -10,6 +10,11 @@
     CONNECT_UNUSED(name, "It belongs to Debezium's JDBC sink. This class has " ours ".")
 #define DRIVER_KEY(name, type)                                                                               \
     { "connection." name, type, CONNECT_TARGET, NULL, "The same as the URL's parameter " name "." }
+#define ROUNDING_KEY                                                                                         \
+    {                                                                                                        \
+        "rounding.enabled", CONNECT_KEY_BOOLEAN, 0, "false",                                                 \
+            "Whether a number or a time may be rounded to fit its column. Otherwise its record is refused."  \
+    }
 
 /* Named after the source's keys, these say how to read plain JSON, which neither original takes. */
 /* clang-format off */
@@ -58,6 +63,7 @@ const struct connect_key pgsink_debezium_keys[] = {
     {"field.include.list", CONNECT_KEY_LIST, 0, NULL, "Only these fields are written: FIELD or TOPIC:FIELD."},
     {"field.exclude.list", CONNECT_KEY_LIST, 0, NULL, "These fields are not written: FIELD or TOPIC:FIELD."},
 
+    ROUNDING_KEY,
     ENCODING_KEYS,
 
     {"use.time.zone", CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, "UTC", "Times without a zone are in UTC."},
@@ -143,6 +149,7 @@ const struct connect_key pgsink_confluent_keys[] = {
     {"quote.sql.identifiers", CONNECT_KEY_STRING, 0, "always",
      "With never, the names of tables and columns are folded to lower case.", "always,never"},
     CONNECT_LACKING("db.timezone", "UTC", "Use columns of the type timestamptz."),
+    ROUNDING_KEY,
     ENCODING_KEYS,
 
     {"connection.currentSchema", CONNECT_KEY_STRING, 0, NULL,

@@ -62,6 +62,7 @@ static int read_modes(struct pgsink_settings *settings, const struct connect_con
     settings->mode = (enum pgsink_mode)connect_config_choice(config, "insert.mode");
     settings->key_mode = (enum pgsink_key_mode)connect_config_choice(config, vendor->key_mode);
     settings->origin_columns = origin_columns;
+    settings->allows_rounding = connect_config_bool(config, "rounding.enabled");
     settings->applies_deletes = connect_config_bool(config, "delete.enabled");
 
     *key = vendor->key_mode;

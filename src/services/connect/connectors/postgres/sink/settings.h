@@ -48,6 +48,8 @@ struct pgsink_settings {
     struct pgsink_names key_fields;
     const char *const *origin_columns; /* three names, for PGSINK_KEY_KAFKA */
     bool applies_deletes, applies_truncates, creates_tables, evolves_tables;
+    bool allows_rounding;
+    bool follows_hints; /* of hints.h; set by the task */
 
     bool keeps_case;
     bool keeps_dots;   /* in ${topic}; otherwise they become underscores */

@@ -34,6 +34,13 @@ struct sink {
     struct pgsink_change change;
     struct pgsink_change later; /* of a record that may replace that one */
     struct pgsink_batch batch;
+    struct hashmap spellings; /* by the names of tables */
+};
+
+/* How the first change event for a table has spelled its name. */
+struct spelling {
+    uint64_t hash;
+    char table[];
 };
 
 /* How far a put has come. */
@@ -112,12 +119,39 @@ static int evolve_table(struct sink *sink, struct pgsink_table **table, struct c
         strbuf_str(&sink->change.table));
 }
 
+/* The source's tables "Orders" and orders would overwrite each other's rows. */
+static int check_spelling(struct sink *sink, struct connect_error *error) {
+    const struct strbuf *table = &sink->change.table;
+    struct spelling *first = hashmap_get(&sink->spellings, table->s, table->len);
+    if (!first && sink->spellings.count < TABLES_KEPT_MAX) {
+        first = xmalloc(sizeof *first + table->len);
+        first->hash = sink->change.spelling;
+        memcpy(first->table, table->s, table->len);
+        hashmap_put(&sink->spellings, first->table, table->len, first);
+    }
+
+    if (!first || first->hash == sink->change.spelling) return 0;
+    return connect_fail(error, OE_MALFORMED,
+                        "Two tables of the source would share the table %s, because their names differ only "
+                        "in capitals or dots. "
+                        "Set quote.identifiers=true, or another collection.name.format.",
+                        table->s);
+}
+
 /* After an error, *is_intact says whether the records before this one can still be committed. */
 static int add_record(struct sink *sink, const struct connect_record *record, bool is_first, bool *is_intact,
                       struct connect_error *error) {
     *is_intact = true;
     int rc = pgsink_change_read(&sink->change, &sink->settings, record, error);
+    if (sink->change.is_skipped_truncate)
+        sink->task->task.warn(&sink->task->task,
+                              "A TRUNCATE in the topic %s was skipped, so its table keeps the rows. To apply "
+                              "it, set truncate.enabled=true.",
+                              record->origin.topic);
     if (rc || sink->change.action == PGSINK_NOTHING) return rc;
+
+    if (sink->change.is_envelope) rc = check_spelling(sink, error);
+    if (rc) return rc;
 
     struct pgsink_table *table;
     rc = find_table(sink, &table, error);
@@ -249,6 +283,7 @@ static void sink_stop(void *instance) {
     pgsink_change_free(&sink->change);
     pgsink_change_free(&sink->later);
     pgsink_tables_forget(&sink->tables);
+    hashmap_free_with_values(&sink->spellings);
     pgsink_settings_free(&sink->settings);
     free(sink);
 }
@@ -259,12 +294,14 @@ static int sink_start(struct sink_task *task, const struct connect_config *confi
     uint64_t seed = clock_entropy();
     sink->task = task;
     pgsink_tables_init(&sink->tables, seed);
+    hashmap_init(&sink->spellings, seed);
     pgsink_change_init(&sink->change);
     pgsink_change_init(&sink->later);
     pgsink_batch_init(&sink->batch, &sink->db, &sink->settings, seed);
 
     const char *key;
     int rc = pgsink_settings_read(&sink->settings, config, &key, error);
+    sink->settings.follows_hints = task->task.pipeline.keeps_fields;
     if (!rc) rc = open_connection(sink, error);
     if (rc)
         sink_stop(sink);

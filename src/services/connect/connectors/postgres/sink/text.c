@@ -362,9 +362,7 @@ static int print_numeric_string(const struct pgsink_printer *printer, const stru
     }
     if (!has_scale) return refuse(printer, "base64 needs a column with the source's scale, numeric(P,S)");
 
-    /* The modifier, less 4, has the scale in its low 11 bits, with a sign. */
-    int32_t scale =
-        type->kind == PGSINK_MONEY ? MONEY_SCALE : (((type->modifier - 4) & 0x7ff) ^ 0x400) - 0x400;
+    int32_t scale = type->kind == PGSINK_MONEY ? MONEY_SCALE : pgsink_numeric_scale(type->modifier);
 
     /* Debezium's digits have a point if there is a scale. A flat record may be anybody's, and a word in it
      * must not turn into a number. */

@@ -62,7 +62,8 @@ enum pgsink_kind pgsink_kind_of(const char *name) {
         {"time", PGSINK_TIME},         {"timestamp", PGSINK_TIMESTAMP}, {"timestamptz", PGSINK_TIMESTAMPTZ},
         {"interval", PGSINK_INTERVAL}, {"bytea", PGSINK_BYTEA},         {"bit", PGSINK_BIT},
         {"varbit", PGSINK_VARBIT},     {"json", PGSINK_JSON},           {"jsonb", PGSINK_JSON},
-        {"hstore", PGSINK_HSTORE},     {"point", PGSINK_POINT},
+        {"hstore", PGSINK_HSTORE},     {"point", PGSINK_POINT},         {"float4", PGSINK_REAL},
+        {"float8", PGSINK_DOUBLE},     {"timetz", PGSINK_TIMETZ},
     };
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)

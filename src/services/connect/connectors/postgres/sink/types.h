@@ -9,10 +9,13 @@
 enum pgsink_kind {
     PGSINK_OTHER,
     PGSINK_INTEGER,
+    PGSINK_REAL,
+    PGSINK_DOUBLE,
     PGSINK_NUMERIC,
     PGSINK_MONEY,
     PGSINK_DATE,
     PGSINK_TIME,
+    PGSINK_TIMETZ,
     PGSINK_TIMESTAMP,
     PGSINK_TIMESTAMPTZ,
     PGSINK_INTERVAL,
@@ -31,6 +34,11 @@ struct pgsink_type {
     bool is_array;
     char delimiter; /* between an array's items */
 };
+
+/* A numeric's modifier, less 4, has the scale in its low 11 bits, with a sign. */
+static inline int32_t pgsink_numeric_scale(int32_t modifier) {
+    return (((modifier - 4) & 0x7ff) ^ 0x400) - 0x400;
+}
 
 /* What a named schema says about its values. */
 struct pgsink_logical {

@@ -35,6 +35,23 @@ int cdc_query_buffer(struct postgres *db, struct strbuf *sql, struct pg_result *
 
 /* ---- the list of tables ---- */
 
+#define IS_IDENTITY_INDEX_SQL                                                                                \
+    "CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END"
+#define SENDS_GENERATED_SQL                                                                                  \
+    "NOT EXISTS (SELECT FROM pg_publication WHERE pubname = (TABLE wanted) AND pubgencols <> 's')"
+
+/* The columns of the list for sends_generated and has_unsent_identity. */
+static const char *generated_columns_sql(const struct postgres *db) {
+    if (db->pq.serverVersion(db->conn) < CDC_VERSION_WITH_GENERATED) return "false, false";
+
+    return SENDS_GENERATED_SQL
+        ", c.relkind = 'r' AND EXISTS (SELECT FROM pg_attribute "
+        " WHERE attrelid = c.oid AND NOT attisdropped AND attname <> ALL (coalesce(p.attnames, '{}')) "
+        "  AND (attgenerated = 'v' OR (attgenerated = 's' AND NOT " SENDS_GENERATED_SQL ")) "
+        "  AND (c.relreplident = 'f' OR attnum IN (SELECT unnest(indkey) FROM pg_index "
+        "    WHERE indrelid = c.oid AND " IS_IDENTITY_INDEX_SQL ")))";
+}
+
 int cdc_list_tables(struct postgres *db, const struct cdc_settings *settings, struct cdc_list *list,
                     struct connect_error *error) {
     enum {
@@ -49,12 +66,14 @@ int cdc_list_tables(struct postgres *db, const struct cdc_settings *settings, st
         READABLE,
         LACKS,
         COLUMNS,
-        FILTER
+        FILTER,
+        HAS_GENERATED,
+        SENDS_GENERATED,
+        UNSENT_IDENTITY
     };
     *list = (struct cdc_list){0};
 
-    /* Without a column list, the snapshot has all columns. attnames is no substitute then: PostgreSQL 18
-     * leaves generated columns out of it. */
+    /* attnames counts only if there is a column list, because versions differ about generated columns. */
     const char *list_and_filter =
         "CASE WHEN EXISTS (SELECT FROM pg_publication_rel JOIN pg_publication b ON b.oid = prpubid "
         "  WHERE pubname = (TABLE wanted) AND prattrs IS NOT NULL AND "
@@ -74,15 +93,15 @@ int cdc_list_tables(struct postgres *db, const struct cdc_settings *settings, st
         " p.tablename IS NOT NULL, "
         " has_schema_privilege(n.oid, 'USAGE') AND has_any_column_privilege(c.oid, 'SELECT'), "
         " c.relkind = 'r' AND c.relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index "
-        "   WHERE indrelid = c.oid AND indisvalid AND indimmediate AND "
-        "     CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END), %s "
+        "   WHERE indrelid = c.oid AND indisvalid AND indimmediate AND " IS_IDENTITY_INDEX_SQL "), %s, "
+        " EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> ''), %s "
         "FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
         " LEFT JOIN pg_publication_tables p "
         "  ON p.pubname = (TABLE wanted) AND p.schemaname = n.nspname AND p.tablename = c.relname "
         "WHERE c.relkind IN ('r', 'p') AND c.relpersistence = 'p' "
         " AND n.nspname NOT IN ('pg_catalog', 'information_schema') "
         "ORDER BY n.nspname, c.relname",
-        db->pq.serverVersion(db->conn) >= 150000 ? list_and_filter : "NULL, NULL");
+        db->pq.serverVersion(db->conn) >= 150000 ? list_and_filter : "NULL, NULL", generated_columns_sql(db));
     int rc = cdc_query_buffer(db, &sql, &list->result, error);
     if (rc) return rc;
 
@@ -99,6 +118,9 @@ int cdc_list_tables(struct postgres *db, const struct cdc_settings *settings, st
             .is_published = postgres_bool(db, result, row, PUBLISHED),
             .is_readable = postgres_bool(db, result, row, READABLE),
             .lacks_identity = postgres_bool(db, result, row, LACKS),
+            .has_unsent_identity = postgres_bool(db, result, row, UNSENT_IDENTITY),
+            .has_generated = postgres_bool(db, result, row, HAS_GENERATED),
+            .sends_generated = postgres_bool(db, result, row, SENDS_GENERATED),
             .columns = postgres_text(db, result, row, COLUMNS),
             .row_filter = postgres_text(db, result, row, FILTER),
         };
@@ -186,6 +208,12 @@ enum {
     COLUMN_IN_PRIMARY,
     COLUMN_IN_IDENTITY,
     COLUMN_IN_UNIQUE,
+    COLUMN_GENERATED,
+    COLUMN_DEFAULT,
+    COLUMN_HAS_INITIAL,
+    COLUMN_INITIAL,
+    COLUMN_ALTERED,
+    COLUMN_DEFERRABLE,
     COLUMN_PUBLISHED,
 };
 
@@ -194,24 +222,31 @@ static int query_columns(struct postgres *db, struct cdc_table *table, const cha
                          struct pg_result **result, struct connect_error *error) {
     struct strbuf sql;
     strbuf_init(&sql, CDC_SQL_MAX);
-    strbuf_addf(&sql,
-                "WITH keys AS (SELECT indisprimary, indisreplident, relname, "
-                "    (indkey::int2[])[0:indnkeyatts - 1] AS columns "
-                "  FROM pg_index JOIN pg_class c ON c.oid = indexrelid "
-                "  WHERE indrelid = %u AND indisunique AND indisvalid "
-                "    AND indpred IS NULL AND indexprs IS NULL) "
-                "SELECT attname, atttypid, atttypmod, attnotnull OR typnotnull, attndims, "
-                " array_position((SELECT columns FROM keys WHERE indisprimary), attnum), "
-                " array_position((SELECT columns FROM keys WHERE indisreplident LIMIT 1), attnum), "
-                " array_position((SELECT columns FROM keys ORDER BY relname LIMIT 1), attnum), "
-                " attname = ANY(",
-                table->id);
+    strbuf_addf(
+        &sql,
+        "WITH keys AS (SELECT indisprimary, indisreplident, indimmediate, relname, "
+        "    (indkey::int2[])[0:indnkeyatts - 1] AS columns "
+        "  FROM pg_index JOIN pg_class c ON c.oid = indexrelid "
+        "  WHERE indrelid = %u AND indisunique AND indisvalid "
+        "    AND indpred IS NULL AND indexprs IS NULL) "
+        "SELECT attname, atttypid, atttypmod, attnotnull OR typnotnull, attndims, "
+        " array_position((SELECT columns FROM keys WHERE indisprimary), attnum), "
+        " array_position((SELECT columns FROM keys WHERE indisreplident LIMIT 1), attnum), "
+        " array_position((SELECT columns FROM keys ORDER BY relname LIMIT 1), attnum), "
+        " attgenerated, CASE WHEN attidentity <> '' THEN 'identity' ELSE (SELECT pg_get_expr(adbin, 0) "
+        "  FROM pg_attrdef WHERE (adrelid, adnum) = (attrelid, attnum) AND attgenerated = '') END, "
+        " atthasmissing AND " CDC_HAS_PORTABLE_TEXT ", array_to_string(attmissingval, ''), "
+        " a.xmin::text <> (SELECT r.xmin::text FROM pg_class c JOIN pg_type r ON r.oid = reltype "
+        "  WHERE c.oid = attrelid), "
+        " (SELECT NOT indimmediate FROM keys ORDER BY NOT indisprimary, relname LIMIT 1), "
+        " attname = ANY(",
+        table->id);
     if (*published)
         postgres_add_text(&sql, kstr_of(published));
     else
         strbuf_adds(&sql, "ARRAY[attname]");
     strbuf_addf(&sql,
-                ") FROM pg_attribute JOIN pg_type t ON t.oid = atttypid "
+                ") FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid "
                 "WHERE attrelid = %u AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
                 table->id);
     int rc = cdc_query_buffer(db, &sql, result, error);
@@ -219,6 +254,7 @@ static int query_columns(struct postgres *db, struct cdc_table *table, const cha
     for (int row = 0; !rc && row < db->pq.ntuples(*result); row++) {
         table->primary_n += postgres_number(db, *result, row, COLUMN_IN_PRIMARY) > 0;
         table->unique_n += postgres_number(db, *result, row, COLUMN_IN_UNIQUE) > 0;
+        table->is_key_deferrable = postgres_bool(db, *result, row, COLUMN_DEFERRABLE);
     }
     return rc;
 }
@@ -247,10 +283,38 @@ static int add_column(struct postgres *db, struct cdc_table *table, const struct
     column->in_unique = (int)postgres_number(db, result, row, COLUMN_IN_UNIQUE);
     if (column->type.is_array && postgres_number(db, result, row, COLUMN_DIMENSIONS) > 1)
         column->type = (struct cdc_type){CDC_TEXT};
-    return 0;
+    column->is_altered = postgres_bool(db, result, row, COLUMN_ALTERED);
+
+    /* Today's defaults may not suit the type that the column had at the time of the change. */
+    if (postgres_number(db, result, row, COLUMN_TYPE) != from->type) return 0;
+    const char *expression = postgres_text(db, result, row, COLUMN_DEFAULT);
+    if (*expression) rc = keep_text(table, expression, &column->default_expression, error);
+    if (!rc && postgres_bool(db, result, row, COLUMN_HAS_INITIAL))
+        rc = keep_text(table, postgres_text(db, result, row, COLUMN_INITIAL), &column->initial_value, error);
+    return rc;
 }
 
-int cdc_describe_listed(struct postgres *db, const struct cdc_listed *listed, struct cdc_table *table,
+/* A snapshot leaves out the generated columns that changes will lack: their values would go stale. */
+static bool is_in_changes(const struct cdc_listed *listed, char generated) {
+    return !generated || (generated == 's' && (listed->sends_generated || *listed->columns));
+}
+
+static int note_unsent_column(const struct postgres *db, const struct cdc_settings *settings,
+                              struct cdc_table *table, const struct pg_result *result, int row,
+                              struct connect_error *error) {
+    const char *name = postgres_text(db, result, row, COLUMN_NAME);
+    int key_index = table->primary_n ? COLUMN_IN_PRIMARY : COLUMN_IN_UNIQUE;
+    if (table->identity == 'i') key_index = COLUMN_IN_IDENTITY;
+
+    table->is_own_key_unsent |= postgres_number(db, result, row, key_index) > 0;
+    table->is_configured_key_unsent |=
+        cdc_patterns_find(&settings->key_columns, table->schema, table->name, name) >= 0;
+    if (!cdc_settings_has_column(settings, table->schema, table->name, name)) return 0;
+    return keep_text(table, name, &table->unsent_column, error);
+}
+
+int cdc_describe_listed(struct postgres *db, const struct cdc_settings *settings,
+                        const struct cdc_listed *listed, struct cdc_table *table,
                         struct connect_error *error) {
     struct pg_result *result;
     int rc = query_columns(db, table, listed->columns, &result, error);
@@ -260,6 +324,11 @@ int cdc_describe_listed(struct postgres *db, const struct cdc_listed *listed, st
     rc = make_room(table, n, error);
     for (int row = 0; row < n && !rc; row++) {
         if (!postgres_bool(db, result, row, COLUMN_PUBLISHED)) continue;
+        if (settings->snapshot_mode != CDC_SNAPSHOT_INITIAL_ONLY &&
+            !is_in_changes(listed, *postgres_text(db, result, row, COLUMN_GENERATED))) {
+            rc = note_unsent_column(db, settings, table, result, row, error);
+            continue;
+        }
 
         bool is_in_primary = postgres_number(db, result, row, COLUMN_IN_PRIMARY);
         bool is_in_index = postgres_number(db, result, row, COLUMN_IN_IDENTITY);

@@ -15,6 +15,15 @@ int cdc_query_buffer(struct postgres *db, struct strbuf *sql, struct pg_result *
 
 enum { CDC_SQL_MAX = 64 << 20 };
 
+/* From this version on PostgreSQL can publish stored generated columns. */
+enum { CDC_VERSION_WITH_GENERATED = 180000 };
+
+/* A condition on pg_type t: its text means the same to the column that a sink creates for it. */
+#define CDC_HAS_PORTABLE_TEXT                                                                                \
+    "(t.typcategory IN ('B', 'S', 'E', 'D') OR t.oid = ANY "                                                 \
+    "('{int2,int4,int8,float4,float8,numeric,uuid,json,"                                                     \
+    "jsonb,text[],varchar[],int4[],int8[]}'::regtype[]))"
+
 /* A table of the database. Its texts are the list's. */
 struct cdc_listed {
     uint32_t id;
@@ -26,7 +35,11 @@ struct cdc_listed {
     bool is_member;    /* the publication names it */
     bool is_published; /* the server sends changes under its name */
     bool is_readable;
-    bool lacks_identity;              /* if it is published, PostgreSQL refuses its updates and deletes */
+    bool lacks_identity; /* if it is published, PostgreSQL refuses its updates and deletes */
+    /* It refuses them too, because the identity has a generated column that the publication does not send. */
+    bool has_unsent_identity;
+    bool has_generated;   /* columns */
+    bool sends_generated; /* the publication sends stored generated columns, or will once it is created */
     const char *columns, *row_filter; /* of the publication, as an array's text and as SQL; "": all */
 };
 
@@ -44,7 +57,8 @@ void cdc_listed_add_name(const struct cdc_listed *table, struct strbuf *sql);
 
 /* These give an empty table its columns: as they are now, or as the server says that they were at the time of
  * a change. What a relation does not say is taken from today's table, if that still exists. */
-int cdc_describe_listed(struct postgres *db, const struct cdc_listed *listed, struct cdc_table *table,
+int cdc_describe_listed(struct postgres *db, const struct cdc_settings *settings,
+                        const struct cdc_listed *listed, struct cdc_table *table,
                         struct connect_error *error);
 int cdc_describe_relation(struct postgres *db, const struct pgoutput_relation *relation,
                           struct cdc_table *table, struct connect_error *error);

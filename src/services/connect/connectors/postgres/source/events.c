@@ -5,12 +5,14 @@
 
 #include "base/mem.h"
 #include "base/random.h"
+#include "services/connect/connectors/postgres/source/exact.h"
 
 enum { SEQUENCE_TEXT = 48 };
 
-int cdc_events_init(struct cdc_events *events, const struct cdc_settings *settings,
-                    struct connect_schemas *pool, uint64_t seed, struct connect_error *error) {
-    *events = (struct cdc_events){settings, .boundary_topic = xasprintf("%s.transaction", settings->prefix)};
+int cdc_events_init(struct cdc_events *events, const struct cdc_settings *settings, struct connect_task *task,
+                    uint64_t seed, struct connect_error *error) {
+    *events =
+        (struct cdc_events){settings, task, .boundary_topic = xasprintf("%s.transaction", settings->prefix)};
 
     /* A UUID of version 4. */
     struct random random;
@@ -31,7 +33,7 @@ int cdc_events_init(struct cdc_events *events, const struct cdc_settings *settin
         events->context[i].data.schema = connect_schema_plain(CONNECT_STRING, false);
         events->context[i].data.value = connect_string(kstr_of(context[i][1]));
     }
-    return cdc_schemas_make(&events->schemas, pool, error);
+    return cdc_schemas_make(&events->schemas, task->schemas, error);
 }
 
 static void forget_counts(struct cdc_events *events) {
@@ -329,6 +331,17 @@ static int add_key_header(const struct work *w, char operation, struct connect_r
     return make_key(w, operation == 'd' ? w->new_values : w->old_values, &headers->data);
 }
 
+static int add_exact_headers(const struct work *w, struct connect_record *record) {
+    const struct cdc_table *table = w->change->table;
+
+    int rc = 0;
+    for (int i = 0; i < table->columns_n && !rc; i++)
+        if (table->columns[i].may_be_inexact)
+            rc = cdc_add_exact_header(w->events, table, &table->columns[i], new_text(w->change, i),
+                                      w->batch->arena, record);
+    return rc;
+}
+
 static int add_event(const struct work *w, char operation) {
     const struct cdc_settings *settings = w->events->settings;
     if (cdc_settings_skips(settings, operation)) return 0;
@@ -343,6 +356,8 @@ static int add_event(const struct work *w, char operation) {
     int rc = make_key(w, operation == 'd' ? w->old_values : w->new_values, &record.key);
     if (!rc) rc = make_envelope(w, operation, &record.value);
     if (!rc && operation != w->change->operation) rc = add_key_header(w, operation, &record);
+    if (!rc && w->table->may_be_inexact && w->new_values && operation != 'd')
+        rc = add_exact_headers(w, &record);
     if (rc) return rc;
     vec_push(&w->batch->records, record);
 
@@ -357,6 +372,11 @@ int cdc_events_add_change(struct cdc_events *events, const struct cdc_change *ch
                           const struct cdc_moment *moment, struct source_batch *batch,
                           struct connect_error *error) {
     const struct cdc_settings *settings = events->settings;
+    if (change->operation == 't' && cdc_settings_skips(settings, 't'))
+        events->task->warn(events->task,
+                           "A TRUNCATE of %s was not sent, so copies keep its rows. To send it, set "
+                           "skipped.operations=none.",
+                           change->table->qualified_name);
     if (cdc_settings_skips(settings, change->operation)) return 0;
     if (settings->skips_unchanged && changes_nothing(change)) return 0;
 

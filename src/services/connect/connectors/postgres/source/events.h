@@ -1,4 +1,4 @@
-/* Makes Debezium's records of rows and changes. Pure.
+/* Makes Debezium's records of rows and changes. Pure, but for warnings.
  *
  * No value is dropped or made up to fit its column's schema. A record with such a value gets a schema of its
  * own, in which that column is optional, or a string with PostgreSQL's text. */
@@ -19,6 +19,7 @@ struct cdc_count {
 /* Records point into it, so it does not move. */
 struct cdc_events {
     const struct cdc_settings *settings;
+    struct connect_task *task;
     struct cdc_schemas schemas;
     char *boundary_topic;
     char run_id[CDC_UUID_TEXT];
@@ -41,8 +42,8 @@ struct cdc_moment {
 };
 
 /* Errors of all these are OE_INVALID. Free it after one too. `seed` makes the id of this run. */
-int cdc_events_init(struct cdc_events *events, const struct cdc_settings *settings,
-                    struct connect_schemas *pool, uint64_t seed, struct connect_error *error);
+int cdc_events_init(struct cdc_events *events, const struct cdc_settings *settings, struct connect_task *task,
+                    uint64_t seed, struct connect_error *error);
 void cdc_events_free(struct cdc_events *events);
 
 struct cdc_change {

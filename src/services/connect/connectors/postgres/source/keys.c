@@ -60,6 +60,10 @@ const struct connect_key cdc_keys[] = {
      "initial,no_data,always,when_needed,initial_only,exported,never,schema_only"},
     {"snapshot.include.collection.list", CONNECT_KEY_STRING, 0, NULL,
      "Patterns of SCHEMA.TABLE. The snapshot has only these tables."},
+    {"snapshot.after.migration", CONNECT_KEY_BOOLEAN, 0, "true",
+     "Whether a table is sent again after a migration has changed its rows without logging them, as renaming "
+     "a "
+     "column does. With false the task only warns."},
 
     {"message.key.columns", CONNECT_KEY_STRING, 0, NULL,
      "Keys other than the primary key: SCHEMA.TABLE:COLUMN,COLUMN with semicolons between tables."},

@@ -1,2 +1,3 @@
-sources += files('catalog.c', 'changes.c', 'events.c', 'keys.c', 'pgoutput.c', 'position.c', 'publication.c', 'server.c',
+sources += files('catalog.c', 'changes.c', 'checks.c', 'defaults.c', 'events.c', 'exact.c', 'keys.c', 'migrations.c',
+  'pgoutput.c', 'position.c', 'publication.c', 'server.c',
   'settings.c', 'snapshot.c', 'source.c', 'stream.c', 'table.c', 'times.c', 'types.c', 'values.c')

@@ -1,13 +1,13 @@
-/* The publication, which says what the server sends. */
+/* The publication, which says what the server sends. Errors are those of connection.h. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_PUBLICATION_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_PUBLICATION_H
 
-#include "services/connect/connectors/postgres/source/settings.h"
+#include "services/connect/connectors/postgres/source/checks.h"
 
-/* Creates or alters it as publication.autocreate.mode says, and checks that it gives the connector its
- * tables. All that is one transaction, which a trial rolls back. With `will_read`, the role must also be
- * allowed to read those tables. Errors are those of connection.h. */
-int cdc_publication_prepare(struct postgres *db, const struct cdc_settings *settings, bool is_trial,
-                            bool will_read, struct cdc_problem *problem);
+/* Creates or alters it as publication.autocreate.mode says, and checks the tables. All that is one
+ * transaction, which a validation rolls back. */
+int cdc_publication_prepare(const struct cdc_check *check, struct cdc_problem *problem);
+/* For a running task: adds new tables to a filtered publication, or warns that it cannot. */
+int cdc_publication_extend(const struct cdc_check *check, struct cdc_problem *problem);
 
 #endif

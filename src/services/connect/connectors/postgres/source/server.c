@@ -8,7 +8,7 @@ enum { OLDEST_VERSION = 120000 };
  * snapshot is an error. Versions differ in the timeouts that they have. */
 #define SESSION                                                                                              \
     "SET search_path = pg_catalog; SET IntervalStyle = iso_8601; SET lc_monetary = 'C'; "                    \
-    "SET row_security = off; SET jit = off; "                                                                \
+    "SET row_security = off; SET jit = off; SET client_min_messages = warning; "                             \
     "SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('statement_timeout', "              \
     "'lock_timeout', 'idle_in_transaction_session_timeout', 'idle_session_timeout', 'transaction_timeout')"
 

@@ -5,7 +5,9 @@
 #include "base/vec.h"
 #include "services/connect/config/key.h"
 #include "services/connect/connectors/postgres/connection.h"
+#include "services/connect/connectors/postgres/hints.h"
 #include "services/connect/connectors/postgres/source/types.h"
+#include "services/connect/interfaces/task.h"
 
 struct regex;
 
@@ -42,6 +44,8 @@ struct cdc_settings {
     enum { CDC_PUBLISH_ALL, CDC_PUBLISH_NEVER, CDC_PUBLISH_FILTERED, CDC_PUBLISH_EMPTY } publish;
     bool publishes_roots;
     enum cdc_snapshot_mode snapshot_mode;
+    bool snapshots_after_migration;
+    struct connect_pipeline pipeline; /* set by a task; zeroed for a validation */
 
     struct cdc_filter schemas, tables, columns;
     struct cdc_patterns snapshot_tables;
@@ -67,6 +71,12 @@ int cdc_patterns_find(const struct cdc_patterns *patterns, const char *schema, c
 bool cdc_settings_has_table(const struct cdc_settings *settings, const char *schema, const char *table);
 bool cdc_settings_has_column(const struct cdc_settings *settings, const char *schema, const char *table,
                              const char *column);
+
+static inline bool cdc_settings_snapshots_table(const struct cdc_settings *settings, const char *schema,
+                                                const char *table) {
+    const struct cdc_patterns *only = &settings->snapshot_tables;
+    return !only->n || cdc_patterns_find(only, schema, table, NULL) >= 0;
+}
 
 static inline bool cdc_settings_skips(const struct cdc_settings *settings, char operation) {
     return strchr(settings->skipped, operation);

@@ -47,15 +47,21 @@ static bool is_read_by_its_name(const struct cdc_listed *table, const struct cdc
     return !table->is_partitioned;
 }
 
-static void choose_steps(struct cdc_snapshot *snapshot) {
+static bool is_among(const struct cdc_table_ids *ids, uint32_t id) {
+    for (int i = 0; i < ids->n; i++)
+        if (ids->at[i] == id) return true;
+    return false;
+}
+
+static void choose_steps(struct cdc_snapshot *snapshot, const struct cdc_table_ids *only) {
     const struct cdc_settings *settings = snapshot->server->settings;
-    const struct cdc_patterns *only = &settings->snapshot_tables;
 
     vec_each (table, &snapshot->list) {
         bool needs_publication = settings->snapshot_mode != CDC_SNAPSHOT_INITIAL_ONLY;
         bool has_own_topic = needs_publication ? table->is_published : is_read_by_its_name(table, settings);
         if (!table->is_wanted || !has_own_topic) continue;
-        if (only->n && cdc_patterns_find(only, table->schema, table->name, NULL) < 0) continue;
+        if (!cdc_settings_snapshots_table(settings, table->schema, table->name)) continue;
+        if (only && !is_among(only, table->id)) continue;
 
         int rank = cdc_patterns_find(&settings->tables.include, table->schema, table->name, NULL);
         vec_push(&snapshot->steps, (struct step){table, rank});
@@ -99,14 +105,15 @@ static int check_not_rewritten(struct postgres *db, struct connect_error *error)
 }
 
 int cdc_snapshot_begin(struct cdc_server *server, struct cdc_events *events, const struct cdc_moment *moment,
-                       struct cdc_snapshot **out, struct connect_error *error) {
+                       const struct cdc_table_ids *only, struct cdc_snapshot **out,
+                       struct connect_error *error) {
     struct postgres *db = &server->replication;
     struct cdc_snapshot *snapshot = *out = xmalloc(sizeof *snapshot);
     *snapshot = (struct cdc_snapshot){server, events, *moment};
 
     int rc = cdc_list_tables(db, server->settings, &snapshot->list, error);
     if (rc) return rc;
-    choose_steps(snapshot);
+    choose_steps(snapshot, only);
 
     /* These states say that a table or a schema has been dropped or renamed since the snapshot. */
     rc = lock_tables(snapshot, error);
@@ -134,7 +141,7 @@ static int start_copy(struct cdc_snapshot *snapshot, struct connect_error *error
 
     struct cdc_table *table = cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
     step->table = table;
-    int rc = cdc_describe_listed(db, listed, table, error);
+    int rc = cdc_describe_listed(db, settings, listed, table, error);
     if (!rc) rc = cdc_table_shape(table, settings, error);
     if (!rc) rc = cdc_table_make_schemas(table, &settings->modes, &snapshot->events->schemas, error);
     if (rc) return rc;

@@ -8,10 +8,15 @@
 
 struct cdc_snapshot;
 
+struct cdc_table_ids {
+    VEC_OF(uint32_t);
+};
+
 /* Locks the tables against being rewritten. The rows get the moment's LSN and time. Destroy *out after an
- * error too. */
+ * error too. `only` may be NULL, for all tables. */
 int cdc_snapshot_begin(struct cdc_server *server, struct cdc_events *events, const struct cdc_moment *moment,
-                       struct cdc_snapshot **out, struct connect_error *error);
+                       const struct cdc_table_ids *only, struct cdc_snapshot **out,
+                       struct connect_error *error);
 /* Not while a batch has its records. NULL is allowed. */
 void cdc_snapshot_destroy(struct cdc_snapshot *snapshot);
 

@@ -16,8 +16,8 @@
  * so a start ends its session, which it knows by the task's identity in application_name.
  *
  * The other files of the folder, from the bottom up: pgoutput (parsing), times, types and values (columns),
- * table and events (records), position (offsets), catalog, publication and server (statements), snapshot,
- * changes and stream (the two phases). */
+ * table, defaults, exact and events (records), position (offsets), catalog, checks, publication and server
+ * (statements), snapshot, changes and stream (the two phases), migrations (which bring a snapshot back). */
 #include "services/connect/interfaces/source.h"
 
 #include <inttypes.h>
@@ -27,13 +27,15 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/source/catalog.h"
+#include "services/connect/connectors/postgres/source/migrations.h"
 #include "services/connect/connectors/postgres/source/publication.h"
 #include "services/connect/connectors/postgres/source/snapshot.h"
 #include "services/connect/connectors/postgres/source/stream.h"
 
 enum {
-    WATCH_MS = 2000,       /* between two looks at the slot */
-    SLOT_WAIT_MS = 3000,   /* before the status says why the slot is not made yet */
+    WATCH_MS = 2000,     /* between two looks at the slot */
+    SLOT_WAIT_MS = 3000, /* before the status says why the slot is not made yet */
+    SLOT_RELEASE_PAUSE_MS = 20,
     VALIDATION_MS = 10000, /* for each statement */
 };
 
@@ -42,12 +44,15 @@ struct source {
     struct cdc_settings settings;
     struct cdc_server server;
     struct cdc_events events;
+    struct cdc_migrations migrations;
     char *partition;
     char application[32];
 
     struct cdc_position position;  /* where the stream starts */
     struct cdc_snapshot *snapshot; /* or NULL */
-    bool is_unstored;              /* no offset has that position yet */
+    int64_t snapshot_began_ms;     /* by the wall clock */
+    bool is_resending; /* the snapshot has only the migrated tables, and leaves the position alone */
+    bool is_unstored;  /* no offset has that position yet */
     bool is_streaming;
     bool must_restart; /* the last batch's offset asks for a new snapshot */
     struct cdc_stream stream;
@@ -177,14 +182,17 @@ static int check_slot(struct source *source, struct cdc_slot *slot, bool has_off
 
 static int begin_snapshot(struct source *source, struct connect_error *error) {
     struct postgres *db = &source->server.replication;
-    source->position.time_us = clock_wall_ms() * 1000;
-    struct cdc_moment moment = {.lsn = source->position.done_lsn, .time_us = source->position.time_us};
+    const struct cdc_table_ids *only = source->is_resending ? &source->migrations.due : NULL;
+    source->snapshot_began_ms = clock_wall_ms();
+    struct cdc_moment moment = {.lsn = source->position.done_lsn,
+                                .time_us = source->snapshot_began_ms * 1000};
+    if (!source->is_resending) source->position.time_us = moment.time_us;
     LOG_INFO("connect", "%s: the snapshot begins, at " CDC_LSN, source->task->connector,
              CDC_LSN_PARTS(moment.lsn));
 
     /* A lock may take any time. */
     db->patience_ms = 0;
-    int rc = cdc_snapshot_begin(&source->server, &source->events, &moment, &source->snapshot, error);
+    int rc = cdc_snapshot_begin(&source->server, &source->events, &moment, only, &source->snapshot, error);
     db->patience_ms = source->settings.patience_ms;
     return rc;
 }
@@ -222,9 +230,13 @@ static int prepare(struct source *source, bool has_offset, struct cdc_problem *p
     struct cdc_slot slot;
     int rc = cdc_server_read_slot(server, &slot, error);
     if (!rc) rc = check_slot(source, &slot, has_offset, error);
-    if (!rc)
-        rc = cdc_publication_prepare(&server->catalog, &source->settings, false, position->is_in_snapshot,
-                                     problem);
+    if (rc) return rc;
+
+    struct cdc_check check = {&server->catalog, &source->settings, source->task, .is_new = !has_offset,
+                              .will_read = position->is_in_snapshot};
+    if (!has_offset || !slot.exists) cdc_migrations_forget(&source->migrations);
+    rc = cdc_publication_prepare(&check, problem);
+    if (!rc) rc = cdc_migrations_poll(&source->migrations, error);
     if (!rc && position->is_in_snapshot) rc = begin_transaction(source, error);
     if (!rc && !slot.exists) {
         rc = create_slot(source, error);
@@ -252,6 +264,7 @@ static void stop_source(void *instance) {
     cdc_snapshot_destroy(source->snapshot);
     cdc_stream_free(&source->stream);
     cdc_server_close(&source->server);
+    cdc_migrations_free(&source->migrations);
     cdc_events_free(&source->events);
     cdc_settings_free(&source->settings);
     free(source->partition);
@@ -267,6 +280,9 @@ static int open_source(struct source *source, const struct connect_config *confi
 
     snprintf(source->application, sizeof source->application, "ottla source %016" PRIx64, task->identity);
     settings->target.application = source->application;
+    settings->pipeline = task->pipeline;
+    cdc_migrations_init(&source->migrations, &(struct cdc_check){&source->server.catalog, settings, task},
+                        offsets, offsets_n);
 
     bool has_offset = false;
     source->partition = make_partition(settings->prefix);
@@ -275,7 +291,7 @@ static int open_source(struct source *source, const struct connect_config *confi
         if (has_offset) rc = cdc_position_read(offsets[i].offset, &source->position, &problem->error);
     }
 
-    if (!rc) rc = cdc_events_init(&source->events, settings, task->schemas, clock_entropy(), &problem->error);
+    if (!rc) rc = cdc_events_init(&source->events, settings, task, clock_entropy(), &problem->error);
     if (!rc) rc = cdc_server_open(&source->server, settings, task->guards, &task->is_stopping, problem);
     return rc ? rc : prepare(source, has_offset, problem);
 }
@@ -342,12 +358,14 @@ static int poll_snapshot(struct source *source, struct source_batch *batch, int 
     bool is_done;
     batch->is_in_snapshot = true;
     int rc = cdc_snapshot_poll(source->snapshot, batch, wait_ms, &is_done, error);
-    source->task->behind_ms = clock_wall_ms() - source->position.time_us / 1000;
+    source->task->behind_ms = clock_wall_ms() - source->snapshot_began_ms;
     if (rc || (!is_done && !batch->records.n)) return rc;
 
     if (is_done) {
         LOG_INFO("connect", "%s: the snapshot has ended", source->task->connector);
         source->position.is_in_snapshot = batch->is_in_snapshot = false;
+        if (source->is_resending) source->migrations.due.n = 0;
+        source->is_resending = false;
         source->watched_ms = 0;
     }
     source->is_unstored = false;
@@ -391,6 +409,57 @@ static int poll_stream(struct source *source, struct source_batch *batch, int wa
     return is_to_store ? add_offset(source, position, batch, error) : 0;
 }
 
+static bool is_time_to_resend(const struct source *source) {
+    const struct cdc_changes *changes = &source->stream.changes;
+    return source->is_streaming && source->migrations.due.n && !cdc_changes_is_catching_up(changes) &&
+           changes->position.done_lsn >= source->migrations.due_lsn;
+}
+
+/* Until our closed session has ended, it may still move the slot. */
+static int wait_for_release(struct source *source, struct connect_error *error) {
+    for (int64_t began_ms = clock_mono_ms();; clock_sleep_ms(SLOT_RELEASE_PAUSE_MS)) {
+        struct cdc_slot slot;
+        int rc = cdc_server_read_slot(&source->server, &slot, error);
+        if (rc || !slot.user_pid) return rc;
+        if (clock_mono_ms() - began_ms >= SLOT_WAIT_MS) return claim_slot(source, &slot, error);
+    }
+}
+
+/* Interrupts the stream for a snapshot of the migrated tables. It continues from the same position. */
+static int begin_resending(struct source *source, struct connect_error *error) {
+    ASSERT(!source->snapshot);
+    source->position = source->stream.changes.position;
+    source->is_streaming = false;
+    source->is_resending = true;
+    cdc_server_close(&source->server);
+    cdc_stream_free(&source->stream);
+    source->stream = (struct cdc_stream){0};
+
+    struct cdc_problem problem = {0};
+    int rc = cdc_server_open(&source->server, &source->settings, source->task->guards,
+                             &source->task->is_stopping, &problem);
+    if (rc) *error = problem.error;
+    if (!rc) rc = wait_for_release(source, error);
+    if (!rc) rc = begin_transaction(source, error);
+    return rc ? rc : begin_snapshot(source, error);
+}
+
+static int poll_with_slot(struct source *source, struct source_batch *batch, int wait_ms,
+                          struct connect_error *error) {
+    int rc = watch_slot(source, error);
+    if (!rc && source->is_streaming) rc = cdc_migrations_poll(&source->migrations, error);
+    if (!rc && is_time_to_resend(source)) rc = begin_resending(source, error);
+    if (rc) return rc;
+
+    if (source->position.is_in_snapshot || source->is_resending)
+        return poll_snapshot(source, batch, wait_ms, error);
+    if (!source->is_unstored) return poll_stream(source, batch, wait_ms, error);
+
+    /* Without a snapshot, this first offset is what lets a later start notice that the slot is gone. */
+    source->is_unstored = false;
+    return add_offset(source, &source->position, batch, error);
+}
+
 static int poll_without_slot(struct source *source, struct source_batch *batch, int wait_ms,
                              struct connect_error *error) {
     if (source->position.is_in_snapshot) return poll_snapshot(source, batch, wait_ms, error);
@@ -407,15 +476,9 @@ static int poll_source(void *instance, struct source_batch *batch, int wait_ms, 
     if (source->settings.snapshot_mode == CDC_SNAPSHOT_INITIAL_ONLY)
         return as_source_error(poll_without_slot(source, batch, wait_ms, error));
 
-    int rc = watch_slot(source, error);
-    if (rc) return as_source_error(rc);
-
-    if (source->position.is_in_snapshot) return as_source_error(poll_snapshot(source, batch, wait_ms, error));
-    if (!source->is_unstored) return as_source_error(poll_stream(source, batch, wait_ms, error));
-
-    /* Without a snapshot, this first offset is what lets a later start notice that the slot is gone. */
-    source->is_unstored = false;
-    return add_offset(source, &source->position, batch, error);
+    int rc = poll_with_slot(source, batch, wait_ms, error);
+    if (!rc) rc = cdc_migrations_store(&source->migrations, batch, error);
+    return as_source_error(rc);
 }
 
 static void confirm_batch(void *instance) {
@@ -441,7 +504,8 @@ static int try_server(struct cdc_server *server, const struct cdc_settings *sett
 
     /* A table that is locked for the moment says nothing about the configuration. */
     bool will_read = settings->snapshot_mode != CDC_SNAPSHOT_NO_DATA && !slot.exists;
-    rc = cdc_publication_prepare(&server->catalog, settings, true, will_read, problem);
+    struct cdc_check check = {&server->catalog, settings, .is_new = !slot.exists, .will_read = will_read};
+    rc = cdc_publication_prepare(&check, problem);
     return rc == OE_AGAIN && !strcmp(server->catalog.state, "55P03") ? 0 : rc;
 }
 

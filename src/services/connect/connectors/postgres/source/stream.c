@@ -1,6 +1,7 @@
 #include "services/connect/connectors/postgres/source/stream.h"
 
 #include "base/io/clock.h"
+#include "base/log.h"
 #include "services/connect/connectors/postgres/source/catalog.h"
 #include "services/connect/connectors/postgres/source/snapshot.h"
 
@@ -15,6 +16,23 @@ enum {
     GATHER_MS = 2,
 };
 
+#define PUBLICATION_ADVICE                                                                                   \
+    "A slot can only be read with a publication that existed at the time of its changes. Give that one's "   \
+    "name, or drop the slot and delete the connector's offsets for a new snapshot."
+
+/* Where older versions fail, PostgreSQL 18 only warns and skips the change. The message may be translated. */
+static void receive_notice(void *context, const struct pg_result *notice) {
+    struct cdc_stream *stream = context;
+    const struct libpq *pq = &stream->server->replication.pq;
+    const char *state = pq->resultErrorField(notice, PQ_FIELD_STATE);
+    const char *message = pq->resultErrorField(notice, PQ_FIELD_MESSAGE);
+    if (!state || !message) return;
+
+    LOG_LIMITED(LOG_WARN, "connect", "PostgreSQL: %s", message);
+    if (!strcmp(state, "55000") && strstr(message, stream->server->settings->publication))
+        stream->has_skipped = true;
+}
+
 int cdc_stream_start(struct cdc_stream *stream, struct cdc_server *server, struct cdc_events *events,
                      const struct cdc_position *stored, int64_t slot_lsn, struct connect_error *error) {
     *stream = (struct cdc_stream){
@@ -24,6 +42,7 @@ int cdc_stream_start(struct cdc_stream *stream, struct cdc_server *server, struc
         .stored_ms = clock_mono_ms(),
     };
     int64_t start_lsn = cdc_changes_init(&stream->changes, &server->catalog, events, stored, slot_lsn);
+    server->replication.pq.setNoticeReceiver(server->replication.conn, receive_notice, stream);
 
     /* The option is a text with a list of names in it. */
     struct strbuf name, sql;
@@ -78,11 +97,7 @@ static int explain_end(const struct cdc_stream *stream, int rc, struct connect_e
     if (rc != OE_INVALID || strcmp(stream->server->replication.state, "42704")) return rc;
 
     struct connect_error cause = *error;
-    return connect_fail(error, rc,
-                        "%s. A slot can only be read with a publication that existed at the time of its "
-                        "changes. Give that one's name, or drop the slot and delete the connector's offsets "
-                        "for a new snapshot.",
-                        cause.message);
+    return connect_fail(error, rc, "%s. " PUBLICATION_ADVICE, cause.message);
 }
 
 /* *has_read: there was a frame. */
@@ -95,7 +110,12 @@ static int read_frame(struct cdc_stream *stream, struct source_batch *batch, boo
     if (!data.len) return 0;
 
     struct pgoutput_frame frame;
-    if (pgoutput_read_frame(data, &frame)) {
+    if (stream->has_skipped) {
+        rc = connect_fail(
+            error, OE_INVALID,
+            "PostgreSQL skips changes from a time when the publication %s did not exist. " PUBLICATION_ADVICE,
+            stream->server->settings->publication);
+    } else if (pgoutput_read_frame(data, &frame)) {
         rc = connect_fail(error, OE_INVALID, "PostgreSQL's stream of changes has a malformed frame");
     } else {
         rc = cdc_changes_add(&stream->changes, &frame, batch, error);

@@ -21,6 +21,7 @@ struct cdc_stream {
     int64_t stored_ms, status_ms;      /* when the last of each was sent */
     int64_t asked_ms;                  /* since when the server owes an answer; 0: it does not */
     bool is_reply_wanted;
+    bool has_skipped; /* the server has left out a change, because the publication did not exist then */
 };
 
 /* `stored` is committed; slot_lsn is the slot's confirmed position. Free the stream after an error too. */

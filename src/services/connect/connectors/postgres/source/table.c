@@ -3,6 +3,8 @@
 #include <ctype.h>
 
 #include "base/mem.h"
+#include "services/connect/connectors/postgres/source/defaults.h"
+#include "services/connect/connectors/postgres/source/exact.h"
 
 enum { TABLE_MEMORY = 64 << 20, SCHEMA_MEMORY = 4 << 20 };
 
@@ -53,8 +55,8 @@ static const char *replace_odd(struct arena *arena, const char *name, const char
     return copy;
 }
 
-static int choose_names(struct cdc_table *table, const struct cdc_settings *settings,
-                        struct connect_error *error) {
+int cdc_table_choose_names(struct cdc_table *table, const struct cdc_settings *settings,
+                           struct connect_error *error) {
     struct arena *arena = &table->arena;
     const char *whole = arena_printf(arena, "%s.%s.%s", settings->prefix, table->schema, table->name);
     if (!whole) return fail_memory(error);
@@ -151,14 +153,22 @@ static void use_own_key(struct cdc_table *table) {
 
 int cdc_table_shape(struct cdc_table *table, const struct cdc_settings *settings,
                     struct connect_error *error) {
-    int rc = choose_names(table, settings, error);
+    int rc = cdc_table_choose_names(table, settings, error);
     if (!rc) rc = choose_fields(table, settings, error);
     if (rc) return rc;
 
     table->key = arena_calloc(&table->arena, (size_t)table->columns_n, sizeof *table->key);
     if (!table->key) return fail_memory(error);
-    if (!use_configured_key(table, &settings->key_columns)) use_own_key(table);
+    table->has_configured_key = use_configured_key(table, &settings->key_columns);
+    if (!table->has_configured_key) use_own_key(table);
     for (int i = 0; i < table->key_n; i++) table->columns[table->key[i]].is_in_key = true;
+
+    for (int i = 0; i < table->columns_n; i++) {
+        struct cdc_column *column = &table->columns[i];
+        column->may_be_inexact = cdc_column_may_be_inexact(column, settings);
+        table->may_be_inexact |= column->may_be_inexact;
+        if (!settings->pipeline.keeps_fields) column->initial_value = NULL;
+    }
     return 0;
 }
 
@@ -272,9 +282,16 @@ static bool make_schemas(struct cdc_table *table, const struct cdc_modes *modes,
         if (!table->key_schema) return false;
     }
 
+    /* Only the value gets defaults. A key's bytes, which choose its partition, must not change with them. */
     int n = 0;
-    for (int i = 0; i < table->columns_n; i++)
-        if (table->columns[i].is_in_value) fields[n++] = make_field(&table->columns[i], modes, pool);
+    for (int i = 0; i < table->columns_n; i++) {
+        const struct cdc_column *column = &table->columns[i];
+        if (!column->is_in_value) continue;
+
+        struct connect_field field = make_field(column, modes, pool);
+        if (field.schema) field.schema = cdc_schema_with_defaults(field.schema, column, modes, pool, scratch);
+        fields[n++] = field;
+    }
     const struct connect_schema *row =
         keep_struct(pool, arena_printf(scratch, "%s.Value", table->schema_stem), 0, true, fields, n);
 

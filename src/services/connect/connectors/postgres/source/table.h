@@ -12,10 +12,14 @@ struct cdc_column {
     /* Its place from 1 in the primary key, in the index of the replica identity, and in the first unique
      * index; 0: it is not there. */
     int in_primary, in_identity, in_unique;
+    const char *default_expression; /* as SQL, or NULL */
+    const char *initial_value;      /* see hints.h; or NULL */
+    bool is_altered;                /* it was added or altered after the table was created */
 
     /* Set by cdc_table_shape. */
     const char *field;
     bool is_in_value, is_in_key;
+    bool may_be_inexact; /* see exact.h */
 };
 
 struct cdc_table {
@@ -26,12 +30,19 @@ struct cdc_table {
     struct cdc_column *columns;
     int columns_n;
     int primary_n, unique_n; /* columns of those indexes; `columns` may lack some of them */
+    bool is_key_deferrable;  /* the primary key, or else that unique index */
+
+    /* Generated columns that changes lack. Only cdc_describe_listed sets these. */
+    const char *unsent_column;                        /* one that the connector's lists include, or NULL */
+    bool is_own_key_unsent, is_configured_key_unsent; /* such a column is a part of that key */
 
     /* Set by cdc_table_shape. */
     const char *qualified_name, *topic;
     const char *schema_stem; /* before ".Key", ".Value" and ".Envelope" */
     int *key;                /* indexes of columns */
     int key_n, fields_n;
+    bool has_configured_key;
+    bool may_be_inexact; /* one of its columns may */
 
     /* Set by cdc_table_make_schemas. */
     const struct connect_schema *key_schema; /* NULL: there is no key */
@@ -84,6 +95,9 @@ int cdc_schemas_make(struct cdc_schemas *schemas, struct connect_schemas *pool, 
 struct cdc_table *cdc_table_create(uint32_t id, const char *schema, const char *name, char identity);
 void cdc_table_destroy(struct cdc_table *table); /* NULL is allowed */
 
+/* Sets the names alone, for which it needs no columns. */
+int cdc_table_choose_names(struct cdc_table *table, const struct cdc_settings *settings,
+                           struct connect_error *error);
 /* Once it has its columns: chooses names, fields and the key. */
 int cdc_table_shape(struct cdc_table *table, const struct cdc_settings *settings,
                     struct connect_error *error);

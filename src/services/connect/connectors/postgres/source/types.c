@@ -5,6 +5,8 @@
 #define DATA "io.debezium.data."
 #define TIME "io.debezium.time."
 
+enum { VARBIT_OID = 1562 };
+
 bool cdc_type_find_builtin(uint32_t oid, struct cdc_type *type) {
     /* The numbers are the same in all versions: pg_type.dat. */
     static const struct {
@@ -40,7 +42,7 @@ bool cdc_type_find_builtin(uint32_t oid, struct cdc_type *type) {
         {1186, CDC_INTERVAL},
         {1266, CDC_TIMETZ},
         {1560, CDC_BITS},
-        {1562, CDC_BITS}, /* varbit */
+        {VARBIT_OID, CDC_BITS},
         {1700, CDC_NUMERIC},
         {2950, CDC_UUID, DATA "Uuid"},
         {3614, CDC_TEXT, DATA "Tsvector"},
@@ -57,6 +59,7 @@ bool cdc_type_find_builtin(uint32_t oid, struct cdc_type *type) {
         if (builtins[i].oid != oid) continue;
         type->kind = builtins[i].kind;
         type->name = builtins[i].name;
+        type->is_varying = oid == VARBIT_OID;
         return true;
     }
     return false;

@@ -47,6 +47,7 @@ struct cdc_type {
     int32_t modifier;   /* pg_attribute.atttypmod; -1: none */
     const char *name;   /* of a text's schema, or NULL */
     const char *labels; /* of an enum, with commas between them */
+    bool is_varying;    /* a bit string has no fixed length */
 };
 
 /* These set kind and name. false: they do not know it, and nothing is changed. */

@@ -1,0 +1,18 @@
+/* What ottla's source tells its sink beyond Debezium's format. Other consumers can ignore it. Neither side
+ * uses these hints beside a transformation that changes fields, because they would bypass it. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_HINTS_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_HINTS_H
+
+/* A parameter of a column's schema: PostgreSQL's text of the value that ADD COLUMN gave to the existing rows.
+ * A schema's default cannot say that, because converters put it in place of null, and because a migration may
+ * change the column's default right afterwards. */
+#define POSTGRES_INITIAL_VALUE "__ottla.initial.value"
+
+/* A header with this prefix and a field's name has a value that the field cannot express, such as NaN for a
+ * decimal. It is either the mark and PostgreSQL's text, or the word for null. The mark keeps header
+ * converters from reading the text as a number. */
+#define POSTGRES_EXACT_HEADER "__ottla.exact."
+#define POSTGRES_EXACT_MARK "text="
+#define POSTGRES_EXACT_NULL "none"
+
+#endif

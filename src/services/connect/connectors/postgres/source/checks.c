@@ -1,0 +1,276 @@
+#include "services/connect/connectors/postgres/source/checks.h"
+
+#include "base/hashmap.h"
+#include "base/io/clock.h"
+
+enum { NAMES_SHOWN = 8, NAMES_TEXT = 8 << 10 };
+
+/* ---- tables in messages ---- */
+
+struct names {
+    struct strbuf text;
+    int n;
+};
+
+static struct names names_begin(void) { return (struct names){.text.limit = NAMES_TEXT}; }
+
+static void names_add(struct names *names, const struct cdc_listed *table) {
+    if (names->n++ < NAMES_SHOWN)
+        strbuf_addf(&names->text, "%s%s.%s", names->n > 1 ? ", " : "", table->schema, table->name);
+}
+
+/* If there are any, it fails with the names after the text. Frees them. */
+static int names_refuse(struct names *names, const char *text, struct connect_error *error) {
+    int rc = 0;
+    if (names->n > NAMES_SHOWN) strbuf_addf(&names->text, " and %d more", names->n - NAMES_SHOWN);
+    if (names->n) rc = connect_fail(error, OE_INVALID, "%s: %s", text, strbuf_str(&names->text));
+    strbuf_free(&names->text);
+    return rc;
+}
+
+/* Turns a finding, which rc reports, into a warning unless the connector is to be refused for it. */
+static int refuse_or_warn(const struct cdc_check *check, bool refuses, int rc,
+                          const struct connect_error *error) {
+    if (!rc || refuses) return rc;
+
+    if (check->task) check->task->warn(check->task, "%s", error->message);
+    return 0;
+}
+
+/* ---- the application's updates ---- */
+
+/* A partition is published if the root of its tree is. */
+static bool will_be_added(struct cdc_list *list, const struct cdc_listed *table) {
+    if (table->is_wanted) return !table->is_member;
+    if (!table->root) return false;
+
+    vec_each (other, list)
+        if (other->id == table->root) return other->is_wanted && !other->is_member;
+    return false;
+}
+
+enum scope { ALL_TABLES, ADDED_TABLES, PUBLISHED_TABLES };
+
+static int check_identities(struct cdc_list *list, enum scope scope, struct connect_error *error) {
+    struct names keyless = names_begin(), generated = names_begin();
+    vec_each (table, list) {
+        if (!table->lacks_identity && !table->has_unsent_identity) continue;
+        if (scope == ADDED_TABLES && !will_be_added(list, table)) continue;
+        if (scope == PUBLISHED_TABLES && !table->is_published) continue;
+        names_add(table->lacks_identity ? &keyless : &generated, table);
+    }
+
+    int generated_rc = names_refuse(
+        &generated,
+        "PostgreSQL refuses UPDATE and DELETE on a published table whose replica identity has a generated "
+        "column that is not published. "
+        "For a stored column, run ALTER PUBLICATION ... SET (publish_generated_columns = stored). "
+        "For a virtual one, use a key instead of REPLICA IDENTITY FULL. This concerns",
+        error);
+    int keyless_rc =
+        names_refuse(&keyless,
+                     "PostgreSQL refuses UPDATE and DELETE on a published table that has neither a "
+                     "primary key nor a replica identity. Give these tables a key that is not deferrable or "
+                     "REPLICA IDENTITY "
+                     "FULL, or leave them out with publication.autocreate.mode=filtered and "
+                     "table.exclude.list",
+                     error);
+    return keyless_rc ? keyless_rc : generated_rc;
+}
+
+int cdc_check_identities(struct cdc_list *list, bool is_for_all, struct connect_error *error) {
+    return check_identities(list, is_for_all ? ALL_TABLES : ADDED_TABLES, error);
+}
+
+/* ---- what the publication sends ---- */
+
+static int check_operations(const struct cdc_check *check, struct cdc_list *list,
+                            struct connect_error *error) {
+    static const struct {
+        char letter;
+        const char *name;
+    } operations[] = {{'c', "inserts"}, {'u', "updates"}, {'d', "deletes"}};
+    struct postgres *db = check->db;
+    const struct cdc_settings *settings = check->settings;
+
+    struct pg_result *result;
+    int rc =
+        postgres_query(db, "SELECT pubinsert, pubupdate, pubdelete FROM pg_publication WHERE pubname = $1",
+                       &settings->publication, 1, &result, error);
+    if (rc) return rc;
+
+    bool needs_identities = false;
+    for (int i = 0; db->pq.ntuples(result) && i < db->pq.nfields(result); i++) {
+        if (postgres_bool(db, result, 0, i))
+            needs_identities |= operations[i].letter != 'c';
+        else if (!cdc_settings_skips(settings, operations[i].letter))
+            check->task->warn(
+                check->task,
+                "The publication %s does not send %s. If that is intended, list them in skipped.operations.",
+                settings->publication, operations[i].name);
+    }
+    db->pq.clear(result);
+
+    if (!needs_identities) return 0;
+    return refuse_or_warn(check, false, check_identities(list, PUBLISHED_TABLES, error), error);
+}
+
+/* Of a wanted table that is not published. */
+enum absence { ABSENT, SENT_UNDER_OTHER_NAME, DROPPED_UNDER_OTHER_NAME };
+
+static enum absence judge_absence(struct cdc_list *list, const struct cdc_listed *table) {
+    enum absence absence = ABSENT;
+    if (!table->root) return absence;
+
+    vec_each (other, list) {
+        if (other->root != table->root || !other->is_published) continue;
+        if (other->is_wanted) return SENT_UNDER_OTHER_NAME;
+        absence = DROPPED_UNDER_OTHER_NAME;
+    }
+    return absence;
+}
+
+static int check_published(const struct cdc_check *check, struct cdc_list *list,
+                           struct connect_error *error) {
+    const struct cdc_settings *settings = check->settings;
+    struct names dropped = names_begin(), absent = names_begin();
+    bool gets_any = false;
+    vec_each (table, list) {
+        gets_any |= table->is_wanted && table->is_published;
+        if (!table->is_wanted || table->is_published) continue;
+
+        /* A partitioned table has no rows of its own, and its partitions are judged by themselves. */
+        enum absence absence = judge_absence(list, table);
+        if (absence == ABSENT && (!table->is_partitioned || settings->tables.include.n))
+            names_add(&absent, table);
+        if (absence == DROPPED_UNDER_OTHER_NAME && settings->tables.include.n) names_add(&dropped, table);
+    }
+
+    int rc = names_refuse(&dropped,
+                          "The server sends changes under the names of partitions, or with "
+                          "publish.via.partition.root (for a new publication) under that of their root. "
+                          "table.include.list matches only the other name of these tables",
+                          error);
+    rc = refuse_or_warn(check, check->is_new || !check->task, rc, error);
+
+    /* An administrator's publication may well be what chooses the tables. */
+    bool is_administered = settings->publish == CDC_PUBLISH_NEVER || settings->publish == CDC_PUBLISH_EMPTY;
+    bool has_list = settings->tables.include.n || settings->schemas.include.n;
+    if (rc || (is_administered && gets_any && !has_list)) {
+        strbuf_free(&absent.text);
+        return rc;
+    }
+
+    struct connect_error advice;
+    connect_fail(
+        &advice, 0,
+        "The publication %s lacks tables that the connector should read. Add them with ALTER PUBLICATION, "
+        "give another publication.name, or set publication.autocreate.mode=filtered. These tables are not "
+        "read",
+        settings->publication);
+    rc = names_refuse(&absent, advice.message, error);
+    return refuse_or_warn(check, check->is_new && !gets_any && !is_administered, rc, error);
+}
+
+static int check_readable(struct cdc_list *list, const struct cdc_settings *settings,
+                          struct connect_error *error) {
+    struct names names = names_begin();
+    vec_each (table, list) {
+        if (!table->is_wanted || !table->is_published || table->is_readable) continue;
+        if (cdc_settings_snapshots_table(settings, table->schema, table->name)) names_add(&names, table);
+    }
+    return names_refuse(&names, "For the snapshot the role needs USAGE on the schema, and SELECT on", error);
+}
+
+/* ---- keys and topics ---- */
+
+/* Why two rows may have the same key in the topic, or NULL. Whoever configures a key vouches for it. */
+static const char *find_key_flaw(const struct cdc_table *table) {
+    if (table->is_configured_key_unsent || (table->is_own_key_unsent && !table->has_configured_key))
+        return "has a generated column, which PostgreSQL does not send";
+    if (table->has_configured_key || table->identity != 'f') return NULL;
+    if (table->is_key_deferrable) return "is deferrable";
+
+    for (int i = 0; i < table->key_n; i++)
+        if (table->columns[table->key[i]].is_optional) return "is a unique index that allows nulls";
+    return NULL;
+}
+
+static int check_columns(const struct cdc_check *check, const struct cdc_listed *listed,
+                         struct cdc_table *table, struct connect_error *error) {
+    int rc = cdc_describe_listed(check->db, check->settings, listed, table, error);
+    if (!rc) rc = cdc_table_shape(table, check->settings, error);
+    if (rc) return rc;
+
+    if (table->unsent_column && check->task)
+        check->task->warn(check->task,
+                          "Records lack the generated column %s of %s, because PostgreSQL does not send it. "
+                          "Let the copy compute it, and list it in column.exclude.list.",
+                          table->unsent_column, table->qualified_name);
+
+    const char *flaw = find_key_flaw(table);
+    if (!flaw) return 0;
+    rc = connect_fail(error, OE_INVALID,
+                      "The key of %s %s. So two rows can have the same key, and a copy would lose one. "
+                      "Give the table another key, name columns that are always unique in "
+                      "message.key.columns, or exclude the table.",
+                      table->qualified_name, flaw);
+    return refuse_or_warn(check, check->is_new, rc, error);
+}
+
+/* by_topic has the tables so far, and takes this one over. */
+static int check_topic(const struct cdc_check *check, struct cdc_table *table, struct hashmap *by_topic,
+                       struct connect_error *error) {
+    const struct cdc_table *other = hashmap_get(by_topic, table->topic, strlen(table->topic));
+    if (!other) {
+        hashmap_put(by_topic, table->topic, strlen(table->topic), table);
+        return 0;
+    }
+
+    int rc = connect_fail(error, OE_INVALID,
+                          "The tables %s and %s would share the topic %s. Rename one of them, or read it "
+                          "with another connector.",
+                          other->qualified_name, table->qualified_name, table->topic);
+    cdc_table_destroy(table);
+    return refuse_or_warn(check, check->is_new, rc, error);
+}
+
+static int check_keys_and_topics(const struct cdc_check *check, struct cdc_list *list,
+                                 struct connect_error *error) {
+    struct hashmap by_topic;
+    hashmap_init(&by_topic, clock_entropy());
+
+    int rc = 0;
+    for (int i = 0; i < list->n && !rc; i++) {
+        const struct cdc_listed *listed = &list->at[i];
+        if (!listed->is_wanted || !listed->is_published) continue;
+
+        /* Any other key is the replica identity, which PostgreSQL itself keeps unique. */
+        bool needs_columns = listed->identity == 'f' || listed->has_generated;
+        struct cdc_table *table =
+            cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
+        rc = cdc_table_choose_names(table, check->settings, error);
+        if (!rc && needs_columns) rc = check_columns(check, listed, table, error);
+        if (rc)
+            cdc_table_destroy(table);
+        else
+            rc = check_topic(check, table, &by_topic, error);
+    }
+
+    hashmap_each (struct cdc_table, table, &by_topic) cdc_table_destroy(table);
+    hashmap_free(&by_topic);
+    return rc;
+}
+
+int cdc_check_tables(const struct cdc_check *check, struct cdc_list *list, struct cdc_problem *problem) {
+    struct connect_error *error = &problem->error;
+
+    problem->key = "table.include.list";
+    int rc = check_published(check, list, error);
+    if (!rc) rc = check_keys_and_topics(check, list, error);
+    if (!rc && check->task) rc = check_operations(check, list, error);
+    if (rc || !check->will_read) return rc;
+
+    problem->key = "database.user";
+    return check_readable(list, check->settings, error);
+}

@@ -1,0 +1,412 @@
+/* A fingerprint belongs to a table's name, as its topic does. One more, without a name, has the highest OID
+ * that was seen. That tells a new table from an old one that was added to the connector's lists. */
+#include "services/connect/connectors/postgres/source/migrations.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/io/clock.h"
+#include "base/json/value.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "services/connect/connectors/postgres/source/publication.h"
+
+enum {
+    POLL_MS = 1000,
+    POLL_MS_MOST = 30000,
+    PAUSE_PER_WORK = 30, /* a large catalog is read less often */
+    FINGERPRINT_MEMORY = 16 << 20,
+    PARTITION_TEXT = 80,
+    /* The next record's LSN may be after the header of a new page, which the stream does not count yet. */
+    WAL_PAGE_HEADER = 40,
+};
+
+#define TABLE_PARTITION SOURCE_PRIVATE_PARTITION "\"table\",\"name_hash\":\"%s\"}"
+#define NEWEST_PARTITION SOURCE_PRIVATE_PARTITION "\"newest_table\"}"
+
+struct fingerprint {
+    char partition[PARTITION_TEXT];
+    int64_t id, file;
+    int64_t version; /* changes whenever a column is altered */
+    int64_t last_column;
+    bool is_published;
+    /* "<NUMBER=HASH>" for the name of each column, also of dropped ones, and for each label of their enums.
+     * If records have no schemas, also for the precision of each time, which decides its unit. */
+    char *names;
+    bool is_unstored;
+};
+
+/* ---- storing ---- */
+
+static struct fingerprint *find_fingerprint(const struct cdc_migrations *migrations, const char *partition) {
+    return hashmap_get(&migrations->fingerprints, partition, strlen(partition));
+}
+
+static bool are_equal(const struct fingerprint *a, const struct fingerprint *b) {
+    return a->id == b->id && a->file == b->file && a->version == b->version &&
+           a->last_column == b->last_column && a->is_published == b->is_published &&
+           !strcmp(a->names, b->names);
+}
+
+/* Takes over its names. */
+static void keep_fingerprint(struct cdc_migrations *migrations, const struct fingerprint *fingerprint) {
+    struct fingerprint *kept = find_fingerprint(migrations, fingerprint->partition);
+    if (kept && are_equal(kept, fingerprint)) {
+        free(fingerprint->names);
+        return;
+    }
+
+    if (!kept) kept = xcalloc(1, sizeof *kept);
+    free(kept->names);
+    *kept = *fingerprint;
+    hashmap_put(&migrations->fingerprints, kept->partition, strlen(kept->partition), kept);
+    migrations->has_unstored |= kept->is_unstored;
+}
+
+/* Any other offset is ignored. */
+static void load_fingerprint(struct cdc_migrations *migrations, const struct source_offset *stored,
+                             struct arena *arena) {
+    struct jvalue json;
+    if (stored->partition.len >= PARTITION_TEXT || stored->offset.len <= 0 ||
+        jvalue_parse(stored->offset.s, (size_t)stored->offset.len, arena, &json, NULL))
+        return;
+    struct kstr names = jvalue_kstr(jvalue_get(&json, "names"));
+    if (names.len < 0) return;
+
+    struct fingerprint fingerprint = {.is_published = jvalue_is(jvalue_get(&json, "published"), J_TRUE),
+                                      .names = xasprintf("%.*s", names.len, names.s)};
+    memcpy(fingerprint.partition, stored->partition.s, (size_t)stored->partition.len);
+    jvalue_integer(jvalue_get(&json, "oid"), 0, INT64_MAX, &fingerprint.id);
+    jvalue_integer(jvalue_get(&json, "file"), 0, INT64_MAX, &fingerprint.file);
+    jvalue_integer(jvalue_get(&json, "version"), 0, INT64_MAX, &fingerprint.version);
+    jvalue_integer(jvalue_get(&json, "last_column"), 0, INT64_MAX, &fingerprint.last_column);
+    keep_fingerprint(migrations, &fingerprint);
+}
+
+void cdc_migrations_init(struct cdc_migrations *migrations, const struct cdc_check *check,
+                         const struct source_offset *offsets, int offsets_n) {
+    *migrations = (struct cdc_migrations){.check = *check};
+    hashmap_init(&migrations->fingerprints, clock_entropy());
+
+    struct arena arena;
+    arena_init(&arena, FINGERPRINT_MEMORY);
+    for (int i = 0; i < offsets_n; i++) {
+        load_fingerprint(migrations, &offsets[i], &arena);
+        arena_reset(&arena);
+    }
+    arena_free(&arena);
+}
+
+void cdc_migrations_free(struct cdc_migrations *migrations) {
+    hashmap_each (struct fingerprint, fingerprint, &migrations->fingerprints) free(fingerprint->names);
+    hashmap_free_with_values(&migrations->fingerprints);
+    vec_free(&migrations->due);
+}
+
+void cdc_migrations_forget(struct cdc_migrations *migrations) {
+    cdc_migrations_free(migrations);
+    hashmap_init(&migrations->fingerprints, clock_entropy());
+}
+
+int cdc_migrations_store(struct cdc_migrations *migrations, struct source_batch *batch,
+                         struct connect_error *error) {
+    if (!migrations->has_unstored || migrations->due.n) return 0;
+    migrations->has_unstored = false;
+
+    hashmap_each (struct fingerprint, one, &migrations->fingerprints) {
+        if (!one->is_unstored) continue;
+        one->is_unstored = false;
+
+        const char *offset = arena_printf(batch->arena,
+                                          "{\"oid\":%" PRId64 ",\"file\":%" PRId64 ",\"version\":%" PRId64
+                                          ",\"last_column\":%" PRId64 ",\"published\":%s,\"names\":\"%s\"}",
+                                          one->id, one->file, one->version, one->last_column,
+                                          one->is_published ? "true" : "false", one->names);
+        if (!offset) return cdc_fail_size(NULL, error);
+        vec_push(&batch->offsets, (struct source_offset){kstr_of(one->partition), kstr_of(offset)});
+    }
+    return 0;
+}
+
+/* ---- names ---- */
+
+/* One entry of a fingerprint's names. Each part includes its delimiters, so it can be searched for. */
+struct name {
+    struct kstr whole, number, hash;
+};
+
+/* false: there is no further one. */
+static bool take_name(const char **names, struct name *name) {
+    const char *begin = *names, *middle = strchr(begin, '='), *end = middle ? strchr(middle, '>') : NULL;
+    if (!end) return false;
+
+    *names = ++end;
+    *name = (struct name){{begin, (int32_t)(end - begin)},
+                          {begin, (int32_t)(middle + 1 - begin)},
+                          {middle, (int32_t)(end - middle)}};
+    return true;
+}
+
+static bool contains(const char *names, struct kstr part) {
+    return memmem(names, strlen(names), part.s, (size_t)part.len);
+}
+
+/* Has something another name than before, or the name that something else had? */
+static bool has_moved_name(const char *before, const char *now) {
+    for (struct name name; take_name(&now, &name);)
+        if (!contains(before, name.whole) && (contains(before, name.number) || contains(before, name.hash)))
+            return true;
+    return false;
+}
+
+/* A copy keeps a dropped column, so its name is remembered in case a new column gets it. */
+static void add_dropped_names(struct fingerprint *now, const char *before) {
+    for (struct name name; take_name(&before, &name);) {
+        if (contains(now->names, name.number)) continue;
+
+        char *longer = xasprintf("%s%.*s", now->names, name.whole.len, name.whole.s);
+        free(now->names);
+        now->names = longer;
+    }
+}
+
+/* ---- comparing ---- */
+
+/* A wanted table as the catalog has it now. */
+struct observed {
+    const struct cdc_listed *listed;
+    struct fingerprint fingerprint;
+    /* The last column that ADD COLUMN has filled with a value that records do not announce. */
+    int64_t last_filled;
+    bool was_published_late; /* not by the transaction that created it */
+    bool has_key;
+};
+
+static const char *explain_new_name(const struct cdc_migrations *migrations, const struct observed *table) {
+    const struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
+    if (!newest) return NULL;
+    if (table->fingerprint.id > newest->id)
+        return table->was_published_late ? "it was published after it was created" : NULL;
+
+    hashmap_each (const struct fingerprint, other, &migrations->fingerprints)
+        if (other != newest && other->id == table->fingerprint.id) return "it was renamed";
+    return NULL;
+}
+
+/* Why the topic no longer says what the table's rows are, or NULL. */
+static const char *explain_change(const struct fingerprint *before, const struct observed *table) {
+    const struct fingerprint *now = &table->fingerprint;
+    if (before->id != now->id) return "it was replaced";
+    if (!before->is_published) return "it was not published for a while";
+
+    /* TRUNCATE and CLUSTER give it a new file too, but alter no column. */
+    if (before->file != now->file && before->version != now->version) return "it was rewritten";
+    if (has_moved_name(before->names, now->names))
+        return "a column or an enum's label was renamed or redefined";
+    return table->last_filled > before->last_column ? "a column with a default was added" : NULL;
+}
+
+/* Why the table must not be sent again, or NULL. */
+static const char *find_obstacle(const struct cdc_settings *settings, const struct observed *table) {
+    if (!settings->snapshots_after_migration) return "snapshot.after.migration is false";
+    if (settings->snapshot_mode == CDC_SNAPSHOT_NO_DATA) return "snapshot.mode is no_data";
+    if (!cdc_settings_snapshots_table(settings, table->listed->schema, table->listed->name))
+        return "snapshot.include.collection.list lacks it";
+    if (settings->pipeline.is_outbox) return "the outbox's events would repeat";
+    if (!table->has_key) return "it has no key";
+    return table->listed->is_readable ? NULL : "the role may not read it";
+}
+
+static void handle_change(struct cdc_migrations *migrations, const struct observed *table,
+                          const char *cause) {
+    struct connect_task *task = migrations->check.task;
+    const struct cdc_listed *listed = table->listed;
+
+    const char *obstacle = find_obstacle(migrations->check.settings, table);
+    if (obstacle) {
+        task->warn(task,
+                   "Copies of %s.%s may differ from it: %s, and PostgreSQL sends no changes for that. The "
+                   "table is not sent again, because %s.",
+                   listed->schema, listed->name, cause, obstacle);
+        return;
+    }
+
+    LOG_INFO("connect", "%s: %s.%s will be sent again, because %s", task->connector, listed->schema,
+             listed->name, cause);
+    vec_push(&migrations->due, listed->id);
+}
+
+static void compare_table(struct cdc_migrations *migrations, struct observed *table) {
+    struct connect_task *task = migrations->check.task;
+    struct fingerprint *now = &table->fingerprint;
+    const struct fingerprint *before = find_fingerprint(migrations, now->partition);
+
+    const char *cause = before ? explain_change(before, table) : explain_new_name(migrations, table);
+    if (cause && now->is_published) handle_change(migrations, table, cause);
+
+    if (before && before->id == now->id)
+        add_dropped_names(now, before->names);
+    else if (before && before->is_published)
+        task->warn(task,
+                   "The table %s.%s was replaced by another of that name. No deletes are sent for the old "
+                   "table's rows.",
+                   table->listed->schema, table->listed->name);
+    keep_fingerprint(migrations, now);
+}
+
+/* ---- the catalog ---- */
+
+enum {
+    ABOUT_INDEX,
+    ABOUT_NAME_HASH,
+    ABOUT_FILE,
+    ABOUT_VERSION,
+    ABOUT_LAST_COLUMN,
+    ABOUT_NAMES,
+    ABOUT_LAST_FILLED,
+    ABOUT_IS_LATE,
+    ABOUT_HAS_KEY
+};
+
+/* $1: the OIDs of the list, with 0 for unwanted tables. $2: records announce initial values. $3: the
+ * publication. `heap` has the rows: it is the table itself, or its oldest partition. A table's row type is as
+ * old as the table. */
+static const char tables_query[] =
+    "SELECT place - 1, hashtextextended(c.oid::regclass::text, 0), heap.relfilenode,"
+    " (SELECT sum(xmin::text::bigint) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0), c.relnatts,"
+    " (SELECT string_agg(format('<%s=%s>', number, to_hex(hashtext(name))), '' ORDER BY number) FROM ("
+    "   SELECT attnum::bigint, attname::text FROM pg_attribute"
+    "   WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped"
+    "   UNION SELECT -attnum, concat_ws(' ', attnum, atttypid, atttypmod) FROM pg_attribute"
+    "   WHERE attrelid = c.oid AND NOT $2 AND atttypid = ANY ('{time,timestamp,_time,_timestamp}'::regtype[])"
+    "   UNION SELECT e.oid::bigint, concat(enumtypid, enumlabel) FROM pg_attribute"
+    "    JOIN pg_type t ON t.oid = atttypid JOIN pg_enum e ON enumtypid IN (t.oid, typelem, typbasetype)"
+    "   WHERE attrelid = c.oid) AS names (number, name)),"
+    " (SELECT max(a.attnum) FROM pg_attribute a JOIN pg_attribute h USING (attname)"
+    "   JOIN pg_type t ON t.oid = a.atttypid"
+    "  WHERE a.attrelid = c.oid AND h.attrelid = heap.oid AND h.atthasmissing"
+    "   AND NOT ($2 AND a.atthasmissing AND " CDC_HAS_PORTABLE_TEXT ")),"
+    " EXISTS (SELECT FROM pg_publication_rel r"
+    "  JOIN pg_publication p ON p.oid = prpubid JOIN pg_type t ON t.oid = c.reltype"
+    "  WHERE prrelid = c.oid AND pubname = $3 AND r.xmin::text <> t.xmin::text)"
+    "  AND NOT EXISTS (SELECT FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid"
+    "   WHERE c.relispartition AND prrelid = pg_partition_root(c.oid) AND pubname = $3),"
+    " EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique) "
+    "FROM unnest($1::oid[]) WITH ORDINALITY AS wanted (id, place) JOIN pg_class c ON c.oid = id"
+    " LEFT JOIN pg_class heap ON heap.oid = CASE c.relkind WHEN 'r' THEN c.oid"
+    "  ELSE (SELECT min(relid::oid) FROM pg_partition_tree(c.oid) WHERE isleaf) END";
+
+static int query_tables(const struct cdc_check *check, struct cdc_list *list, struct pg_result **result,
+                        struct connect_error *error) {
+    struct strbuf ids;
+    strbuf_init(&ids, CDC_SQL_MAX);
+    strbuf_adds(&ids, "{");
+    vec_each (table, list) strbuf_addf(&ids, "%u,", table->is_wanted ? table->id : 0);
+    strbuf_adds(&ids, "0}");
+
+    const struct connect_pipeline *pipeline = &check->settings->pipeline;
+    const char *const parameters[] = {strbuf_str(&ids),
+                                      pipeline->keeps_schemas && pipeline->keeps_fields ? "true" : "false",
+                                      check->settings->publication};
+    int rc = postgres_query(check->db, tables_query, parameters, 3, result, error);
+    strbuf_free(&ids);
+    return rc;
+}
+
+static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *list,
+                          struct connect_error *error) {
+    struct postgres *db = migrations->check.db;
+    struct pg_result *result;
+    int rc = query_tables(&migrations->check, list, &result, error);
+    if (rc) return rc;
+
+    for (int row = 0; row < db->pq.ntuples(result); row++) {
+        int64_t index = postgres_number(db, result, row, ABOUT_INDEX);
+        if (index < 0 || index >= list->n) continue;
+
+        const struct cdc_listed *listed = &list->at[index];
+        struct observed table = {
+            .listed = listed,
+            .fingerprint = {.id = listed->id,
+                            .file = postgres_number(db, result, row, ABOUT_FILE),
+                            .version = postgres_number(db, result, row, ABOUT_VERSION),
+                            .last_column = postgres_number(db, result, row, ABOUT_LAST_COLUMN),
+                            .is_published = listed->is_published,
+                            .names = xstrdup(postgres_text(db, result, row, ABOUT_NAMES)),
+                            .is_unstored = true},
+            .last_filled = postgres_number(db, result, row, ABOUT_LAST_FILLED),
+            .was_published_late = postgres_bool(db, result, row, ABOUT_IS_LATE),
+            .has_key = postgres_bool(db, result, row, ABOUT_HAS_KEY),
+        };
+        snprintf(table.fingerprint.partition, PARTITION_TEXT, TABLE_PARTITION,
+                 postgres_text(db, result, row, ABOUT_NAME_HASH));
+        compare_table(migrations, &table);
+    }
+    db->pq.clear(result);
+
+    struct fingerprint newest = {NEWEST_PARTITION, .names = xstrdup(""), .is_unstored = true};
+    vec_each (table, list)
+        if (table->id > newest.id) newest.id = table->id;
+    keep_fingerprint(migrations, &newest);
+    return 0;
+}
+
+static int query_number(struct postgres *db, const char *sql, int64_t *number, struct connect_error *error) {
+    struct pg_result *result;
+    int rc = postgres_query(db, sql, NULL, 0, &result, error);
+    if (rc) return rc;
+
+    *number = postgres_number(db, result, 0, 0);
+    db->pq.clear(result);
+    return 0;
+}
+
+static int review_catalog(struct cdc_migrations *migrations, struct connect_error *error) {
+    const struct cdc_check *check = &migrations->check;
+    struct cdc_problem problem = {0};
+    struct cdc_list list = {0};
+
+    int rc = cdc_publication_extend(check, &problem);
+    if (!rc) rc = cdc_list_tables(check->db, check->settings, &list, &problem.error);
+    if (!rc) rc = cdc_check_tables(check, &list, &problem);
+    if (!rc) rc = compare_tables(migrations, &list, &problem.error);
+    cdc_list_free(check->db, &list);
+    if (rc) *error = problem.error;
+
+    /* PostgreSQL's functions fail like this for a table that is dropped while they run. */
+    if (rc == OE_INVALID && (!strcmp(check->db->state, "XX000") || !strcmp(check->db->state, "42P01")))
+        return OE_AGAIN;
+    if (rc || !migrations->due.n) return rc;
+
+    rc = query_number(check->db,
+                      "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE "
+                      "pg_current_wal_insert_lsn() END - '0/0'",
+                      &migrations->due_lsn, error);
+    migrations->due_lsn -= WAL_PAGE_HEADER;
+    return rc;
+}
+
+int cdc_migrations_poll(struct cdc_migrations *migrations, struct connect_error *error) {
+    /* A catalog's row gets another xmin whenever it is changed. OIDs below 16384 are PostgreSQL's own. */
+    static const char version_query[] =
+        "WITH c AS (SELECT oid, xmin FROM pg_class WHERE oid >= 16384 AND relpersistence = 'p') "
+        "SELECT sum(xmin::text::bigint) FROM (SELECT xmin FROM c"
+        " UNION ALL SELECT a.xmin FROM pg_attribute a JOIN c ON c.oid = attrelid"
+        "  WHERE attrelid >= 16384 AND attnum > 0"
+        " UNION ALL SELECT xmin FROM pg_enum UNION ALL SELECT xmin FROM pg_namespace"
+        " UNION ALL SELECT xmin FROM pg_publication UNION ALL SELECT xmin FROM pg_publication_rel) AS rows";
+
+    int64_t began_ms = clock_mono_ms(), version;
+    if (migrations->due.n || began_ms < migrations->next_poll_ms) return 0;
+
+    int rc = query_number(migrations->check.db, version_query, &version, error);
+    if (!rc && version != migrations->catalog_version) {
+        migrations->catalog_version = version;
+        rc = review_catalog(migrations, error);
+    }
+
+    int64_t now_ms = clock_mono_ms(), pause_ms = (now_ms - began_ms) * PAUSE_PER_WORK;
+    if (pause_ms < POLL_MS) pause_ms = POLL_MS;
+    migrations->next_poll_ms = now_ms + (pause_ms < POLL_MS_MOST ? pause_ms : POLL_MS_MOST);
+    return rc;
+}

@@ -1,0 +1,47 @@
+#include "services/connect/plugins/pipeline.h"
+
+static bool has_class(const struct connect_plugin *plugin, const char *short_name) {
+    const char *dot = strrchr(plugin->class_name, '.');
+    return dot && !strcmp(dot + 1, short_name);
+}
+
+static bool leaves_fields_alone(const struct connect_plugin *transform) {
+    static const char *const harmless[] = {"ExtractNewRecordState",
+                                           "RegexRouter",
+                                           "TimestampRouter",
+                                           "ByLogicalTableRouter",
+                                           "Filter",
+                                           "InsertHeader",
+                                           "DropHeaders",
+                                           "ValueToKey",
+                                           "InsertField$Value",
+                                           "SetSchemaMetadata$Value"};
+
+    for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
+        if (has_class(transform, harmless[i])) return true;
+    return strstr(transform->class_name, "$Key");
+}
+
+static bool keeps_schemas(const struct connect_conversion *values) {
+    const struct connect_plugin *converter = &values->converter->plugin;
+    if (has_class(converter, "JsonConverter")) return connect_config_bool(&values->config, "schemas.enable");
+    if (has_class(converter, "AvroConverter"))
+        return connect_config_bool(&values->config, "connect.meta.data");
+    return has_class(converter, "JsonSchemaConverter");
+}
+
+struct connect_pipeline connect_pipeline_of(const struct connect_connector *connector) {
+    const struct connect_conversion *values = &connector->conversions[CONVERTS_VALUES];
+    struct connect_pipeline pipeline = {
+        .keeps_fields = true,
+        .keeps_schemas = keeps_schemas(values),
+        .empties_arrays = has_class(&values->converter->plugin, "ProtobufConverter"),
+    };
+
+    for (int i = 0; i < connector->stages_n; i++) {
+        const struct connect_plugin *transform = &connector->stages[i].transform->plugin;
+        pipeline.keeps_fields &= leaves_fields_alone(transform);
+        pipeline.is_outbox |= has_class(transform, "EventRouter");
+    }
+    return pipeline;
+}
