@@ -26,10 +26,10 @@ def kept_files():
     return folder
 
 
-def find_programs():
+def find_programs(version=VERSION):
     """The folder of the server's programs. A version that the distribution has not installed comes from conda-forge."""
-    installed = f"/usr/lib/postgresql/{VERSION}/bin"
-    return installed if os.path.exists(f"{installed}/postgres") else conda.programs_of("postgresql", VERSION, kept_files())
+    installed = f"/usr/lib/postgresql/{version}/bin"
+    return installed if os.path.exists(f"{installed}/postgres") else conda.programs_of("postgresql", str(version), kept_files())
 
 
 def empty_cluster(programs):
@@ -57,8 +57,8 @@ class Postgres:
     """A server that a case may kill and start again. The user and the database are called ottla. Text sorts by bytes, and has
     Unicode's cases. All servers have the same system identifier."""
 
-    def __init__(self, **settings):
-        self.programs = find_programs()
+    def __init__(self, version=VERSION, **settings):
+        self.programs = find_programs(version)
         self.port = free_port()
         self.settings = {"port": self.port, "listen_addresses": "127.0.0.1", "unix_socket_directories": "", "timezone": "UTC", **settings}
         self.folder = tempfile.mkdtemp(prefix="postgres-")

@@ -1,0 +1,95 @@
+"""Set-ups for which a connector may name the cause instead of copying. Each is a generator, with its `yield` where the connectors start."""
+
+from lib.case import wait_for
+from lib.connect import PATIENCE
+
+REFUSED = "configuration is invalid"  # a warning would come too late
+
+
+def odd_table(world, columns, columns_of_copy):
+    world.prepare_copy(f"create table odd ({columns_of_copy})")
+    world.migrate(f"create table odd ({columns}); alter table odd replica identity full; insert into odd (a, b) values (1, 1), (2, 2), (3, 3)")
+
+
+def none(_):
+    yield
+
+
+def deferrable_key(world):
+    odd_table(world, "a int primary key deferrable, b int", "a int primary key, b int")
+    world.causes.append(["deferrable", "public.odd", REFUSED])
+    yield
+    world.migrate("update odd set a = a + 1")
+
+
+def unique_with_nulls(world):
+    odd_table(world, "a int unique, b int", "a int unique, b int")
+    world.causes.append(["allows nulls", "public.odd", REFUSED])
+    yield
+    world.migrate("insert into odd values (null, 4), (null, 5); delete from odd where b = 4")
+
+
+def generated_key(world):
+    odd_table(world, "a int, b int, g int generated always as (b * 2) stored, primary key (a, g)", "a int, b int, g int, primary key (a, g)")
+    world.migrate("alter table odd replica identity default")
+    if world.version < 18:
+        world.causes.append(["has a generated column", "public.odd", REFUSED])
+    yield
+    world.migrate("insert into odd values (1, 4); delete from odd where b = 1")
+
+
+def generated_column(world):
+    storage = world.dice.pick("storage", ["stored", "stored", "virtual"] if world.version >= 18 else ["stored"])
+    columns = f"a int primary key, b int, g int generated always as (b * 2) {storage}"
+    odd_table(world, columns, columns)
+    if storage == "virtual":
+        world.causes.append(["virtual", "public.odd", REFUSED])
+    elif world.version < 18 and world.creator == "sink":
+        world.causes.append(["lack the generated column", "public.odd"])
+    yield
+    world.migrate("update odd set b = b + 1")
+
+
+def second_connector(world):
+    world.migrate("create schema other; create table other.first (id int primary key)")
+    own = {"topic.prefix": "first", "slot.name": "first", "publication.autocreate.mode": "filtered", "schema.include.list": "other"}
+    world.start("first", world.source_config | own)
+    wait_for(lambda: world.source.rows("select from pg_publication"), "the first connector's publication", PATIENCE)
+
+    if world.dice.chance("include-list", 5):
+        world.source_config["table.include.list"] = r"public\..*"
+    if world.source_config["publication.autocreate.mode"] != "filtered":
+        world.causes.append(["lacks tables", "dbz_publication", "public."])
+    yield
+
+
+def late_publication(world):
+    yield
+    world.stop("source")
+    world.change_rows()
+    world.write(world.tables[0].insert())
+    world.node.change("source", {"publication.name": "later"})
+    world.node.resume("source")
+    world.causes.append(["not exist", "publication", "later"])
+
+
+def similar_names(world):
+    for row, name in enumerate(["twin é", "twin è"]):
+        world.migrate(f'create table "{name}" (id int primary key); insert into "{name}" values ({row})')
+        world.prepare_copy(f'create table "{name}" (id int primary key)')
+    world.causes.append(["would share", "twin é"])
+    yield
+
+
+def truncate(world):
+    odd_table(world, "a int primary key, b int", "a int primary key, b int")
+    if world.dice.chance("truncates-sent", 5):
+        world.source_config["skipped.operations"] = "none"
+    yield
+    world.causes.append(["TRUNCATE", "public.odd"])
+    world.migrate("truncate odd")
+
+
+HAZARDS = {function.__name__.replace("_", "-"): function for function in (
+    none, deferrable_key, unique_with_nulls, generated_key, generated_column, second_connector, late_publication, similar_names, truncate,
+)}  # fmt: skip

@@ -1,0 +1,63 @@
+"""A copy of PostgreSQL's tables equals them, or a connector names the cause. The application's own statements never fail."""
+
+import contextlib
+
+from lib import postgres
+from sweeps.postgres.hazards import HAZARDS
+from sweeps.postgres.judge import demand_equal_copy, wait_until
+from sweeps.postgres.migrations import MIGRATIONS
+from sweeps.postgres.world import Over, World
+
+STREAMING = "select from pg_stat_replication join pg_replication_slots on pid = active_pid where slot_name = 'debezium' and state = 'streaming'"
+
+
+@contextlib.contextmanager
+def prepare(_):
+    for version in (15, 18):
+        postgres.empty_cluster(postgres.find_programs(version))
+    yield None
+
+
+def choose_migrations(world):
+    names = [*MIGRATIONS, "add-with-default", "widen", "widen"]
+    chosen = [world.dice.pick("migration", names), *world.dice.stream("migrations").sample(names, world.dice.pick("more-migrations", [0, 1, 3]))]
+    tables = list(world.tables)
+    return [MIGRATIONS[name](world, world.chance.choice(tables)) for name in dict.fromkeys(chosen)]
+
+
+def play(world):
+    hazard = HAZARDS[world.dice.pick("hazard", [*HAZARDS, *["none"] * 14])](world)
+    migrations = choose_migrations(world)
+    for story in (hazard, *migrations):
+        next(story)
+    for table in world.tables:
+        world.create(table)
+
+    world.start("source", world.source_config)
+    world.change_rows()
+    if not wait_until(world, lambda: world.source.rows(STREAMING)):
+        world.end("no progress", "source", str(world.node.status("source")))
+    world.start("sink", world.sink_config)
+    world.change_rows()
+    demand_equal_copy(world)
+    next(hazard, None)
+
+    # A source that is behind finds a catalog that is newer than its changes.
+    stopped = world.dice.pick("stopped", ["none", "none", "source", "sink"])
+    if stopped != "none":
+        world.stop(stopped)
+    for migration in migrations:
+        world.change_rows()
+        next(migration, None)
+        world.change_rows()
+    if stopped != "none":
+        world.node.resume(stopped)
+    demand_equal_copy(world)
+
+    world.change_rows()
+    demand_equal_copy(world)
+
+
+def run_case(_, trial):
+    with contextlib.ExitStack() as stack, contextlib.suppress(Over):
+        play(World(trial, stack))
