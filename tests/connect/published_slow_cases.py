@@ -64,6 +64,11 @@ def keys_without_effect():
         for place, text in places.items():
             check(all(f"{key} has no effect" in text for key in idle) and "a-secret-of-mine" not in text, f"{place}: {text}")
 
+        twice = json.dumps(config).replace("{", '{"_comment": "one", "_comment": "two", ')
+        pathlib.Path(node.path("twice.json")).write_text(twice, encoding="ascii")
+        equal(command(node, "connector", "update", "in", node.path("twice.json"), "--no-wait").count("_comment"), 1, "warnings for two comments")
+        equal(node.expect(200, "PUT", route("in", "/config"), twice.encode())["config"]["_comment"], "two", "the comment that is stored")
+
         near_misses = {"TASKS_MAX": "tasks.max", "error.tolerance": "errors.tolerance", "transforms.a.feild": "transforms.a.field",
                        "errors.log.include": "errors.log.include.messages", "admin.overide.anything": "admin.override.*"}  # fmt: skip
         for typed, meant in near_misses.items():

@@ -24,12 +24,13 @@ async function aConnectorsLife(page, file) {
   await page.locator(".bad", { hasText: "allowed.paths" }).waitFor();
   await key(page, "file").fill(file);
   await page.locator("[aria-invalid]").waitFor({ state: "detached" });
-  for (const [name, value] of [["value.converter", "StringConverter"], ["transforms", "route"]]) {
+  for (const [name, value] of [["_comment", "mine"], ["value.converter", "StringConverter"], ["transforms", "route"]]) {
     await page.getByLabel("Another key").fill(name);
     await page.keyboard.press("Enter");
     await key(page, name).and(page.locator(":focus")).fill(value);
   }
   await key(page, "transforms.route.type").waitFor();
+  await page.getByText("_comment has no effect").waitFor();
   await button(page, "Create").click();
   await page.getByText("The configuration has 1 error.").waitFor();
   await judge(page, "connectors, the form");
@@ -38,6 +39,7 @@ async function aConnectorsLife(page, file) {
 
   await state(page, "running");
   await page.getByRole("link", { name: "lines" }).waitFor();
+  await page.getByText("_comment has no effect").waitFor();
   await page.getByRole("row", { name: "lines:0 2" }).waitFor();
   await button(page, "Stop").click();
   await state(page, "stopped");
