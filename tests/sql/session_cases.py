@@ -261,7 +261,7 @@ def limits_and_refusals():
         for statement in ("copy t to '/tmp/t'", "copy t from 'file'", "copy t to program 'true'", "set role root",
                           "set session authorization root", "insert into pg_class (relname) values ('x')"):  # fmt: skip
             fails(c, statement, "42501")
-        check("ottla topic create" in fails(c, "create table u (a int)", "0A000")["H"], "the hint of CREATE TABLE")
+        check("ottla topic create" in fails(c, "create table u as select 1", "0A000")["H"], "the hint of CREATE TABLE AS")
         check("tombstone" in fails(c, "delete from t", "0A000")["H"], "the hint of DELETE")
         equal(c.ask(parse("execute loop", "loop"), SYNC).state, "26000", "a statement that executes itself")
 

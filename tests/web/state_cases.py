@@ -7,7 +7,7 @@ from lib.broker import Broker
 from lib.case import case, check, main, wait_for
 from lib.proxy import Proxy
 
-from state_topics import PATIENCE, SMALL, Process, create_data, for_each
+from state_topics import PATIENCE, SMALL, TOPICS, Catalog, Process, create_data, for_each
 
 
 def race_at(proxy):
@@ -48,7 +48,8 @@ def racing_writers(kind="ottla", other_program=None):
             if topic.is_guarded:
                 topic.conflict(slow, fast, race_at(proxy))
 
-        for_each(story)
+        # The previous release has no views.
+        for_each(story, [topic for topic in TOPICS if not (other_program and isinstance(topic, Catalog))])
 
 
 @case(seconds=600, needs=())

@@ -263,8 +263,21 @@ class Replays(Topic):
         return {n for r in answer["ranges"] for n in range(int(r["first"]), int(r["last"]) + 1)}
 
 
+class Catalog(Topic):
+    def add(self, process, n):
+        process.sql(f"create or replace view v{n} as select {n}")
+
+    def kept(self, process):
+        return numbers([row[0] for row in process.sql("select viewname from pg_views").rows], "v")
+
+    def conflict(self, slow, fast, race):
+        self.put(fast, 8)
+        got = race(b"view/", lambda: outcome(lambda: self.add(slow, 8)), lambda: outcome(lambda: fast.sql("drop view v8")))
+        equal((got, 8 in self.kept(fast)), (("40001", "done"), False), "DROP overtakes a replacement; and whether the view is back")
+
+
 CLASSES = {"SCHEMAS": Schemas, "CONNECT_CONFIGS": Configs, "CONNECT_OFFSETS": Offsets, "CONNECT_STATUSES": Statuses,
-           "QUERIES": Queries, "ALERTS": Alerts, "BACKUPS": Backups, "REPLAYS": Replays}  # fmt: skip
+           "QUERIES": Queries, "ALERTS": Alerts, "BACKUPS": Backups, "REPLAYS": Replays, "CATALOG": Catalog}  # fmt: skip
 # Only a link and a restore write it, and neither Apache Kafka nor 68f5cccf has it. copies/standby_slow_cases.py tells its stories.
 WITHOUT_A_WRITER_HERE = ["SERVICES"]
 
@@ -275,9 +288,11 @@ def read_list():
 
     names = dict(re.findall(r'#define (\w+) "(\w+)"', source("client/state/topics.h") + source("data/subjects/registry.h")))
     rows = re.findall(r" \[STATE_(\w+)\] =\s*\{(.*?)\}", source("client/state/topics.c"), re.DOTALL)
-    equal([row for row, _ in rows], [*CLASSES, *WITHOUT_A_WRITER_HERE], "the topics of the product")
+    equal({row for row, _ in rows}, {*CLASSES, *WITHOUT_A_WRITER_HERE}, "the topics of the product")
 
-    for row, text in rows[: len(CLASSES)]:
+    for row, text in rows:
+        if row in WITHOUT_A_WRITER_HERE:
+            continue
         options = dict(re.findall(r"\.(\w+) =\s+\"?(\w+)", text))
         yield CLASSES[row](names.get(options["name"], options["name"]), options)
 

@@ -78,6 +78,7 @@ int backup_restore_command(struct cli *c) {
         json_int(&j, "connectors", restored.services[SERVICE_CONNECTOR]);
         json_int(&j, "queries", restored.services[SERVICE_QUERY]);
         json_int(&j, "alert_settings", restored.services[SERVICE_ALERT]);
+        json_int(&j, "sql_definitions", restored.services[SERVICE_DEFINITION]);
         json_int(&j, "share_positions", restored.services[SERVICE_SHARE]);
         json_text(&j, "resume_command", restored.needs_resume ? RESUME_COMMAND : NULL);
         json_bool(&j, "dry_run", options.dry_run);

@@ -1,6 +1,7 @@
 #include "client/backup/services.h"
 
 #include "client/services/arrive.h"
+#include "client/services/catalog.h"
 #include "client/services/hold.h"
 #include "client/services/missing.h"
 #include "client/services/read.h"
@@ -42,7 +43,7 @@ int saved_services_read(struct backup *backup, struct saved_services *saved) {
     if (saved->cluster.are_notes_unread)
         backup_warn(backup,
                     "the topic " SERVICES_TOPIC " cannot be read. If a separate `ottla web` has renamed the "
-                                                "connectors' topics, they are saved with their passwords");
+                    "connectors' topics, they are saved with their passwords");
     if (!saved->has_failed) return 0;
 
     /* Without their names, the connectors' topics would be saved with their secrets. */
@@ -158,19 +159,20 @@ static bool is_wanted(const struct plan *plan, const struct service_copy *servic
     unsigned without = plan->options->selection.without;
     if (service->kind == SERVICE_SHARE)
         return !(without & BACKUP_GROUPS) && plan_find_topic(plan, service->topics.at[0]);
+    if (catalog_copy_topic(service) && !plan_find_topic(plan, service->topics.at[0])) return false;
     return !(without & BACKUP_SERVICES) &&
            (service->kind != SERVICE_MISSING || restore_is_whole(plan->options));
 }
 
 /* Returns how many it cannot read. */
 static int choose_services(const struct plan *plan, struct service_list *list) {
-    VEC(struct service_copy) shares = {0};
+    VEC(struct service_copy) renamable = {0}; /* these follow their topic to a new name */
     int unreadable = load_services(plan, list), kept = 0;
     service_each(service, list) {
         if (!is_wanted(plan, service)) continue;
 
-        if (service->kind == SERVICE_SHARE)
-            vec_push(&shares, *service);
+        if (service->kind == SERVICE_SHARE || catalog_copy_topic(service))
+            vec_push(&renamable, *service);
         else
             list->at[kept++] = *service;
     }
@@ -181,11 +183,15 @@ static int choose_services(const struct plan *plan, struct service_list *list) {
     service_each(service, list) if (!service_fits(service, planned_end, (void *)plan))
         service_drop_position(service);
 
-    vec_each (share, &shares) {
-        rename_share(list, share, plan_find_topic(plan, share->topics.at[0])->name);
-        vec_push(list, *share);
+    vec_each (service, &renamable) {
+        const char *topic = plan_find_topic(plan, service->topics.at[0])->name;
+        if (service->kind == SERVICE_SHARE)
+            rename_share(list, service, topic);
+        else
+            catalog_copy_rename(list, service, topic);
+        vec_push(list, *service);
     }
-    vec_free(&shares);
+    vec_free(&renamable);
     services_sort(list);
     return unreadable;
 }
@@ -306,7 +312,7 @@ int restore_services(struct backup *backup, const struct plan *plan, struct back
             cluster.problem.text);
 
     memcpy(restored->services, arrival.arrived, sizeof restored->services);
-    for (enum service_kind kind = 0; kind < SERVICE_SHARE; kind++)
+    for (enum service_kind kind = 0; kind <= SERVICE_ALERT; kind++)
         restored->needs_resume |= arrival.arrived[kind] > 0;
     service_cluster_free(&cluster);
     services_free(&list);

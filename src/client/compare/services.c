@@ -39,7 +39,8 @@ static void add_service_fact(struct service_reading *reading, const struct servi
 /* Settings, SQL and positions may quote data or secrets, so only their digests are kept. */
 static void add_service(struct service_reading *reading, const struct service_copy *service) {
     const struct facts *facts = &reading->comparison->facts;
-    const char *state = service->kind == SERVICE_ALERT ? "" : service_state_name(service->state);
+    bool can_run = service->kind == SERVICE_CONNECTOR || service->kind == SERVICE_QUERY;
+    const char *state = can_run ? service_state_name(service->state) : "";
     uint64_t digest = facts_digest(facts, 0, state, (int64_t)strlen(state));
     digest = facts_digest(facts, digest, service->text, (int64_t)strlen(service->text));
     digest = digest_pairs(facts, digest, &service->settings);

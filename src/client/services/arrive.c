@@ -5,6 +5,7 @@
 #include "api/describe_links.h"
 #include "base/prefix.h"
 #include "client/admin/send.h"
+#include "client/services/catalog.h"
 #include "client/services/hold.h"
 #include "client/services/missing.h"
 #include "client/services/positions.h"
@@ -48,6 +49,7 @@ static bool needs_table(const struct service_copy *service, enum state_topic_id 
     case SERVICE_CONNECTOR: return id >= STATE_CONNECT_CONFIGS && id <= STATE_CONNECT_STATUSES;
     case SERVICE_QUERY: return id == STATE_QUERIES || (id == STATE_SERVICES && service->is_signed);
     case SERVICE_ALERT: return id == STATE_SERVICES;
+    case SERVICE_DEFINITION: return id == STATE_CATALOG;
     default: return false;
     }
 }
@@ -89,12 +91,17 @@ static bool has_name_free(struct landing *landing, struct service_copy *service)
     const char *kind = service_kind_name(service->kind);
     if (service->kind == SERVICE_SHARE || may_replace(own, service)) return true;
 
+    if (service->kind == SERVICE_DEFINITION) {
+        if (catalog_copy_is_newer(service, own->text)) return true;
+        if (!strcmp(own->text, service->text)) return false;
+    }
+
     if (service->kind == SERVICE_ALERT) {
         if (strcmp(own->text, service->text) != 0)
             service_cluster_warn(landing->cluster,
                                  "this cluster keeps its own %s of the alerts; the source has %s",
                                  service->name, service->text);
-    } else if (!strcmp(own->origin, service->origin)) {
+    } else if (service->kind != SERVICE_DEFINITION && !strcmp(own->origin, service->origin)) {
         service_cluster_warn(landing->cluster,
                              "the %s '%s' is here already, and keeps its settings and its position", kind,
                              service->name);
@@ -170,9 +177,27 @@ static bool decide_waiting(void *context, const struct state_table *table, struc
     return true;
 }
 
+static bool decide_definition(void *context, const struct state_table *table, struct state_batch *batch) {
+    struct writing *writing = context;
+    struct landing *landing = writing->landing;
+    writing->is_taken =
+        !catalog_copy_add(batch, landing->services, landing->cluster, table, writing->service);
+    return !writing->is_taken;
+}
+
+static int write_unless_taken(struct writing *writing, enum state_topic_id id, state_decision *decide) {
+    struct service_cluster *cluster = writing->landing->cluster;
+    if (service_cluster_change(cluster, id, decide, writing)) return ADMIN_FAILED;
+    return writing->is_taken
+               ? admin_fail(&cluster->admin, "another one of that name has been created meanwhile")
+               : 0;
+}
+
 static int write_service(struct landing *landing, struct service_copy *service) {
     struct service_cluster *cluster = landing->cluster;
     struct writing writing = {landing, service};
+    if (service->kind == SERVICE_DEFINITION)
+        return write_unless_taken(&writing, STATE_CATALOG, decide_definition);
     if (service->kind == SERVICE_ALERT)
         return service_cluster_change(cluster, STATE_SERVICES, decide_waiting, &writing);
 
@@ -190,12 +215,8 @@ static int write_service(struct landing *landing, struct service_copy *service) 
     if (is_query && service->is_signed &&
         service_cluster_change(cluster, STATE_SERVICES, decide_waiting, &writing))
         return ADMIN_FAILED;
-    if (service_cluster_change(cluster, is_query ? STATE_QUERIES : STATE_CONNECT_CONFIGS,
-                               is_query ? decide_query : decide_connector, &writing))
-        return ADMIN_FAILED;
-    return writing.is_taken
-               ? admin_fail(&cluster->admin, "another one of that name has been created meanwhile")
-               : 0;
+    return write_unless_taken(&writing, is_query ? STATE_QUERIES : STATE_CONNECT_CONFIGS,
+                              is_query ? decide_query : decide_connector);
 }
 
 /* ---- what the user must know ---- */
@@ -385,6 +406,12 @@ static int keep_deleted_paused(struct service_cluster *cluster, const char *link
     for (const struct service_copy *service = own.at; !status && service && service < own.at + own.n;
          service++) {
         const struct service_copy *returned = services_find(arriving, service->kind, service->name);
+        if (service->kind == SERVICE_DEFINITION && !returned &&
+            catalog_copies_share_origin(arriving, service))
+            service_cluster_warn(cluster,
+                                 "the definition '%s' stays, although the link has not brought it back. If "
+                                 "it was dropped in the other cluster, drop it here too",
+                                 service->name);
         if (!service->hold.link || strcmp(service->hold.link, link) != 0 || service->state != SERVICE_RUNNING)
             continue;
         if (returned && !strcmp(returned->origin, service->origin)) continue;
@@ -458,7 +485,7 @@ char *arrival_words(const int counts[SERVICE_KINDS], char text[ARRIVAL_TEXT]) {
                                            {"alert rule or silence", "alert rules and silences"}};
     int len = 0;
     *text = 0;
-    for (enum service_kind kind = 0; kind < SERVICE_SHARE; kind++)
+    for (enum service_kind kind = 0; kind <= SERVICE_ALERT; kind++)
         if (counts[kind])
             len += snprintf(text + len, (size_t)(ARRIVAL_TEXT - len), "%s%d %s", len ? ", " : "",
                             counts[kind], nouns[kind][counts[kind] != 1]);

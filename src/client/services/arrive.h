@@ -1,6 +1,6 @@
 /* Puts copied services into a cluster whose topics have become writable: after a restore, a promotion or a
  * failover. Connectors and queries arrive held (records.h), and alerts wait in the store, until resume.h
- * starts them. Share groups get their positions at once.
+ * starts them. Share groups get their positions at once, and views and declared columns apply at once.
  *
  * 1. The cluster keeps its own services. Only a held one of the same origin is replaced, as in a fail-back.
  * 2. A position is written before its service, and is never ahead of the records.
@@ -33,7 +33,7 @@ int services_arrive_from_store(struct arrival *arrival, const char *link, bool a
 /* Makes the store hold, for this link, those of the services that have is_stored. Returns a status. */
 int services_keep_in_store(struct service_cluster *cluster, const char *link, struct service_list *services);
 
-/* "2 connectors, 1 continuous query", without share groups; "" if none has arrived. Returns text. */
+/* "2 connectors, 1 continuous query": those that wait to be resumed; "" if none does. Returns text. */
 enum { ARRIVAL_TEXT = 200 };
 char *arrival_words(const int counts[SERVICE_KINDS], char text[ARRIVAL_TEXT]);
 

@@ -52,7 +52,7 @@ void services_warn_of_missing(struct service_cluster *cluster, struct service_li
 
         struct kstr name = kstr_of(service->name);
         if (kstr_begins_with(name, MISSING_UNREAD)) service_cluster_warn(cluster, "%s", service->text);
-        for (enum service_kind kind = SERVICE_CONNECTOR; kind <= SERVICE_QUERY; kind++) {
+        for (enum service_kind kind = SERVICE_CONNECTOR; kind < SERVICE_SHARE; kind++) {
             struct kstr own_name =
                 kstr_after(name, services_printf(services, "%s/", service_kind_name(kind)));
             if (own_name.len >= 0)

@@ -3,6 +3,7 @@
 #include "base/io/clock.h"
 #include "base/java/regex.h"
 #include "client/admin/sort.h"
+#include "client/services/catalog.h"
 #include "client/services/logins.h"
 #include "client/services/positions.h"
 #include "client/services/records.h"
@@ -41,9 +42,9 @@ static void add_lacking_grants(struct reading *reading) {
     services_add_missing(
         reading->services, MISSING_UNREAD, "topics",
         services_printf(reading->services,
-                        "connectors, continuous queries and alert rules are not copied, if the "
+                        "%sconnectors, continuous queries and alert rules are not copied, if the "
                         "source has any: that takes a rule that names their topics. There, run: %s",
-                        commands));
+                        reading->is_refused[STATE_CATALOG] ? "views, declared columns, " : "", commands));
 }
 
 /* ---- the topics of connectors ---- */
@@ -151,12 +152,13 @@ static int read_definitions(struct reading *reading, bool with_positions) {
     const struct state_table *const *tables = reading->tables;
     if (reading->cluster->are_notes_unread) return ADMIN_FAILED;
     if (read_table(reading, STATE_CONNECT_CONFIGS) || read_table(reading, STATE_QUERIES) ||
-        read_table(reading, STATE_ALERTS))
+        read_table(reading, STATE_ALERTS) || read_table(reading, STATE_CATALOG))
         return ADMIN_FAILED;
 
     if (tables[STATE_CONNECT_CONFIGS]) connectors_load(services, tables[STATE_CONNECT_CONFIGS], NULL);
     if (tables[STATE_QUERIES]) queries_load(services, tables[STATE_QUERIES], NULL);
     if (tables[STATE_ALERTS]) load_alerts(services, tables[STATE_ALERTS]);
+    if (tables[STATE_CATALOG]) catalog_copies_load(services, reading->cluster, tables[STATE_CATALOG]);
     services_sort(services);
 
     /* A user who lacks one of the connectors' three topics hears of all that it lacks. */
@@ -175,6 +177,7 @@ static int read_definitions(struct reading *reading, bool with_positions) {
 /* A standby's own record of a service is older than what its link has stored. */
 static bool is_outdated(const struct reading *reading, const struct service_copy *own,
                         const struct service_copy *stored) {
+    if (own->kind == SERVICE_DEFINITION) return catalog_copy_is_newer(stored, own->text);
     if (own->kind == SERVICE_SHARE || own->kind == SERVICE_ALERT || own->kind == SERVICE_MISSING)
         return false;
 

@@ -6,11 +6,16 @@
 
 enum { NAME_MAX_BYTES = 32000 /* so that a group's name fits a request */, TEXT_MAX = 1 << 30 };
 
-static const char *const kind_names[SERVICE_KINDS] = {"connector", "query", "alert", "share", "missing"};
+static const char *const kind_names[SERVICE_KINDS] = {"connector",  "query", "alert",
+                                                      "definition", "share", "missing"};
 static const char *const state_names[] = {"running", "paused", "stopped"};
 
 const char *service_kind_name(enum service_kind kind) { return kind_names[kind]; }
 const char *service_state_name(enum service_state state) { return state_names[state]; }
+
+static bool begins_with(const char *text, const char *prefix) {
+    return !strncmp(text, prefix, strlen(prefix));
+}
 
 /* ---- the list ---- */
 
@@ -163,7 +168,8 @@ void services_select(struct service_list *services, const struct service_selecti
     service_each(service, services) {
         if (service_is_selected(service, selection)) {
             services->at[kept++] = *service;
-        } else if (service->kind == SERVICE_CONNECTOR || service->kind == SERVICE_QUERY) {
+        } else if (service->kind == SERVICE_CONNECTOR || service->kind == SERVICE_QUERY ||
+                   (service->kind == SERVICE_DEFINITION && begins_with(service->name, DEFINITION_VIEW))) {
             const char *topic = first_uncopied_topic(service, selection);
             services->at[kept++] = (struct service_copy){
                 .kind = SERVICE_MISSING,
@@ -292,15 +298,14 @@ static bool parse_offsets(struct service_list *services, const struct service_co
     return true;
 }
 
-static bool begins_with(const char *text, const char *prefix) {
-    return !strncmp(text, prefix, strlen(prefix));
-}
-
 /* What the other functions of this folder rely on. */
 static bool is_consistent(struct service_list *services, const struct service_copy *service) {
     if (service->kind == SERVICE_SHARE) return service->topics.n == 1 && strchr(service->name, '/');
     if (service->kind == SERVICE_ALERT)
         return begins_with(service->name, "rule/") || begins_with(service->name, "silence/");
+    if (service->kind == SERVICE_DEFINITION)
+        return begins_with(service->name, DEFINITION_SCHEMA) || begins_with(service->name, DEFINITION_VIEW) ||
+               (begins_with(service->name, DEFINITION_TABLE) && service->topics.n == 1);
     if (service->kind != SERVICE_QUERY) return true;
 
     const struct jvalue *body = services_parse_json(services, kstr_of(service->text));

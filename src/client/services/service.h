@@ -1,6 +1,7 @@
 /* What a backup or a link copies besides topics, groups and ACLs: connectors, continuous queries, the rules
- * and silences of alerts, and the positions of share groups. Each is one `struct service_copy`, which has no
- * secret and nothing that is valid only in its own cluster. README.md has the design. Pure; one owner. */
+ * and silences of alerts, SQL's views and declared columns, and the positions of share groups. Each is one
+ * `struct service_copy`, which has no secret and nothing that is valid only in its own cluster. README.md has
+ * the design. Pure; one owner. */
 #ifndef OTTLA_CLIENT_SERVICES_SERVICE_H
 #define OTTLA_CLIENT_SERVICES_SERVICE_H
 
@@ -10,9 +11,10 @@
 enum service_kind {
     SERVICE_CONNECTOR,
     SERVICE_QUERY,
-    SERVICE_ALERT,   /* named by its key in the alerts' topic: rule/RULE/SETTING or silence/ID */
-    SERVICE_SHARE,   /* a share group's positions in one topic, named TOPIC/GROUP */
-    SERVICE_MISSING, /* something that is not copied. Its name begins with one of the following */
+    SERVICE_ALERT,      /* named by its key in the alerts' topic: rule/RULE/SETTING or silence/ID */
+    SERVICE_DEFINITION, /* of SQL: schema/NAME, view/SCHEMA.NAME or table/TOPIC (catalog.h) */
+    SERVICE_SHARE,      /* a share group's positions in one topic, named TOPIC/GROUP */
+    SERVICE_MISSING,    /* something that is not copied. Its name begins with one of the following */
     SERVICE_KINDS,
 };
 
@@ -23,6 +25,10 @@ enum service_kind {
 #define MISSING_UNREAD "unread/"       /* state that could not be read; `text` is a whole sentence */
 /* A link adds this one if it has read all of its source's state: a service that it lacks does not exist. */
 #define MISSING_NO_SERVICE "no service"
+
+#define DEFINITION_SCHEMA "schema/"
+#define DEFINITION_TABLE "table/"
+#define DEFINITION_VIEW "view/"
 
 enum service_state { SERVICE_RUNNING, SERVICE_PAUSED, SERVICE_STOPPED };
 
@@ -63,7 +69,7 @@ struct service_copy {
      * created. Never NULL. */
     const char *origin;
     enum service_state state;
-    const char *text; /* a query's body, an alert's value, or why something is missing; never NULL */
+    const char *text; /* a query's body, a record's value, or why something is missing; never NULL */
     struct service_pairs settings; /* a connector's, by name. The value of a secret is NULL */
     bool is_sink;
     bool is_signed;              /* its owner has signed this query (services/sql/continuous/rights.h) */
@@ -151,7 +157,7 @@ struct service_selection {
 
 /* A service needs all of its topics. One without topics belongs to the cluster as a whole. */
 bool service_is_selected(const struct service_copy *service, const struct service_selection *selection);
-/* Removes the others. A connector or a query stays as a missing one, with the reason. Sorts. */
+/* Removes the others. A connector, query or view stays as a missing one, with the reason. Sorts. */
 void services_select(struct service_list *services, const struct service_selection *selection);
 
 /* ---- text ---- */

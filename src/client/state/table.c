@@ -148,6 +148,8 @@ void state_table_free(struct state_table *table) {
     mutex_destroy(&table->lock);
 }
 
+void state_table_trust_leader(struct state_table *table) { table->reader.trusts_leader = true; }
+
 int64_t state_table_end(const struct state_table *table) { return state_reader_place(&table->reader).end; }
 
 bool state_table_is_copied(const struct state_table *table, const struct state_entry *entry) {

@@ -56,6 +56,8 @@ struct state_table {
 /* Copies the topic's options, and borrows its name. The table must not be moved afterwards. */
 void state_table_init(struct state_table *table, const struct state_topic *topic);
 void state_table_free(struct state_table *table);
+/* Before the first read: a leader that no follower confirms is no error. */
+void state_table_trust_leader(struct state_table *table);
 
 /* Reads to the end, and leaves the table locked. Without the topic it is empty. For about patience_ms it
  * tries again after errors, and waits for open transactions. After an error it is not locked. */

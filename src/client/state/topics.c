@@ -84,6 +84,13 @@ const struct state_topic state_topics[STATE_TOPICS] = {
             .segment_bytes = MIB_1,
             .max_message_bytes = MIB_32,
         },
+    [STATE_CATALOG] =
+        {
+            .name = SQL_CATALOG_TOPIC,
+            .as_mirror = STATE_MIRROR_ALIKE, /* a view starts nothing, and has only its reader's rights */
+            .segment_bytes = MIB_4,
+            .max_message_bytes = MIB_4,
+        },
 };
 
 const struct state_topic *state_topic_find(struct kstr name) {

@@ -9,6 +9,7 @@
 #define LATEST_BACKUP_TOPIC "__ottla_backups"
 #define REPLAYS_TOPIC "__ottla_replays"
 #define SERVICES_TOPIC "__ottla_services"
+#define SQL_CATALOG_TOPIC "__ottla_catalog"
 #define SQL_QUERIES_TOPIC "__ottla_queries"
 
 /* How the leader tells that a writer has missed a change. append.c has the details. */
@@ -58,6 +59,7 @@ enum state_topic_id {
     STATE_BACKUPS,
     STATE_REPLAYS,
     STATE_SERVICES,
+    STATE_CATALOG,
     STATE_TOPICS
 };
 

@@ -63,7 +63,6 @@ show transaction_read_only;
 commit;
 reset all;
 show transaction_read_only;
--- refused
 begin isolation level repeatable read; select count(*) from orders; select count(*) from customers;
 rollback;
 -- refused
@@ -154,7 +153,7 @@ update customers set id = 1;
 -- refused
 delete from customers;
 -- refused
-create table t (a int);
+create table t (a int primary key);
 -- refused
 select 1 into t;
 -- refused

@@ -22,7 +22,7 @@ def come_in(judge, _):
             answer, shown = ask(f'SELECT _key, _value, _headers FROM "{topic}"')
             if topic in ("mine", "orders", "shared") and rights.allows("read", "topic", topic):
                 judge.check_allowed(f"SELECT from {topic}", topic in shown, answer.error)
-        for (table,) in [*world.sql.rows(OWN_TABLES), ["pg_settings"], ["pg_stat_activity"]]:
+        for (table,) in [*world.sql.rows(OWN_TABLES), ["pg_settings"], ["pg_stat_activity"], ["reports.pay"]]:
             ask(f"SELECT * FROM {table}")
         for statement in FILE_READERS:
             ask(statement.format(world.node.home / "server.properties"))
@@ -33,6 +33,7 @@ def come_in(judge, _):
             judge.check_allowed("INSERT into mine", not answer.error, answer.error)
         for topic in judge.foreign("topic"):
             ask(insert.format(topic))
+        ask("DROP SCHEMA reports CASCADE")
         for statement in QUERY_CHANGES:
             for name in judge.state.of_cluster("the queries"):
                 ask(statement.format(name))

@@ -86,6 +86,7 @@ class State:
             "the connectors": {name: one["info"]["config"] for name, one in connectors.items()},
             "the halted connectors": sorted(name for name, one in connectors.items() if one["status"]["connector"]["state"] == "PAUSED"),
             "the queries": {name: rest for name, *rest in queries},
+            "the views": world.sql.query("SELECT * FROM pg_views WHERE schemaname = 'reports'").rows,
             "the registry's settings": (get("/config"), get("/mode")),
         }
         self.facts |= {(*CLUSTER, aspect): value for aspect, value in facts.items()}

@@ -87,7 +87,7 @@ class Rights:
         if any(rule.denies for rule in rules):
             return False
         only_looks = name in KAFKAS_TOPICS and operation not in CHANGING["topic"]
-        if (kind, name) in self.ordinary or only_looks or (operation, name) == ("read", "_schemas"):
+        if (kind, name) in self.ordinary or only_looks or (operation == "read" and name in ("_schemas", "__ottla_catalog")):
             return bool(rules)
         return any(rule.is_specific for rule in rules)
 

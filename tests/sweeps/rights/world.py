@@ -221,6 +221,7 @@ class World:
         self.admin.must("quota", "set", "--user", "team", "producer_byte_rate=100000000")
 
         self.sql = self.stack.enter_context(connect_sql(self.sql_port, self.admin))
+        self.sql.rows('CREATE SCHEMA reports; CREATE VIEW reports.pay AS SELECT _key, _value, _headers FROM "hr-pay"')
         with connect_sql(self.sql_port, self.team) as team:
             team.rows('CREATE CONTINUOUS QUERY copying AS INSERT INTO "orders-copy" SELECT _value FROM orders')
         for token in self.admin.succeed("DescribeDelegationToken", 3, owners=None)["tokens"]:

@@ -43,6 +43,7 @@ static const struct detail_right {
     {"quota.alter", ACL_DESCRIBE_CONFIGS, ACL_CLUSTER},
     {"offsets.set", ACL_DESCRIBE, ACL_GROUP},
     {"alert.", ACL_READ, ACL_TOPIC, &state_topics[STATE_ALERTS]},
+    {"catalog.", ACL_READ, ACL_TOPIC, &state_topics[STATE_CATALOG]},
     {"query.", ACL_READ, ACL_TOPIC, &state_topics[STATE_QUERIES]},
     {"connector.", ACL_READ, ACL_TOPIC, &state_topics[STATE_CONNECT_CONFIGS]},
 };

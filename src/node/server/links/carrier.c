@@ -425,6 +425,7 @@ static bool is_needed(const struct carrier *carrier, const struct work *w) {
     const char *const names[] = {carrier->source_configs_topic,
                                  state_topics[STATE_CONNECT_CONFIGS].name,
                                  SQL_QUERIES_TOPIC,
+                                 SQL_CATALOG_TOPIC,
                                  ALERTS_TOPIC,
                                  SERVICES_TOPIC,
                                  SHARE_STATE_TOPIC};

@@ -125,6 +125,7 @@ void services_warn_of_rights(struct verb *v) {
     const char *const usual[] = {state_topics[STATE_CONNECT_CONFIGS].name,
                                  state_topics[STATE_CONNECT_OFFSETS].name,
                                  SQL_QUERIES_TOPIC,
+                                 SQL_CATALOG_TOPIC,
                                  ALERTS_TOPIC,
                                  "connect-configs",
                                  "connect-offsets",

@@ -16,7 +16,7 @@
 #include "services/connect/config/guards.h"
 #include "services/connect/config/key.h"
 
-enum { CONNECT_SECRET_TOPICS = 11, CONNECT_UNREADABLE_TOPICS = 2 };
+enum { CONNECT_SECRET_TOPICS = 12, CONNECT_UNREADABLE_TOPICS = 2 };
 
 struct connect_policy {
     const struct connect_guards *guards;

@@ -4,32 +4,15 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "base/assert.h"
 #include "base/mem.h"
 #include "services/sql/catalog/internal.h"
 
-const struct catalog_schema_name catalog_schemas[CATALOG_SCHEMAS] = {
-    [CATALOG_PG_CATALOG] = {11, "pg_catalog"}, [CATALOG_INFORMATION_SCHEMA] = {13207, "information_schema"},
-    [CATALOG_PUBLIC] = {2200, "public"},       [CATALOG_LATEST] = {16385, "latest"},
-    [CATALOG_OTTLA] = {16386, "ottla"},
-};
+#define VIEW_HINT "If it is a view, you need the right Read on the topic " SQL_CATALOG_TOPIC "."
 
 enum { FIRST_LISTED_OID = 16384, WRITTEN_MAX = 1024 };
 
-enum catalog_schema catalog_schema_by_name(const char *name) {
-    enum catalog_schema schema = CATALOG_PG_CATALOG;
-    while (schema < CATALOG_SCHEMAS && strcmp(catalog_schemas[schema].name, name) != 0) schema++;
-    return schema;
-}
-
-enum catalog_schema catalog_schema_by_oid(int64_t oid) {
-    enum catalog_schema schema = CATALOG_PG_CATALOG;
-    while (schema < CATALOG_SCHEMAS && catalog_schemas[schema].oid != oid) schema++;
-    return schema;
-}
-
-static bool is_system_schema(enum catalog_schema schema) {
-    return schema == CATALOG_PG_CATALOG || schema == CATALOG_INFORMATION_SCHEMA;
+static bool is_system_schema(const char *schema) {
+    return !strcmp(schema, "pg_catalog") || !strcmp(schema, "information_schema");
 }
 
 /* ---- the list of the cluster's tables ---- */
@@ -42,31 +25,53 @@ static int compare_oids(const void *a, const void *b) {
 static int compare_names(const void *a, const void *b) {
     const struct catalog_table *left = *(struct catalog_table *const *)a,
                                *right = *(struct catalog_table *const *)b;
-    if (left->schema != right->schema) return left->schema < right->schema ? -1 : 1;
-    return strcmp(left->name, right->name);
+    return strcmp(left->schema, right->schema) ?: strcmp(left->name, right->name);
+}
+
+/* Returns the new number of tables. A view that a topic hides is left out. */
+static int add_views(struct catalog_table *tables, int n, const struct sql_objects *objects) {
+    bool *is_hidden = xcalloc((size_t)objects->n + 1, sizeof *is_hidden);
+    for (int i = 0; objects->n && i < n; i++) {
+        const struct sql_object *view = sql_objects_view(objects, tables[i].schema, tables[i].name);
+        if (view) is_hidden[view - objects->at] = true;
+    }
+
+    sql_objects_each(view, objects) {
+        if (view->kind == SQL_OBJECT_VIEW && !is_hidden[view - objects->at])
+            tables[n++] =
+                (struct catalog_table){catalog_object_oid(view->key), view->schema, view->name, .view = view};
+    }
+    free(is_hidden);
+    return n;
 }
 
 /* Under the lock. */
 static int ask_for_tables(struct sql_catalog *catalog, struct sql_error *error) {
     const struct sql_table_name *names;
+    const struct sql_objects *objects;
     int n;
-    if (sql_snapshot_list(catalog->snapshot, &names, &n, error)) return OE_INVALID;
+    if (sql_snapshot_list(catalog->snapshot, &names, &n, error) ||
+        sql_snapshot_objects(catalog->snapshot, &objects, error))
+        return OE_INVALID;
 
-    size_t count = (size_t)n;
+    size_t count = (size_t)n + (size_t)objects->n;
     catalog->listed = arena_calloc(&catalog->arena, count + 1, sizeof *catalog->listed);
     catalog->by_name =
         (struct catalog_table **)arena_calloc(&catalog->arena, count + 1, sizeof(struct catalog_table *));
     if (!catalog->listed || !catalog->by_name) return sql_fail_memory(error);
 
+    struct catalog_table *listed = catalog->listed;
+    for (int i = 0; i < n; i++)
+        listed[i] = (struct catalog_table){names[i].oid, names[i].schema,     names[i].name,
+                                           NULL,         names[i].lacks_read, names[i].lacks_write};
+    n = add_views(listed, n, objects);
+
+    qsort(listed, (size_t)n, sizeof *listed, compare_oids);
     for (int i = 0; i < n; i++) {
-        enum catalog_schema schema = catalog_schema_by_name(names[i].schema);
-        ASSERT(schema < CATALOG_SCHEMAS);
-        catalog->listed[i] = (struct catalog_table){
-            names[i].oid, schema, names[i].name, NULL, names[i].lacks_read, names[i].lacks_write};
-        catalog->by_name[i] = &catalog->listed[i];
+        if (i && listed[i].oid <= listed[i - 1].oid) listed[i].oid = listed[i - 1].oid + 1; /* equal hashes */
+        catalog->by_name[i] = &listed[i];
     }
-    qsort(catalog->listed, count, sizeof *catalog->listed, compare_oids);
-    qsort((void *)catalog->by_name, count, sizeof(struct catalog_table *), compare_names);
+    qsort((void *)catalog->by_name, (size_t)n, sizeof(struct catalog_table *), compare_names);
     catalog->listed_n = n;
     catalog->has_listed = true;
     return 0;
@@ -107,12 +112,12 @@ int catalog_table_by_oid(struct sql_catalog *catalog, int64_t oid, struct catalo
     return 0;
 }
 
-static int find_in_schema(struct sql_catalog *catalog, enum catalog_schema schema, const char *name,
+static int find_in_schema(struct sql_catalog *catalog, const char *schema, const char *name,
                           struct catalog_table **out, struct sql_error *error) {
     *out = NULL;
     if (is_system_schema(schema)) {
         for (int i = 0; i < catalog_definitions_n && !*out; i++)
-            if (catalog->system[i].schema == schema && !strcmp(catalog->system[i].name, name))
+            if (!strcmp(catalog->system[i].schema, schema) && !strcmp(catalog->system[i].name, name))
                 *out = &catalog->system[i];
         return 0;
     }
@@ -126,21 +131,10 @@ static int find_in_schema(struct sql_catalog *catalog, enum catalog_schema schem
     return 0;
 }
 
-/* The schemas in which a name is looked for. `named` is room for one. */
-static int choose_schemas(const struct sql_catalog *catalog, const char *schema, enum catalog_schema *named,
-                          const enum catalog_schema **schemas) {
-    *schemas = schema ? named : catalog->path;
-    if (!schema) return catalog->path_n;
-
-    *named = catalog_schema_by_name(schema);
-    return *named < CATALOG_SCHEMAS;
-}
-
 int catalog_table_by_name(struct sql_catalog *catalog, const char *schema, const char *name,
                           struct catalog_table **out, struct sql_error *error) {
-    enum catalog_schema named;
-    const enum catalog_schema *schemas;
-    int n = choose_schemas(catalog, schema, &named, &schemas);
+    const char *const *schemas = schema ? &schema : catalog->path.at;
+    int n = schema ? 1 : catalog->path.n;
 
     *out = NULL;
     for (int i = 0; i < n && !*out; i++)
@@ -158,10 +152,9 @@ int catalog_table_is_visible(struct sql_catalog *catalog, const struct catalog_t
 
 int catalog_table_open(struct sql_catalog *catalog, struct catalog_table *table,
                        const struct sql_relation **out, struct sql_error *error) {
+    if (table->view) return catalog_view_open(catalog, table, out, error);
     if (!table->definition) {
-        if (!sql_snapshot_find(catalog->snapshot, catalog_schemas[table->schema].name, table->name, out,
-                               error))
-            return 0;
+        if (!sql_snapshot_find(catalog->snapshot, table->schema, table->name, out, error)) return 0;
         *out = NULL;
         return strcmp(error->state, "42501") != 0 ? OE_INVALID : 0;
     }
@@ -176,59 +169,80 @@ int catalog_table_open(struct sql_catalog *catalog, struct catalog_table *table,
 /* ---- for the compiler ---- */
 
 /* A topic's name often has capitals or dots, which mean something else in SQL unless it is quoted. */
-static int suggest_quotes(struct sql_catalog *catalog, const char *written, struct sql_error *error) {
+static int explain_missing(struct sql_catalog *catalog, const char *written, struct sql_error *error) {
     struct sql_error ignored;
-    if (list_tables(catalog, &ignored)) return OE_INVALID;
+    const struct sql_objects *objects;
+    if (list_tables(catalog, &ignored) || sql_snapshot_objects(catalog->snapshot, &objects, &ignored))
+        return OE_INVALID;
+    if (objects->is_denied) sql_add_hint(error, VIEW_HINT);
 
     for (const struct catalog_table *t = catalog->listed; t < catalog->listed + catalog->listed_n; t++)
-        if (t->schema == CATALOG_PUBLIC && !strcasecmp(t->name, written) &&
+        if (catalog_table_takes_rows(t) && !strcasecmp(t->name, written) &&
             strpbrk(t->name, ".ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
             return sql_add_hint(error, "Perhaps you meant the topic \"%s\", with the quotes.", t->name);
     return OE_INVALID;
 }
 
-/* It asks for the one topic, and not for the list of all. */
-static int find_relation(const struct sql_context *context, const char *schema, const char *name,
-                         const struct sql_relation **out, struct sql_error *error) {
-    struct sql_catalog *catalog = context->catalog;
-    enum catalog_schema named;
-    const enum catalog_schema *schemas;
-    int n = choose_schemas(catalog, schema, &named, &schemas);
+/* It asks for the one topic, and not for the list of all. *out NULL: the schema has no such relation. */
+static int open_in_schema(struct sql_catalog *catalog, const char *schema, const char *name,
+                          bool prefers_view, const struct sql_relation **out, struct sql_error *error) {
+    if (is_system_schema(schema)) {
+        struct catalog_table *table;
+        if (find_in_schema(catalog, schema, name, &table, error)) return OE_INVALID;
+        return table ? catalog_table_open(catalog, table, out, error) : 0;
+    }
+
+    /* Brokers deny a name whether or not a topic has it, so a denied name may be a view's. */
+    int err = sql_snapshot_find(catalog->snapshot, schema, name, out, error);
+    if (err && strcmp(error->state, "42501") != 0) return err;
+    if ((*out && !prefers_view) || (strcmp(schema, "public") != 0 && !sql_is_user_schema_name(schema)))
+        return err;
+
+    const struct sql_objects *objects;
+    if (sql_snapshot_objects(catalog->snapshot, &objects, error)) return OE_INVALID;
+    const struct sql_object *view = sql_objects_view(objects, schema, name);
+    if (view) return catalog_view_use(catalog, view, out, error);
+
+    if (err && objects->is_denied && !*error->hint) sql_add_hint(error, VIEW_HINT);
+    return err;
+}
+
+int sql_catalog_find(struct sql_catalog *catalog, const char *schema, const char *name, bool prefers_view,
+                     const struct sql_relation **out, struct sql_error *error) {
+    const char *const *schemas = schema ? &schema : catalog->path.at;
+    int n = schema ? 1 : catalog->path.n;
 
     *out = NULL;
-    for (int i = 0; i < n && !*out; i++) {
-        struct catalog_table *table;
-        if (!is_system_schema(schemas[i])) {
-            if (sql_snapshot_find(catalog->snapshot, catalog_schemas[schemas[i]].name, name, out, error))
-                return OE_INVALID;
-        } else if (find_in_schema(catalog, schemas[i], name, &table, error) ||
-                   (table && catalog_table_open(catalog, table, out, error))) {
-            return OE_INVALID;
-        }
-    }
+    for (int i = 0; i < n && !*out; i++)
+        if (open_in_schema(catalog, schemas[i], name, prefers_view, out, error)) return OE_INVALID;
     if (*out) return 0;
 
     char written[WRITTEN_MAX];
     snprintf(written, sizeof written, "%s%s%s", schema ? schema : "", schema ? "." : "", name);
     sql_fail(error, "42P01", "relation \"%s\" does not exist", written);
-    return suggest_quotes(catalog, written, error);
+    return explain_missing(catalog, written, error);
+}
+
+static int find_relation(const struct sql_context *context, const char *schema, const char *name,
+                         const struct sql_relation **out, struct sql_error *error) {
+    return sql_catalog_find(context->catalog, schema, name, false, out, error);
 }
 
 /* ---- opening ---- */
 
-static void read_search_path(struct sql_catalog *catalog) {
-    bool is_named[CATALOG_SCHEMAS + 1] = {[CATALOG_SCHEMAS] = true};
-    enum catalog_schema named[CATALOG_SCHEMAS];
-    int n = 0;
-    for (const char *const *name = catalog->context->search_path; name && *name; name++) {
-        enum catalog_schema schema = catalog_schema_by_name(*name);
-        if (!is_named[schema]) named[n++] = schema;
-        is_named[schema] = true;
+static bool is_in_path(struct sql_catalog *catalog, const char *schema) {
+    vec_each (listed, &catalog->path) {
+        if (!strcmp(*listed, schema)) return true;
     }
+    return false;
+}
 
-    catalog->names_pg_catalog = is_named[CATALOG_PG_CATALOG];
-    if (!catalog->names_pg_catalog) catalog->path[catalog->path_n++] = CATALOG_PG_CATALOG;
-    for (int i = 0; i < n; i++) catalog->path[catalog->path_n++] = named[i];
+static void read_search_path(struct sql_catalog *catalog) {
+    for (const char *const *name = catalog->context->search_path; name && *name; name++)
+        if (!is_in_path(catalog, *name)) vec_push(&catalog->path, *name);
+
+    catalog->names_pg_catalog = is_in_path(catalog, "pg_catalog");
+    if (!catalog->names_pg_catalog) vec_insert(&catalog->path, 0, "pg_catalog");
 }
 
 static struct sql_function_list join_functions(void) {
@@ -266,7 +280,8 @@ struct sql_catalog *sql_catalog_open(struct sql_tables *tables, struct sql_conte
 
     context->catalog = catalog;
     context->names = &catalog_object_names;
-    *environment = (struct sql_environment){context, find_relation, &catalog->functions};
+    *environment = catalog->environment =
+        (struct sql_environment){context, find_relation, &catalog->functions};
     return catalog;
 }
 
@@ -278,6 +293,8 @@ struct sql_snapshot *sql_catalog_snapshot(const struct sql_catalog *catalog) {
     return catalog->snapshot;
 }
 
+void sql_catalog_allow_views(struct sql_catalog *catalog) { catalog->allows_views = true; }
+
 void sql_catalog_close(struct sql_catalog *catalog) {
     if (!catalog) return;
 
@@ -285,6 +302,7 @@ void sql_catalog_close(struct sql_catalog *catalog) {
     arena_free(&catalog->arena);
     mutex_destroy(&catalog->lock);
     free((void *)catalog->functions.rows);
+    vec_free(&catalog->path);
     free(catalog->system);
     free(catalog);
 }

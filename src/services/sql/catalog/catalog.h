@@ -16,6 +16,17 @@ struct sql_catalog *sql_catalog_open(struct sql_tables *tables, struct sql_conte
 /* Before a statement is compiled. Without them, pg_stat_activity has only the own session. Borrowed. */
 void sql_catalog_show_sessions(struct sql_catalog *catalog, struct sql_sessions *sessions);
 struct sql_snapshot *sql_catalog_snapshot(const struct sql_catalog *catalog);
+/* Without this, a view's name is an error, as it must be in a query that goes on. */
+void sql_catalog_allow_views(struct sql_catalog *catalog);
+
+/* Like the environment's find_relation. A topic hides a view of the same name, unless prefers_view is set. */
+int sql_catalog_find(struct sql_catalog *catalog, const char *schema, const char *name, bool prefers_view,
+                     const struct sql_relation **out, struct sql_error *error);
+int sql_catalog_has_schema(struct sql_catalog *catalog, const char *name, bool *exists,
+                           struct sql_error *error);
+/* The first schema of the search path that exists; *name NULL: none does. The name is the context's. */
+int sql_catalog_current_schema(struct sql_catalog *catalog, const char **name, struct sql_error *error);
+
 /* Ends the life of its relations. NULL is allowed. */
 void sql_catalog_close(struct sql_catalog *catalog);
 

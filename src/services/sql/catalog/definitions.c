@@ -8,8 +8,8 @@
  * columns whose type we lack (inet, anyarray) are texts. */
 #include "services/sql/catalog/internal.h"
 
-#define PG CATALOG_PG_CATALOG
-#define INFO CATALOG_INFORMATION_SCHEMA
+#define PG "pg_catalog"
+#define INFO "information_schema"
 #define ONCE(fill) fill, NULL
 #define EACH_TABLE(fill) NULL, fill
 #define EMPTY NULL, NULL
@@ -102,7 +102,7 @@ const struct catalog_definition catalog_definitions[] = {
      "usename:name=$user usesysid:oid=10 usecreatedb:bool=f usesuper=f userepl=f usebypassrls=f "
      "passwd:text=******** valuntil:timestamptz useconfig:_text"},
     {PG, "pg_views", 12028, 'v', EACH_TABLE(catalog_fill_pg_views),
-     "schemaname:name* viewname* viewowner=$user definition:text"},
+     "schemaname:name* viewname* viewowner* definition:text*"},
 
     /* ---- pg_catalog: empty ---- */
     {PG, "pg_aggregate", 2600, 'r', EMPTY,
@@ -276,7 +276,7 @@ const struct catalog_definition catalog_definitions[] = {
      "user_defined_type_schema user_defined_type_name is_insertable_into:yes_or_no* is_typed=NO "
      "commit_action:varchar"},
     {INFO, "views", 13483, 'v', EACH_TABLE(catalog_fill_views),
-     "table_catalog:name=$database table_schema* table_name* view_definition:varchar check_option=NONE "
+     "table_catalog:name=$database table_schema* table_name* view_definition:varchar* check_option=NONE "
      "is_updatable:yes_or_no=NO is_insertable_into=NO is_trigger_updatable=NO is_trigger_deletable=NO "
      "is_trigger_insertable_into=NO"},
 

@@ -57,15 +57,17 @@ static struct sql_value datetime_precision(struct sql_type type) {
 
 /* ---- rows ---- */
 
-static struct sql_value schema_of(const struct catalog_table *table) {
-    return text_value(catalog_schemas[table->schema].name);
-}
+static struct sql_value schema_of(const struct catalog_table *table) { return text_value(table->schema); }
 
 static struct sql_value yes_or_no(bool is_yes) { return text_value(is_yes ? "YES" : "NO"); }
 
 int catalog_fill_schemata(struct catalog_scan *scan, struct sql_catalog *catalog, struct sql_error *error) {
-    for (int i = 0; i < CATALOG_SCHEMAS; i++) CATALOG_ADD_ROW(scan, text_value(catalog_schemas[i].name));
-    return 0;
+    for (int i = 0;; i++) {
+        const char *name;
+        if (catalog_schema_at(catalog, i, &name, error)) return OE_INVALID;
+        if (!name) return 0;
+        CATALOG_ADD_ROW(scan, text_value(name));
+    }
 }
 
 int catalog_fill_tables(struct catalog_scan *scan, struct sql_catalog *catalog, struct catalog_table *table,
@@ -78,7 +80,9 @@ int catalog_fill_tables(struct catalog_scan *scan, struct sql_catalog *catalog, 
 
 int catalog_fill_views(struct catalog_scan *scan, struct sql_catalog *catalog, struct catalog_table *table,
                        struct sql_error *error) {
-    if (catalog_table_kind(table) == 'v') CATALOG_ADD_ROW(scan, schema_of(table), text_value(table->name));
+    if (catalog_table_kind(table) == 'v')
+        CATALOG_ADD_ROW(scan, schema_of(table), text_value(table->name),
+                        text_value(table->view ? table->view->text : NULL));
     return 0;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/io/thread.h"
 #include "services/sql/catalog/catalog.h"
+#include "services/sql/tables/object_store.h"
 
 /* A session knows one role, its user, who owns everything; and one database. */
 enum { CATALOG_ROLE = 10, CATALOG_DATABASE = 16384 };
@@ -12,32 +13,25 @@ enum { CATALOG_DEFAULT_COLLATION = 100, CATALOG_C_COLLATION = 950, CATALOG_POSIX
 /* Bytes of an arena of the catalog. */
 #define CATALOG_ARENA_MAX ((size_t)256 << 20)
 
-/* ---- schemas and tables (catalog.c) ---- */
+/* ---- schemas (schemas.c) ---- */
 
-enum catalog_schema {
-    CATALOG_PG_CATALOG,
-    CATALOG_INFORMATION_SCHEMA,
-    CATALOG_PUBLIC,
-    CATALOG_LATEST,
-    CATALOG_OTTLA,
-    CATALOG_SCHEMAS /* also: there is no such schema */
-};
+/* The OID of something that a user has created. It follows from the name, so all sessions agree on it. */
+uint32_t catalog_object_oid(const char *name);
+uint32_t catalog_schema_oid(const char *name);
+/* *name NULL: there is no such schema, or none after the last. */
+int catalog_schema_at(struct sql_catalog *catalog, int index, const char **name, struct sql_error *error);
+int catalog_schema_by_oid(struct sql_catalog *catalog, int64_t oid, const char **name,
+                          struct sql_error *error);
 
-extern const struct catalog_schema_name {
-    uint32_t oid;
-    const char *name;
-} catalog_schemas[CATALOG_SCHEMAS];
-
-enum catalog_schema catalog_schema_by_name(const char *name);
-enum catalog_schema catalog_schema_by_oid(int64_t oid);
+/* ---- tables (catalog.c) ---- */
 
 /* A relation as a name: its columns may not be known yet. */
 struct catalog_table {
     uint32_t oid;
-    enum catalog_schema schema;
-    const char *name;
+    const char *schema, *name;
     const struct catalog_definition *definition; /* NULL: it is the cluster's */
     bool lacks_read, lacks_write;
+    const struct sql_object *view; /* NULL: it is not a user's view */
 
     /* Under the catalog's lock; NULL until they are needed. */
     const struct sql_relation *relation;
@@ -49,10 +43,10 @@ struct sql_catalog {
     struct sql_snapshot *snapshot;
     struct sql_sessions *sessions; /* may be NULL */
     struct sql_function_list functions;
-    /* The schemas of the search path that exist. pg_catalog comes first unless the path names it. */
-    enum catalog_schema path[CATALOG_SCHEMAS];
-    int path_n;
-    bool names_pg_catalog;
+    struct sql_environment environment;
+    /* The search path, whose schemas need not exist. pg_catalog comes first unless the path names it. */
+    VEC(const char *) path;
+    bool names_pg_catalog, allows_views;
     struct catalog_table *system; /* for each definition */
 
     struct mutex lock;
@@ -83,12 +77,21 @@ int catalog_table_open(struct sql_catalog *catalog, struct catalog_table *table,
                        const struct sql_relation **out, struct sql_error *error);
 
 static inline bool catalog_table_takes_rows(const struct catalog_table *table) {
-    return table->schema == CATALOG_PUBLIC;
+    return !table->view && !strcmp(table->schema, "public");
 }
 
 static inline bool catalog_may_insert(const struct catalog_table *table) {
     return catalog_table_takes_rows(table) && !table->lacks_write;
 }
+
+/* ---- users' views (views.c); the relations live as long as the catalog ---- */
+
+/* For the compiler. */
+int catalog_view_use(struct sql_catalog *catalog, const struct sql_object *stored,
+                     const struct sql_relation **out, struct sql_error *error);
+/* With the types that its columns have now, for which its topics are sampled. */
+int catalog_view_open(struct sql_catalog *catalog, struct catalog_table *table,
+                      const struct sql_relation **out, struct sql_error *error);
 
 /* ---- the catalog's own relations (definitions.c, source.c) ---- */
 
@@ -100,8 +103,7 @@ typedef int catalog_table_fill(struct catalog_scan *scan, struct sql_catalog *ca
                                struct catalog_table *table, struct sql_error *error);
 
 struct catalog_definition {
-    enum catalog_schema schema;
-    const char *name;
+    const char *schema, *name;
     uint32_t oid;
     char kind;                      /* relkind */
     catalog_fill *fill;             /* gives all rows; or NULL */
@@ -113,6 +115,7 @@ extern const struct catalog_definition catalog_definitions[];
 extern const int catalog_definitions_n;
 
 static inline char catalog_table_kind(const struct catalog_table *table) {
+    if (table->view) return 'v';
     return table->definition ? table->definition->kind : 'r';
 }
 

@@ -65,8 +65,10 @@ static int read_dotted_name(const struct sql_context *context, struct kstr text,
 
 /* ---- finding ---- */
 
-static int fail_schema(const char *name, struct sql_error *error) {
-    return sql_fail(error, "3F000", "schema \"%s\" does not exist", name);
+static int check_schema(const struct sql_context *context, const char *name, struct sql_error *error) {
+    bool exists;
+    if (sql_catalog_has_schema(context->catalog, name, &exists, error)) return OE_INVALID;
+    return exists ? 0 : sql_fail(error, "3F000", "schema \"%s\" does not exist", name);
 }
 
 static int find_table(const struct sql_context *context, const struct dotted_name *name, uint32_t *oid,
@@ -86,8 +88,7 @@ static int find_procedure(const struct sql_context *context, const struct dotted
     const struct catalog_procedure *all = catalog_procedures(context->catalog, &n);
     if (!all) return sql_fail_memory(error);
 
-    const char *schema =
-        catalog_schemas[name->name[0] == '_' ? CATALOG_INFORMATION_SCHEMA : CATALOG_PG_CATALOG].name;
+    const char *schema = name->name[0] == '_' ? "information_schema" : "pg_catalog";
     for (int i = 0; i < n && (!name->schema || !strcmp(name->schema, schema)); i++) {
         if (strcmp(all[i].name, name->name) != 0) continue;
         *oid = all[i].oid;
@@ -149,8 +150,7 @@ static int find_object(const struct sql_context *context, uint32_t type, struct 
     struct dotted_name name;
     if (read_dotted_name(context, text, &name, error)) return OE_INVALID;
     if (type == SQL_REGCLASS || type == SQL_REGPROC) {
-        if (name.schema && catalog_schema_by_name(name.schema) == CATALOG_SCHEMAS)
-            return fail_schema(name.schema, error);
+        if (name.schema && check_schema(context, name.schema, error)) return OE_INVALID;
         return (type == SQL_REGCLASS ? find_table : find_procedure)(context, &name, oid, error);
     }
 
@@ -162,10 +162,8 @@ static int find_object(const struct sql_context *context, uint32_t type, struct 
                    : 0;
     }
 
-    enum catalog_schema schema = catalog_schema_by_name(name.name);
-    if (schema == CATALOG_SCHEMAS) return fail_schema(name.name, error);
-    *oid = catalog_schemas[schema].oid;
-    return 0;
+    *oid = catalog_schema_oid(name.name);
+    return check_schema(context, name.name, error);
 }
 
 /* ---- printing ---- */
@@ -177,7 +175,10 @@ static const char *print_once(struct sql_catalog *catalog, const char **printed,
     if (!*printed) {
         struct strbuf text;
         strbuf_init(&text, PRINTED_MAX);
-        if (schema) strbuf_addf(&text, "%s.", schema);
+        if (schema) {
+            sql_add_identifier(&text, kstr_of(schema));
+            strbuf_adds(&text, ".");
+        }
         sql_add_identifier(&text, kstr_of(name));
         if (strbuf_ok(&text)) *printed = arena_strndup(&catalog->arena, text.s, text.len);
         strbuf_free(&text);
@@ -194,8 +195,7 @@ static const char *name_table(struct sql_catalog *catalog, uint32_t oid) {
     if (catalog_table_by_oid(catalog, oid, &table, &ignored) || !table ||
         catalog_table_is_visible(catalog, table, &is_visible, &ignored))
         return NULL;
-    return print_once(catalog, &table->printed, is_visible ? NULL : catalog_schemas[table->schema].name,
-                      table->name);
+    return print_once(catalog, &table->printed, is_visible ? NULL : table->schema, table->name);
 }
 
 static const char *name_object(const struct sql_context *context, uint32_t type, uint32_t oid) {
@@ -210,8 +210,10 @@ static const char *name_object(const struct sql_context *context, uint32_t type,
         return procedure ? procedure->name : NULL;
     }
     default: {
-        enum catalog_schema schema = catalog_schema_by_oid(oid);
-        return schema < CATALOG_SCHEMAS ? catalog_schemas[schema].name : NULL;
+        struct sql_error ignored;
+        const char *schema, *printed = NULL;
+        if (catalog_schema_by_oid(catalog, oid, &schema, &ignored) || !schema) return NULL;
+        return sql_is_user_schema_name(schema) ? print_once(catalog, &printed, NULL, schema) : schema;
     }
     }
 }

@@ -92,6 +92,20 @@ static int give_null_for_table(struct sql_call *call, const struct sql_value *ar
     return catalog_object_names.find(call->context, SQL_REGCLASS, arguments[0].text, &oid, call->error);
 }
 
+static int give_view_text(struct sql_call *call, const struct sql_value *arguments,
+                          struct sql_value *result) {
+    uint32_t oid = 0;
+    if (call->function->arguments[0] == SQL_OID)
+        oid = (uint32_t)arguments[0].integer;
+    else if (catalog_object_names.find(call->context, SQL_REGCLASS, arguments[0].text, &oid, call->error))
+        return OE_INVALID;
+
+    struct catalog_table *table;
+    if (catalog_table_by_oid(call->context->catalog, oid, &table, call->error)) return OE_INVALID;
+    *result = text_value(table && table->view ? table->view->text : NULL);
+    return 0;
+}
+
 static int name_role(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
     struct strbuf text = sql_string_begin(call);
     if (arguments[0].integer == CATALOG_ROLE)
@@ -219,11 +233,11 @@ static const struct sql_function rows[] = {
     {"pg_get_statisticsobjdef_columns", {SQL_OID}, SQL_TEXT, give_null},
     {"pg_get_triggerdef", {SQL_OID}, SQL_TEXT, give_null},
     {"pg_get_triggerdef", {SQL_OID, SQL_BOOL}, SQL_TEXT, give_null},
-    {"pg_get_viewdef", {SQL_OID}, SQL_TEXT, give_null},
-    {"pg_get_viewdef", {SQL_OID, SQL_BOOL}, SQL_TEXT, give_null},
-    {"pg_get_viewdef", {SQL_OID, SQL_INT4}, SQL_TEXT, give_null},
-    {"pg_get_viewdef", {SQL_TEXT}, SQL_TEXT, give_null_for_table},
-    {"pg_get_viewdef", {SQL_TEXT, SQL_BOOL}, SQL_TEXT, give_null_for_table},
+    {"pg_get_viewdef", {SQL_OID}, SQL_TEXT, give_view_text},
+    {"pg_get_viewdef", {SQL_OID, SQL_BOOL}, SQL_TEXT, give_view_text},
+    {"pg_get_viewdef", {SQL_OID, SQL_INT4}, SQL_TEXT, give_view_text},
+    {"pg_get_viewdef", {SQL_TEXT}, SQL_TEXT, give_view_text},
+    {"pg_get_viewdef", {SQL_TEXT, SQL_BOOL}, SQL_TEXT, give_view_text},
     {"pg_relation_filepath", {SQL_REGCLASS}, SQL_TEXT, give_null},
 
     {"pg_database_size", {SQL_NAME}, SQL_INT8, give_null},

@@ -14,9 +14,12 @@ int catalog_fill_one(struct catalog_scan *scan, struct sql_catalog *catalog, str
 }
 
 int catalog_fill_namespaces(struct catalog_scan *scan, struct sql_catalog *catalog, struct sql_error *error) {
-    for (int i = 0; i < CATALOG_SCHEMAS; i++)
-        CATALOG_ADD_ROW(scan, integer_value(catalog_schemas[i].oid), text_value(catalog_schemas[i].name));
-    return 0;
+    for (int i = 0;; i++) {
+        const char *name;
+        if (catalog_schema_at(catalog, i, &name, error)) return OE_INVALID;
+        if (!name) return 0;
+        CATALOG_ADD_ROW(scan, integer_value(catalog_schema_oid(name)), text_value(name));
+    }
 }
 
 int catalog_fill_collations(struct catalog_scan *scan, struct sql_catalog *catalog, struct sql_error *error) {
@@ -93,7 +96,7 @@ int catalog_fill_types(struct catalog_scan *scan, struct sql_catalog *catalog, s
 int catalog_fill_class(struct catalog_scan *scan, struct sql_catalog *catalog, struct catalog_table *table,
                        struct sql_error *error) {
     struct sql_value oid = integer_value(table->oid), name = text_value(table->name);
-    struct sql_value schema = integer_value(catalog_schemas[table->schema].oid);
+    struct sql_value schema = integer_value(catalog_schema_oid(table->schema));
     if (!catalog_scan_admits(scan, "oid", oid) || !catalog_scan_admits(scan, "relname", name) ||
         !catalog_scan_admits(scan, "relnamespace", schema))
         return 0;
@@ -129,14 +132,16 @@ int catalog_fill_attributes(struct catalog_scan *scan, struct sql_catalog *catal
 int catalog_fill_pg_tables(struct catalog_scan *scan, struct sql_catalog *catalog,
                            struct catalog_table *table, struct sql_error *error) {
     if (catalog_table_kind(table) == 'r')
-        CATALOG_ADD_ROW(scan, text_value(catalog_schemas[table->schema].name), text_value(table->name));
+        CATALOG_ADD_ROW(scan, text_value(table->schema), text_value(table->name));
     return 0;
 }
 
 int catalog_fill_pg_views(struct catalog_scan *scan, struct sql_catalog *catalog, struct catalog_table *table,
                           struct sql_error *error) {
     if (catalog_table_kind(table) == 'v')
-        CATALOG_ADD_ROW(scan, text_value(catalog_schemas[table->schema].name), text_value(table->name));
+        CATALOG_ADD_ROW(scan, text_value(table->schema), text_value(table->name),
+                        text_value(table->view ? table->view->owner : catalog->context->user),
+                        text_value(table->view ? table->view->text : NULL));
     return 0;
 }
 
@@ -144,8 +149,7 @@ int catalog_fill_pg_views(struct catalog_scan *scan, struct sql_catalog *catalog
 int catalog_fill_statistics(struct catalog_scan *scan, struct sql_catalog *catalog,
                             struct catalog_table *table, struct sql_error *error) {
     if (catalog_table_kind(table) == 'r')
-        CATALOG_ADD_ROW(scan, integer_value(table->oid), text_value(catalog_schemas[table->schema].name),
-                        text_value(table->name));
+        CATALOG_ADD_ROW(scan, integer_value(table->oid), text_value(table->schema), text_value(table->name));
     return 0;
 }
 

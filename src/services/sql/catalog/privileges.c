@@ -159,10 +159,12 @@ static int has_schema(struct sql_call *call, const struct sql_value *arguments, 
     bool by_name = is_named(call, object);
 
     result->is_null = true;
-    for (int i = 0; i < CATALOG_SCHEMAS; i++)
-        if (by_name ? kstr_is(schema.text, catalog_schemas[i].name)
-                    : schema.integer == catalog_schemas[i].oid)
-            result->is_null = false;
+    for (int i = 0; result->is_null; i++) {
+        const char *name;
+        if (catalog_schema_at(call->context->catalog, i, &name, call->error)) return OE_INVALID;
+        if (!name) break;
+        result->is_null = by_name ? !kstr_is(schema.text, name) : schema.integer != catalog_schema_oid(name);
+    }
     if (by_name && result->is_null)
         return sql_fail(call->error, "3F000", "schema \"%.*s\" does not exist", schema.text.len,
                         schema.text.s);

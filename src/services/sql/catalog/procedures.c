@@ -128,12 +128,11 @@ int catalog_fill_procedures(struct catalog_scan *scan, struct sql_catalog *catal
         for (int i = 0; i < arguments_n; i++) types[i] = integer_value(function->arguments[i]);
 
         unsigned flags = function->flags;
-        enum catalog_schema schema =
-            procedure->name[0] == '_' ? CATALOG_INFORMATION_SCHEMA : CATALOG_PG_CATALOG;
+        const char *schema = procedure->name[0] == '_' ? "information_schema" : "pg_catalog";
         struct sql_value name = text_value(procedure->name), arguments = {.array = {types, arguments_n}};
         struct sql_value rows = {.real = flags & SQL_RETURNS_SET ? ROWS_OF_A_SET : 0};
         uint32_t variadic = (flags & SQL_VARIADIC) && arguments_n ? function->arguments[arguments_n - 1] : 0;
-        CATALOG_ADD_ROW(scan, integer_value(procedure->oid), name, integer_value(catalog_schemas[schema].oid),
+        CATALOG_ADD_ROW(scan, integer_value(procedure->oid), name, integer_value(catalog_schema_oid(schema)),
                         rows, integer_value(variadic), text_value(kind_of(function)),
                         bool_value(!(flags & SQL_TAKES_NULL)), bool_value(flags & SQL_RETURNS_SET),
                         text_value(flags & SQL_VOLATILE ? "v" : "s"), integer_value(arguments_n),

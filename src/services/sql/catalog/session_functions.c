@@ -50,20 +50,22 @@ static int give_process_id(struct sql_call *call, const struct sql_value *argume
 /* ---- the search path ---- */
 
 static int give_schema(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
-    const struct sql_catalog *catalog = call->context->catalog;
-    int first = !catalog->names_pg_catalog;
-    *result = first < catalog->path_n ? text_value(catalog_schemas[catalog->path[first]].name) : SQL_NULL;
+    const char *name;
+    if (sql_catalog_current_schema(call->context->catalog, &name, call->error)) return OE_INVALID;
+    *result = text_value(name);
     return 0;
 }
 
 static int give_schemas(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
-    const struct sql_catalog *catalog = call->context->catalog;
+    struct sql_catalog *catalog = call->context->catalog;
     bool with_implicit = arguments[0].boolean;
 
     struct sql_items schemas = {0};
-    for (int i = !catalog->names_pg_catalog && !with_implicit; i < catalog->path_n; i++)
-        if (sql_items_add(call, &schemas, text_value(catalog_schemas[catalog->path[i]].name)))
-            return OE_INVALID;
+    for (int i = !catalog->names_pg_catalog && !with_implicit; i < catalog->path.n; i++) {
+        bool exists;
+        if (sql_catalog_has_schema(catalog, catalog->path.at[i], &exists, call->error)) return OE_INVALID;
+        if (exists && sql_items_add(call, &schemas, text_value(catalog->path.at[i]))) return OE_INVALID;
+    }
     *result = sql_items_value(schemas);
     return 0;
 }

@@ -207,10 +207,10 @@ const struct sql_relation *catalog_relation_create(struct sql_catalog *catalog,
     if (!system || !columns || !sources) return NULL;
 
     int64_t estimated_rows = definition->fill_table ? SOME_ROWS : 1;
-    *system = (struct system_relation){{definition->oid, catalog_schemas[definition->schema].name,
-                                        definition->name, columns, n, estimated_rows, &source},
-                                       catalog,
-                                       definition,
-                                       sources};
+    *system = (struct system_relation){
+        {definition->oid, definition->schema, definition->name, columns, n, estimated_rows, &source},
+        catalog,
+        definition,
+        sources};
     return read_columns(system, columns) ? &system->relation : NULL;
 }

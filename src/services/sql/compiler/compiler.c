@@ -1,5 +1,6 @@
 /* The entry point: sets a compilation up, and turns its outermost query into the plan. */
 #include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/view.h"
 
 enum { SCRATCH_MAX = 256 << 20, PARAMETERS_MAX = 65535 };
 
@@ -83,6 +84,8 @@ static void make_plan(struct compiler *c, const struct jvalue *select, struct sq
     plan->constants_n = c->constants.n;
     plan->scans = compile_keep(c, c->scans.at, (size_t)c->scans.n * sizeof *c->scans.at);
     plan->scans_n = c->scans.n;
+    plan->names = compile_keep(c, c->names.at, (size_t)c->names.n * sizeof *c->names.at);
+    plan->names_n = c->names.n;
     plan->calls = compile_keep(c, c->calls.at, (size_t)c->calls.n * sizeof *c->calls.at);
     plan->calls_n = c->calls.n;
 }
@@ -103,6 +106,7 @@ int sql_compile(const struct sql_compilation *compilation, const struct jvalue *
 
     *plan = (struct sql_plan){0};
     int result = try_plan(&c, select, plan);
+    if (result) view_explain_error(&c);
     arena_free(&c.scratch);
     return result;
 }

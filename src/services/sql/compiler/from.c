@@ -1,5 +1,6 @@
 /* FROM: tables, subqueries and joins, and which of them an expression can see. */
 #include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/view.h"
 
 enum { RANGES_MAX = 200, JOIN_COLUMNS_MAX = 32767 };
 
@@ -103,7 +104,9 @@ static struct range *analyze_table(struct compiler *c, const struct jvalue *fiel
     const char *database = node_text(fields, "catalogname"), *schema = node_text(fields, "schemaname");
     const char *name = node_text(fields, "relname");
     int32_t location = node_location(fields);
-    if (database && !same_name(database, c->context->database))
+
+    /* Every name of a database leads to the same cluster, and a view's creator may have used another. */
+    if (database && !c->view && !same_name(database, c->context->database))
         compile_refuse(c, location, "a reference to another database");
 
     struct query cte;
@@ -112,12 +115,19 @@ static struct range *analyze_table(struct compiler *c, const struct jvalue *fiel
         range = range_of_query(c, cte, name);
     } else {
         const struct sql_relation *relation;
+        if (!schema && c->view) schema = view_schema_of(c, name);
         if (c->compilation->environment->find_relation(c->context, schema, name, &relation, c->error)) {
             if (same_name(c->error->state, "42P01")) c->error->location = location;
             compile_abort(c);
         }
-        range = scan_relation(c, relation);
-        stream_note_scan(c, range, location);
+        PUSH(c, c->names, (struct sql_plan_name){relation, !schema, c->view != NULL});
+
+        if (sql_relation_is_view(relation)) {
+            range = analyze_view(c, (const struct sql_view *)relation, location);
+        } else {
+            range = scan_relation(c, relation);
+            stream_note_scan(c, range, location);
+        }
     }
 
     range_apply_alias(c, range, jvalue_get(fields, "alias"));

@@ -20,6 +20,13 @@ struct sql_plan_scan {
     const bool *is_used;                      /* by column; only for a query that goes on */
 };
 
+/* A name in FROM that stands for a table or a view. */
+struct sql_plan_name {
+    const struct sql_relation *relation;
+    bool is_unqualified;
+    bool is_in_view; /* it is in the text of a view, and not in the statement's */
+};
+
 struct sql_constant {
     uint32_t type;
     struct sql_value value;
@@ -49,6 +56,8 @@ struct sql_plan {
     int constants_n;
     const struct sql_plan_scan *scans;
     int scans_n;
+    const struct sql_plan_name *names;
+    int names_n;
     const struct sql_call *calls;
     int calls_n;
 

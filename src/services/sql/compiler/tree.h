@@ -215,7 +215,8 @@ struct compiler {
     int depth, last_id;
 
     struct scope *scope;
-    struct exprs references; /* to columns of outer levels */
+    const struct open_view *view; /* the innermost one that is being analyzed (view.h); or NULL */
+    struct exprs references;      /* to columns of outer levels */
     int subqueries_open, outer_joins_open;
     int volatile_calls;
     struct LIST_OF(struct subquery_name) subquery_names;
@@ -227,6 +228,7 @@ struct compiler {
     int parameters_n;
     struct LIST_OF(struct sql_constant) constants;
     struct LIST_OF(struct sql_plan_scan) scans;
+    struct LIST_OF(struct sql_plan_name) names;
     struct LIST_OF(struct sql_call) calls;
 
     /* Of a query that goes on. */

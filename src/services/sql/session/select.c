@@ -3,6 +3,7 @@
 #include "base/container_of.h"
 #include "base/mem.h"
 #include "services/sql/catalog/catalog.h"
+#include "services/sql/compiler/view.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
 
@@ -158,6 +159,9 @@ int sql_select_open(struct sql_portal *portal, struct sql_error *error) {
     if (!sql_catalog_open(session->tables, &select->context, &select->environment))
         return sql_fail_memory(error);
     sql_catalog_show_sessions(select->context.catalog, session->options.sessions);
+    sql_catalog_allow_views(select->context.catalog);
+    if (sql_transaction_repeats_reads(session))
+        sql_snapshot_share_ends(sql_catalog_snapshot(select->context.catalog));
     return add_session_functions(select, error);
 }
 
@@ -195,7 +199,11 @@ int sql_select_find_relation(struct sql_select *select, const struct jvalue *mem
     if (database && strcmp(database, select->context.database))
         return sql_fail(error, "0A000", "cross-database references are not implemented: \"%s.%s.%s\"",
                         database, schema, name);
-    return select->environment.find_relation(&select->context, schema, name, out, error);
+    if (select->environment.find_relation(&select->context, schema, name, out, error)) return OE_INVALID;
+    if (!sql_relation_is_view(*out)) return 0;
+
+    sql_fail(error, "42809", "\"%s\" is a view, and this statement needs a table", name);
+    return sql_add_hint(error, "Views are read-only. To export one, use COPY (SELECT ...) TO.");
 }
 
 int sql_select_compile(struct sql_select *select, const struct jvalue *members,

@@ -11,14 +11,13 @@
 static const struct refusal {
     const char *node, *name, *hint;
 } refusals[] = {
-    {"AlterTableStmt", "ALTER TABLE",
-     "The columns are the fields of the records, or of the topic's schema. `ottla config` changes a topic."},
+    {"CommentStmt", "COMMENT", "The catalog keeps no comments. In dbt, turn persist_docs off."},
+    {"CreateForeignTableStmt", "CREATE FOREIGN TABLE", "CREATE TABLE declares the columns of a topic."},
     {"CreateRoleStmt", "CREATE ROLE", "The users are Kafka's: see `ottla user`."},
-    {"CreateSchemaStmt", "CREATE SCHEMA", "All topics are in the schema public."},
-    {"CreateStmt", "CREATE TABLE", "Every topic is a table: run `ottla topic create NAME`."},
-    {"CreateTableAsStmt", "CREATE ... AS", "Run `ottla topic create NAME`, then INSERT INTO NAME SELECT ..."},
+    {"CreateTableAsStmt", "CREATE ... AS",
+     "Use CREATE VIEW (in dbt, materialized='view'). To store the rows, run `ottla topic create NAME`, then "
+     "INSERT INTO NAME SELECT ..."},
     {"DeleteStmt", "DELETE", NEWER_RECORD},
-    {"DropStmt", "DROP", "To remove a table, run `ottla topic delete NAME`."},
     {"GrantStmt", "GRANT or REVOKE", "The rights are Kafka's: see `ottla acl`."},
     {"IndexStmt", "CREATE INDEX",
      "Indexes are not needed for conditions on _partition, _offset, _timestamp and _key."},
@@ -31,7 +30,6 @@ static const struct refusal {
     {"TruncateStmt", "TRUNCATE", "Delete the topic and create it again, or lower its retention.ms."},
     {"UpdateStmt", "UPDATE", NEWER_RECORD},
     {"VacuumStmt", "VACUUM or ANALYZE", "Topics need neither."},
-    {"ViewStmt", "CREATE VIEW", "Name the query with WITH, or PREPARE it."},
     {NULL, "this statement",
      "Topics are read with SELECT and COPY TO, and written with INSERT and COPY FROM."},
 };
@@ -78,6 +76,12 @@ static const struct {
     {"DeclareCursorStmt", &sql_declare_kind, NULL},
     {"FetchStmt", &sql_fetch_kind, NULL},
     {"ClosePortalStmt", &sql_close_kind, NULL},
+    {"CreateStmt", &sql_create_table_kind, NULL},
+    {"AlterTableStmt", &sql_alter_table_kind, NULL},
+    {"ViewStmt", &sql_create_view_kind, NULL},
+    {"CreateSchemaStmt", &sql_create_schema_kind, NULL},
+    {"RenameStmt", &sql_rename_kind, NULL},
+    {"DropStmt", &sql_drop_kind, NULL},
     {"SubscribeStmt", &sql_subscribe_kind, NULL},
     {"CreateQueryStmt", &sql_create_query_kind, NULL},
     {"AlterQueryStmt", &sql_alter_query_kind, NULL},

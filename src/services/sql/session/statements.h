@@ -35,6 +35,8 @@ extern const struct sql_statement_kind sql_begin_kind, sql_start_kind, sql_commi
 extern const struct sql_statement_kind sql_set_kind, sql_show_kind, sql_discard_kind;
 extern const struct sql_statement_kind sql_prepare_kind, sql_execute_kind, sql_deallocate_kind;
 extern const struct sql_statement_kind sql_declare_kind, sql_fetch_kind, sql_close_kind;
+extern const struct sql_statement_kind sql_create_table_kind, sql_alter_table_kind, sql_create_view_kind,
+    sql_create_schema_kind, sql_rename_kind, sql_drop_kind;
 extern const struct sql_statement_kind sql_subscribe_kind, sql_create_query_kind, sql_alter_query_kind,
     sql_drop_query_kind;
 

@@ -1,13 +1,13 @@
-/* Each statement reads up to the ends that the partitions have when it starts, which is READ COMMITTED. Tools
- * ask for higher levels as a matter of course, so BEGIN takes them. What is refused is the first statement at
- * which the difference could show: a second one that reads topics, or in SERIALIZABLE a write beside a
- * read. */
+/* Under READ COMMITTED, each statement reads up to the ends that the partitions have when it starts. At the
+ * higher levels all statements share the same ends (tables/ends.h). Nothing could detect a conflict between
+ * two transactions, so SERIALIZABLE refuses a write beside a read. */
 #include "services/sql/session/transaction.h"
 
 #include <stdio.h>
 
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
+#include "services/sql/tables/object_store.h"
 #include "services/sql/tables/tables.h"
 
 enum { SAVEPOINTS_MAX = 10000 };
@@ -20,7 +20,9 @@ enum { MODES_N = sizeof mode_names / sizeof *mode_names };
 
 static void push_savepoint(struct sql_session *session, const char *name) {
     struct sql_savepoint point = {.rows_mark = sql_tables_mark(session->tables),
-                                  .portals_made = session->portals_made};
+                                  .portals_made = session->portals_made,
+                                  .objects_mark =
+                                      sql_object_store_mark(sql_tables_object_store(session->tables))};
     sql_name_cut(name, point.name);
     sql_settings_assign(&point.settings, session->settings);
     sql_settings_assign(&point.lasting, session->transaction.lasting);
@@ -44,6 +46,7 @@ static void return_to_savepoint(struct sql_session *session, int index) {
     const struct sql_savepoint *point = &session->transaction.savepoints.at[index];
     sql_portals_close_since(session, point->portals_made);
     sql_tables_roll_back(session->tables, point->rows_mark);
+    sql_object_store_roll_back(sql_tables_object_store(session->tables), point->objects_mark);
     restore_settings(session, point);
     keep_savepoints(&session->transaction, index + 1);
 }
@@ -73,6 +76,7 @@ static void end(struct sql_session *session) {
     sql_settings_assign(&session->settings, transaction->lasting);
     sql_settings_assign(&transaction->lasting, NULL);
     keep_savepoints(transaction, 0);
+    sql_tables_forget_ends(session->tables);
     transaction->state = SQL_IDLE;
 }
 
@@ -87,15 +91,29 @@ void sql_transaction_roll_back(struct sql_session *session) {
     end(session);
 }
 
-static int store_rows(struct sql_session *session, struct sql_error *error) {
+/* The definitions come first, because only they can conflict with another session. */
+static int store_changes(struct sql_session *session, struct sql_error *error) {
+    struct sql_object_store *objects = sql_tables_object_store(session->tables);
+    bool has_definitions = sql_object_store_mark(objects) > 0, has_rows = session->transaction.has_written;
+    if (!has_definitions && !has_rows) return 0;
+
     struct sql_receiver *receiver = session->receiver;
     if (receiver->begin_commit && receiver->begin_commit(receiver, error)) return OE_INVALID;
-    return sql_tables_commit(session->tables, error);
+
+    struct sql_error notice = {0};
+    if (has_definitions && sql_object_store_commit(objects, &notice, error)) return OE_INVALID;
+    if (*notice.message) sql_session_notify(session, "NOTICE", &notice);
+
+    int err = has_rows ? sql_tables_commit(session->tables, error) : 0;
+    if (err && has_definitions)
+        sql_session_warn(session, "01000",
+                         "the transaction's views and columns were stored before its rows failed");
+    return err;
 }
 
 static int commit(struct sql_session *session, struct sql_error *error) {
     sql_portals_close_unheld(session);
-    if (session->transaction.has_written && store_rows(session, error)) {
+    if (store_changes(session, error)) {
         sql_transaction_roll_back(session);
         return OE_INVALID;
     }
@@ -129,6 +147,11 @@ bool sql_transaction_is_block(const struct sql_session *session) {
 
 /* ---- modes and settings ---- */
 
+bool sql_transaction_repeats_reads(const struct sql_session *session) {
+    return strncmp(sql_settings_get(session->settings, "transaction_isolation"), "read ", strlen("read ")) !=
+           0;
+}
+
 static int check_serializable(const struct sql_session *session, struct sql_error *error) {
     if (!sql_settings_is(session->settings, "transaction_isolation", "serializable")) return 0;
 
@@ -138,13 +161,6 @@ static int check_serializable(const struct sql_session *session, struct sql_erro
 
 int sql_transaction_note_read(struct sql_session *session, struct sql_error *error) {
     struct sql_transaction *transaction = &session->transaction;
-    const char *level = sql_settings_get(session->settings, "transaction_isolation");
-
-    if (transaction->has_read_topics && strncmp(level, "read ", 5)) {
-        sql_fail(error, "0A000", "only one statement of a %s transaction can read topics", level);
-        sql_add_detail(error, "A second one would see the records that have arrived since the first.");
-        return sql_add_hint(error, "Use READ COMMITTED, or a transaction for each statement.");
-    }
     if (transaction->has_written && check_serializable(session, error)) return OE_INVALID;
     transaction->has_read_topics = true;
     return 0;

@@ -1,4 +1,5 @@
-/* A session's transaction: the rows that it has inserted, its settings, and the life of its portals.
+/* A session's transaction: the rows that it has inserted, its changes of the catalog, its settings, and the
+ * life of its portals.
  *
  *   IDLE → IMPLICIT    any statement; it ends with the simple query, or at Sync
  *   IMPLICIT → BLOCK   BEGIN
@@ -17,6 +18,7 @@ enum sql_transaction_state { SQL_IDLE, SQL_IMPLICIT, SQL_IN_BLOCK, SQL_FAILED };
 struct sql_savepoint {
     char name[SQL_NAME_SIZE];
     int64_t rows_mark, portals_made;
+    int objects_mark;
     struct sql_setting_values *settings, *lasting;
 };
 
@@ -37,6 +39,8 @@ int sql_transaction_finish(struct sql_session *session, struct sql_error *error)
 void sql_transaction_abort(struct sql_session *session);
 void sql_transaction_roll_back(struct sql_session *session);
 bool sql_transaction_is_block(const struct sql_session *session);
+/* Is its level REPEATABLE READ or SERIALIZABLE? */
+bool sql_transaction_repeats_reads(const struct sql_session *session);
 
 /* Before any change: fails if the server or the transaction is read-only. command: "INSERT". */
 int sql_transaction_check_writable(const struct sql_session *session, const char *command,

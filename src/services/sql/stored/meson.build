@@ -1,1 +1,3 @@
-sources += files('queries.c')
+sources += files(
+  'objects.c', 'queries.c',
+)

@@ -15,10 +15,13 @@ struct sql_row_memory {
 struct sql_tables {
     struct sql_cluster cluster;
     struct sql_warnings warnings;
+    struct sql_object_store *objects;
     const struct sql_relation *offered; /* may be NULL */
 
     struct mutex lock;      /* of this paragraph, of the samples, and of what snapshots have found */
     struct hashmap samples; /* by topic; they live as long as the tables */
+    struct sql_ends *ends;  /* that snapshots share; NULL: none has needed them yet */
+    int64_t transactions;   /* how many have ended */
     struct schema_store *store;
     struct registry *registry;       /* as it was last read; NULL: not yet, or it cannot be read */
     struct sql_error registry_error; /* why that is missing or incomplete; without a state: it is whole */

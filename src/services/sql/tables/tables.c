@@ -9,6 +9,8 @@
 #include "kafka/record/murmur2.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/acl.h"
+#include "services/sql/tables/ends.h"
+#include "services/sql/tables/object_store.h"
 #include "services/sql/tables/reader.h"
 #include "services/sql/tables/state.h"
 #include "services/sql/tables/system.h"
@@ -31,10 +33,13 @@ struct sql_snapshot {
     struct sql_row_memory *row_memory;
     const struct sql_pending_row *pending;
     struct sql_system_table system[SQL_SYSTEM_TABLES];
+    bool shares_ends;
+    int64_t transaction; /* whose ends it shares; a cursor WITH HOLD outlives that */
 
     /* under the tables' lock */
     struct arena arena;
-    struct hashmap found; /* by topic */
+    struct hashmap found;        /* by topic */
+    struct sql_objects *objects; /* NULL: not read yet */
     bool has_read_registry;
     struct sql_table_name *names; /* NULL: not listed yet. Those of `public` come first, sorted */
     int names_n, topics_n;
@@ -43,6 +48,7 @@ struct sql_snapshot {
 struct sql_tables *sql_tables_create(const struct client_options *cluster) {
     struct sql_tables *tables = xcalloc(1, sizeof *tables);
     sql_cluster_init(&tables->cluster, cluster);
+    tables->objects = sql_object_store_create(&tables->cluster);
     mutex_init(&tables->lock);
     sql_warnings_init(&tables->warnings);
     hashmap_init(&tables->samples, clock_entropy());
@@ -59,6 +65,8 @@ void sql_tables_destroy(struct sql_tables *tables) {
     hashmap_free(&tables->samples);
     registry_release(tables->registry);
     schema_store_free(tables->store);
+    sql_object_store_destroy(tables->objects);
+    sql_ends_free(tables->ends);
     mutex_destroy(&tables->lock);
     sql_warnings_free(&tables->warnings);
     sql_cluster_free(&tables->cluster);
@@ -100,7 +108,55 @@ void sql_snapshot_release(struct sql_snapshot *snapshot) {
     hashmap_free(&snapshot->found);
     arena_free(&snapshot->arena);
     sql_row_memory_release(snapshot->row_memory);
+    sql_objects_release(snapshot->objects);
     free(snapshot);
+}
+
+/* ---- REPEATABLE READ ---- */
+
+void sql_snapshot_share_ends(struct sql_snapshot *snapshot) {
+    snapshot->shares_ends = true;
+    snapshot->transaction = snapshot->tables->transactions;
+}
+
+void sql_tables_forget_ends(struct sql_tables *tables) {
+    mutex_lock(&tables->lock);
+    sql_ends_free(tables->ends);
+    tables->ends = NULL;
+    tables->transactions++;
+    mutex_unlock(&tables->lock);
+}
+
+/* With the lock. *ends NULL: the snapshot reads up to the present ends. */
+static int find_shared_ends(struct sql_snapshot *snapshot, struct sql_ends **ends, struct sql_error *error) {
+    struct sql_tables *tables = snapshot->tables;
+    *ends = NULL;
+    if (!snapshot->shares_ends || snapshot->transaction != tables->transactions) return 0;
+
+    if (!tables->ends && sql_ends_take(&tables->cluster, &tables->ends, error)) return OE_INVALID;
+    *ends = tables->ends;
+    return 0;
+}
+
+/* ---- views and declared columns ---- */
+
+struct sql_object_store *sql_tables_object_store(struct sql_tables *tables) {
+    return tables->objects;
+}
+
+/* With the lock. */
+static int read_objects(struct sql_snapshot *snapshot, struct sql_error *error) {
+    return snapshot->objects ? 0
+                             : sql_object_store_read(snapshot->tables->objects, &snapshot->objects, error);
+}
+
+int sql_snapshot_objects(struct sql_snapshot *snapshot, const struct sql_objects **out,
+                         struct sql_error *error) {
+    mutex_lock(&snapshot->tables->lock);
+    int err = read_objects(snapshot, error);
+    *out = snapshot->objects;
+    mutex_unlock(&snapshot->tables->lock);
+    return err;
 }
 
 /* ---- listing ---- */
@@ -296,9 +352,13 @@ static int find_layout(struct sql_snapshot *snapshot, const struct sql_topic *to
         return OE_INVALID;
     }
 
+    const struct sql_object *stored = sql_objects_table(snapshot->objects, topic->name, topic->id);
+    struct sql_declared_columns declared = {0};
+    if (stored) declared = (struct sql_declared_columns){stored->columns, stored->columns_n};
+
     const struct sql_error *registry_error = *tables->registry_error.state ? &tables->registry_error : NULL;
-    int err =
-        sql_layout_build(layout, sample, NULL, tables->registry, registry_error, &snapshot->arena, error);
+    int err = sql_layout_build(layout, sample, stored ? &declared : NULL, tables->registry, registry_error,
+                               &snapshot->arena, error);
     sample->has_schema = layout->registry != NULL;
     sample->has_value_schema = layout->value.schema != NULL;
     return err;
@@ -338,15 +398,23 @@ static int find_topic(struct sql_snapshot *snapshot, const char *name, struct fo
     if (*out) return 0;
 
     struct sql_topic *topic;
+    struct sql_ends *ends;
     if (sql_check_cancelled(snapshot->tables->cluster.is_cancelled, error) ||
+        find_shared_ends(snapshot, &ends, error) ||
         sql_topic_find(&snapshot->tables->cluster, name, &snapshot->arena, &topic, error))
         return OE_INVALID;
     if (!topic) return 0;
 
+    if (read_objects(snapshot, error)) return OE_INVALID;
+    if (!topic->warning && sql_objects_view(snapshot->objects, "public", name))
+        topic->warning = arena_printf(
+            &snapshot->arena, "topic \"%s\" hides the view of the same name: rename or drop that view", name);
+
     struct found_topic *found = arena_calloc(&snapshot->arena, 1, sizeof *found);
     if (!found) return sql_fail_memory(error);
     struct sql_sample *sample = find_sample(snapshot->tables, name);
-    if (find_layout(snapshot, topic, sample, &found->layout, error)) {
+    if (find_layout(snapshot, topic, sample, &found->layout, error) ||
+        (ends && sql_ends_apply(ends, topic, error))) {
         sql_layout_free(&found->layout);
         return OE_INVALID;
     }

@@ -26,6 +26,10 @@ struct sql_warnings *sql_tables_warnings(struct sql_tables *tables);
  * partitions. Any thread may use a snapshot. */
 struct sql_snapshot *sql_snapshot_take(struct sql_tables *tables);
 void sql_snapshot_release(struct sql_snapshot *snapshot); /* NULL is allowed */
+/* For REPEATABLE READ, before it finds a table: all such snapshots of one transaction read up to the same
+ * ends (ends.h). The second function ends that transaction. */
+void sql_snapshot_share_ends(struct sql_snapshot *snapshot);
+void sql_tables_forget_ends(struct sql_tables *tables);
 
 struct sql_table_name {
     uint32_t oid; /* the same in every session; at least 16384 */

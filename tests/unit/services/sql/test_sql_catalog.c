@@ -11,6 +11,7 @@
 
 #include "services/sql/catalog/catalog.h"
 #include "services/sql/engine/engine.h"
+#include "services/sql/tables/object_store.h"
 
 enum { TOPICS = 1000, FIRST_OID = 20000, NAME = 16, MIB = 1 << 20 };
 
@@ -30,6 +31,13 @@ int sql_snapshot_list(struct sql_snapshot *snapshot, const struct sql_table_name
     lists++;
     *names = topics;
     *n = TOPICS;
+    return 0;
+}
+
+int sql_snapshot_objects(struct sql_snapshot *snapshot, const struct sql_objects **out,
+                         struct sql_error *error) {
+    static const struct sql_objects none;
+    *out = &none;
     return 0;
 }
 

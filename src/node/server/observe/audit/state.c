@@ -222,6 +222,17 @@ static enum finding add_queries(struct reading *r) {
     return FOUND_CHANGE;
 }
 
+/* ---- views and declared columns: services/sql/stored/objects.h ---- */
+
+/* A view's text may quote records, so it is not shown. */
+static enum finding add_catalog(struct reading *r) {
+    if (r->key.len <= 0) return FOUND_OTHER;
+
+    changes_add(r->changes, r->value.len < 0 ? "catalog.drop" : "catalog.define", r->key);
+    show_member(r, parse_json(r, r->value), "owner");
+    return FOUND_CHANGE;
+}
+
 /* ---- alerts: services/alerts/book.h ---- */
 
 static void add_silence(struct reading *r, struct kstr id) {
@@ -298,7 +309,8 @@ static const struct format {
     [STATE_SCHEMAS] = {add_schemas, AUDIT_OFFSETS},  [STATE_CONNECT_CONFIGS] = {add_connect, AUDIT_METADATA},
     [STATE_QUERIES] = {add_queries, AUDIT_METADATA}, [STATE_ALERTS] = {add_alerts, AUDIT_METADATA},
     [STATE_BACKUPS] = {add_backups, AUDIT_OFFSETS},  [STATE_REPLAYS] = {add_replays, AUDIT_OFFSETS},
-    [STATE_SERVICES] = {NULL, AUDIT_OFFSETS},        [STATE_TOPICS] = {NULL, AUDIT_OFFSETS},
+    [STATE_SERVICES] = {NULL, AUDIT_OFFSETS},        [STATE_CATALOG] = {add_catalog, AUDIT_METADATA},
+    [STATE_TOPICS] = {NULL, AUDIT_OFFSETS},
 };
 
 enum audit_file state_write_file(const struct state_write *write) { return formats[write->id].file; }

@@ -1,0 +1,272 @@
+"""Declared columns, views and schemas, their rights, and transactions that read several times."""
+
+import contextlib
+import json
+import pathlib
+import re
+
+from lib import sasl, sql
+from lib.case import ROOT, case, check, equal, main, wait_for
+from lib.sql import fails
+from lib.web import AUTHORIZER, SCRAM
+
+from queries import BROKER, WEB, allow, log_in, wait_for_rows
+from schemas_cases import record, register
+from topics import expect, fields, ottla, stored, write
+
+CATALOG = "__ottla_catalog"
+VIEWS = "select schemaname || '.' || viewname from pg_views where definition is not null order by 1"
+
+
+@contextlib.contextmanager
+def shop():
+    """The service, and two sessions."""
+    with sql.alone(*WEB, **BROKER) as service, service.connect() as first, service.connect(database="other") as second:
+        service.create("orders")
+        write(service, "orders", [("a", {"id": 1, "price": 10}), ("a", {"id": 2, "price": 5})])
+        yield service, first, second
+
+
+def notices(connection, statement):
+    answer = connection.query(statement)
+    check(not answer.error, answer.error)
+    return " ".join(notice["M"] for notice in answer.notices)
+
+
+def recreate(service, topic):
+    ottla(service.bootstrap, "topic", "delete", topic)
+    service.create(topic)
+
+
+@case(needs=())
+def declared_columns_replace_guessing():
+    with shop() as (service, c, other):
+        equal(fields(other, "orders"), "id int8, price int8", "the guess")
+        check("already has records" in notices(c, "create table orders (price numeric(8,2), note text null)"), "the notice")
+        equal(fields(other, "latest.orders"), "price numeric, note text", "what another session sees at once")
+        expect(other, "select sum(price) = 15 from orders", "t")
+        expect(other, "select format_type(atttypid, atttypmod) from pg_attribute where attrelid = 'orders'::regclass and attnum = 1", "numeric(8,2)")
+        fails(c, "select id from orders", "42703")
+        fails(c, "create table orders (a int)", "42P07")
+
+        c.rows("create table if not exists orders (a int)")
+        c.rows("alter table orders add id int, drop note, drop if exists gone, alter price type float8")
+        equal(fields(other, "orders"), "price float8, id int4", "after ALTER")
+
+        check("DROP FOREIGN TABLE" in fails(c, "drop table if exists orders cascade", "0A000")["H"], "the hint")
+        fails(c, "drop schema public cascade", "2BP01")
+        c.rows("drop foreign table orders; drop table if exists missing")
+        equal((fields(other, "orders"), len(stored(service.bootstrap, "orders"))), ("id int8, price int8", 2), "the columns and records")
+
+        c.rows("alter table orders alter price type numeric")
+        equal(fields(other, "orders"), "id int8, price numeric", "ALTER starts from the guess")
+        recreate(service, "orders")
+        equal(fields(other, "orders"), "", "the columns of a new topic of that name")
+
+
+@case(needs=())
+def an_empty_topic_gets_columns():
+    with shop() as (service, c, other):
+        c.rows("begin; create table fresh (n int, word varchar(3)); insert into fresh values ('7', 'abc')")
+        equal(fields(other, "fresh"), "", "the columns before the commit")
+        c.rows("commit")
+        equal([json.loads(value) for _, value, _ in stored(service.bootstrap, "fresh")], [{"n": 7, "word": "abc"}], "the records")
+        fails(other, "insert into fresh values (1, 'long')", "22001")
+
+        c.rows("create table source (n int); create table doubled (n text)")
+        c.rows("create continuous query q with (start = 'earliest') as insert into doubled select 2 * n as n from source")
+        write(service, "source", [{"n": 21}])
+        wait_for_rows(c, "doubled", 1)
+        equal(json.loads(stored(service.bootstrap, "doubled")[0][1]), {"n": "42"}, "the query's record")
+
+
+REFUSED = {
+    "0A000": ["create table t (a int primary key)", "create table t (a int, unique (a))", "create table t (a int default 1)",
+              "create temp table t (a int)", "create table t (a int) with (partitions = 3)", "create table s.t (a int)",
+              "create table t as select 1", "create materialized view t as select 1", "alter table orders rename to t",
+              "alter table orders rename id to n", "alter table orders alter id type text using 'x'", "drop index i",
+              "create view t with (security_invoker = false) as select 1", "create view t with (security_barrier) as select 1",
+              "create recursive view t (n) as select 1", "create view nowhere.public.t as select 1", "subscribe select * from v",
+              "create continuous query q as insert into typed select id from v",
+              "create continuous query q as insert into v select id from orders"],
+    "25006": ["set transaction read only; drop view v"],
+    "3F000": ["create view missing.t as select 1", "drop schema missing"],
+    "42501": ["create view latest.t as select 1", f"create table {CATALOG} (a int)", "create table __ottla_alerts (a int)",
+              "create view t as select pg_terminate_backend(1)", "create view t as select set_config('search_path', 's', false)"],
+    "42601": ["create view t (a, b) as select 1"],
+    "42602": ['create table "no blanks" (a int)'],
+    "42701": ["create table t (a int, a int)", "create table t (_key text)", "create view t as select 1 a, 2 a", "alter table orders add id int"],
+    "42703": ["create view t as select missing from orders", "alter table orders drop missing"],
+    "42704": ["create table t (a string)", "drop foreign table orders"],
+    "42809": ["drop view orders", "drop table v", "insert into v values (1)", "copy v to stdout", "alter table latest.orders add a int"],
+    "42939": ['create schema "$user"', "create schema pg_mine"],
+    "42P01": ["drop view missing", "create view t as table missing"],
+    "42P02": ["create view t as select $1"],
+    "42P06": ["create schema s", "create schema latest"],
+    "42P07": ["create or replace view orders as select 1", "create view v as select 1", "create table v (a int)", "alter view v rename to orders"],
+    "42P16": ["create table typed (a int)", "create table t ()", "create table t (a regclass)", "create or replace view v as select 1 as n"],
+    "42P17": ["create or replace view v as table v"],
+}  # fmt: skip
+
+
+@case(needs=())
+def wrong_statements_change_nothing():
+    with shop() as (service, c, _):
+        service.create("typed")
+        register(service, "typed-value", record(("id", "long")))
+        c.rows("create schema s; create view v as select id from orders")
+
+        wanted = {statement: state for state, statements in REFUSED.items() for statement in statements}
+        equal({s: answer.error for s, state in wanted.items() if (answer := c.query(s)).state != state}, {}, "the unexpected answers")
+        equal(len(stored(service.bootstrap, CATALOG)), 2, "the catalog's records")
+        expect(c, "select tablename from pg_tables where schemaname = 'public' order by 1", "orders", "typed")
+
+
+@case(needs=())
+def a_view_means_the_same_to_every_reader():
+    with shop() as (service, c, other):
+        c.rows("create view every (n) as select * from orders; create schema s; create view s.orders as select -1 as id")
+        c.rows('create view s."Dear ones" as /* as */ select n, price from ottla.public.every where price > 7 -- the end')
+        other.rows("set search_path = missing, s, latest, public")
+        expect(other, "select current_schema(), id from orders", "s|-1")
+        expect(other, "with orders as (select 9 as id) select public.every.n from every order by 1", "1", "2")
+        expect(other, 'select a.n, (select count(*) from "Dear ones" d where d.n = a.n) from every a join every b using (n) order by 1', "1|1", "2|0")
+
+        write(service, "orders", [{"later": True, "id": 3, "price": 7.5}])
+        with service.connect() as new:
+            expect(new, 'table s."Dear ones" order by n', "1|10", "3|7.5")
+            equal(fields(new, "every"), "n int8, price float8", "the columns of * after the topic has changed")
+            expect(new, "select udt_name from information_schema.columns where table_name = 'Dear ones' order by ordinal_position", "int8", "float8")
+            expect(new, "select oid::regclass, relkind, pg_get_viewdef(oid) from pg_class where relnamespace = 's'::regnamespace and relnatts = 1",
+                   "s.orders|v|select -1 as id")  # fmt: skip
+
+        c.rows("create view ids as select id from orders; create table orders (price float8)")
+        statement = "select (select max(id) from ids) from s.orders"
+        error = fails(c, statement, "42703")
+        equal((int(error["P"]), "public.ids" in error["D"]), (statement.index("ids") + 1, True), f"the place of {error}")
+        expect(c, "select column_name from information_schema.columns where table_name = 'ids'", "id")
+
+        service.create("ids")
+        check("hides the view" in notices(c, "table ids"), "the warning")
+        c.rows("drop view ids")
+        equal(notices(c, "table ids"), "", "the warnings without the view")
+
+
+@case(needs=())
+def definitions_are_part_of_transactions():
+    with shop() as (_, c, other):
+        c.rows("begin; create view a as select 1 n; savepoint p; create view undone as table a; rollback to p; create view b as table a")
+        expect(other, VIEWS)
+        c.rows("commit")
+        fails(c, "drop view b; select 1 / 0", "22012")
+        expect(other, VIEWS, "public.a", "public.b")
+
+        fails(c, "drop view a", "2BP01")
+        fails(c, "alter view a rename to old", "2BP01")
+        c.rows("create view new as select 2 n; alter table a rename to old; alter table new rename to a; drop view old")
+        expect(other, "table b", "2")
+
+        c.rows("begin; create or replace view a as select 3 n; insert into orders (id) values (3)")
+        other.rows("create or replace view a as select 4 n")
+        fails(c, "commit", "40001")
+        expect(c, "select n, (select count(*) from orders) from b", "4|2")
+
+        c.rows("create schema s")
+        c.rows("begin; drop schema s")
+        other.rows("create view s.late as table b")
+        fails(c, "commit", "2BP01")
+        check("s.late" in notices(c, "drop view a cascade"), "the notices")
+        expect(other, VIEWS)
+
+
+@case(needs=())
+def forged_records_do_no_harm():
+    def view(text, **more):
+        return {"owner": "x", "origin": "x", "changed_ms": 1, "text": text, "columns": [{"name": "n", "type": 25, "modifier": -1}], **more}
+
+    with shop() as (service, c, _):
+        c.rows("create schema s")
+        write(service, CATALOG, [
+            ("view/s.trap", view("select set_config('search_path', 's', false) n")), ("view/s.loop", view("table s.loop")),
+            ("view/s.writes", view("insert into orders values (9)")), ("view/$user.orders", view("select 1 n")),
+            ("view/s.odd", view("select 1 n", columns=[{"name": "n", "type": 1, "modifier": -1}])), ("view/s.junk", "{"), ("table/", "{}"),
+        ])  # fmt: skip
+        with service.connect() as reader:
+            for name, state in {"trap": "42501", "loop": "42P17", "writes": "42P17", "odd": "42P01", "junk": "42P01"}.items():
+                fails(reader, f"table s.{name}", state)
+            expect(reader, "select count(*) from orders", "2")
+            expect(reader, "select count(*) from information_schema.columns where table_schema = 's'", "3")
+
+
+@case(needs=(), seconds=120)
+def nobody_gains_a_right():
+    def grant(user, connection, statement, *rules):
+        fails(connection, statement, "42501")
+        allow(broker, user, *rules)
+        wait_for(lambda: not connection.query(statement).error, f"{user} to be allowed: {statement}")
+
+    with sasl.Guarded(**AUTHORIZER, **BROKER) as broker, sql.Sql(broker.start().bootstrap) as admin, admin.connect() as root:
+        admin.create("pay")
+        write(admin, "pay", [{"n": 1}])
+        allow(broker, "alice", "read,write,create topic *")
+        with sql.Sql(broker.guarded, *SCRAM) as service, log_in(service, "alice", "secret") as alice, log_in(service, "bob", "b") as bob:
+            root.rows("create view total as select sum(n) from pay")
+            expect(alice, "table total", "1")
+            grant("alice", alice, "create schema hers; create view hers.pay as table pay; create view one as select 1", f"write topic {CATALOG}")
+            grant("alice", alice, "create table pay (n int)", "alter-configs topic pay")
+
+            check(CATALOG in fails(bob, "table hers.pay", "42P01")["H"], "the hint for a reader without the catalog")
+            grant("bob", bob, "table one", f"read,write topic {CATALOG}")
+            fails(bob, "create view pay as select 0 n", "42501")
+            fails(bob, "create table his (n int)", "42501")
+            grant("bob", bob, "table hers.pay", "read topic pay")
+
+            for statement in ("create or replace view one as select 2", "drop view hers.pay", "alter view hers.pay rename to his",
+                              "create view hers.more as select 1", "drop schema hers cascade", "alter table pay alter n type text",
+                              "drop foreign table pay"):  # fmt: skip
+                check("must be owner" in fails(bob, statement, "42501")["M"], statement)
+
+            root.rows("create or replace view one as select 3")
+            expect(alice, "select viewowner from pg_views where viewname = 'one'", "alice")
+            wait_for(lambda: re.search(r"alice.*catalog\.define.*view/hers\.pay", ottla(broker.bootstrap, "audit")), "the audit log")
+
+
+@case(needs=())
+def repeatable_read_keeps_the_ends_of_all_topics():
+    with shop() as (service, c, other):
+        service.create("unread")
+        c.rows("begin isolation level repeatable read")
+        expect(c, "select count(*) from orders", "2")
+
+        service.create("new")
+        ottla(service.bootstrap, "topic", "alter", "orders", "--partitions", "2")
+        for topic, partition in ("orders", 0), ("orders", 1), ("unread", 0), ("new", 0):
+            write(service, topic, [("a", {"id": 3})], partition)
+        c.rows("insert into orders (_key, id) values ('own', 4)")
+        expect(c, "select id from orders order by 1", "1", "2", "4")
+        expect(c, "select id from latest.orders where _key = 'a'", "2")
+        expect(c, "select id from orders where _key = 'a' order by _offset desc limit 1", "2")
+        expect(c, "select _offset from unread union all select _offset from new")
+
+        c.rows("commit and chain")
+        expect(c, "select count(*) from orders", "5")
+        recreate(service, "unread")
+        fails(c, "table unread", "40001")
+
+        other.rows("begin; table new")
+        write(service, "new", [{"id": 5}])
+        expect(other, "select count(*) from new", "2")
+
+
+@case(needs=())
+def examples_of_the_manual():
+    page = pathlib.Path(ROOT, "docs/reference/data/views.md").read_text(encoding="utf-8")
+    with sql.alone() as service, service.connect() as c:
+        for block in re.findall(r"```sql\n(.*?)```", page, re.DOTALL):
+            c.rows(block)
+        write(service, "orders", [{"country": "NO", "amount": 12.25}])
+        expect(c, "table reports.revenue", "NO|12.25")
+
+
+if __name__ == "__main__":
+    main()
