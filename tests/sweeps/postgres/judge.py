@@ -16,6 +16,7 @@ def compare_table(source, copy, table):
     columns = source.rows(COLUMNS.format(literal(quote(table))))
     casts = [f"{quote(name)}::text::{kind}" for name, kind in columns]
     casts = [f"trim_scale({cast})" if cast.endswith("::numeric") else cast for cast in casts]
+    casts = [f"{cast}::text" for cast in casts]  # without the padding of char(n), which does not count
     select = f"select {', '.join(casts)} from {quote(table)}"
 
     answer = copy.query(select)
