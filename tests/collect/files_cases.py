@@ -98,7 +98,7 @@ def multiline_and_containers():
         host.start_over()
         stamp = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(second := int(time.time()) - 60))
         cri = [f"{stamp}.123456789Z {rest}".encode() for rest in ("stdout F one", "stdout P t", "stderr P err", "stderr F or", "stdout P w",
-                                                                  "stdout F o", "stderr F", "stdout P the last stays partial")]
+                                                                  "stdout F o", "stderr F", "stdout P the next file has the last ")]
         host.write("0.log", cri[:5])
         host.once("--format", "cri", "0.log")
         host.expect({"0.log": [b"one", b"error"]})
@@ -106,7 +106,7 @@ def multiline_and_containers():
         host.rename("0.log", "0.log.20260131-120000")
         host.write("0.log", cri[:1])
         host.once("--format", "cri", "0.log")
-        host.expect({"0.log": [b"one", b"error", b"two", b"", b"not wrapped", b"the last stays partial", b"one"]})
+        host.expect({"0.log": [b"one", b"error", b"two", b"", b"not wrapped", b"the next file has the last one"]})
         equal([r.headers.get("stream") for r in host.records()[:5]], [b"stdout", b"stderr", b"stdout", b"stderr", None], "streams")
         equal(host.records()[0].timestamp, second * 1000 + 123, "the time of a line")
 
@@ -324,7 +324,7 @@ def logs_that_were_empty():
     """What copytruncate has taken out of them between two runs is found, or the agent says that it may be lost."""
     with Host() as host:
         found = {"plain.log": "plain.log.{}", "inner.log": "inner.{}.log", "beside.log": "../old/beside.log.{}"}
-        lost = {"far.log": "far/away/far.log.1", "idle.log": "far/away/idle.log.1", "odd.log": "odd.old", "zstd.log": "zstd.log.2.zst"}
+        lost = {"far.log": "far/away/far.log.1", "idle.log": "far/away/idle.log.1", "odd.log": "odd.old", "lzop.log": "lzop.log.2.lzo"}
         names = [*found, *lost, "overrun.log", "known.log", "untouched.log", "worker.log"]
         for folder in ("far/away", "../old"):
             os.makedirs(host.path(folder))
@@ -344,7 +344,7 @@ def logs_that_were_empty():
         for name, to in [*lost.items(), ("overrun.log", "overrun.log.1")]:
             host.write(name, [b"lost"])
             copy_and_truncate(host, name, to)
-        for name in ("zstd.log", "overrun.log"):
+        for name in ("lzop.log", "overrun.log"):
             host.write(name, [b"rotated last"])
             wanted[name] += [b"rotated last"]
             copy_and_truncate(host, name, name + ".1")

@@ -27,10 +27,10 @@ int follower_open(struct follower *f, const char *path, const struct file_identi
 }
 
 void generation_close(struct follower *f, struct generation *g) {
-    if (f->gzip_reader == g) {
-        foreign_close(f->gzip.fd);
-        content_free(&f->gzip);
-        f->gzip_reader = NULL;
+    if (f->archive_reader == g) {
+        foreign_close(f->archive.fd);
+        content_free(&f->archive);
+        f->archive_reader = NULL;
     }
     if (g->fd < 0) return;
 
@@ -42,7 +42,7 @@ void generation_close(struct follower *f, struct generation *g) {
 }
 
 static bool is_worth_holding(const struct follower *f, const struct generation *g) {
-    if (g->is_gzip || g->flags & IS_CLOSED) return false;
+    if (g->is_compressed || g->flags & IS_CLOSED) return false;
     return generation_unread(g) > 0 || f->now_ms - g->moved_ms < HOLD_MS;
 }
 
@@ -88,7 +88,13 @@ static void generation_unregister(struct follower *f, struct generation *g) {
         hashmap_del(&f->owners, &g->stat.identity, sizeof g->stat.identity);
 }
 
+static void clear_marks(struct generation *g) {
+    for (int i = 0; i < STREAMS; i++) free(g->marks[i].carry);
+    memset(g->marks, 0, sizeof g->marks);
+}
+
 static void generation_free(struct follower *f, struct generation *g) {
+    clear_marks(g);
     generation_close(f, g);
     generation_unregister(f, g);
     free(g->path);
@@ -127,17 +133,23 @@ static void set_file(struct follower *f, struct generation *g, const char *path,
 static void set_member(struct follower *f, struct generation *g, struct member *member) {
     int64_t end = g->end;
     set_file(f, g, member->path, &member->stat);
-    g->is_gzip = member->parsed.compression == NAME_GZIP;
+    g->format = member->parsed.compression;
+    g->is_compressed = g->format != NAME_UNCOMPRESSED;
     g->is_dated = member->parsed.suffix == NAME_DATED;
     g->is_in_olddir = member->is_in_olddir;
     g->is_stray = false;
-    if (g->is_gzip) g->end = member->end > 0 ? member->end : end;
+    if (g->is_compressed) g->end = member->end > 0 ? member->end : end;
 
+    /* In app.log.tmp it still counts as live, so that its next move can show the family's layout. */
     if (name_is_base(&member->parsed))
         g->flags |= IS_LIVE | WAS_LIVE;
-    else
+    else if (!member->parsed.is_temporary || member->parsed.suffix != NAME_BARE)
         g->flags &= ~(unsigned)IS_LIVE;
     if (member->reason) g->flags &= ~(unsigned)IS_VERIFIED;
+
+    /* It has only padding so far, and writes through a memory map cause no events. */
+    if (g->flags & IS_LIVE && fingerprint_is_empty(&g->print) && g->stat.size > 0)
+        g->family->is_unsettled = true;
 
     /* It may be deleted before its turn comes. */
     if (g->fd >= 0 || member->reason || !is_worth_holding(f, g) || !make_room_for(f, g)) return;
@@ -148,7 +160,20 @@ static void set_member(struct follower *f, struct generation *g, struct member *
 
 /* ---- families ---- */
 
+void family_set_template(struct follower *f, struct family *family, char *template) {
+    if (family->template) {
+        int i = 0;
+        while (f->templated.at[i] != family) i++;
+        vec_remove(&f->templated, i);
+    }
+
+    free(family->template);
+    family->template = template;
+    if (template) vec_push(&f->templated, family);
+}
+
 void family_free(struct follower *f, struct family *family) {
+    family_set_template(f, family, NULL);
     vec_each (g, &family->generations) generation_free(f, *g);
     vec_each (match, &family->matches) {
         free(match->name);
@@ -246,8 +271,8 @@ static const char *doubt_about_empty_log(struct plan *plan, const struct fate *e
     bool had_rotated = false, keeps_rotated = false;
 
     vec_each (member, &plan->members) {
-        if (member->parsed.compression == NAME_OTHER_COMPRESSION && member->stat.mtime_ns > before->mtime_ns)
-            return "a newer rotated file is not compressed by gzip";
+        if (decompressor_obstacle(member->parsed.compression) && member->stat.mtime_ns > before->mtime_ns)
+            return "a newer rotated file cannot be decompressed";
         if (file_identity_equal(&member->stat.identity, &before->identity)) same = member;
     }
     if (same && (!name_is_base(&same->parsed) || same->stat.mtime_ns == before->mtime_ns)) return NULL;
@@ -285,7 +310,8 @@ static void move_to_copy(struct follower *f, const struct fate *fate) {
     struct generation *g = fate->generation;
     generation_close(f, g);
 
-    if (fate->print.position != g->print.position) memset(g->marks, 0, sizeof g->marks);
+    if (fate->print.position != g->print.position) clear_marks(g);
+    g->padded_size = 0;
     g->print = fate->print;
     g->flags &= ~(unsigned)(WAS_COPIED | IS_SEALED);
     if (!name_is_base(&fate->member->parsed)) g->flags |= IS_SEALED;
@@ -316,7 +342,12 @@ static void apply_fate(struct follower *f, struct plan *plan, const struct fate 
         generation_unregister(f, g);
         g->stat.identity = (struct file_identity){0};
     }
-    if (!g->missing_since) g->missing_since = f->wall_ms;
+    if (!g->missing_since) {
+        /* Without a base, the newest file is the one that was being written. Its loss is reported alike. */
+        bool is_newest = fate == &plan->fates.at[plan->fates.n - 1];
+        if (!g->family->has_base && is_newest && !(g->flags & IS_CLOSED)) g->flags |= IS_LIVE;
+        g->missing_since = f->wall_ms;
+    }
     if (!has_unknown_files(plan) || fingerprint_is_empty(&g->print)) g->flags |= IS_GONE;
 
     /* An empty file may have got lines while the follower did not run. */
@@ -405,6 +436,8 @@ void family_apply(struct follower *f, struct family *family, struct plan *plan) 
     tell_of_empty_log(plan);
     family->is_unsettled = false;
     family->reversed = plan->reversed;
+    family->is_series = plan->is_series;
+    family->is_upgraded = false;
     vec_each (fate, &plan->fates) {
         if (fate->is_replaced)
             generation_free(f, fate->generation);

@@ -146,6 +146,7 @@ static void files_close(struct collect_input *input) {
     }
     vec_free(&f->patterns);
     vec_free(&f->held);
+    vec_free(&f->templated);
     hashmap_free(&f->folders);
     hashmap_free(&f->watched);
     hashmap_free(&f->owners);
@@ -180,7 +181,7 @@ static struct follower *create_follower(const struct files_options *options) {
     hashmap_init(&f->folders, 0);
     hashmap_init(&f->watched, 0);
     hashmap_init(&f->owners, 0);
-    content_init(&f->plain, -1, false);
+    content_init(&f->plain, -1, NAME_UNCOMPRESSED);
     strbuf_init(&f->refusal_text, REFUSAL_MAX);
     f->since_ms = clock_wall_ms();
     f->families_due_ms = INT64_MAX;

@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "base/io/foreign_file.h"
+#include "services/collect/files/encoding.h"
 
 enum {
     HOLE_MIN = 4, /* NULs; text in UTF-32 may begin with three */
@@ -12,6 +13,17 @@ enum {
     NOISE_VALUES = 140, /* 300 random bytes have about 177 different ones */
 };
 
+/* In big-endian text, the last NULs before this position belong to the first character. */
+static int64_t align_start(struct content *content, int64_t start) {
+    for (int64_t unit = 4; unit > 1; unit /= 2) {
+        const char *bytes;
+        int64_t aligned = start - start % unit, n = content_view(content, aligned, CHARSET_SAMPLE, &bytes);
+        if (n < 0) return n;
+        if (encoding_unit(encoding_detect(bytes, (size_t)n)) == (size_t)unit) return aligned;
+    }
+    return start;
+}
+
 /* Returns where the NULs at the beginning end, or an error. */
 static int64_t find_start(struct content *content) {
     const char *bytes;
@@ -19,11 +31,11 @@ static int64_t find_start(struct content *content) {
     if (n < 0) return n;
     if (n < HOLE_MIN || memcmp(bytes, (char[HOLE_MIN]){0}, HOLE_MIN) != 0) return 0;
 
-    for (int64_t at = content->gunzip ? 0 : foreign_hole_end(content->fd);; at += n) {
+    for (int64_t at = content->decompressor ? 0 : foreign_hole_end(content->fd);; at += n) {
         n = content_view(content, at, HOLE_VIEW, &bytes);
         if (n <= 0) return n < 0 ? n : at;
         for (int64_t i = 0; i < n; i++)
-            if (bytes[i]) return at + i;
+            if (bytes[i]) return align_start(content, at + i);
     }
 }
 
@@ -40,8 +52,12 @@ static void set_head(struct fingerprint *f, const char *bytes, size_t n) {
 int fingerprint_take(struct fingerprint *f, struct content *content, int64_t position) {
     const char *bytes;
     int64_t start = find_start(content);
-    int64_t n = start < 0 ? start : content_view(content, start, FINGERPRINT_BYTES, &bytes);
+    int64_t n = start < 0 ? start : content_view(content, start, FINGERPRINT_BYTES + PADDING_MIN, &bytes);
     if (n < 0) return (int)n;
+
+    /* Padding will be overwritten. */
+    const char *padding = memmem(bytes, (size_t)n, (char[PADDING_MIN]){0}, PADDING_MIN);
+    if (padding) n = padding - bytes;
 
     *f = (struct fingerprint){.start = start, .position = start};
     set_head(f, bytes, (size_t)n);
@@ -103,6 +119,7 @@ int fingerprint_is_noise(const struct fingerprint *f, struct content *content) {
     const char *bytes;
     int64_t n = content_view(content, f->start, FINGERPRINT_BYTES, &bytes);
     if (n < 0) return (int)n;
+    if (encoding_detect(bytes, (size_t)n) != CHARSET_UTF8) return 0;
 
     bool seen[256] = {0};
     int64_t values = 0, high = 0, controls = 0;

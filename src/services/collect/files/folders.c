@@ -24,11 +24,17 @@ enum {
     SCAN_MOST_MS = 30000,
     WALK_LEAST_MS = 100,
     WALK_NAMES_PER_MS = 20,
+    POSTPONED_MAX = 50,
     COARSE_TIME_MS = 2000, /* a folder may change again without getting a new time */
 };
 
 char *path_join(const char *folder, const char *name) {
     return xasprintf("%s/%s", strcmp(folder, "/") ? folder : "", name);
+}
+
+char *path_parent(const char *path) {
+    size_t len = (size_t)(strrchr(path, '/') - path);
+    return xstrndup(path, len ? len : 1);
 }
 
 /* ---- folders and their watches ---- */
@@ -38,6 +44,7 @@ static struct folder *find_or_add_folder(struct follower *f, const char *path, s
     if (folder) return folder;
 
     folder = xcalloc(1, sizeof *folder);
+    folder->follower = f;
     folder->path = xstrndup(path, len);
     folder->watch = -1;
     hashmap_init(&folder->families, f->folders.seed);
@@ -223,11 +230,24 @@ static void forget_matches(struct family *family) {
     family->matches_hash = 0;
 }
 
+/* The length of the base for a file without a family. A .tmp is a log of its own unless that base exists. */
+static size_t base_length(const struct folder *folder, const char *name) {
+    struct rotated_name parsed = name_parse(name);
+    if (!parsed.is_temporary || parsed.has_nanoseconds) return parsed.base_len;
+
+    struct foreign_stat stat;
+    char *base = xasprintf("%s/%.*s", folder->path, (int)parsed.base_len, name);
+    bool exists = !foreign_stat(base, &stat);
+    free(base);
+    return exists ? parsed.base_len : strlen(name);
+}
+
 /* path: as the pattern spells it; name: in the folder, which a link may have led to. */
-static void add_match(struct follower *f, struct folder *folder, const char *path, const char *name) {
+static struct family *add_match(struct follower *f, struct folder *folder, const char *path,
+                                const char *name) {
     struct family *family = layout_find_family(folder, name);
-    if (!family) family = find_or_add_family(f, folder, name, name_parse(name).base_len);
-    bool is_base = !strcmp(name, family->base);
+    if (!family) family = find_or_add_family(f, folder, name, base_length(folder, name));
+    bool is_base = family->folder == folder && !strcmp(name, family->base);
     if (!folder->watches_writes) check_folder(f, folder);
 
     if (family->walk != f->walks) forget_matches(family);
@@ -236,13 +256,26 @@ static void add_match(struct follower *f, struct folder *folder, const char *pat
     if (family->is_new && f->walks == 1) family->first_position = f->options.first_position;
     if (!is_base) vec_push(&family->matches, (struct match){xstrdup(name), xstrdup(path)});
 
-    if (family->path && !family->is_dormant && (family->has_base || !is_base)) return;
+    if (family->path && !family->is_dormant && (family->has_base || !is_base)) return family;
     free(family->path);
     family->path = xstrdup(path);
     family->has_base = is_base;
     family->is_dormant = false;
     family_note_change(f, family);
     family_make_dirty(f, family);
+    return family;
+}
+
+void follower_add_missed(struct follower *f, const char *path, const char *shown) {
+    struct folder *folder = folder_of_path(f, path);
+    const char *name = strrchr(path, '/') + 1;
+    if (layout_find_family(folder, name)) return;
+
+    char *plain = xstrndup(name, name_plain_length(name));
+    enter_folder(f, folder);
+    struct family *family = add_match(f, folder, shown, plain);
+    family->is_series = !family->has_base;
+    free(plain);
 }
 
 static void on_link(struct walker *walker, const char *path) {
@@ -253,7 +286,9 @@ static void on_link(struct walker *walker, const char *path) {
     if (real && !foreign_stat(real, &stat) && stat.kind == FOREIGN_REGULAR) {
         struct folder *folder = folder_of_path(walker->follower, real);
         enter_folder(walker->follower, folder);
-        add_match(walker->follower, folder, path, strrchr(real, '/') + 1);
+        const char *name = strrchr(real, '/') + 1;
+        struct family *family = add_match(walker->follower, folder, path, name);
+        family->is_series |= !family->has_base && name_parse(name).suffix == NAME_DATED;
         walker->files++;
     }
     walker->folders += stat.kind == FOREIGN_FOLDER;
@@ -270,8 +305,12 @@ static void on_file(struct pattern_visitor *visitor, void *folder, const char *p
     walker->folders += kind == FOREIGN_FOLDER;
 }
 
+static void on_compressed(struct pattern_visitor *visitor, void *folder, const char *path, const char *name) {
+    missed_check_compressed(container_of(visitor, struct walker, visitor)->follower, folder, name, path);
+}
+
 static void walk_pattern(struct follower *f, struct pattern *pattern) {
-    struct walker walker = {{on_folder, on_file, on_failure}, f};
+    struct walker walker = {{on_folder, on_file, on_failure, on_compressed}, f};
     f->walked_names += pattern_walk(pattern->text, f->options.is_literal, &walker.visitor);
 
     if (walker.problem && (!pattern->problem || strcmp(pattern->problem, walker.problem) != 0))
@@ -313,6 +352,8 @@ static void walk_patterns(struct follower *f) {
     f->walked_names = 0;
     f->needs_walk = false;
     vec_each (pattern, &f->patterns) walk_pattern(f, pattern);
+    missed_follow_links(f);
+    f->walked_ms = f->wall_ms;
 
     struct folder *folder;
     for (size_t at = 0; (folder = hashmap_next_value(&f->folders, &at));) {
@@ -356,6 +397,7 @@ static void on_listed(void *context, const char *name, uint64_t inode, enum fore
     if (kind != FOREIGN_REGULAR) return;
 
     struct family *family = layout_find_family(lister->folder, name);
+    if (family && family->folder != lister->folder) family = NULL; /* it is listed with that folder */
     listed_files_add(lister->files, lister->folder->path, name, inode, family);
 }
 
@@ -437,6 +479,41 @@ static void list_folder(struct follower *f, struct folder *folder) {
     listed_files_free(&files);
 }
 
+/* Has the file of a live generation changed, or left its name, since it was last measured? */
+static bool has_changed_log(struct folder *folder) {
+    hashmap_each (struct family, family, &folder->families) {
+        if (!(family->is_dirty || family->is_ready) || family->is_dormant || family->generations.n == 0)
+            continue;
+
+        const struct generation *g = family->generations.at[family->generations.n - 1];
+        struct foreign_stat stat;
+        if ((g->flags & (IS_LIVE | IS_GONE)) != IS_LIVE) continue;
+        if (foreign_stat(family->name, &stat) || !file_identity_equal(&stat.identity, &g->stat.identity) ||
+            stat.mtime_ns != g->stat.mtime_ns)
+            return true;
+    }
+    return false;
+}
+
+/* A pattern may match a file that was rotated into another folder. The log must claim it before it passes
+ * for a new one there. So folders with changed logs come first, and the others wait until those settle. */
+static void list_folders(struct follower *f) {
+    bool is_unsettled = false;
+    f->needs_listing = false;
+
+    hashmap_each (struct folder, folder, &f->folders) {
+        if (!folder->needs_listing || !has_changed_log(folder)) continue;
+        list_folder(f, folder);
+        is_unsettled |= folder->needs_listing;
+    }
+    if (is_unsettled && f->postponed_listings++ < POSTPONED_MAX) return;
+
+    f->postponed_listings = 0;
+    hashmap_each (struct folder, folder, &f->folders) {
+        if (folder->needs_listing) list_folder(f, folder);
+    }
+}
+
 /* ---- scans ---- */
 
 static void scan(struct follower *f) {
@@ -473,10 +550,9 @@ int64_t follower_look(struct follower *f) {
     if (f->needs_walk && f->now_ms >= f->walk_due_ms) walk_patterns(f);
 
     if (f->needs_listing) {
-        f->needs_listing = false;
-        hashmap_each (struct folder, folder, &f->folders) {
-            if (folder->needs_listing) list_folder(f, folder);
-        }
+        /* The walk may have found the result of a rotation that began after the events were taken. */
+        if (f->input.wake_fd >= 0) folder_watch_drain(f->input.wake_fd, on_event, f);
+        list_folders(f);
     }
 
     int64_t due_ms = f->scan_due_ms;

@@ -8,7 +8,9 @@
  *
  *   files.c     the input: when to look, and whose turn it is
  *   folders.c   finds the families that the patterns match, and notices changes in their folders
+ *   missed.c    finds the files that patterns matched only between two walks
  *   layout.c    learns where else rotation puts a family's files
+ *   search.c    finds candidates for that, by any name
  *   match.c     decides which file has which generation
  *   order.c     finds out in which direction the files are numbered
  *   family.c    applies that, and holds descriptors
@@ -55,8 +57,13 @@ struct generation {
 
     /* not saved */
     int fd; /* -1: it is opened for each read */
-    bool is_gzip;
-    bool is_dated; /* its name has a date */
+    bool is_compressed;
+    enum name_compression format; /* if it is */
+    enum charset charset;
+    bool knows_charset;
+    int64_t padded_size; /* the size at which its file was found to end with padding; 0: it was not */
+    int64_t padding_at;  /* where that begins */
+    bool is_dated;       /* its name has a date */
     bool is_in_olddir;
     bool is_stray;                /* it was renamed out of its family, to a name that is not followed */
     int64_t written_ms, moved_ms; /* monotonic: when it last grew; when it last grew or was renamed */
@@ -74,12 +81,14 @@ struct family {
     const char *base; /* the end of that */
     char *path;       /* as a pattern has matched it */
     bool has_base;    /* a pattern has matched the base itself, so all of the family's files are wanted */
+    bool is_series;   /* all are wanted too, because the matched name leads to one file after another */
     bool is_dormant;  /* only the patterns of an earlier run have matched it */
     VEC(struct generation *) generations; /* oldest first */
 
     /* its layout (layout.h) */
     bool has_inner_stamps;
     char *olddir;       /* absolute, without links; NULL: it has none */
+    char *template;     /* template.h; NULL: it has none */
     int64_t history_ms; /* since 1970: such files that were last written by then are not wanted */
     unsigned reversed;  /* a bit for each name_suffix whose numbers run the other way (order.h) */
 
@@ -88,6 +97,7 @@ struct family {
     uint64_t walk, matches_hash, previous_matches_hash; /* of the last walk that has matched it */
     bool is_new;                                        /* its files have never been matched to generations */
     int64_t first_position;                             /* for its base, then */
+    bool is_upgraded;  /* a release that read only gzip has matched them last */
     bool is_dirty;     /* they must be matched again before anything is read */
     bool is_unsettled; /* and at each scan: one of them is unreadable, or another family's */
     uint64_t signature, listed_signature; /* of its names and inodes: when they were matched, and now */
@@ -109,6 +119,7 @@ struct family {
 };
 
 struct folder {
+    struct follower *follower;
     char *path;              /* absolute, without links */
     struct hashmap families; /* by base */
     struct foreign_stat stat;
@@ -134,16 +145,20 @@ struct follower {
     struct hashmap owners;  /* generations by the identity of their file */
     struct hashmap surveys; /* by path; only for one look (layout.c) */
     struct family *first_ready, *last_ready;
-    VEC(struct generation *) held; /* those with a descriptor */
+    VEC(struct family *) templated; /* those with a template */
+    VEC(struct generation *) held;  /* those with a descriptor */
 
     struct content plain;
-    struct content gzip; /* owns its descriptor. There is only one, because it takes much memory */
-    struct generation *gzip_reader;
+    struct content archive; /* owns its descriptor. There is only one, because it takes much memory */
+    struct generation *archive_reader;
 
     int64_t now_ms, wall_ms; /* of this read: monotonic, and since 1970 */
     int64_t since_ms;        /* since 1970: the first start with these patterns */
+    int64_t upgrade_ms;      /* since 1970: the last write that a release saw which read only gzip; or 0 */
+    int postponed_listings;  /* in a row (folders.c) */
     int64_t last_serial;
     uint64_t walks, commits;
+    int64_t walked_ms;                                  /* since 1970: the last walk; 0: there was none */
     int64_t walked_names;                               /* in the last walk */
     int64_t scan_due_ms, walk_due_ms, poll_due_ms;      /* monotonic: none begins earlier */
     int64_t families_due_ms;                            /* the earliest of the families' */
@@ -162,13 +177,24 @@ struct follower {
 
 /* ---- folders.c ---- */
 
-/* The caller frees it. */
+/* The caller frees these two. */
 char *path_join(const char *folder, const char *name);
+char *path_parent(const char *path);
+/* During a walk: follows a file that a pattern would have matched earlier, by the path `shown`. */
+void follower_add_missed(struct follower *f, const char *path, const char *shown);
 /* Finds or adds the family of the file with this absolute path. */
 struct family *follower_family_of(struct follower *f, const char *path);
 /* Takes the events, and does the scans, walks and listings that are due. Returns when to call it again. */
 int64_t follower_look(struct follower *f);
 void follower_free_folders(struct follower *f);
+
+/* ---- missed.c ---- */
+
+/* At the end of a walk. */
+void missed_follow_links(struct follower *f);
+/* During a walk: a pattern would match this file as `shown` if it were not compressed. */
+void missed_check_compressed(struct follower *f, const struct folder *folder, const char *name,
+                             const char *shown);
 
 /* ---- family.c ---- */
 
@@ -182,6 +208,8 @@ int follower_open(struct follower *f, const char *path, const struct file_identi
 void generation_hold(struct follower *f, struct generation *g, int fd);
 
 void family_free(struct follower *f, struct family *family);
+/* Takes the template, which may be NULL. */
+void family_set_template(struct follower *f, struct family *family, char *template);
 /* Gives it a turn at reading. */
 void family_wake(struct follower *f, struct family *family);
 void family_wake_at(struct follower *f, struct family *family, int64_t due_ms);

@@ -5,7 +5,8 @@
  *   3. If that plan finds the live generation in one of them, the family takes on that file's layout.
  *
  * Other folders are searched only when a live generation has left: the one that its descriptor names, those
- * within the log's folder, and those beside it.
+ * within the log's folder, and those beside it. If that finds nothing, a second trial has the guesses of a
+ * wider search (search.h), and gives the family a template.
  *
  * A log that begins as it did before hides that a generation has left. Such a one is in doubt: its content is
  * in a new file under the base name, or little of it is read and its file has changed. That is common, so
@@ -18,6 +19,8 @@
 #include "base/io/real_path.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "services/collect/files/search.h"
+#include "services/collect/files/template.h"
 
 enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, NEIGHBOURS_MAX = 256, COPYING_MAX_SECONDS = 60 };
 
@@ -37,16 +40,48 @@ static struct family *find_by_inner_stamp(const struct folder *folder, const cha
     return family && family->has_base && !family->is_dormant ? family : NULL;
 }
 
-struct family *layout_find_family(const struct folder *folder, const char *name) {
+static struct family *find_by_stamp(const struct folder *folder, const char *name) {
     if (folder->families.count == 0) return NULL;
 
     struct family *family = find_by_inner_stamp(folder, name);
-    return family && family->has_inner_stamps ? family : find_by_last_stamp(folder, name);
+    if (family && family->has_inner_stamps) return family;
+
+    /* A log's own name may end with .tmp. */
+    family = hashmap_get(&folder->families, name, strlen(name));
+    return family ? family : find_by_last_stamp(folder, name);
 }
 
-static char *parent_of(const char *path) {
-    size_t len = (size_t)(strrchr(path, '/') - path);
-    return xstrndup(path, len ? len : 1);
+static bool fits_template(const struct family *family, const char *folder, const char *name) {
+    return family->template && !family->is_dormant && template_matches(family->template, folder, name);
+}
+
+struct family *layout_find_family(const struct folder *folder, const char *name) {
+    vec_each (family, &folder->follower->templated) {
+        if (fits_template(*family, folder->path, name)) return *family;
+    }
+    return find_by_stamp(folder, name);
+}
+
+/* The same for any folder, followed or not. */
+static struct family *find_in_folder(const struct follower *f, const char *path, const char *name) {
+    const struct folder *followed = hashmap_get(&f->folders, path, strlen(path));
+    return followed ? layout_find_family(followed, name) : NULL;
+}
+
+/* Not the base, and not a file that a pattern or a template has given to a family. */
+static bool may_be_rotated_into(const struct family *family, const char *folder, const char *name) {
+    return strcmp(name, family->base) != 0 && !fits_template(family, folder, name) &&
+           !find_in_folder(family->folder->follower, folder, name);
+}
+
+static bool is_in_olddir(const struct family *family, const char *folder, const char *name) {
+    return family->olddir && !strcmp(family->olddir, folder) &&
+           find_by_stamp(family->folder, name) == family && may_be_rotated_into(family, folder, name);
+}
+
+bool layout_has_file(const struct family *family, const char *folder, const char *name) {
+    return fits_template(family, folder, name) || is_in_olddir(family, folder, name) ||
+           find_in_folder(family->folder->follower, folder, name) == family;
 }
 
 /* ---- other folders ---- */
@@ -78,36 +113,46 @@ struct visit {
     struct listed_files *files;
 };
 
-/* Not the base, and not a file that a pattern has given to a family of that folder. */
-static bool may_be_rotated_into(const struct visit *visit, const struct family *family, const char *name) {
-    const struct folder *followed = hashmap_get(&visit->follower->folders, visit->path, strlen(visit->path));
-    return strcmp(name, family->base) != 0 && !(followed && layout_find_family(followed, name));
-}
-
 static void on_file_of_olddir(void *context, const char *name, uint64_t inode, enum foreign_kind kind) {
     struct visit *visit = context;
-    struct family *family = kind == FOREIGN_REGULAR ? layout_find_family(visit->home, name) : NULL;
-
-    if (!family || !family->olddir || strcmp(family->olddir, visit->path) != 0) return;
-    if (may_be_rotated_into(visit, family, name))
+    struct family *family = kind == FOREIGN_REGULAR ? find_by_stamp(visit->home, name) : NULL;
+    if (family && is_in_olddir(family, visit->path, name))
         listed_files_add(visit->files, visit->path, name, inode, family);
+}
+
+struct template_lister {
+    struct family *family;
+    struct listed_files *files;
+};
+
+static void on_file_of_template(void *context, const char *folder, const char *name, uint64_t inode) {
+    struct template_lister *lister = context;
+    if (strcmp(folder, lister->family->folder->path) != 0)
+        listed_files_add(lister->files, folder, name, inode, lister->family);
+}
+
+/* A folder that is closed to the agent must not hold up the logs themselves. failure: 0, or an errno. */
+static void note_listing(const char *path, int failure, int *reason) {
+    if (failure == EACCES)
+        LOG_LIMITED(LOG_WARN, "collect", "%s has rotated logs, and may not be listed", path);
+    else if (failure)
+        *reason = failure;
 }
 
 int layout_list_olddirs(struct follower *f, struct folder *folder, struct listed_files *files) {
     struct paths olddirs = {0};
     int reason = 0;
     hashmap_each (struct family, family, &folder->families) {
+        struct template_lister lister = {family, files};
         if (family->olddir) add_path(&olddirs, xstrdup(family->olddir));
+        if (family->template)
+            note_listing(family->template, template_list(family->template, on_file_of_template, &lister),
+                         &reason);
     }
 
-    /* One that is closed to the agent must not hold up the logs themselves. */
     vec_each (path, &olddirs) {
-        if (foreign_list(*path, on_file_of_olddir, &(struct visit){f, folder, *path, files}) != OE_IO)
-            continue;
-        if (errno == EACCES)
-            LOG_LIMITED(LOG_WARN, "collect", "%s has rotated logs, and may not be listed", *path);
-        else
-            reason = errno;
+        if (foreign_list(*path, on_file_of_olddir, &(struct visit){f, folder, *path, files}) == OE_IO)
+            note_listing(*path, errno, &reason);
     }
     free_paths(&olddirs);
     return reason;
@@ -180,7 +225,7 @@ static void add_changed_neighbours(struct follower *f, const struct generation *
     add_changed_subfolders(survey_folder(f, home), g->stat.mtime_ns, paths);
     if (f->options.judge) return; /* it might refuse a file beside the folder */
 
-    char *parent = parent_of(home);
+    char *parent = path_parent(home);
     add_changed_subfolders(survey_folder(f, parent), g->stat.mtime_ns, paths);
     free(parent);
 }
@@ -259,7 +304,9 @@ static void guess_inner_stamps(struct folder *folder, struct listed_files *files
                                struct listed_files *guesses) {
     vec_each (file, files) {
         struct family *family = find_by_inner_stamp(folder, file->name);
-        if (!family || family->has_inner_stamps || !listed_file_is_in(file, family->folder)) continue;
+        if (!family || family->has_inner_stamps || file->family == family ||
+            !listed_file_is_in(file, family->folder))
+            continue;
 
         /* A pattern may match the file. Then its own family would take a copy for a new log. */
         if (family->plan || (file->family && file->family->plan))
@@ -280,7 +327,7 @@ static void on_file_of_neighbour(void *context, const char *name, uint64_t inode
     /* A folder with a log of the same name has that log's files. */
     struct foreign_stat stat;
     char *namesake = path_join(visit->path, family->base);
-    if (may_be_rotated_into(visit, family, name) && foreign_stat(namesake, &stat) == OE_NOTFOUND)
+    if (may_be_rotated_into(family, visit->path, name) && foreign_stat(namesake, &stat) == OE_NOTFOUND)
         listed_files_add(visit->files, visit->path, name, inode, family);
     free(namesake);
 }
@@ -306,15 +353,15 @@ static void guess_olddirs(struct follower *f, struct folder *folder, struct list
         char path[REAL_PATH_MAX];
         has_departures |= fate != NULL;
         if (fate && fate->is_held && !real_path_of_fd(fate->generation->fd, path))
-            add_path(&paths, parent_of(path));
+            add_path(&paths, path_parent(path));
         if (doubted && doubted->fd >= 0 && !real_path_of_fd(doubted->fd, path))
-            add_path(&paths, parent_of(path));
+            add_path(&paths, path_parent(path));
         if (doubted) add_changed_neighbours(f, doubted, &paths);
     }
 
     if (has_departures) {
         /* A judge might refuse a file beside the folder, which would end the follower. */
-        char *parent = parent_of(folder->path);
+        char *parent = path_parent(folder->path);
         foreign_list(folder->path, on_neighbour, &(struct neighbours){&paths, folder->path});
         if (!f->options.judge) foreign_list(parent, on_neighbour, &(struct neighbours){&paths, parent});
         free(parent);
@@ -354,14 +401,14 @@ static bool has_times_of_copy(struct plan *trial, const struct generation *g, co
 static bool may_have_been_empty(struct plan *trial, const struct fate *fate, const struct member *member) {
     const struct generation *g = fate->generation;
     const char *home = trial->family->folder->path;
-    if (!fingerprint_is_empty(&g->print) || member->role != MEMBER_NEW) return false;
+    if (!fingerprint_is_empty(&g->print) || member->role != MEMBER_NEW || member->has_own_form) return false;
     if (plan_has_new_rotated_file(trial)) return false;
     if (member->stat.mtime_ns / NS_PER_SECOND < g->stat.mtime_ns / NS_PER_SECOND) return false;
     if (member->stat.mtime_ns / NS_PER_MS <= trial->follower->since_ms) return false;
 
     if (member->is_in_olddir) {
         if (!strncmp(member->path, home, strlen(home)) && member->path[strlen(home)] == '/') return true;
-    } else if (member->parsed.compression == NAME_GZIP) {
+    } else if (member->parsed.compression != NAME_UNCOMPRESSED) {
         return true;
     } else if (layout_find_family(trial->family->folder, member->name)) {
         return false; /* a pattern matches it, so it is read as a log of its own */
@@ -380,7 +427,7 @@ static bool settles_doubt(struct plan *trial, const struct fate *fate, const str
     if (!has_content || !has_base_changed(trial, g)) return false;
     if (member->stat.mtime_ns / NS_PER_SECOND < g->stat.mtime_ns / NS_PER_SECOND) return false;
 
-    if (member->is_in_olddir || member->parsed.compression == NAME_GZIP) return true;
+    if (member->is_in_olddir || member->parsed.compression != NAME_UNCOMPRESSED) return true;
     return has_name_of_copy(member) && has_times_of_copy(trial, g, member);
 }
 
@@ -413,9 +460,68 @@ static const struct member *find_proof(struct plan *trial) {
     return NULL;
 }
 
-static void take_on_layout(struct follower *f, struct family *family, const struct member *proof) {
-    /* Older files in that folder may have been read through their descriptors, without being known there. */
-    int64_t history_ms = proof->is_in_olddir ? proof->stat.mtime_ns / NS_PER_MS - 1 : f->since_ms;
+static void absorb_family_of(void *context, const char *folder, const char *name, uint64_t inode) {
+    struct family *family = context;
+    struct follower *f = family->folder->follower;
+    struct family *other = find_in_folder(f, folder, name);
+    if (!other || other == family) return;
+
+    family_absorb(f, family, other);
+    family_make_dirty(f, other);
+}
+
+/* The files that patterns match have been logs of their own so far. */
+static void take_on_template(struct follower *f, struct family *family, const struct member *proof) {
+    char *template = template_of_rotation(family->name, proof->path);
+    ASSERT(template);
+    template_list(template, absorb_family_of, family);
+    family_set_template(f, family, template);
+}
+
+static void take_on_stamps(struct follower *f, struct family *family, const struct member *proof) {
+    if (proof->is_in_olddir) {
+        free(family->olddir);
+        family->olddir = path_parent(proof->path);
+    }
+
+    family->has_inner_stamps |= proof->has_inner_stamp;
+    hashmap_each (struct family, other, &family->folder->families) {
+        if (proof->has_inner_stamp && find_by_inner_stamp(family->folder, other->base) == family)
+            family_absorb(f, family, other);
+    }
+}
+
+/* Is it in a folder like 2026-01, after which there will be others? */
+static bool is_in_dated_folder(const struct family *family, const struct member *member) {
+    char *template = template_of_rotation(family->name, member->path);
+    bool is_dated = template && template_has_varying_folder(template);
+    free(template);
+    return is_dated;
+}
+
+/* The earliest time of the proof and the files after it, in ms since 1970. A compressed proof may be younger
+ * than they are, because it has the time of its compression. */
+static int64_t first_wanted_ms(struct plan *plan, const struct member *proof) {
+    int64_t first_ns = proof->stat.mtime_ns, seen_ns = first_ns;
+    vec_each (fate, &plan->fates) {
+        const struct generation *g = fate->generation;
+        if (is_live(g) && g->stat.mtime_ns < seen_ns) seen_ns = g->stat.mtime_ns;
+    }
+
+    vec_each (member, &plan->members) {
+        int64_t written_ns = member->stat.mtime_ns;
+        if (member > proof && written_ns >= seen_ns && written_ns < first_ns) first_ns = written_ns;
+    }
+    return first_ns / NS_PER_MS;
+}
+
+static void take_on_layout(struct plan *plan, const struct member *proof, bool needs_template) {
+    struct follower *f = plan->follower;
+    struct family *family = plan->family;
+
+    /* Older files of that kind may have been read through their descriptors, without being known there. */
+    int64_t history_ms =
+        proof->is_in_olddir || needs_template ? first_wanted_ms(plan, proof) - 1 : f->since_ms;
 
     /* But nothing was read after the log was left empty, and the proof may not be the first file since. */
     vec_each (g, &family->generations) {
@@ -425,17 +531,10 @@ static void take_on_layout(struct follower *f, struct family *family, const stru
     }
 
     if (history_ms > family->history_ms) family->history_ms = history_ms;
-    if (proof->is_in_olddir) {
-        free(family->olddir);
-        family->olddir = parent_of(proof->path);
-    }
-
-    /* The files that patterns match have been logs of their own so far. */
-    family->has_inner_stamps |= proof->has_inner_stamp;
-    hashmap_each (struct family, other, &family->folder->families) {
-        if (proof->has_inner_stamp && find_by_inner_stamp(family->folder, other->base) == family)
-            family_absorb(f, family, other);
-    }
+    if (needs_template || is_in_dated_folder(family, proof))
+        take_on_template(f, family, proof);
+    else
+        take_on_stamps(f, family, proof);
 
     f->needs_walk = true;
     f->walk_due_ms = 0;
@@ -450,21 +549,64 @@ static bool has_guesses(const struct family *family, struct listed_files *guesse
     return false;
 }
 
+/* Steps 2 and 3. The result is layout_learn's. */
+static bool run_trial(struct follower *f, struct family *family, struct listed_files *files,
+                      struct listed_files *guesses, bool needs_template) {
+    if (!has_guesses(family, guesses)) return false;
+
+    struct plan *trial = plan_make(f, family, files, guesses);
+    const struct member *proof = trial->is_stale ? NULL : find_proof(trial);
+    if (proof) take_on_layout(trial, proof, needs_template);
+
+    bool has_changed = proof || trial->is_stale || (family->plan && family->plan->is_stale);
+    plan_free(trial);
+    return has_changed;
+}
+
+/* A release without templates has taken one month's folder for the olddir. */
+static bool widen_olddir(struct family *family) {
+    if (!family->olddir || family->template || !family->plan) return false;
+
+    vec_each (member, &family->plan->members) {
+        if (!member->fate || !is_in_dated_folder(family, member)) continue;
+        take_on_layout(family->plan, member, true);
+        return true;
+    }
+    return false;
+}
+
+static bool learn_template(struct follower *f, struct family *family, struct listed_files *files,
+                           struct search *search) {
+    const struct fate *departure = find_departure(family);
+    const struct generation *g = departure ? departure->generation : find_doubt(family);
+    if (!g || family->folder->is_missing) return false;
+
+    /* The search costs too much for a doubt about a file that has only grown. */
+    const struct plan *plan = family->plan;
+    if (!departure &&
+        file_identity_equal(&plan->members.at[plan->members.n - 1].stat.identity, &g->stat.identity))
+        return false;
+
+    struct listed_files guesses = {0};
+    search_rotated_files(search, g, &guesses);
+    bool has_changed = run_trial(f, family, files, &guesses, true);
+    listed_files_free(&guesses);
+    return has_changed;
+}
+
 bool layout_learn(struct follower *f, struct folder *folder, struct listed_files *files) {
     struct listed_files guesses = {0};
+    struct search search = {0};
     bool has_changed = false;
     guess_inner_stamps(folder, files, &guesses);
     guess_olddirs(f, folder, &guesses);
 
     hashmap_each (struct family, family, &folder->families) {
-        if (family->is_new || !has_guesses(family, &guesses)) continue;
-
-        struct plan *trial = plan_make(f, family, files, &guesses);
-        const struct member *proof = trial->is_stale ? NULL : find_proof(trial);
-        if (proof) take_on_layout(f, family, proof);
-        has_changed |= proof || trial->is_stale || (family->plan && family->plan->is_stale);
-        plan_free(trial);
+        if (family->is_new) continue;
+        has_changed |= widen_olddir(family) || run_trial(f, family, files, &guesses, false) ||
+                       learn_template(f, family, files, &search);
     }
+    search_free(&search);
     listed_files_free(&guesses);
     return has_changed;
 }

@@ -1,8 +1,9 @@
 /* Where rotation puts a log's files. Those in its own folder with the stamp at the end, app.log.1, always
- * belong to its family. There are two more layouts:
+ * belong to its family. There are three more layouts:
  *
  *   app.1.log, app-2026-01-31-1.log.gz   an inner stamp: logrotate's `extension`, log4j, logback
  *   old/app.log.1                        another folder: logrotate's `olddir`
+ *   2026-01/app-01-31-2026.log, app1.log any other path with numbers: a template (template.h)
  *
  * Such a name proves nothing, since worker.1.log may be a log of its own. So a family takes on a layout only
  * when its live generation has turned up in such a file, and keeps it from then on. */
@@ -11,8 +12,10 @@
 
 #include "services/collect/files/match.h"
 
-/* The family that a name in this folder belongs to; or NULL. */
+/* The family that a name in this folder belongs to; or NULL. By a template, it may be another folder's. */
 struct family *layout_find_family(const struct folder *folder, const char *name);
+/* Does a listing of the family have this file? */
+bool layout_has_file(const struct family *family, const char *folder, const char *name);
 
 /* Adds the files that the folder's families have in other folders. 0, or an errno. */
 int layout_list_olddirs(struct follower *f, struct folder *folder, struct listed_files *files);

@@ -2,28 +2,39 @@
  *
  *   1. A generation stays with the file that has its identity, if the content still matches.
  *   2. If no member has that identity, the file may be held open, or have a name outside of the family.
- *   3. Otherwise the generation takes the oldest member with its content: a copy, or a gzip. Those with more
- *      content choose first, because logs may begin alike.
+ *   3. Otherwise the generation takes the oldest member with its content: a copy, perhaps compressed. Those
+ *      with more content choose first, because logs may begin alike.
  *   4. Otherwise it takes a copy that ends before its position: lines were read that came after the copy.
  *   5. A truncated file may have grown to the same beginning again. Its copy shows that by going on
  *      differently.
  *   6. A member that is left is a copy if it repeats the beginning of the base. All others are new
  *      generations.
+ *   7. A new one waits a few seconds if it looks like a copy that rotation is making of another log, as in
+ *      old/app.log.1. That log claims the file once the original is gone (layout.h).
  *
  * If two generations have equal content it does not matter which takes which file. */
 #include "services/collect/files/match.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "base/err.h"
 #include "base/io/real_path.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/collect/files/order.h"
+#include "services/collect/files/template.h"
 
-enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, SHREDDING_MS = 10000 };
+enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, SHREDDING_MS = 10000, COPYING_MS = 5000 };
 
-static bool is_gzip(const struct member *member) { return member->parsed.compression == NAME_GZIP; }
+static bool is_compressed(const struct member *member) {
+    return member->parsed.compression != NAME_UNCOMPRESSED;
+}
+
+/* Does it belong to the family by a layout (layout.h)? */
+static bool needs_layout(const struct member *member) {
+    return member->has_inner_stamp || member->is_in_olddir || member->has_own_form;
+}
 
 static bool has_flag(const struct fate *fate, unsigned flag) { return fate->generation->flags & flag; }
 
@@ -36,15 +47,15 @@ static struct member *base_of(struct plan *plan) {
 
 /* false: the plan is stale, or the member has its reason. Call close_content after true. */
 static bool open_member(struct plan *plan, struct member *member, struct content *content) {
-    if (member->reason) return false;
+    if (member->reason || decompressor_obstacle(member->parsed.compression)) return false;
 
     int fd = follower_open(plan->follower, member->path, &member->stat.identity);
     if (fd == OE_NOTFOUND) plan->is_stale = true;
     if (fd == OE_IO) member->reason = errno;
     if (fd < 0) return false;
 
-    content_init(content, fd, is_gzip(member));
-    if (is_gzip(member)) member->end = content_stated_size(content);
+    content_init(content, fd, member->parsed.compression);
+    if (member->parsed.compression == NAME_GZIP) member->end = content_stated_size(content);
     return true;
 }
 
@@ -77,7 +88,7 @@ static bool take_print(struct plan *plan, struct member *member, int64_t positio
 
 static bool descriptor_matches(int fd, const struct fingerprint *print) {
     struct content content;
-    content_init(&content, fd, false);
+    content_init(&content, fd, NAME_UNCOMPRESSED);
     int result = fingerprint_matches(print, &content);
     content_free(&content);
     return result > 0;
@@ -94,6 +105,7 @@ static bool repeats(struct plan *plan, struct member *member, int fd, int64_t si
     if (is_same && !content_is_large_gzip_of(&content, size)) {
         err = fingerprint_take(&print, &content, INT64_MAX);
         is_same = !err && descriptor_matches(fd, &print);
+        if (is_same) member->end = print.position;
     }
     return close_content(member, &content, err ? err : is_same);
 }
@@ -113,19 +125,33 @@ static bool repeats_file(struct plan *plan, struct member *member, const char *p
 
 /* ---- the members ---- */
 
+static void parse_name(const struct family *family, struct member *member) {
+    if (!strcmp(member->path, family->name)) {
+        member->parsed = (struct rotated_name){strlen(family->base), NAME_BARE, NAME_UNCOMPRESSED};
+        return;
+    }
+
+    char base[NAME_BYTES];
+    member->parsed = name_parse(member->name);
+    member->has_own_form = !name_has_base(member->name, family->base) || !strcmp(member->name, family->base);
+    if (member->has_own_form)
+        member->parsed.suffix = NAME_DATED;
+    else if (member->parsed.base_len != strlen(family->base))
+        member->has_inner_stamp = name_parse_inner(member->name, &member->parsed, base);
+}
+
 static void add_members(struct plan *plan, struct listed_files *files, bool are_guesses) {
     const struct family *family = plan->family;
 
     vec_each (file, files) {
         if (file->family != family) continue;
 
-        struct member member = {xstrdup(file->path), .parsed = name_parse(file->name),
-                                .is_guess = are_guesses};
-        char base[NAME_BYTES];
+        struct member member = {xstrdup(file->path), .is_guess = are_guesses};
         member.name = member.path + (file->name - file->path);
         member.is_in_olddir = !listed_file_is_in(file, family->folder);
-        member.has_inner_stamp = member.parsed.base_len != strlen(family->base) &&
-                                 name_parse_inner(file->name, &member.parsed, base);
+        parse_name(family, &member);
+        plan->is_ordered_by_time |=
+            member.has_own_form || (family->template && template_has_varying_folder(family->template));
         vec_push(&plan->members, member);
     }
 }
@@ -142,13 +168,34 @@ static void measure_members(struct plan *plan) {
 }
 
 /* A compressor deletes its source when it is done. A younger file with that name is not its source. */
-static bool is_being_compressed(struct plan *plan, const struct member *gzip) {
-    size_t len = strlen(gzip->path) - strlen(".gz");
+static bool is_being_compressed(struct plan *plan, const struct member *target) {
+    size_t len = (size_t)(target->name - target->path) + name_plain_length(target->name);
     vec_each (source, &plan->members) {
-        if (strlen(source->path) != len || memcmp(source->path, gzip->path, len) != 0) continue;
-        return source->stat.identity.birth_ns <= gzip->stat.identity.birth_ns;
+        if (source == target || strlen(source->path) != len || memcmp(source->path, target->path, len) != 0)
+            continue;
+
+        /* app.log.tmp is the log on its way out, and no product of the base. */
+        if (name_is_base(&source->parsed) && !is_compressed(target)) return false;
+        return source->stat.identity.birth_ns <= target->stat.identity.birth_ns;
     }
     return false;
+}
+
+/* The name of a temporary source does not tell its target, so the content must. */
+static bool is_made_of_temporary(struct plan *plan, struct member *target) {
+    vec_each (source, &plan->members) {
+        if (!source->parsed.is_temporary || is_compressed(source) || source->reason) continue;
+        if (source->stat.mtime_ns > target->stat.mtime_ns) continue;
+        if (repeats_file(plan, target, source->path, &source->stat)) return true;
+    }
+    return false;
+}
+
+/* Is another member being copied or compressed into it? Then the lines are read from that one. */
+static bool is_in_the_making(struct plan *plan, struct member *member) {
+    if (name_is_base(&member->parsed)) return false;
+    if (member->parsed.is_temporary) return is_compressed(member) || is_being_compressed(plan, member);
+    return is_being_compressed(plan, member) || is_made_of_temporary(plan, member);
 }
 
 static bool has_newer_link(const struct plan *plan, const struct member *member) {
@@ -161,7 +208,7 @@ static bool has_newer_link(const struct plan *plan, const struct member *member)
 
 static bool is_free(const struct member *member) {
     return member->role == MEMBER_UNDECIDED && !member->reason &&
-           member->parsed.compression != NAME_OTHER_COMPRESSION;
+           !decompressor_obstacle(member->parsed.compression);
 }
 
 /* Is the member known to be a copy of this generation? */
@@ -228,7 +275,7 @@ static bool examine_stray(struct fate *fate, int fd) {
     if (!fingerprint_is_empty(&fate->print)) return descriptor_matches(fd, &fate->print);
 
     struct content content;
-    content_init(&content, fd, false);
+    content_init(&content, fd, NAME_UNCOMPRESSED);
     int err = fingerprint_take(&fate->print, &content, 0);
     content_free(&content);
     return !err;
@@ -306,7 +353,7 @@ static bool is_shorter_copy(struct plan *plan, struct fate *fate, struct member 
     if (has_flag(fate, IS_CLOSED) || name_is_base(&member->parsed)) return false;
 
     /* The beginning alone says little, so there must be a sign that a copy was made. */
-    bool was_compressed_earlier = is_gzip(member) && member->stat.mtime_ns <= g->stat.mtime_ns;
+    bool was_compressed_earlier = is_compressed(member) && member->stat.mtime_ns <= g->stat.mtime_ns;
     if (!fate->was_cut && !has_flag(fate, WAS_COPIED) && !was_compressed_earlier) return false;
 
     /* It was made before the lines that it lacks. A later one is of a later generation that begins alike. */
@@ -330,6 +377,7 @@ static bool is_shorter_copy(struct plan *plan, struct fate *fate, struct member 
 static struct member *end_of_candidates(struct plan *plan, const struct fate *fate) {
     struct member *end = plan->members.at + plan->members.n;
     if (base_of(plan) && !has_flag(fate, IS_LIVE)) end--;
+    if (plan->is_ordered_by_time) return end; /* times change, so that order rules nothing out */
 
     for (const struct fate *later = fate + 1; later < plan->fates.at + plan->fates.n; later++)
         if (later->member && later->member < end && !later->generation->original) end = later->member;
@@ -348,7 +396,7 @@ static int first_of_candidates(struct plan *plan, const struct fate *fate) {
 
 /* A layout that is being learned brings old files with it, which may begin alike. */
 static bool is_history_for(const struct plan *plan, const struct fate *fate, const struct member *member) {
-    if (!member->has_inner_stamp && !member->is_in_olddir) return false;
+    if (!needs_layout(member)) return false;
     return member->stat.mtime_ns / NS_PER_MS <= plan->follower->since_ms &&
            member->stat.mtime_ns / NS_PER_SECOND < fate->generation->stat.mtime_ns / NS_PER_SECOND;
 }
@@ -433,7 +481,7 @@ static bool is_copy_of_base(struct plan *plan, struct member *member) {
     /* The gzip of the previous generation is younger than the base too, but has that generation's time. */
     struct member *base = base_of(plan);
     if (!base || base->reason || !is_born_after(member, &base->stat)) return false;
-    if (is_gzip(member) && member->stat.mtime_ns <= base->stat.identity.birth_ns) return false;
+    if (is_compressed(member) && member->stat.mtime_ns <= base->stat.identity.birth_ns) return false;
     if (!repeats_file(plan, member, base->path, &base->stat)) return false;
 
     member->original = base->fate ? base->fate->generation->serial : base->serial;
@@ -451,7 +499,7 @@ static bool is_noise(struct plan *plan, struct member *member) {
 /* Its gzip is hidden until it is deleted, and may have lines that come before all newer ones. */
 static bool is_being_shredded(struct plan *plan, const struct member *member) {
     if (plan->follower->wall_ms - member->stat.mtime_ns / NS_PER_MS > SHREDDING_MS) return false;
-    return member > plan->members.at && is_gzip(member - 1) && member[-1].role == MEMBER_HIDDEN;
+    return member > plan->members.at && is_compressed(member - 1) && member[-1].role == MEMBER_HIDDEN;
 }
 
 static void classify_base(struct plan *plan, struct member *base) {
@@ -465,18 +513,48 @@ static void classify_base(struct plan *plan, struct member *base) {
 /* Was it last written before the first start, or before the family has taken on its layout? */
 static bool is_from_before(const struct plan *plan, const struct member *member) {
     int64_t written_ms = member->stat.mtime_ns / NS_PER_MS;
-    if (member->has_inner_stamp || member->is_in_olddir) return written_ms <= plan->family->history_ms;
-    return plan->family->is_new && written_ms <= plan->follower->since_ms;
+    if (needs_layout(member)) return written_ms <= plan->family->history_ms;
+    return (plan->family->is_new || !plan->family->has_base) && written_ms <= plan->follower->since_ms;
+}
+
+/* A release that read only gzip sent the lines of other archives before they were compressed, and kept no
+ * generation for them. */
+static bool was_sent_before_upgrade(struct plan *plan, struct member *member) {
+    if (!is_compressed(member) || member->parsed.compression == NAME_GZIP) return false;
+    if (member->stat.mtime_ns / NS_PER_MS <= plan->follower->upgrade_ms) return true;
+    if (!plan->family->is_upgraded) return false;
+
+    vec_each (fate, &plan->fates) {
+        if (fate->member && fate->member > member) return true;
+        if (has_flag(fate, IS_GONE) && fate->print.position > 0 &&
+            plan_member_matches(plan, member, &fate->print))
+            return true;
+    }
+    return false;
+}
+
+/* Without a base, only matched files are read. One may have been compressed since the last walk. */
+static bool is_matched_by_pattern(struct family *family, const struct member *member) {
+    char plain[NAME_BYTES];
+    snprintf(plain, sizeof plain, "%.*s", (int)name_plain_length(member->name), member->name);
+    return family_match_of(family, member->name) || (!family->has_base && family_match_of(family, plain));
+}
+
+static bool is_wanted_unmatched(const struct plan *plan, const struct member *member) {
+    /* Any program may leave an app.log.tmp beside the log. */
+    if (member->parsed.is_temporary && !member->parsed.has_nanoseconds) return false;
+    return plan->family->has_base || plan->is_series;
 }
 
 static void classify_rotated(struct plan *plan, struct member *member) {
     struct family *family = plan->family;
-    bool is_matched = family_match_of(family, member->name);
-    bool is_history = !is_matched && is_from_before(plan, member);
-    if (!is_matched && !family->has_base) return;
+    bool is_matched = is_matched_by_pattern(family, member);
+    if (!is_matched && !is_wanted_unmatched(plan, member)) return;
 
-    if (member->parsed.compression == NAME_OTHER_COMPRESSION) {
-        if (is_matched) LOG_LIMITED(LOG_WARN, "collect", "%s is left out: only gzip is read", member->path);
+    bool is_history = (!is_matched && is_from_before(plan, member)) || was_sent_before_upgrade(plan, member);
+    const char *obstacle = decompressor_obstacle(member->parsed.compression);
+    if (obstacle) {
+        if (is_matched) LOG_LIMITED(LOG_WARN, "collect", "%s is left out: %s", member->path, obstacle);
         return;
     }
     if (!take_print(plan, member, 0, &member->print)) {
@@ -498,7 +576,7 @@ static void classify_rotated(struct plan *plan, struct member *member) {
         bool has_position = family->is_new && is_matched && family->first_position <= member->stat.size;
         if (has_position) take_print(plan, member, family->first_position, &member->print);
         member->role = MEMBER_NEW;
-    } else if (is_gzip(member)) {
+    } else if (is_compressed(member)) {
         member->role = MEMBER_SKIPPED;
     } else if (take_print(plan, member, INT64_MAX, &member->print)) {
         member->role = MEMBER_NEW; /* at its end: its writer may not have been told yet */
@@ -516,7 +594,7 @@ static void follow_replacement(struct plan *plan, struct member *base) {
 
         struct content content;
         struct fingerprint whole;
-        content_init(&content, fate->generation->fd, false);
+        content_init(&content, fate->generation->fd, NAME_UNCOMPRESSED);
         int err = fingerprint_take(&whole, &content, INT64_MAX);
         content_free(&content);
         if (err || !plan_member_matches(plan, base, &whole)) continue;
@@ -525,6 +603,28 @@ static void follow_replacement(struct plan *plan, struct member *base) {
         pair(fate, base);
         return;
     }
+}
+
+/* server.1 and server.2 may be two logs. But app.log.0 and app.log.1 are one. That shows if the newest known
+ * file has left the name that a pattern matches, and a file that is younger than the first start has it. */
+static bool shows_series(struct plan *plan) {
+    if (plan->family->has_base || plan->fates.n == 0) return false;
+
+    const struct generation *newest = plan->fates.at[plan->fates.n - 1].generation;
+    bool has_left = false, has_successor = false;
+    vec_each (member, &plan->members) {
+        int64_t birth_ns = member->stat.identity.birth_ns;
+        bool is_young = !birth_ns || birth_ns / NS_PER_MS >= plan->follower->since_ms;
+        bool has_newest = file_identity_equal(&member->stat.identity, &newest->stat.identity) ||
+                          member->original == newest->serial ||
+                          (member->fate && member->fate->generation == newest);
+
+        if (family_match_of(plan->family, member->name))
+            has_successor |= is_free(member) && is_young;
+        else
+            has_left |= has_newest;
+    }
+    return has_left && has_successor;
 }
 
 static void classify_free_members(struct plan *plan) {
@@ -543,6 +643,45 @@ static void classify_free_members(struct plan *plan) {
     const struct fingerprint *print = base->fate ? &base->fate->print : &base->print;
     if (has_compared && !plan_member_matches(plan, base, print) && !base->reason) plan->is_stale = true;
     if (base->role == MEMBER_NEW) follow_replacement(plan, base);
+}
+
+/* ---- step 7 ---- */
+
+static bool may_be_copy_from(struct plan *plan, struct member *member, struct generation *g) {
+    if ((g->flags & (IS_LIVE | IS_GONE)) != IS_LIVE || !g->path || g->family->problem) return false;
+
+    /* A copy of the base within its own folder is layout.c's case. */
+    if (g->family->folder == plan->family->folder && !name_parse(g->path).is_temporary) return false;
+
+    int fd = follower_open(plan->follower, g->path, &g->stat.identity);
+    if (fd == OE_IO) return false;
+    bool is_copy = fd >= 0 && repeats(plan, member, fd, g->stat.size);
+    bool has_left = fd < 0 || !descriptor_matches(fd, &g->print);
+    if (fd >= 0) foreign_close(fd);
+
+    if (has_left && !g->family->is_dirty) family_make_dirty(plan->follower, g->family);
+    return is_copy || has_left;
+}
+
+static bool may_be_claimed_soon(struct plan *plan, struct member *member) {
+    struct follower *f = plan->follower;
+    if (member->role != MEMBER_NEW || needs_layout(member)) return false;
+    if (llabs(f->wall_ms - member->stat.mtime_ns / NS_PER_MS) > COPYING_MS) return false;
+
+    struct rotated_name parsed;
+    char inner[NAME_BYTES];
+    bool has_inner_stamp = name_parse_inner(member->name, &parsed, inner);
+    if (!has_inner_stamp && plan->family->has_base) return false;
+
+    const char *base = has_inner_stamp ? inner : plan->family->base;
+    hashmap_each (struct folder, folder, &f->folders) {
+        struct family *other = hashmap_get(&folder->families, base, strlen(base));
+        if (!other || other == plan->family || other->is_dormant) continue;
+        vec_each (g, &other->generations) {
+            if (may_be_copy_from(plan, member, *g)) return true;
+        }
+    }
+    return false;
 }
 
 /* ---- plans ---- */
@@ -564,8 +703,7 @@ static struct plan *plan_in_order(struct follower *f, struct family *family, str
 
     vec_each (fate, &plan->fates) find_by_identity(plan, fate);
     vec_each (member, &plan->members) {
-        if (is_free(member) && is_gzip(member) && is_being_compressed(plan, member))
-            member->role = MEMBER_HIDDEN;
+        if (is_free(member) && is_in_the_making(plan, member)) member->role = MEMBER_HIDDEN;
     }
     vec_each (fate, &plan->fates) {
         find_stray(plan, fate, files);
@@ -573,7 +711,9 @@ static struct plan *plan_in_order(struct follower *f, struct family *family, str
     }
     find_lost_generations(plan);
     follow_diverging_copy(plan);
+    plan->is_series = family->is_series || shows_series(plan);
     classify_free_members(plan);
+    vec_each (member, &plan->members) plan->is_stale = plan->is_stale || may_be_claimed_soon(plan, member);
     return plan;
 }
 

@@ -30,7 +30,7 @@ enum member_role {
     MEMBER_HIDDEN,    /* it may have a generation's content, but is left alone for now */
     MEMBER_KNOWN,     /* it has a generation of the family */
     MEMBER_NEW,       /* a new generation, which is read from `print` on */
-    MEMBER_SKIPPED,   /* a gzip from before the first start */
+    MEMBER_SKIPPED,   /* a compressed file from before the first start */
     MEMBER_COPY,
 };
 
@@ -40,8 +40,9 @@ struct member {
     const char *name; /* the end of that */
     struct rotated_name parsed;
     bool has_inner_stamp, is_in_olddir;
-    bool is_reversed; /* its series (order.h) */
-    bool is_guess;    /* it may not be the family's (layout.c) */
+    bool has_own_form; /* only a template explains its name */
+    bool is_reversed;  /* its series (order.h) */
+    bool is_guess;     /* it may not be the family's (layout.c) */
     struct foreign_stat stat;
     int reason; /* an errno: it cannot be read */
 
@@ -49,7 +50,7 @@ struct member {
     bool was_live;            /* while it was empty */
     struct fate *fate;        /* MEMBER_KNOWN */
     struct fingerprint print; /* the last three roles */
-    int64_t end;              /* of a gzip's content, if it was opened */
+    int64_t end;              /* of a compressed file's content; 0: unknown */
     int64_t serial, original; /* of its generation, in the last three roles */
 };
 
@@ -76,6 +77,8 @@ struct plan {
     VEC(struct member) members; /* oldest first */
     VEC(struct fate) fates;     /* in the order of the generations */
     unsigned reversed;          /* as a family's */
+    bool is_series;             /* the same */
+    bool is_ordered_by_time;    /* order.h */
     bool is_stale;              /* something has changed meanwhile, so it must not be applied */
 };
 

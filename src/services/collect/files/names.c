@@ -4,21 +4,54 @@
 #include <string.h>
 
 enum { NUMBER_DIGITS_MAX = 5, DATE_DIGITS_MIN = 6, DAY_DIGITS = 8, SECONDS_DIGITS = 10 };
+enum { NANOSECONDS_DIGITS_MIN = 10 };
 
 static bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
+static bool strip_ending(const char *name, size_t *len, const char *ending) {
+    size_t n = strlen(ending);
+    if (*len <= n || memcmp(name + *len - n, ending, n) != 0) return false;
+    *len -= n;
+    return true;
+}
+
 /* Takes the ending of a compressed file off *len. */
 static enum name_compression strip_compression(const char *name, size_t *len) {
-    static const char *const endings[] = {".gz", ".bz2", ".xz", ".zst", ".lz4", ".lzo", ".zip", ".Z"};
+    static const struct {
+        const char *ending;
+        enum name_compression format;
+    } formats[] = {{".gz", NAME_GZIP},
+                   {".deflate", NAME_ZLIB},
+                   {".zip", NAME_ZIP},
+                   {".zst", NAME_ZSTD},
+                   {".lz4", NAME_LZ4},
+                   {".bz2", NAME_BZIP2},
+                   {".xz", NAME_XZ},
+                   {".lzo", NAME_OTHER_COMPRESSION},
+                   {".Z", NAME_OTHER_COMPRESSION}};
 
-    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
-        size_t n = strlen(endings[i]);
-        if (*len <= n || memcmp(name + *len - n, endings[i], n) != 0) continue;
-        *len -= n;
-        return i == 0 ? NAME_GZIP : NAME_OTHER_COMPRESSION;
-    }
+    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
+        if (strip_ending(name, len, formats[i].ending)) return formats[i].format;
     return NAME_UNCOMPRESSED;
 }
+
+/* Leaves any stamp as part of the base. */
+static struct rotated_name parse_endings(const char *name) {
+    struct rotated_name parsed = {.suffix = NAME_BARE};
+    size_t len = strlen(name), digits = 0;
+    parsed.is_temporary = strip_ending(name, &len, ".tmp");
+
+    /* Nanoseconds that follow a stamp cannot be told from it, and stay. */
+    while (parsed.is_temporary && digits + 1 < len && is_digit(name[len - 1 - digits])) digits++;
+    parsed.has_nanoseconds = digits >= NANOSECONDS_DIGITS_MIN;
+    if (parsed.has_nanoseconds && !strchr(".-_T", name[len - 1 - digits])) len -= digits;
+
+    parsed.compression = strip_compression(name, &len);
+    parsed.base_len = len;
+    return parsed;
+}
+
+size_t name_plain_length(const char *name) { return parse_endings(name).base_len; }
 
 /* A year and more digits, with separators; or the seconds since 1970. */
 static bool is_date(const char *text, size_t len) {
@@ -65,10 +98,8 @@ static bool take_stamp(const char *name, size_t len, const char *separators, str
 }
 
 struct rotated_name name_parse(const char *name) {
-    size_t len = strlen(name);
-    struct rotated_name parsed = {.suffix = NAME_BARE, .compression = strip_compression(name, &len)};
-
-    if (!take_stamp(name, len, ".", &parsed)) parsed.base_len = len;
+    struct rotated_name parsed = parse_endings(name);
+    take_stamp(name, parsed.base_len, ".", &parsed);
     return parsed;
 }
 
@@ -82,6 +113,13 @@ bool name_parse_inner(const char *name, struct rotated_name *parsed, char base[N
     if (!take_stamp(name, stem_len, ".-_", parsed)) return false;
     snprintf(base, NAME_BYTES, "%.*s%.*s", (int)parsed->base_len, name, (int)(len - stem_len), ending);
     return true;
+}
+
+bool name_has_base(const char *name, const char *base) {
+    struct rotated_name parsed = name_parse(name);
+    char inner[NAME_BYTES];
+    if (parsed.base_len == strlen(base) && !memcmp(name, base, parsed.base_len)) return true;
+    return name_parse_inner(name, &parsed, inner) && !strcmp(inner, base);
 }
 
 int name_compare_age(const struct rotated_name *a, const struct rotated_name *b) {

@@ -4,21 +4,45 @@
 
 enum { NS_PER_SECOND = 1000000000 };
 
-static int compare_members(const void *a, const void *b) {
-    const struct member *x = a, *y = b;
+/* A compressed file may have the time of its compression. But the oldest files are compressed first. */
+static int compare_times(const struct member *x, const struct member *y) {
+    int order = (x->parsed.compression == NAME_UNCOMPRESSED) - (y->parsed.compression == NAME_UNCOMPRESSED);
+    if (order) return order;
+    if (x->stat.mtime_ns != y->stat.mtime_ns) return x->stat.mtime_ns < y->stat.mtime_ns ? -1 : 1;
+
+    int64_t x_birth_ns = x->stat.identity.birth_ns, y_birth_ns = y->stat.identity.birth_ns;
+    return (x_birth_ns > y_birth_ns) - (x_birth_ns < y_birth_ns);
+}
+
+static int compare_names(const struct member *x, const struct member *y) {
     int order = name_compare_age(&x->parsed, &y->parsed);
 
     if (x->is_reversed && name_differs_in_count(&x->parsed, &y->parsed)) return -order;
-    return order ? order : strcmp(x->path, y->path);
+    return order ? order : strverscmp(x->path, y->path);
+}
+
+static int compare_members(const void *a, const void *b, void *context) {
+    const struct plan *plan = context;
+    const struct member *x = a, *y = b;
+
+    int order = name_is_base(&x->parsed) - name_is_base(&y->parsed);
+    if (!order) order = x->parsed.is_temporary - y->parsed.is_temporary;
+    if (!order && (plan->is_ordered_by_time || x->parsed.is_temporary)) order = compare_times(x, y);
+    return order ? order : compare_names(x, y);
 }
 
 void order_sort_members(struct plan *plan) {
-    vec_each (member, &plan->members) member->is_reversed = plan->reversed & 1U << member->parsed.suffix;
+    vec_each (member, &plan->members) {
+        member->is_reversed = plan->reversed & 1U << member->parsed.suffix;
+        if (plan->is_ordered_by_time || member->parsed.is_temporary)
+            foreign_stat(member->path, &member->stat);
+    }
     if (plan->members.n > 1)
-        qsort(plan->members.at, (size_t)plan->members.n, sizeof *plan->members.at, compare_members);
+        qsort_r(plan->members.at, (size_t)plan->members.n, sizeof *plan->members.at, compare_members, plan);
 }
 
 static bool has_vote(const struct member *member) {
+    if (member->parsed.is_temporary) return false;
     if (member->role == MEMBER_KNOWN) return !member->fate->generation->original;
     return member->role == MEMBER_NEW || member->role == MEMBER_SKIPPED;
 }
@@ -47,6 +71,7 @@ static int compare_by_evidence(const struct member *a, const struct member *b) {
 unsigned order_judge(struct plan *plan) {
     int against[NAME_BARE + 1] = {0};
     const struct member *previous = NULL;
+    if (plan->is_ordered_by_time) return plan->reversed;
 
     vec_each (member, &plan->members) {
         if (!has_vote(member)) continue;

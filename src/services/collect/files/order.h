@@ -4,7 +4,10 @@
  *   app.log.N        the highest number        log4j2's default, fileIndex=max
  *   app-DATE-N.log   the lowest number         log4j2's fileIndex=min
  *
- * A family keeps its directions until a plan shows the opposite. */
+ * A family keeps its directions until a plan shows the opposite.
+ *
+ * A template does not say what its numbers mean, so files in dated folders or with other forms of names are
+ * ordered by their times. A temporary file has just been rotated, and comes right before the base. */
 #ifndef OTTLA_SERVICES_COLLECT_FILES_ORDER_H
 #define OTTLA_SERVICES_COLLECT_FILES_ORDER_H
 

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/vec.h"
+#include "services/collect/files/names.h"
 
 enum { DEPTH_MAX = 128 }; /* folders within each other */
 
@@ -37,12 +38,25 @@ static void visit_file(struct step *step, const char *name, enum foreign_kind ki
     free(path);
 }
 
+static void visit_if_matched_before(struct step *step, const char *name) {
+    size_t len = name_plain_length(name);
+    if (!name[len]) return;
+
+    char *path = xasprintf("%s%.*s", step->prefix, (int)len, name);
+    if (fnmatch(step->component, path + strlen(step->prefix), FNM_PERIOD) == 0)
+        step->walk->visitor->compressed(step->walk->visitor, step->folder, path, name);
+    free(path);
+}
+
 static void visit_name(void *context, const char *name, uint64_t inode, enum foreign_kind kind) {
     struct step *step = context;
     step->walk->names++;
 
     /* A shell may have expanded the pattern already, to a name with brackets in it. */
-    if (strcmp(step->component, name) != 0 && fnmatch(step->component, name, FNM_PERIOD) != 0) return;
+    if (strcmp(step->component, name) != 0 && fnmatch(step->component, name, FNM_PERIOD) != 0) {
+        if (step->is_last && kind == FOREIGN_REGULAR) visit_if_matched_before(step, name);
+        return;
+    }
 
     if (step->is_last)
         visit_file(step, name, kind);

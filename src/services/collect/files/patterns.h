@@ -14,6 +14,8 @@ struct pattern_visitor {
                  enum foreign_kind kind);
     /* A folder cannot be looked into; reason: an errno. */
     void (*failed)(struct pattern_visitor *visitor, const char *path, int reason);
+    /* A file that a wildcard would match as `path`, but for the ending of a compressed or temporary file. */
+    void (*compressed)(struct pattern_visitor *visitor, void *folder, const char *path, const char *name);
 };
 
 /* is_literal: no character is special. Returns how many names it has looked at. */

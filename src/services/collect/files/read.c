@@ -36,18 +36,25 @@ struct reading {
     struct collect_batch *batch;
     struct content *content;
     bool is_rotated, is_superseded;
-    int64_t final_ms; /* monotonic: from then on, the file is taken to be complete */
+    struct generation *next; /* the one that its writer has turned to; may be NULL */
+    int64_t final_ms;        /* monotonic: from then on, the file is taken to be complete */
 };
 
 static bool is_readable(const struct generation *g) {
     return !(g->flags & IS_CLOSED) && !g->missing_since && (g->path || g->fd >= 0);
 }
 
+static bool is_padded(const struct generation *g) {
+    return !g->is_compressed && g->padded_size > 0 && g->padded_size == g->stat.size &&
+           g->padding_at >= g->print.position;
+}
+
 int64_t generation_unread(const struct generation *g) {
     if (!is_readable(g) || fingerprint_is_empty(&g->print)) return 0;
 
-    int64_t unread = (g->is_gzip ? g->end : g->stat.size) - g->print.position;
-    if (g->is_gzip && unread <= 0) return 1; /* only reading tells where it ends */
+    int64_t unread = (g->is_compressed ? g->end : g->stat.size) - g->print.position;
+    if (is_padded(g)) unread = g->padding_at - g->print.position;
+    if (g->is_compressed && unread <= 0) return 1; /* only reading tells where it ends */
     return unread > 0 ? unread : 0;
 }
 
@@ -79,7 +86,7 @@ static bool measure_generation(struct follower *f, struct generation *g) {
     g->flags &= ~(unsigned)IS_VERIFIED;
     g->written_ms = g->moved_ms = f->now_ms;
     if (fingerprint_is_empty(&g->print)) return false; /* rule 1 has nothing to compare */
-    return !g->is_gzip && !has_shrunk && !may_have_regrown(f, g);
+    return !g->is_compressed && !has_shrunk && !may_have_regrown(f, g);
 }
 
 bool family_measure(struct follower *f, struct family *family) {
@@ -108,6 +115,12 @@ static struct split prepare_split(const struct reading *r) {
                           .record = {.log = kstr_of(g->family->name), .path = kstr_of(shown_path(g))},
                           .batch = r->batch};
 
+    if (r->next && fingerprint_is_empty(&r->next->print))
+        split.awaits_next = !g->is_compressed && r->next->path;
+    else if (r->next && r->next->print.position == r->next->print.start)
+        split.next_marks = r->next->marks;
+
+    split.charset = g->charset;
     split.value_max = r->batch->value_max ? r->batch->value_max : VALUE_MAX_DEFAULT;
     split.value_max -= split.record.log.len + split.record.path.len;
     if (split.value_max < VALUE_MAX_LEAST) split.value_max = VALUE_MAX_LEAST;
@@ -134,38 +147,86 @@ static void note_progress(struct reading *r, const struct split *split, const ch
     family_note_change(f, family);
 }
 
+/* Looks for padding at the end of the file. That invalidates the last view. 0 or OE_IO. */
+static int find_padding(struct reading *r) {
+    struct generation *g = r->generation;
+    int64_t at = content_trailing_nuls(r->content, g->stat.size), unit = (int64_t)encoding_unit(g->charset);
+    if (at < 0) return (int)at;
+
+    /* What the fingerprint covers must stay in sight. */
+    if (at < g->print.position) at = g->print.position;
+    if (at < g->print.start + g->print.head_len) at = g->print.start + g->print.head_len;
+
+    g->padding_at = (at + unit - 1) / unit * unit;
+    g->padded_size = g->stat.size - at >= PADDING_MIN ? g->stat.size : 0;
+    return 0;
+}
+
+/* content_view, but the content ends where padding begins. A writer with a memory map fills that in. */
+static int64_t view_text(struct reading *r, int64_t from, size_t asked, const char **bytes) {
+    struct generation *g = r->generation;
+    int64_t n = content_view(r->content, from, asked, bytes);
+    if (n > 0 && !(*bytes)[n - 1] && !g->is_compressed && !is_padded(g)) {
+        if (find_padding(r)) return OE_IO;
+        n = content_view(r->content, from, asked, bytes);
+    }
+    if (n < 0 || !is_padded(g) || from + n <= g->padding_at) return n;
+
+    ASSERT(g->padding_at >= from);
+    const char *unseen = *bytes + (g->padding_at - from), *end = *bytes + n;
+    const char *nul = encoding_find(g->charset, unseen, (size_t)(end - unseen), '\0');
+    if (!nul) nul = end - (size_t)(end - unseen) % encoding_unit(g->charset);
+    g->padding_at = from + (nul - *bytes);
+
+    /* Text after the NUL was written during the read, or the NUL is part of a line. The next turn tells. */
+    if (nul + encoding_count_nuls(nul, (size_t)(end - nul)) < end) g->padded_size = 0;
+    return nul - *bytes;
+}
+
 /* Splits up to `wanted` bytes after the position. */
 static enum outcome read_view(struct reading *r, size_t wanted, struct split *split) {
     struct generation *g = r->generation;
     int64_t from = fingerprint_tail_start(&g->print);
-    size_t tail_len = (size_t)(g->print.position - from);
+    size_t tail_len = (size_t)(g->print.position - from), unit = encoding_unit(g->charset);
 
-    int64_t left = g->is_gzip ? INT64_MAX : g->stat.size - g->print.position;
+    int64_t left = g->is_compressed ? INT64_MAX : g->stat.size - g->print.position;
     bool is_last = left <= (int64_t)wanted;
     size_t asked = tail_len + (is_last ? (size_t)left : wanted);
 
     const char *bytes;
-    int64_t n = content_view(r->content, from, asked, &bytes);
+    int64_t n = view_text(r, from, asked, &bytes);
     if (n < 0) return FAILED;
     if (!fingerprint_verify(&g->print, bytes, (size_t)n)) return CHANGED;
     g->flags |= IS_VERIFIED;
-    if (!g->is_gzip) g->end = g->stat.size;
+    if (!g->is_compressed) g->end = is_padded(g) ? g->padding_at : g->stat.size;
 
     split->bytes = bytes + tail_len;
     split->n = (size_t)n - tail_len;
     split->position = g->print.position;
-    split->follows_fragment = tail_len > 0 && bytes[tail_len - 1] != '\n';
+    split->follows_fragment = tail_len >= unit && !encoding_find(g->charset, split->bytes - unit, unit, '\n');
     split->is_at_end = is_last || (size_t)n < asked;
-    if (g->is_gzip && !r->content->is_damaged) split->is_final = true;
+    if (g->is_compressed && !r->content->is_damaged) split->is_final = true;
 
     splitter_run(&r->follower->splitter, split);
     note_progress(r, split, bytes);
     return split->is_at_end && !split->is_stopped ? AT_END : MORE;
 }
 
+static int detect_charset(struct reading *r) {
+    struct generation *g = r->generation;
+    const char *bytes;
+    int64_t n = content_view(r->content, g->print.start, CHARSET_SAMPLE, &bytes);
+    if (n < 0) return (int)n;
+
+    g->charset = encoding_detect(bytes, (size_t)n);
+    g->knows_charset = g->print.head_len >= CHARSET_SAMPLE;
+    return 0;
+}
+
 /* Reads one view, which grows until it holds a whole record. */
 static enum outcome read_step(struct reading *r) {
     int64_t before = r->generation->print.position;
+    if (!r->generation->knows_charset && detect_charset(r)) return FAILED;
 
     for (size_t wanted = VIEW_BYTES;; wanted *= 2) {
         struct split split = prepare_split(r);
@@ -196,7 +257,7 @@ static enum outcome read_plain(struct reading *r) {
     return outcome;
 }
 
-static void finish_gzip(struct reading *r) {
+static void finish_archive(struct reading *r) {
     struct generation *g = r->generation;
     if (r->content->is_damaged) {
         LOG_WARN("collect", "%s is damaged: what follows its first %lld bytes is lost", g->path,
@@ -208,27 +269,27 @@ static void finish_gzip(struct reading *r) {
     family_note_change(r->follower, g->family);
 }
 
-/* Its turn lasts until the batch is full, since the other gzips wait for it. */
-static enum outcome read_gzip(struct reading *r) {
+/* Its turn lasts until the batch is full, since the other compressed files wait for it. */
+static enum outcome read_archive(struct reading *r) {
     struct follower *f = r->follower;
     struct generation *g = r->generation;
 
-    if (f->gzip_reader != g) {
-        if (f->gzip_reader && f->gzip_reader->family->is_ready) return MORE;
-        if (f->gzip_reader) generation_close(f, f->gzip_reader);
+    if (f->archive_reader != g) {
+        if (f->archive_reader && f->archive_reader->family->is_ready) return MORE;
+        if (f->archive_reader) generation_close(f, f->archive_reader);
 
         int fd = follower_open(f, g->path, &g->stat.identity);
         if (fd < 0) return fd == OE_NOTFOUND ? CHANGED : FAILED;
-        content_init(&f->gzip, fd, true);
-        f->gzip_reader = g;
+        content_init(&f->archive, fd, g->format);
+        f->archive_reader = g;
     }
 
-    r->content = &f->gzip;
+    r->content = &f->archive;
     enum outcome outcome = content_is_large_gzip_of(r->content, g->print.position) ? AT_END : MORE;
     while (outcome == MORE && !r->batch->is_full) outcome = read_step(r);
 
     /* One that ends too early may still be in the making. */
-    if (outcome == AT_END && (!r->content->is_damaged || f->now_ms >= r->final_ms)) finish_gzip(r);
+    if (outcome == AT_END && (!r->content->is_damaged || f->now_ms >= r->final_ms)) finish_archive(r);
     int reason = errno;
     if (outcome != MORE) generation_close(f, g);
     errno = reason;
@@ -237,7 +298,7 @@ static enum outcome read_gzip(struct reading *r) {
 
 static int64_t final_ms_of(const struct reading *r) {
     const struct generation *g = r->generation;
-    if (g->is_gzip) return g->moved_ms + ROTATED_QUIET_MS;
+    if (g->is_compressed) return g->moved_ms + ROTATED_QUIET_MS;
     if (g->flags & IS_SEALED) return INT64_MIN;
     if (!g->path && g->stat.links == 0) return g->moved_ms + DELETED_QUIET_MS;
 
@@ -253,7 +314,7 @@ static bool wait_for_rest(struct reading *r) {
     struct generation *g = r->generation;
     struct family *family = g->family;
 
-    if (!r->is_rotated && !g->is_gzip) {
+    if (!r->is_rotated && !g->is_compressed) {
         if (f->options.is_once && !family->is_holding && !family->has_told_of_unfinished) {
             LOG_INFO("collect", "%s ends with an unfinished line, which is left for the next run",
                      family->path);
@@ -272,10 +333,12 @@ static bool wait_for_rest(struct reading *r) {
     return is_blocking;
 }
 
-/* Events name only the files in the folders of followed families. Any other is polled while it is open. */
+/* Events name only the files in the folders of followed families. Any other is polled while it is open, and
+ * so is one that is written through a memory map. */
 static void watch_without_events(struct reading *r) {
     struct follower *f = r->follower;
     struct generation *g = r->generation;
+    if (is_padded(g) && !r->is_rotated) family_wake_at(f, g->family, f->now_ms + POLL_MS);
     if (g->fd < 0 || (g->path && !g->is_stray && !g->is_in_olddir && g->stat.links == 1)) return;
 
     int64_t quiet_ms = g->stat.links == 0 ? DELETED_QUIET_MS : HOLD_MS;
@@ -293,6 +356,7 @@ static void watch_without_events(struct reading *r) {
 /* ---- a family ---- */
 
 static bool has_news(const struct generation *g) {
+    if (is_padded(g)) return true;
     return generation_unread(g) > 0 || (!(g->flags & IS_VERIFIED) && !fingerprint_is_empty(&g->print));
 }
 
@@ -305,7 +369,15 @@ static struct reading begin_reading(struct follower *f, struct family *family, i
     if (!g->path || g->is_stray)
         r.is_rotated = true;
     else if (!(g->flags & IS_LIVE))
-        r.is_rotated = family->has_base || (g->is_dated && index < newest);
+        r.is_rotated = family->has_base || ((g->is_dated || family->is_series) && index < newest);
+
+    for (int i = index + 1; i < family->generations.n && r.is_rotated; i++) {
+        struct generation *later = family->generations.at[i];
+        if (later->original) continue;
+
+        r.next = is_readable(later) ? later : NULL;
+        if (!fingerprint_is_empty(&later->print)) break;
+    }
 
     r.is_superseded = r.is_rotated && index < newest;
     r.final_ms = final_ms_of(&r);
@@ -339,11 +411,12 @@ bool family_read(struct follower *f, struct family *family, struct collect_batch
         struct reading r = begin_reading(f, family, i, newest);
         enum outcome outcome = AT_END;
         r.batch = batch;
-        if (has_news(g)) outcome = g->is_gzip ? read_gzip(&r) : read_plain(&r);
+        if (has_news(g)) outcome = g->is_compressed ? read_archive(&r) : read_plain(&r);
 
         if (outcome == MORE) return true;
         if (outcome == FAILED) family_set_problem(family, g->path ? g->path : family->path, errno);
         if (outcome == CHANGED) {
+            g->knows_charset = false;
             g->flags &= ~(unsigned)IS_VERIFIED;
             family_make_dirty(f, family);
             return false;

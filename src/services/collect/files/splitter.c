@@ -4,8 +4,11 @@
  * part is sent only when the piece after it is in sight, so that a record always has a last part. */
 #include "services/collect/files/splitter.h"
 
+#include <stdlib.h>
+
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/mem.h"
 
 enum { JOINED_MAX = 1 << 30, JSON_MEMORY = 64 << 20, JSON_INLINE = 2048 };
 
@@ -37,6 +40,7 @@ struct run {
 int splitter_init(struct splitter *s, enum files_format format, const char *multiline, struct strbuf *error) {
     *s = (struct splitter){.format = format};
     for (int i = 0; i < STREAMS; i++) strbuf_init(&s->joined[i], JOINED_MAX);
+    strbuf_init(&s->converted, JOINED_MAX);
     if (!multiline) return 0;
 
     const char *why = "";
@@ -48,7 +52,56 @@ int splitter_init(struct splitter *s, enum files_format format, const char *mult
 
 void splitter_free(struct splitter *s) {
     re2_free(s->multiline);
+    strbuf_free(&s->converted);
     for (int i = 0; i < STREAMS; i++) strbuf_free(&s->joined[i]);
+}
+
+/* ---- records that span files ---- */
+
+struct carry *carry_create(const struct strbuf *text, int64_t timestamp, bool is_mid_line) {
+    ASSERT(strbuf_ok(text));
+    struct carry *carry = xmalloc(sizeof *carry + text->len);
+    *carry = (struct carry){timestamp, is_mid_line, text->len};
+    memcpy(carry->text, strbuf_str(text), text->len);
+    return carry;
+}
+
+static void resume_carry(struct run *run, int stream) {
+    const struct carry *carry = run->split->marks[stream].carry;
+    if (!carry) return;
+
+    strbuf_reset(&run->splitter->joined[stream]);
+    strbuf_add(&run->splitter->joined[stream], carry->text, carry->len);
+    run->pending[stream] = (struct pending){.exists = true,
+                                            .is_mid_line = carry->is_mid_line,
+                                            .is_wrapped = true,
+                                            .start = run->split->position,
+                                            .end = -1,
+                                            .timestamp = carry->timestamp};
+}
+
+static void drop_pending(struct run *run, int stream) {
+    struct stream_mark *mark = &run->split->marks[stream];
+    run->pending[stream].exists = false;
+    if (!mark->carry) return;
+
+    free(mark->carry);
+    mark->carry = NULL;
+}
+
+/* Hands the stream's record to the next file. false: that cannot take it. */
+static bool try_carry_over(struct run *run, int stream) {
+    const struct pending *pending = &run->pending[stream];
+    if (!pending->is_wrapped || !run->split->next_marks) return false;
+
+    struct stream_mark *mark = &run->split->marks[stream], *next = &run->split->next_marks[stream];
+    if (next->carry || next->lead || next->parts) return false;
+
+    next->carry = carry_create(&run->splitter->joined[stream], pending->timestamp, pending->is_mid_line);
+    next->parts = mark->parts;
+    mark->parts = 0;
+    drop_pending(run, stream);
+    return true;
 }
 
 /* ---- records ---- */
@@ -68,7 +121,7 @@ static void send_value(struct run *run, int stream, struct kstr value, bool is_c
 
     mark->parts = is_complete ? 0 : record->part;
     split->records++;
-    run->pending[stream].exists = false;
+    drop_pending(run, stream);
 }
 
 static void send_joined(struct run *run, int stream, bool is_complete) {
@@ -119,9 +172,39 @@ static void add_piece(struct run *run, const struct piece *piece) {
 
 /* ---- lines ---- */
 
+/* find_line for UTF-16 and UTF-32. */
+static bool find_wide_line(const struct run *run, size_t at, struct piece *piece) {
+    const struct split *split = run->split;
+    const char *line = split->bytes + at;
+    size_t unit = encoding_unit(split->charset), left = split->n - at;
+
+    /* Two bytes may become three. */
+    size_t most = ((size_t)split->value_max - 1) / 3 * 2 / unit * unit, sight = most + 2 * unit;
+    const char *lf = encoding_find(split->charset, line, left < sight ? left : sight, '\n');
+    size_t len = lf ? (size_t)(lf - line) : left, taken = lf ? len + unit : len;
+    if (!lf && left < sight && !(split->is_at_end && split->is_final)) return false;
+    if (lf && len > 0 && encoding_find(split->charset, lf - unit, unit, '\r')) len -= unit;
+
+    *piece = (struct piece){.start = split->position + (int64_t)at};
+    if (len > most) {
+        len = taken = encoding_cut(split->charset, line, most);
+        piece->is_partial = piece->is_cut = true;
+    }
+    piece->end = piece->start + (int64_t)taken;
+
+    /* logback and log4j2 begin every line with a byte order mark. */
+    struct kstr text =
+        encoding_convert(split->charset, (struct kstr){line, (int32_t)len}, &run->splitter->converted);
+    int32_t mark = (int32_t)charset_utf8_mark(text.s, (size_t)text.len);
+    piece->text = (struct kstr){text.s + mark, text.len - mark};
+    return true;
+}
+
 /* Finds the line at this index of the bytes. false: it is not finished yet. */
 static bool find_line(const struct run *run, size_t at, struct piece *piece) {
     const struct split *split = run->split;
+    if (split->charset != CHARSET_UTF8) return find_wide_line(run, at, piece);
+
     const char *line = split->bytes + at;
     size_t left = split->n - at, most = (size_t)split->value_max;
 
@@ -164,12 +247,33 @@ static void unwrap_line(struct run *run, struct piece *piece) {
     piece->is_partial = line.is_partial;
 }
 
+/* The bytes at this index that belong to no line: padding that a killed writer has left, or the rest of
+ * a code unit in which a release without UTF-16 has stopped. */
+static size_t count_filler(const struct split *split, size_t at) {
+    if (at > 0 && split->bytes[at]) return 0;
+
+    size_t unit = encoding_unit(split->charset), left = split->n - at;
+    size_t into_unit = ((size_t)split->position + at) % unit;
+    if (into_unit) return unit - into_unit < left ? unit - into_unit : left;
+
+    size_t nuls = encoding_count_nuls(split->bytes + at, left);
+    if (nuls < PADDING_MIN) return 0;
+
+    /* The next call must still see that the rest is padding. */
+    if (nuls == left && !(split->is_at_end && split->is_final)) nuls -= PADDING_MIN;
+    return nuls - nuls % unit;
+}
+
 /* Returns the position after the last line that it has taken. */
 static int64_t take_lines(struct run *run) {
     struct split *split = run->split;
     struct piece piece = {.end = split->position};
 
     for (size_t at = 0; at < split->n; at = (size_t)(piece.end - split->position)) {
+        size_t filler = count_filler(split, at);
+        piece.end += (int64_t)filler;
+        if (filler) continue;
+
         split->is_stopped = split->batch->is_full;
         if (split->is_stopped || !find_line(run, at, &piece)) break;
         if (run->splitter->format != FILES_LINES && !piece.is_cut) unwrap_line(run, &piece);
@@ -191,6 +295,9 @@ static void settle_at_end(struct run *run, int stream) {
     struct split *split = run->split;
     struct stream_mark *mark = &split->marks[stream];
     const struct pending *pending = &run->pending[stream];
+
+    if (try_carry_over(run, stream)) return;
+    if (split->awaits_next && pending->is_mid_line) return;
 
     if (mark->held_end != pending->end) {
         mark->held_end = pending->end;
@@ -236,6 +343,7 @@ void splitter_run(struct splitter *s, struct split *split) {
     struct run run = {.splitter = s, .split = split};
     arena_init_with(&run.arena, memory, sizeof memory, JSON_MEMORY);
 
+    for (int i = 0; i < STREAMS; i++) resume_carry(&run, i);
     int64_t taken_end = take_lines(&run);
     int older = run.pending[1].start < run.pending[0].start;
     settle_stream(&run, older);

@@ -1,11 +1,13 @@
 /* The follower's state as JSON:
  *
- *   {"version":1,"since":MS,"patterns":CRC,"families":[
+ *   {"version":1,"since":MS,"upgrade":MS,"patterns":CRC,"families":[
  *       {"name":"/var/log/app.log","path":"app.log","base":true,"dormant":false,"generations":[
  *           ["CHECKSUMS",PATH OR null,NUMBER,...],...]},...]}
  *
- * A family that has taken on a layout also has "inner":true or "olddir":PATH, and "history":MS. One whose
- * files are numbered the other way has "reversed":BITS.
+ * A family that has taken on a layout also has "inner":true, "olddir":PATH or "template":PATH, and
+ * "history":MS. It may have "series":true, and "reversed":BITS if its files are numbered the other way. A
+ * generation ends with [STREAM,MS,IS_MID_LINE,"BASE64"] for each record that was carried over to it.
+ * Releases that read only gzip did not write "upgrade".
  *
  * It is written after each batch, so a family's text is kept until the family changes. The checksums are hex
  * digits of a fixed width, so that a family's text mostly keeps its length and the others their places. A
@@ -14,14 +16,18 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "base/base64.h"
 #include "base/crc32c.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/json/value.h"
 #include "base/mem.h"
 #include "services/collect/files/follower.h"
 
 enum { VERSION = 1, CHECKSUM_DIGITS = 8, CHECKSUMS = 3, PARSE_MEMORY = 1 << 30 };
 enum { ITEM_CHECKSUMS, ITEM_PATH, ITEM_FLAGS, ITEM_NUMBERS };
+enum { CARRY_STREAM, CARRY_TIMESTAMP, CARRY_IS_MID_LINE, CARRY_TEXT };
+enum { NS_PER_MS = 1000000 };
 
 #define OFFSET_MAX (INT64_C(1) << 60)
 #define NUMBER(member, min, max)                                                                             \
@@ -60,6 +66,15 @@ static uint32_t hash_patterns(struct follower *f) {
 
 /* ---- saving ---- */
 
+static void save_carry(struct json *j, int stream, const struct carry *carry) {
+    json_open(j, '[');
+    json_int(j, NULL, stream);
+    json_int(j, NULL, carry->timestamp);
+    json_bool(j, NULL, carry->is_mid_line);
+    json_base64(j, NULL, carry->text, carry->len);
+    json_close(j, ']');
+}
+
 static void save_generation(struct json *j, const struct generation *g) {
     char checksums[CHECKSUMS * CHECKSUM_DIGITS + 1];
     snprintf(checksums, sizeof checksums, "%08" PRIx32 "%08" PRIx32 "%08" PRIx32, g->print.head,
@@ -74,6 +89,8 @@ static void save_generation(struct json *j, const struct generation *g) {
         memcpy(&number, (const char *)g + numbers[i].offset, sizeof number);
         json_int(j, NULL, number);
     }
+    for (int i = 0; i < STREAMS; i++)
+        if (g->marks[i].carry) save_carry(j, i, g->marks[i].carry);
     json_close(j, ']');
 }
 
@@ -89,6 +106,8 @@ static char *family_text(struct family *family) {
     json_bool(&j, "dormant", family->is_dormant);
     if (family->has_inner_stamps) json_bool(&j, "inner", true);
     if (family->olddir) json_text(&j, "olddir", family->olddir);
+    if (family->template) json_text(&j, "template", family->template);
+    if (family->is_series) json_bool(&j, "series", true);
     if (family->history_ms) json_int(&j, "history", family->history_ms);
     if (family->reversed) json_int(&j, "reversed", family->reversed);
     json_open_member(&j, "generations", '[');
@@ -107,6 +126,7 @@ void follower_save(struct follower *f, struct strbuf *state) {
     json_open(&j, '{');
     json_int(&j, "version", VERSION);
     json_int(&j, "since", f->since_ms);
+    json_int(&j, "upgrade", f->upgrade_ms);
     json_int(&j, "patterns", hash_patterns(f));
 
     json_open_member(&j, "families", '[');
@@ -155,6 +175,23 @@ static bool load_checksums(const struct jvalue *value, struct fingerprint *print
     return true;
 }
 
+static bool load_carry(struct generation *g, const struct jvalue *items) {
+    struct kstr encoded = jvalue_kstr(jvalue_item(items, CARRY_TEXT));
+    int64_t stream, timestamp;
+    if (!jvalue_integer(jvalue_item(items, CARRY_STREAM), 0, STREAMS - 1, &stream) ||
+        !jvalue_integer(jvalue_item(items, CARRY_TIMESTAMP), -1, INT64_MAX, &timestamp) || encoded.len < 0 ||
+        g->marks[stream].carry)
+        return false;
+
+    struct strbuf text;
+    bool is_mid_line = jvalue_is(jvalue_item(items, CARRY_IS_MID_LINE), J_TRUE);
+    strbuf_init(&text, PARSE_MEMORY);
+    if (!base64_decode(encoded.s, (size_t)encoded.len, &text))
+        g->marks[stream].carry = carry_create(&text, timestamp, is_mid_line);
+    strbuf_free(&text);
+    return g->marks[stream].carry != NULL;
+}
+
 static bool load_generation(struct follower *f, struct family *family, const struct jvalue *items) {
     struct generation *g = generation_create(family);
     vec_push(&family->generations, g);
@@ -169,6 +206,8 @@ static bool load_generation(struct follower *f, struct family *family, const str
             return false;
         memcpy((char *)g + numbers[i].offset, &number, sizeof number);
     }
+    for (uint32_t i = ITEM_NUMBERS + NUMBERS; i < jvalue_count(items); i++)
+        if (!load_carry(g, jvalue_item(items, i))) return false;
 
     g->path = load_path(jvalue_item(items, ITEM_PATH));
     g->is_stray = g->path != NULL;
@@ -189,12 +228,15 @@ static bool load_family(struct follower *f, const struct jvalue *object, bool ha
     family->path = load_path(jvalue_get(object, "path"));
     family->has_base = jvalue_is(jvalue_get(object, "base"), J_TRUE);
     family->is_dormant = !has_same_patterns || jvalue_is(jvalue_get(object, "dormant"), J_TRUE);
+    family->is_series = has_same_patterns && jvalue_is(jvalue_get(object, "series"), J_TRUE);
     family->is_new = false;
 
     family->has_inner_stamps = jvalue_is(jvalue_get(object, "inner"), J_TRUE);
     family->olddir = load_path(jvalue_get(object, "olddir"));
     jvalue_integer(jvalue_get(object, "history"), 0, OFFSET_MAX, &family->history_ms);
     if (family->olddir && family->olddir[0] != '/') return false;
+    family_set_template(f, family, load_path(jvalue_get(object, "template")));
+    if (family->template && family->template[0] != '/') return false;
 
     int64_t reversed;
     if (jvalue_integer(jvalue_get(object, "reversed"), 0, UINT8_MAX, &reversed))
@@ -204,6 +246,16 @@ static bool load_family(struct follower *f, const struct jvalue *object, bool ha
     for (uint32_t i = 0; i < jvalue_count(generations); i++)
         if (!load_generation(f, family, jvalue_item(generations, i))) return false;
     return family->path && jvalue_is(generations, J_ARRAY);
+}
+
+static void note_upgrade(struct follower *f) {
+    follower_each_family (family, f) {
+        family->is_upgraded = true;
+        vec_each (g, &family->generations) {
+            int64_t written_ms = (*g)->stat.mtime_ns / NS_PER_MS;
+            if (written_ms > f->upgrade_ms && written_ms <= clock_wall_ms()) f->upgrade_ms = written_ms;
+        }
+    }
 }
 
 static bool load_tree(struct follower *f, const struct jvalue *tree) {
@@ -219,6 +271,7 @@ static bool load_tree(struct follower *f, const struct jvalue *tree) {
 
     for (uint32_t i = 0; i < jvalue_count(families); i++)
         if (!load_family(f, jvalue_item(families, i), has_same_patterns)) return false;
+    if (!jvalue_integer(jvalue_get(tree, "upgrade"), 0, OFFSET_MAX, &f->upgrade_ms)) note_upgrade(f);
     return jvalue_is(families, J_ARRAY);
 }
 

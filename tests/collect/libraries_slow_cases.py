@@ -1,0 +1,312 @@
+"""What logging libraries do to their files, one step at a time. The sweep `logs` runs the libraries themselves."""
+
+import bz2
+import gzip
+import io
+import lzma
+import mmap
+import os
+import shutil
+import subprocess
+import time
+import zipfile
+import zlib
+
+from lib.case import case, check, equal, main
+from lib.collect import Host, numbered
+from lib.grants import previous_release
+from rotation import compress
+
+
+def zipped(data, method=zipfile.ZIP_DEFLATED):
+    archive = io.BytesIO()
+    with zipfile.ZipFile(archive, "w", method) as file:
+        file.writestr("app.log", data)
+    return archive.getvalue()
+
+
+def piped_through(program):
+    return lambda data: subprocess.run([program, "-c"], input=data, capture_output=True, check=True).stdout
+
+
+def in_two_frames(pack):
+    return lambda data: pack(data[:9]) + pack(data[9:])
+
+
+PACKERS = {".gz": in_two_frames(gzip.compress), ".bz2": in_two_frames(bz2.compress), ".xz": in_two_frames(lzma.compress),
+           ".zst": in_two_frames(piped_through("zstd")), ".lz4": in_two_frames(piped_through("lz4")), ".zip": zipped, ".deflate": zlib.compress}
+
+
+class Story(Host):
+    """A host that remembers the lines that it has logged."""
+
+    def start_over(self, *topic_options):
+        super().start_over(*topic_options)
+        self.lines = []
+
+    def log(self, name, count=3):
+        time.sleep(0.02)  # a file's times are coarse
+        self.write(name, lines := numbered("line", len(self.lines) + 1, len(self.lines) + count))
+        self.lines += lines
+
+    def pack(self, name, to, packer=None):
+        with open(self.path(name), "rb") as file:
+            self.write(to, (packer or PACKERS[os.path.splitext(to)[1]])(file.read()), "wb")
+
+    def move(self, name, to):
+        os.makedirs(os.path.dirname(self.path(to)), exist_ok=True)
+        if os.path.splitext(to)[1] in PACKERS:
+            self.pack(name, to)
+            os.remove(self.path(name))
+        else:
+            self.rename(name, to)
+
+    def link(self, name):
+        os.symlink(name, self.path("next"))
+        self.rename("next", "current")
+
+    def collect(self, *words, order=list):
+        said = self.once(*words)
+        equal(order(record.value for record in self.records()), order(self.lines), f"the lines of {words} in {os.listdir(self.logs)}")
+        check("WARN" not in said, said)
+
+
+@case(seconds=300, needs=())
+def temporary_files():
+    """logback renames the log to a .tmp, compresses that, and deletes it. The kubelet compresses into a .tmp."""
+    with Story() as host:
+        for temporary, archive, pattern in (("app.log.2026-01-31.08127364550912.tmp", "app.log.2026-01-31.0.gz", "app.log*"),
+                                            ("app-2026-01-31.log8127364550912.tmp", "app-2026-01-31.log.zip", "*"),
+                                            ("2026-01/app.1.log8127364550912.tmp", "2026-01/app.1.log.gz", "**"),
+                                            ("app.log8127364550912.tmp", "old/app.1.log.gz", "app.log")):
+            host.start_over()
+            host.log("app.log")
+            host.collect(pattern)
+            host.log("app.log")
+            host.move("app.log", temporary)
+            host.log("app.log")
+            host.collect(pattern)
+            host.pack(temporary, archive)
+            host.collect(pattern)
+            os.remove(host.path(temporary))
+            host.collect(pattern)
+
+        host.start_over()
+        for name in ("0.log.20260131-120000", "0.log", "own.tmp"):
+            host.log(name)
+        host.pack("0.log.20260131-120000", "0.log.20260131-120000.tmp", gzip.compress)
+        host.collect("*", order=sorted)
+        equal({os.path.basename(key) for key in host.values(by_key=True)}, {"0.log", "own.tmp"}, "the logs")
+
+
+@case(seconds=300, needs=())
+def rotations_while_the_agent_is_down():
+    with Story() as host:
+        for form in ("2026-0{}/app.log.1", "old/2026/0{}/31/app.log.gz", "2026-0{0}/app-0{0}-28-2026-1.log.gz", "2026-01-0{}-1.log.gz"):
+            for pattern in ("app.log", "**"):
+                host.start_over()
+                host.log("app.log")
+                host.collect(pattern)
+                for month in (1, 2, 3):
+                    host.move("app.log", form.format(month))
+                    host.log("app.log")
+                host.collect(pattern)
+
+        # java.util.logging
+        for form in ("app.log.{}", "app{}.log"):
+            host.start_over()
+            host.write(form.format(1), [b"history"])
+            host.log(form.format(0))
+            host.collect(form.format(0))
+            for files in (2, 3):
+                for number in reversed(range(files)):
+                    host.rename(form.format(number), form.format(number + 1))
+                host.log(form.format(0))
+            host.collect(form.format(0))
+
+
+@case(seconds=300, needs=())
+def a_new_file_each_day():
+    with Story() as host:
+        for form, pattern in (("app.log.2026-01-0{}", "current"), ("app-2026-01-0{}.log", "current"), ("2026/0{}/app.log", "current"),
+                              ("2026-0{0}/app.log.20260{0}01", "current"), ("app-2026-01-0{}.log", "*.log")):
+            host.start_over()
+            host.write(form.format(1), [b"history"])
+            compress(host, form.format(1))
+            for day in (2, 3, 4, 5):
+                host.log(form.format(day))
+                host.link(form.format(day))
+                if day == 2:
+                    host.collect(pattern)
+            compress(host, form.format(3))
+            host.collect(pattern, order=sorted)
+            host.collect(pattern, order=sorted)
+
+        host.start_over()
+        for name in ("red.log", "green.log"):
+            host.log(name)
+            host.link(name)
+            said = host.once("current")
+        check("current has moved" in said, said)
+
+
+@case(seconds=300, needs=())
+def files_of_other_logs_stay_out():
+    with Story() as host:
+        for form in ("web{}/app.log.1", "2026-01/web{}-2026-01-31.log"):
+            host.start_over()
+            host.log("app.log")
+            host.collect("app.log")
+            host.move("app.log", form.format(1))
+            host.log("app.log")
+            host.write(form.format(2), [b"not asked for"])
+            host.write("app.log.tmp", [b"not asked for"])
+            host.collect("app.log")
+
+
+@case(seconds=300, needs=())
+def a_copy_into_a_folder_that_a_pattern_matches():
+    with Story() as host:
+        host.log("app.log")
+        host.start("**")
+        host.expect({"app.log": host.lines})
+
+        os.mkdir(host.path("old"))
+        shutil.copyfile(host.path("app.log"), host.path("old/app.log.1"))
+        host.write("old/other.log", [b"the agent has looked"])
+
+        def has_looked():
+            os.utime(host.path("old/app.log.1"))  # the copy is still being made
+            return host.reader.read() and "old/other.log" in host.values()
+
+        host.wait(has_looked, "the line of the other log")
+        os.truncate(host.path("app.log"), 0)
+        host.log("app.log")
+        host.stop()
+        host.once("**")
+        host.expect({"app.log": host.lines, "old/other.log": [b"the agent has looked"]})
+
+
+@case(seconds=300, needs=())
+def compressions():
+    with Story() as host:
+        for day, (ending, packer) in enumerate([*PACKERS.items(), (".zip", lambda data: zipped(data, zipfile.ZIP_STORED))], 10):
+            host.log("app.log")
+            host.collect("app.log")
+            host.log("app.log", 8000)
+            host.pack("app.log", f"app.log-202601{day}{ending}", packer)
+            os.remove(host.path("app.log"))
+        host.log("app.log")
+        host.collect("app.log")
+
+        host.start_over()
+        text = b"\n".join(numbered("line", 1, 8000))
+        for ending, packer in PACKERS.items():
+            host.write(f"cut{ending}.1{ending}", packer(text)[:-500])
+        said = host.once("*")
+        equal([ending for ending in PACKERS if f".1{ending} is damaged" not in said], [], said)
+
+
+@case(seconds=300, needs=())
+def encodings():
+    """The first run ends in the middle of a code unit. The long line goes in parts, each of which is valid UTF-8."""
+    with Host() as host:
+        host.start_over("-c", "max.message.bytes=2000")
+        lines = ["the first line is ASCII", "Ċ 上 一ਅ一", "", "x" + "🙂上" * 1000, "last"]
+        files = {f"{encoding}{len(mark)}.log": "".join(f"{mark}{line}\r\n" for line in lines).encode(encoding)
+                 for encoding in ("utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be") for mark in ("", "\ufeff")}
+        files["hole.log"] = bytes(4096) + files["utf-16-be0.log"]
+        for piece in (slice(-3), slice(-3, None)):
+            for name, data in files.items():
+                host.write(name, data[piece])
+            host.once("*.log")
+
+        texts = dict.fromkeys(files, "")
+        for record in host.records():
+            is_last = record.headers.get("part") == record.headers.get("parts")
+            texts[record.headers["path"].decode()] += record.value.decode() + "\n" * is_last
+        equal(texts, dict.fromkeys(files, "\n".join(lines) + "\n"), "the texts")
+
+
+@case(seconds=300, needs=())
+def a_memory_map():
+    """log4j2 fills a region of NULs. If it is killed, its next run begins after that region."""
+    region = 4 << 20
+    with Story() as host, open(host.path("app.log"), "w+b") as file:
+        host.start("app.log")
+        for run in (0, 1):
+            file.truncate((run + 1) * region)
+            with mmap.mmap(file.fileno(), region, offset=run * region) as memory:
+                for line in (b"first", b"with a \0 in it", b"last"):
+                    memory.write(line + b"\n")
+                    host.lines.append(line)
+                    host.expect({"app.log": host.lines})
+        host.stop()
+        host.collect("app.log")
+
+
+@case(seconds=300, needs=())
+def a_line_of_a_container_spans_files():
+    with Story() as host:
+        def write(*pieces):
+            host.write("0.log", [b"2026-01-31T12:00:00Z " + piece for piece in pieces])
+
+        write(b"stdout P one ", b"stderr P an ")
+        host.collect("--format", "cri", "0.log")
+        host.move("0.log", "0.log.20260131-120000.gz")
+        write(b"stderr F error", b"stdout P long ")
+        host.lines += [b"an error"]
+        host.collect("--format", "cri", "0.log")
+
+        # The run lasts until the rotated file counts as complete, while the new one is still empty.
+        os.remove(host.path("0.log.20260131-120000.gz"))
+        host.move("0.log", "0.log.20260131-120010")
+        write()
+        host.collect("--format", "cri", "0.log")
+        write(b"stdout F line")
+        host.lines += [b"one long line"]
+        host.collect("--format", "cri", "0.log")
+
+        host.start_over()
+        write(b"stderr F Exception")
+        host.move("0.log", "0.log.20260131-120000")
+        write(b"stderr F  at a frame")
+        host.lines += [b"Exception\n at a frame"]
+        host.collect("--format", "cri", "--multiline", "^E", "0.log*")
+
+
+@case(seconds=1800, needs=())
+def the_state_of_the_previous_release():
+    """That release has sent the first file, which it then could not decompress, or could not find."""
+    with Story() as host:
+        def run_release(pattern):
+            with previous_release():
+                host.once(pattern)
+
+        for form in ("app.log.2026-01-0{}.zip", "app-{}.log.xz", "2026-0{}/app.log.1.gz", "app-0{}-28-2026.log.gz", "2026-0{1}/app.{0}.log"):
+            for pattern in ("app.log", "app.log*"):
+                host.start_over()
+                host.log("app.log")
+                run_release(pattern)
+                host.rename("app.log", "waiting")
+                host.log("app.log")
+                time.sleep(0.02)
+                host.move("waiting", form.format(1, 1))
+                run_release(pattern)
+
+                for number in (2, 3):
+                    host.log("app.log")
+                    host.move("app.log", form.format(number, number - 1))
+                host.log("app.log")
+                host.collect(pattern)
+
+        # It has stopped in the middle of UTF-16's line feed.
+        host.start_over()
+        host.write("app.log", "before\n".encode("utf-16"))
+        run_release("app.log")
+        host.write("app.log", "after\n".encode("utf-16-le"))
+        host.once("app.log")
+        equal([record.value for record in host.records()[1:]], [b"after"], "the records after the upgrade")
+
+
+main()
