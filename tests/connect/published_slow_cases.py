@@ -1,5 +1,6 @@
 """Configurations as people write them for the originals: with leftovers, older spellings, and another vendor's class."""
 
+import hashlib
 import json
 import pathlib
 import subprocess
@@ -122,11 +123,22 @@ def check_names(node, database):
     check("is not in this database" in node.wait_failed("other.shop.a"), "a topic that names another database")
 
 
+def check_time_zone(node, database):
+    database.rows("create table times (id int, local timestamp, instant timestamptz, naive timestamp)")
+    instant = schema("int64", "org.apache.kafka.connect.data.Timestamp")
+    table = Table({"local": instant, "instant": instant, "naive": schema("int64", "io.debezium.time.Timestamp")})
+    july = 1719792000000
+    start_sink(node, confluent_config(database, "times", {"db.timezone": "Europe/Oslo"}), [table.flat(id=1, local=july, instant=july, naive=july)])
+    wait_rows(node, database, "times", "table times", [["1", "2024-07-01 02:00:00", "2024-07-01 00:00:00+00", "2024-07-01 00:00:00"]])
+    check_refused(node, confluent_config(database, "t", {"db.timezone": "GMT+8"}), "db.timezone", "name of a time zone")
+
+
 @case(seconds=600, needs=())
 def confluent_jdbc_sink():
     with Postgres(fsync="off") as database, ConnectNode() as node:
         check_create_and_evolve(node, database)
         check_names(node, database)
+        check_time_zone(node, database)
 
         for more, words in [({"delete.enabled": "true"}, "pk.mode=record_key"), ({"pk.fields": "a", "pk.mode": "kafka"}, "three columns"),
                             ({"dialect.name": "OracleDatabaseDialect"}, "PostgreSql"), ({"pk.field": "id"}, "pk.fields?"),
@@ -172,6 +184,67 @@ def logins_in_jdbc_urls():
             command(restored, "backup", "restore", node.path("backup"))
             stored = str(restored.records("__ottla_connect_configs"))
             check("connection.url" in stored and "sesame" not in stored, f"the restored configurations: {stored}")
+
+
+# ---- Debezium's source ----
+
+
+@case(seconds=600, needs=())
+def source_with_the_keys_of_debezium_1():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("""create table items (id int primary key, "the name" text, pin text); insert into items values (1, 'tea', '7');
+                         create table hidden (id int primary key); insert into hidden values (1)""")
+        old = {"database.server.name": "old", "table.whitelist": "public.items", "column.blacklist": "public.items.pin",
+               "plugin.name": "wal2json", "database.history.kafka.topic": "history", "slot.drop.on.stop": "true"}  # fmt: skip
+        config = config_of(database, "s", {**old, "sanitize.field.names": "true", "truncate.handling.mode": "include"})
+        check("has no effect" in node.warnings(config)["database.server.name"][0], "the old name beside the new one")
+        check_refused(node, config | {"signal.data.collection": "public.signals"}, "signal.data.collection", "incremental snapshots")
+
+        del config["topic.prefix"]
+        equal(sorted(node.warnings(config)), sorted(old), "the keys with warnings")
+        node.create("s", config)
+        wait_streaming(database)
+        database.rows("truncate items")
+        changes = [(value["op"], value["after"]) for value in values_of(node.wait_records("old.public.items", 2))]
+        equal(changes, [("r", {"id": 1, "the_name": "tea"}), ("t", None)], "the changes")
+        equal(node.records("old.public.hidden"), [], "the table that is not listed")
+
+
+@case(seconds=600, needs=())
+def masks_identities_and_heartbeats():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("""create table people (id int primary key, pin text default 'sesame', bio text, mail varchar(20), mood text, town varchar(9));
+                         insert into people values (1, default, 'ünïque', 'sesame', 'a😀', 'Oslo'); create table beats (id serial primary key)""")
+        config = config_of(database, "s", {
+            "column.mask.with.3.chars": "public.people.pin", "column.truncate.to.3.chars": ".*bio,.*pin",
+            "column.mask.hash.v2.SHA-256.with.salt.NaCl": ".*mail", "column.mask.hash.MD5.with.salt.NaCl": ".*mood",
+            "replica.identity.autoset.values": "public.peo.*:FULL", "datatype.propagate.source.type": ".+[.]varchar",
+            "heartbeat.interval.ms": "200", "heartbeat.action.query": "insert into beats default values",
+            "value.converter.schemas.enable": "true"})  # fmt: skip
+        check("not text" in str(node.problems(config | {"column.mask.with.1.chars": ".*id"})), "a mask for a number")
+        check_refused(node, config | {"column.mask.with.chars": "x"}, "column.mask.with.chars", "Expected")
+        database.rows("create publication narrow for table people (id)")
+        check_refused(node, config, "replica.identity.autoset.values", "a column list")
+        database.rows("drop publication narrow")
+
+        node.create("s", config)
+        node.wait_records("s.public.beats", 2)
+        database.rows("delete from people")
+        records = node.wait_records("s.public.people", 2)
+        check("sesame" not in str(records), f"a masked value is in {records}")
+
+        serialized = bytes.fromhex("aced0005 74 0007 61 eda0bd edb880")  # Java's serialization of the mood
+        row = {"id": 1, "pin": "***", "bio": "ünï", "mail": hashlib.sha256(b"NaClsesame").hexdigest()[:20],
+               "mood": hashlib.md5(b"NaCl" + serialized).hexdigest(), "town": "Oslo"}  # fmt: skip
+        read, deleted = values_of(records)
+        equal([read["payload"]["after"], deleted["payload"]["before"]], [row, row], "the row in the snapshot and in the delete")
+        about = {f"__debezium.source.column.{name}": text for name, text in {"type": "VARCHAR", "length": "9", "name": "town"}.items()}
+        equal(deleted["schema"]["fields"][0]["fields"][-1]["parameters"], about, "the propagated type")
+
+        refusal = node.expect(400, "PATCH", route("s", "/config"), {"heartbeat.action.query": "drop table people"})
+        check("Give the secret itself" in refusal["message"], f"other SQL with the stored password: {refusal}")
+        database.rows("drop table beats")
+        equal(node.wait_trace("s", "heartbeat.action.query has failed")["state"], "RUNNING", "the task")
 
 
 # ---- Debezium's transformations ----

@@ -59,8 +59,8 @@ bool setting_is_secret(const char *name, const char *value) {
 }
 
 bool setting_directs_secrets(const char *name) {
-    static const char *const words[] = {"class",    "url",       "uri",    "host",   "port",   "server",
-                                        "endpoint", "proxy",     "bucket", "region", "dbname", "user",
-                                        "ssl",      "separator", "role",   NULL};
+    static const char *const words[] = {"class",    "url",       "uri",    "host",         "port",   "server",
+                                        "endpoint", "proxy",     "bucket", "region",       "dbname", "user",
+                                        "ssl",      "separator", "role",   "action.query", NULL};
     return has_any(name, words);
 }

@@ -148,7 +148,8 @@ const struct connect_key pgsink_confluent_keys[] = {
      "Only these fields of the value are written, besides the key."},
     {"quote.sql.identifiers", CONNECT_KEY_STRING, 0, "always",
      "With never, the names of tables and columns are folded to lower case.", "always,never"},
-    CONNECT_LACKING("db.timezone", "UTC", "Use columns of the type timestamptz."),
+    {"db.timezone", CONNECT_KEY_STRING, 0, "UTC",
+     "A column of the type timestamp gets Connect's Timestamp as the local time of this zone."},
     ROUNDING_KEY,
     ENCODING_KEYS,
 

@@ -6,6 +6,7 @@
 #include "services/connect/connectors/postgres/placeholder.h"
 #include "services/connect/connectors/postgres/sink/scan.h"
 #include "services/connect/connectors/postgres/sink/url.h"
+#include "services/sql/values/time/local.h"
 
 enum { SETTINGS_BYTES_MAX = 16 << 20, ORIGIN_COLUMNS = 3 };
 
@@ -105,6 +106,17 @@ static int read_debezium_keys(struct pgsink_settings *settings, const struct con
     return read_names(settings, config, *key, &settings->listed_fields, error);
 }
 
+static int read_zone(struct pgsink_encoding *encoding, const char *name, struct connect_error *error) {
+    if (!strcmp(name, "UTC")) return 0;
+
+    /* GMT+8 is east of Greenwich for Java, and west of it for POSIX. */
+    bool is_offset = !strchr(name, '/') && strpbrk(name, "0123456789");
+    if (!is_offset && !sql_zone_load(kstr_of(name), &encoding->zone)) return 0;
+    return connect_fail(
+        error, OE_INVALID,
+        "Expected the name of a time zone that this machine's tzdata has, such as Asia/Shanghai.");
+}
+
 static int read_confluent_keys(struct pgsink_settings *settings, const struct connect_config *config,
                                const char **key, struct connect_error *error) {
     settings->creates_tables = connect_config_bool(config, "auto.create");
@@ -127,6 +139,10 @@ static int read_confluent_keys(struct pgsink_settings *settings, const struct co
                 "With pk.mode=kafka, name three columns: for the topic, the partition and the offset.");
         settings->origin_columns = settings->key_fields.at;
     }
+
+    *key = "db.timezone";
+    rc = read_zone(&settings->encoding, connect_config_text(config, *key), error);
+    if (rc) return rc;
 
     *key = "fields.whitelist";
     return read_names(settings, config, *key, &settings->listed_fields, error);

@@ -7,6 +7,8 @@
 
 #define PGSINK_URL_FORM "jdbc:postgresql://HOST[:PORT]/DATABASE[?NAME=VALUE&...]"
 
+struct sql_zone;
+
 /* These follow the order of their keys' choices. */
 enum pgsink_mode { PGSINK_INSERT, PGSINK_UPSERT, PGSINK_UPDATE };
 enum pgsink_key_mode {
@@ -22,6 +24,7 @@ struct pgsink_encoding {
     enum pgsink_decimals { PGSINK_DECIMALS_UNKNOWN, PGSINK_DECIMALS_BASE64, PGSINK_DECIMALS_TEXT } decimals;
     bool has_hex_bytes;
     bool has_times_in_ms;
+    const struct sql_zone *zone; /* of the columns of the type timestamp; NULL: UTC */
     /* What stands for a large value that has not changed. */
     struct kstr placeholder, placeholder_base64, placeholder_hex, placeholder_hstore, placeholder_uuid;
 };

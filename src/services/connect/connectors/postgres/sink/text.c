@@ -18,6 +18,7 @@
 #include "services/connect/data/decimal.h"
 #include "services/connect/data/json.h"
 #include "services/connect/data/value.h"
+#include "services/sql/values/time/local.h"
 
 /* From here on a timestamp is infinite. Java's driver and Debezium have their own numbers near the ends. */
 #define TIMESTAMP_INFINITY INT64_C(9223372036825200000)
@@ -163,6 +164,21 @@ static bool holds_numbers(const struct pgsink_printer *printer) {
     return printer->type.kind == PGSINK_INTEGER || printer->type.kind == PGSINK_NUMERIC;
 }
 
+/* For db.timezone. Only an instant is converted: Debezium's and Avro's local timestamps are local already. */
+static int64_t to_column_zone(const struct pgsink_printer *printer, const struct pgsink_logical *logical,
+                              int64_t count) {
+    static const int64_t seconds_max = 200000000000; /* some 6,000 years; beyond it lie the infinities */
+    if (!printer->encoding->zone || printer->type.kind != PGSINK_TIMESTAMP || !logical) return count;
+    if (logical->kind != PGSINK_TIMESTAMPTZ && strcmp(logical->name, CONNECT_TIMESTAMP) != 0) return count;
+
+    int64_t units = units_per_second(logical->decimals), seconds = floor_div(count, units);
+    if (seconds > seconds_max || seconds < -seconds_max) return count;
+
+    struct sql_zone_spec zone = {printer->encoding->zone};
+    int64_t offset_s = sql_to_local(zone, seconds * 1000000) / 1000000 - seconds, local;
+    return __builtin_add_overflow(count, offset_s * units, &local) ? count : local;
+}
+
 static int print_integer(const struct pgsink_printer *printer, const struct pgsink_logical *logical,
                          int64_t number) {
     if (holds_numbers(printer)) logical = NULL;
@@ -173,7 +189,7 @@ static int print_integer(const struct pgsink_printer *printer, const struct pgsi
     if (kind == PGSINK_TIME || kind == PGSINK_INTERVAL)
         add_clock(printer->out, number, decimals);
     else if (kind == PGSINK_TIMESTAMP || kind == PGSINK_TIMESTAMPTZ)
-        add_timestamp(printer->out, number, decimals);
+        add_timestamp(printer->out, to_column_zone(printer, logical, number), decimals);
     else
         strbuf_add_int(printer->out, number);
     return 0;

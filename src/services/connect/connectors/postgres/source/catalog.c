@@ -201,6 +201,7 @@ static int find_type(struct postgres *db, struct cdc_table *table, uint32_t oid,
 
 enum {
     COLUMN_NAME,
+    COLUMN_TYPE_NAME,
     COLUMN_TYPE,
     COLUMN_MODIFIER,
     COLUMN_REQUIRED,
@@ -229,7 +230,8 @@ static int query_columns(struct postgres *db, struct cdc_table *table, const cha
         "  FROM pg_index JOIN pg_class c ON c.oid = indexrelid "
         "  WHERE indrelid = %u AND indisunique AND indisvalid "
         "    AND indpred IS NULL AND indexprs IS NULL) "
-        "SELECT attname, atttypid, atttypmod, attnotnull OR typnotnull, attndims, "
+        "SELECT attname, upper(typname), "
+        "atttypid, atttypmod, attnotnull OR typnotnull, attndims, "
         " array_position((SELECT columns FROM keys WHERE indisprimary), attnum), "
         " array_position((SELECT columns FROM keys WHERE indisreplident LIMIT 1), attnum), "
         " array_position((SELECT columns FROM keys ORDER BY relname LIMIT 1), attnum), "
@@ -275,6 +277,8 @@ static int add_column(struct postgres *db, struct cdc_table *table, const struct
 
     int rc = keep_text(table, from->name, &column->name, error);
     if (!rc) rc = find_type(db, table, from->type, from->modifier, &column->type, error);
+    if (!rc && row >= 0 && postgres_number(db, result, row, COLUMN_TYPE) == from->type)
+        rc = keep_text(table, postgres_text(db, result, row, COLUMN_TYPE_NAME), &column->type_name, error);
     if (rc || row < 0) return rc;
 
     if (postgres_bool(db, result, row, COLUMN_REQUIRED)) column->is_optional = false;

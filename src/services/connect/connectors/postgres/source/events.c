@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "services/connect/connectors/postgres/source/exact.h"
+#include "services/connect/connectors/postgres/source/masks.h"
 
 enum { SEQUENCE_TEXT = 48 };
 
@@ -195,13 +196,20 @@ static int make_row(const struct work *w, const struct connect_value *values, st
     if (!values) return 0;
 
     *row = structure(values, table->fields_n);
-    if (table->fields_n == table->columns_n) return 0;
+    if (table->fields_n == table->columns_n && !table->has_masks) return 0;
 
     struct connect_value *fields = make_values(w->batch->arena, table->fields_n);
     if (!fields) return OE_LIMIT;
     row->items = fields;
-    for (int i = 0; i < table->columns_n; i++)
-        if (table->columns[i].is_in_value) *fields++ = values[i];
+    for (int i = 0; i < table->columns_n; i++) {
+        const struct cdc_column *column = &table->columns[i];
+        if (!column->is_in_value) continue;
+
+        *fields = values[i];
+        if (column->mask && cdc_mask_apply(column, &w->events->settings->modes, w->batch->arena, fields))
+            return OE_LIMIT;
+        fields++;
+    }
     return 0;
 }
 

@@ -1,5 +1,7 @@
 #include "services/connect/connectors/postgres/source/publication.h"
 
+#include "services/connect/connectors/postgres/source/identity.h"
+
 enum { RACES_MAX = 5 };
 
 #define BEGIN_SQL "BEGIN; SET LOCAL lock_timeout = '5s'"
@@ -113,6 +115,7 @@ static int begin_with_publication(struct postgres *db, const struct cdc_settings
     for (int races = 0;; races++) {
         db->state[0] = 0;
         int rc = postgres_run(db, BEGIN_SQL, &problem->error);
+        if (!rc) rc = cdc_set_identities(db, settings, problem);
         if (!rc) rc = ensure_publication(db, settings, problem);
 
         if (!rc || !is_duplicate(db) || races == RACES_MAX) return rc;

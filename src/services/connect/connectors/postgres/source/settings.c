@@ -2,8 +2,10 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/java/regex.h"
+#include "services/connect/connectors/postgres/source/masks.h"
 
 /* PostgreSQL's names have 63 bytes, which may triple in UTF-8. */
 enum { NAME_MAX_BYTES = 63, QUALIFIED_MAX = 1024 };
@@ -97,6 +99,41 @@ static int read_key_columns(const struct connect_config *config, struct cdc_patt
     return 0;
 }
 
+static int read_masks(const struct connect_config *config, struct cdc_settings *settings,
+                      struct cdc_problem *problem) {
+    for (int i = 0; i < config->settings_n; i++) {
+        const char *key = config->settings[i].name;
+        if (!connect_name_after(key, "column.mask.") && !connect_name_after(key, "column.truncate."))
+            continue;
+
+        vec_push(&settings->masks, (struct cdc_mask){.key = key});
+        struct cdc_mask *mask = &settings->masks.at[settings->masks.n - 1];
+        int rc = read_patterns(config, key, &mask->columns, problem);
+        if (!rc) rc = cdc_mask_parse(mask, &problem->error);
+        if (rc) return rc;
+    }
+    return 0;
+}
+
+/* Any other identity could make PostgreSQL refuse the application's updates. */
+static int read_identities(const struct connect_config *config, struct cdc_patterns *patterns,
+                           struct cdc_problem *problem) {
+    problem->key = "replica.identity.autoset.values";
+
+    for (struct kstr list = kstr_of(connect_config_text(config, problem->key)); list.len > 0;) {
+        struct kstr item = take_item(&list, ',');
+        struct kstr table = take_item(&item, ':'), identity = trim(item);
+        if (identity.len != 4 || strncasecmp(identity.s, "FULL", 4) != 0)
+            return connect_fail(&problem->error, OE_INVALID,
+                                "Only SCHEMA.TABLE:FULL is supported. Set other identities with ALTER TABLE "
+                                "... REPLICA IDENTITY.");
+
+        int rc = add_pattern(patterns, KSTR_NULL, table, &problem->error);
+        if (rc) return rc;
+    }
+    return 0;
+}
+
 int cdc_patterns_find(const struct cdc_patterns *patterns, const char *schema, const char *table,
                       const char *column) {
     if (!patterns->n) return -1;
@@ -150,6 +187,8 @@ static void read_connection(const struct connect_config *config, struct cdc_sett
         .application = "ottla source",
     };
     settings->patience_ms = (int)connect_config_number(config, "database.query.timeout.ms");
+    settings->heartbeat_query = connect_config_text(config, "heartbeat.action.query");
+    settings->heartbeat_ms = connect_config_number(config, "heartbeat.interval.ms");
 }
 
 static void read_modes(const struct connect_config *config, struct cdc_modes *modes) {
@@ -169,15 +208,19 @@ static void read_events(const struct connect_config *config, struct cdc_settings
     settings->sends_context = connect_config_bool(config, "extended.headers.enabled");
     settings->skips_unchanged = connect_config_bool(config, "skip.messages.without.change");
     settings->adjusts_schema_names = connect_config_choice(config, "schema.name.adjustment.mode") == 1;
-    settings->adjusts_field_names = connect_config_choice(config, "field.name.adjustment.mode") == 1;
+    settings->adjusts_field_names = connect_config_choice(config, "field.name.adjustment.mode") == 1 ||
+                                    connect_config_bool(config, "sanitize.field.names");
 
     /* The items have passed the key's choices: four letters, and "none". */
     size_t n = 0;
+    int truncates = connect_config_choice(config, "truncate.handling.mode"); /* if set, it decides */
+    if (truncates == 0) settings->skipped[n++] = 't';
     for (struct kstr list = kstr_of(connect_config_text(config, "skipped.operations")); list.len > 0;) {
         struct kstr item = take_item(&list, ',');
         if (item.len != 1) continue;
 
         char letter = (char)tolower((unsigned char)item.s[0]);
+        if (letter == 't' && truncates >= 0) continue;
         if (!cdc_settings_skips(settings, letter) && n + 1 < sizeof settings->skipped)
             settings->skipped[n++] = letter;
     }
@@ -240,18 +283,29 @@ int cdc_settings_read(const struct connect_config *config, struct cdc_settings *
     if (!rc)
         rc = read_patterns(config, "snapshot.include.collection.list", &settings->snapshot_tables, problem);
     if (!rc) rc = read_key_columns(config, &settings->key_columns, problem);
+    if (!rc) rc = read_masks(config, settings, problem);
+    if (!rc)
+        rc = read_patterns(config, "column.propagate.source.type", &settings->propagated_columns, problem);
+    if (!rc)
+        rc = read_patterns(config, "datatype.propagate.source.type", &settings->propagated_types, problem);
+    if (!rc) rc = read_identities(config, &settings->full_identities, problem);
     return rc;
+}
+
+static void free_patterns(struct cdc_patterns *patterns) {
+    vec_each (regex, patterns) regex_free(*regex);
+    vec_free(patterns);
 }
 
 void cdc_settings_free(struct cdc_settings *settings) {
     struct cdc_patterns *all[] = {
-        &settings->schemas.include, &settings->schemas.exclude, &settings->tables.include,
-        &settings->tables.exclude,  &settings->columns.include, &settings->columns.exclude,
-        &settings->snapshot_tables, &settings->key_columns,
+        &settings->schemas.include,    &settings->schemas.exclude,  &settings->tables.include,
+        &settings->tables.exclude,     &settings->columns.include,  &settings->columns.exclude,
+        &settings->snapshot_tables,    &settings->key_columns,      &settings->full_identities,
+        &settings->propagated_columns, &settings->propagated_types,
     };
 
-    for (size_t i = 0; i < sizeof all / sizeof(struct cdc_patterns *); i++) {
-        vec_each (regex, all[i]) regex_free(*regex);
-        vec_free(all[i]);
-    }
+    for (size_t i = 0; i < sizeof all / sizeof(struct cdc_patterns *); i++) free_patterns(all[i]);
+    vec_each (mask, &settings->masks) free_patterns(&mask->columns);
+    vec_free(&settings->masks);
 }

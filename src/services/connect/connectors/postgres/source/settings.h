@@ -35,6 +35,18 @@ enum cdc_snapshot_mode {
     CDC_SNAPSHOT_INITIAL_ONLY,
 };
 
+/* One key of column.mask.* or column.truncate.*. */
+struct cdc_mask {
+    enum { CDC_MASK_TRUNCATE, CDC_MASK_HASH, CDC_MASK_ASTERISKS } kind; /* a later one hides more */
+    const char *key;
+    struct cdc_patterns columns;
+    int32_t length; /* in characters; a hash has none */
+
+    char algorithm[16];
+    const char *salt;
+    bool hashes_java_string; /* and not the text's UTF-8, as v2 does */
+};
+
 /* It borrows from the configuration. */
 struct cdc_settings {
     struct postgres_target target;
@@ -51,6 +63,13 @@ struct cdc_settings {
     struct cdc_patterns snapshot_tables;
     struct cdc_patterns key_columns; /* of SCHEMA.TABLE.COLUMN, in the order that keys get */
 
+    VEC(struct cdc_mask) masks;
+    struct cdc_patterns propagated_columns, propagated_types;
+    struct cdc_patterns full_identities; /* tables that get REPLICA IDENTITY FULL */
+
+    const char *heartbeat_query; /* or NULL */
+    int64_t heartbeat_ms;
+
     char skipped[5]; /* letters of operations */
     bool sends_tombstones, sends_transactions, sends_context, skips_unchanged;
     bool adjusts_schema_names, adjusts_field_names;
@@ -58,6 +77,8 @@ struct cdc_settings {
 };
 
 extern const struct connect_key cdc_keys[];
+/* The plug-in's `review`. */
+void cdc_keys_review(const struct connect_config *config, struct connect_problems *problems);
 
 /* 0 or OE_INVALID. Free the settings in either case. */
 int cdc_settings_read(const struct connect_config *config, struct cdc_settings *settings,

@@ -27,6 +27,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/source/catalog.h"
+#include "services/connect/connectors/postgres/source/heartbeat.h"
 #include "services/connect/connectors/postgres/source/migrations.h"
 #include "services/connect/connectors/postgres/source/publication.h"
 #include "services/connect/connectors/postgres/source/snapshot.h"
@@ -45,6 +46,7 @@ struct source {
     struct cdc_server server;
     struct cdc_events events;
     struct cdc_migrations migrations;
+    struct cdc_heartbeat heartbeat;
     char *partition;
     char application[32];
 
@@ -265,6 +267,7 @@ static void stop_source(void *instance) {
     cdc_stream_free(&source->stream);
     cdc_server_close(&source->server);
     cdc_migrations_free(&source->migrations);
+    cdc_heartbeat_close(&source->heartbeat);
     cdc_events_free(&source->events);
     cdc_settings_free(&source->settings);
     free(source->partition);
@@ -393,6 +396,8 @@ static int poll_stream(struct source *source, struct source_batch *batch, int wa
                                   source->slot_lsn, error);
         if (rc) return rc;
     }
+
+    cdc_heartbeat_poll(&source->heartbeat, &source->settings, source->task);
 
     bool is_to_store;
     int rc = cdc_stream_poll(stream, batch, wait_ms, &is_to_store, error);
@@ -565,7 +570,7 @@ static int check_offset(const struct connect_config *config, const struct source
 
 const struct connect_source postgres_source = {
     .plugin = {CONNECT_SOURCE, "io.debezium.connector.postgresql.PostgresConnector",
-               "Rows and changes of PostgreSQL's tables", cdc_keys, validate},
+               "Rows and changes of PostgreSQL's tables", cdc_keys, validate, cdc_keys_review},
     .task_class = "io.debezium.connector.postgresql.PostgresConnectorTask",
     .parting_note = parting_note,
     .check_offset = check_offset,

@@ -5,6 +5,8 @@
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/source/defaults.h"
 #include "services/connect/connectors/postgres/source/exact.h"
+#include "services/connect/connectors/postgres/source/masks.h"
+#include "services/connect/connectors/postgres/source/source_type.h"
 
 enum { TABLE_MEMORY = 64 << 20, SCHEMA_MEMORY = 4 << 20 };
 
@@ -73,6 +75,11 @@ static int choose_fields(struct cdc_table *table, const struct cdc_settings *set
         struct cdc_column *column = &table->columns[i];
         column->is_in_value = cdc_settings_has_column(settings, table->schema, table->name, column->name);
         table->fields_n += column->is_in_value;
+
+        int rc = cdc_mask_choose(table, column, settings, error);
+        if (rc) return rc;
+        table->has_masks |= column->mask != NULL;
+        column->propagates_type = cdc_column_propagates_type(table, column, settings);
 
         column->field = column->name;
         if (!settings->adjusts_field_names) continue;
@@ -264,8 +271,9 @@ int cdc_schemas_make(struct cdc_schemas *schemas, struct connect_schemas *pool, 
 
 static struct connect_field make_field(const struct cdc_column *column, const struct cdc_modes *modes,
                                        struct connect_schemas *pool) {
-    return (struct connect_field){column->field,
-                                  cdc_type_schema(&column->type, modes, column->is_optional, pool)};
+    const struct connect_schema *schema = cdc_type_schema(&column->type, modes, column->is_optional, pool);
+    if (schema && column->propagates_type) schema = cdc_schema_with_source_type(schema, column, pool);
+    return (struct connect_field){column->field, schema};
 }
 
 static bool make_schemas(struct cdc_table *table, const struct cdc_modes *modes,

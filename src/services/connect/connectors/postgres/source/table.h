@@ -7,6 +7,7 @@
 struct cdc_column {
     const char *name;
     struct cdc_type type;
+    const char *type_name; /* "VARCHAR"; NULL if the column has been dropped or altered since the change */
     bool is_optional;
     bool is_identity; /* old rows have it */
     /* Its place from 1 in the primary key, in the index of the replica identity, and in the first unique
@@ -18,8 +19,9 @@ struct cdc_column {
 
     /* Set by cdc_table_shape. */
     const char *field;
-    bool is_in_value, is_in_key;
-    bool may_be_inexact; /* see exact.h */
+    bool is_in_value, is_in_key, propagates_type;
+    const struct cdc_mask *mask; /* or NULL */
+    bool may_be_inexact;         /* see exact.h */
 };
 
 struct cdc_table {
@@ -41,7 +43,7 @@ struct cdc_table {
     const char *schema_stem; /* before ".Key", ".Value" and ".Envelope" */
     int *key;                /* indexes of columns */
     int key_n, fields_n;
-    bool has_configured_key;
+    bool has_configured_key, has_masks;
     bool may_be_inexact; /* one of its columns may */
 
     /* Set by cdc_table_make_schemas. */

@@ -1,0 +1,17 @@
+/* Hides or shortens the text of a column, for column.mask.* and column.truncate.*. As in Debezium, a record's
+ * key keeps the real value. Pure. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_MASKS_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_MASKS_H
+
+#include "services/connect/connectors/postgres/source/table.h"
+
+/* Reads what the name mask->key says. 0 or OE_INVALID. */
+int cdc_mask_parse(struct cdc_mask *mask, struct connect_error *error);
+/* Sets column->mask. OE_INVALID: a column that must be hidden is not text. */
+int cdc_mask_choose(const struct cdc_table *table, struct cdc_column *column,
+                    const struct cdc_settings *settings, struct connect_error *error);
+/* Replaces a value of a column that has a mask. 0, or OE_LIMIT if the arena is full. */
+int cdc_mask_apply(const struct cdc_column *column, const struct cdc_modes *modes, struct arena *arena,
+                   struct connect_value *value);
+
+#endif
