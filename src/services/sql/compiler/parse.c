@@ -1,12 +1,14 @@
-/* Text to trees, by libpg_query. Two of its faults are mended here:
+/* Text to trees, by libpg_query. Three of its faults are mended here:
  *
  * 1. It writes its tree by recursion without a bound, and a chain such as 1+1+1... is as deep as it is long.
  *    So the tokens of a long text are counted first.
- * 2. It writes an integer that is not positive as {}. The value is then read from the text. */
+ * 2. It writes an integer that is not positive as {}. The value is then read from the text.
+ * 3. It cuts the names of topics after 63 bytes (long_names.h). */
 #include <dlfcn.h>
 #include <stdlib.h>
 
 #include "services/sql/compiler/compiler.h"
+#include "services/sql/compiler/long_names.h"
 #include "services/sql/compiler/node.h"
 #include "services/sql/libraries/libraries.h"
 
@@ -265,6 +267,15 @@ static int read_tree(const char *json, struct kstr text, struct arena *arena, st
     return result || !restore_integers(tree, text, arena) ? sql_fail_memory(error) : 0;
 }
 
+static int parse_text(const struct parser *parser, const char *text, struct arena *arena, struct jvalue *tree,
+                      struct sql_error *error) {
+    struct pg_parse_result parsed = parser->parse(text);
+    int result = parsed.error ? report_syntax_error(parsed.error, text, error)
+                              : read_tree(parsed.tree, kstr_of(text), arena, tree, error);
+    parser->free_parsed(parsed);
+    return result;
+}
+
 int sql_parse(const char *text, struct arena *arena, struct sql_statement **statements, int *n,
               struct sql_error *error) {
     size_t len = strlen(text);
@@ -275,12 +286,14 @@ int sql_parse(const char *text, struct arena *arena, struct sql_statement **stat
     if (len > CHAIN_MAX && !text_is_shallow(&parser, text))
         return sql_fail(error, "54001", "statement is nested too deeply");
 
-    struct jvalue tree = {0};
-    struct pg_parse_result parsed = parser.parse(text);
-    int result = parsed.error ? report_syntax_error(parsed.error, text, error)
-                              : read_tree(parsed.tree, kstr_of(text), arena, &tree, error);
-    parser.free_parsed(parsed);
-    if (result) return result;
+    struct jvalue tree = {0}, numbered = {0};
+    struct sql_long_names names;
+    if (parse_text(&parser, text, arena, &tree, error) || sql_long_names_find(text, arena, &names, error))
+        return OE_INVALID;
+    if (names.n) {
+        if (parse_text(&parser, names.numbered, arena, &numbered, error)) return OE_INVALID;
+        sql_long_names_restore(&names, &tree, &numbered);
+    }
 
     const struct jvalue *list = jvalue_get(&tree, "stmts");
     *n = node_count(list);

@@ -252,26 +252,6 @@ static uint32_t oid_of_topic(const struct sql_snapshot *snapshot, const char *to
     return listed ? listed->oid : oid_by_name(topic);
 }
 
-/* PostgreSQL's parser cuts a name after 63 bytes, and a topic's may have 249. Replaces *name by that of the
- * topic which it stands for. */
-static int complete_name(struct sql_snapshot *snapshot, const char **name, struct sql_error *error) {
-    if (strlen(*name) != SQL_NAME_BYTES) return 0;
-    if (list_topics(snapshot, error)) return OE_INVALID;
-
-    const char *first = NULL;
-    for (int i = 0; i < snapshot->topics_n; i++) {
-        const char *topic = snapshot->names[i].name;
-        if (strncmp(topic, *name, SQL_NAME_BYTES) != 0) continue;
-        if (!topic[SQL_NAME_BYTES]) return 0;
-        if (first)
-            return sql_fail(error, "42P09", "the names of several topics begin with the %d bytes \"%s\"",
-                            SQL_NAME_BYTES, *name);
-        first = topic;
-    }
-    if (first) *name = first;
-    return 0;
-}
-
 /* ---- finding ---- */
 
 /* The store does not tell a lack of rights from other failures. */
@@ -442,8 +422,7 @@ int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const c
 
     struct found_topic *found = NULL;
     mutex_lock(&snapshot->tables->lock);
-    int err = complete_name(snapshot, &name, error);
-    if (!err) err = find_topic(snapshot, name, &found, error);
+    int err = find_topic(snapshot, name, &found, error);
     mutex_unlock(&snapshot->tables->lock);
 
     if (found) *out = is_latest ? &found->latest.relation : &found->whole.relation;

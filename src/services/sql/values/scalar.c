@@ -4,7 +4,7 @@
 
 #include "base/utf8.h"
 
-enum { NAME_BYTES_MAX = 63 };
+enum { NAME_BYTES_MAX = 63, TOPIC_BYTES_MAX = 249 };
 
 static const char hex_digits[] = "0123456789abcdef";
 
@@ -229,12 +229,20 @@ static int fit_characters(struct sql_type type, bool is_explicit, struct arena *
     return 0;
 }
 
+static bool may_name_topic(struct kstr text) {
+    for (int32_t i = 0; i < text.len; i++)
+        if (!strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-", text.s[i]))
+            return false;
+    return text.len <= TOPIC_BYTES_MAX;
+}
+
 int sql_text_fit(struct sql_type type, bool is_explicit, struct arena *arena, struct kstr *text,
                  struct sql_error *error) {
     switch (type.oid) {
     case SQL_CHAR: return sql_char_from_byte(sql_char_byte(*text), arena, text, error);
     case SQL_NAME:
-        if (text->len <= NAME_BYTES_MAX) return 0;
+        /* Tools compare a constant or a parameter with the catalog, which has the full names of topics. */
+        if (text->len <= NAME_BYTES_MAX || (!is_explicit && may_name_topic(*text))) return 0;
         text->len = NAME_BYTES_MAX;
         while (continues_character(text->s[text->len])) text->len--;
         return 0;
