@@ -12,6 +12,7 @@ struct sql_cluster {
     struct client_options options;
     const atomic_bool *is_cancelled; /* may be NULL */
     struct client_pool pool;
+    _Atomic int64_t store_retry_ms; /* monotonic; until then, the remote store counts as down (reader.h) */
 };
 
 void sql_cluster_init(struct sql_cluster *cluster, const struct client_options *options);

@@ -129,9 +129,47 @@ static int16_t advance(struct sql_reader *reader, const struct admin_fetch *fetc
     return 0;
 }
 
+/* The first offset on the leader's disk. -1: the leader does not say, or knows no remote storage. */
+static int64_t ask_local_start(const struct sql_reader *reader, struct pooled_client *pooled) {
+    struct offset_at local = {kstr_of(reader->topic->name), reader->partition, reader->leader.node,
+                              OFFSET_EARLIEST_LOCAL};
+    return offsets_try(&pooled->admin, &local, 1) || local.error ? -1 : local.offset;
+}
+
+/* Could a remote store be the cause? Apache Kafka reports its failures as unknown errors. */
+static bool is_storage_failure(int16_t code) {
+    return code == KERR_KAFKA_STORAGE_ERROR || code == KERR_REQUEST_TIMED_OUT ||
+           code == KERR_REPLICA_NOT_AVAILABLE || code == KERR_UNKNOWN_SERVER_ERROR;
+}
+
+/* false: the reader needs all records, or its next one is local. */
+static bool skip_remote_records(struct sql_reader *reader, struct pooled_client *pooled) {
+    int64_t start = reader->lacks_remote ? ask_local_start(reader, pooled) : -1;
+    if (start <= reader->next) return false;
+
+    reader->next = start < reader->to ? start : reader->to;
+    *reader->lacks_remote = true;
+    return true;
+}
+
+static int fail_fetch(const struct sql_reader *reader, struct pooled_client *pooled,
+                      const struct leaders *leaders, int16_t code, struct sql_error *error) {
+    sql_fail_at_leader(leaders, code, error);
+    int64_t start = is_storage_failure(code) ? ask_local_start(reader, pooled) : -1;
+    if (start <= reader->next) return OE_INVALID;
+
+    sql_add_detail(error, "Partition %d has its records before offset %lld only in the remote store.",
+                   reader->partition, (long long)start);
+    return sql_add_hint(error,
+                        "With a lower bound on _timestamp or _offset, a query reads only newer records.");
+}
+
 static int fetch_with(struct sql_reader *reader, struct pooled_client *pooled, struct sql_error *error) {
     const struct sql_topic *topic = reader->topic;
     struct leaders leaders = sql_leaders(reader->cluster, pooled, reader->is_cancelled, &reader->leader, 1);
+
+    /* A store that hangs would cost seconds for each partition of each topic in the catalog. */
+    if (clock_mono_ms() < reader->cluster->store_retry_ms && skip_remote_records(reader, pooled)) return 0;
 
     for (;;) {
         struct attempt attempt = {.reader = reader};
@@ -158,7 +196,12 @@ static int fetch_with(struct sql_reader *reader, struct pooled_client *pooled, s
                             (long long)fetch->damaged_offset);
         if (!code) code = advance(reader, fetch);
         if (!code) return 0;
-        if (leaders_retry(&leaders, code)) return sql_fail_at_leader(&leaders, code, error);
+
+        if (is_storage_failure(code) && skip_remote_records(reader, pooled)) {
+            reader->cluster->store_retry_ms = clock_mono_ms() + SQL_STORE_RETRY_MS;
+            return 0;
+        }
+        if (leaders_retry(&leaders, code)) return fail_fetch(reader, pooled, &leaders, code, error);
     }
 }
 

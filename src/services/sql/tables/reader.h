@@ -12,6 +12,8 @@
 /* What a reader keeps of a record. The length of a key or value is there in any case. */
 enum { SQL_KEEP_KEY = 1, SQL_KEEP_VALUE = 2, SQL_KEEP_HEADERS = 4, SQL_KEEP_ALL = 7 };
 
+enum { SQL_STORE_RETRY_MS = 30000 }; /* how long samples do without a remote store that has failed */
+
 /* A batch's leader epoch, and the offset after it. {0}: there is none. */
 struct sql_batch_end {
     int64_t epoch, offset;
@@ -27,6 +29,9 @@ struct sql_reader {
     /* Gets each whole record, in order. NULL keeps all. */
     bool (*wants)(void *context, const struct record *record);
     void *context;
+    /* NULL, except for a sample. Records in a remote store that fails are then passed over, and this is
+     * set. */
+    bool *lacks_remote;
 
     int64_t next, to; /* the offsets that are left to read; the owner sets them, also again */
 

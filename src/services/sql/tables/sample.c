@@ -28,10 +28,16 @@ struct sql_sample *sql_sample_create(const char *topic) {
     return sample;
 }
 
-static void forget_records(struct sql_sample *sample) {
-    sql_fields_clear(&sample->fields);
+/* The next update looks at the whole topic again. */
+static void forget_positions(struct sql_sample *sample) {
     vec_each (partition, &sample->partitions) vec_free(&partition->unread);
     vec_free(&sample->partitions);
+    sample->lacks_remote = false;
+}
+
+static void forget_records(struct sql_sample *sample) {
+    sql_fields_clear(&sample->fields);
+    forget_positions(sample);
     sample->framed_len = 0;
     sample->key_ids_n = 0;
     sample->has_value = sample->has_schema_header = sample->has_value_schema = false;
@@ -110,6 +116,7 @@ static int learn_range(const struct sampling *sampling, int32_t partition, struc
     struct sql_reader reader = {
         sampling->cluster, sampling->topic, partition, sampling->cluster->is_cancelled,
         SQL_KEEP_ALL,      .next = *from,   .to = to};
+    reader.lacks_remote = &sampling->sample->lacks_remote;
     int64_t records = budget.records, bytes = budget.bytes, first = *from;
     int err = 0;
 
@@ -171,6 +178,7 @@ int sql_sample_update(struct sql_sample *sample, struct sql_cluster *cluster, co
         forget_records(sample);
         sample->topic_id = topic->id;
     }
+    if (sample->lacks_remote && clock_mono_ms() >= cluster->store_retry_ms) forget_positions(sample);
     while (sample->partitions.n < topic->partitions_n)
         vec_push(&sample->partitions, (struct sql_sampled_partition){-1});
 

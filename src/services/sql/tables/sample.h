@@ -33,6 +33,7 @@ struct sql_sample {
     bool has_schema, has_value_schema; /* when its columns were last made */
 
     VEC(struct sql_sampled_partition) partitions;
+    bool lacks_remote;                /* records were passed over because the remote store was down */
     int64_t offsets_read, bytes_read; /* so far */
     int64_t sampled_ms;               /* monotonic; 0: it is due */
     char topic[];

@@ -399,6 +399,12 @@ static int find_topic(struct sql_snapshot *snapshot, const char *name, struct fo
         return OE_INVALID;
     }
 
+    if (sample->lacks_remote && !found->layout.value.schema && !topic->warning)
+        topic->warning = arena_printf(
+            &snapshot->arena,
+            "the remote store cannot be read, so topic \"%s\" has only the columns of its local records",
+            name);
+
     make_tables(snapshot, topic, sample, found);
     hashmap_put(&snapshot->found, topic->name, strlen(name), found);
     *out = found;
