@@ -167,8 +167,9 @@ def a_leader_that_moves():
 def latest():
     with sql.alone() as service, service.connect() as c:
         service.create("t", partitions_count=3)
-        write(service, "t", [("a", {"n": 1}), ("b", {"n": 2}), ("gone", {"n": 3}), (None, {"n": 4}), ("a", {"n": 5}), ("gone", None)])
-        write(service, "t", [("back", None), ("back", {"n": 6}), ("b", {"n": 7}), ("gone", {"n": 8})], partition=1)
+        write(service, "t", [("a", {"n": 1}), ("b", {"n": 2}), ("gone", {"n": 3}), (None, {"n": 4}), ("a", {"n": 5})], now=1000)
+        write(service, "t", [("back", None), ("back", {"n": 6}), ("b", {"n": 7}), ("gone", {"n": 8})], partition=1, now=2000)
+        write(service, "t", [("gone", None)], now=3000)
         write(service, "t", [(f"k{i % 1500}", {"n": i}) for i in range(5000)], partition=2)
 
         expect(c, "select _key, n, _partition from latest.t where _key < 'k' order by 1", "a|5|0", "b|7|1", "back|6|1")

@@ -201,6 +201,7 @@ int sql_engine_open(const struct sql_engine_limits *limits, struct sql_engine **
     /* Without the folder, only statements that outgrow the memory fail. */
     if (limits->spill_bytes > 0 && !limits->spill) private_dir_reserve(&engine->own_spill, SQL_SPILL_NAME);
     engine->spill = limits->spill ? limits->spill : &engine->own_spill;
+    engine->memory_bytes = limits->memory_bytes;
     engine->spill_reserve_bytes = limits->spill_reserve_bytes;
 
     if (start_engine(engine, limits, error)) {

@@ -21,7 +21,7 @@ struct sql_engine {
     struct vector_types types;
     const struct private_dir *spill;
     struct private_dir own_spill; /* unless the limits have one */
-    int64_t spill_reserve_bytes;
+    int64_t memory_bytes, spill_reserve_bytes;
     char *output_path; /* or NULL */
 
     struct thread watcher;

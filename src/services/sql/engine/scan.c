@@ -95,6 +95,15 @@ static void bind_scan(struct duck_info *arguments, struct duck_info *result, str
 
 /* ---- a run ---- */
 
+/* DuckDB does not count what sources allocate. A plan's tables of `latest` share half of the limit. */
+static int64_t share_of_key_memory(const struct sql_query *query) {
+    const struct sql_plan *plan = query->execution.plan;
+    int tables = 0;
+    for (int i = 0; i < plan->scans_n; i++)
+        tables += kstr_is(kstr_of(plan->scans[i].relation->schema), "latest");
+    return query->engine->memory_bytes / 2 / (tables ?: 1);
+}
+
 struct sql_scan_request scan_site_request(const struct scan_site *site) {
     const struct sql_execution *execution = &site->query->execution;
     return (struct sql_scan_request){
@@ -104,6 +113,7 @@ struct sql_scan_request scan_site_request(const struct scan_site *site) {
         .bounds_n = site->bounds_n,
         .top = sql_plan_top(&execution->plan->scans[site->number], execution->parameters),
         .context = execution->context,
+        .key_bytes = share_of_key_memory(site->query),
     };
 }
 

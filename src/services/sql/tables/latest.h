@@ -1,8 +1,9 @@
-/* Finds each key's record with the highest offset, for the tables of the schema `latest`. It keeps only keys
- * and offsets; the scan then reads those records again.
+/* Finds each key's newest record, for the tables of the schema `latest`. It keeps only keys and offsets; the
+ * scan then reads those records again.
  *
- * A key may be in several partitions, so nothing is known before all have been read. Of two records with one
- * offset, that of the higher partition wins. Rows of the session's transaction are newer than all. */
+ * A key may be in several partitions, such as after partitions were added, so nothing is known before all
+ * have been read. The offset decides within a partition, and sql_is_newer between the partitions' last
+ * records of the key. Rows of the session's transaction are newer than all. */
 #ifndef OTTLA_SERVICES_SQL_TABLES_LATEST_H
 #define OTTLA_SERVICES_SQL_TABLES_LATEST_H
 
@@ -10,10 +11,15 @@
 
 struct sql_latest;
 
-/* Borrows its arguments, and uses up the selection's ranges. It adds the offsets that it has read to
- * *done. */
-struct sql_latest *sql_latest_create(const struct sql_table *table, struct sql_selection *selection,
-                                     const atomic_bool *is_cancelled, _Atomic int64_t *done);
+/* Compares records of two partitions. Of equal times the higher partition wins, which may have been added. */
+static inline bool sql_is_newer(int64_t time, int32_t partition, int64_t other_time,
+                                int32_t other_partition) {
+    return time != other_time ? time > other_time : partition > other_partition;
+}
+
+/* Borrows its arguments. It raises *done, up to the number of the selection's offsets. */
+struct sql_latest *sql_latest_create(const struct sql_table *table, const struct sql_selection *selection,
+                                     const struct sql_scan_request *request, _Atomic int64_t *done);
 void sql_latest_destroy(struct sql_latest *latest); /* NULL is allowed */
 
 /* Before the search: takes the transaction's rows, oldest first, and leaves those that count. */

@@ -156,9 +156,7 @@ static int open_scan(const struct sql_relation *relation, const struct sql_scan_
     scan->request = request;
     int err = sql_selection_init(&scan->selection, table, request, error);
     scan->order = choose_order(scan);
-    if (table->is_latest)
-        scan->latest =
-            sql_latest_create(table, &scan->selection, request->context->is_cancelled, &scan->done);
+    if (table->is_latest) scan->latest = sql_latest_create(table, &scan->selection, request, &scan->done);
 
     for (int32_t i = 0; i < table->topic->partitions_n && !err; i++) add_parts_of(scan, i);
     if (!err) err = add_pending_part(scan, error);

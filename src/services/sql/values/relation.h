@@ -51,6 +51,7 @@ struct sql_scan_request {
     int bounds_n;
     struct sql_top top;
     const struct sql_context *context;
+    int64_t key_bytes; /* the memory in which a table of `latest` looks for each key's record; 0: no limit */
 };
 
 enum { SQL_ROWS_MAX = 2048 };
