@@ -138,7 +138,7 @@ def refusals():
             f"with w as (table t), unused as (select count(*) from w group by {minute}) table w",
             "select from latest.keyed k left join t using (_key)", "select from t full join latest.keyed using (_key)",
             "select from latest.keyed where _key in (select _key from t)",
-            "select date_trunc('minute', at::timestamptz), count(*) from t group by 1",
+            "select date_trunc('minute', coalesce(at::timestamptz, now())), count(*) from t group by 1",
             "select date_trunc('minute', _timestamp + '1 hour'), count(*) from t group by 1", f"select from t group by rollup ({minute})",
             "select date_bin(n * interval '1 s', _timestamp, 'epoch'), count(*) from t group by 1",
             f"select w, max(c) from (select {minute} w, n, count(*) c from t group by 1, 2) x group by w",

@@ -71,6 +71,7 @@ static void make_plan(struct compiler *c, const struct jvalue *select, struct sq
     declare_parameters(c, select);
     struct query query =
         analyze_query(c, select, c->compilation->targets ? UNKNOWNS_ARE_INSERTED : UNKNOWNS_ARE_TEXT);
+    if (c->compilation->passes_deletes) origin_add_deletes(c, &query);
     plan_query(c, &query, plan);
     stream_finish_plan(c, &query, plan);
 

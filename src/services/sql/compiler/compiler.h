@@ -48,6 +48,8 @@ struct sql_compilation {
     int targets_n;
     struct arena *arena;                   /* gets the plan */
     const struct sql_streaming *streaming; /* NULL: the query runs once */
+    /* For a step with targets and without windows: tombstones bypass the query (enum sql_delete_column). */
+    bool passes_deletes;
 };
 
 /* select: the members of a SelectStmt, which is also what VALUES and TABLE are. */

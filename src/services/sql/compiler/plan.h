@@ -44,7 +44,16 @@ struct sql_window {
     const struct sql_function *function; /* NULL: it has no windows */
     struct sql_value arguments[3];       /* constants, except for the record's time */
     int arguments_n, time_at;
+
+    /* Both are NULL if the time is _timestamp. */
+    const char *field; /* the first column that the time is made from */
+    const char
+        *times_text; /* another text for the plan: the partition, offset and time of each record, in order */
 };
+
+/* A plan that passes deletes has these columns after the query's own. The first is an enum sql_row_kind. */
+enum sql_delete_column { SQL_DELETE_KIND, SQL_DELETE_PARTITION, SQL_DELETE_OFFSET, SQL_DELETE_COLUMNS };
+enum sql_row_kind { SQL_ROW_PLAIN, SQL_ROW_DELETE, SQL_ROW_KEYLESS_DELETE };
 
 struct sql_plan {
     const char *text;
@@ -64,6 +73,7 @@ struct sql_plan {
     /* Only for a query that goes on. Its other scans are of tables in `latest`. */
     int stream_scan;
     struct sql_window window;
+    bool reads_tombstones; /* it makes rows of them on purpose, by asking whether _value is null */
 };
 
 /* A scan's top for one execution. parameters: NULL if they are not known. */

@@ -4,27 +4,21 @@
  * 1. one topic is read, once, and all other tables are in `latest`;
  * 2. between that topic and the result, rows are only filtered, computed and joined, and no outer join makes
  *    a row for the lack of a record;
- * 3. except for at most one GROUP BY, one of whose keys is a window of the record's time.
+ * 3. except for at most one GROUP BY, one of whose keys is a window of a time that the record has.
  *
- * Ranges and queries say whether they have the stream, and columns whether they are its time or a window. */
+ * Ranges and queries say whether they have the stream, and columns whether they are a window. */
 #include "services/sql/compiler/tree.h"
 
 void stream_refuse(struct compiler *c, int32_t location, const char *what) {
     sql_fail_at(c->error, location, "0A000", "%s is not supported in a streaming query", what);
     sql_add_detail(c->error,
                    "Such a query keeps no state but offsets. It can filter, compute, join tables of the "
-                   "schema latest, and GROUP BY date_trunc, date_bin or hop of _timestamp.");
+                   "schema latest, and GROUP BY date_trunc, date_bin or hop of _timestamp or a field.");
     sql_add_hint(c->error, "For jobs with more state, use Apache Flink.");
     compile_abort(c);
 }
 
 /* ---- FROM ---- */
-
-static struct expr *column_named(struct compiler *c, const struct range *range, const char *name) {
-    for (int i = 0; i < range->columns.n; i++)
-        if (same_name(range->columns.at[i].name, name)) return range->columns.at[i].expr;
-    compile_fail(c, -1, "XX000", "a topic lacks the column %s", name);
-}
 
 void stream_note_scan(struct compiler *c, struct range *range, int32_t location) {
     if (!c->compilation->streaming) return;
@@ -37,20 +31,27 @@ void stream_note_scan(struct compiler *c, struct range *range, int32_t location)
 
     c->stream = range;
     range->has_stream = range->is_ordered = true;
-    column_named(c, range, "_timestamp")->variable->is_record_time = true;
+    for (int i = 0; i < range->columns.n; i++)
+        range->columns.at[i].expr->variable->origin = range->columns.at[i].expr;
+    if (c->compilation->passes_deletes)
+        range->condition = TEMPLATE(c, SQL_BOOL, "NOT $1", origin_is_tombstone(c));
 
     /* A join must not change the order of a key's records. */
-    PUSH(c, range->order, (struct sort_key){scope_use(c, column_named(c, range, "_partition"), -1)});
-    PUSH(c, range->order, (struct sort_key){scope_use(c, column_named(c, range, "_offset"), -1)});
+    PUSH(c, range->order, (struct sort_key){origin_use_column(c, "_partition")});
+    PUSH(c, range->order, (struct sort_key){origin_use_column(c, "_offset")});
+}
+
+static void forget_column(const struct expr *column) {
+    for (int i = 0; column->kind == EXPR_ROW && i < column->arguments.n; i++)
+        forget_column(column->arguments.at[i]);
+    if (!column->variable) return;
+
+    column->variable->origin = NULL;
+    column->variable->window = NULL;
 }
 
 void stream_forget_columns(struct fields columns) {
-    for (int i = 0; i < columns.n; i++) {
-        struct variable *variable = columns.at[i].expr->variable;
-        if (!variable) continue;
-        variable->is_record_time = false;
-        variable->window = NULL;
-    }
+    for (int i = 0; i < columns.n; i++) forget_column(columns.at[i].expr);
 }
 
 /* A join's own columns are listed only after it has been made, and never for a comma. */
@@ -82,12 +83,22 @@ bool stream_note_join(struct compiler *c, struct range *join) {
 
 /* ---- windows ---- */
 
-static bool is_record_time(const struct expr *e) {
-    return e->kind == EXPR_COLUMN && e->variable->is_record_time;
+struct stream_window {
+    struct sql_window call;
+    const struct expr *time; /* an origin */
+};
+
+/* Sets the window's time. false: it is neither _timestamp itself, nor made from what the record holds. */
+static bool find_time(struct compiler *c, const struct expr *e, struct stream_window *window) {
+    window->time = origin_of(c, e);
+    if (!window->time || (e->type.oid != SQL_TIMESTAMPTZ && e->type.oid != SQL_TIMESTAMP)) return false;
+
+    window->call.field = origin_find_other(c, window->time, " _partition _offset _timestamp ");
+    return window->call.field || origin_is_column(c, e, "_timestamp");
 }
 
 /* NULL: it is none. */
-static const struct sql_window *window_of(struct compiler *c, const struct expr *e) {
+static const struct stream_window *window_of(struct compiler *c, const struct expr *e) {
     if (e->kind == EXPR_COLUMN) return e->variable->window;
 
     const struct expr *call = e->kind == EXPR_SET ? e->arguments.at[0] : e;
@@ -95,13 +106,14 @@ static const struct sql_window *window_of(struct compiler *c, const struct expr 
     if (!name_is_among(call->function->name, e->kind == EXPR_SET ? " hop " : " date_trunc date_bin "))
         return NULL;
 
-    struct sql_window window = {call->function, .arguments_n = call->arguments.n,
-                                .time_at = e->kind != EXPR_SET};
+    struct stream_window window = {
+        {call->function, .arguments_n = call->arguments.n, .time_at = e->kind != EXPR_SET}};
     for (int i = 0; i < call->arguments.n; i++) {
         const struct expr *argument = call->arguments.at[i];
-        if (i == window.time_at ? !is_record_time(argument) : !expr_is_value(argument)) return NULL;
+        if (i == window.call.time_at ? !find_time(c, argument, &window) : !expr_is_value(argument))
+            return NULL;
 
-        struct sql_value *value = &window.arguments[i];
+        struct sql_value *value = &window.call.arguments[i];
         *value = argument->value;
         if (argument->type.oid == SQL_TEXT)
             value->text.s = compile_keep(c, value->text.s, (size_t)value->text.len);
@@ -111,7 +123,7 @@ static const struct sql_window *window_of(struct compiler *c, const struct expr 
 
 void stream_note_column(struct compiler *c, const struct expr *column, const struct expr *e) {
     if (!c->stream) return;
-    column->variable->is_record_time = is_record_time(e);
+    column->variable->origin = origin_of(c, e);
     column->variable->window = window_of(c, e);
 }
 
@@ -120,14 +132,19 @@ static void choose_window(struct compiler *c, struct select *select) {
     if (c->window) stream_refuse(c, -1, "grouping the rows of windows again");
     if (select->sets.n) stream_refuse(c, -1, "a grouping set");
 
-    for (int i = 0; i < select->group.n && !select->window; i++) {
-        c->window = window_of(c, select->group.at[i]);
-        if (!c->window) continue;
+    /* A window of _timestamp comes first: another key may be, say, the year of a birthday. */
+    struct expr *key = NULL;
+    for (int i = 0; i < select->group.n; i++) {
+        const struct stream_window *window = window_of(c, select->group.at[i]);
+        if (!window || (c->window && (window->call.field || !c->window->call.field))) continue;
 
-        select->window = select->group.at[i];
-        if (!select->order.n) PUSH(c, select->order, (struct sort_key){select->group.at[i]});
+        c->window = window;
+        key = select->group.at[i];
     }
-    if (!select->window) stream_refuse(c, -1, "an aggregate without a window of _timestamp");
+    if (!key) stream_refuse(c, -1, "an aggregate without a window of _timestamp or a field");
+
+    select->window = key;
+    if (!select->order.n) PUSH(c, select->order, (struct sort_key){key});
 }
 
 void stream_check_select(struct compiler *c, struct select *select, unsigned flags) {
@@ -135,6 +152,7 @@ void stream_check_select(struct compiler *c, struct select *select, unsigned fla
     if (select->distinct.n) stream_refuse(c, -1, "DISTINCT");
     if (select->limit || select->offset) stream_refuse(c, -1, "LIMIT or OFFSET");
     if (flags & HAS_WINDOW) stream_refuse(c, -1, "a function with OVER");
+    if (!c->window) origin_note_select(c, select);
     if (c->scope->is_grouped || c->scope->has_aggregates) choose_window(c, select);
     if (!select->order.n) return;
 
@@ -160,7 +178,9 @@ void stream_finish_plan(struct compiler *c, const struct query *query, struct sq
         compile_fail(c, -1, "0A000", "a streaming query must read a topic of the schema public in its FROM");
 
     plan->stream_scan = c->stream->scan;
-    if (c->window) plan->window = *c->window;
+    plan->reads_tombstones = c->reads_tombstones;
+    if (c->window) plan->window = c->window->call;
+    if (c->window && plan->window.field) plan->window.times_text = origin_print_times(c, c->window->time);
 
     for (int s = 0; s < c->scanned.n; s++) {
         const struct range *range = c->scanned.at[s];

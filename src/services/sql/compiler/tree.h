@@ -72,9 +72,9 @@ struct variable {
     int16_t number;
     struct expr *aggregate; /* of its level, which a subquery calls and reads as this column; mostly NULL */
 
-    /* In a query that goes on: it is a record's time, or the start of a window that has this time. */
-    bool is_record_time;
-    const struct sql_window *window;
+    /* In a query that goes on; both may be NULL. */
+    struct expr *origin;                /* see origin.c */
+    const struct stream_window *window; /* it is the start of such a window */
 };
 
 struct names LIST_OF(const char *);
@@ -234,7 +234,9 @@ struct compiler {
     /* Of a query that goes on. */
     struct LIST_OF(const struct range *) scanned;
     const struct range *stream; /* the one that it follows */
-    const struct sql_window *window;
+    const struct stream_window *window;
+    struct exprs record_conditions; /* origins that a record must satisfy to give a row */
+    bool reads_tombstones;          /* as in struct sql_plan */
 };
 
 /* ---- support.c ---- */
@@ -538,5 +540,22 @@ void stream_check_select(struct compiler *c, struct select *select, unsigned fla
 /* Keeps only the rows of the step's windows. */
 void stream_filter_windows(struct compiler *c, struct layer *layer, struct expr *column);
 void stream_finish_plan(struct compiler *c, const struct query *query, struct sql_plan *plan);
+
+/* ---- origin.c; only after the stream has been found ---- */
+
+struct expr *origin_of(struct compiler *c, const struct expr *e); /* NULL: it has none */
+/* One of the columns that every topic has. */
+struct expr *origin_use_column(struct compiler *c, const char *name);
+/* Is `e` that column of the stream, unchanged? */
+bool origin_is_column(const struct compiler *c, const struct expr *e, const char *name);
+/* The first of an origin's columns that is not among these names; NULL: all are. */
+const char *origin_find_other(const struct compiler *c, const struct expr *origin, const char *names);
+/* For each SELECT between the stream and its windows. */
+void origin_note_select(struct compiler *c, const struct select *select);
+/* The times_text of struct sql_window, in the plan's arena. */
+const char *origin_print_times(struct compiler *c, const struct expr *time);
+struct expr *origin_is_tombstone(struct compiler *c);
+/* Gives the outermost query a row for each tombstone, and the columns of enum sql_delete_column. */
+void origin_add_deletes(struct compiler *c, struct query *query);
 
 #endif

@@ -10,7 +10,7 @@
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/system.h"
 
-enum { NODES_MAX = 1 << 20 };
+enum { NODES_MAX = 1 << 20, WARNING_MAX = 1 << 16 };
 
 enum column {
     NAME,
@@ -27,6 +27,8 @@ enum column {
     GROUP,
     EXPIRES,
     TEXT,
+    ODD,
+    WARNING,
     COLUMNS
 };
 
@@ -35,7 +37,8 @@ static const struct sql_column columns[COLUMNS] = {
     {"error", {SQL_TEXT, -1}},          {"node", {SQL_TEXT, -1}},        {"lag", {SQL_INT8, -1}},
     {"records_in", {SQL_INT8, -1}},     {"records_out", {SQL_INT8, -1}}, {"late_records", {SQL_INT8, -1}},
     {"source", {SQL_TEXT, -1}},         {"target", {SQL_TEXT, -1}},      {"group_id", {SQL_TEXT, -1}},
-    {"expires", {SQL_TIMESTAMPTZ, -1}}, {"text", {SQL_TEXT, -1}},
+    {"expires", {SQL_TIMESTAMPTZ, -1}}, {"text", {SQL_TEXT, -1}},        {"odd_records", {SQL_INT8, -1}},
+    {"warning", {SQL_TEXT, -1}},
 };
 
 struct listing_scan {
@@ -63,6 +66,37 @@ static void set_text(struct row *row, enum column column, const char *text) {
 
 static int64_t add_counts(int64_t a, int64_t b) { return b > INT64_MAX - a ? INT64_MAX : a + b; }
 
+/* Each process reads all records of the joined tables, so their counts are not added up. */
+static void add_problems(struct sql_tally *all, const struct sql_tally *more) {
+    for (enum sql_problem i = 0; i < SQL_PROBLEMS; i++) {
+        if (i != SQL_LOOKUP_MISFIT)
+            sql_tally_add(&all[i], more[i]);
+        else if (more[i].records > all[i].records)
+            all[i] = more[i];
+    }
+}
+
+static void set_problems(struct row *row, const struct sql_tally *problems) {
+    struct strbuf text;
+    strbuf_init(&text, WARNING_MAX);
+    int64_t odd = 0;
+
+    for (enum sql_problem i = 0; i < SQL_PROBLEMS; i++) {
+        if (!problems[i].records) continue;
+        if (i != SQL_LATE) odd = add_counts(odd, problems[i].records);
+
+        struct sql_error warning;
+        sql_tally_describe(&problems[i], i, 0, &warning);
+        strbuf_addf(&text, "%s%s. %s%s%s", text.len ? "\n" : "", warning.message, warning.detail,
+                    *warning.detail ? " " : "", warning.hint);
+    }
+
+    row->values[LATE] = (struct sql_value){.integer = problems[SQL_LATE].records};
+    row->values[ODD] = (struct sql_value){.integer = odd};
+    if (text.len) set_text(row, WARNING, strbuf_str(&text));
+    strbuf_free(&text);
+}
+
 static void set_figures(struct row *row, const struct group_view *group) {
     struct sql_counts counts = {0};
     int64_t lag = 0;
@@ -71,10 +105,10 @@ static void set_figures(struct row *row, const struct group_view *group) {
     for (int32_t i = 0; i < group->partitions_n; i++) {
         const struct group_partition *partition = &group->partitions[i];
         struct sql_mark mark = {0};
-        sql_mark_read(partition->metadata, &mark);
-        counts = (struct sql_counts){add_counts(counts.in, mark.counts.in),
-                                     add_counts(counts.out, mark.counts.out),
-                                     add_counts(counts.late, mark.counts.late)};
+        sql_mark_read(partition->metadata, partition->partition, &mark);
+        counts.in = add_counts(counts.in, mark.counts.in);
+        counts.out = add_counts(counts.out, mark.counts.out);
+        add_problems(counts.problems, mark.counts.problems);
 
         int64_t seen = mark.seen > partition->committed ? mark.seen : partition->committed;
         knows_lag &= partition->end >= 0;
@@ -84,7 +118,7 @@ static void set_figures(struct row *row, const struct group_view *group) {
     row->values[LAG] = (struct sql_value){.integer = lag, .is_null = !knows_lag || !group->partitions_n};
     row->values[RECORDS_IN] = (struct sql_value){.integer = counts.in};
     row->values[RECORDS_OUT] = (struct sql_value){.integer = counts.out};
-    row->values[LATE] = (struct sql_value){.integer = counts.late};
+    set_problems(row, counts.problems);
 }
 
 /* With windows, the member that has partition 0 does all the work. */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "services/sql/continuous/truncation.h"
 #include "services/sql/tables/decoder.h"
+#include "services/sql/tables/latest.h"
 
 enum {
     /* Compaction removes a tombstone after delete.retention.ms, a day by default. None may go unseen. */
@@ -12,9 +13,12 @@ enum {
     SHAPE_MAX = 1 << 20,
 };
 
-/* A key's newest record. Its values are followed by the key, and by their texts. */
+/* A key's last record in one partition. Its values are followed by the key, and by their texts. Each
+ * partition's is kept, because a later record with an earlier time can make another partition's the
+ * newest. */
 struct entry {
-    int64_t offset;
+    struct entry *next; /* of the same key */
+    int64_t offset, timestamp;
     int32_t partition;
     bool is_tombstone; /* it has no values, and keeps out older records of other partitions */
     size_t bytes;
@@ -31,6 +35,7 @@ struct sql_lookup {
     struct sql_relation relation; /* first */
     struct hashmap entries;       /* by key */
     int64_t bytes, updated_ms;
+    struct sql_tally misfits;
 
     /* What the entries were made for. */
     struct uuid topic_id;
@@ -38,6 +43,29 @@ struct sql_lookup {
     VEC(int) columns;          /* the table's, for each value */
     VEC(struct progress) read; /* by partition */
 };
+
+/* NULL: retention has deleted all records of the key. */
+static const struct entry *find_newest(const struct sql_lookup *lookup, const struct entry *first) {
+    const struct entry *newest = NULL;
+    for (const struct entry *entry = first; entry; entry = entry->next) {
+        if (entry->offset < lookup->read.at[entry->partition].from) continue;
+        if (!newest || sql_is_newer(entry->timestamp, entry->partition, newest->timestamp, newest->partition))
+            newest = entry;
+    }
+    return newest;
+}
+
+/* Takes the entry that *link points to out of its list. */
+static void remove_entry(struct sql_lookup *lookup, struct entry **link) {
+    struct entry *entry = *link;
+    *link = entry->next;
+    lookup->bytes -= (int64_t)entry->bytes;
+    free(entry);
+}
+
+static void free_entries(struct sql_lookup *lookup, struct entry *first) {
+    while (first) remove_entry(lookup, &first);
+}
 
 /* ---- as a source ---- */
 
@@ -75,7 +103,8 @@ static int read_rows(struct sql_scan *base, int part, struct sql_rows *rows, str
     for (rows->n = 0; rows->n < SQL_ROWS_MAX;) {
         const struct entry *entry = hashmap_next_value(&scan->lookup->entries, &scan->at);
         if (!entry) break;
-        if (entry->is_tombstone) continue;
+        entry = find_newest(scan->lookup, entry);
+        if (!entry || entry->is_tombstone) continue;
 
         for (int i = 0; i < scan->columns_n; i++) rows->columns[i][rows->n] = entry->values[scan->places[i]];
         rows->n++;
@@ -94,7 +123,8 @@ struct sql_lookup *sql_lookup_create(void) {
 }
 
 static void forget_all(struct sql_lookup *lookup) {
-    hashmap_free_with_values(&lookup->entries);
+    hashmap_each (struct entry, first, &lookup->entries) free_entries(lookup, first);
+    hashmap_free(&lookup->entries);
     strbuf_free(&lookup->shape);
     vec_free(&lookup->columns);
     vec_free(&lookup->read);
@@ -146,11 +176,10 @@ static void follow_starts(struct sql_lookup *lookup, const struct sql_topic *top
     size_t at = 0;
     for (const struct hashmap_entry *slot; has_moved && (slot = hashmap_next(&lookup->entries, &at));) {
         struct entry *entry = slot->value;
-        if (entry->offset >= lookup->read.at[entry->partition].from) continue;
+        if (find_newest(lookup, entry)) continue;
 
         hashmap_del(&lookup->entries, slot->key, slot->key_len);
-        lookup->bytes -= (int64_t)entry->bytes;
-        free(entry);
+        free_entries(lookup, entry);
         at--;
     }
 }
@@ -193,20 +222,19 @@ static int keep_record(struct update *update, const struct record *record, int32
 
     size_t key_len = (size_t)name.len;
     struct entry *old = hashmap_get(&lookup->entries, name.s, key_len);
-    if (old &&
-        (old->offset > record->offset || (old->offset == record->offset && old->partition >= partition)))
-        return 0;
 
     int n = record->value ? lookup->columns.n : 0;
     update->row.n = 0;
     if (n && sql_decoder_add_row(update->decoder, record, partition, &update->row, error)) return OE_INVALID;
+    if (sql_take_misfits(update->table->warnings))
+        sql_tally_count(&lookup->misfits, partition, record->offset);
 
     size_t size = sizeof *old + (size_t)n * sizeof *old->values + key_len;
     for (int i = 0; i < n; i++) size += text_bytes(update, i);
     size_t counted = size + 4 * sizeof(struct hashmap_entry); /* while the map grows, it has two tables */
     struct entry *entry = lookup->bytes + (int64_t)counted <= update->bytes_max ? malloc(size) : NULL;
     if (!entry) return fail_too_large(update, error);
-    *entry = (struct entry){record->offset, partition, !record->value, counted};
+    *entry = (struct entry){old, record->offset, record->timestamp, partition, !record->value, counted};
 
     char *key = memcpy(entry->values + n, name.s, key_len), *text = key + key_len;
     for (int i = 0; i < n; i++) {
@@ -219,8 +247,11 @@ static int keep_record(struct update *update, const struct record *record, int32
 
     if (old) hashmap_del(&lookup->entries, key, key_len);
     hashmap_put(&lookup->entries, key, key_len, entry);
-    lookup->bytes += (int64_t)counted - (int64_t)(old ? old->bytes : 0);
-    free(old);
+    lookup->bytes += (int64_t)counted;
+
+    struct entry **replaced = &entry->next;
+    while (*replaced && (*replaced)->partition != partition) replaced = &(*replaced)->next;
+    if (*replaced) remove_entry(lookup, replaced);
     return 0;
 }
 
@@ -280,4 +311,8 @@ int sql_lookup_update(struct sql_lookup *lookup, const struct sql_table *table, 
     lookup->relation.estimated_rows = (int64_t)lookup->entries.count;
     *out = &lookup->relation;
     return err;
+}
+
+struct sql_tally sql_lookup_misfits(const struct sql_lookup *lookup) {
+    return lookup->misfits;
 }

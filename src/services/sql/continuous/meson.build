@@ -1,6 +1,7 @@
 subdir('run')
 
 sources += files(
-  'definitions.c', 'explain.c', 'grammar.c', 'listing.c', 'lookup.c', 'manage.c', 'positions.c', 'rights.c', 'sink.c',
-  'step.c', 'stream.c', 'truncation.c', 'windows.c',
+  'definitions.c', 'delay.c', 'explain.c', 'field_times.c', 'grammar.c', 'listing.c', 'lookup.c', 'manage.c',
+  'misfits.c', 'positions.c', 'problems.c', 'rights.c', 'sink.c', 'star.c', 'step.c', 'stream.c', 'truncation.c',
+  'watermark.c', 'windows.c',
 )

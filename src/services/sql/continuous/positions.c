@@ -1,6 +1,7 @@
 #include "services/sql/continuous/positions.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <strings.h>
 
 #include "base/mem.h"
@@ -84,20 +85,38 @@ static int find_offsets(struct sql_stream *stream, const struct sql_table *table
     return err;
 }
 
-/* The first windows are whole: it goes back to where they begin. */
+/* A producer whose clock is slow will write into earlier windows. They are opened too, if all are empty. */
+static int allow_for_lag(struct sql_stream *stream, const struct sql_table *table, int64_t *us,
+                         struct sql_error *error) {
+    int64_t earlier_us = *us - SQL_LAG_MAX_US;
+    if (find_offsets(stream, table, sql_windows_at(&stream->windows, earlier_us).first_us, error))
+        return OE_INVALID;
+
+    for (int32_t i = 0; i < table->topic->partitions_n; i++)
+        if (stream->places.at[i].needed < table->topic->partitions[i].end) return 0;
+    *us = earlier_us;
+    return 0;
+}
+
+/* The first windows of _timestamp are whole: it goes back to where they begin. A field has no index for
+ * that. */
 static int seek_in_step(struct sql_stream *stream, struct sql_step *step, const char *start,
                         struct sql_error *error) {
     bool is_latest = !start || !strcasecmp(start, "latest");
     int64_t us = is_latest ? step->context.statement_us - stream->query.grace_us : -SQL_TIMESTAMP_INFINITY;
     if (!is_latest && strcasecmp(start, "earliest") && read_start(start, &step->context, &us, error))
         return OE_INVALID;
-    if (stream->has_windows)
+
+    bool rewinds = stream->has_windows && !stream->windows.window.field;
+    const struct sql_table *table = sql_step_find_topic(step, stream->topic->name, error);
+    if (!table || (rewinds && is_latest && allow_for_lag(stream, table, &us, error))) return OE_INVALID;
+    if (rewinds)
         us = stream->origin_us = stream->kept_us = stream->open_us =
             sql_windows_at(&stream->windows, us).first_us;
+    stream->delay.contact_us = step->context.statement_us;
 
-    bool takes_ends = is_latest && !stream->has_windows;
-    const struct sql_table *table = sql_step_find_topic(step, stream->topic->name, error);
-    if (!table || find_offsets(stream, table, takes_ends ? 0 : us, error)) return OE_INVALID;
+    bool takes_ends = is_latest && !rewinds;
+    if (find_offsets(stream, table, takes_ends ? 0 : us, error)) return OE_INVALID;
 
     for (int32_t i = 0; i < table->topic->partitions_n; i++) {
         struct sql_place *place = &stream->places.at[i];
@@ -129,41 +148,68 @@ static const char *print_mark(const struct sql_stream *stream, const struct sql_
     const char *counts = arena_printf(
         arena, "seen=%" PRId64 " epoch=%" PRId64 " batch=%" PRId64 " in=%" PRId64 " out=%" PRId64,
         place->seen, place->last_batch.epoch, place->last_batch.offset, place->counts.in, place->counts.out);
+
+    for (int i = 0; i < SQL_PROBLEMS && counts; i++) {
+        const struct sql_tally *tally = &place->counts.problems[i];
+        const char *key = sql_problem_words[i].key;
+        if (tally->records)
+            counts = arena_printf(arena, "%s %s=%" PRId64 " %s_at=%" PRId64, counts, key, tally->records, key,
+                                  tally->offset);
+    }
+    const struct sql_tally *joined = &place->counts.problems[SQL_LOOKUP_MISFIT];
+    if (counts && joined->records)
+        counts = arena_printf(arena, "%s lookup_partition=%" PRId64, counts, joined->partition);
     if (!counts || !stream->has_windows) return counts;
-    return arena_printf(arena, "%s late=%" PRId64 " origin=%" PRId64 " kept=%" PRId64 " open=%" PRId64,
-                        counts, place->counts.late, stream->origin_us, stream->kept_us, stream->open_us);
+
+    return arena_printf(
+        arena, "%s checked=%" PRId64 " origin=%" PRId64 " kept=%" PRId64 " open=%" PRId64 " clock=%" PRId64,
+        counts, place->checked, stream->origin_us, stream->kept_us, stream->open_us,
+        sql_delay_clock(&stream->delay, stream->delay.contact_us));
+}
+
+/* Leaves *out unless the metadata has a number from `least` to `most` under this key. */
+static void read_number(struct kstr metadata, const char *key, int64_t least, int64_t most, int64_t *out) {
+    int32_t len = (int32_t)strlen(key);
+    for (int32_t from = 0, to = 0; from < metadata.len; from = ++to) {
+        while (to < metadata.len && metadata.s[to] != ' ') to++;
+        if (to - from <= len || memcmp(metadata.s + from, key, (size_t)len) != 0 ||
+            metadata.s[from + len] != '=')
+            continue;
+
+        int64_t value;
+        if (!number_parse((struct kstr){metadata.s + from + len + 1, to - from - len - 1}, least, most,
+                          &value))
+            *out = value;
+    }
 }
 
 /* Whoever may use the group can write these, so counts are bounded far below an overflow. */
-void sql_mark_read(struct kstr metadata, struct sql_mark *mark) {
-    const struct {
-        const char *name;
-        int64_t *value;
-        bool is_time;
-    } fields[] = {
-        {"seen=", &mark->seen},
-        {"epoch=", &mark->last_batch.epoch},
-        {"batch=", &mark->last_batch.offset},
-        {"in=", &mark->counts.in},
-        {"out=", &mark->counts.out},
-        {"late=", &mark->counts.late},
-        {"origin=", &mark->origin_us, true},
-        {"kept=", &mark->kept_us, true},
-        {"open=", &mark->open_us, true},
-    };
+static void read_natural(struct kstr metadata, const char *key, int64_t *out) {
+    read_number(metadata, key, 0, INT64_MAX / 2, out);
+}
 
-    for (int32_t from = 0, to = 0; from < metadata.len; from = ++to) {
-        while (to < metadata.len && metadata.s[to] != ' ') to++;
+void sql_mark_read(struct kstr metadata, int32_t partition, struct sql_mark *mark) {
+    read_natural(metadata, "seen", &mark->seen);
+    read_natural(metadata, "checked", &mark->checked);
+    read_natural(metadata, "epoch", &mark->last_batch.epoch);
+    read_natural(metadata, "batch", &mark->last_batch.offset);
+    read_natural(metadata, "in", &mark->counts.in);
+    read_natural(metadata, "out", &mark->counts.out);
+    read_natural(metadata, "clock", &mark->clock_us);
+    read_number(metadata, "origin", -INT64_MAX, INT64_MAX, &mark->origin_us);
+    read_number(metadata, "kept", -INT64_MAX, INT64_MAX, &mark->kept_us);
+    read_number(metadata, "open", -INT64_MAX, INT64_MAX, &mark->open_us);
 
-        for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
-            int32_t len = (int32_t)strlen(fields[i].name);
-            int64_t value, least = fields[i].is_time ? -INT64_MAX : 0,
-                           most = fields[i].is_time ? INT64_MAX : INT64_MAX / 2;
-            if (to - from <= len || memcmp(metadata.s + from, fields[i].name, (size_t)len) != 0) continue;
-            if (!number_parse((struct kstr){metadata.s + from + len, to - from - len}, least, most, &value))
-                *fields[i].value = value;
-        }
+    for (int i = 0; i < SQL_PROBLEMS; i++) {
+        char offset_key[32];
+        snprintf(offset_key, sizeof offset_key, "%s_at", sql_problem_words[i].key);
+
+        struct sql_tally *tally = &mark->counts.problems[i];
+        *tally = (struct sql_tally){0, partition, -1};
+        read_natural(metadata, sql_problem_words[i].key, &tally->records);
+        read_natural(metadata, offset_key, &tally->offset);
     }
+    read_natural(metadata, "lookup_partition", &mark->counts.problems[SQL_LOOKUP_MISFIT].partition);
 }
 
 int sql_stream_commit(struct sql_stream *stream, struct processor *processor, struct sql_error *error) {
@@ -195,18 +241,23 @@ int sql_stream_commit(struct sql_stream *stream, struct processor *processor, st
 static void restore_place(struct sql_stream *stream, const struct position *position) {
     struct sql_mark mark = {
         .origin_us = stream->origin_us, .kept_us = stream->kept_us, .open_us = stream->open_us};
-    sql_mark_read(position->metadata, &mark);
+    sql_mark_read(position->metadata, position->partition, &mark);
 
     struct sql_place *place = sql_stream_place(stream, position->partition);
     place->is_owned = true;
     place->needed = place->next = position->committed < 0 ? 0 : position->committed;
     place->seen = stream->has_windows && mark.seen > place->next ? mark.seen : place->next;
+    place->checked = mark.checked;
     place->last_batch = mark.last_batch;
     place->counts = mark.counts;
 
     stream->origin_us = mark.origin_us;
     if (mark.kept_us > stream->kept_us) stream->kept_us = mark.kept_us;
     if (mark.open_us > stream->open_us) stream->open_us = mark.open_us;
+
+    /* Nobody has watched the cluster since that commit, so the time since then counts as an outage. */
+    int64_t contact_us = mark.clock_us ?: mark.open_us;
+    if (contact_us > stream->delay.contact_us) stream->delay.contact_us = contact_us;
 }
 
 static int fail_lost(const struct sql_stream *stream, const char *group, int32_t partition,

@@ -1,8 +1,10 @@
-/* The output of a continuous query: its rows join the tables' transaction, as those of an INSERT do. Two
+/* The output of a continuous query: its rows join the tables' transaction, as those of an INSERT do. Some
  * things differ, because the same statement runs for months on topics whose columns change:
  *
  * - Without a list of columns, they are matched by their names.
  * - In a topic without a schema, a field has the type that the query gives it, not that of a sample.
+ * - `*` has all fields of a record, not only those that are columns.
+ * - A tombstone stays a tombstone.
  *
  * One thread; blocks. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_SINK_H
@@ -22,6 +24,17 @@ struct sql_sink {
     int *places, *indexes; /* for each value that is written: its column in the plan, and in the relation */
     struct sql_value *values;
     int n;
+
+    /* If the query adds fields to those of `*`. */
+    enum {
+        SQL_STAR_NONE,
+        SQL_STAR_MERGED,
+        SQL_STAR_CHECKED
+    } star; /* checked: against the target's columns */
+    const struct sql_table *star_table;
+    int star_place;       /* of its _value in the plan */
+    struct hashmap named; /* the fields that are written from columns */
+    struct strbuf text;   /* for one row */
 };
 
 /* insert: the members of an InsertStmt; borrowed. Sets the query's `select`, perhaps in the arena. */

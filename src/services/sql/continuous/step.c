@@ -28,8 +28,24 @@ int sql_step_compile(struct sql_step *step, const struct sql_column *targets, in
                                           .targets = targets,
                                           .targets_n = targets_n,
                                           .arena = &step->arena,
-                                          .streaming = &step->windows};
+                                          .streaming = &step->windows,
+                                          .passes_deletes = targets && step->passes_deletes};
     return sql_compile(&compilation, query->select, &step->plan, error);
+}
+
+void sql_step_fix_types(const struct sql_step *step) {
+    for (int scan = 0; scan < step->plan.scans_n; scan++) {
+        const struct sql_table *table = sql_step_table(step, scan);
+        const struct sql_layout *layout = table->layout;
+
+        mutex_lock(table->sample_lock);
+        for (int i = 0; i < layout->fields_n; i++) {
+            const struct sql_column *column = &layout->columns[i];
+            if (step->plan.scans[scan].is_used[i] && column->is_guessed && !column->is_untyped)
+                sql_fields_assume(&table->sample->fields, layout->fields[i].name, column->type.oid);
+        }
+        mutex_unlock(table->sample_lock);
+    }
 }
 
 const struct sql_table *sql_step_find_topic(struct sql_step *step, const char *topic,

@@ -27,6 +27,8 @@ struct sql_step {
     struct sql_context context;
     struct sql_environment environment;
     struct sql_streaming windows;
+    bool has_tombstones; /* among the records that it reads */
+    bool passes_deletes; /* as in struct sql_compilation; the output sets it */
     struct sql_plan plan;
     struct arena arena;
 };
@@ -36,6 +38,8 @@ void sql_step_close(struct sql_step *step); /* a zeroed one is allowed */
 /* Also again. targets: as in struct sql_compilation. */
 int sql_step_compile(struct sql_step *step, const struct sql_column *targets, int targets_n,
                      struct sql_error *error);
+/* The fields that a compiled step uses keep their JSON types from now on, whatever later records have. */
+void sql_step_fix_types(const struct sql_step *step);
 /* public.TOPIC; NULL after an error. */
 const struct sql_table *sql_step_find_topic(struct sql_step *step, const char *topic,
                                             struct sql_error *error);

@@ -1,5 +1,6 @@
 /* A step has two passes over its records. The first decodes nothing: it counts them, bounds the step, and
- * notes their windows. The second is the engine's, over the offsets that the first has chosen. */
+ * notes their windows. The second is the engine's, over the offsets that the first has chosen. Windows on a
+ * field need the engine for the first pass too (field_times.c). */
 #include "services/sql/continuous/stream.h"
 
 #include "base/io/clock.h"
@@ -8,13 +9,12 @@
 #include "client/admin/configs.h"
 #include "kafka/wire/kerr.h"
 #include "services/sql/catalog/catalog.h"
+#include "services/sql/continuous/attempt.h"
 #include "services/sql/continuous/lookup.h"
 #include "services/sql/continuous/truncation.h"
 #include "services/sql/tables/cell.h"
 
 enum {
-    PANES_MAX = 100000, /* of all partitions together */
-
     PAUSE_MS_LEAST = 10,
     PAUSE_MS_MOST = 200,
     REFRESH_MS = 5000, /* an idle stream looks for new partitions */
@@ -25,15 +25,20 @@ enum {
 
 /* ---- opening ---- */
 
-static int check_setting(const struct sql_stream *stream, struct kstr name, struct kstr value,
+static int check_setting(struct sql_stream *stream, struct kstr name, struct kstr value,
                          struct sql_error *error) {
-    int64_t ms;
+    bool is_retention = kstr_is(name, "retention.ms");
+    if (is_retention) {
+        int64_t ms;
+        if (number_parse(value, 0, INT64_MAX, &ms)) ms = INT64_MAX; /* -1: forever */
+        stream->spare_retention_ms = ms - stream->windows.size_us / 1000 -
+                                     (stream->query.grace_us + stream->query.recompute_us) / 1000;
+    }
+
     if (kstr_is(name, "cleanup.policy") && value.len > 0 && memmem(value.s, (size_t)value.len, "compact", 7))
         sql_fail(error, "0A000", "windows over the compacted topic \"%s\" are not supported",
                  stream->topic->name);
-    else if (kstr_is(name, "retention.ms") && !number_parse(value, 0, INT64_MAX, &ms) &&
-             stream->windows.size_us / 1000 + (stream->query.grace_us + stream->query.recompute_us) / 1000 >=
-                 ms)
+    else if (is_retention && stream->spare_retention_ms <= 0)
         sql_fail(error, "0A000",
                  "windows that last longer than the retention of topic \"%s\" are not supported",
                  stream->topic->name);
@@ -100,7 +105,7 @@ static int compile_first_step(struct sql_stream *stream, struct sql_error *error
 
 int sql_stream_open(struct sql_stream *stream, const struct sql_stream_query *query,
                     struct sql_error *error) {
-    *stream = (struct sql_stream){*query};
+    *stream = (struct sql_stream){*query, .spare_retention_ms = INT64_MAX};
     if (compile_first_step(stream, error)) return OE_INVALID;
 
     const struct sql_plan *plan = &stream->first.plan;
@@ -127,6 +132,7 @@ void sql_stream_reset(struct sql_stream *stream) {
     stream->owns_new_partitions = false;
     stream->origin_us = stream->kept_us = stream->open_us = stream->watermark_us = -SQL_TIMESTAMP_INFINITY;
     stream->stale = (struct sql_streaming){0};
+    stream->delay = (struct sql_delay){0};
     stream->pause_ms = 0;
     stream->share = SQL_STEP_OFFSETS;
 }
@@ -145,52 +151,21 @@ struct sql_place *sql_stream_place(struct sql_stream *stream, int32_t partition)
     return &stream->places.at[partition];
 }
 
+void sql_stream_count_problem(struct sql_stream *stream, enum sql_problem problem, int32_t partition,
+                              int64_t offset) {
+    struct sql_place *place = &stream->places.at[partition];
+    sql_tally_count(&place->counts.problems[problem], partition, offset);
+    place->has_changed = true;
+}
+
 /* ---- the first pass ---- */
 
-/* One try of a step. */
-struct attempt {
-    struct sql_stream *stream;
-    struct sql_output *output;
-    struct sql_step step;
-    const struct sql_table *table;
-    int owned;       /* partitions */
-    int64_t largest; /* the most that a partition has had of its share */
-    bool is_replay;  /* it reads only records that have been counted before */
-    bool has_more, is_held_back;
-    struct sql_offset_range *ranges; /* for the engine, by partition */
-};
-
 struct pass {
-    struct attempt *attempt;
+    struct sql_attempt *attempt;
     struct sql_place *place;
+    int32_t partition;
     int64_t bytes;
-    int64_t earliest_us; /* of the records that are in time; INT64_MAX: there are none */
 };
-
-static bool is_empty(struct sql_streaming windows) { return windows.from_us >= windows.to_us; }
-
-static void note_stale_windows(struct sql_stream *stream, struct sql_span span) {
-    struct sql_streaming own = {span.first_us > stream->kept_us ? span.first_us : stream->kept_us,
-                                span.last_us < stream->open_us ? span.last_us + 1 : stream->open_us};
-    if (is_empty(own)) return;
-
-    if (is_empty(stream->stale)) stream->stale = own;
-    if (own.from_us < stream->stale.from_us) stream->stale.from_us = own.from_us;
-    if (own.to_us > stream->stale.to_us) stream->stale.to_us = own.to_us;
-}
-
-/* A record is late if one of its windows has closed without it. */
-static bool note_window(struct pass *pass, const struct record *record) {
-    struct sql_stream *stream = pass->attempt->stream;
-    int64_t us = sql_time_of_record(record->timestamp);
-    struct sql_span span = sql_windows_at(&stream->windows, us);
-    if (span.last_us < stream->kept_us) return true;
-
-    sql_panes_add(&pass->place->panes, span, record->offset, PANES_MAX / pass->attempt->owned + 1);
-    if (span.last_us >= stream->open_us && us < pass->earliest_us) pass->earliest_us = us;
-    if (!pass->attempt->is_replay) note_stale_windows(stream, span);
-    return span.first_us < stream->open_us && stream->origin_us < stream->open_us;
-}
 
 /* The reader need keep no record. */
 static bool note_record(void *context, const struct record *record) {
@@ -198,14 +173,17 @@ static bool note_record(void *context, const struct record *record) {
     struct sql_place *place = pass->place;
     if (record->offset < place->next) return false;
 
-    bool is_late = pass->attempt->stream->has_windows && note_window(pass, record);
+    const struct sql_stream *stream = pass->attempt->stream;
+    if (stream->has_windows && !stream->windows.window.field)
+        sql_attempt_note_time(pass->attempt, pass->partition, record->offset,
+                              sql_time_of_record(record->timestamp));
+    pass->attempt->step.has_tombstones |= !record->value;
     pass->bytes += (int64_t)record->key_len + record->value_len + 2;
     place->next = record->offset + 1;
     if (record->offset < place->seen) return false;
 
     place->seen = place->next;
     place->counts.in++;
-    place->counts.late += is_late;
     return false;
 }
 
@@ -224,15 +202,15 @@ static int check_extent(const struct sql_reader *reader, struct sql_place *place
         reader->partition, topic->name, (long long)extent->end, (long long)place->seen);
 }
 
-/* Reads up to `share` offsets. *earliest_us: as in struct pass. */
-static int read_ahead(struct attempt *attempt, int32_t partition, int64_t share, int64_t *earliest_us,
+/* Reads up to `share` offsets, and makes them the attempt's range. */
+static int read_ahead(struct sql_attempt *attempt, int32_t partition, int64_t share,
                       struct sql_error *error) {
     const struct sql_table *table = attempt->table;
     struct sql_place *place = &attempt->stream->places.at[partition];
     int64_t from = place->next, end = table->topic->partitions[partition].end;
     int64_t to = attempt->is_replay ? place->seen : end;
 
-    struct pass pass = {attempt, place, .earliest_us = INT64_MAX};
+    struct pass pass = {attempt, place, partition};
     struct sql_reader reader = {
         table->cluster,       table->topic,     partition,    table->cluster->is_cancelled,
         .wants = note_record, .context = &pass, .next = from, .to = to - from > share ? from + share : to};
@@ -248,125 +226,63 @@ static int read_ahead(struct attempt *attempt, int32_t partition, int64_t share,
     place->has_changed |= place->next > from;
     if (place->next - from > attempt->largest) attempt->largest = place->next - from;
     attempt->has_more |= place->next < end;
-    *earliest_us = pass.earliest_us;
+    attempt->ranges[partition] = (struct sql_offset_range){partition, from, place->next};
     return 0;
 }
 
-static int read_without_windows(struct attempt *attempt, struct sql_error *error) {
-    int64_t share = SQL_STEP_OFFSETS / attempt->owned + 1, ignored;
+static int read_without_windows(struct sql_attempt *attempt, struct sql_error *error) {
+    int64_t share = SQL_STEP_OFFSETS / attempt->owned + 1;
     if (share > attempt->stream->share) share = attempt->stream->share;
 
     vec_each (end, &attempt->stream->ends) {
-        if (read_ahead(attempt, end->partition, share, &ignored, error)) return OE_INVALID;
+        if (read_ahead(attempt, end->partition, share, error)) return OE_INVALID;
     }
     return 0;
 }
 
-/* ---- closing windows ---- */
-
-/* The time that a partition vouches for, from the present and its high watermark. One that is behind vouches
- * only for the earliest record that it has just had, so that a single clock that is ahead closes nothing. */
-static int64_t vouch(struct attempt *attempt, const struct offset_at *high, int64_t earliest_us) {
-    struct sql_place *place = &attempt->stream->places.at[high->partition];
-    int64_t now_us = attempt->step.context.statement_us; /* from before any offset was asked for */
-
-    /* A leader that may have been replaced cannot tell that nothing more has been written. */
-    if (attempt->table->topic->leaders[high->partition].is_unconfirmed) {
-        attempt->is_held_back = true;
-        return -SQL_TIMESTAMP_INFINITY;
-    }
-
-    /* Records in or behind an open transaction have been written, but cannot be read yet. */
-    if (place->next >= place->awaited_offset) {
-        place->complete_us = place->awaited_us;
-        place->awaited_offset = high->offset;
-        place->awaited_us = now_us;
-    } else {
-        attempt->is_held_back = true;
-    }
-    if (place->next >= high->offset) place->complete_us = now_us;
-
-    if (place->next < attempt->table->topic->partitions[high->partition].end)
-        return earliest_us == INT64_MAX ? -SQL_TIMESTAMP_INFINITY : earliest_us;
-    return place->complete_us ? place->complete_us : -SQL_TIMESTAMP_INFINITY;
-}
-
-/* first_us: the result is never before this. */
-static int64_t first_open_window(struct sql_stream *stream, int64_t watermark_us, int64_t wait_us,
-                                 int64_t first_us) {
-    if (!sql_timestamp_is_finite(watermark_us)) return first_us;
-
-    int64_t us = sql_windows_at(&stream->windows, watermark_us - stream->query.grace_us - wait_us).first_us;
-    return us > first_us ? us : first_us;
-}
-
-static bool closes_windows(struct sql_stream *stream, int64_t watermark_us) {
-    return first_open_window(stream, watermark_us, 0, stream->open_us) > stream->open_us;
+static void note_contact(struct sql_stream *stream) {
+    if (!stream->has_doubted_leader)
+        sql_delay_note_contact(&stream->delay, clock_wall_ms() * 1000, stream->query.grace_us);
 }
 
 /* Reads nothing while windows are left to close, so that the share can be small without harm to the
  * watermark. No window closes in a replay: the records that were counted as in time must be known again. */
-static int read_with_windows(struct attempt *attempt, struct sql_error *error) {
+static int read_with_windows(struct sql_attempt *attempt, struct sql_error *error) {
     struct sql_stream *stream = attempt->stream;
     const struct sql_table *table = attempt->table;
     struct sql_retry retry = {table->cluster, table->topic, table->cluster->is_cancelled,
                               .counts_uncommitted = true};
     if (sql_topic_ask_offsets(&retry, stream->ends.at, stream->ends.n, error)) return OE_INVALID;
+    stream->has_doubted_leader = false;
+    vec_each (end, &stream->ends)
+        stream->has_doubted_leader |= table->topic->leaders[end->partition].is_unconfirmed;
+    note_contact(stream);
 
-    bool is_busy = closes_windows(stream, stream->watermark_us);
+    bool is_busy = sql_stream_would_close(stream, stream->watermark_us);
     vec_each (place, &stream->places) attempt->is_replay |= place->next < place->seen;
     attempt->has_more = is_busy || attempt->is_replay;
 
     int64_t share = is_busy ? 0 : SQL_STEP_OFFSETS / attempt->owned + 1;
-    int64_t watermark_us = attempt->step.context.statement_us;
     vec_each (high, &stream->ends) {
-        int64_t earliest_us = INT64_MAX;
-        if (read_ahead(attempt, high->partition, share, &earliest_us, error)) return OE_INVALID;
-
-        int64_t us = vouch(attempt, high, earliest_us);
-        if (us < watermark_us) watermark_us = us;
+        attempt->arrivals[high->partition] = (struct sql_arrivals){INT64_MAX, INT64_MAX, INT64_MIN};
+        if (read_ahead(attempt, high->partition, share, error)) return OE_INVALID;
     }
+
+    /* A smaller share means fewer windows, which would not help against an error in this pass. */
+    bool has_read = attempt->largest > 0;
+    attempt->largest = 0;
+    if (has_read && stream->windows.window.field && sql_attempt_note_field_times(attempt, error))
+        return OE_INVALID;
+
+    int64_t watermark_us = sql_attempt_find_watermark(attempt);
     if (!is_busy && !attempt->is_replay) stream->watermark_us = watermark_us;
     return 0;
-}
-
-/* The windows of late records are computed in the step that counts those records, and no others are then. */
-static void choose_windows(struct attempt *attempt) {
-    struct sql_stream *stream = attempt->stream;
-    attempt->largest = 0;
-    if (!is_empty(stream->stale)) {
-        attempt->step.windows = stream->stale;
-        attempt->has_more = true;
-        return;
-    }
-
-    int64_t until_us = first_open_window(stream, stream->watermark_us, 0, stream->open_us);
-    vec_each (place, &stream->places) {
-        int first = sql_panes_find(&place->panes, stream->open_us), open = place->panes.n - first;
-        if (open > attempt->largest) attempt->largest = open;
-        if (open <= stream->share || place->panes.at[first + stream->share].span.last_us >= until_us)
-            continue;
-
-        until_us = place->panes.at[first + stream->share].span.last_us;
-        attempt->has_more = true;
-    }
-    if (attempt->largest > stream->share) attempt->largest = stream->share;
-    attempt->step.windows = (struct sql_streaming){stream->open_us, until_us};
-}
-
-static void close_windows(struct sql_stream *stream, int64_t until_us) {
-    if (until_us > stream->open_us) stream->open_us = until_us;
-    stream->stale = (struct sql_streaming){0};
-
-    int64_t kept_us =
-        first_open_window(stream, stream->watermark_us, stream->query.recompute_us, stream->kept_us);
-    stream->kept_us = kept_us < stream->open_us ? kept_us : stream->open_us;
 }
 
 /* ---- the second pass ---- */
 
 /* Returns whether there is anything to read. */
-static bool choose_ranges(struct attempt *attempt) {
+static bool choose_ranges(struct sql_attempt *attempt) {
     const struct sql_stream *stream = attempt->stream;
     struct sql_streaming windows = attempt->step.windows;
     bool has_any = false;
@@ -375,7 +291,8 @@ static bool choose_ranges(struct attempt *attempt) {
         const struct sql_place *place = &stream->places.at[i];
         struct sql_range range = {0};
         if (place->is_owned && !stream->has_windows) range = (struct sql_range){place->needed, place->next};
-        if (!is_empty(windows)) range = sql_panes_between(&place->panes, windows.from_us, windows.to_us);
+        if (!sql_has_no_windows(windows))
+            range = sql_panes_between(&place->panes, windows.from_us, windows.to_us);
 
         attempt->ranges[i] = (struct sql_offset_range){i, range.from, range.to};
         has_any |= range.from < range.to;
@@ -383,7 +300,7 @@ static bool choose_ranges(struct attempt *attempt) {
     return has_any;
 }
 
-static int use_lookups(struct attempt *attempt, struct sql_error *error) {
+static int use_lookups(struct sql_attempt *attempt, struct sql_error *error) {
     struct sql_stream *stream = attempt->stream;
     struct sql_plan *plan = &attempt->step.plan;
     struct sql_plan_scan *scans =
@@ -398,17 +315,25 @@ static int use_lookups(struct attempt *attempt, struct sql_error *error) {
             return OE_INVALID;
     }
     plan->scans = scans;
+
+    /* A table that is loaded again counts its misfits again. */
+    struct sql_tally misfits = {0};
+    vec_each (lookup, &stream->lookups) sql_tally_add(&misfits, sql_lookup_misfits(*lookup));
+    struct sql_place *first = &stream->places.at[stream->ends.at->partition];
+    if (misfits.records > first->counts.problems[SQL_LOOKUP_MISFIT].records) {
+        first->counts.problems[SQL_LOOKUP_MISFIT] = misfits;
+        first->has_changed = true;
+    }
     return 0;
 }
 
-static int run_engine(struct attempt *attempt, int64_t *rows, struct sql_error *error) {
+int sql_attempt_compile(struct sql_attempt *attempt, struct sql_engine **engine, struct sql_error *error) {
     struct sql_step *step = &attempt->step;
     struct sql_output *output = attempt->output;
     const struct sql_table *table = attempt->table;
-    struct sql_engine *engine;
     if (sql_snapshot_pin(table->snapshot, table->topic->name, attempt->ranges, table->topic->partitions_n,
                          error) ||
-        sql_step_compile(step, NULL, 0, error) || output->begin(output, step, &engine, error))
+        sql_step_compile(step, NULL, 0, error) || output->begin(output, step, engine, error))
         return OE_INVALID;
 
     /* A name may have come to mean something else, such as a new field in the place of a lookup's. */
@@ -418,17 +343,40 @@ static int run_engine(struct attempt *attempt, int64_t *rows, struct sql_error *
     if (sql_step_table(step, step->plan.stream_scan) != table || !has_same_windows)
         return sql_fail(error, "0A000", "the meaning of the query has changed while it was running");
 
+    sql_step_fix_types(step);
+    sql_warnings_clear(table->warnings); /* those of an attempt that has failed */
+    return 0;
+}
+
+/* A tombstone for which the query has no key is counted, and gives no row. */
+static bool is_lost_delete(struct sql_attempt *attempt, const struct sql_value *row) {
+    if (!attempt->step.passes_deletes) return false;
+    const struct sql_value *added = row + attempt->step.plan.columns_n - SQL_DELETE_COLUMNS;
+    if (added[SQL_DELETE_KIND].integer != SQL_ROW_KEYLESS_DELETE) return false;
+
+    sql_stream_count_problem(attempt->stream, SQL_LOST_DELETE, (int32_t)added[SQL_DELETE_PARTITION].integer,
+                             added[SQL_DELETE_OFFSET].integer);
+    return true;
+}
+
+static int run_engine(struct sql_attempt *attempt, int64_t *rows, struct sql_error *error) {
+    struct sql_step *step = &attempt->step;
+    struct sql_engine *engine;
+    if (sql_attempt_compile(attempt, &engine, error)) return OE_INVALID;
+
     struct sql_query *query;
     struct sql_execution execution = {&step->plan, step->query->parameters, &step->context};
     if (use_lookups(attempt, error) || sql_query_begin(engine, &execution, &query, error)) return OE_INVALID;
 
     const struct sql_value *row;
-    int err;
-    while (!(err = sql_query_next(query, &row, error)) && row &&
-           !(err = output->add_row(output, step, row, error)))
+    int err = 0;
+    while (!err && !(err = sql_query_next(query, &row, error)) && row) {
+        if (is_lost_delete(attempt, row)) continue;
+        err = attempt->output->add_row(attempt->output, step, row, error);
         ++*rows;
+    }
     sql_query_end(query);
-    return err;
+    return err ?: sql_attempt_count_misfits(attempt, error);
 }
 
 /* ---- a step ---- */
@@ -438,7 +386,7 @@ int sql_stream_check_topic(const struct sql_stream *stream, const struct uuid *i
     return sql_fail(error, "72000", "topic \"%s\" has been deleted and created again", stream->topic->name);
 }
 
-static int find_topic(struct attempt *attempt, struct sql_error *error) {
+static int find_topic(struct sql_attempt *attempt, struct sql_error *error) {
     struct sql_stream *stream = attempt->stream;
     attempt->table = sql_step_find_topic(&attempt->step, stream->topic->name, error);
     if (!attempt->table || sql_stream_check_topic(stream, &attempt->table->topic->id, error))
@@ -460,12 +408,14 @@ static int find_topic(struct attempt *attempt, struct sql_error *error) {
 
     attempt->ranges =
         arena_calloc(&attempt->step.arena, (size_t)topic->partitions_n, sizeof *attempt->ranges);
-    return attempt->ranges ? 0 : sql_fail_memory(error);
+    attempt->arrivals =
+        arena_calloc(&attempt->step.arena, (size_t)topic->partitions_n, sizeof *attempt->arrivals);
+    return attempt->ranges && attempt->arrivals ? 0 : sql_fail_memory(error);
 }
 
-static void advance(struct attempt *attempt, int64_t rows) {
+static void advance(struct sql_attempt *attempt, int64_t rows) {
     struct sql_stream *stream = attempt->stream;
-    if (stream->has_windows) close_windows(stream, attempt->step.windows.to_us);
+    if (stream->has_windows) sql_stream_close_windows(stream, attempt->step.windows.to_us);
 
     vec_each (place, &stream->places) {
         if (!place->is_owned) continue;
@@ -480,21 +430,21 @@ static void advance(struct attempt *attempt, int64_t rows) {
     }
 }
 
-static int try_step(struct attempt *attempt, struct sql_error *error) {
+static int try_step(struct sql_attempt *attempt, struct sql_error *error) {
     struct sql_stream *stream = attempt->stream;
     if (find_topic(attempt, error)) return OE_INVALID;
 
-    /* Without windows there are no panes, so a copy of the places can undo the first pass. */
+    /* A copy of the places can undo the first pass, as long as that has left their panes alone. */
     size_t size = (size_t)stream->places.n * sizeof *stream->places.at;
     const void *before = arena_memdup(&attempt->step.arena, stream->places.at, size);
     if (!before) return sql_fail_memory(error);
     int err = stream->has_windows ? read_with_windows(attempt, error) : read_without_windows(attempt, error);
 
     int64_t rows = 0;
-    if (!err && stream->has_windows) choose_windows(attempt);
+    if (!err && stream->has_windows) sql_attempt_choose_windows(attempt);
     if (!err && choose_ranges(attempt)) err = run_engine(attempt, &rows, error);
     if (!err) advance(attempt, rows);
-    if (err && !stream->has_windows) memcpy(stream->places.at, before, size);
+    if (err && !attempt->has_changed_panes) memcpy(stream->places.at, before, size);
     return err;
 }
 
@@ -505,7 +455,7 @@ static bool depends_on_records(const struct sql_error *error) {
 
 static int take_step(struct sql_stream *stream, struct sql_output *output, struct sql_error *error) {
     for (int widenings = 0;;) {
-        struct attempt attempt = {stream, output};
+        struct sql_attempt attempt = {stream, output};
         sql_step_open(&attempt.step, &stream->query);
         int err = try_step(&attempt, error);
         sql_step_close(&attempt.step);
@@ -528,12 +478,14 @@ static int take_step(struct sql_stream *stream, struct sql_output *output, struc
 /* While nothing happens, this is all that a stream asks the cluster. */
 static int check_due(struct sql_stream *stream, bool *is_due, struct sql_error *error) {
     *is_due = !stream->pause_ms || clock_mono_ms() - stream->stepped_ms >= REFRESH_MS ||
-              (stream->has_windows && closes_windows(stream, clock_wall_ms() * 1000));
+              (stream->has_windows &&
+               sql_stream_would_close(stream, sql_delay_clock(&stream->delay, clock_wall_ms() * 1000)));
     if (*is_due) return 0;
 
     struct sql_cluster *cluster = sql_tables_cluster(stream->query.tables);
     struct sql_retry retry = {cluster, stream->topic, cluster->is_cancelled};
     if (sql_topic_ask_offsets(&retry, stream->ends.at, stream->ends.n, error)) return OE_INVALID;
+    note_contact(stream);
     vec_each (end, &stream->ends) *is_due |= end->offset != stream->places.at[end->partition].next;
     return 0;
 }

@@ -4,6 +4,8 @@
 #define OTTLA_SERVICES_SQL_CONTINUOUS_STREAM_H
 
 #include "client/admin/offsets.h"
+#include "services/sql/continuous/delay.h"
+#include "services/sql/continuous/problems.h"
 #include "services/sql/continuous/step.h"
 #include "services/sql/continuous/windows.h"
 #include "services/sql/engine/engine.h"
@@ -25,7 +27,8 @@ struct sql_output {
 };
 
 struct sql_counts {
-    int64_t in, out, late; /* records */
+    int64_t in, out; /* records */
+    struct sql_tally problems[SQL_PROBLEMS];
 };
 
 /* How far a stream has come in one partition: needed <= next. */
@@ -35,6 +38,7 @@ struct sql_place {
     int64_t needed;   /* the first offset that a later step will read */
     int64_t next;     /* the first offset that the panes do not know */
     int64_t seen;     /* the first offset that has not been counted; beyond `next` during a replay */
+    int64_t checked;  /* the misfits before this offset have been counted */
     struct sql_batch_end last_batch;
     struct sql_counts counts;
 
@@ -42,6 +46,10 @@ struct sql_place {
     struct sql_panes panes;
     int64_t complete_us; /* all that was written before this time has been read; 0: not known */
     int64_t awaited_offset, awaited_us; /* that will hold for this time when `next` has come to this offset */
+
+    /* With windows on a field. */
+    int64_t newest_us; /* the latest time that a record has had */
+    int64_t active_us; /* when the last record near that time was read; 0: never */
 };
 
 /* It must not move. */
@@ -56,12 +64,15 @@ struct sql_stream {
     bool owns_new_partitions;
     /* The first window that it has ever had, that it could compute again, and that is open; in this order. */
     int64_t origin_us, kept_us, open_us;
+    struct sql_delay delay;
     int pause_ms; /* how long to wait before the next step */
 
     /* private */
     int64_t share;              /* of each partition in one step: offsets, or panes that close */
     int64_t watermark_us;       /* all records before this time count as arrived */
     struct sql_streaming stale; /* covers the closed windows that are to be computed again */
+    int64_t spare_retention_ms; /* by how much the topic keeps records longer than a window needs them */
+    bool has_doubted_leader;    /* in the last step; producers may be unable to write */
     int64_t stepped_ms, checked_ms;
     VEC(struct offset_at) ends;
     VEC(struct sql_lookup *) lookups; /* by scan */
@@ -75,6 +86,8 @@ void sql_stream_close(struct sql_stream *stream);
 void sql_stream_reset(struct sql_stream *stream);
 /* The place of a partition, which is added if it is new. */
 struct sql_place *sql_stream_place(struct sql_stream *stream, int32_t partition);
+void sql_stream_count_problem(struct sql_stream *stream, enum sql_problem problem, int32_t partition,
+                              int64_t offset);
 /* 72000: the topic that it has opened does not have this id. */
 int sql_stream_check_topic(const struct sql_stream *stream, const struct uuid *id, struct sql_error *error);
 

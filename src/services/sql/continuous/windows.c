@@ -80,7 +80,7 @@ void sql_windows_describe(const struct sql_windows *windows, struct strbuf *out)
     for (int i = 0; i < window->arguments_n; i++) {
         if (i) strbuf_adds(out, ", ");
         if (i == window->time_at) {
-            strbuf_adds(out, "_timestamp");
+            strbuf_adds(out, window->field ?: "_timestamp");
             continue;
         }
         strbuf_adds(out, "'");

@@ -1,7 +1,5 @@
 /* SUBSCRIBE. A step's rows are kept until it has ended, so a client gets all of them or none, and no query of
  * the engine is open while it waits, or between two FETCHes. */
-#include <inttypes.h>
-
 #include "base/io/clock.h"
 #include "services/sql/continuous/positions.h"
 #include "services/sql/session/select.h"
@@ -22,7 +20,7 @@ struct subscription {
     int *places; /* of the portal's columns in the step's */
     struct arena rows;
     struct kept_row *first, **last;
-    int64_t late; /* records that the client has been told of */
+    int64_t told[SQL_PROBLEMS]; /* records that the client has been told of */
 };
 
 int sql_portal_begin_stream(struct sql_portal *portal, struct sql_stream_query *query,
@@ -99,18 +97,15 @@ static void discard_rows(struct sql_output *output) {
 
 /* ---- waiting for rows ---- */
 
-static void tell_late_records(struct subscription *subscription) {
-    int64_t late = 0;
-    vec_each (place, &subscription->stream.places) late += place->counts.late;
-    if (late == subscription->late) return;
+static void tell_problem(struct subscription *subscription, enum sql_problem problem) {
+    struct sql_tally all = {0};
+    vec_each (place, &subscription->stream.places) sql_tally_add(&all, place->counts.problems[problem]);
+    if (all.records == subscription->told[problem]) return;
 
     struct sql_error warning;
-    sql_fail(&warning, "01000",
-             "records arrived after their window had closed: %" PRId64 ", and %" PRId64 " in all",
-             late - subscription->late, late);
-    sql_add_hint(&warning, "The option grace keeps windows open for longer.");
+    sql_tally_describe(&all, problem, all.records - subscription->told[problem], &warning);
     sql_session_notify(subscription->portal->session, "WARNING", &warning);
-    subscription->late = late;
+    subscription->told[problem] = all.records;
 }
 
 static int wait_for_step(struct subscription *subscription, struct sql_error *error) {
@@ -138,7 +133,7 @@ static int next_row(struct sql_portal *portal, const struct sql_value **row, str
             error->location = -1; /* the statement that runs may be a FETCH */
             return err;
         }
-        tell_late_records(subscription);
+        for (enum sql_problem i = 0; i < SQL_PROBLEMS; i++) tell_problem(subscription, i);
     }
 
     *row = subscription->first->values;
@@ -194,6 +189,7 @@ static int run_subscribe(struct sql_portal *portal, struct sql_error *error) {
         sql_stream_seek(stream, tree_text(portal->statement.node, "start"), error))
         return OE_INVALID;
 
+    sql_step_fix_types(&stream->first);
     advise_psql(portal);
     return 0;
 }

@@ -92,6 +92,9 @@ static int assume_fields(struct worker *worker, struct sql_error *error) {
                                    type == SQL_NUMERIC || type == SQL_TEXT || type == SQL_JSONB;
             sql_fields_assume(&fields, jvalue_kstr(&field->name), is_sampled_type ? (uint32_t)type : 0);
         }
+
+        /* After a fraction, integers become numeric. As float8, each 500 would be written as 500.0. */
+        vec_each (assumed, &fields) (*assumed)->has_wide_integer = (*assumed)->type == SQL_INT8;
         sql_fields_merge(&fields, &sample->fields);
         sql_fields_clear(&sample->fields);
         sample->fields = fields;

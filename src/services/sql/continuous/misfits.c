@@ -1,0 +1,72 @@
+/* Counts the records that do not fit the types of their columns.
+ *
+ * A scan's warnings cannot be added up: a record is decoded once for each of its windows, and may have
+ * several odd fields. So a step that gets any warning decodes the records once more by itself. */
+#include "services/sql/continuous/attempt.h"
+#include "services/sql/tables/decoder.h"
+
+enum { ROW_MEMORY_MAX = 512 << 20 };
+
+struct recount {
+    const struct sql_table *table;
+    struct sql_decoder *decoder;
+    struct sql_rows row;
+};
+
+/* An error is left to the step that needs the record. */
+static bool is_misfit(struct recount *recount, const struct record *record, int32_t partition) {
+    struct sql_error ignored;
+    arena_reset(recount->row.arena);
+    recount->row.n = 0;
+    (void)sql_decoder_add_row(recount->decoder, record, partition, &recount->row, &ignored);
+    return sql_take_misfits(recount->table->warnings);
+}
+
+static int recount_partition(struct recount *recount, struct sql_stream *stream, int32_t partition,
+                             struct sql_error *error) {
+    const struct sql_table *table = recount->table;
+    struct sql_place *place = &stream->places.at[partition];
+    struct sql_reader reader = {
+        table->cluster,   table->topic,
+        partition,        table->cluster->is_cancelled,
+        SQL_KEEP_ALL,     .next = place->checked > place->needed ? place->checked : place->needed,
+        .to = place->next};
+    int err = 0;
+
+    while (reader.next < reader.to && !(err = sql_reader_fetch(&reader, error))) {
+        for (int i = 0; i < reader.records_n; i++)
+            if (is_misfit(recount, &reader.records[i], partition))
+                sql_stream_count_problem(stream, SQL_MISFIT, partition, reader.records[i].offset);
+        place->checked = reader.next;
+    }
+    sql_reader_free(&reader);
+    return err;
+}
+
+int sql_attempt_count_misfits(struct sql_attempt *attempt, struct sql_error *error) {
+    const struct sql_table *table = attempt->table;
+    if (!sql_take_misfits(table->warnings)) return 0;
+
+    size_t fields_n = (size_t)table->layout->fields_n;
+    int *columns = arena_calloc(&attempt->step.arena, fields_n, sizeof *columns), n = 0;
+    struct sql_value **cells =
+        (struct sql_value **)arena_calloc(&attempt->step.arena, fields_n, sizeof(struct sql_value *));
+    if (!columns || !cells) return sql_fail_memory(error);
+
+    const struct sql_plan *plan = &attempt->step.plan;
+    struct sql_value discarded;
+    for (int i = 0; i < table->layout->fields_n; i++) {
+        cells[i] = &discarded;
+        if (plan->scans[plan->stream_scan].is_used[i]) columns[n++] = i;
+    }
+
+    struct arena texts;
+    arena_init(&texts, ROW_MEMORY_MAX);
+    struct recount recount = {table, sql_decoder_create(table, columns, n), {cells, 0, &texts}};
+    int err = recount.decoder ? 0 : sql_fail_memory(error);
+    for (int i = 0; i < attempt->stream->ends.n && !err; i++)
+        err = recount_partition(&recount, attempt->stream, attempt->stream->ends.at[i].partition, error);
+    sql_decoder_destroy(recount.decoder);
+    arena_free(&texts);
+    return err;
+}

@@ -1,0 +1,36 @@
+/* Records that a query which goes on could not use in full. They do not stop it, so it counts them, and tells
+ * the user where to find the first. No I/O. */
+#ifndef OTTLA_SERVICES_SQL_CONTINUOUS_PROBLEMS_H
+#define OTTLA_SERVICES_SQL_CONTINUOUS_PROBLEMS_H
+
+#include "services/sql/tables/warnings.h"
+
+enum sql_problem { SQL_LATE, SQL_MISFIT, SQL_LOOKUP_MISFIT, SQL_NO_TIME, SQL_LOST_DELETE, SQL_PROBLEMS };
+
+struct sql_problem_words {
+    const char *key; /* in the metadata of an offset */
+    const char *what, *hint;
+};
+
+extern const struct sql_problem_words sql_problem_words[SQL_PROBLEMS];
+
+/* The records with one problem. {0}: there are none. */
+struct sql_tally {
+    int64_t records;
+    int64_t partition, offset; /* of the first; offset -1: it is not known */
+};
+
+/* Adds records that come after those of the tally. */
+void sql_tally_add(struct sql_tally *tally, struct sql_tally more);
+static inline void sql_tally_count(struct sql_tally *tally, int64_t partition, int64_t offset) {
+    sql_tally_add(tally, (struct sql_tally){1, partition, offset});
+}
+
+/* Fills in a warning. news: how many of the records the user has not been told of; 0 leaves that out. */
+void sql_tally_describe(const struct sql_tally *tally, enum sql_problem problem, int64_t news,
+                        struct sql_error *warning);
+
+/* Removes all warnings. Returns whether one was about a record. */
+bool sql_take_misfits(struct sql_warnings *warnings);
+
+#endif
