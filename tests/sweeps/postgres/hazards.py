@@ -90,6 +90,33 @@ def truncate(world):
     world.migrate("truncate odd")
 
 
+def unlogged_table(world):
+    world.migrate("create unlogged table odd (id int primary key); insert into odd values (1)")
+    world.causes.append(["unlogged", "public.odd"])
+    yield
+
+
+def key_outside_identity(world):
+    odd_table(world, "a int primary key, b int not null", "a int, b int primary key")
+    world.migrate("alter table odd replica identity default")
+    world.source_config["message.key.columns"] = "public.odd:b"
+    world.causes.append(["message.key.columns", "public.odd"])
+    yield
+    world.migrate("update odd set b = 9 where a = 1")
+
+
+def moved_partition(world):
+    world.prepare_copy("create table odd (a int primary key)")
+    world.migrate("""create schema parts; create table odd (a int primary key) partition by list (a);
+        create table parts.one partition of odd for values in (1); create table parts.two (like odd including all);
+        insert into odd values (1); insert into parts.two values (2)""")
+    world.source_config |= {"publish.via.partition.root": "true", "schema.include.list": "public"}
+    yield
+    world.causes.append(["attached, detached", "public.odd"])
+    world.migrate(world.chance.choice(["drop table parts.one", "alter table odd attach partition parts.two for values in (2)"]))
+
+
 HAZARDS = {function.__name__.replace("_", "-"): function for function in (
     none, deferrable_key, unique_with_nulls, generated_key, generated_column, second_connector, late_publication, similar_names, truncate,
+    unlogged_table, key_outside_identity, moved_partition,
 )}  # fmt: skip

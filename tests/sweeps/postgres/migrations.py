@@ -37,6 +37,7 @@ def add_and_drop_default(world, table):
     """As Django does it."""
     yield
     kind = world.chance.choice(USUAL_TYPES)
+    world.has_incompatible_schema |= world.dice.made["more-migrations"] > 0  # after a rewrite, the catalog has no trace of the default
     add(world, table, kind, literal(VALUES[kind][0]), "drop default")
 
 
@@ -52,8 +53,20 @@ def widen(world, table):
     yield
     column.kind, world.has_incompatible_schema = wide, True
     statement = world.repairs[column.name] = table.alter(f"alter {quote(column.name)} type {wide}")
+    if wide == "numeric" and world.converter == "plain-json":  # another partition may still have numbers whose scale only the old column knew
+        world.causes.append(["the source's scale", column.name])
     world.migrate(statement)
     world.write(f"update {quote(table.name)} set {quote(column.name)} = {literal(VALUES[wide][0])} where {table.key_is(table.rows[0])}")
+
+
+def number_to_text(world, table):
+    column = new_column(world, table, "smallint")
+    yield
+    table.columns.remove(column)
+    world.has_incompatible_schema = True
+    statement = world.repairs[column.name] = table.alter(f"alter {quote(column.name)} type text")
+    world.migrate(statement)
+    world.write(f"update {quote(table.name)} set {quote(column.name)} = '007' where {table.key_is(table.rows[0])}")
 
 
 def convert(world, table):
@@ -125,7 +138,14 @@ def create_table(world, _):
     world.create(world.tables[-1])
 
 
+def fill_and_rename_table(world, _):
+    yield
+    world.prepare_copy("create table draft (id int primary key); create table final (id int primary key)")
+    world.migrate("create table draft (id int primary key); insert into draft values (1)")
+    world.migrate("alter table draft rename to final")
+
+
 MIGRATIONS = {function.__name__.replace("_", "-"): function for function in (
     add_column, add_with_default, add_and_drop_default, add_with_computed_default, widen, convert, rename_column, drop_column, replace_column,
-    drop_not_null, rename_label, rename_table, create_table,
+    drop_not_null, rename_label, rename_table, create_table, fill_and_rename_table, number_to_text,
 )}  # fmt: skip

@@ -25,19 +25,23 @@ def choose_migrations(world):
     return [MIGRATIONS[name](world, world.chance.choice(tables)) for name in dict.fromkeys(chosen)]
 
 
+def start_connectors(world):
+    world.start("source", world.source_config)
+    world.change_rows()
+    if not wait_until(world, lambda: world.source.rows(STREAMING)):
+        world.end("no progress", "source", str(world.node.status("source")))
+    world.start("sink", world.sink_config)
+
+
 def play(world):
-    hazard = HAZARDS[world.dice.pick("hazard", [*HAZARDS, *["none"] * 14])](world)
+    hazard = HAZARDS[world.dice.pick("hazard", [*HAZARDS, *["none"] * 20])](world)
     migrations = choose_migrations(world)
     for story in (hazard, *migrations):
         next(story)
     for table in world.tables:
         world.create(table)
 
-    world.start("source", world.source_config)
-    world.change_rows()
-    if not wait_until(world, lambda: world.source.rows(STREAMING)):
-        world.end("no progress", "source", str(world.node.status("source")))
-    world.start("sink", world.sink_config)
+    start_connectors(world)
     world.change_rows()
     demand_equal_copy(world)
     next(hazard, None)

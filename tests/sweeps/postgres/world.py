@@ -36,6 +36,7 @@ class World:
         self.repairs = {}  # if the sink stops and names this column, the operator runs that statement on the copy
         self.causes = []  # a connector may refuse, stop or warn instead of copying, if it says all the words of one of these
         self.has_incompatible_schema = False
+        self.repaired = set()  # traces, which a status may still show for a moment
 
         self.server = stack.enter_context(Postgres(version=self.version, wal_level="logical", fsync="off", autovacuum="off"))
         self.source = stack.enter_context(pgwire.Connection(self.server.port))
@@ -112,7 +113,8 @@ class World:
         for name, about in self.node.expect(200, "GET", "/connectors?expand=status").items():
             for task in about["status"]["tasks"]:
                 self.accept_if_explained(task.get("trace", ""))
-                if task["state"] == "FAILED":
+                if task["state"] == "FAILED" and task["trace"] not in self.repaired:
+                    self.repaired.add(task["trace"])
                     self.repair(name, task["trace"])
 
     def repair(self, name, trace):

@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <float.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -50,9 +51,16 @@ static bool exceeds_float(const char *number, bool is_single) {
     if (given.n <= (is_single ? FLT_DIG : DBL_DIG)) return false;
     if (given.n > REAL_DIGITS_MAX) return true;
 
+    double real = is_single ? (double)strtof(number, NULL) : strtod(number, NULL);
+
+    /* The shortest text of a power of two need not be its nearest one. */
+    int exponent;
+    if (fabs(frexp(real, &exponent)) == 0.5 && given.n <= (is_single ? FLT_DECIMAL_DIG : DBL_DECIMAL_DIG) &&
+        fabsl(strtold(number, NULL) - real) < 0.9L * powl(10, (long double)-given.decimals))
+        return false;
+
     char printed[2 * REAL_DIGITS_MAX];
-    snprintf(printed, sizeof printed, "%.*e", (int)given.n - 1,
-             is_single ? (double)strtof(number, NULL) : strtod(number, NULL));
+    snprintf(printed, sizeof printed, "%.*e", (int)given.n - 1, real);
     struct digits stored = read_digits(printed);
     return memcmp(given.text, stored.text, (size_t)given.n) != 0;
 }
@@ -80,6 +88,11 @@ static bool has_date_or_zone(const char *time, size_t len) {
     return sign < len && isdigit((unsigned char)time[sign + 1 + strspn(time + sign + 1, "0:")]);
 }
 
+/* Such as a postcode or a phone number. */
+static bool is_code(const char *text) {
+    return text[0] == '+' || (text[0] == '0' && isdigit((unsigned char)text[1]));
+}
+
 static const char *find_in_item(const struct pgsink_type *type, const char *item, size_t len) {
     static const char decimals[] = "digits after the point", fraction[] = "fractions of a second";
 
@@ -104,6 +117,8 @@ static const char *find_in_item(const struct pgsink_type *type, const char *item
 }
 
 const char *pgsink_find_rounding(const struct pgsink_type *type, const char *text) {
+    if ((type->kind == PGSINK_INTEGER || type->kind == PGSINK_NUMERIC) && is_code(text))
+        return "its leading zero or plus sign";
     if (type->kind == PGSINK_OTHER || type->kind == PGSINK_INTEGER || type->kind == PGSINK_JSON) return NULL;
     if (!type->is_array) return find_in_item(type, text, strlen(text));
 

@@ -17,6 +17,7 @@
  *    changes may be in another partition, and when records come again, that key may be another row's. */
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "services/connect/connectors/postgres/hints.h"
 #include "services/connect/connectors/postgres/sink/batch.h"
 #include "services/connect/connectors/postgres/sink/evolution.h"
 #include "services/connect/interfaces/sink.h"
@@ -105,8 +106,26 @@ static int find_table(struct sink *sink, struct pgsink_table **table, struct con
                         field->column.text, evolves ? "" : sink->settings.vendor->to_add_column);
 }
 
+/* At the source, the existing rows have a value in such a new column. */
+static void warn_of_unfilled_columns(struct sink *sink, const struct pgsink_table *table) {
+    vec_each (field, &sink->change.fields) {
+        const struct connect_schema *schema = field->data.schema;
+        if (!schema || pgsink_table_column(table, pgsink_name_text(&field->column))) continue;
+
+        bool has_initial = connect_schema_parameter(schema, POSTGRES_INITIAL_VALUE);
+        if (schema->default_value || (has_initial ? sink->settings.follows_hints : schema->is_optional))
+            continue;
+        sink->task->task.warn(
+            &sink->task->task,
+            "The existing rows of %s have null in the new column %s, unless their source sends them again.",
+            table->name, field->column.text);
+    }
+}
+
 /* Only while the batch is empty. */
 static int evolve_table(struct sink *sink, struct pgsink_table **table, struct connect_error *error) {
+    if (*table) warn_of_unfilled_columns(sink, *table);
+
     for (int i = 0; i < EVOLUTIONS_MAX; i++) {
         int rc = pgsink_evolve(&sink->db, &sink->settings, *table, &sink->change, error);
         pgsink_tables_forget(&sink->tables);
@@ -133,8 +152,7 @@ static int check_spelling(struct sink *sink, struct connect_error *error) {
     if (!first || first->hash == sink->change.spelling) return 0;
     return connect_fail(error, OE_MALFORMED,
                         "Two tables of the source would share the table %s, because their names differ only "
-                        "in capitals or dots. "
-                        "Set quote.identifiers=true, or another collection.name.format.",
+                        "in capitals or dots. Set quote.identifiers=true, or another collection.name.format.",
                         table->s);
 }
 

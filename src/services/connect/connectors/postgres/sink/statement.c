@@ -244,6 +244,22 @@ static bool is_bad_text(const char *state) {
            !strcmp(state, "54001");
 }
 
+static int fail_key(const struct pgsink_shape *shape, const struct connect_error *cause,
+                    struct connect_error *error) {
+    struct strbuf key;
+    strbuf_init(&key, STATEMENT_BYTES_MAX);
+    for (int i = 0; i < shape->table->columns_n; i++)
+        if (shape->cells[i] == PGSINK_CELL_KEY)
+            strbuf_addf(&key, "%s%s", key.len ? ", " : "", shape->table->columns[i].name);
+
+    int rc = connect_fail(error, OE_INVALID,
+                          "The table %s needs a unique index on the records' key (%s). If the key has "
+                          "changed at the source, change it here too. %s",
+                          shape->table->name, strbuf_str(&key), cause->message);
+    strbuf_free(&key);
+    return rc;
+}
+
 int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings,
                      const struct pgsink_row *rows, int n, struct arena *arena, struct connect_error *error) {
     const struct pgsink_shape *shape = rows->shape;
@@ -264,6 +280,7 @@ int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings
             "the large value of the column %s. Give the source's table REPLICA IDENTITY FULL, "
             "update the row there, and restart the task.",
             shape->table->name, find_placeholder(shape)->name);
+    if (rc == OE_INVALID && !strcmp(db->state, "42P10")) return fail_key(shape, &cause, error);
     if (rc == OE_INVALID && is_bad_text(db->state)) rc = OE_MALFORMED;
     return connect_fail(error, rc, "Writing to %s failed. %s", shape->table->name, cause.message);
 }

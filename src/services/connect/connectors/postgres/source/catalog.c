@@ -238,8 +238,7 @@ static int query_columns(struct postgres *db, struct cdc_table *table, const cha
         " attgenerated, CASE WHEN attidentity <> '' THEN 'identity' ELSE (SELECT pg_get_expr(adbin, 0) "
         "  FROM pg_attrdef WHERE (adrelid, adnum) = (attrelid, attnum) AND attgenerated = '') END, "
         " atthasmissing AND " CDC_HAS_PORTABLE_TEXT ", array_to_string(attmissingval, ''), "
-        " a.xmin::text <> (SELECT r.xmin::text FROM pg_class c JOIN pg_type r ON r.oid = reltype "
-        "  WHERE c.oid = attrelid), "
+        " NOT a.xmin = (SELECT xmin FROM pg_attribute WHERE attrelid = a.attrelid AND attnum = -1), "
         " (SELECT NOT indimmediate FROM keys ORDER BY NOT indisprimary, relname LIMIT 1), "
         " attname = ANY(",
         table->id);

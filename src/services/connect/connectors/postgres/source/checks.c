@@ -172,6 +172,28 @@ static int check_published(const struct cdc_check *check, struct cdc_list *list,
     return refuse_or_warn(check, check->is_new && !gets_any && !is_administered, rc, error);
 }
 
+static int check_logged(const struct cdc_check *check, struct connect_error *error) {
+    struct postgres *db = check->db;
+    struct pg_result *result;
+    int rc = cdc_query(db, &result, error,
+                       "SELECT nspname, relname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace "
+                       "WHERE relkind = 'r' AND relpersistence = 'u' ORDER BY 1, 2");
+    if (rc) return rc;
+
+    struct names names = names_begin();
+    for (int row = 0; row < db->pq.ntuples(result); row++) {
+        struct cdc_listed table = {.schema = postgres_text(db, result, row, 0),
+                                   .name = postgres_text(db, result, row, 1)};
+        if (cdc_settings_has_table(check->settings, table.schema, table.name)) names_add(&names, &table);
+    }
+    db->pq.clear(result);
+
+    rc = names_refuse(
+        &names, "PostgreSQL cannot send unlogged tables. Run ALTER TABLE ... SET LOGGED, or exclude them",
+        error);
+    return refuse_or_warn(check, false, rc, error);
+}
+
 static int check_readable(struct cdc_list *list, const struct cdc_settings *settings,
                           struct connect_error *error) {
     struct names names = names_begin();
@@ -207,6 +229,14 @@ static int check_columns(const struct cdc_check *check, const struct cdc_listed 
                           "Records lack the generated column %s of %s, because PostgreSQL does not send it. "
                           "Let the copy compute it, and list it in column.exclude.list.",
                           table->unsent_column, table->qualified_name);
+
+    if (table->has_configured_key && !listed->lacks_identity && !cdc_table_is_key_in_old_rows(table) &&
+        check->task)
+        check->task->warn(check->task,
+                          "Deletes of %s lack the key from message.key.columns, and a change of that key "
+                          "deletes no old row. "
+                          "Give the table REPLICA IDENTITY FULL.",
+                          table->qualified_name);
 
     const char *flaw = find_key_flaw(table);
     if (!flaw) return 0;
@@ -246,7 +276,8 @@ static int check_keys_and_topics(const struct cdc_check *check, struct cdc_list 
         if (!listed->is_wanted || !listed->is_published) continue;
 
         /* Any other key is the replica identity, which PostgreSQL itself keeps unique. */
-        bool needs_columns = listed->identity == 'f' || listed->has_generated;
+        bool needs_columns =
+            listed->identity == 'f' || listed->has_generated || check->settings->key_columns.n;
         struct cdc_table *table =
             cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
         rc = cdc_table_choose_names(table, check->settings, error);
@@ -269,6 +300,7 @@ int cdc_check_tables(const struct cdc_check *check, struct cdc_list *list, struc
     int rc = check_published(check, list, error);
     if (!rc) rc = check_keys_and_topics(check, list, error);
     if (!rc && check->task) rc = check_operations(check, list, error);
+    if (!rc && check->task) rc = check_logged(check, error);
     if (rc || !check->will_read) return rc;
 
     problem->key = "database.user";

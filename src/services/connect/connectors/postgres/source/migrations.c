@@ -29,6 +29,7 @@ struct fingerprint {
     int64_t id, file;
     int64_t version; /* changes whenever a column is altered */
     int64_t last_column;
+    int64_t partitions, attached_partitions; /* the latter were tables of their own before */
     bool is_published;
     /* "<NUMBER=HASH>" for the name of each column, also of dropped ones, and for each label of their enums.
      * If records have no schemas, also for the precision of each time, which decides its unit. */
@@ -44,6 +45,7 @@ static struct fingerprint *find_fingerprint(const struct cdc_migrations *migrati
 
 static bool are_equal(const struct fingerprint *a, const struct fingerprint *b) {
     return a->id == b->id && a->file == b->file && a->version == b->version &&
+           a->partitions == b->partitions && a->attached_partitions == b->attached_partitions &&
            a->last_column == b->last_column && a->is_published == b->is_published &&
            !strcmp(a->names, b->names);
 }
@@ -80,6 +82,8 @@ static void load_fingerprint(struct cdc_migrations *migrations, const struct sou
     jvalue_integer(jvalue_get(&json, "file"), 0, INT64_MAX, &fingerprint.file);
     jvalue_integer(jvalue_get(&json, "version"), 0, INT64_MAX, &fingerprint.version);
     jvalue_integer(jvalue_get(&json, "last_column"), 0, INT64_MAX, &fingerprint.last_column);
+    jvalue_integer(jvalue_get(&json, "partitions"), 0, INT64_MAX, &fingerprint.partitions);
+    jvalue_integer(jvalue_get(&json, "attached"), 0, INT64_MAX, &fingerprint.attached_partitions);
     keep_fingerprint(migrations, &fingerprint);
 }
 
@@ -117,11 +121,12 @@ int cdc_migrations_store(struct cdc_migrations *migrations, struct source_batch 
         if (!one->is_unstored) continue;
         one->is_unstored = false;
 
-        const char *offset = arena_printf(batch->arena,
-                                          "{\"oid\":%" PRId64 ",\"file\":%" PRId64 ",\"version\":%" PRId64
-                                          ",\"last_column\":%" PRId64 ",\"published\":%s,\"names\":\"%s\"}",
-                                          one->id, one->file, one->version, one->last_column,
-                                          one->is_published ? "true" : "false", one->names);
+        const char *offset = arena_printf(
+            batch->arena,
+            "{\"oid\":%" PRId64 ",\"file\":%" PRId64 ",\"version\":%" PRId64 ",\"last_column\":%" PRId64
+            ",\"partitions\":%" PRId64 ",\"attached\":%" PRId64 ",\"published\":%s,\"names\":\"%s\"}",
+            one->id, one->file, one->version, one->last_column, one->partitions, one->attached_partitions,
+            one->is_published ? "true" : "false", one->names);
         if (!offset) return cdc_fail_size(NULL, error);
         vec_push(&batch->offsets, (struct source_offset){kstr_of(one->partition), kstr_of(offset)});
     }
@@ -179,14 +184,18 @@ struct observed {
     /* The last column that ADD COLUMN has filled with a value that records do not announce. */
     int64_t last_filled;
     bool was_published_late; /* not by the transaction that created it */
+    bool may_have_moved;     /* it may have been renamed or rewritten since that transaction */
     bool has_key;
 };
 
 static const char *explain_new_name(const struct cdc_migrations *migrations, const struct observed *table) {
     const struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
     if (!newest) return NULL;
-    if (table->fingerprint.id > newest->id)
-        return table->was_published_late ? "it was published after it was created" : NULL;
+    if (table->fingerprint.id > newest->id) {
+        if (table->was_published_late) return "it was published after it was created";
+        return table->may_have_moved || table->last_filled ? "it was altered before the connector saw it"
+                                                           : NULL;
+    }
 
     hashmap_each (const struct fingerprint, other, &migrations->fingerprints)
         if (other != newest && other->id == table->fingerprint.id) return "it was renamed";
@@ -244,6 +253,14 @@ static void compare_table(struct cdc_migrations *migrations, struct observed *ta
     const char *cause = before ? explain_change(before, table) : explain_new_name(migrations, table);
     if (cause && now->is_published) handle_change(migrations, table, cause);
 
+    /* Partitions come and go too often to send the whole table again each time. */
+    if (before && now->is_published &&
+        (now->partitions < before->partitions || now->attached_partitions > before->attached_partitions))
+        task->warn(task,
+                   "A partition of %s.%s was attached, detached or dropped. PostgreSQL sends no changes for "
+                   "its rows.",
+                   table->listed->schema, table->listed->name);
+
     if (before && before->id == now->id)
         add_dropped_names(now, before->names);
     else if (before && before->is_published)
@@ -265,12 +282,15 @@ enum {
     ABOUT_NAMES,
     ABOUT_LAST_FILLED,
     ABOUT_IS_LATE,
+    ABOUT_MAY_HAVE_MOVED,
+    ABOUT_PARTITIONS,
+    ABOUT_ATTACHED,
     ABOUT_HAS_KEY
 };
 
 /* $1: the OIDs of the list, with 0 for unwanted tables. $2: records announce initial values. $3: the
- * publication. `heap` has the rows: it is the table itself, or its oldest partition. A table's row type is as
- * old as the table. */
+ * publication. `heap` has the rows: it is the table itself, or its oldest partition. A system column is never
+ * altered, so `birth` has the transaction that created the table. A table's row type is renamed with it. */
 static const char tables_query[] =
     "SELECT place - 1, hashtextextended(c.oid::regclass::text, 0), heap.relfilenode,"
     " (SELECT sum(xmin::text::bigint) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0), c.relnatts,"
@@ -287,12 +307,19 @@ static const char tables_query[] =
     "  WHERE a.attrelid = c.oid AND h.attrelid = heap.oid AND h.atthasmissing"
     "   AND NOT ($2 AND a.atthasmissing AND " CDC_HAS_PORTABLE_TEXT ")),"
     " EXISTS (SELECT FROM pg_publication_rel r"
-    "  JOIN pg_publication p ON p.oid = prpubid JOIN pg_type t ON t.oid = c.reltype"
-    "  WHERE prrelid = c.oid AND pubname = $3 AND r.xmin::text <> t.xmin::text)"
+    "  JOIN pg_publication p ON p.oid = prpubid"
+    "  WHERE prrelid = c.oid AND pubname = $3 AND NOT r.xmin = birth.xmin)"
     "  AND NOT EXISTS (SELECT FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid"
     "   WHERE c.relispartition AND prrelid = pg_partition_root(c.oid) AND pubname = $3),"
+    " (SELECT NOT xmin = birth.xmin FROM pg_type WHERE oid = c.reltype) OR (heap.relfilenode <> heap.oid"
+    "  AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT xmin = birth.xmin)),"
+    " parts.n, parts.attached,"
     " EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique) "
     "FROM unnest($1::oid[]) WITH ORDINALITY AS wanted (id, place) JOIN pg_class c ON c.oid = id"
+    " JOIN pg_attribute birth ON birth.attrelid = c.oid AND birth.attnum = -1"
+    " CROSS JOIN LATERAL (SELECT count(*), count(*) FILTER (WHERE NOT i.xmin = a.xmin) FROM pg_inherits i"
+    "  JOIN pg_attribute a ON a.attrelid = inhrelid AND a.attnum = -1"
+    "  WHERE inhparent = c.oid AND c.relkind = 'p') AS parts (n, attached)"
     " LEFT JOIN pg_class heap ON heap.oid = CASE c.relkind WHEN 'r' THEN c.oid"
     "  ELSE (SELECT min(relid::oid) FROM pg_partition_tree(c.oid) WHERE isleaf) END";
 
@@ -331,11 +358,14 @@ static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *li
                             .file = postgres_number(db, result, row, ABOUT_FILE),
                             .version = postgres_number(db, result, row, ABOUT_VERSION),
                             .last_column = postgres_number(db, result, row, ABOUT_LAST_COLUMN),
+                            .partitions = postgres_number(db, result, row, ABOUT_PARTITIONS),
+                            .attached_partitions = postgres_number(db, result, row, ABOUT_ATTACHED),
                             .is_published = listed->is_published,
                             .names = xstrdup(postgres_text(db, result, row, ABOUT_NAMES)),
                             .is_unstored = true},
             .last_filled = postgres_number(db, result, row, ABOUT_LAST_FILLED),
             .was_published_late = postgres_bool(db, result, row, ABOUT_IS_LATE),
+            .may_have_moved = postgres_bool(db, result, row, ABOUT_MAY_HAVE_MOVED),
             .has_key = postgres_bool(db, result, row, ABOUT_HAS_KEY),
         };
         snprintf(table.fingerprint.partition, PARTITION_TEXT, TABLE_PARTITION,
@@ -373,9 +403,6 @@ static int review_catalog(struct cdc_migrations *migrations, struct connect_erro
     cdc_list_free(check->db, &list);
     if (rc) *error = problem.error;
 
-    /* PostgreSQL's functions fail like this for a table that is dropped while they run. */
-    if (rc == OE_INVALID && (!strcmp(check->db->state, "XX000") || !strcmp(check->db->state, "42P01")))
-        return OE_AGAIN;
     if (rc || !migrations->due.n) return rc;
 
     rc = query_number(check->db,
@@ -386,10 +413,26 @@ static int review_catalog(struct cdc_migrations *migrations, struct connect_erro
     return rc;
 }
 
+/* A long migration must not hold up the other tables' changes, so a lock only postpones the review. The
+ * timeout is below PostgreSQL's deadlock_timeout, so that we give way before the application has to. */
+static int review_unless_busy(struct cdc_migrations *migrations, int64_t version,
+                              struct connect_error *error) {
+    struct postgres *db = migrations->check.db;
+    db->state[0] = 0;
+    int rc = postgres_run(db, "SET lock_timeout = '100ms'", error);
+    if (!rc) rc = review_catalog(migrations, error);
+    if (!rc) migrations->catalog_version = version;
+
+    /* PostgreSQL's functions fail like this for a table that is dropped while they run. */
+    if (rc == OE_INVALID && (!strcmp(db->state, "XX000") || !strcmp(db->state, "42P01"))) return OE_AGAIN;
+    if (rc && strcmp(db->state, "55P03") != 0) return rc;
+    return postgres_run(db, "SET lock_timeout = 0", error);
+}
+
 int cdc_migrations_poll(struct cdc_migrations *migrations, struct connect_error *error) {
     /* A catalog's row gets another xmin whenever it is changed. OIDs below 16384 are PostgreSQL's own. */
     static const char version_query[] =
-        "WITH c AS (SELECT oid, xmin FROM pg_class WHERE oid >= 16384 AND relpersistence = 'p') "
+        "WITH c AS (SELECT oid, xmin FROM pg_class WHERE oid >= 16384 AND relpersistence <> 't') "
         "SELECT sum(xmin::text::bigint) FROM (SELECT xmin FROM c"
         " UNION ALL SELECT a.xmin FROM pg_attribute a JOIN c ON c.oid = attrelid"
         "  WHERE attrelid >= 16384 AND attnum > 0"
@@ -400,10 +443,7 @@ int cdc_migrations_poll(struct cdc_migrations *migrations, struct connect_error 
     if (migrations->due.n || began_ms < migrations->next_poll_ms) return 0;
 
     int rc = query_number(migrations->check.db, version_query, &version, error);
-    if (!rc && version != migrations->catalog_version) {
-        migrations->catalog_version = version;
-        rc = review_catalog(migrations, error);
-    }
+    if (!rc && version != migrations->catalog_version) rc = review_unless_busy(migrations, version, error);
 
     int64_t now_ms = clock_mono_ms(), pause_ms = (now_ms - began_ms) * PAUSE_PER_WORK;
     if (pause_ms < POLL_MS) pause_ms = POLL_MS;

@@ -4,8 +4,6 @@
 
 enum { RACES_MAX = 5 };
 
-#define BEGIN_SQL "BEGIN; SET LOCAL lock_timeout = '5s'"
-
 static void begin_statement(struct strbuf *sql, const char *verb, const struct cdc_settings *settings) {
     strbuf_init(sql, CDC_SQL_MAX);
     strbuf_addf(sql, "%s PUBLICATION ", verb);
@@ -114,7 +112,7 @@ static int begin_with_publication(struct postgres *db, const struct cdc_settings
                                   struct cdc_problem *problem) {
     for (int races = 0;; races++) {
         db->state[0] = 0;
-        int rc = postgres_run(db, BEGIN_SQL, &problem->error);
+        int rc = postgres_run(db, "BEGIN; SET LOCAL lock_timeout = '5s'", &problem->error);
         if (!rc) rc = cdc_set_identities(db, settings, problem);
         if (!rc) rc = ensure_publication(db, settings, problem);
 
@@ -143,11 +141,11 @@ int cdc_publication_extend(const struct cdc_check *check, struct cdc_problem *pr
     struct postgres *db = check->db;
     if (check->settings->publish != CDC_PUBLISH_FILTERED) return 0;
 
-    int rc = postgres_run(db, BEGIN_SQL, &problem->error);
-    if (!rc) rc = change_publication(db, check->settings, true, problem);
+    int rc = change_publication(db, check->settings, true, problem);
     if (rc == OE_AGAIN || rc == OE_CLOSED) return rc;
 
-    if (rc && !is_duplicate(db))
+    /* If a table has just been renamed, dropped or published, the next review sees that. */
+    if (rc && !is_duplicate(db) && strcmp(db->state, "42P01") != 0)
         check->task->warn(check->task, "Cannot publish the new tables. %s", problem->error.message);
-    return postgres_run(db, rc ? "ROLLBACK" : "COMMIT", &problem->error);
+    return 0;
 }

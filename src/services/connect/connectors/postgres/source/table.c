@@ -115,7 +115,7 @@ static bool use_index(struct cdc_table *table, int (*place)(const struct cdc_col
     return table->key_n;
 }
 
-static bool is_key_in_old_rows(const struct cdc_table *table) {
+bool cdc_table_is_key_in_old_rows(const struct cdc_table *table) {
     for (int i = 0; i < table->key_n; i++)
         if (!table->columns[table->key[i]].is_identity) return false;
     return true;
@@ -149,9 +149,10 @@ static void use_own_key(struct cdc_table *table) {
     }
 
     bool may_be_primary = table->identity != 'd' || table->primary_n == identity_n;
-    if (may_be_primary && use_index(table, place_in_primary, table->primary_n) && is_key_in_old_rows(table))
+    if (may_be_primary && use_index(table, place_in_primary, table->primary_n) &&
+        cdc_table_is_key_in_old_rows(table))
         return;
-    if (use_index(table, place_in_identity, identity_n) && is_key_in_old_rows(table)) return;
+    if (use_index(table, place_in_identity, identity_n) && cdc_table_is_key_in_old_rows(table)) return;
 
     table->key_n = 0;
     for (int i = 0; i < table->columns_n; i++)

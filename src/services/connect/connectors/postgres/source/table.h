@@ -103,6 +103,8 @@ int cdc_table_choose_names(struct cdc_table *table, const struct cdc_settings *s
 /* Once it has its columns: chooses names, fields and the key. */
 int cdc_table_shape(struct cdc_table *table, const struct cdc_settings *settings,
                     struct connect_error *error);
+/* Is the key a part of the replica identity? */
+bool cdc_table_is_key_in_old_rows(const struct cdc_table *table);
 /* After that, and again if a column's type or is_optional has changed. */
 int cdc_table_make_schemas(struct cdc_table *table, const struct cdc_modes *modes,
                            const struct cdc_schemas *schemas, struct connect_error *error);

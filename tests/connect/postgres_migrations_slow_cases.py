@@ -1,0 +1,97 @@
+"""What the sweep `postgres` cannot see in a copy: which records a migration causes, and what exactly the sink refuses."""
+
+from lib import pgwire
+from lib.case import case, check, equal, main, wait_for
+from lib.connect import PATIENCE, ConnectNode
+from postgres_sink.tools import EVOLVE, UPSERT, Table, event, produce, schema, sink_config
+from postgres_sink_cases import Sink, row
+from postgres_source.tools import logical_postgres, start, stop, values_of
+
+TABLES = "create table items (id int primary key); create table marks (id int primary key, a int); insert into marks values (1)"
+
+
+def operations(node, table, count):
+    return "".join(value["payload"]["op"] for value in values_of(node.wait_records(f"one.public.{table}", count)))
+
+
+@case(seconds=600, needs=())
+def only_changed_rows_are_sent_again():
+    with logical_postgres(version=18) as database, ConnectNode() as node:
+        database.rows(f"{TABLES}; insert into items values (1)")
+        start(node, database, "one", {"value.converter.schemas.enable": "true"})
+
+        # When `marks` comes again, the connector has seen the harmless changes before it too.
+        database.rows("""alter table items add active boolean not null default true, add note text default 'it''s', add v varchar(5);
+                         alter table items alter v type text; create index on items (v); insert into items (id, note) values (2, null)""")
+        database.rows("alter table marks rename a to b")
+        equal(operations(node, "marks", 2), "rr", "the table with a renamed column")
+
+        value = values_of(node.records("one.public.items"))[-1]
+        equal([field.get("default") for field in value["schema"]["fields"][1]["fields"]], [None, True, None, None], "the defaults")
+        equal(value["payload"]["after"], {"id": 2, "active": True, "note": None, "v": None}, "the row")
+        equal(len(node.offsets("one")), 1, "the offsets that the API lists")
+
+        stop(node, database, "one")
+        node.change("one", {"snapshot.after.migration": "false"})
+        node.resume("one")
+        database.rows("alter table marks rename b to c")
+        equal(node.wait_trace("one", "Copies of public.marks may differ")["state"], "RUNNING", "the task that warns")
+
+        # Listing the publication's tables needs a lock on each of them, which must not stop the stream.
+        with pgwire.Connection(database.port) as migration:
+            migration.rows("begin; lock marks")
+            database.rows("create table keyless (v int)")
+            wait_for(lambda: migration.rows("select from pg_locks where not granted"), "the connector to meet the lock", PATIENCE, 0.01)
+            database.rows("insert into items values (3)")
+            equal(operations(node, "items", 3), "rcc", "the table with harmless changes")
+        node.wait_trace("one", "public.keyless")
+        equal(operations(node, "marks", 2), "rr", "without snapshots after migrations")
+
+
+@case(seconds=600, needs=())
+def exact_values_do_not_bypass_a_transformation():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key, term interval); insert into items values (1, '1 month')")
+        start(node, database, "one")
+        equal(node.wait_records("one.public.items", 1)[0]["headers"]["__ottla.exact.term"], "text=P1M", "the header")
+
+        stop(node, database, "one")
+        node.change("one", {"transforms": "hide", "transforms.hide.type": "ReplaceField$Value", "transforms.hide.exclude": "after"})
+        node.resume("one")
+        database.rows("insert into items values (2, '1 month')")
+        check("P1M" not in str(node.wait_records("one.public.items", 2)[1]), "the hidden value is in the record")
+        node.wait_trace("one", "cannot express months and days")
+
+
+# A column's type, a value that it keeps, and one that it would change.
+ROUNDED = [
+    ("numeric(10,2)", "1.2300", 1.234), ("numeric(10,2)", 1.5e7, 1e-7), ("numeric(5,-2)", 1200, 1230), ("money", 0.05, 0.051),
+    ("numeric(5,1)[]", [1.5, None], [1.5, 1.25]), ("real", 0.1, 0.123456789), ("real", 1.2621775e-29, 16777217), ("float8", 0.1 + 0.2, 2**53 + 1),
+    ("int", "0", "007"), ("date", "2026-01-02T00:00:00Z", "2026-01-02 10:00"), ("time", "10:00:00+00:00", "10:00:00+02"),
+    ("time(0)", "10:00:00.000", "10:00:00.5"), ("timestamptz(3)", "2026-01-02T10:00:00.123000Z", "2026-01-02T10:00:00.1234Z"),
+    ("interval(0)", 2000000, 2500000),
+]  # fmt: skip
+
+
+@case(seconds=600, needs=())
+def the_sink_changes_nothing_in_silence():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f"create table narrow (id int unique, {', '.join(f'c{i} {kind}' for i, (kind, *_) in enumerate(ROUNDED))})")
+        sink = Sink(node, database, "narrow", UPSERT)
+        sink.write(*[row(i, **{f"c{i}": value}) for i, (_, *values) in enumerate(ROUNDED) for value in values], ({"id": None}, None))
+        sink.check_dead_letters({2 * i + 1: f"column c{i} of" for i in range(len(ROUNDED))} | {2 * len(ROUNDED): "null identifies no row"})
+        sink.send(({"c0": 1}, {"id": 99}))
+        check("key (c0)" in node.wait_failed("narrow"), "the key that has no index")
+
+        twins = Sink(node, database, "twins", UPSERT, EVOLVE, {"collection.name.format": "${source.table}"})
+        twins.write(*[({"id": 1}, {**event("c", {"id": 1}), "source": {"table": name}}) for name in ("Orders", "orders")])
+        twins.check_dead_letters({1: "would share"})
+
+        node.web.create("grown")
+        produce(node.bootstrap, "grown", [Table({}).flat(id=1), Table({"w": schema("int32", optional=False)}).flat(id=2, w=2)])
+        node.create("grown", sink_config(database.port, "grown", UPSERT, EVOLVE))
+        node.wait_trace("grown", "null in the new column w")
+
+
+if __name__ == "__main__":
+    main()

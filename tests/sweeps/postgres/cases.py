@@ -1,0 +1,98 @@
+"""Cases of the sweep that have found faults, and the proof that its judge can fail."""
+
+import contextlib
+import tempfile
+
+from lib.case import case, check, equal, main
+from lib.grants import previous_release
+from sweeps.dice import Dice
+from sweeps.postgres.judge import demand_equal_copy, differences
+from sweeps.postgres.sweep import run_case, start_connectors
+from sweeps.postgres.world import CONVERTERS, Over, World
+from sweeps.runner import Trial
+
+USUAL = "version=15 converter=json hazard=none migration=add-column more-migrations=0 stopped=none publication=all_tables partitions=1"
+FLAG = "migration=add-with-default added=boolean required=yes"
+FOUND = {
+    "a_column_with_a_default": [f"{FLAG} creator=sink converter={converter}" for converter in ("json", "avro", "json-schema")],
+    "other_defaults": ["creator=sink migration=add-and-drop-default required=no",
+                       "creator=sink converter=avro migration=add-with-computed-default computed=uuid required=yes"],
+    "a_widened_column": ["migration=widen widening=scale", "migration=widen widening=date", "migration=number-to-text",
+                         "migration=widen widening=scale converter=plain-json decimals=precise"],
+    "rows_that_change_without_wal": [f"migration={name} stopped=source"
+                                     for name in ("convert", "rename-column", "replace-column", "rename-label", "rename-table")],
+    "new_tables": ["migration=create-table publication=filtered", "migration=fill-and-rename-table stopped=source"],
+    "keys_that_lose_rows": ["hazard=deferrable-key", "hazard=unique-with-nulls", "hazard=generated-key", "hazard=generated-key version=18",
+                            "hazard=key-outside-identity"],
+    "publications_that_lack_changes": ["hazard=second-connector include-list=yes", "hazard=second-connector include-list=no",
+                                       "hazard=late-publication version=18"],
+    "generated_columns": ["hazard=generated-column creator=sink", "hazard=generated-column version=18 storage=stored",
+                          "hazard=generated-column version=18 storage=virtual"],
+    "what_cannot_be_sent": ["hazard=truncate truncates-sent=no", "hazard=truncate truncates-sent=yes", "hazard=unlogged-table",
+                            "hazard=moved-partition", "hazard=similar-names"],
+}  # fmt: skip
+
+
+@contextlib.contextmanager
+def passing_trial(choices):
+    with tempfile.TemporaryDirectory() as folder:
+        trial = Trial(Dice(1, dict(choice.split("=") for choice in f"{USUAL} {choices}".split())), folder)
+        with contextlib.suppress(Over):
+            yield trial
+        check(not trial.findings, "\n".join([choices, *trial.steps, *map(str, trial.findings)]))
+
+
+def register(name, variants):
+    def replay():
+        for choices in variants:
+            with passing_trial(choices) as trial:
+                run_case(None, trial)
+
+    replay.__name__ = name
+    case(seconds=900, needs=())(replay)
+
+
+for each in FOUND.items():
+    register(*each)
+
+
+@case(seconds=1800, needs=())
+def connectors_of_the_previous_release_continue():
+    """Their schemas get defaults, which the registry must accept. Their keys stay as they are, and no row is sent again."""
+    for converter in CONVERTERS:
+        with passing_trial(f"converter={converter}") as trial, contextlib.ExitStack() as stack:
+            with previous_release():
+                world = World(trial, stack)
+            table = """create table t (id serial primary key, n numeric(5, 2) not null default 1.5, v text default 'v');
+                       alter table t add active boolean not null default true, add note text default 'none'"""
+            world.prepare_copy(table)
+            world.write(f"{table}; insert into t default values")
+            world.tables = []
+            start_connectors(world)
+            demand_equal_copy(world)
+
+            world.node.broker.stop()
+            world.write("update t set v = null, note = null")
+            world.node.start()
+            demand_equal_copy(world)
+            first, second = world.node.records("db.public.t")
+            equal(second["key"], first["key"], f"the key with {converter}")
+
+
+@case(seconds=300, needs=())
+def the_judge_finds_differences():
+    with passing_trial("") as trial, contextlib.ExitStack() as stack:
+        world = World(trial, stack)
+        for database in (world.source, world.copy):
+            database.rows("create table t (id int, n numeric(5, 2), i interval); insert into t values (1, 1.25, '1 month'), (2, null, null)")
+        equal(differences(world.source, world.copy), {}, "equal tables")
+
+        for harm in ("delete from t where id = 2", "insert into t values (2)", "update t set id = 3 - id", "alter table t drop i", "drop table t",
+                     "alter table t alter n type numeric using n + 0.001", "update t set i = '30 days' where id = 1"):  # fmt: skip
+            world.copy.rows(f"begin; {harm}")
+            equal(list(differences(world.source, world.copy)), ["t"], harm)
+            world.copy.rows("rollback")
+
+
+if __name__ == "__main__":
+    main()
