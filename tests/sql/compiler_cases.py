@@ -132,7 +132,7 @@ def hints_for_newcomers():
         'select user_id from (select 1 as "userId") t': 'the column "userId", with the quotes.',
         "select address.city from orders": "address ->> 'name'",
         "select _value ->> 'id' from orders": "_value::jsonb",
-        "select round(amount, 2) from orders": "::numeric",
+        "select round(sqrt(id), 2) from orders": "::numeric",
         "select (id, product) from orders": "cast it to text",
         "show tables": "pg_tables",
     }

@@ -1,13 +1,14 @@
 """JSON that drifts: a value arrives as it was sent, or a warning says which record did not."""
 
+import decimal
 import re
 import subprocess
 
-from lib import sql
+from lib import pgwire, sql
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main
 
-from topics import expect, fields, write
+from topics import expect, fields, stored, write, write_many
 
 
 def warns(connection, statement, rows, *patterns):
@@ -77,8 +78,148 @@ def fields_within_an_envelope():
                '7|19.99|2024-02-29T12:00:00.25Z|1969-12-31T23:59:59.500000001|2024-02-29|{"costs": [-12.50, null]}|inner|B88=',
                "8" + "|∅" * 7)  # fmt: skip
 
+        sql.fails(c, "insert into t (id) values (9)", "0A000")
+        c.rows("insert into t select * from t; insert into t (schema, payload) select schema, payload from t")
+        expect(c, "select sum(id) from t where at > now() - interval '100 years'", "28")
+
         topic(service, "other", [{"schema": "v1", "payload": {"id": 1}}])
         equal(fields(c, "other"), "schema text, payload jsonb", "the columns of what is no envelope")
+
+
+@case(needs=())
+def declared_columns_convert_or_report():
+    with sql.alone() as service, service.connect() as c:
+        topic(service, "t", [
+            {"userId": "30", "price": "1.5", "at": "2026-01-01T10:00:00+02:00", "born": 19782, "list": [1, "2", None], "code": 7},
+            {"userId": 1.5, "price": 1.005, "at": 1709208000250, "born": "2024-02-29T10:00", "list": ["x"], "code": "long"},
+        ])  # fmt: skip
+        c.rows("create table t (userid int, price numeric(5, 2), at timestamp, born date, list int[], code varchar(3))")
+        select = "select userid, price, at, born, list, code from t where _offset = "
+        warns(c, select + "0", [["30", "1.50", "2026-01-01 08:00:00", "2024-02-29", "{1,2,NULL}", "7"]])
+        warns(c, select + "1", [[None, "1.01", "2024-02-29 12:00:00.25", "2024-02-29", None, None]],
+              '"userid".*NULL', '"price".*rounded', '"born".*rounded', '"list".*NULL', '"code".*NULL')  # fmt: skip
+
+        c.rows("insert into t (userid, price) values (1.6, 3); insert into t select * from t")
+        equal(values_of(service, "t")[2], '{"userId":2,"price":3.00}', "the record follows the declaration")
+
+
+def values_of(service, name):
+    return [value.decode() for _, value, _ in stored(service.bootstrap, name)]
+
+
+def copy_in(connection, target, text):
+    connection.query(f"copy {target} from stdin (format csv)")
+    return connection.ask(pgwire.message("d", text.encode()) + pgwire.message("c"))
+
+
+@case(needs=())
+def a_guess_never_changes_what_is_written():
+    long, huge = "0.1234567890123456789012", "123456789012345678901234567890"
+    with sql.alone() as service, service.connect() as c:
+        topic(service, "source", ['{"x": 99999999999999.99}', '{"x": 0.5}'])
+        for number, (first, action, wanted) in enumerate((
+            (10, "(x) values (19.99)", ["19.99"]),
+            (10, f"(x) values ('19.990'), (null), (1), ({huge}), (0.5::float8), ('007')", ["19.990", "null", "1", huge, "0.5", '"007"']),
+            (1.5, f"(x) values ({long}), (9007199254740993)", [long, "9007199254740993"]),
+            (10, "(x) select x from source", ["99999999999999.99", "0.5"]),
+            (10, "select * from source", [" 99999999999999.99", " 0.5"]),
+            (10, "(x) select '1.25'", ["1.25"]),
+            (10, "(x) select 'NaN'::float8", ['"NaN"']),
+            (None, "(x) values (5), (true), ('a')", ["5", "true", '"a"']),
+            ("a", f"(x) values (jsonb '[{long}]')", [f"[{long}]"]),
+            ("a", "(x) values (timestamptz '2026-01-01 10:00+01')", ['"2026-01-01T09:00:00Z"']),
+            ([1], "(x) values (array[1.50])", ["[1.50]"]),
+            (10, lambda t: copy_in(c, f"{t} (x)", f"19.99\n{huge}\n007\n.5\n"), ["19.99", huge, '"007"', "0.5"]),
+            (10, lambda t: c.extended(f"insert into {t} values ($1), ($2)", [long.encode(), str(decimal.Decimal(19.99)).encode()]), [long, "19.99"]),
+        )):  # fmt: skip
+            name = f"t{number}"
+            topic(service, name, [{"x": first}])
+            answer = action(name) if callable(action) else c.query(f"insert into {name} {action}")
+            equal((answer.error, values_of(service, name)[1:]), ({}, [f'{{"x":{text}}}' for text in wanted]), f"{name}: {action}")
+
+        topic(service, "t", [{"x": 10}])
+        sql.fails(c, "insert into t values ('ten')", "22P02")
+        sql.fails(c, "insert into t values (true)", "42804")
+        sql.fails(c, """insert into t (x, _value) values (19.99, '{"x": 20}')""", "22000")
+        equal(copy_in(c, "t (x)", "ten\n").state, "22P02", "COPY of a word")
+        c.rows("begin; insert into t values (0.5)")
+        equal(fields(c, "t"), "x float8", "the column within the transaction")
+        c.rows("rollback")
+        equal(fields(c, "t"), "x int8", "the column after the rollback")
+
+
+@case(needs=())
+def copy_into_a_new_topic():
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        check("line 1," in copy_in(c, "t (a, _partition)", "1,x\n2,0\n").error["D"], "the error names the line")
+        equal(copy_in(c, "t (_key, zip, amount, ok, quoted, code)", '1,123,19.99,true,"1",12E3\n2,007,,false,"2",5\n').error, {}, "COPY")
+        equal(values_of(service, "t"), ['{"zip":"123","amount":19.99,"ok":true,"quoted":"1","code":"12E3"}',
+                                        '{"zip":"007","amount":null,"ok":false,"quoted":"2","code":"5"}'], "the records")  # fmt: skip
+
+
+@case(needs=(), seconds=180)
+def an_answer_does_not_depend_on_the_sample():
+    with sql.alone() as service:
+        topic(service, "orders", [{"id": 1}, {"id": 2}])
+        service.create("t")
+        write_many(service, "t", {"price": 5, "n": 5}, 10000)
+        write(service, "t", [{"price": 0.5, "id": 2}])
+        write_many(service, "t", {"price": 5}, 60000)
+        for statement, wanted in (
+            ("select price / 2 from t where _offset = 0", "2.5"),
+            ("with a as (select max(price + 0) p from t where _offset = 0) select (select p from a) / 2", "2.5"),
+            ("select n / 2 from t where _offset = 0", "2"),
+            ("select id from orders where id in (select id from t)", "2"),
+            ("with a as (table t) select id from orders where id in (select id from a)", "2"),
+        ):
+            with service.connect() as c:
+                warns(c, statement, [[wanted]])
+
+        write_many(service, "t", {}, 1_100_000)
+        with service.connect() as c:
+            warns(c, "select price / 2 from t where _offset = 0", [["2"]], '"price".*divided as an integer')
+            warns(c, "select div(price, 2), count(price) / 1 from t where _offset = 0 group by 1", [["2", "1"]])
+            warns(c, "select max(n / 2) from t", [["2"]])
+            warns(c, "select count(*) from orders where id in (select id from t where _offset = 0)", [["2"]], '"id".*outer query')
+
+
+@case(needs=())
+def times_in_text():
+    times = ["2026-01-01T09:59:59Z", "2026-01-01T10:00:00Z", "2026-01-01T12:30:00.5+02:00", "2026-01-01 11:00:00", "2026-01-02"]
+    with sql.alone() as service, service.connect() as c:
+        topic(service, "t", [{"at": at, "deep": {"at": at}, "zone": "Asia/Tokyo"} for at in times])
+        equal(fields(c, "t"), "at text, deep jsonb, zone text", "the columns")
+        between = "between '2026-01-01 10:00' and '2026-01-01 11:00'"
+        offsets = "select string_agg(_offset::text, '' order by _offset) from (select * from t) s where "
+        for condition, wanted in (
+            (f"at {between}", "123"), (f"deep ->> 'at' {between}", "123"), (f"coalesce(at, '') not {between}", "04"),
+            ("'2026-01-01 10:00' = at", "1"), ("at in ('2026-01-01 10:00', '2026-01-02', 'x', 'y')", "14"),
+            ("at is not distinct from '2026-01-01 10:00'", "1"), ("at < timestamp '2026-01-01 10:45'", "012"),
+            ("at >= date '2026-01-02'", "4"), ("at > (select at from t where _offset = 2)", "34"),
+            ("at + interval '1 hour' = '2026-01-01 11:00'", "1"), ("extract(hour from at) = 10", "12"),
+            ("at like '%Z'", "01"), ("left(at, 13) = '2026-01-01T12'", "2"), ("at < '2026-01-01 23:00'::text", "3"),
+        ):  # fmt: skip
+            expect(c, offsets + condition, wanted)
+        equal(c.extended(offsets + "at between $1 and $2", [b"2026-01-01 10:00", b"2026-01-01 11:00"]).rows, [["123"]], "with parameters")
+        expect(c, "select date_trunc('hour', at), count(*) from t group by 1 having count(*) > 1", "2026-01-01 10:00:00+00|2")
+        expect(c, "select max(at) - min(at) from t where _offset < 2", "00:00:01")
+        expect(c, "select at at time zone zone, to_char(at, 'HH24:MI'), coalesce(at, now()) from t where _offset = 2",
+               "2026-01-01 19:30:00.5|10:30|2026-01-01 10:30:00.5+00")  # fmt: skip
+        sql.fails(c, "select date_trunc('hour', '2026-01-01'::text)", "42883")
+
+        write(service, "t", [{"at": "unknown"}])
+        expect(c, f"{offsets} at {between}", "123")
+        sql.fails(c, "select date_trunc('hour', at) from t", "22007")
+
+
+@case(needs=())
+def rounding_json_numbers():
+    with sql.alone() as service, service.connect() as c:
+        topic(service, "t", [{"x": 1}, {"x": 2.5}, {"x": 2.675}])
+        expect(c, "select round(avg(x), 2), round(max(x), 2), trunc(sum(x) / count(*), 1), max(x % 2) from t", "2.06|2.68|2.0|1")
+        expect(c, "select round(a, 1) from (select avg(x) over () a from t) s limit 1", "2.1")
+        sql.fails(c, "select round(pi(), 2)", "42883")
 
 
 if __name__ == "__main__":

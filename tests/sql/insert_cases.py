@@ -26,7 +26,7 @@ def records_of_rows():
                   insert into t (_key) values ('k');
                   insert into t (_key, id, _value) values ('k', null, null)""")  # fmt: skip
         equal(stored(service.bootstrap, "t")[1:], [
-            (None, '{"id":2,"price":3.0,"name":"\\"é\\n","ok":false,"tags":{"b": [1]},"_key":9}'.encode(), []),
+            (None, '{"id":2,"price":3,"name":"\\"é\\n","ok":false,"tags":{"b": [1]},"_key":9}'.encode(), []),
             (b"k", b'{"price":0.3333333333333333,"name":null}', [("a", b"b"), ("n", None)]),
             (b"\0\xff", b"not JSON", []), (b"", b"\xff", []), (b"k", None, []), (b"k", None, []),
         ], "the records")  # fmt: skip

@@ -66,6 +66,18 @@ def avro():
         ("clock", logical("long", "time-micros"), varint(3600_000_001), "time", "01:00:00.000001"),
         ("seen", logical("long", "timestamp-millis"), varint(NOON_MS), "timestamptz", "2024-02-29 12:00:00.25+00"),
         ("wall", logical("long", "local-timestamp-nanos"), varint(-1000), "timestamp", "1969-12-31 23:59:59.999999"),
+        ("clock_ms", logical("int", "time-millis"), varint(86399_999), "time", "23:59:59.999"),
+        ("seen_us", logical("long", "timestamp-micros"), varint(NOON_MS * 1000 + 1), "timestamptz", "2024-02-29 12:00:00.250001+00"),
+        ("seen_ns", logical("long", "timestamp-nanos"), varint(NOON_MS * 10**6), "timestamptz", "2024-02-29 12:00:00.25+00"),
+        ("wall_ms", logical("long", "local-timestamp-millis"), varint(-1), "timestamp", "1969-12-31 23:59:59.999"),
+        ("wall_us", ["null", logical("long", "local-timestamp-micros")], varint(1) + varint(1), "timestamp", "1970-01-01 00:00:00.000001"),
+        ("fixed_price", {**logical("fixed", "decimal", size=3, precision=6, scale=2), "name": "P"}, b"\xff\xfb\x1e", "numeric", "-12.50"),
+        ("any_price", logical("bytes", "big-decimal"), sized(sized(b"\xfb\x1e") + varint(3)), "numeric", "-1.250"),
+        ("fixed_id", {**logical("fixed", "uuid", size=16), "name": "U"}, ID.bytes, "uuid", str(ID)),
+        ("took", {**logical("fixed", "duration", size=12), "name": "D"}, struct.pack("<3I", 1, 2, 3), "jsonb",
+         '{"days": 2, "months": 1, "milliseconds": 3}'),
+        ("times", {"type": "array", "items": logical("long", "timestamp-nanos")}, varint(1) + varint(1) + b"\0", "jsonb",
+         '["1970-01-01T00:00:00.000000001Z"]'),
         ("inner_", record(("x", "int"), name="Inner"), varint(1), "jsonb", '{"x": 1}'),
         ("list", {"type": "array", "items": "string"}, varint(1) + sized(b"a") + b"\0", "jsonb", '["a"]'),
         ("either", ["int", "string"], varint(1) + sized(b"s"), "jsonb", '"s"'),
@@ -108,6 +120,18 @@ def older_and_foreign_records():
 
         write(service, "t", [{"n": "three"}])
         check("offset 7" in sql.fails(c, "select n from t where _offset > 5", "22000")["D"], "the error names the record")
+
+
+@case(needs=())
+def rounded_times_are_reported():
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        number = register(service, "t-value", record(("ms", logical("long", "timestamp-millis")), ("ns", logical("long", "timestamp-nanos"))))
+        write(service, "t", [framed(number, varint(0) + varint(nanos)) for nanos in (1_000_000, 1_400)])
+        equal(c.query("insert into t (ms, ns) select ns, ms from t where _offset = 0").notices, [], "the warnings about exact times")
+
+        read, written = (notice["M"] for notice in c.query("insert into t (ms, ns) select ns, ms from t").notices)
+        check("microseconds" in read and "offset 1" in read and "milliseconds" in written, (read, written))
 
 
 @case(needs=())
@@ -159,13 +183,14 @@ def tagged(number, value):
 
 PROTO = """syntax = "proto3";
 import "google/protobuf/timestamp.proto"; import "google/protobuf/duration.proto"; import "google/protobuf/wrappers.proto";
-import "google/type/date.proto"; import "confluent/type/decimal.proto";
+import "google/type/date.proto"; import "google/type/timeofday.proto"; import "confluent/type/decimal.proto";
 message Inner { int32 x = 1; }
 message Row {
   enum Color { RED = 0; BLUE = 1; }
   int32 small = 1; uint32 unsigned = 2; uint64 huge = 3; bytes raw = 4; Color color = 5; google.protobuf.Timestamp seen = 6;
   google.protobuf.Duration took = 7; google.protobuf.Int64Value wrapped = 8; google.type.Date born = 9;
-  confluent.type.Decimal price = 10; Inner inner_ = 11; repeated string list = 12; optional bool flag = 13; string empty = 14; MORE
+  confluent.type.Decimal price = 10; Inner inner_ = 11; repeated string list = 12; optional bool flag = 13; string empty = 14;
+  google.type.TimeOfDay clock = 15; repeated google.protobuf.Timestamp times = 16; MORE
 }"""
 
 
@@ -188,6 +213,8 @@ def protobuf():
         (b"a", "list jsonb", '["a"]'),
         (None, "flag bool", None),
         (None, "empty text", ""),
+        (tagged(1, 1) + tagged(2, 2) + tagged(3, 3) + tagged(4, 4), "clock jsonb", '{"hours": 1, "nanos": 4, "minutes": 2, "seconds": 3}'),
+        (tagged(2, 1), "times jsonb", '["1970-01-01T00:00:00.000000001Z"]'),
     ]
     with sql.alone() as service, service.connect() as c:
         service.create("t")
@@ -197,7 +224,7 @@ def protobuf():
         sql.fails(c, "insert into t (took) values ('1 month')", "22003")
         sql.fails(c, "insert into t (unsigned) values (-1)", "23514")
 
-        register(service, "t-value", PROTO.replace("MORE", "int32 added = 15;").replace("small", "renamed"), "PROTOBUF")
+        register(service, "t-value", PROTO.replace("MORE", "int32 added = 17;").replace("small", "renamed"), "PROTOBUF")
         write(service, "t", [framed(number, b"\0" + tagged(1, 9))])
         expect(c, "select renamed, added from t where _offset >= 2", "-5|0", "∅|∅")
 

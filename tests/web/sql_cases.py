@@ -71,6 +71,11 @@ def answers_without_a_listener():
         last = max(i for i, line in enumerate(found) if "columns" in line)
         equal((last > 0, found[last]["columns"][0]["type"], len(found) - last - 2), (True, "float8", 60000), "the second attempt")
 
+        web.create("odd")
+        produce(broker.bootstrap, "odd", [{"n": n} for n in ("x", 1, 2, 3)])
+        (notice,) = [line["notice"] for line in lines(web, "select n from odd", limit=1) if "notice" in line]
+        check("at offset 0" in notice["message"], f"the warning of a result beyond its limit: {notice}")
+
         error = lines(web, "select 'é', nothing from t")[-1]["error"]
         equal((error["state"], error["position"]), ("42703", 13), "an error")
         for text, wanted in (("select 1; select 2", "42601"), ("copy t to stdout", "0A000"), ("copy t (n) from stdin", "0A000"),

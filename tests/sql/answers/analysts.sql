@@ -43,7 +43,7 @@ with gaps as (select _key, _timestamp, (_timestamp - lag(_timestamp) over (parti
 visits as (select *, sum(fresh) over (partition by _key order by _timestamp) visit from gaps)
 select visit, count(*), justify_interval(max(_timestamp) - min(_timestamp)) from visits group by 1 order by 1;
 select product, round(100.0 * count(*) filter (where paid) / count(*), 1) || '%' paid, to_char(sum(amount * quantity), 'FM$999,990.00') revenue from orders group by rollup (product) order by grouping(product), 1;
-select round(avg(amount), 2) from orders;
+select round(avg(quantity::float8), 2) from orders;
 select round(avg(amount)::numeric, 2), round(stddev(quantity), 3), mode() within group (order by country), percentile_disc(array[0.25, 0.5]) within group (order by amount) from orders;
 select distinct on (country) country, id, amount from orders order by country, amount desc nulls last, id;
 select tag, count(*) from orders, jsonb_array_elements_text(tags) tag group by tag order by 2 desc;
@@ -99,7 +99,7 @@ select address.city from orders;
 select * from orders where id = '1.5';
 select * from orders where _key = 17;
 select * from orders where _timestamp > 1711800000000;
-select * from orders where placed > now();
+select * from orders where upper(placed) > now();
 select _value ->> 'id' from orders;
 select country, sum(amount) from orders;
 select top 10 * from orders;

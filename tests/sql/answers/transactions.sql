@@ -72,7 +72,7 @@ begin isolation level repeatable read; select count(*) > 0 from pg_class; select
 
 -- INSERT.
 insert into customers (_key, id, name) values ('n0', 1000, 'a');
-insert into customers (id, name, level) values (1001, default, 1.5), (1002, 7, '3'), (1003, 'x', default);
+insert into customers (id, name, level) values (1001, default, 1.5::int), (1002, 7, '3'), (1003, 'x', default);
 insert into customers values (1004, 'by position');
 insert into customers (id, name) select id + 1100, upper(product) from orders where id < 3;
 with ids as (select 1200 as id) insert into public.customers (id) table ids;

@@ -1,5 +1,5 @@
 /* Calls of functions and operators, other than comparisons and aggregates. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 struct expr *call_apply(struct compiler *c, const struct sql_function *function, struct sql_type result,
                         struct exprs arguments) {
@@ -64,7 +64,9 @@ struct expr *call_operator(struct compiler *c, const char *name, struct exprs ar
 
     struct call_site site = {name, arguments, location, .is_operator = true};
     check_collation(c, site);
-    return apply_resolved(c, resolve_call(c, site), location);
+    struct expr *e = apply_resolved(c, resolve_call(c, site), location);
+    if (same_name(name, "/")) guess_note_division(c, e);
+    return e;
 }
 
 /* ---- arguments ---- */

@@ -1,7 +1,7 @@
 /* Casts, and the common type of several expressions, by the rules of chapter 10 of PostgreSQL's manual. A
  * literal of unknown type is read here, and a parameter of unknown type gets the first type that it is
  * cast to. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 char type_category(uint32_t type) {
     const struct sql_type_info *info = sql_type_by_oid(type);
@@ -91,6 +91,12 @@ static struct expr *fold_cast(struct compiler *c, const struct expr *e, const st
     return result ? NULL : folded;
 }
 
+struct expr *coerce_by(struct compiler *c, const struct sql_function *function, struct expr *e) {
+    struct sql_type to = sql_type_of(function->result);
+    struct expr *folded = e->kind == EXPR_CONSTANT ? fold_cast(c, e, function, to) : NULL;
+    return folded ?: call_apply(c, function, to, EXPRS(c, e));
+}
+
 struct expr *coerce_try(struct compiler *c, struct expr *e, struct sql_type to, enum sql_cast_kind kind) {
     if (e->type.oid == to.oid && (to.modifier < 0 || to.modifier == e->type.modifier)) return e;
     if (e->type.oid == SQL_RECORD || to.oid == SQL_RECORD) {
@@ -143,7 +149,9 @@ struct expr *coerce_argument(struct compiler *c, struct expr *e, uint32_t to, co
 }
 
 struct expr *coerce_to_target(struct compiler *c, struct expr *e, const struct sql_column *target) {
-    struct expr *cast = coerce_try(c, e, target->type, SQL_CAST_ASSIGNMENT);
+    struct expr *cast = target->is_guessed ? guess_assign(c, e, target)
+                                           : coerce_try(c, guess_time_for(c, e, target->type.oid),
+                                                        target->type, SQL_CAST_ASSIGNMENT);
     if (cast) return cast;
 
     sql_fail_at(c->error, e->location, "42804", "column \"%s\" is of type %s but expression is of type %s",
@@ -182,6 +190,11 @@ uint32_t coerce_common_type(struct compiler *c, struct exprs list, const char *c
 }
 
 struct sql_type coerce_to_common(struct compiler *c, struct exprs list, const char *construct) {
+    uint32_t time_type = 0;
+    for (int i = 0; i < list.n && !time_type; i++)
+        if (type_category(list.at[i]->type.oid) == 'D') time_type = list.at[i]->type.oid;
+    for (int i = 0; i < list.n && time_type; i++) list.at[i] = guess_time_for(c, list.at[i], time_type);
+
     struct sql_type common = sql_type_of(coerce_common_type(c, list, construct));
     for (int i = 0; i < list.n; i++) {
         struct expr *e = list.at[i];

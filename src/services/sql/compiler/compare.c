@@ -4,7 +4,7 @@
  * are, and a comparison with an array of constants becomes a list. */
 #include <stdlib.h>
 
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 enum { LISTED_MAX = 2000 }; /* items of a constant array */
 
@@ -47,6 +47,9 @@ static struct expr *narrow_constant(struct compiler *c, struct expr *e, uint32_t
 
 void compare_prepare(struct compiler *c, const char *name, struct expr **left, struct expr **right,
                      int32_t location) {
+    *left = guess_time_for(c, *left, (*right)->type.oid);
+    *right = guess_time_for(c, *right, (*left)->type.oid);
+
     uint32_t type = find_compared_type((*left)->type.oid, (*right)->type.oid);
     if (!type) resolve_fail(c, (struct call_site){name, EXPRS(c, *left, *right), location, true}, false);
 
@@ -159,7 +162,9 @@ struct expr *compare_exprs(struct compiler *c, const char *name, struct expr *le
     struct expr *e = compare_with_decimal(c, name, left, right);
     if (e) return e;
 
+    bool compares_times = guess_compares_times(c, name, left, right);
     compare_prepare(c, name, &left, &right, location);
+    if (compares_times) return guess_compare_times(c, name, left, right);
     return TEMPLATE(c, SQL_BOOL, compile_format(c, "$1 %s $2", name), expr_key(c, left), expr_key(c, right));
 }
 
@@ -183,6 +188,13 @@ static struct expr *test_distinct(struct compiler *c, struct expr *left, struct 
             PUSH(c, pairs,
                  test_distinct(c, left->arguments.at[i], right->arguments.at[i], is_negated, location));
         return compare_connect(c, is_negated ? "AND" : "OR", pairs);
+    }
+
+    if (guess_compares_times(c, "=", left, right)) {
+        struct expr *equal = compare_exprs(c, "=", left, right, location);
+        struct expr *same = TEMPLATE(c, SQL_BOOL, "coalesce($1, $2 IS NULL AND $3 IS NULL)", equal,
+                                     coerce_unknown(c, left), coerce_unknown(c, right));
+        return is_negated ? same : negate(c, same);
     }
 
     if (!is_null_literal(left) && !is_null_literal(right)) {
@@ -251,7 +263,9 @@ static struct expr *test_in(struct compiler *c, const char *name, struct expr *v
                             int32_t location) {
     struct exprs fixed = EXPRS(c, value), others = {0}, tests = {0};
     for (int i = 0; i < items.n; i++) {
-        struct exprs *list = expr_level(items.at[i]) == c->scope->level ? &others : &fixed;
+        bool stands_alone =
+            expr_level(items.at[i]) == c->scope->level || guess_compares_times(c, name, value, items.at[i]);
+        struct exprs *list = stands_alone ? &others : &fixed;
         PUSH(c, *list, items.at[i]);
     }
 

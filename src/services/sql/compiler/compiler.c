@@ -89,6 +89,8 @@ static void make_plan(struct compiler *c, const struct jvalue *select, struct sq
     plan->names_n = c->names.n;
     plan->calls = compile_keep(c, c->calls.at, (size_t)c->calls.n * sizeof *c->calls.at);
     plan->calls_n = c->calls.n;
+    plan->guesses = compile_keep(c, c->guesses.at, (size_t)c->guesses.n * sizeof *c->guesses.at);
+    plan->guesses_n = c->guesses.n;
 }
 
 /* The compiler is not a local of the function that calls setjmp, so it keeps its values after the jump. */

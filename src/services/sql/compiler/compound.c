@@ -1,5 +1,5 @@
 /* Queries whose columns get the common type of several parts: VALUES, UNION, INTERSECT and EXCEPT. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 /* ---- VALUES ---- */
 
@@ -81,6 +81,9 @@ struct query analyze_values(struct compiler *c, const struct jvalue *lists, enum
     struct exprs names = EXPRS(c, number);
     if (!query.is_single) PUSH(c, query.order, (struct sort_key){number});
     for (int i = 0; i < columns.n; i++) {
+        bool has_target = unknowns == UNKNOWNS_ARE_INSERTED && i < c->compilation->targets_n;
+        if (has_target && c->compilation->targets[i].is_guessed) guess_unite_assigned(c, columns.at[i]);
+
         struct expr *column =
             expr_new_column(c, coerce_to_common(c, columns.at[i], "VALUES"), c->scope->level);
         for (int r = 0; r < columns.at[i].n; r++)
@@ -201,6 +204,7 @@ static void unite_column(struct compiler *c, struct set_operation *s, int i, con
         left->type.oid == type.oid || right->type.oid != type.oid ? left->location : right->location;
     if (s->left.is_union_all && sides.at[0] == left) column->variable = left->variable;
     if (declared) column->variable = declared->variable;
+    for (int side = 0; side < sides.n; side++) lineage_pass_on(c, column, sides.at[side]);
 
     PUSH(c, s->from_left, sides.at[0]);
     PUSH(c, s->from_right, sides.at[1]);

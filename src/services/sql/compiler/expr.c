@@ -1,5 +1,5 @@
 /* Makes and compares typed expressions. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 /* A shared part is walked once for each use, so a small statement can have a huge tree. */
 enum { EXPR_SIZE_MAX = 1000 * 1000, EXPR_HEIGHT_MAX = 400 };
@@ -128,6 +128,7 @@ struct expr *expr_subject(struct compiler *c, struct expr *value) {
 
     struct expr *subject = expr_make(c, EXPR_SUBJECT, value->type, NULL, (struct exprs){0});
     subject->location = value->location;
+    lineage_pass_on(c, subject, value);
     return subject;
 }
 

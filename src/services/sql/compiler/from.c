@@ -1,5 +1,5 @@
 /* FROM: tables, subqueries and joins, and which of them an expression can see. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 #include "services/sql/compiler/view.h"
 
 enum { RANGES_MAX = 200, JOIN_COLUMNS_MAX = 32767 };
@@ -95,6 +95,7 @@ static struct range *scan_relation(struct compiler *c, const struct sql_relation
         column->variable->name = relation->columns[i].name;
         column->variable->relation = relation->oid;
         column->variable->number = (int16_t)(i + 1);
+        lineage_begin(c, column, relation, i);
         PUSH(c, range->columns, (struct field){relation->columns[i].name, column});
     }
     return range;

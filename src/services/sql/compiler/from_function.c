@@ -1,7 +1,7 @@
 /* Functions in FROM. They become a query over one row, whose sets are expanded side by side. */
 #include <inttypes.h>
 
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 static const struct clause in_from = {"functions in FROM", HAS_SET};
 
@@ -143,6 +143,7 @@ static bool select_series(struct compiler *c, struct field column, struct query 
     if (!bounds[2]) return false;
 
     struct expr *value = expr_new_column(c, column.expr->type, c->scope->level);
+    lineage_pass_on(c, value, column.expr);
     query->text =
         compile_format(c,
                        "SELECT CAST(generate_series AS %s) AS x%d FROM generate_series(%" PRId64 ", %" PRId64

@@ -1,7 +1,7 @@
 /* The layers of a SELECT. Each is a subquery that keeps the columns below it and adds some, so the engine
  * only ever groups, expands and sorts by plain columns, and never has to see that two expressions are the
  * same. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 struct expr *layer_add(struct compiler *c, struct layer *layer, struct expr *e) {
     if (e->kind == EXPR_COLUMN && e->variable->level == layer->level) return e;
@@ -16,6 +16,7 @@ struct expr *layer_add(struct compiler *c, struct layer *layer, struct expr *e) 
     struct expr *column = expr_new_column(c, e->type, layer->level);
     compile_append(c, &layer->list, ", %s AS x%d", print_expr(c, e), column->variable->id);
     stream_note_column(c, column, e);
+    lineage_pass_on(c, column, e);
     PUSH(c, layer->sources, e);
     PUSH(c, layer->columns, column);
     return column;

@@ -69,6 +69,8 @@ struct sql_plan {
     int names_n;
     const struct sql_call *calls;
     int calls_n;
+    const struct sql_guess *guesses;
+    int guesses_n;
 
     /* Only for a query that goes on. Its other scans are of tables in `latest`. */
     int stream_scan;

@@ -2,7 +2,7 @@
  *
  *   FROM and WHERE, groups, HAVING, windows, sets, the values that are sorted, their sort keys,
  *   and last the select list with DISTINCT, ORDER BY and LIMIT. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 struct expr *query_add_output(struct compiler *c, struct text *list, const struct expr *e) {
     if (e->kind == EXPR_ROW) {
@@ -22,6 +22,7 @@ struct expr *query_add_output(struct compiler *c, struct text *list, const struc
         column->variable->number = e->variable->number;
     }
     stream_note_column(c, column, e);
+    lineage_pass_on(c, column, e);
     compile_list(c, list, compile_format(c, "%s AS x%d", print_expr(c, e), column->variable->id));
     return column;
 }

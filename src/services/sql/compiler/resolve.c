@@ -5,7 +5,7 @@
  * 3. of these, those with the most exact types, and then with the most exact or preferred ones,
  * 4. of these, those that take unknown arguments as texts, or as the preferred type of the only category,
  * 5. and last the only row that fits if the unknown arguments have the type of all the others. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 enum { ARGUMENTS_MAX = 100 };
 
@@ -199,6 +199,38 @@ static const struct sql_function *choose_row(struct compiler *c, struct call_sit
     return candidates.at[0];
 }
 
+/* Tries the other types that the fields of topics may have: for all arguments together, and then for each
+ * alone. If a row fits, it casts the site's arguments and changes `types`. */
+static const struct sql_function *choose_row_for_fields(struct compiler *c, struct call_site *site,
+                                                        uint32_t *types) {
+    enum { ALL = -1 };
+    int n = site->arguments.n;
+    if (sql_type_by_name(kstr_of(site->name))) return NULL; /* date(x) is a cast */
+
+    /* name + '!' is a mistake for ||, and no sum of a time and an interval. */
+    for (int i = 0; i < n && same_name(site->name, "+"); i++)
+        if (types[i] == SQL_UNKNOWN && site->arguments.at[i]->kind == EXPR_CONSTANT) return NULL;
+
+    uint32_t others[ARGUMENTS_MAX] = {0}, tried[ARGUMENTS_MAX] = {0};
+    for (int i = 0; i < n; i++) others[i] = guess_other_type(c, site->arguments.at[i]);
+
+    const struct sql_function *function = NULL;
+    for (int chosen = ALL; chosen < n && !function; chosen++) {
+        for (int i = 0; i < n; i++)
+            tried[i] = others[i] && (chosen == ALL || chosen == i) ? others[i] : types[i];
+        if (memcmp(tried, types, (size_t)n * sizeof *types) != 0) function = choose_row(c, *site, tried);
+    }
+    if (!function) return NULL;
+
+    struct exprs arguments = {0};
+    for (int i = 0; i < n; i++) {
+        PUSH(c, arguments, coerce_try(c, site->arguments.at[i], sql_type_of(tried[i]), SQL_CAST_EXPLICIT));
+        types[i] = tried[i];
+    }
+    site->arguments = arguments;
+    return function;
+}
+
 uint32_t resolve_polymorphic(struct compiler *c, uint32_t declared, uint32_t element) {
     if (declared == SQL_ANYARRAY) return type_array(c, element, -1);
     return is_polymorphic(declared) ? element : declared;
@@ -212,7 +244,8 @@ bool resolve_try(struct compiler *c, struct call_site site, struct resolved *out
 
     uint32_t types[ARGUMENTS_MAX] = {0};
     for (int i = 0; i < n; i++) types[i] = site.arguments.at[i]->type.oid;
-    const struct sql_function *function = choose_row(c, site, types);
+    const struct sql_function *function =
+        choose_row(c, site, types) ?: choose_row_for_fields(c, &site, types);
     if (!function) return false;
 
     *out = (struct resolved){function, .element = find_element(function, types, n)};

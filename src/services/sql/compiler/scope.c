@@ -1,5 +1,5 @@
 /* What the names in an expression mean, and which name an expression gives to its column. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 struct scope *scope_open(struct compiler *c) {
     compile_enter(c);
@@ -214,7 +214,10 @@ struct expr *analyze_column(struct compiler *c, const struct jvalue *fields) {
 
     for (const struct scope *scope = c->scope; scope; scope = scope->parent) {
         struct expr *column = find_in_scope(c, scope, name, location);
-        if (column) return column;
+        if (!column) continue;
+
+        guess_note_outer_column(c, scope, name);
+        return column;
     }
     const struct range *range = find_range(c, "", name, location);
     if (!range) fail_missing_column(c, NULL, name, location);

@@ -1,6 +1,6 @@
 /* Subqueries in expressions. One is printed as soon as it is analyzed: its outer columns keep their names in
  * every layer of the outer query, so nothing in it needs to change later. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/guess.h"
 
 struct subquery {
     const struct jvalue *link;
@@ -128,5 +128,7 @@ struct expr *analyze_subquery(struct compiler *c, const struct jvalue *link) {
     if (!same_name(kind, "EXPR_SUBLINK")) return compare_with_rows(c, &s, same_name(kind, "ALL_SUBLINK"));
 
     struct expr *column = only_column(c, &s);
-    return select_from(c, &s, print_expr(c, column), column->type);
+    struct expr *value = select_from(c, &s, print_expr(c, column), column->type);
+    lineage_pass_on(c, value, column);
+    return value;
 }

@@ -79,6 +79,7 @@ struct variable {
 
 struct names LIST_OF(const char *);
 struct exprs LIST_OF(struct expr *);
+struct lineage LIST_OF(struct ancestor);
 
 /* It does not change once it is made, and may be part of several others. */
 struct expr {
@@ -103,6 +104,7 @@ struct expr {
     struct names names;          /* of a row's fields; of a set: its name in FROM, if it has one */
     struct expr *presence;       /* of a row from FROM: true, or null where an outer join has made it null */
     struct expr *row;            /* of a row's JSON: the row, by which DISTINCT compares */
+    struct lineage lineage;      /* only columns, subqueries and subjects have one (guess.h) */
 };
 
 /* ---- queries ---- */
@@ -230,6 +232,7 @@ struct compiler {
     struct LIST_OF(struct sql_plan_scan) scans;
     struct LIST_OF(struct sql_plan_name) names;
     struct LIST_OF(struct sql_call) calls;
+    struct LIST_OF(struct sql_guess) guesses;
 
     /* Of a query that goes on. */
     struct LIST_OF(const struct range *) scanned;
@@ -352,6 +355,8 @@ struct expr *coerce_implicitly(struct compiler *c, struct expr *e, uint32_t to);
 struct expr *coerce_explicitly(struct compiler *c, struct expr *e, struct sql_type to, int32_t location);
 struct expr *coerce_argument(struct compiler *c, struct expr *e, uint32_t to, const char *construct);
 struct expr *coerce_to_target(struct compiler *c, struct expr *e, const struct sql_column *target);
+/* Applies a function of one argument that gives null for null; to a constant at once. */
+struct expr *coerce_by(struct compiler *c, const struct sql_function *function, struct expr *e);
 struct expr *coerce_unknown(struct compiler *c, struct expr *e); /* to text */
 /* construct NULL: returns 0 instead of failing. */
 uint32_t coerce_common_type(struct compiler *c, struct exprs list, const char *construct);

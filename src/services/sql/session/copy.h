@@ -28,6 +28,6 @@ struct sql_copy {
 
 /* Sends the rows of the portal's inner one. */
 int sql_copy_to_client(struct sql_copy *copy, struct sql_error *error);
-int sql_copy_from_client(struct sql_copy *copy, const struct sql_target *target, struct sql_error *error);
+int sql_copy_from_client(struct sql_copy *copy, struct sql_target *target, struct sql_error *error);
 
 #endif

@@ -1,5 +1,8 @@
 /* COPY FROM STDIN. The client cuts its data anywhere, so it is read as a stream of bytes. In the text formats
- * a row is first collected as a line, and then split into its fields. */
+ * a row is first collected as a line, and then split into its fields.
+ *
+ * A column that has no type yet becomes numbers or booleans if all its fields are, and otherwise text. That
+ * is known only at the end, so the rows of such a COPY are held until then. */
 #include <ctype.h>
 #include <inttypes.h>
 
@@ -7,9 +10,19 @@
 #include "services/sql/session/copy.h"
 #include "services/sql/session/select.h"
 #include "services/sql/tables/tables.h"
+#include "services/sql/values/json/untyped.h"
 
-enum { END = -1 };
+enum { END = -1, HELD_MAX = 512 << 20 };
 enum line_end { UNSEEN, NEWLINE, RETURN, RETURN_NEWLINE };
+
+/* What the fields of an untyped column have been. */
+enum { SEEN_NUMBER = 1, SEEN_BOOLEAN = 2, SEEN_TEXT = 4 };
+
+struct held_row {
+    struct held_row *next;
+    int64_t line_number;
+    struct kstr fields[];
+};
 
 struct copy_reader {
     struct sql_copy *copy;
@@ -24,6 +37,10 @@ struct copy_reader {
     struct arena arena;  /* of one row */
     struct kstr *fields; /* each may be null */
     struct sql_value *values;
+
+    uint8_t *seen; /* by column; NULL: all columns have types, and no rows are held */
+    struct held_row *held, **held_end;
+    struct arena held_arena;
 };
 
 static int fail_format(struct copy_reader *reader, const char *message) {
@@ -192,6 +209,12 @@ static bool split_csv_field(const struct sql_copy *copy, struct splitter *splitt
     return !is_quoted;
 }
 
+/* written: with its quotes, which make it text. */
+static uint8_t classify_field(struct kstr written) {
+    if (sql_text_is_number(written)) return SEEN_NUMBER;
+    return kstr_is(written, "true") || kstr_is(written, "false") ? SEEN_BOOLEAN : SEEN_TEXT;
+}
+
 static int split_line(struct copy_reader *reader) {
     const struct sql_copy *copy = reader->copy;
     const char *line = strbuf_str(&reader->line);
@@ -216,6 +239,8 @@ static int split_line(struct copy_reader *reader) {
                            ? !(copy->forced[i] & SQL_FORCE_NOT_NULL)
                            : copy->forced[i] & SQL_FORCE_NULL && kstr_equal(field, copy->null);
         reader->fields[i] = is_null ? KSTR_NULL : field;
+        bool is_header = copy->header && reader->line_number == 1;
+        if (reader->seen && !is_null && !is_header) reader->seen[i] |= classify_field(written);
         if (sql_session_check_text(reader->fields[i], reader->error)) return OE_INVALID;
     }
     return splitter.at < splitter.end ? fail_format(reader, "extra data after last expected column") : 0;
@@ -306,23 +331,83 @@ static int read_binary_row(struct copy_reader *reader, bool *has_row, bool *is_l
 
 /* ---- rows ---- */
 
+/* A guessed column of numbers is written as json, which keeps each field's digits. The binary format has
+ * types of its own. */
+static int choose_types(const struct copy_reader *reader, struct sql_target *target) {
+    if (reader->copy->format == SQL_FORMAT_BINARY) return 0;
+
+    for (int i = 0; i < target->n; i++) {
+        struct sql_column *column = &target->columns[i];
+        uint8_t seen = column->is_untyped && reader->seen ? reader->seen[i] : 0;
+        if (seen == SEEN_BOOLEAN)
+            column->type = sql_type_of(SQL_BOOL);
+        else if (seen == SEEN_NUMBER ||
+                 (column->is_guessed && sql_type_by_oid(column->type.oid)->category == 'N'))
+            column->type = sql_type_of(SQL_JSON);
+    }
+    return sql_target_apply_types(target, &reader->copy->portal->arena, reader->error);
+}
+
+static int read_value(struct copy_reader *reader, const struct sql_column *column, struct kstr field,
+                      struct sql_value *out) {
+    const struct sql_copy *copy = reader->copy;
+    *out = SQL_NULL;
+    if (field.len < 0) return 0;
+
+    if (column->is_guessed && column->type.oid == SQL_JSON)
+        return sql_json_of_number_text(field, &reader->arena, out, reader->error);
+    return sql_value_read(column->type, copy->format, field, &copy->portal->select->context, &reader->arena,
+                          out, reader->error);
+}
+
 static int insert_row(struct copy_reader *reader, const struct sql_target *target) {
     struct sql_copy *copy = reader->copy;
     const struct sql_context *context = &copy->portal->select->context;
 
     for (int i = 0; i < copy->columns_n; i++) {
         reader->column = i;
-        reader->values[i] = SQL_NULL;
-        if (reader->fields[i].len >= 0 &&
-            sql_value_read(copy->columns[i].type, copy->format, reader->fields[i], context, &reader->arena,
-                           &reader->values[i], reader->error))
-            return OE_INVALID;
+        if (read_value(reader, &target->columns[i], reader->fields[i], &reader->values[i])) return OE_INVALID;
     }
     reader->column = -1;
 
     copy->rows++;
     return sql_tables_insert(copy->portal->session->tables, target->relation, target->indexes, reader->values,
                              target->n, context, reader->error);
+}
+
+static int hold_row(struct copy_reader *reader) {
+    size_t n = (size_t)reader->copy->columns_n;
+    struct held_row *row =
+        arena_alloc(&reader->held_arena, sizeof *row + n * sizeof *row->fields + reader->line.len);
+    if (!row) {
+        sql_fail(reader->error, "54000", "COPY into new columns cannot read more than %d MB", HELD_MAX >> 20);
+        return sql_add_hint(reader->error, "Copy the rows in several statements.");
+    }
+
+    *row = (struct held_row){.line_number = reader->line_number};
+    char *bytes = (char *)&row->fields[n];
+    for (size_t i = 0; i < n; i++) {
+        struct kstr field = row->fields[i] = reader->fields[i];
+        if (field.len < 0) continue;
+
+        row->fields[i].s = memcpy(bytes, field.s, (size_t)field.len);
+        bytes += field.len;
+    }
+    *reader->held_end = row;
+    reader->held_end = &row->next;
+    return 0;
+}
+
+static int insert_held_rows(struct copy_reader *reader, const struct sql_target *target) {
+    for (struct held_row *row = reader->held; row; row = row->next) {
+        arena_reset(&reader->arena);
+        reader->line_number = row->line_number;
+        reader->fields = row->fields;
+        if (sql_session_check_cancel(reader->copy->portal->session, reader->error) ||
+            insert_row(reader, target))
+            return OE_INVALID;
+    }
+    return 0;
 }
 
 static int read_all(struct copy_reader *reader, const struct sql_target *target) {
@@ -337,12 +422,29 @@ static int read_all(struct copy_reader *reader, const struct sql_target *target)
 
         int rc = is_binary ? read_binary_row(reader, &has_row, &is_last)
                            : read_text_row(reader, &has_row, &is_last);
-        if (rc || reader->has_failed || (has_row && insert_row(reader, target))) return OE_INVALID;
+        if (rc || reader->has_failed) return OE_INVALID;
+        if (has_row && (reader->seen ? hold_row(reader) : insert_row(reader, target))) return OE_INVALID;
     }
 
     /* What follows the marker \. is ignored, but the client may still fail the COPY. */
     while (has_more(reader)) skip_bytes(reader, reader->rest.len);
     return reader->has_failed ? OE_INVALID : 0;
+}
+
+static int copy_rows(struct copy_reader *reader, struct sql_target *target) {
+    bool has_untyped = false;
+    for (int i = 0; i < target->n; i++) has_untyped |= target->columns[i].is_untyped;
+    if (!has_untyped || reader->copy->format == SQL_FORMAT_BINARY)
+        return choose_types(reader, target) ?: read_all(reader, target);
+
+    arena_init(&reader->held_arena, HELD_MAX);
+    reader->held_end = &reader->held;
+    reader->seen = arena_calloc(&reader->held_arena, (size_t)target->n, sizeof *reader->seen);
+    int rc = reader->seen ? read_all(reader, target) : sql_fail_memory(reader->error);
+    if (!rc) rc = choose_types(reader, target);
+    if (!rc) rc = insert_held_rows(reader, target);
+    arena_free(&reader->held_arena);
+    return rc;
 }
 
 static void tell_place(const struct copy_reader *reader, const struct sql_target *target) {
@@ -354,7 +456,7 @@ static void tell_place(const struct copy_reader *reader, const struct sql_target
                    has_column ? target->columns[reader->column].name : "");
 }
 
-int sql_copy_from_client(struct sql_copy *copy, const struct sql_target *target, struct sql_error *error) {
+int sql_copy_from_client(struct sql_copy *copy, struct sql_target *target, struct sql_error *error) {
     struct sql_receiver *receiver = copy->portal->session->receiver;
     struct copy_reader reader = {.copy = copy, .error = error, .column = -1};
     reader.fields = arena_calloc(&copy->portal->arena, (size_t)target->n, sizeof *reader.fields);
@@ -365,7 +467,7 @@ int sql_copy_from_client(struct sql_copy *copy, const struct sql_target *target,
     uint64_t memory[1024]; /* most rows need no more */
     arena_init_with(&reader.arena, memory, sizeof memory, (size_t)2 * SQL_COPY_ROW_MAX);
     strbuf_init(&reader.line, SQL_COPY_ROW_MAX);
-    int rc = read_all(&reader, target);
+    int rc = copy_rows(&reader, target);
     if (rc) tell_place(&reader, target);
 
     strbuf_free(&reader.line);

@@ -1,5 +1,6 @@
-/* INSERT: the rows of a query, cast to the columns' types, join the transaction. A column with DEFAULT has
- * no value in its row, but still counts as named: such a row is no tombstone. */
+/* INSERT: the rows of a query join the transaction. They are cast to the columns' types, unless those are
+ * guessed. A column with DEFAULT has no value in its row, but still counts as named: such a row is no
+ * tombstone. */
 #include "services/sql/session/select.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/target.h"
@@ -124,6 +125,10 @@ static int analyze_insert(struct sql_portal *portal, struct sql_error *error) {
     if (names && given < insert->target.n)
         return sql_fail_at(error, tree_location(jvalue_get(jvalue_item(names, (size_t)given), "ResTarget")),
                            "42601", "INSERT has more target columns than expressions");
+
+    struct sql_column *columns = insert->target.columns;
+    for (int i = 0; i < given; i++)
+        if (columns[i].is_guessed) columns[i].type = portal->select->plan.columns[i].type;
     return 0;
 }
 
@@ -157,7 +162,8 @@ static int insert_rows(struct sql_portal *portal, int64_t *count, struct sql_err
 static int run_insert(struct sql_portal *portal, struct sql_error *error) {
     struct sql_target *target = &((struct insert *)portal->own)->target;
     struct sql_select *select = portal->select;
-    if (sql_target_begin_writing(portal, target, "INSERT", error) || sql_select_start(select, error))
+    if (sql_target_begin_writing(portal, target, "INSERT", error) ||
+        sql_target_apply_types(target, &portal->arena, error) || sql_select_start(select, error))
         return OE_INVALID;
 
     int64_t count = 0;

@@ -6,6 +6,7 @@
 #include "services/sql/compiler/view.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
+#include "services/sql/tables/guesses.h"
 
 enum {
     CHANGES_MAX = 4096, /* calls of set_config that wait for the session's thread */
@@ -217,6 +218,7 @@ int sql_select_compile(struct sql_select *select, const struct jvalue *members,
                                           .targets_n = targets_n,
                                           .arena = &select->portal->arena};
     if (sql_compile(&compilation, members, &select->plan, error)) return OE_INVALID;
+    if (sql_guesses_check(select->plan.guesses, select->plan.guesses_n, error)) return OE_INVALID;
 
     parameters->types = select->plan.parameters;
     parameters->n = select->plan.parameters_n;
@@ -226,6 +228,7 @@ int sql_select_compile(struct sql_select *select, const struct jvalue *members,
 /* ---- running ---- */
 
 int sql_select_start(struct sql_select *select, struct sql_error *error) {
+    sql_guesses_warn(select->plan.guesses, select->plan.guesses_n);
     for (int i = 0; i < select->plan.scans_n; i++) {
         const char *warning = sql_relation_warning(select->plan.scans[i].relation);
         if (warning) sql_session_warn(select->portal->session, "01000", warning);

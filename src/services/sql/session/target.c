@@ -2,6 +2,7 @@
 
 #include "services/sql/session/select.h"
 #include "services/sql/session/tree.h"
+#include "services/sql/tables/guesses.h"
 #include "services/sql/tables/tables.h"
 
 enum { NAMES_MAX = 1600 }; /* the columns of a table in PostgreSQL */
@@ -35,7 +36,8 @@ static int add_named_column(struct sql_target *target, const struct jvalue *node
             return sql_fail_at(error, location, "42701", "column \"%s\" specified more than once", name);
 
     target->columns[target->n] =
-        is_new ? (struct sql_column){name, sql_type_of(SQL_TEXT)} : relation->columns[index];
+        is_new ? (struct sql_column){name, sql_type_of(SQL_TEXT), .is_guessed = true, .is_untyped = true}
+               : relation->columns[index];
     target->indexes[target->n++] = is_new ? (*new_index)++ : index;
     return 0;
 }
@@ -83,6 +85,15 @@ static int add_new_fields(struct sql_target *target, struct arena *arena, struct
     for (int i = 0; i < target->n; i++)
         if (target->indexes[i] >= target->known_n) fields[n++] = target->columns[i];
     return n ? sql_relation_add_fields(target->relation, fields, n, &target->relation, error) : 0;
+}
+
+int sql_target_apply_types(struct sql_target *target, struct arena *arena, struct sql_error *error) {
+    const struct sql_relation *typed =
+        sql_guesses_overrule(target->relation, target->indexes, target->columns, target->n, arena);
+    if (!typed) return sql_fail_memory(error);
+
+    target->relation = typed;
+    return 0;
 }
 
 int sql_target_begin_writing(struct sql_portal *portal, struct sql_target *target, const char *command,

@@ -391,7 +391,7 @@ static int convert_time(const struct sql_token *token, struct sql_type type, str
         return 0;
     }
     if (type.modifier >= 0 && sql_time_apply_modifier(type, out, error)) return MISFIT;
-    *is_rounded |= out->integer != exact || sql_cell_has_nanoseconds(token, &form);
+    *is_rounded |= out->integer != exact;
     return 0;
 }
 

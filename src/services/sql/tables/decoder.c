@@ -479,9 +479,10 @@ static int read_field(const struct sql_decoder *decoder, int slot, const struct 
     if (err == OE_MALFORMED) return read_misfit(decoder, slot, arena, cell, error);
     if (err) return err;
 
-    if (is_rounded ||
-        (decoder->checks_times && has_microseconds(form->type) && sql_cell_has_nanoseconds(token, form)))
+    if (is_rounded)
         report_odd(decoder, slot, SQL_ODD_ROUNDED);
+    else if (decoder->checks_times && has_microseconds(form->type) && sql_cell_has_nanoseconds(token, form))
+        report_odd(decoder, slot, SQL_ODD_NANOSECONDS);
     if (token->is_irregular && has_replaced_characters(token, form->type, cell))
         report_odd(decoder, slot, SQL_ODD_CHARACTER);
     return 0;

@@ -8,6 +8,7 @@
 #include "services/sql/tables/bytes.h"
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/decoder.h"
+#include "services/sql/tables/plain_json.h"
 
 enum { RECORD_MAX = 64 << 20 }; /* bytes */
 
@@ -20,6 +21,7 @@ struct encoding {
     const struct sql_inserted_row *row;
     const struct sql_value **given; /* by column; NULL: the row does not name it, or has DEFAULT */
     int given_n;
+    bool widens_column; /* a value does not fit the type that was guessed */
     struct arena *arena;
     struct json json;
     struct strbuf text, bytes; /* for the moment */
@@ -70,6 +72,7 @@ static bool add_number(struct encoding *e, uint32_t type, const struct sql_value
 
     if (strpbrk(text.s, "IN")) { /* Infinity, NaN */
         json_str(&e->json, NULL, text);
+        if (!e->layout->value.schema) return true; /* as to_json writes it */
         return is_float && (has_format(e, SCHEMA_AVRO) || has_format(e, SCHEMA_PROTOBUF));
     }
 
@@ -206,6 +209,51 @@ static bool add_value(struct encoding *e, uint32_t type, const struct schema_fie
 
 /* ---- the value ---- */
 
+/* Gives the JSON that has been written from `start` on. It is valid until more is written. false: it is too
+ * large or too deep. */
+static bool read_back(struct encoding *e, size_t start, struct sql_token *out) {
+    static const char padding[SQL_PADDING];
+    struct strbuf *json = &e->json.out;
+    strbuf_add(json, padding, sizeof padding);
+    if (!strbuf_ok(json)) return false;
+
+    json->len -= sizeof padding;
+    return sql_token_read(json->s + start, json->len - start, out);
+}
+
+/* The next statement must see the wider column, without waiting for the next sample. */
+static void check_guess(struct encoding *e, int index, size_t start) {
+    const struct sql_column *column = &e->layout->columns[index];
+    bool may_widen = column->is_untyped || column->type.oid == SQL_INT8 || column->type.oid == SQL_FLOAT8;
+
+    struct sql_token token;
+    if (column->is_guessed && may_widen && read_back(e, start, &token))
+        e->widens_column |= sql_guess_is_too_narrow(column->is_untyped ? 0 : column->type.oid, &token);
+}
+
+/* The column's type does not show that Avro's field has only milliseconds. */
+static void check_milliseconds(const struct encoding *e, int index) {
+    const struct schema_field *field = &e->layout->fields[index];
+    const struct sql_value *value = e->given[index];
+    bool has_milliseconds =
+        field->kind >= OUTLINE_TIME && field->kind <= OUTLINE_LOCAL_TIMESTAMP && field->scale == 3;
+    if (!has_milliseconds || !value || value->is_null || value->integer % 1000 == 0) return;
+
+    struct sql_error report;
+    sql_fail(&report, "01000",
+             "times for column \"%s\" of topic \"%s\" were rounded to milliseconds, the unit of its schema",
+             e->layout->columns[index].name, e->table->topic->name);
+    sql_warnings_add(e->table->warnings, &report);
+}
+
+/* A record without the envelope would stop the connectors that read the topic. */
+static int fail_within_envelope(const struct encoding *e, const struct sql_column *column) {
+    sql_fail(e->error, "0A000",
+             "cannot insert into column \"%s\": the records of topic \"%s\" have Kafka Connect's envelope",
+             column->name, e->table->topic->name);
+    return sql_add_hint(e->error, "Insert the columns schema and payload, or _value.");
+}
+
 static int add_field(struct encoding *e, int index) {
     const struct sql_column *column = &e->table->relation.columns[index];
     const struct schema_field added = {kstr_of(column->name), .takes_null = true};
@@ -223,10 +271,21 @@ static int add_field(struct encoding *e, int index) {
     }
     if (!value || (value->is_null && e->layout->value.schema && !field->takes_null)) return 0;
 
+    bool is_known = index < e->layout->fields_n;
+    if (is_known && e->layout->has_only_envelopes && !sql_is_envelope_member(field->name))
+        return value->is_null ? 0 : fail_within_envelope(e, column);
+
     json_key_bytes(&e->json, field->name.s, (size_t)field->name.len);
-    if (add_value(e, column->type.oid, field, value)) return 0;
-    return sql_fail(e->error, "22003", "column \"%s\" of topic \"%s\" cannot hold the value %.100s",
-                    column->name, e->table->topic->name, print_value(e, column->type.oid, value).s);
+    size_t start = e->json.out.len;
+    if (!add_value(e, column->type.oid, field, value))
+        return sql_fail(e->error, "22003", "column \"%s\" of topic \"%s\" cannot hold the value %.100s",
+                        column->name, e->table->topic->name, print_value(e, column->type.oid, value).s);
+
+    if (is_known) {
+        check_guess(e, index, start);
+        check_milliseconds(e, index);
+    }
+    return 0;
 }
 
 static int keep_bytes(const struct encoding *e, const struct strbuf *bytes, struct kstr *out) {
@@ -290,25 +349,70 @@ static bool are_equal(struct encoding *e, uint32_t type, const struct sql_value 
                       const struct sql_value *b) {
     if (a->is_null || b->is_null) return a->is_null == b->is_null;
 
+    /* 1.5 and 1.50 have one sort key. */
     strbuf_reset(&e->bytes);
-    sql_value_write(type, SQL_FORMAT_TEXT, a, &exact, &e->bytes);
-    return kstr_equal(print_value(e, type, b), (struct kstr){e->bytes.s, (int32_t)e->bytes.len});
+    strbuf_reset(&e->text);
+    if (sql_type_needs_sort_key(type)) {
+        if (sql_value_sort_key(type, a, e->arena, &e->bytes, e->error) ||
+            sql_value_sort_key(type, b, e->arena, &e->text, e->error))
+            return false;
+    } else {
+        sql_value_write(type, SQL_FORMAT_TEXT, a, &exact, &e->bytes);
+        sql_value_write(type, SQL_FORMAT_TEXT, b, &exact, &e->text);
+    }
+    return e->bytes.len == e->text.len && !memcmp(strbuf_str(&e->bytes), strbuf_str(&e->text), e->text.len);
+}
+
+/* A value for a guessed column has a type of its own. Gives the type that would be guessed from this value
+ * alone, and the value as it would be read back. */
+static int guess_from_value(struct encoding *e, int index, struct sql_column *column,
+                            struct sql_value *value) {
+    static const uint32_t types[] = {
+        [SQL_TOKEN_NULL] = SQL_JSONB,      [SQL_TOKEN_FALSE] = SQL_BOOL,  [SQL_TOKEN_TRUE] = SQL_BOOL,
+        [SQL_TOKEN_INTEGER] = SQL_NUMERIC, [SQL_TOKEN_REAL] = SQL_FLOAT8, [SQL_TOKEN_STRING] = SQL_TEXT,
+        [SQL_TOKEN_NESTED] = SQL_JSONB,
+    };
+    struct sql_token token;
+    begin_json(e);
+    if (!add_value(e, e->table->relation.columns[index].type.oid, &e->layout->fields[index], value) ||
+        !read_back(e, 0, &token))
+        return sql_fail(e->error, "22003", "the value for column \"%s\" cannot be written as JSON",
+                        column->name);
+    token.text = sql_copy_padded(e->arena, token.text, (size_t)token.len);
+    if (!token.text) return fail_too_large(e);
+
+    uint32_t type = types[token.kind];
+    column->type.oid = sql_guess_is_too_narrow(type, &token) ? SQL_NUMERIC : type;
+    int err = sql_cell_read(&token, &(struct sql_cell_form){column->type.oid}, e->arena, value, e->error);
+    return err == OE_MALFORMED ? fail_too_large(e) : err;
 }
 
 /* Otherwise a changed field would be dropped in silence. columns: n given fields. */
 static int check_agreement(struct encoding *e, const struct record *record, const int *columns, int n) {
-    struct sql_rows read = {arena_calloc(e->arena, (size_t)n, sizeof(struct sql_value *)), 0, e->arena};
-    struct sql_value *values = arena_calloc(e->arena, (size_t)n, sizeof *values);
-    if (!read.columns || !values) return fail_too_large(e);
-    for (int i = 0; i < n; i++) read.columns[i] = &values[i];
+    struct sql_layout layout = *e->layout;
+    struct sql_table table = *e->table;
+    table.layout = &layout;
+    layout.columns = arena_memdup(e->arena, layout.columns, (size_t)layout.fields_n * sizeof *layout.columns);
 
-    struct sql_decoder *decoder = sql_decoder_create(e->table, columns, n);
+    struct sql_rows read = {arena_calloc(e->arena, (size_t)n, sizeof(struct sql_value *)), 0, e->arena};
+    struct sql_value *stored = arena_calloc(e->arena, (size_t)n, sizeof *stored);
+    struct sql_value *given = arena_calloc(e->arena, (size_t)n, sizeof *given);
+    if (!layout.columns || !read.columns || !stored || !given) return fail_too_large(e);
+    for (int i = 0; i < n; i++) {
+        struct sql_column *column = &layout.columns[columns[i]];
+        read.columns[i] = &stored[i];
+        given[i] = *e->given[columns[i]];
+        if (column->is_guessed && !given[i].is_null && guess_from_value(e, columns[i], column, &given[i]))
+            return OE_INVALID;
+    }
+
+    struct sql_decoder *decoder = sql_decoder_create(&table, columns, n);
     int err = decoder ? sql_decoder_add_row(decoder, record, -1, &read, e->error) : sql_fail_memory(e->error);
     sql_decoder_destroy(decoder);
 
     for (int i = 0; i < n && !err; i++) {
-        const struct sql_column *column = &e->layout->columns[columns[i]];
-        if (are_equal(e, column->type.oid, &values[i], e->given[columns[i]])) continue;
+        const struct sql_column *column = &layout.columns[columns[i]];
+        if (are_equal(e, column->type.oid, &stored[i], &given[i])) continue;
         sql_fail(e->error, "22000", "column \"%s\" disagrees with _value", column->name);
         err = sql_add_hint(e->error, "Insert either the fields or _value.");
     }
@@ -345,7 +449,7 @@ static int encode_value(struct encoding *e, struct sql_encoded_row *out) {
 
     out->record.value = (const uint8_t *)value.s;
     out->record.value_len = value.len;
-    out->is_free_form |= whole != NULL;
+    out->is_free_form |= whole != NULL || e->widens_column;
 
     /* Without a list of columns, NULL is how COPY leaves the fields out. */
     bool has_only_whole = !fields_n || (!filled_n && e->given_n == e->table->relation.columns_n);

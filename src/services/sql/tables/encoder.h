@@ -21,7 +21,7 @@ struct sql_inserted_row {
 struct sql_encoded_row {
     struct record record; /* its offset is -1, and its value is padded */
     int32_t partition;    /* -1: any will do */
-    bool is_free_form;    /* it may have fields that are no columns yet */
+    bool is_free_form;    /* it may have fields that are no columns yet, or that widen theirs */
 };
 
 /* *out borrows from the row and the arena. */

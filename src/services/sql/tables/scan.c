@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/decoder.h"
+#include "services/sql/tables/guesses.h"
 #include "services/sql/tables/latest.h"
 #include "services/sql/tables/reader.h"
 
@@ -135,8 +136,18 @@ static void end_part(struct part *part) {
     part->has_ended = true;
 }
 
+static bool has_decoded_all(const struct topic_scan *scan) {
+    bool is_whole = scan->offsets == scan->table->relation.estimated_rows && scan->order == ANY_ORDER &&
+                    !scan->latest && !scan->table->pinned && !scan->selection.tests_records;
+    for (int i = 0; i < scan->parts.n; i++) is_whole &= scan->parts.at[i].has_ended;
+    return is_whole;
+}
+
 static void close_scan(struct sql_scan *base) {
     struct topic_scan *scan = (struct topic_scan *)base;
+    if (has_decoded_all(scan))
+        sql_guesses_confirm(scan->table, scan->request->columns, scan->request->columns_n);
+
     vec_each (part, &scan->parts) end_part(part);
     vec_free(&scan->parts);
     sql_latest_destroy(scan->latest);

@@ -352,6 +352,8 @@ static void make_tables(struct sql_snapshot *snapshot, const struct sql_topic *t
                                     found->layout.columns,
                                     found->layout.fields_n + SQL_OWN_COLUMNS,
                                     .source = &sql_topic_source};
+    relation.is_topic = true;
+    relation.is_sampled = !found->layout.value.schema && !found->layout.is_declared;
     if (found->layout.hides_value_schema) relation.columns_error = found->layout.registry_error;
     for (int i = 0; i < topic->partitions_n; i++)
         relation.estimated_rows += topic->partitions[i].end - topic->partitions[i].start;

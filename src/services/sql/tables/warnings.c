@@ -122,6 +122,7 @@ static void describe_records(const struct sql_odd_record *first, int64_t records
         [SQL_ODD_MISFIT] = "was read as NULL because it does not fit the type",
         [SQL_ODD_CONVERTED] = "has another JSON type and was converted to",
         [SQL_ODD_ROUNDED] = "was rounded to fit the type",
+        [SQL_ODD_NANOSECONDS] = "was rounded to microseconds to fit the type",
         [SQL_ODD_CHARACTER] = "had NUL or invalid characters replaced to fit the type",
     };
     char what[200] = "value cannot be decoded into fields, so all fields were read as NULL";

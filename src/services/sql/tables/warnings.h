@@ -24,6 +24,7 @@ enum sql_oddity {
     SQL_ODD_MISFIT,     /* the field is NULL */
     SQL_ODD_CONVERTED,  /* the field is of another JSON type than its column */
     SQL_ODD_ROUNDED,
+    SQL_ODD_NANOSECONDS,
     SQL_ODD_CHARACTER, /* it became U+FFFD */
 };
 

@@ -92,6 +92,16 @@ struct sql_relation {
     int64_t estimated_rows;
     const struct sql_source *source;
     const struct sql_error *columns_error; /* why some of its columns are not known; NULL: all are */
+    bool is_topic;
+    bool is_sampled; /* a topic of plain JSON, whose records may have fields that are no columns yet */
+};
+
+/* What a plan takes for granted about a sampled relation: that a column has only integers, since the plan
+ * divides it, or that no record has a field, since the plan takes that name from an outer query. */
+struct sql_guess {
+    const struct sql_relation *relation;
+    const char *name;
+    int column; /* -1: the field is taken to be absent */
 };
 
 #endif

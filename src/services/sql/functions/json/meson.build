@@ -1,1 +1,1 @@
-sources += files('access.c', 'build.c', 'casts.c', 'change.c', 'contain.c', 'path.c', 'path_parse.c')
+sources += files('access.c', 'build.c', 'casts.c', 'change.c', 'contain.c', 'fields.c', 'path.c', 'path_parse.c')

@@ -1,1 +1,1 @@
-sources += files('forms.c', 'sort_key.c', 'walk.c')
+sources += files('forms.c', 'sort_key.c', 'untyped.c', 'walk.c')
