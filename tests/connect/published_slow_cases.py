@@ -5,6 +5,7 @@ import json
 import pathlib
 import subprocess
 
+from lib import pgwire
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, wait_for
 from lib.connect import PATIENCE, ConnectNode, route
@@ -32,7 +33,7 @@ def check_refused(node, config, key, words):
 def wait_rows(node, database, name, sql, wanted):
     def has_committed():
         node.wait_running(name)
-        return node.offsets(name)
+        return any(entry["offset"]["kafka_offset"] > 0 for entry in node.offsets(name))
 
     wait_for(has_committed, f"a commit of {name}", PATIENCE, 0.2)
     wait_for(lambda: has_committed() and database.rows(sql) == wanted, f"{wanted} from {sql}, at first {database.rows(sql)}", PATIENCE, 0.2)
@@ -198,7 +199,7 @@ def source_with_the_keys_of_debezium_1():
                "plugin.name": "wal2json", "database.history.kafka.topic": "history", "slot.drop.on.stop": "true"}  # fmt: skip
         config = config_of(database, "s", {**old, "sanitize.field.names": "true", "truncate.handling.mode": "include"})
         check("has no effect" in node.warnings(config)["database.server.name"][0], "the old name beside the new one")
-        check_refused(node, config | {"signal.data.collection": "public.signals"}, "signal.data.collection", "incremental snapshots")
+        check_refused(node, config | {"signal.enabled.channels": "kafka"}, "signal.enabled.channels", "only from the table")
 
         del config["topic.prefix"]
         equal(sorted(node.warnings(config)), sorted(old), "the keys with warnings")
@@ -245,6 +246,41 @@ def masks_identities_and_heartbeats():
         check("Give the secret itself" in refusal["message"], f"other SQL with the stored password: {refusal}")
         database.rows("drop table beats")
         equal(node.wait_trace("s", "heartbeat.action.query has failed")["state"], "RUNNING", "the task")
+
+
+@case(seconds=600, needs=())
+def a_signal_asks_for_a_snapshot():
+    with logical_postgres() as database, ConnectNode() as node:
+
+        def signal(name, tables, more=None):
+            data = json.dumps({"data-collections": tables, **(more or {})})
+            database.rows(f"insert into signals values ('{name}', 'execute-snapshot', '{data}')")
+
+        def operations(count):
+            return [value["op"] for value in values_of(node.wait_records("s.public.items", count))]
+
+        database.rows("create table items (id int primary key); insert into items values (1)")
+        database.rows("create table signals (id text primary key, type text, data text)")
+        node.create("s", config_of(database, "s", {"snapshot.mode": "no_data", "table.include.list": "public.items",
+                                                   "signal.data.collection": "public.signals"}))  # fmt: skip
+        wait_streaming(database)
+        signal("filtered", ["public.items"], {"additional-conditions": [{"data-collection": "public.items", "filter": "id > 5"}]})
+        node.wait_trace("s", "additional-conditions is not supported")
+        signal("mistyped", ["public.itmes"])
+        node.wait_trace("s", "matches no table")
+
+        with pgwire.Connection(database.port) as holder:  # the node dies after the signal is committed, and before its snapshot
+            holder.rows("begin; lock table items")
+            signal("good", ["public.it.*"])
+            node.wait_records("s.public.signals", 3)
+            node.broker.kill()
+        node.start()
+        equal(operations(1), ["r"], "the requested snapshot")
+
+        for number in (2, 3):
+            node.restart("s")
+            database.rows(f"insert into items values ({number})")
+            equal(operations(number), ["r", "c", "c"][:number], "the records after a restart")
 
 
 # ---- Debezium's transformations ----

@@ -43,7 +43,18 @@ static void forget_counts(struct cdc_events *events) {
     events->events = 0;
 }
 
+void cdc_events_forget_signals(struct cdc_events *events) {
+    vec_each (signal, &events->signals) {
+        free(signal->id);
+        free(signal->type);
+        free(signal->data);
+    }
+    events->signals.n = 0;
+}
+
 void cdc_events_free(struct cdc_events *events) {
+    cdc_events_forget_signals(events);
+    vec_free(&events->signals);
     forget_counts(events);
     vec_free(&events->counts);
     free(events->boundary_topic);
@@ -376,10 +387,26 @@ static int add_event(const struct work *w, char operation) {
     return 0;
 }
 
+/* A missing column counts as empty. */
+static char *copy_signal_column(const struct pgoutput_row *row, int i) {
+    enum { SIGNAL_TEXT_MAX = 64 << 10 };
+    struct kstr value = i < row->n && row->values[i].len > 0 ? row->values[i] : KSTR("");
+    return xasprintf("%.*s", value.len < SIGNAL_TEXT_MAX ? value.len : SIGNAL_TEXT_MAX, value.s);
+}
+
+static void keep_if_signal(struct cdc_events *events, const struct cdc_change *change) {
+    const struct pgoutput_row *row = &change->new_row;
+    if (change->operation == 'c' &&
+        cdc_settings_is_signal_table(events->settings, change->table->schema, change->table->name))
+        vec_push(&events->signals, (struct cdc_signal){copy_signal_column(row, 0), copy_signal_column(row, 1),
+                                                       copy_signal_column(row, 2)});
+}
+
 int cdc_events_add_change(struct cdc_events *events, const struct cdc_change *change,
                           const struct cdc_moment *moment, struct source_batch *batch,
                           struct connect_error *error) {
     const struct cdc_settings *settings = events->settings;
+    if (settings->signal_table) keep_if_signal(events, change);
     if (change->operation == 't' && cdc_settings_skips(settings, 't'))
         events->task->warn(events->task,
                            "A TRUNCATE of %s was not sent, so copies keep its rows. To send it, set "

@@ -16,6 +16,11 @@ struct cdc_count {
     int64_t events;
 };
 
+/* A row that was inserted into the signal table. It owns its texts. */
+struct cdc_signal {
+    char *id, *type, *data;
+};
+
 /* Records point into it, so it does not move. */
 struct cdc_events {
     const struct cdc_settings *settings;
@@ -24,6 +29,8 @@ struct cdc_events {
     char *boundary_topic;
     char run_id[CDC_UUID_TEXT];
     struct connect_header context[CDC_CONTEXT_HEADERS];
+
+    VEC(struct cdc_signal) signals; /* until signals.h has handled them */
 
     /* Of the current transaction, with provide.transaction.metadata. */
     int64_t events;
@@ -44,6 +51,7 @@ struct cdc_moment {
 /* Errors of all these are OE_INVALID. Free it after one too. `seed` makes the id of this run. */
 int cdc_events_init(struct cdc_events *events, const struct cdc_settings *settings, struct connect_task *task,
                     uint64_t seed, struct connect_error *error);
+void cdc_events_forget_signals(struct cdc_events *events);
 void cdc_events_free(struct cdc_events *events);
 
 struct cdc_change {

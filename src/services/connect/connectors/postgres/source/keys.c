@@ -3,7 +3,8 @@
 
 #define NO_HEARTBEATS "No heartbeat records are sent. An idle slot advances without them."
 #define NO_HISTORY "Only the connectors for other databases keep a history of schemas."
-#define NO_SIGNALS "Signals and incremental snapshots are not implemented."
+#define ONLY_TABLE "Signals are read only from the table signal.data.collection."
+#define ONE_PIECE "A signal's snapshot is read in one piece, and writes no watermarks."
 #define ONE_DATABASE "The connector reads only database.dbname."
 
 const struct connect_key cdc_keys[] = {
@@ -96,6 +97,9 @@ const struct connect_key cdc_keys[] = {
     {"unavailable.value.placeholder", CONNECT_KEY_STRING, 0, "__debezium_unavailable_value",
      "Stands for a large value that an update has left unchanged, and PostgreSQL has not logged."},
 
+    {"signal.data.collection", CONNECT_KEY_STRING, 0, NULL,
+     "SCHEMA.TABLE with the columns id, type and data. Inserting an execute-snapshot row sends tables "
+     "again."},
     {"column.mask.", CONNECT_KEY_STRING, CONNECT_PREFIX, NULL,
      "Patterns of columns whose text is replaced by asterisks or a hash."},
     {"column.truncate.", CONNECT_KEY_STRING, CONNECT_PREFIX, NULL,
@@ -138,9 +142,11 @@ const struct connect_key cdc_keys[] = {
     CONNECT_UNUSED("offset.storage.topic", "It is a worker's key: see ottla.connect.offset.storage.topic."),
     CONNECT_UNUSED_PREFIX("heartbeat.topic", NO_HEARTBEATS),
     CONNECT_UNUSED_PREFIX("topic.heartbeat.", NO_HEARTBEATS),
-    CONNECT_UNUSED_PREFIX("incremental.snapshot.", NO_SIGNALS),
-    CONNECT_UNUSED_PREFIX("signal.", NO_SIGNALS),
-    CONNECT_UNUSED("read.only", NO_SIGNALS),
+    CONNECT_UNUSED_PREFIX("incremental.snapshot.", ONE_PIECE),
+    CONNECT_UNUSED_PREFIX("signal.kafka.", ONLY_TABLE),
+    CONNECT_UNUSED_PREFIX("signal.consumer.", ONLY_TABLE),
+    CONNECT_UNUSED("signal.poll.interval.ms", ONLY_TABLE),
+    CONNECT_UNUSED("read.only", ONE_PIECE),
     CONNECT_UNUSED_PREFIX("openlineage.", "ottla does not report to OpenLineage."),
     CONNECT_UNUSED("notification.enabled.channels", "The log says when a snapshot begins and ends."),
     CONNECT_UNUSED("event.processing.failure.handling.mode",
@@ -212,8 +218,7 @@ const struct connect_key cdc_keys[] = {
     CONNECT_LACKING("database.options", NULL, "Use ALTER ROLE ... SET."),
     CONNECT_LACKING("notification.sink.topic.name", NULL, "The log says when a snapshot begins and ends."),
     CONNECT_LACKING("offset.mismatch.strategy", "trust_offset", "A slot beyond the offset fails the task."),
-    CONNECT_LACKING("signal.data.collection", NULL, NO_SIGNALS),
-    CONNECT_LACKING("signal.enabled.channels", "source", NO_SIGNALS),
+    CONNECT_LACKING("signal.enabled.channels", "source", ONLY_TABLE),
     CONNECT_LACKING("snapshot.custom.class", NULL, "Java classes cannot be loaded."),
     CONNECT_LACKING("source.struct.version", "v2", "The source block has Debezium's current format."),
     CONNECT_LACKING("sourceinfo.struct.maker",
@@ -230,6 +235,14 @@ void cdc_keys_review(const struct connect_config *config, struct connect_problem
         connect_warning_add(problems, "plugin.name",
                             "plugin.name has no effect. The connector decodes with pgoutput, which gives the "
                             "same records, and needs a publication.");
+
+    const char *signals = connect_config_text(config, "signal.data.collection");
+    if (signals && *signals && !strchr(signals, '.'))
+        connect_problem_add(problems, "signal.data.collection", "Expected SCHEMA.TABLE.");
+    else if (signals && *signals)
+        connect_warning_add(problems, "signal.data.collection",
+                            "Changes wait while a signal's snapshot is read, even if the signal asks for an "
+                            "incremental one.");
 
     const char *query = connect_config_text(config, "heartbeat.action.query");
     bool has_query = query && *query,

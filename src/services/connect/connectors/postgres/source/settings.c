@@ -157,7 +157,18 @@ static bool passes(const struct cdc_filter *filter, const char *schema, const ch
     return cdc_patterns_find(&filter->exclude, schema, table, column) < 0;
 }
 
+bool cdc_settings_is_signal_table(const struct cdc_settings *settings, const char *schema,
+                                  const char *table) {
+    const char *name = settings->signal_table, *last_dot = name ? strrchr(name, '.') : NULL;
+    if (!last_dot || strcasecmp(last_dot + 1, table) != 0) return false;
+
+    if (strchr(name, '.') != last_dot) name = strchr(name, '.') + 1;
+    return strlen(schema) == (size_t)(last_dot - name) && !strncasecmp(name, schema, strlen(schema));
+}
+
 bool cdc_settings_has_table(const struct cdc_settings *settings, const char *schema, const char *table) {
+    if (cdc_settings_is_signal_table(settings, schema, table)) return true;
+
     /* The last one is PostGIS's. */
     bool is_builtin = !strcmp(schema, "pg_catalog") || !strcmp(schema, "information_schema") ||
                       !strcmp(table, "spatial_ref_sys");
@@ -263,6 +274,7 @@ int cdc_settings_read(const struct connect_config *config, struct cdc_settings *
                       struct cdc_problem *problem) {
     *settings = (struct cdc_settings){
         .prefix = connect_config_text(config, "topic.prefix"),
+        .signal_table = connect_config_text(config, "signal.data.collection"),
         .slot = connect_config_text(config, "slot.name"),
         .publication = connect_config_text(config, "publication.name"),
         .publish = connect_config_choice(config, "publication.autocreate.mode"),

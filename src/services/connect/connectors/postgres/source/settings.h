@@ -67,6 +67,7 @@ struct cdc_settings {
     struct cdc_patterns propagated_columns, propagated_types;
     struct cdc_patterns full_identities; /* tables that get REPLICA IDENTITY FULL */
 
+    const char *signal_table;    /* [DATABASE.]SCHEMA.TABLE, or NULL */
     const char *heartbeat_query; /* or NULL */
     int64_t heartbeat_ms;
 
@@ -89,6 +90,8 @@ void cdc_settings_free(struct cdc_settings *settings);
  * column may be NULL. */
 int cdc_patterns_find(const struct cdc_patterns *patterns, const char *schema, const char *table,
                       const char *column);
+bool cdc_settings_is_signal_table(const struct cdc_settings *settings, const char *schema, const char *table);
+/* As in Debezium, the signal table is read whatever the lists say. */
 bool cdc_settings_has_table(const struct cdc_settings *settings, const char *schema, const char *table);
 bool cdc_settings_has_column(const struct cdc_settings *settings, const char *schema, const char *table,
                              const char *column);

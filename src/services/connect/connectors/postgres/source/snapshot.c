@@ -60,8 +60,9 @@ static void choose_steps(struct cdc_snapshot *snapshot, const struct cdc_table_i
         bool needs_publication = settings->snapshot_mode != CDC_SNAPSHOT_INITIAL_ONLY;
         bool has_own_topic = needs_publication ? table->is_published : is_read_by_its_name(table, settings);
         if (!table->is_wanted || !has_own_topic) continue;
-        if (!cdc_settings_snapshots_table(settings, table->schema, table->name)) continue;
-        if (only && !is_among(only, table->id)) continue;
+        bool is_chosen = only ? is_among(only, table->id)
+                              : cdc_settings_snapshots_table(settings, table->schema, table->name);
+        if (!is_chosen) continue;
 
         int rank = cdc_patterns_find(&settings->tables.include, table->schema, table->name, NULL);
         vec_push(&snapshot->steps, (struct step){table, rank});

@@ -17,7 +17,8 @@
  *
  * The other files of the folder, from the bottom up: pgoutput (parsing), times, types and values (columns),
  * table, defaults, exact and events (records), position (offsets), catalog, checks, publication and server
- * (statements), snapshot, changes and stream (the two phases), migrations (which bring a snapshot back). */
+ * (statements), snapshot, changes and stream (the two phases), migrations and signals (which bring a
+ * snapshot back). masks, source_type, identity and heartbeat each serve one optional family of keys. */
 #include "services/connect/interfaces/source.h"
 
 #include <inttypes.h>
@@ -30,6 +31,7 @@
 #include "services/connect/connectors/postgres/source/heartbeat.h"
 #include "services/connect/connectors/postgres/source/migrations.h"
 #include "services/connect/connectors/postgres/source/publication.h"
+#include "services/connect/connectors/postgres/source/signals.h"
 #include "services/connect/connectors/postgres/source/snapshot.h"
 #include "services/connect/connectors/postgres/source/stream.h"
 
@@ -46,6 +48,7 @@ struct source {
     struct cdc_server server;
     struct cdc_events events;
     struct cdc_migrations migrations;
+    struct cdc_signals signals;
     struct cdc_heartbeat heartbeat;
     char *partition;
     char application[32];
@@ -267,6 +270,7 @@ static void stop_source(void *instance) {
     cdc_stream_free(&source->stream);
     cdc_server_close(&source->server);
     cdc_migrations_free(&source->migrations);
+    cdc_signals_free(&source->signals);
     cdc_heartbeat_close(&source->heartbeat);
     cdc_events_free(&source->events);
     cdc_settings_free(&source->settings);
@@ -296,7 +300,9 @@ static int open_source(struct source *source, const struct connect_config *confi
 
     if (!rc) rc = cdc_events_init(&source->events, settings, task, clock_entropy(), &problem->error);
     if (!rc) rc = cdc_server_open(&source->server, settings, task->guards, &task->is_stopping, problem);
-    return rc ? rc : prepare(source, has_offset, problem);
+    if (!rc) rc = prepare(source, has_offset, problem);
+    if (!rc) cdc_signals_load(&source->signals, offsets, offsets_n, &source->migrations.due);
+    return rc;
 }
 
 static int start_source(struct connect_task *task, const struct connect_config *config,
@@ -482,6 +488,9 @@ static int poll_source(void *instance, struct source_batch *batch, int wait_ms, 
         return as_source_error(poll_without_slot(source, batch, wait_ms, error));
 
     int rc = poll_with_slot(source, batch, wait_ms, error);
+    if (!rc)
+        rc = cdc_signals_handle(&source->signals, &source->server.catalog, &source->events,
+                                &source->migrations.due, batch, error);
     if (!rc) rc = cdc_migrations_store(&source->migrations, batch, error);
     return as_source_error(rc);
 }
