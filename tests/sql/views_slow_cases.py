@@ -5,12 +5,12 @@ import json
 import pathlib
 import re
 
-from lib import sasl, sql
-from lib.case import ROOT, case, check, equal, main, wait_for
+from lib import sasl, sql, wire
+from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.sql import fails
 from lib.web import AUTHORIZER, SCRAM
 
-from queries import BROKER, WEB, allow, log_in, wait_for_rows
+from queries import BROKER, WEB, allow, log_in, wait_for_rows, wait_until
 from schemas_cases import record, register
 from topics import expect, fields, ottla, stored, write
 
@@ -73,11 +73,32 @@ def an_empty_topic_gets_columns():
         equal([json.loads(value) for _, value, _ in stored(service.bootstrap, "fresh")], [{"n": 7, "word": "abc"}], "the records")
         fails(other, "insert into fresh values (1, 'long')", "22001")
 
-        c.rows("create table source (n int); create table doubled (n text)")
-        c.rows("create continuous query q with (start = 'earliest') as insert into doubled select 2 * n as n from source")
-        write(service, "source", [{"n": 21}])
-        wait_for_rows(c, "doubled", 1)
-        equal(json.loads(stored(service.bootstrap, "doubled")[0][1]), {"n": "42"}, "the query's record")
+        types = ["numeric(4,-1)", "character(2)", "timestamp(3) with time zone", "interval day to second(2)", "character varying(3)[]", "uuid"]
+        c.rows(f"create table typed ({', '.join(f'c{i} {name}' for i, name in enumerate(types))})")
+        expect(other, "select format_type(atttypid, atttypmod) from pg_attribute where attrelid = 'typed'::regclass and attname like 'c%' "
+                      "order by attnum", *types)  # fmt: skip
+
+
+@case(needs=(), seconds=120)
+def continuous_queries_follow_declarations():
+    def result(count):
+        write(service, "source", [("a", {"n": 21})])
+        wait_for_rows(c, "totals", count)
+        return json.loads(stored(service.bootstrap, "totals")[-1][1])
+
+    with shop() as (service, c, _):
+        c.rows("create table source (n int); create table totals (n text); create table orders (id int, price int)")
+        c.rows("""create continuous query q with (start = 'earliest') as
+                  insert into totals select n + price / 2 as n from source join latest.orders using (_key)""")
+        equal(result(1), {"n": "23"}, "the first record")
+        c.rows("alter table orders drop id, add id int")
+        equal(result(2), {"n": "23"}, "after the lookup's columns have changed places")
+        c.rows("alter table orders alter price type float8; alter table totals alter n type numeric")
+        equal(result(3), {"n": 23.5}, "after the types have changed")
+
+        c.rows("alter table orders drop price")
+        write(service, "source", [("a", {"n": 21})])
+        wait_until(c, "q", "error like '%price%does not exist%'", "t")
 
 
 REFUSED = {
@@ -140,6 +161,9 @@ def a_view_means_the_same_to_every_reader():
             expect(new, "select oid::regclass, relkind, pg_get_viewdef(oid) from pg_class where relnamespace = 's'::regnamespace and relnatts = 1",
                    "s.orders|v|select -1 as id")  # fmt: skip
 
+        shown = run(["psql", "-X", "-h", "127.0.0.1", "-p", service.port, "-c", r"\dn", "-c", r"\dv s.*", "-c", r"\d+ s.orders", "-c", r"\sv every"])
+        check(all(text in shown for text in ("Dear ones", "select -1 as id", "select * from orders")), shown)
+
         c.rows("create view ids as select id from orders; create table orders (price float8)")
         statement = "select (select max(id) from ids) from s.orders"
         error = fails(c, statement, "42703")
@@ -147,9 +171,9 @@ def a_view_means_the_same_to_every_reader():
         expect(c, "select column_name from information_schema.columns where table_name = 'ids'", "id")
 
         service.create("ids")
-        check("hides the view" in notices(c, "table ids"), "the warning")
+        fails(c, "table ids", "42P09")
         c.rows("drop view ids")
-        equal(notices(c, "table ids"), "", "the warnings without the view")
+        expect(c, "table ids")
 
 
 @case(needs=())
@@ -180,13 +204,28 @@ def definitions_are_part_of_transactions():
 
 
 @case(needs=())
+def deep_views_are_refused_and_leave_the_catalog_readable():
+    with shop() as (_, c, _):
+        c.rows("begin; create view v0 as select id from orders")
+        depth = 0
+        while not (answer := c.query(f"savepoint p; create view v{depth + 1} as table v{depth}")).error:
+            depth += 1
+        check(answer.state == "54001" and depth > 30, f"{answer.error} after {depth} views")
+        c.rows("rollback to p")
+        expect(c, f"select data_type from information_schema.columns where table_name = 'v{depth}'", "bigint")
+        expect(c, "select sum(id) from v30", "3")
+
+
+@case(needs=())
 def forged_records_do_no_harm():
     def view(text, **more):
         return {"owner": "x", "origin": "x", "changed_ms": 1, "text": text, "columns": [{"name": "n", "type": 25, "modifier": -1}], **more}
 
     with shop() as (service, c, _):
+        c.rows("create table orders (id int)")
         c.rows("create schema s")
         write(service, CATALOG, [
+            (stored(service.bootstrap, CATALOG)[0][0], view("", columns=[{"name": "id", "type": 1184, "modifier": 99999}])),
             ("view/s.trap", view("select set_config('search_path', 's', false) n")), ("view/s.loop", view("table s.loop")),
             ("view/s.writes", view("insert into orders values (9)")), ("view/$user.orders", view("select 1 n")),
             ("view/s.odd", view("select 1 n", columns=[{"name": "n", "type": 1, "modifier": -1}])), ("view/s.junk", "{"), ("table/", "{}"),
@@ -194,7 +233,7 @@ def forged_records_do_no_harm():
         with service.connect() as reader:
             for name, state in {"trap": "42501", "loop": "42P17", "writes": "42P17", "odd": "42P01", "junk": "42P01"}.items():
                 fails(reader, f"table s.{name}", state)
-            expect(reader, "select count(*) from orders", "2")
+            expect(reader, "select sum(id) from orders", "3")
             expect(reader, "select count(*) from information_schema.columns where table_schema = 's'", "3")
 
 
@@ -253,6 +292,12 @@ def repeatable_read_keeps_the_ends_of_all_topics():
         recreate(service, "unread")
         fails(c, "table unread", "40001")
 
+        other.rows("begin isolation level serializable; table orders")
+        with wire.Connection(service.bootstrap) as broker:
+            broker.call("DeleteRecords", 1, topics=[{"name": "orders", "partitions": [{"partitionIndex": 0, "offset": 1}]}], timeoutMs=30000)
+        fails(other, "table orders", "72000")
+
+        other.rows("rollback")
         other.rows("begin; table new")
         write(service, "new", [{"id": 5}])
         expect(other, "select count(*) from new", "2")

@@ -28,7 +28,7 @@ static int compare_names(const void *a, const void *b) {
     return strcmp(left->schema, right->schema) ?: strcmp(left->name, right->name);
 }
 
-/* Returns the new number of tables. A view that a topic hides is left out. */
+/* Returns the new number of tables. A view with a topic's name is left out. */
 static int add_views(struct catalog_table *tables, int n, const struct sql_objects *objects) {
     bool *is_hidden = xcalloc((size_t)objects->n + 1, sizeof *is_hidden);
     for (int i = 0; objects->n && i < n; i++) {
@@ -195,12 +195,17 @@ static int open_in_schema(struct sql_catalog *catalog, const char *schema, const
     /* Brokers deny a name whether or not a topic has it, so a denied name may be a view's. */
     int err = sql_snapshot_find(catalog->snapshot, schema, name, out, error);
     if (err && strcmp(error->state, "42501") != 0) return err;
-    if ((*out && !prefers_view) || (strcmp(schema, "public") != 0 && !sql_is_user_schema_name(schema)))
-        return err;
+    if (strcmp(schema, "public") != 0 && !sql_is_user_schema_name(schema)) return err;
 
     const struct sql_objects *objects;
     if (sql_snapshot_objects(catalog->snapshot, &objects, error)) return OE_INVALID;
     const struct sql_object *view = sql_objects_view(objects, schema, name);
+
+    /* If either won, its creator could change the results of those who read the other. */
+    if (view && *out && !prefers_view) {
+        sql_fail(error, "42P09", "both a topic and a view have the name \"%s\"", name);
+        return sql_add_hint(error, "Use ALTER VIEW ... RENAME TO or DROP VIEW, or delete the topic.");
+    }
     if (view) return catalog_view_use(catalog, view, out, error);
 
     if (err && objects->is_denied && !*error->hint) sql_add_hint(error, VIEW_HINT);

@@ -19,7 +19,8 @@ struct sql_snapshot *sql_catalog_snapshot(const struct sql_catalog *catalog);
 /* Without this, a view's name is an error, as it must be in a query that goes on. */
 void sql_catalog_allow_views(struct sql_catalog *catalog);
 
-/* Like the environment's find_relation. A topic hides a view of the same name, unless prefers_view is set. */
+/* Like the environment's find_relation. 42P09: a topic and a view have the name, and prefers_view is
+ * false. */
 int sql_catalog_find(struct sql_catalog *catalog, const char *schema, const char *name, bool prefers_view,
                      const struct sql_relation **out, struct sql_error *error);
 int sql_catalog_has_schema(struct sql_catalog *catalog, const char *name, bool *exists,

@@ -4,6 +4,7 @@
 #include "services/sql/session/select.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
+#include "services/sql/tables/object_store.h"
 
 struct creation {
     struct sql_sink sink;
@@ -37,7 +38,8 @@ static void release_creation(struct sql_portal *portal) {
 
 static int check_alone(const struct sql_portal *portal, struct sql_error *error) {
     const struct sql_session *session = portal->session;
-    if (sql_transaction_is_block(session) || session->transaction.has_written)
+    if (sql_transaction_is_block(session) || session->transaction.has_written ||
+        sql_object_store_mark(sql_tables_object_store(session->tables)))
         return sql_fail(error, "25001", "%s cannot run inside a transaction block", portal->tag);
     return sql_transaction_check_writable(session, portal->tag, error);
 }

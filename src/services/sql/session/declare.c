@@ -9,6 +9,7 @@
 #include "services/sql/tables/table.h"
 
 enum { NEW_TOPIC_PAUSE_MS = 20 };
+_Static_assert((int)SQL_DECLARED_COLUMNS_MAX == (int)SQL_FIELDS_MAX, "every declaration can be read back");
 
 /* The columns while a statement edits them. */
 struct declaration {

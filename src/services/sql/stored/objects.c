@@ -128,8 +128,30 @@ static const char *text_of(const struct jvalue *object, const char *member) {
     return jvalue_text(jvalue_get(object, member));
 }
 
+/* Casts trust a modifier to be one that the compiler could have made. */
+static bool is_modifier_of(const struct sql_type_info *type, int32_t modifier) {
+    enum { LENGTH_MAX = 10 << 20, PRECISION_MAX = 1000, SECOND_DIGITS_MAX = 6 };
+    if (modifier == -1) return true;
+
+    switch (type->element ?: type->oid) {
+    case SQL_VARCHAR:
+    case SQL_BPCHAR: return modifier > SQL_MODIFIER_BASE && modifier <= SQL_MODIFIER_BASE + LENGTH_MAX;
+    case SQL_NUMERIC:
+        return sql_modifier_precision(modifier) >= 1 && sql_modifier_precision(modifier) <= PRECISION_MAX;
+    case SQL_TIME:
+    case SQL_TIMESTAMP:
+    case SQL_TIMESTAMPTZ: return modifier <= SECOND_DIGITS_MAX;
+    case SQL_INTERVAL:
+        return (modifier & UINT16_MAX) <= SECOND_DIGITS_MAX || (modifier & UINT16_MAX) == UINT16_MAX;
+    default: return false;
+    }
+}
+
 static bool read_columns(const struct jvalue *list, struct arena *arena, struct sql_object *object) {
-    if (jvalue_count(list) > SQL_OBJECT_COLUMNS_MAX) return false;
+    if (jvalue_count(list) >
+        (object->kind == SQL_OBJECT_TABLE ? SQL_DECLARED_COLUMNS_MAX : SQL_OBJECT_COLUMNS_MAX))
+        return false;
+
     struct sql_column *columns = allocate(arena, jvalue_count(list), sizeof *columns);
     const char **names = (const char **)allocate(arena, jvalue_count(list), sizeof *names);
     object->columns = columns;
@@ -143,7 +165,10 @@ static bool read_columns(const struct jvalue *list, struct arena *arena, struct 
             !sql_type_by_oid((uint32_t)type) ||
             !jvalue_integer(jvalue_get(column, "modifier"), -1, INT32_MAX, &modifier))
             return false;
-        if (object->kind == SQL_OBJECT_TABLE && !sql_type_can_be_declared((uint32_t)type)) return false;
+        if (object->kind == SQL_OBJECT_TABLE &&
+            (!sql_type_can_be_declared((uint32_t)type) ||
+             !is_modifier_of(sql_type_by_oid((uint32_t)type), (int32_t)modifier)))
+            return false;
 
         columns[i] = (struct sql_column){text_of(column, "name"), {(uint32_t)type, (int32_t)modifier}};
         names[i] = text_of(column, "from") ?: columns[i].name;

@@ -23,6 +23,7 @@ enum {
     SQL_OBJECT_BYTES = 512 << 10, /* of a record's value */
     SQL_OBJECT_KEY_SIZE = 600,
     SQL_OBJECT_COLUMNS_MAX = 1600,
+    SQL_DECLARED_COLUMNS_MAX = 1000,
 };
 
 enum sql_object_kind { SQL_OBJECT_SCHEMA, SQL_OBJECT_TABLE, SQL_OBJECT_VIEW };

@@ -38,6 +38,7 @@ static void add_topics(struct sql_ends *ends, const struct metadata_response *me
 
 static int ask_for_ends(struct pooled_client *pooled, struct sql_ends **out, struct sql_error *error) {
     struct metadata_response metadata;
+    leaders_avoid_cut_off_broker(&pooled->admin); /* which would name replaced leaders, and lack new topics */
     if (admin_metadata(&pooled->admin, NULL, 0, &metadata)) return sql_fail_client(pooled, error);
 
     int n;

@@ -388,9 +388,6 @@ static int find_topic(struct sql_snapshot *snapshot, const char *name, struct fo
     if (!topic) return 0;
 
     if (read_objects(snapshot, error)) return OE_INVALID;
-    if (!topic->warning && sql_objects_view(snapshot->objects, "public", name))
-        topic->warning = arena_printf(
-            &snapshot->arena, "topic \"%s\" hides the view of the same name: rename or drop that view", name);
 
     struct found_topic *found = arena_calloc(&snapshot->arena, 1, sizeof *found);
     if (!found) return sql_fail_memory(error);

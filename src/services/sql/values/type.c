@@ -61,6 +61,7 @@ static const struct sql_type_info types[] = {
     {SQL_ANY, "any", SQL_STORE_TEXT, 4, 'P', false, 0, 0, "\"any\""},
     {SQL_ANYARRAY, "anyarray", SQL_STORE_TEXT, -1, 'P', false, 0, 0, "anyarray"},
     {SQL_VOID, "void", SQL_STORE_TEXT, 4, 'P', false, 0, 0, "void"},
+    {2279, "trigger", SQL_STORE_TEXT, 4, 'P', false, 0, 0, "trigger"}, /* tools filter pg_proc by it */
     {SQL_ANYELEMENT, "anyelement", SQL_STORE_TEXT, 4, 'P', false, 0, 0, "anyelement"},
     {2287, "_record", SQL_STORE_ARRAY, -1, 'P', false, SQL_RECORD, 0, "record[]"},
     {SQL_ANYNONARRAY, "anynonarray", SQL_STORE_TEXT, 4, 'P', false, 0, 0, "anynonarray"},
