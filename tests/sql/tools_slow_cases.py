@@ -38,7 +38,7 @@ def shop():
         service.create("orders")
         write(service, "orders", [{"id": n, "customer": who, "amount": amount} for n, who, amount in ((1, 1, 10), (2, 1, 5), (3, 2, 7))])
         c.rows("create table customers (id int, name varchar(20)); insert into customers values (1, 'ann'), (2, 'bo')")
-        c.rows("create view large as select id, amount from orders where amount > 6")
+        c.rows("create view dear as select id, amount from orders where amount > 6")
         yield service, c
 
 
@@ -98,9 +98,9 @@ def postgres_fdw():
         expect(c, "select name, sum(amount) from orders o join customers c on c.id = o.customer group by 1 order by 1", "ann|15", "bo|7")
         write(service, "orders", [{"id": 4, "customer": 2, "amount": 9}])
         expect(c, "select name, (select count(*) from orders o where o.customer = c.id) from customers c order by 1", "ann|2", "bo|1")
-        expect(c, "select id from large order by 1", "1", "3")
+        expect(c, "select id from dear order by 1", "1", "3")
         c.rows("commit")
-        expect(c, "select id from large order by 1", "1", "3", "4")
+        expect(c, "select id from dear order by 1", "1", "3", "4")
 
         # The local side rewinds the inner cursor for each outer row.
         c.rows("set enable_material = off")

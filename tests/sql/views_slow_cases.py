@@ -6,6 +6,7 @@ import pathlib
 import re
 
 from lib import sasl, sql, wire
+from lib.broker import ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.sql import fails
 from lib.web import AUTHORIZER, SCRAM
@@ -101,6 +102,16 @@ def continuous_queries_follow_declarations():
         wait_until(c, "q", "error like '%price%does not exist%'", "t")
 
 
+@case(needs=(), seconds=120)
+def a_lookup_keeps_declared_arrays():
+    with shop() as (service, c, _):
+        c.rows("create table labels (tags text[]); create table labelled (tags text[])")
+        write(service, "labels", [("a", {"tags": ["x", None, ""]}), ("b", {"tags": ["other", "ones", "here"]})])
+        c.rows("create continuous query q with (start = 'earliest') as insert into labelled select tags from orders join latest.labels using (_key)")
+        wait_for_rows(c, "labelled", 2)
+        expect(c, "select distinct tags from labelled", '{x,NULL,""}')
+
+
 REFUSED = {
     "0A000": ["create table t (a int primary key)", "create table t (a int, unique (a))", "create table t (a int default 1)",
               "create temp table t (a int)", "create table t (a int) with (partitions = 3)", "create table s.t (a int)",
@@ -161,8 +172,11 @@ def a_view_means_the_same_to_every_reader():
             expect(new, "select oid::regclass, relkind, pg_get_viewdef(oid) from pg_class where relnamespace = 's'::regnamespace and relnatts = 1",
                    "s.orders|v|select -1 as id")  # fmt: skip
 
-        shown = run(["psql", "-X", "-h", "127.0.0.1", "-p", service.port, "-c", r"\dn", "-c", r"\dv s.*", "-c", r"\d+ s.orders", "-c", r"\sv every"])
+        shown = run(["psql", "-X", "-h", "127.0.0.1", "-p", service.port,
+                     "-c", r"\dn", "-c", r"\dv s.*", "-c", r"\d+ s.orders", "-c", r"\sv every"])  # fmt: skip
         check(all(text in shown for text in ("Dear ones", "select -1 as id", "select * from orders")), shown)
+        shown = run([ottla_binary(), "sql", "-b", service.bootstrap], stdin=b'\\d\n\\d s."Dear ones"\n')
+        check("Dear ones" in shown and "price" in shown, shown)
 
         c.rows("create view ids as select id from orders; create table orders (price float8)")
         statement = "select (select max(id) from ids) from s.orders"

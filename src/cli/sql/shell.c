@@ -25,8 +25,8 @@ struct shell {
 static const char help[] =
     "A statement ends with a semicolon. Every topic is a table: SELECT * FROM orders LIMIT 5;\n"
     "latest.TOPIC has the newest record of each key.\n\n"
-    "  \\d        list the tables\n"
-    "  \\d NAME   list the columns of a table\n"
+    "  \\d        list the tables and views\n"
+    "  \\d NAME   list the columns of a table, or of a view as SCHEMA.\"NAME\"\n"
     "  \\timing   toggle timing of statements\n"
     "  \\?        show this help\n"
     "  \\q        quit, as does Ctrl-D\n"
@@ -38,7 +38,8 @@ static int list_tables(struct runner *runner) {
     return runner_run(runner,
                       "SELECT n.nspname AS schema, c.relname AS name FROM pg_catalog.pg_class c"
                       " JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
-                      " WHERE n.nspname IN ('public', 'ottla') ORDER BY 1 DESC, 2",
+                      " WHERE n.nspname NOT IN ('latest', 'pg_catalog', 'information_schema')"
+                      " ORDER BY 1 DESC, 2",
                       RUNNER_OWN);
 }
 
@@ -58,7 +59,10 @@ static int list_columns(struct runner *runner, struct kstr name) {
                 schema);
     for (int32_t i = (int32_t)strlen(schema); i < name.len; i++) {
         if (name.s[i] == '\'') strbuf_adds(&query, "'");
-        if (name.s[i] != '"') strbuf_add(&query, &name.s[i], 1);
+        if (!strncmp(name.s + i, ".\"", 2) && i + 2 < name.len) /* a user's schema ends here */
+            strbuf_adds(&query, "\".\"");
+        else if (name.s[i] != '"')
+            strbuf_add(&query, &name.s[i], 1);
     }
     strbuf_adds(&query, "\"'::regclass ORDER BY attnum");
 

@@ -14,13 +14,13 @@ def expect(statement, *wanted):
     assert got == list(wanted), (statement, got)
 
 
-expect("select name from (show all tables) where schema = 'public' order by 1", ("customers",), ("large",), ("orders",))
+expect("select name from (show all tables) where schema = 'public' order by 1", ("customers",), ("dear",), ("orders",))
 expect("select name, sum(amount) from topics.orders o join topics.customers c on c.id = o.customer group by 1 order by 1", ("ann", 15), ("bo", 7))
 
 db.execute("begin")
 expect("select count(*) from topics.orders", (3,))
 db.cursor().execute("insert into topics.orders (id, amount) values (4, 9)")
-expect("select * from topics.large order by 1", (1, 10), (3, 7))
+expect("select * from topics.dear order by 1", (1, 10), (3, 7))
 expect("select id from topics.customers where name = 'bo'", (2,))
 db.execute("commit")
 

@@ -12,9 +12,9 @@ completer = PGCompleter(smart_completion=True)
 for refresh in CompletionRefresher.refreshers.values():
     refresh(completer, session)
 
-for typed, wanted in {"select * from ord": "orders", "select * from lar": "large", "select * from latest.cu": "customers",
-                      "select * from customers where na": "name", "select * from large l where l.am": "amount",
-                      "select date_tr": "date_trunc"}.items():  # fmt: skip
+for typed, wanted in {"select * from ord": "orders", "select * from dea": "dear", "select * from latest.cu": "customers",
+                      "select * from customers where na": "name", "select * from dear d where d.am": "amount",
+                      "select pg_catalog.date_bi": "date_bin"}.items():  # fmt: skip
     offered = [completion.text.strip('"').partition("(")[0] for completion in completer.get_completions(Document(typed), None)]
     assert wanted in offered, (typed, offered)
 print("done")

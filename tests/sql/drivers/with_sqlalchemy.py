@@ -83,11 +83,18 @@ def frames(engine):
         pandas.testing.assert_frame_equal(read, written)
 
 
+def creates_a_table(engine):
+    written = pandas.DataFrame({"n": [1, 2], "share": [0.5, 1.0]})
+    written.to_sql("created", engine, index=False)
+    pandas.testing.assert_frame_equal(pandas.read_sql("select n, share from created order by n", engine), written)
+
+
 def main():
     for driver in ("psycopg2", "psycopg"):
         engine = sa.create_engine(ADDRESS.replace(":", f"+{driver}:", 1), pool_pre_ping=True)
         for story in (inspects, reflects, maps, frames):
             story(engine)
+    creates_a_table(engine)
     print("done")
 
 

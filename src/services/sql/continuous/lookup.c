@@ -13,9 +13,9 @@ enum {
     SHAPE_MAX = 1 << 20,
 };
 
-/* A key's last record in one partition. Its values are followed by the key, and by their texts. Each
- * partition's is kept, because a later record with an earlier time can make another partition's the
- * newest. */
+/* A key's last record in one partition. Its values are followed by the items of their arrays, the key, and
+ * their texts. Each partition's is kept, because a later record with an earlier time can make another
+ * partition's the newest. */
 struct entry {
     struct entry *next; /* of the same key */
     int64_t offset, timestamp;
@@ -141,10 +141,12 @@ static void follow_columns(struct sql_lookup *lookup, const struct sql_table *ta
     const struct sql_relation *relation = &table->relation;
     struct strbuf shape;
     strbuf_init(&shape, SHAPE_MAX);
-    strbuf_addf(&shape, "%d %d", table->layout->key.id, table->layout->value.id);
+    strbuf_addf(&shape, "%d %d %d", table->layout->is_declared, table->layout->key.id,
+                table->layout->value.id);
     for (int i = 0; i < relation->columns_n; i++)
         if (is_used[i])
-            strbuf_addf(&shape, " %u %s", relation->columns[i].type.oid, relation->columns[i].name);
+            strbuf_addf(&shape, " %u %d %s", relation->columns[i].type.oid,
+                        relation->columns[i].type.modifier, relation->columns[i].name);
 
     bool is_same = uuid_equal(&lookup->topic_id, &table->topic->id) &&
                    !strcmp(strbuf_str(&shape), strbuf_str(&lookup->shape));
@@ -195,12 +197,43 @@ struct update {
     int64_t bytes_max;
 };
 
-/* No column of a topic is an array. */
-static size_t text_bytes(const struct update *update, int i) {
-    uint32_t type = update->table->relation.columns[update->lookup->columns.at[i]].type.oid;
-    enum sql_storage storage = sql_type_by_oid(type)->storage;
-    bool has_text = !update->values[i].is_null && (storage == SQL_STORE_TEXT || storage == SQL_STORE_BYTES);
-    return has_text ? (size_t)update->values[i].text.len + 1 : 0;
+static const struct sql_type_info *type_of_value(const struct update *update, int i) {
+    return sql_type_by_oid(update->table->relation.columns[update->lookup->columns.at[i]].type.oid);
+}
+
+static bool is_stored_as_text(const struct sql_type_info *type) {
+    return type->storage == SQL_STORE_TEXT || type->storage == SQL_STORE_BYTES;
+}
+
+/* Adds what the value points to: the items of an array, and the bytes of texts. */
+static void measure_value(const struct sql_type_info *type, const struct sql_value *value, size_t *items,
+                          size_t *bytes) {
+    if (value->is_null) return;
+    if (is_stored_as_text(type)) *bytes += (size_t)value->text.len + 1;
+    if (type->storage != SQL_STORE_ARRAY) return;
+
+    *items += (size_t)value->array.n;
+    for (int32_t i = 0; i < value->array.n; i++)
+        measure_value(sql_type_by_oid(type->element), &value->array.items[i], items, bytes);
+}
+
+/* Returns a copy whose items and texts lie at *items and *text, and moves both past them. */
+static struct sql_value pack_value(const struct sql_type_info *type, struct sql_value value,
+                                   struct sql_value **items, char **text) {
+    if (value.is_null) return value;
+
+    if (is_stored_as_text(type)) {
+        if (value.text.len) memcpy(*text, value.text.s, (size_t)value.text.len);
+        value.text.s = *text;
+        *text += value.text.len + 1;
+    } else if (type->storage == SQL_STORE_ARRAY) {
+        struct sql_value *copies = *items;
+        *items += value.array.n;
+        for (int32_t i = 0; i < value.array.n; i++)
+            copies[i] = pack_value(sql_type_by_oid(type->element), value.array.items[i], items, text);
+        value.array.items = copies;
+    }
+    return value;
 }
 
 static int fail_too_large(const struct update *update, struct sql_error *error) {
@@ -229,21 +262,19 @@ static int keep_record(struct update *update, const struct record *record, int32
     if (sql_take_misfits(update->table->warnings))
         sql_tally_count(&lookup->misfits, partition, record->offset);
 
-    size_t size = sizeof *old + (size_t)n * sizeof *old->values + key_len;
-    for (int i = 0; i < n; i++) size += text_bytes(update, i);
+    size_t values_n = (size_t)n, size = sizeof *old + key_len;
+    for (int i = 0; i < n; i++) measure_value(type_of_value(update, i), &update->values[i], &values_n, &size);
+    size += values_n * sizeof *old->values;
     size_t counted = size + 4 * sizeof(struct hashmap_entry); /* while the map grows, it has two tables */
     struct entry *entry = lookup->bytes + (int64_t)counted <= update->bytes_max ? malloc(size) : NULL;
     if (!entry) return fail_too_large(update, error);
     *entry = (struct entry){old, record->offset, record->timestamp, partition, !record->value, counted};
 
-    char *key = memcpy(entry->values + n, name.s, key_len), *text = key + key_len;
-    for (int i = 0; i < n; i++) {
-        entry->values[i] = update->values[i];
-        size_t bytes = text_bytes(update, i);
-        if (bytes > 1) memcpy(text, update->values[i].text.s, bytes - 1);
-        if (bytes) entry->values[i].text.s = text;
-        text += bytes;
-    }
+    struct sql_value *items = entry->values + n;
+    char *key = memcpy(entry->values + values_n, name.s, key_len), *text = key + key_len;
+    for (int i = 0; i < n; i++)
+        entry->values[i] = pack_value(type_of_value(update, i), update->values[i], &items, &text);
+    ASSERT(text == (char *)entry + size);
 
     if (old) hashmap_del(&lookup->entries, key, key_len);
     hashmap_put(&lookup->entries, key, key_len, entry);
