@@ -1,6 +1,7 @@
 /* Avro's binary encoding as JSON. check.c has seen the bytes first, so nothing here tests them again. */
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/bytes.h"
 #include "base/err.h"
 #include "data/formats/avro/logical.h"
@@ -14,6 +15,7 @@ struct decoder {
     const uint8_t *at, *end;
     bool plain;
     struct json json;
+    bool has_base64;
 };
 
 static int64_t take_long(struct decoder *d) {
@@ -36,8 +38,15 @@ static void decode_bytes(struct decoder *d, const struct avro_type *t) {
     size_t len = t->kind == AVRO_FIXED ? t->count : (size_t)take_long(d);
     const uint8_t *bytes = take(d, len);
     struct strbuf *out = json_begin_value(&d->json, NULL);
-    if (!d->plain || !logical_show_bytes(t, bytes, len, out))
+    if (d->plain && logical_show_bytes(t, bytes, len, out)) return;
+
+    if (d->has_base64) {
+        strbuf_adds(out, "\"");
+        base64_add(out, bytes, len);
+        strbuf_adds(out, "\"");
+    } else {
         json_quote(out, (const char *)bytes, len, ESCAPES_LATIN1);
+    }
 }
 
 static void decode_integer(struct decoder *d, const struct avro_type *t) {
@@ -133,13 +142,15 @@ const uint8_t *avro_decode_plain(const struct avro_type *t, const uint8_t *at, c
     return d.at;
 }
 
-int avro_decode(const struct schema *s, const struct schema_data *data, enum json_style style,
-                const struct field_set *wanted, struct strbuf *out, struct schema_problem *why) {
+static int decode_root(const struct schema *s, const struct schema_data *data, enum json_style style,
+                       bool has_base64, const struct field_set *wanted, struct strbuf *out,
+                       struct schema_problem *why) {
     int err = avro_check(s, data, why);
     if (err) return err;
 
     const uint8_t *bytes = data->len ? data->bytes : (const uint8_t *)"";
-    struct decoder d = {bytes, bytes + data->len, style == JSON_PLAIN, {*out, .escapes = ESCAPES_JACKSON}};
+    struct decoder d = {
+        bytes, bytes + data->len, style == JSON_PLAIN, {*out, .escapes = ESCAPES_JACKSON}, has_base64};
     size_t limit = out->limit, most = out->len + JSON_FREE + JSON_PER_BYTE * data->len;
     if (most < limit) d.json.out.limit = most;
 
@@ -152,4 +163,14 @@ int avro_decode(const struct schema *s, const struct schema_data *data, enum jso
     *out = d.json.out;
     out->limit = limit;
     return strbuf_ok(out) ? 0 : schema_refuse(why, OE_LIMIT, "the value is too large as JSON");
+}
+
+int avro_decode(const struct schema *s, const struct schema_data *data, enum json_style style,
+                const struct field_set *wanted, struct strbuf *out, struct schema_problem *why) {
+    return decode_root(s, data, style, false, wanted, out, why);
+}
+
+int avro_decode_with_base64(const struct schema *s, const struct schema_data *data, struct strbuf *out,
+                            struct schema_problem *why) {
+    return decode_root(s, data, JSON_PLAIN, true, NULL, out, why);
 }

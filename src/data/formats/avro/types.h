@@ -145,6 +145,10 @@ const uint8_t *avro_skip(const struct avro_member *m, const uint8_t *at, const u
 const uint8_t *avro_decode_plain(const struct avro_type *t, const uint8_t *at, const uint8_t *end,
                                  struct strbuf *out);
 
+/* As schema_decode with JSON_PLAIN, but bytes are base64, and not a character for each byte. */
+int avro_decode_with_base64(const struct schema *s, const struct schema_data *data, struct strbuf *out,
+                            struct schema_problem *why);
+
 /* 0 if the field's default is a value of its type. loosely: as Java judges it, for which any string is a
  * symbol, or a fixed value. *steps is the work that may still be done. OE_MALFORMED, OE_LIMIT, OE_NOMEM. */
 int avro_judge_default(const struct avro_member *field, bool loosely, int64_t *steps,

@@ -8,6 +8,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/schemas/schema_store.h"
+#include "data/formats/avro/types.h"
 #include "data/formats/framing.h"
 #include "data/subjects/subject.h"
 #include "services/connect/data/json.h"
@@ -351,8 +352,11 @@ static int read_as_json(struct registry_codec *codec, const struct schema *schem
     struct strbuf *json = &codec->json;
     struct schema_problem why;
 
+    /* Sinks take bytes in JSON to be base64. */
     strbuf_reset(json);
-    if (schema_decode(schema, data, JSON_PLAIN, json, &why))
+    int err = schema->type == SCHEMA_AVRO ? avro_decode_with_base64(schema, data, json, &why)
+                                          : schema_decode(schema, data, JSON_PLAIN, json, &why);
+    if (err)
         return connect_fail(mapping->error, OE_MALFORMED, "The data does not fit its schema: %s", why.text);
 
     struct kstr text = {arena_memdup(mapping->arena, json->s, json->len), (int32_t)json->len};
