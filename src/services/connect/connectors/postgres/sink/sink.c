@@ -20,6 +20,7 @@
 #include "services/connect/connectors/postgres/hints.h"
 #include "services/connect/connectors/postgres/sink/batch.h"
 #include "services/connect/connectors/postgres/sink/evolution.h"
+#include "services/connect/connectors/postgres/sink/warnings.h"
 #include "services/connect/interfaces/sink.h"
 
 enum {
@@ -180,6 +181,8 @@ static int add_record(struct sink *sink, const struct connect_record *record, bo
         return rc;
     }
 
+    if (sink->change.action == PGSINK_WRITE)
+        pgsink_warn_of_conversions(&sink->task->task, &sink->settings, table, &sink->change);
     if (sink->change.action != PGSINK_TRUNCATE)
         return pgsink_batch_add(&sink->batch, table, &sink->change, is_intact, error);
     *is_intact = false;

@@ -20,6 +20,7 @@ struct pgsink_column {
     bool has_default;        /* or may have one */
     bool needs_value;        /* an INSERT without it may be refused */
     bool is_in_primary_key;
+    bool has_warning; /* for warnings.c */
 };
 
 struct pgsink_table {
