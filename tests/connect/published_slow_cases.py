@@ -170,12 +170,15 @@ def logins_in_jdbc_urls():
 
         wrong = {"?user=writer&password=sesame2": "authentication failed", ";password=sesame": "question mark",
                  "?user=writer;password=sesame": "separated by &", "?user=writer&password=sesame%": "%25",
+                 "?user=ottla&amp;sslmode=require": "not supported", "?user=ottla&password=a&sesame!": "%26",
                  "?user=ottla&currentschema=mine": "Did you mean currentSchema?", "?user=ottla&ssl=true": "does not support SSL",
                  f"?user=ottla&sslrootcert={database.folder}/PG_VERSION": "allowed.paths", "": "connection.user"}  # fmt: skip
         for rest, words in wrong.items():
             shown.append(node.expect(400, "PATCH", route("a", "/config"), {"connection.url": server + rest}))
             check(words in shown[-1]["message"], f"{rest}: {shown[-1]}")
 
+        shown.append(node.warnings(configs[0] | {"connection.url": f"{server}?useSSL=false&user=ottla&password=a&sesame"}))
+        check("useSSL has no effect" in str(shown[-1]) and "%26" in str(shown[-1]), f"the warnings: {shown[-1]}")
         shown += [node.change("a", {"tasks.max": "1"}), node.expect(200, "GET", route("a", "/tasks")), node.broker.log_tail(1000),
                   node.expect(200, "GET", "/connectors?expand=info&expand=status&expand=warnings")]  # fmt: skip
         check("sesame" not in str(shown), f"the password is in {shown}")

@@ -127,8 +127,16 @@ static int judge_unknown_parameter(const struct url *url, struct kstr name, stru
     char shown[NAME_SIZE];
     snprintf(shown, sizeof shown, "%.*s", name.len, name.s);
 
+    /* Such a name, as in "&amp;sslmode=require", means that the URL is not what its author meant. */
+    bool is_malformed = false;
+    for (const char *c = shown; *c; c++)
+        is_malformed |= !isalnum((unsigned char)*c) && *c != '_' && *c != '.';
+    if (is_malformed && url->is_after_password)
+        return connect_fail(url->error, OE_INVALID,
+                            "The URL is invalid after its password. In a password, write & as %%26.");
+
     bool is_refusable = is_in_list(name, refused_parameters);
-    if (is_refusable && !is_in_list(value, "false,disable,prefer"))
+    if (is_malformed || (is_refusable && !is_in_list(value, "false,disable,prefer")))
         return connect_fail(url->error, OE_INVALID, "The URL's parameter %s is not supported.", shown);
 
     for (int i = 0; i < URL_PARAMETERS; i++) {
