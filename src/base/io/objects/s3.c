@@ -284,6 +284,7 @@ struct object_store *s3_store_open(const struct s3_settings *settings, struct ht
     s3->is_connector = true;
     s3->store.retry = retry;
     s3->settings.encryption.algorithm = algorithm_of(&settings->encryption);
+    s3->credentials = settings->credentials;
     if (settings->role.arn) s3->credentials = credentials_create_for_role(&s3->settings, sts_http);
     return &s3->store;
 }

@@ -5,6 +5,8 @@
 #include "base/io/http_client.h"
 #include "base/io/objects/store.h"
 
+struct credentials;
+
 /* Where a URL has the bucket's name. */
 enum s3_style {
     S3_STYLE_AUTO, /* in the host at Amazon, and in the path at any other endpoint */
@@ -35,6 +37,10 @@ struct s3_settings {
     const char *session_token; /* or NULL */
     struct s3_role role;       /* if it has an ARN, the keys serve only to assume it */
     const char *sts_endpoint;  /* NULL: Amazon's, for the region */
+    /* In the place of keys and role, or NULL. The store takes them over. */
+    struct credentials *credentials;
+
+    const char *canned_acl; /* of new objects, or NULL */
 };
 
 /* Letters, digits and "-._" only, because these become parts of a URL. */

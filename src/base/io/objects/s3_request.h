@@ -49,6 +49,7 @@ struct s3_request {
     const char *name;  /* of an object, without the store's prefix; NULL: the bucket */
     const char *query; /* as in signature.h, or NULL */
     const char *content_type, *range;
+    const char *tags;    /* as in struct object */
     bool is_conditional; /* only if the name is free */
     bool begins_object;  /* so it says how the object is to be encrypted */
     bool is_probe;       /* its User-Agent says so, for whoever reads the server's log */

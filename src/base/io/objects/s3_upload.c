@@ -203,6 +203,7 @@ static int put_whole(struct s3_store *s3, const struct object *object, struct fe
     struct s3_request request = {"PUT",
                                  object->name,
                                  .content_type = content_type_of(object),
+                                 .tags = object->tags,
                                  .is_conditional = used.condition,
                                  .begins_object = true,
                                  .is_probe = is_probe,
@@ -244,6 +245,7 @@ static int begin_upload(struct upload *upload, struct strbuf *error) {
                                  "uploads=",
                                  content_type_of(object),
                                  .body = &(struct object){0},
+                                 .tags = object->tags,
                                  .announces_crc = upload->used.checksum != S3_MD5,
                                  .begins_object = true,
                                  .result = "UploadId"};

@@ -11,7 +11,8 @@
 struct connect_guards {
     struct allowed_paths paths;
     struct allowed_hosts hosts;
-    bool is_host_secret; /* it may come from a provider */
+    struct config_list buckets; /* ottla.connect.allowed.buckets: see connectors/objects/machine_keys.h */
+    bool is_host_secret;        /* it may come from a provider */
 };
 
 /* For validation: would this path, which need not exist yet, be allowed? 0 or OE_INVALID. */

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/io/objects/s3.h"
 #include "base/mem.h"
 #include "client/state/topics.h"
 #include "kafka/config/own.h"
@@ -21,7 +22,8 @@ static bool is_policy_key(const char *name) {
         const char *rest = connect_name_after(name, families[i]);
         if (rest && (!*rest || *rest == '.')) return true;
     }
-    return !strcmp(name, "allowed.paths") || !strcmp(name, "allowed.hosts");
+    return !strcmp(name, "allowed.paths") || !strcmp(name, "allowed.hosts") ||
+           !strcmp(name, "allowed.buckets");
 }
 
 static void copy_own_settings(struct connect_policy *policy, const struct config_layer *all) {
@@ -63,6 +65,25 @@ static void copy_topic_names(struct connect_policy *policy, const struct config_
             policy->secret_topics[n++] = kstr_of(state_topics[id].name);
 }
 
+static int parse_buckets(struct connect_policy *policy, struct config_list *buckets, struct strbuf *error) {
+    const char *text = connect_settings_get(policy->settings, policy->settings_n, "allowed.buckets");
+    *buckets = text_list(&policy->arena, text ?: "");
+
+    for (int32_t i = 0; i < buckets->n; i++) {
+        const char *item = buckets->items[i];
+        const char *bucket = text_copy_n(&policy->arena, item, strcspn(item, "/"));
+        if (!strcmp(item, "*")) continue;
+        if (s3_is_valid_name(bucket) && object_name_is_valid(item) && !strchr(item, '*')) continue;
+
+        strbuf_addf(error,
+                    "ottla.connect.allowed.buckets: expected BUCKET, BUCKET/PREFIX or *, without s3:// or a "
+                    "slash at the end, but found '%.200s'",
+                    item);
+        return OE_INVALID;
+    }
+    return 0;
+}
+
 int connect_policy_open(const struct config_layer *settings, const struct config_outside *outside,
                         struct connect_policy **out, struct strbuf *error) {
     struct connect_policy *policy = xcalloc(1, sizeof *policy);
@@ -82,6 +103,7 @@ int connect_policy_open(const struct config_layer *settings, const struct config
 
     int err = allowed_paths_parse(&guards->paths, "ottla.connect.allowed.paths", paths, arena, error);
     if (!err) err = allowed_hosts_parse(&guards->hosts, "ottla.connect.allowed.hosts", hosts, arena, error);
+    if (!err) err = parse_buckets(policy, &guards->buckets, error);
     if (!err) err = references_parse(settings, own_prefix, outside, arena, &policy->references, error);
 
     guards[1] = guards[0];

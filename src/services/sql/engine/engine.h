@@ -59,6 +59,7 @@ int sql_engine_explain(struct sql_engine *engine, const struct sql_execution *ex
 int sql_engine_write_parquet(struct sql_engine *engine, const struct sql_execution *execution, int64_t *rows,
                              struct sql_error *error);
 /* The same for a query in DuckDB's own dialect, which may read the limits' input_path. */
-int sql_engine_copy_to_parquet(struct sql_engine *engine, const char *select, struct sql_error *error);
+int sql_engine_copy_to_parquet(struct sql_engine *engine, const char *select, const char *codec,
+                               struct sql_error *error);
 
 #endif

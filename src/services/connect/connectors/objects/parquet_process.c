@@ -1,5 +1,6 @@
 /* The two processes share a private folder, which is the child's $TMPDIR. The parent puts the rows and the
- * query there, and the child the result. A child that fails first sends its struct sql_error. */
+ * query there, and the child the result. The query's file begins with a line that names the codec. A child
+ * that fails first sends its struct sql_error. */
 #include "services/connect/connectors/objects/parquet_process.h"
 
 #include <stdio.h>
@@ -53,9 +54,13 @@ static int convert_rows(const char *folder, struct sql_error *error) {
                                        .input_path = paths.rows};
     process_limit_memory(2 * limits.memory_bytes + PROCESS_BASE_BYTES);
 
+    char *select = (char *)query;
+    const char *codec = strsep(&select, "\n");
+    ASSERT(select);
+
     struct sql_engine *engine;
     int err = sql_engine_open(&limits, &engine, error);
-    if (!err) err = sql_engine_copy_to_parquet(engine, (const char *)query, error);
+    if (!err) err = sql_engine_copy_to_parquet(engine, select, codec, error);
     sql_engine_close(engine);
     free(query);
     return err;
@@ -97,10 +102,11 @@ static int fail_files(int err, struct connect_error *error) {
 
 static int write_input(const struct private_dir *dir, const struct paths *paths,
                        const struct range_object *object, const struct parquet_shape *shape,
-                       const struct output_format *format, struct connect_error *error) {
+                       const struct parquet_options *options, struct connect_error *error) {
     struct strbuf query;
     strbuf_init(&query, QUERY_MAX);
-    parquet_write_query(format, shape, paths->rows, object->longest_line, &query);
+    strbuf_addf(&query, "%s\n", options->codec);
+    parquet_write_query(options->format, shape, paths->rows, object->longest_line, &query);
 
     int err = strbuf_ok(&query) ? fs_mkdir(fs_real(), dir->path) : OE_LIMIT;
     if (!err) err = fs_replace(fs_real(), paths->query, query.s, query.len);
@@ -164,7 +170,7 @@ static int read_result(const char *path, struct strbuf *content, struct connect_
 }
 
 static int convert_object(struct range_object *object, const struct parquet_shape *shape,
-                          const struct output_format *format, struct connect_task *task,
+                          const struct parquet_options *options, struct connect_task *task,
                           struct connect_error *error) {
     struct private_dir dir;
     struct paths paths;
@@ -172,23 +178,24 @@ static int convert_object(struct range_object *object, const struct parquet_shap
     if (err) return fail_files(err, error);
     name_files(dir.path, &paths);
 
-    err = write_input(&dir, &paths, object, shape, format, error);
+    err = write_input(&dir, &paths, object, shape, options, error);
     if (!err) err = run_child(dir.path, task, error);
     if (!err) err = read_result(paths.result, &object->content, error);
     private_dir_release(&dir);
     return err;
 }
 
-int parquet_process_convert(struct range_object *object, const struct output_format *format,
-                            bool infers_columns, struct connect_task *task, struct connect_error *error) {
+int parquet_process_convert(struct range_object *object, const struct parquet_options *options,
+                            struct connect_task *task, struct connect_error *error) {
     struct parquet_shape shape = object->shape;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
 
     int err = 0;
-    if (infers_columns && shape.value.is_known && !shape.value.schema)
-        err = parquet_infer_columns(object, format, &task->is_stopping, &arena, &shape.value.schema, error);
-    if (!err) err = convert_object(object, &shape, format, task, error);
+    if (options->infers_columns && shape.value.is_known && !shape.value.schema)
+        err = parquet_infer_columns(object, options->format, &task->is_stopping, &arena, &shape.value.schema,
+                                    error);
+    if (!err) err = convert_object(object, &shape, options, task, error);
     arena_free(&arena);
     return err;
 }

@@ -14,9 +14,15 @@
 /* Is DuckDB installed? It is not loaded. 0 or OE_INVALID. Any thread. */
 int parquet_process_check(struct connect_error *error);
 
-/* Replaces the object's rows with the file. infers_columns: see parquet_infer.h. Blocks. */
-int parquet_process_convert(struct range_object *object, const struct output_format *format,
-                            bool infers_columns, struct connect_task *task, struct connect_error *error);
+struct parquet_options {
+    const struct output_format *format;
+    bool infers_columns; /* parquet_infer.h */
+    const char *codec;   /* as DuckDB names it */
+};
+
+/* Replaces the object's rows with the file. Blocks. */
+int parquet_process_convert(struct range_object *object, const struct parquet_options *options,
+                            struct connect_task *task, struct connect_error *error);
 
 /* The whole life of that process. 0, or an error that it has sent to its parent. */
 int parquet_process_run(void);

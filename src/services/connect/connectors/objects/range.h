@@ -1,29 +1,46 @@
-/* Consecutive records of one partition, which are uploaded and committed together. They make one object for
- * each folder that they belong in, and so usually just one:
- *
- *     TOPIC/dt=2026-01-31/TOPIC+PARTITION+FIRST.jsonl.gz
- *
- * FIRST is the range's first offset. The folder has the record's own time, and its topic after the
- * transformations. So the same range always gives the same names, whenever and wherever it is read. Pure. */
+/* Consecutive records of one partition, which are uploaded and committed together. A writer (writer.h)
+ * divides them into objects, usually just one. Pure. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_OBJECTS_RANGE_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_OBJECTS_RANGE_H
 
 #include "base/vec.h"
 #include "services/connect/connectors/objects/parquet_columns.h"
 
-enum { RANGE_OBJECTS_ENOUGH = 100, RANGE_INTENT_TEXT = 160 };
+struct codec;
+
+/* With so many objects, an intent still fits into the default offset.metadata.max.bytes. */
+enum { RANGE_OBJECTS_ENOUGH = 100 };
 
 struct object_layout {
-    enum object_type { OBJECT_JSONL, OBJECT_JSONL_GZIP, OBJECT_TEXT, OBJECT_TEXT_GZIP, OBJECT_PARQUET } type;
+    enum object_type {
+        OBJECT_JSONL,
+        OBJECT_JSONL_GZIP,
+        OBJECT_TEXT,
+        OBJECT_TEXT_GZIP,
+        OBJECT_PARQUET,
+        OBJECT_CONFLUENT, /* S3SinkConnector's settings say the rest */
+    } type;
     enum object_period { PERIOD_NONE, PERIOD_DAY, PERIOD_HOUR } period;
 };
 
+/* The offset in the name of one object of S3SinkConnector. */
+struct object_start {
+    uint32_t name_hash; /* of the rest of the name */
+    int64_t offset;
+};
+
 struct range_object {
-    char *topic;
-    int64_t period;        /* days or hours since 1970 */
+    char *folder;
     struct strbuf content; /* a line for each record, until it is encoded */
     size_t longest_line;
     struct parquet_shape shape;
+    int64_t records, last_offset;
+
+    int64_t period; /* only for ObjectSink: days or hours since 1970 */
+
+    /* Only for S3SinkConnector. */
+    int record_part; /* whether it holds values, keys or headers */
+    struct object_start start;
 };
 
 /* All that a successor needs to write a range's objects again. */
@@ -31,6 +48,10 @@ struct range_intent {
     int64_t first, last; /* offsets */
     int64_t records;
     struct object_layout layout;
+
+    /* Only for OBJECT_CONFLUENT. */
+    int64_t time_ms;                 /* by which the first record was placed, since 1970 */
+    VEC(struct object_start) starts; /* filled by range_intent_parse */
 };
 
 /* Zeroed, it is empty. */
@@ -40,22 +61,23 @@ struct range {
     VEC(struct range_object) objects;
 };
 
-/* The object in which the record belongs; NULL if the range does not have it yet. */
-struct range_object *range_find_object(struct range *range, const struct connect_record *record);
-/* Adds the record's line, and its object if that is new. The caller has set held.first and held.layout. NULL:
- * there is no memory, or the object would be too large for a store. */
-struct range_object *range_add(struct range *range, const struct connect_record *record,
-                               const struct strbuf *line);
+/* The result is valid until the next call. */
+struct range_object *range_add_object(struct range *range, const char *folder);
+/* Appends the line of the record at that offset. false: there is no memory, or the object would be too large
+ * for a store. */
+bool range_add_line(struct range *range, struct range_object *object, int64_t offset,
+                    const struct strbuf *line);
 void range_clear(struct range *range);
+/* Compresses the content. level: as in kafka/record/compress.h. 0 or OE_AGAIN. */
+int range_gzip_object(struct range_object *object, struct codec *codec, int level,
+                      struct connect_error *error);
 
-/* The caller frees it. topic, partition: where the range was read. */
-char *range_name_object(const struct range *range, const struct range_object *object, struct kstr prefix,
-                        const char *topic, int32_t partition);
-const char *object_content_type(enum object_type type);
+const char *object_type_extension(enum object_type type);
 
-/* As it is committed: {"first":0,"last":9,"records":10,"type":"jsonl.gz","period":"day"} */
-void range_intent_print(const struct range_intent *intent, char text[RANGE_INTENT_TEXT]);
-/* false: the text is something else. */
+/* As it is committed: {"first":0,"last":9,"records":10,"type":"jsonl.gz","period":"day"}. OBJECT_CONFLUENT
+ * adds "time":MS and "starts":[HASH,OFFSET,…]. The caller frees it. */
+char *range_intent_print(const struct range *range);
+/* *intent is zeroed at first. false: the text is something else. Free intent->starts in either case. */
 bool range_intent_parse(struct kstr text, struct range_intent *intent);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "services/connect/connectors/objects/machine_keys.h"
 #include "services/connect/connectors/objects/parquet_process.h"
 #include "services/connect/connectors/output/outbound.h"
 
@@ -18,24 +19,11 @@ const struct connect_key object_sink_keys[] = {
      "The bucket for the objects."},
     {"s3.region", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET | CONNECT_HOST, "us-east-1",
      "The bucket's region."},
-    {"store.url", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET | CONNECT_HOST, NULL,
-     "The address of a server other than Amazon's, such as http://127.0.0.1:8333."},
-    {"aws.access.key.id", CONNECT_KEY_STRING, CONNECT_IMPORTANT, NULL, "The access key for S3."},
-    {"aws.secret.access.key", CONNECT_KEY_PASSWORD, CONNECT_IMPORTANT, NULL, "Its secret."},
-    {"aws.session.token", CONNECT_KEY_PASSWORD, 0, NULL, "The token, if the key is a temporary one."},
+    OBJECT_S3_KEYS,
     {"aws.sts.role.arn", CONNECT_KEY_STRING, CONNECT_TARGET, NULL,
      "A role that these keys assume, and that writes the objects."},
     {"aws.sts.role.external.id", CONNECT_KEY_STRING, 0, NULL, "The external ID, if the role demands one."},
     {"aws.sts.role.session.name", CONNECT_KEY_STRING, 0, "ottla", "The name of the role's session."},
-    {"aws.sts.config.endpoint", CONNECT_KEY_STRING, CONNECT_TARGET | CONNECT_HOST, NULL,
-     "The address of an STS other than Amazon's."},
-    {"s3.ssea.name", CONNECT_KEY_STRING, 0, NULL,
-     "Server-side encryption: AES256, aws:kms or aws:kms:dsse. Without it, the bucket's default applies."},
-    {"s3.sse.kms.key.id", CONNECT_KEY_STRING, 0, NULL, "The ID, alias or ARN of the key for aws:kms."},
-    OUTBOUND_KEYS,
-    {"s3.request.timeout.ms", CONNECT_KEY_INT, 0, "30000",
-     "How long an upload may take before it is sent again. It gets 10 seconds more for each megabyte.",
-     NULL, 1, 3600000},
 
     {"topics.dir", CONNECT_KEY_STRING, 0, "", "The folder or prefix beneath which the topics' folders are."},
     {"path.period", CONNECT_KEY_STRING, 0, "day",
@@ -54,11 +42,7 @@ const struct connect_key object_sink_keys[] = {
      NULL, 1, INT32_MAX},
     {"flush.size", CONNECT_KEY_LONG, 0, NULL,
      "An object is closed at this many records.", NULL, 1, INT64_MAX},
-    {"file.max.bytes", CONNECT_KEY_INT, 0, "67108864",
-     "An object is closed at this many bytes, before compression.", NULL, 1, 256 << 20},
-    {"buffer.max.bytes", CONNECT_KEY_LONG, 0, "134217728",
-     "When the open objects of a task hold more bytes together, the largest is closed.",
-     NULL, 1, INT64_C(1) << 36},
+    OBJECT_MEMORY_KEYS,
 
     {"s3.part.size", CONNECT_KEY_INT, CONNECT_IGNORED, NULL,
      "Ignored: each object is uploaded in one request."},
@@ -89,22 +73,24 @@ static enum object_type read_type(const struct connect_config *config) {
     return is_plain ? OBJECT_JSONL : OBJECT_JSONL_GZIP;
 }
 
+struct s3_settings object_sink_read_s3(const struct connect_config *config) {
+    return (struct s3_settings){.endpoint = given_text(config, "store.url"),
+                                .region = connect_config_text(config, "s3.region"),
+                                .bucket = given_text(config, "s3.bucket.name"),
+                                .key_id = given_text(config, "aws.access.key.id"),
+                                .secret_key = given_text(config, "aws.secret.access.key"),
+                                .session_token = given_text(config, "aws.session.token"),
+                                .sts_endpoint = given_text(config, "aws.sts.config.endpoint"),
+                                .encryption = {given_text(config, "s3.ssea.name"),
+                                               given_text(config, "s3.sse.kms.key.id"), "s3.ssea.name",
+                                               "s3.sse.kms.key.id"},
+                                .timeout_ms = (int)connect_config_number(config, "s3.request.timeout.ms")};
+}
+
 void object_sink_settings_read(struct object_sink_settings *settings, const struct connect_config *config) {
     *settings = (struct object_sink_settings){
         .directory = given_text(config, "directory"),
-        .s3 = {.endpoint = given_text(config, "store.url"),
-               .region = connect_config_text(config, "s3.region"),
-               .bucket = given_text(config, "s3.bucket.name"),
-               .key_id = given_text(config, "aws.access.key.id"),
-               .secret_key = given_text(config, "aws.secret.access.key"),
-               .session_token = given_text(config, "aws.session.token"),
-               .role = {given_text(config, "aws.sts.role.arn"),
-                        given_text(config, "aws.sts.role.session.name"),
-                        given_text(config, "aws.sts.role.external.id")},
-               .sts_endpoint = given_text(config, "aws.sts.config.endpoint"),
-               .encryption = {given_text(config, "s3.ssea.name"), given_text(config, "s3.sse.kms.key.id"),
-                              "s3.ssea.name", "s3.sse.kms.key.id"},
-               .timeout_ms = (int)connect_config_number(config, "s3.request.timeout.ms")},
+        .s3 = object_sink_read_s3(config),
         .prefix = kstr_of(connect_config_text(config, "topics.dir")),
         .layout = {read_type(config), (enum object_period)connect_config_choice(config, "path.period")},
         .infers_columns = connect_config_bool(config, "parquet.infer.columns"),
@@ -113,6 +99,9 @@ void object_sink_settings_read(struct object_sink_settings *settings, const stru
         .bytes_max = (size_t)connect_config_number(config, "file.max.bytes"),
         .buffer_bytes = (size_t)connect_config_number(config, "buffer.max.bytes")};
 
+    settings->s3.role = (struct s3_role){given_text(config, "aws.sts.role.arn"),
+                                         given_text(config, "aws.sts.role.session.name"),
+                                         given_text(config, "aws.sts.role.external.id")};
     if (settings->prefix.len && settings->prefix.s[settings->prefix.len - 1] == '/') settings->prefix.len--;
     output_format_read(&settings->format, config);
 }
@@ -160,12 +149,33 @@ static void validate_encryption(const struct object_sink_settings *settings,
     strbuf_free(&why);
 }
 
-static void validate_s3(const struct s3_settings *s3, const struct connect_config *config,
+static void validate_server(struct object_sink_settings settings, const struct connect_config *config,
+                            const struct connect_guards *guards, struct connect_problems *problems) {
+    const struct s3_settings *s3 = &settings.s3;
+    struct aws_settings machine = {0};
+    struct connect_error error;
+    const char *key;
+
+    if (!s3->key_id && !s3->secret_key &&
+        machine_keys_admit(&settings, config, guards, &machine, &key, &error)) {
+        connect_problem_add(problems, key, "%s", error.message);
+    } else {
+        char *url = s3_bucket_url(s3);
+        outbound_validate(config, guards, url, s3->endpoint ? "store.url" : "s3.bucket.name", problems);
+        free(url);
+        if (s3->role.arn) validate_role(s3, config, guards, problems);
+    }
+    aws_settings_free(&machine);
+}
+
+static void validate_s3(const struct object_sink_settings *settings, const struct connect_config *config,
                         const struct connect_guards *guards, struct connect_problems *problems) {
-    if (!s3->key_id || !s3->secret_key)
-        connect_problem_add(problems, s3->key_id ? "aws.secret.access.key" : "aws.access.key.id",
-                            "S3 needs aws.access.key.id and aws.secret.access.key, here or by a config "
-                            "provider. The server's own credentials are never used.");
+    const struct s3_settings *s3 = &settings->s3;
+    if (!s3->key_id != !s3->secret_key)
+        connect_problem_add(
+            problems, s3->key_id ? "aws.secret.access.key" : "aws.access.key.id",
+            "S3 needs aws.access.key.id and aws.secret.access.key, here or by a config provider. "
+            "With either of them, the server's own credentials are never used.");
     validate_credential(s3->key_id, "aws.access.key.id", problems);
     validate_credential(s3->session_token, "aws.session.token", problems);
 
@@ -178,10 +188,7 @@ static void validate_s3(const struct s3_settings *s3, const struct connect_confi
         connect_problem_add(problems, "store.url",
                             "Give http:// or https://, a host and a port, and no path.");
     } else {
-        char *url = s3_bucket_url(s3);
-        outbound_validate(config, guards, url, s3->endpoint ? "store.url" : "s3.bucket.name", problems);
-        free(url);
-        if (s3->role.arn) validate_role(s3, config, guards, problems);
+        validate_server(*settings, config, guards, problems);
     }
 }
 
@@ -194,20 +201,27 @@ static void validate_prefix(struct kstr prefix, struct connect_problems *problem
     free(text);
 }
 
+void object_sink_validate_store(const struct object_sink_settings *settings,
+                                const struct connect_config *config, const struct connect_guards *guards,
+                                struct connect_problems *problems) {
+    struct connect_error error;
+    if (!settings->directory == !settings->s3.bucket)
+        connect_problem_add(problems, "directory", "Give either directory or s3.bucket.name.");
+    else if (!settings->directory)
+        validate_s3(settings, config, guards, problems);
+    else if (connect_guard_path(guards, settings->directory, &error))
+        connect_problem_add(problems, "directory", "%s", error.message);
+    validate_encryption(settings, problems);
+    validate_prefix(settings->prefix, problems);
+}
+
 void object_sink_validate(const struct connect_config *config, const struct connect_guards *guards,
                           struct connect_problems *problems) {
     struct object_sink_settings settings;
     struct connect_error error;
     object_sink_settings_read(&settings, config);
 
-    if (!settings.directory == !settings.s3.bucket)
-        connect_problem_add(problems, "directory", "Give either directory or s3.bucket.name.");
-    else if (!settings.directory)
-        validate_s3(&settings.s3, config, guards, problems);
-    else if (connect_guard_path(guards, settings.directory, &error))
-        connect_problem_add(problems, "directory", "%s", error.message);
-    validate_encryption(&settings, problems);
-    validate_prefix(settings.prefix, problems);
+    object_sink_validate_store(&settings, config, guards, problems);
 
     int type = connect_config_choice(config, "format.output.type");
     output_format_validate(config, type == TYPE_TEXT ? "format.output.type" : NULL, problems);

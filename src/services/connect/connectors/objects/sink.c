@@ -1,4 +1,4 @@
-/* ObjectSink. Each partition has one open range (range.h) in memory. It is closed in four steps:
+/* The sinks for objects. Each partition has one open range (range.h) in memory. It is closed in four steps:
  *
  *   1. Check that the names of its objects are free.
  *   2. Commit its first offset, with the intent as the metadata: where it ends, and how it is named.
@@ -19,17 +19,14 @@
 #include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/file_modes.h"
+#include "base/io/objects/credentials.h"
 #include "base/io/objects/folder.h"
+#include "base/log.h"
 #include "base/mem.h"
-#include "kafka/record/compress.h"
-#include "services/connect/config/problems.h"
-#include "services/connect/connectors/objects/parquet_process.h"
-#include "services/connect/connectors/objects/parquet_rows.h"
-#include "services/connect/connectors/objects/settings.h"
-#include "services/connect/connectors/output/outbound.h"
-#include "services/connect/interfaces/sink.h"
+#include "services/connect/connectors/objects/machine_keys.h"
+#include "services/connect/connectors/objects/writer.h"
 
-enum { CLOCK_CHECK_MS = 250, SENTENCE_MAX = 8192, TOPIC_MAX = 255, LINE_KEPT = 16 << 10 };
+enum { CLOCK_CHECK_MS = 250, SENTENCE_MAX = 8192 };
 
 struct partition {
     char *topic;
@@ -44,20 +41,18 @@ struct partition {
 struct object_sink {
     struct sink_task *task;
     struct object_sink_settings settings;
+    struct object_writer *writer;
 
     struct object_store *store;
     struct object_retry retry;
     struct folder_guard folder_guard;
-    struct outbound outbound; /* only for S3 */
-    struct outbound sts;      /* only for a role */
+    struct outbound outbound;    /* only for S3 */
+    struct outbound sts;         /* only for a role */
+    struct aws_settings machine; /* only for the machine's own credentials */
 
     VEC(struct partition) partitions; /* sorted */
     size_t buffered;                  /* bytes of their ranges */
     int64_t check_clock_at_ms;
-
-    struct strbuf line;
-    struct parquet_shape checked;
-    struct codec *codec;
 };
 
 /* ---- closing a range ---- */
@@ -68,21 +63,6 @@ static int commit(struct object_sink *sink, struct partition *partition, int64_t
     int err = sink->task->commit(sink->task, &position, error);
     if (!err) partition->committed = offset;
     return err;
-}
-
-static int encode_object(struct object_sink *sink, struct range_object *object, enum object_type type,
-                         struct connect_error *error) {
-    if (type == OBJECT_PARQUET)
-        return parquet_process_convert(object, &sink->settings.format, sink->settings.infers_columns,
-                                       &sink->task->task, error);
-    if (type != OBJECT_JSONL_GZIP && type != OBJECT_TEXT_GZIP) return 0;
-
-    struct strbuf lines = object->content;
-    strbuf_init(&object->content, OBJECT_SIZE_MAX);
-    int err =
-        compress(sink->codec, COMPRESSION_GZIP, COMPRESS_LEVEL_DEFAULT, lines.s, lines.len, &object->content);
-    strbuf_free(&lines);
-    return err ? connect_fail(error, OE_AGAIN, "There is no memory to compress an object.") : 0;
 }
 
 /* The commit takes back an intent, under which a successor would take the other object for its own. It also
@@ -97,21 +77,38 @@ static int fail_name_taken(struct object_sink *sink, struct partition *partition
                         why);
 }
 
+static int upload_object(struct object_sink *sink, struct object *object, struct strbuf *why) {
+    int err = object_store_put(sink->store, object, why);
+    if (err != OE_INVALID || !object->tags || sink->settings.requires_tags) return err;
+
+    /* Tags need a right of their own. */
+    object->tags = NULL;
+    err = object_store_put(sink->store, object, why);
+    if (!err)
+        LOG_LIMITED(
+            LOG_WARN, "connect",
+            "%s stores objects without tags, because the server refuses them: grant s3:PutObjectTagging",
+            sink->task->task.connector);
+    return err;
+}
+
 enum store_step { CHECK_NAME, UPLOAD };
 
 static int ask_store(struct object_sink *sink, struct partition *partition, const struct range_object *object,
                      enum store_step step, struct connect_error *error) {
-    const struct range *range = &partition->range;
-    char *name = range_name_object(range, object, sink->settings.prefix, partition->topic, partition->number);
-    struct object upload = {name, object_content_type(range->held.layout.type), object->content.s,
-                            object->content.len};
+    struct object_description described =
+        sink->writer->describe(sink->writer, &partition->range, object, partition->topic, partition->number);
+    struct kstr prefix = sink->settings.prefix;
+    char *name = xasprintf("%.*s%s%s", prefix.len, prefix.s, prefix.len ? "/" : "", described.name);
+    struct object upload = {name, described.content_type, strbuf_str(&object->content), object->content.len,
+                            .tags = described.tags};
     struct strbuf why;
     strbuf_init(&why, SENTENCE_MAX);
 
     bool checks = step == CHECK_NAME || partition->has_intent;
     int err = checks ? object_store_check_free(sink->store, name, &why) : 0;
     if (!err) strbuf_reset(&why);
-    if (!err && step == UPLOAD) err = object_store_put(sink->store, &upload, &why);
+    if (!err && step == UPLOAD) err = upload_object(sink, &upload, &why);
 
     if (err == OE_EXISTS)
         err = partition->has_intent ? 0 : fail_name_taken(sink, partition, strbuf_str(&why), error);
@@ -120,6 +117,8 @@ static int ask_store(struct object_sink *sink, struct partition *partition, cons
     if (!err) sink->task->task.resume(&sink->task->task);
 
     strbuf_free(&why);
+    free(described.name);
+    free(described.tags);
     free(name);
     return err;
 }
@@ -132,9 +131,10 @@ static int commit_intent(struct object_sink *sink, struct partition *partition, 
         if (err) return err;
     }
 
-    char intent[RANGE_INTENT_TEXT];
-    range_intent_print(&range->held, intent);
-    return commit(sink, partition, range->held.first, intent, error);
+    char *intent = range_intent_print(range);
+    int err = commit(sink, partition, range->held.first, intent, error);
+    free(intent);
+    return err;
 }
 
 static int close_range(struct object_sink *sink, struct partition *partition, struct connect_error *error) {
@@ -143,7 +143,7 @@ static int close_range(struct object_sink *sink, struct partition *partition, st
 
     /* Before the intent, which would hold a user to a range that is too large to be encoded. */
     for (int i = 0; !err && i < range->objects.n; i++)
-        err = encode_object(sink, &range->objects.at[i], range->held.layout.type, error);
+        err = sink->writer->encode(sink->writer, range, &range->objects.at[i], error);
 
     if (!err && !partition->has_intent) err = commit_intent(sink, partition, error);
     for (int i = 0; !err && i < range->objects.n; i++)
@@ -156,6 +156,7 @@ static int close_range(struct object_sink *sink, struct partition *partition, st
     sink->buffered -= range->bytes;
     range_clear(range);
     partition->has_intent = false;
+    partition->due_ms = clock_mono_ms() + sink->settings.age_ms;
     return 0;
 }
 
@@ -198,89 +199,58 @@ static struct partition *find_partition(struct object_sink *sink, const struct c
     return found;
 }
 
-/* Fills sink->line. */
-static int write_line(struct object_sink *sink, struct range *range, const struct connect_record *record,
-                      enum object_type type, struct connect_error *error) {
-    bool is_new_folder = !range_find_object(range, record);
-    if (is_new_folder && (strlen(record->topic) > TOPIC_MAX || !object_name_is_valid(record->topic)))
-        return connect_fail(
-            error, OE_MALFORMED,
-            "The record's topic cannot name a folder: it is too long, has control characters, "
-            "or has a part that is empty or begins with a dot.");
-
-    struct strbuf *line = &sink->line;
-    strbuf_reset(line);
-    int err;
-    if (type == OBJECT_PARQUET)
-        err = parquet_write_row(&sink->settings.format, record, &sink->checked, line, error);
-    else if (type == OBJECT_TEXT || type == OBJECT_TEXT_GZIP)
-        err = output_write_text(&record->value, line, error);
-    else
-        err = output_write_json(&sink->settings.format, record, line, error);
-    if (err) return err;
-
-    strbuf_add(line, "\n", 1);
-    return strbuf_ok(line) ? 0 : connect_fail_size(error);
-}
-
-static bool fits_shape(const struct object_sink *sink, struct range *range,
-                       const struct connect_record *record) {
-    struct range_object *object =
-        range->held.layout.type == OBJECT_PARQUET ? range_find_object(range, record) : NULL;
-    if (!object) return true;
-
-    struct parquet_shape shape = object->shape;
-    return parquet_shape_join(&shape, &sink->settings.format, record);
-}
-
 /* Closes the open range if the record does not fit. */
 static int make_room(struct object_sink *sink, struct partition *partition,
-                     const struct connect_record *record, struct connect_error *error) {
-    struct range *range = &partition->range;
-    if (!range->held.records) return 0;
-
-    bool has_same_shape = fits_shape(sink, range, record);
-    if (partition->has_intent && !has_same_shape)
+                     const struct staged_record *staged, struct connect_error *error) {
+    if (staged->has_other_name)
+        return connect_fail(error, OE_INVALID,
+                            "The upload of %s-%d from offset %" PRId64
+                            " was interrupted, and its objects would now get other names, which could store "
+                            "records twice. Go back to the earlier configuration until they are written.",
+                            partition->topic, partition->number, partition->intent.first);
+    if (partition->has_intent && staged->has_other_schema)
         return connect_fail(error, OE_INVALID,
                             "The upload of %s-%d from offset %" PRId64
                             " was interrupted, and its records now have different schemas. Go back to the "
                             "earlier converters and transformations until that object is written.",
                             partition->topic, partition->number, partition->intent.first);
-    if (partition->has_intent) return 0;
+    if (partition->has_intent || !partition->range.held.records) return 0;
 
-    bool is_full = range->bytes + sink->line.len > sink->settings.bytes_max ||
-                   (range->objects.n >= RANGE_OBJECTS_ENOUGH && !range_find_object(range, record));
-    return is_full || !has_same_shape ? close_range(sink, partition, error) : 0;
+    bool is_full = partition->range.bytes + staged->bytes > sink->settings.bytes_max;
+    if (!is_full && !staged->ends_range && !staged->has_other_schema) return 0;
+    return close_range(sink, partition, error);
 }
 
-static int add_line(struct object_sink *sink, struct partition *partition,
-                    const struct connect_record *record, struct object_layout layout,
-                    struct connect_error *error) {
-    struct range *range = &partition->range;
-    if (!range->held.records) {
-        range->held.first = partition->has_intent ? partition->intent.first : record->origin.offset;
-        range->held.layout = layout;
-        partition->due_ms = clock_mono_ms() + sink->settings.age_ms;
+static int append_record(struct object_sink *sink, struct partition *partition,
+                         const struct staged_record *staged, struct connect_error *error) {
+    struct range_intent *held = &partition->range.held;
+    int64_t offset = staged->record->origin.offset;
+    if (!held->records) {
+        held->first = partition->has_intent ? partition->intent.first : offset;
+        held->layout = partition->has_intent ? partition->intent.layout : sink->settings.layout;
+        partition->due_ms = clock_mono_ms() + sink->writer->lifetime_ms(sink->writer);
     }
 
-    struct range_object *object = range_add(range, record, &sink->line);
-    if (!object) return connect_fail(error, OE_AGAIN, "There is no memory for an object.");
-    if (layout.type == OBJECT_PARQUET) parquet_shape_join(&object->shape, &sink->settings.format, record);
-    sink->buffered += sink->line.len;
+    if (!sink->writer->append(sink->writer, staged))
+        return connect_fail(error, OE_AGAIN, "There is no memory for an object.");
+    held->last = offset;
+    held->records++;
+    sink->buffered += staged->bytes;
     return 0;
 }
 
 static int add_record(struct object_sink *sink, struct partition *partition,
                       const struct connect_record *record, struct connect_error *error) {
-    struct object_layout layout = partition->has_intent ? partition->intent.layout : sink->settings.layout;
+    struct staged_record staged = {record, &partition->range,
+                                   partition->has_intent ? &partition->intent : NULL};
     bool is_wanted;
     int err = output_admit(&sink->settings.format, record, &is_wanted, error);
-    if (!err && is_wanted) err = write_line(sink, &partition->range, record, layout.type, error);
+    if (!err && is_wanted) err = sink->writer->stage(sink->writer, &staged, error);
     if (err) return sink->task->refuse(sink->task, record, error);
     if (!is_wanted) return 0;
 
-    err = make_room(sink, partition, record, error);
-    return err ? err : add_line(sink, partition, record, layout, error);
+    err = make_room(sink, partition, &staged, error);
+    return err ? err : append_record(sink, partition, &staged, error);
 }
 
 static int put_record(struct object_sink *sink, const struct connect_record *record,
@@ -313,7 +283,7 @@ static int close_due_ranges(struct object_sink *sink, struct connect_error *erro
     /* The worker's memory may have become tight since the last record. */
     int limit_err = limit_buffer(sink, error);
     if (limit_err) return limit_err;
-    if (sink->line.cap > LINE_KEPT) strbuf_free(&sink->line);
+    sink->writer->shrink(sink->writer);
     sink->check_clock_at_ms = now_ms + CLOCK_CHECK_MS;
 
     vec_each (partition, &sink->partitions) {
@@ -347,8 +317,8 @@ static int pass_gaps(struct object_sink *sink, struct connect_error *error) {
 
 /* ---- the plug-in ---- */
 
-static int object_sink_put(void *instance, const struct connect_record *records, int n,
-                           struct connect_error *error) {
+int object_sink_put(void *instance, const struct connect_record *records, int n,
+                    struct connect_error *error) {
     struct object_sink *sink = instance;
     int err = n ? 0 : pass_gaps(sink, error);
     for (int i = 0; !err && i < n; i++) err = put_record(sink, &records[i], error);
@@ -358,14 +328,15 @@ static int object_sink_put(void *instance, const struct connect_record *records,
 static void forget_partitions(struct object_sink *sink) {
     vec_each (partition, &sink->partitions) {
         range_clear(&partition->range);
+        vec_free(&partition->intent.starts);
         free(partition->topic);
     }
     vec_free(&sink->partitions);
     sink->buffered = 0;
 }
 
-static int object_sink_assign(void *instance, const struct sink_position *positions, int n,
-                              struct connect_error *error) {
+int object_sink_assign(void *instance, const struct sink_position *positions, int n,
+                       struct connect_error *error) {
     struct object_sink *sink = instance;
     forget_partitions(sink);
 
@@ -413,43 +384,50 @@ static int open_folder(struct object_sink *sink, struct connect_error *error) {
 
 static int open_bucket(struct object_sink *sink, const struct connect_config *config,
                        struct connect_error *error) {
-    const struct s3_settings *settings = &sink->settings.s3;
+    struct s3_settings *settings = &sink->settings.s3;
+    struct connect_task *task = &sink->task->task;
+    bool uses_machine_keys = !settings->key_id;
+    const char *faulty_key;
+    if (uses_machine_keys &&
+        machine_keys_admit(&sink->settings, config, task->guards, &sink->machine, &faulty_key, error))
+        return OE_INVALID;
+
     char *url = s3_bucket_url(settings);
-    int err = outbound_open(&sink->outbound, &sink->task->task, config, url, error);
+    int err = outbound_open(&sink->outbound, task, config, url, error);
     free(url);
 
     if (!err && settings->role.arn) {
         url = s3_sts_url(settings->sts_endpoint, settings->region, settings->addressing);
-        err = outbound_open(&sink->sts, &sink->task->task, config, url, error);
+        err = outbound_open(&sink->sts, task, config, url, error);
         free(url);
     }
-    if (!err) sink->store = s3_store_open(settings, sink->outbound.client, sink->sts.client, &sink->retry);
-    return err;
+    if (err) return err;
+
+    if (uses_machine_keys)
+        settings->credentials = credentials_create(&sink->machine, false, &task->is_stopping);
+    sink->store = s3_store_open(settings, sink->outbound.client, sink->sts.client, &sink->retry);
+    return 0;
 }
 
-static void object_sink_stop(void *instance) {
+void object_sink_stop(void *instance) {
     struct object_sink *sink = instance;
     forget_partitions(sink);
     object_store_close(sink->store);
     outbound_close(&sink->outbound);
     outbound_close(&sink->sts);
-    codec_destroy(sink->codec);
-    strbuf_free(&sink->line);
+    aws_settings_free(&sink->machine);
+    sink->writer->destroy(sink->writer);
     free(sink);
 }
 
-static int object_sink_start(struct sink_task *task, const struct connect_config *config, void **instance,
-                             struct connect_error *error) {
-    int err = connect_plugin_check(object_sink_validate, config, task->task.guards, error);
-    if (err) return err;
-
+int object_sink_start(struct sink_task *task, const struct connect_config *config,
+                      const struct object_sink_settings *settings, struct object_writer *writer,
+                      void **instance, struct connect_error *error) {
     struct object_sink *sink = xmalloc(sizeof *sink);
-    *sink = (struct object_sink){
-        .task = task, .retry = {wait_for_store}, .folder_guard = {allows_file}, .codec = codec_create()};
-    strbuf_init(&sink->line, OUTPUT_RECORD_MAX);
-    object_sink_settings_read(&sink->settings, config);
+    *sink = (struct object_sink){task, *settings, writer, .retry = {wait_for_store},
+                                 .folder_guard = {allows_file}};
 
-    err = sink->settings.directory ? open_folder(sink, error) : open_bucket(sink, config, error);
+    int err = settings->directory ? open_folder(sink, error) : open_bucket(sink, config, error);
     if (err) {
         object_sink_stop(sink);
         return err;
@@ -457,16 +435,3 @@ static int object_sink_start(struct sink_task *task, const struct connect_config
     *instance = sink;
     return 0;
 }
-
-const struct connect_sink connect_object_sink = {
-    .plugin = {CONNECT_SINK, "ottla.connect.ObjectSink", "Writes JSON lines or Parquet to a folder or to S3",
-               object_sink_keys, object_sink_validate},
-    .task_class = "ottla.connect.ObjectSinkTask",
-    .is_pinned = object_sink_is_pinned,
-    .takes_json = true,
-    .commits_itself = true,
-    .start = object_sink_start,
-    .assign = object_sink_assign,
-    .put = object_sink_put,
-    .stop = object_sink_stop,
-};
