@@ -92,6 +92,11 @@ def grant_one_by_one(admin, bob, files):
     grant("READ", "lines", lambda: validates(sink))
     refused(bob, {**sink, "topics": "lines,other"}, None, "READ on the topic other", 403)
     refused(bob, {**sink, "errors.deadletterqueue.topic.name": "dead"}, None, "WRITE on the topic dead", 403)
+    with HttpMock() as mock:
+        hook = {"connector.class": "HttpSinkConnector", "topics": "lines", "http.api.url": mock.url}
+        check(validates(hook), "without a reporter")
+        refused(bob, {**hook, "reporter.bootstrap.servers": bob.bootstrap}, None, "WRITE on the topic refused-success", 403)
+        refused(bob, {**hook, "reporter.error.topic.name": "of-${connector}"}, None, "WRITE on the topic of-refused", 403)
     refused(bob, source, None, "WRITE on the topic lines", 403)
 
     def by_pattern(pattern):

@@ -1,6 +1,5 @@
 """ObjectSink, with a folder, a mock of S3, and SeaweedFS."""
 
-import base64
 import datetime
 import decimal
 import gzip
@@ -16,30 +15,15 @@ from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.connect import JSON, PATIENCE, PLAIN_JSON, STRING, STRINGS, ConnectNode, ConnectWeb, route
 from lib.http_mock import HttpMock, response
+from lib.sinks import DAY, DEAD_LETTERS, KEEP, NOON, Hold, base64_of, kill, lines, logical, produce, struct, texts, typed, unscaled, wait_committed
 
-DAY, NOON = 86400000, 1709208000000  # 2024-02-29T12:00Z
-KEEP = {"log.retention.ms": -1}  # the records have old timestamps
 NEVER = {"rotate.schedule.interval.ms": 3600000}
-DEAD_LETTERS = {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead", "errors.deadletterqueue.topic.replication.factor": 1}
 
 
 def sink(topic, target, more=None):
     """target: a folder, or the settings of S3."""
     target = target if isinstance(target, dict) else {"directory": target}
     return {"connector.class": "ObjectSink", "topics": topic, "rotate.schedule.interval.ms": 300, **PLAIN_JSON, **target, **(more or {})}
-
-
-def produce(node, topic, values, **fields):
-    node.produce(topic, [json.dumps({"value": str(value), "timestamp": NOON, **fields}) for value in values], "-f", "json")
-
-
-def wait_committed(node, name, total):
-    def has_committed():
-        failed = [task for task in node.status(name)["tasks"] if task["state"] == "FAILED"]
-        check(not failed, f"{name} has failed: {failed}")
-        return sum(o["offset"]["kafka_offset"] for o in node.offsets(name)) == total
-
-    wait_for(has_committed, f"{name} to commit {total} records", PATIENCE, 0.2)
 
 
 def read_commit(bootstrap, name):
@@ -54,32 +38,8 @@ def read_folder(folder):
     return {str(path.relative_to(folder)): path.read_bytes() for path in pathlib.Path(folder).rglob("*") if path.is_file()}
 
 
-def texts(objects):
-    return {name: (gzip.decompress(data) if name.endswith(".gz") else data).decode() for name, data in dict(objects).items()}
-
-
-def lines(values):
-    return "".join(f"{value}\n" for value in values)
-
-
 def name_at(offset, folder="t/dt=2024-02-29", extension="jsonl.gz"):
     return f"{folder}/t+0+{offset:010}.{extension}"
-
-
-class Hold:
-    """A fault of S3Mock that never answers. is_stored: it has the object by then."""
-
-    def __init__(self, is_stored):
-        self.is_stored, self.is_reached = is_stored, threading.Event()
-
-    def __call__(self, store):
-        if self.is_stored:
-            store()
-        self.is_reached.set()
-        threading.Event().wait()
-
-    def wait(self):
-        check(self.is_reached.wait(PATIENCE), "no upload has come")
 
 
 @case(seconds=240, needs=())
@@ -283,27 +243,6 @@ def a_sink_begins_at_the_end_only_once():
         equal(texts(read_folder(node.path("out"))), {name_at(3): lines([3, 4])}, "the objects")
 
 
-def typed(schema, payload):
-    return json.dumps({"value": json.dumps({"schema": schema, "payload": payload}), "timestamp": NOON, "key": "k", "headers": {"h": "v"}})
-
-
-def struct(**fields):
-    schemas = [{"type": s} if isinstance(s, str) else s for s in fields.values()]
-    return {"type": "struct", "fields": [{**s, "field": name, "optional": True} for name, s in zip(fields, schemas, strict=True)]}
-
-
-def logical(plain, name, **parameters):
-    return {"type": plain, "name": name if "." in name else f"org.apache.kafka.connect.data.{name}", "parameters": parameters}
-
-
-def base64_of(data):
-    return base64.b64encode(data).decode()
-
-
-def unscaled(number):
-    return base64_of(number.to_bytes(number.bit_length() // 8 + 1, "big", signed=True))
-
-
 UTC_NOON = datetime.datetime(2024, 2, 29, 12, tzinfo=datetime.UTC)
 # A column's name, its schema, a value as JsonConverter has it, and Arrow's type and value.
 COLUMNS = [
@@ -399,11 +338,6 @@ def parquet_of_json_without_a_schema():
             equal((str(table.schema.field(name).type), table[name].to_pylist()), (kind, expected + [None] * (len(WHOLE) + 1)), name)
         equal(table["_json"].to_pylist(), [None] * 3 + WHOLE + [None], "values that are kept whole")
         equal(read("text").to_pydict(), {"value": [*values, *WHOLE, None]}, "without inference")
-
-
-def kill(node):
-    node.web.process.kill()
-    node.web.process.wait()
 
 
 @case(seconds=400, needs=())

@@ -17,6 +17,7 @@
 #include "kafka/config/text.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
+#include "services/connect/config/reporter.h"
 #include "services/connect/plugins/lists.h"
 
 #define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
@@ -120,6 +121,12 @@ static void find_sink_needs(struct needs *needs, const struct connect_layout *la
     for (int32_t i = 0; i < topics.n; i++) need_topic(needs, ACL_READ, topics.items[i]);
     if (*pattern) need_prefix(needs, ACL_READ, literal_beginning(pattern, &needs->arena));
     need_topic(needs, ACL_WRITE, text_in(common, "errors.deadletterqueue.topic.name"));
+
+    struct connect_config own =
+        connect_section_config(connect_layout_section(layout, SECTION_CONNECTOR, NULL));
+    for (enum connect_report_kind kind = 0; kind < CONNECT_REPORT_KINDS; kind++)
+        need_topic(needs, ACL_WRITE,
+                   connect_reporter_topic(&own, kind, text_in(common, "name"), &needs->arena));
 }
 
 static bool matches_every_name(const char *pattern) {

@@ -1,1 +1,1 @@
-sources += files('guards.c', 'key.c', 'policy.c', 'problems.c')
+sources += files('guards.c', 'key.c', 'policy.c', 'problems.c', 'reporter.c')

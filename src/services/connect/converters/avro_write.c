@@ -28,6 +28,20 @@ static bool is_avro_map(const struct connect_schema *map) {
     return map->keys->type == CONNECT_STRING && !map->keys->is_optional;
 }
 
+/* avro_read.c makes such a struct of a union: it has an optional field for each branch but null. */
+static bool is_union(const struct connect_schema *schema) {
+    if (schema->type != CONNECT_STRUCT || !connect_schema_is(schema, OWN_NAMESPACE "Union")) return false;
+
+    /* An enum has become a string, and a union cannot have two of those. It then stays a record. */
+    bool has[CONNECT_STRUCT + 1] = {0};
+    for (int i = 0; i < schema->fields_n; i++) {
+        enum connect_type type = schema->fields[i].schema->type;
+        if (has[type] && type != CONNECT_STRUCT) return false;
+        has[type] = true;
+    }
+    return true;
+}
+
 /* ---- schemas ---- */
 
 struct defined_record {
@@ -209,21 +223,31 @@ static void write_collection(struct schema_writer *writer, const struct connect_
     json_close(json, '}');
 }
 
-static void write_type(struct schema_writer *writer, const struct connect_schema *schema) {
-    struct json *json = &writer->json;
-
-    if (schema->is_optional) json_open(json, '[');
-    if (schema->is_optional && null_branch(schema) == 0) json_text(json, NULL, "null");
-
+/* The type without its null. */
+static void write_branch(struct schema_writer *writer, const struct connect_schema *schema) {
     if (schema->type == CONNECT_STRUCT)
         write_record(writer, schema);
     else if (connect_type_has_items(schema->type))
         write_collection(writer, schema);
     else
         write_scalar(writer, schema);
+}
+
+static void write_type(struct schema_writer *writer, const struct connect_schema *schema) {
+    struct json *json = &writer->json;
+    bool has_branches = schema->is_optional || is_union(schema);
+
+    if (has_branches) json_open(json, '[');
+    if (schema->is_optional && null_branch(schema) == 0) json_text(json, NULL, "null");
+
+    if (is_union(schema)) {
+        for (int i = 0; i < schema->fields_n; i++) write_branch(writer, schema->fields[i].schema);
+    } else {
+        write_branch(writer, schema);
+    }
 
     if (schema->is_optional && null_branch(schema) == 1) json_text(json, NULL, "null");
-    if (schema->is_optional) json_close(json, ']');
+    if (has_branches) json_close(json, ']');
 }
 
 static int write_schema(const struct mapping *mapping, const struct connect_schema *schema,
@@ -262,11 +286,27 @@ static int write_items(const struct mapping *mapping, const struct connect_data 
     return 0;
 }
 
+static int write_union(const struct mapping *mapping, const struct connect_data *data, struct strbuf *out) {
+    int32_t chosen = 0, set = 0;
+    for (int32_t i = 0; i < data->value.n; i++) {
+        if (data->value.items[i].type == CONNECT_NULL) continue;
+        chosen = i;
+        set++;
+    }
+    if (set != 1) return connect_fail(mapping->error, OE_MALFORMED, "A union must have exactly one value.");
+
+    struct connect_schema required = *data->schema->fields[chosen].schema;
+    required.is_optional = false;
+    add_long(out, chosen + data->schema->is_optional);
+    return write_datum(mapping, (struct connect_data){&required, data->value.items[chosen]}, out);
+}
+
 static int write_datum(const struct mapping *mapping, struct connect_data data, struct strbuf *out) {
     const struct connect_value *value = &data.value;
     int err = mapping_prepare_value(mapping, &data);
     if (err) return err;
 
+    if (value->type == CONNECT_STRUCT && is_union(data.schema)) return write_union(mapping, &data, out);
     if (data.schema->is_optional) add_long(out, null_branch(data.schema) ^ (value->type != CONNECT_NULL));
     if (connect_type_has_items(value->type)) return write_items(mapping, &data, out);
 

@@ -1,6 +1,6 @@
 /* Between Connect's data and each of the registry's formats, as Confluent's converters map them. Pure.
  *
- * Only sources write, and their schemas have no unions, enums or fixed types. A sink may read anything. What
+ * What is written has no enums or fixed types, and unions only in Avro. A sink may read anything. What
  * Connect's schemas cannot describe, such as a recursive type, is read as JSON without a schema. */
 #ifndef OTTLA_SERVICES_CONNECT_CONVERTERS_MAPPING_H
 #define OTTLA_SERVICES_CONNECT_CONVERTERS_MAPPING_H

@@ -12,12 +12,25 @@ struct sink_position {
     struct kstr metadata; /* committed with it */
 };
 
+/* What has become of a request with some records of the current put, which are in their order. */
+struct sink_report {
+    const struct connect_record *const *records;
+    int records_n;
+    int status;                 /* 0: no response has come */
+    const char *response;       /* its body, or "" */
+    const char *failure;        /* the cause; NULL: the records are delivered */
+    bool is_skipped, is_logged; /* after a failure: the task goes on without them; the log names them */
+};
+
 struct sink_task {
     struct connect_task task;
     /* The target does not take this record of the current put, and never will. 0: errors.tolerance lets the
      * task go on without it, and its dead letter is stored. Otherwise return the result from put. *error has
      * the cause when it is called. */
     int (*refuse)(struct sink_task *task, const struct connect_record *record, struct connect_error *error);
+    /* Stores the outcome in the reporter's topics (config/reporter.h), and counts skipped records. If it
+     * fails, return the result from put. */
+    int (*report)(struct sink_task *task, const struct sink_report *report, struct connect_error *error);
     /* Before it refuses a record of the current put: does a later one of its partition, with the same key or
      * with none, make it needless? `replaces` judges each, and may keep nothing of it. This can take long
      * (runtime/look_ahead.h). 0: yes. OE_NOTFOUND: no, and *error is as it was. Otherwise return the result

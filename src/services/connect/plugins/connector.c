@@ -168,6 +168,11 @@ void connect_connector_redact(const struct connect_connector *connector, struct 
     strbuf_free(&text);
 }
 
+void connect_connector_redact_text(const struct connect_connector *connector, const char *text,
+                                   struct strbuf *out) {
+    connect_check_redact(&whole_of(connector)->check, text, out);
+}
+
 /* Topics are created rarely, so the patterns are not kept compiled. */
 static bool matches_any(struct config_list patterns, const char *topic) {
     bool matches = false;

@@ -55,6 +55,9 @@ void connect_connector_log_warnings(const struct connect_connector *connector);
 /* Takes the connector's secrets out of a message. Call it before a message of a plug-in goes into a status,
  * the log or a dead letter: a plug-in cannot know which of its values came from a provider. */
 void connect_connector_redact(const struct connect_connector *connector, struct connect_error *error);
+/* The same for a text of any length, which it appends to *out. */
+void connect_connector_redact_text(const struct connect_connector *connector, const char *text,
+                                   struct strbuf *out);
 
 /* How a source's topic is created, by topic.creation.…. */
 struct connect_new_topic {

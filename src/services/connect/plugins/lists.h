@@ -20,6 +20,8 @@
     /* HTTP and objects */ \
     PLUGIN(connect_sink, connect_http_sink) \
     PLUGIN(connect_sink, connect_object_sink) \
+    PLUGIN(connect_sink, confluent_http_sink) /* after HttpSink, which keeps that short name */ \
+    PLUGIN(connect_sink, confluent_s3_sink) \
     /* converters */ \
     PLUGIN(connect_converter, json_converter) \
     PLUGIN(connect_converter, string_converter) \

@@ -4,6 +4,7 @@
 #include "base/java/regex.h"
 #include "base/utf8.h"
 #include "kafka/config/text.h"
+#include "services/connect/config/reporter.h"
 #include "services/connect/plugins/find.h"
 #include "services/connect/plugins/unknown.h"
 
@@ -154,6 +155,30 @@ static struct regex *compile(struct connect_check *check, const struct connect_s
     return NULL;
 }
 
+/* topics, regex: what the sink reads; the second may be NULL. */
+static void check_report_topics(struct connect_check *check, const char *connector, struct config_list topics,
+                                const struct regex *regex) {
+    struct connect_config own =
+        connect_section_config(connect_layout_section(&check->layout, SECTION_CONNECTOR, NULL));
+
+    for (enum connect_report_kind kind = 0; kind < CONNECT_REPORT_KINDS; kind++) {
+        const char *topic = connect_reporter_topic(&own, kind, connector, &check->arena), *why = NULL;
+        if (!*topic) continue;
+
+        if (!is_topic_name(topic))
+            why = "is not a valid name for a topic";
+        else if (!connect_policy_may_write(check->policy, topic))
+            why = "holds the cluster's state";
+        else if (text_list_has(topics, topic) || (regex && regex_matches(regex, topic, strlen(topic))))
+            why = "the connector reads";
+        if (why)
+            connect_problem_add(
+                &check->problems, connect_reporter_key(kind, "name", &check->arena),
+                "Reports cannot go to '%.300s', which %s. Name another topic, or set this to \"\".", topic,
+                why);
+    }
+}
+
 static void check_sink_topics(struct connect_check *check, const struct connect_section *section) {
     struct connect_config common = connect_section_config(section);
     const char *list = connect_config_text(&common, "topics");
@@ -186,6 +211,8 @@ static void check_sink_topics(struct connect_check *check, const struct connect_
             "The DLQ topic '%.300s' may not be matched by the regex for the topics consumed by "
             "the connector",
             dead_letters);
+
+    check_report_topics(check, value_in(section, "name") ?: "", topics, regex);
     regex_free(regex);
 }
 

@@ -5,9 +5,11 @@
 
 #include "base/container_of.h"
 #include "base/io/clock.h"
+#include "base/log.h"
 #include "services/connect/data/memo.h"
 #include "services/connect/runtime/dead_letters.h"
 #include "services/connect/runtime/look_ahead.h"
+#include "services/connect/runtime/reports.h"
 #include "services/connect/runtime/sink_reader.h"
 
 enum {
@@ -29,6 +31,7 @@ struct sink_state {
     const struct connect_sink *sink;
     struct connect_sink_reader reader;
     struct connect_dead_letters letters;
+    struct connect_reports reports[CONNECT_REPORT_KINDS];
     struct connect_memo left_out; /* the latest records, by their fingerprints */
     int slice_records, slice_records_max;
     int64_t well_ms; /* when it last read and committed without trouble */
@@ -71,7 +74,7 @@ static int ask_tolerance(const struct sink_state *state, const struct connect_in
     char where[WHERE_MAX];
     snprintf(where, sizeof where, "The record at offset %" PRId64 " of %s, partition %" PRId32 ",",
              input->record.offset, input->topic, input->partition);
-    return connect_run_tolerate(state->run, fault, where, state->letters.topic != NULL, error);
+    return connect_run_tolerate(state->run, fault, where, state->letters.topic.name != NULL, error);
 }
 
 /* After a rebalance, or in a new attempt, it meets the same bad records. They count, and are stored, once. */
@@ -88,7 +91,7 @@ static int leave_out(struct sink_state *state, const struct connect_input *input
 
 /* After an error some are not stored, so no record may count as dealt with. */
 static int store_dead_letters(struct sink_state *state, struct connect_error *error) {
-    int err = connect_dead_letters_flush(&state->letters, error);
+    int err = connect_side_topic_flush(&state->letters.topic, error);
     if (err) connect_memo_clear(&state->left_out);
     return err;
 }
@@ -123,6 +126,48 @@ static int look_ahead(struct sink_task *task, const struct connect_record *recor
     const struct connect_input *input = find_input(state, &record->origin);
     ASSERT(input);
     return connect_look_ahead(&state->reader, input, replaces, context, error);
+}
+
+/* ---- reports ---- */
+
+static int store_reports(struct sink_state *state, struct connect_reports *reports,
+                         const struct sink_report *report, struct connect_error *error) {
+    int err = 0;
+    for (int i = 0; !err && i < report->records_n; i++) {
+        const struct connect_input *input = find_input(state, &report->records[i]->origin);
+        ASSERT(input);
+        err = connect_reports_add(reports, input, report, error);
+    }
+    if (!err) return connect_side_topic_flush(&reports->topic, error);
+
+    reports->topic.pending.n = 0; /* they borrow from this poll */
+    return err;
+}
+
+static void log_skipped(const struct connect_run *run, const struct sink_report *report) {
+    const struct connect_origin *first = &report->records[0]->origin;
+    struct connect_error cause;
+    connect_fail(&cause, OE_MALFORMED, "%s", report->failure);
+    connect_connector_redact(run->connector, &cause);
+    LOG_ERROR("connect", "task %d of %s skips the offsets %" PRId64 " to %" PRId64 " of %s, partition %d: %s",
+              run->offered.task.number, run->connector->name, first->offset,
+              report->records[report->records_n - 1]->origin.offset, first->topic, first->partition,
+              cause.message);
+}
+
+static int report_outcome(struct sink_task *task, const struct sink_report *report,
+                          struct connect_error *error) {
+    struct sink_state *state = state_of(task);
+    struct connect_reports *reports =
+        &state->reports[report->failure ? CONNECT_REPORT_ERROR : CONNECT_REPORT_RESULT];
+    int err = 0;
+    if (reports->topic.name) err = store_reports(state, reports, report, error);
+    if (err || !report->is_skipped) return err;
+
+    if (report->is_logged) log_skipped(state->run, report);
+    connect_run_count_skipped(state->run, report->records_n, reports->topic.name != NULL);
+    state->refused_n += report->records_n;
+    return 0;
 }
 
 /* ---- a poll's records ---- */
@@ -305,7 +350,9 @@ static int pass_records(struct sink_state *state, struct connect_error *error) {
  * up. */
 static int attempt_sink(struct connect_run *run, struct connect_error *error) {
     struct sink_state *state = run->context;
-    int err = connect_dead_letters_prepare(&state->letters, error);
+    int err = connect_side_topic_prepare(&state->letters.topic, error);
+    for (int kind = 0; !err && kind < CONNECT_REPORT_KINDS; kind++)
+        err = connect_side_topic_prepare(&state->reports[kind].topic, error);
     if (!err) err = connect_sink_reader_restart_topics(&state->reader, error);
     if (!err) err = state->sink->start(&run->offered, &run->connector->config, &state->instance, error);
     if (err == OE_AGAIN) connect_sink_reader_look_up(&state->reader);
@@ -335,10 +382,13 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
                                .slice_records_max = (int)most};
     arena_init(&state.memory, SLICE_BYTES_MAX);
     connect_dead_letters_init(&state.letters, run);
+    for (enum connect_report_kind kind = 0; kind < CONNECT_REPORT_KINDS; kind++)
+        connect_reports_init(&state.reports[kind], run, kind);
     connect_memo_init(&state.left_out);
     run->context = &state;
     run->after_pause = look_after_pause;
     run->offered.refuse = refuse_record;
+    run->offered.report = report_outcome;
     run->offered.look_ahead = look_ahead;
     run->offered.commit = commit_position;
     run->offered.next_offset = find_next_offset;
@@ -349,7 +399,8 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
     run->context = NULL;
     run->after_pause = NULL;
     connect_sink_reader_close(&state.reader);
-    connect_dead_letters_free(&state.letters);
+    connect_side_topic_free(&state.letters.topic);
+    for (int kind = 0; kind < CONNECT_REPORT_KINDS; kind++) connect_reports_free(&state.reports[kind]);
     connect_memo_free(&state.left_out);
     vec_free(&state.records);
     arena_free(&state.memory);

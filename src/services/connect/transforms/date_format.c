@@ -15,6 +15,7 @@ struct date_part {
 };
 
 enum { PATTERN_MAX = 1000, SHORT_NAME = 3, HOUR_MS = 3600000, MINUTE_MS = 60000 };
+enum { ISO_WEEK = 'v' }; /* the letter of a compiled part; no pattern has it */
 
 static const char *const halves[] = {"AM", "PM"}, *const eras[] = {"BC", "AD"};
 
@@ -22,7 +23,11 @@ static const char *const halves[] = {"AM", "PM"}, *const eras[] = {"BC", "AD"};
 
 static bool is_letter(char c) { return (c | 32) >= 'a' && (c | 32) <= 'z'; }
 
-const char *date_format_compile(const char *pattern, struct arena *arena, struct date_format *out) {
+static const char open_quote[] = "A quote in the pattern is not closed.";
+
+/* letters: those that the pattern may have. wrong_letter: the message for any other. */
+static const char *compile_parts(const char *pattern, const char *letters, const char *wrong_letter,
+                                 struct arena *arena, struct date_format *out) {
     size_t len = strlen(pattern);
     struct date_part *parts = len <= PATTERN_MAX ? arena_calloc(arena, len, sizeof *parts) : NULL;
     if (!parts) return "The pattern is too long.";
@@ -42,9 +47,7 @@ const char *date_format_compile(const char *pattern, struct arena *arena, struct
             continue;
         }
 
-        if (!strchr("GyYMLwWDdFEuaHkKhmsSzZX", *at))
-            return "The pattern has a letter that Java's SimpleDateFormat lacks. Put text into quotes, as in "
-                   "'T'.";
+        if (!strchr(letters, *at)) return wrong_letter;
         if (strchr("YwWF", *at)) out->can_parse = false;
 
         struct date_part *part = &parts[out->parts_n++];
@@ -54,7 +57,32 @@ const char *date_format_compile(const char *pattern, struct arena *arena, struct
         for (; at[1] == *at; at++) part->count++;
         if (part->letter == 'X' && part->count > 3) return "The pattern has more than three X in a row.";
     }
-    return is_quoted ? "A quote in the pattern is not closed." : NULL;
+    return is_quoted ? open_quote : NULL;
+}
+
+const char *date_format_compile(const char *pattern, struct arena *arena, struct date_format *out) {
+    return compile_parts(
+        pattern, "GyYMLwWDdFEuaHkKhmsSzZX",
+        "The pattern has a letter that Java's SimpleDateFormat lacks. Put text into quotes, as in 'T'.",
+        arena, out);
+}
+
+const char *date_format_compile_joda(const char *pattern, struct arena *arena, struct date_format *out) {
+    const char *why = compile_parts(
+        pattern, "GyYxMwDdEeaHkKhmsS",
+        "The pattern has a letter other than GyYxMwDdEeaHkKhmsS. Put text into quotes, as in 'year'=YYYY.",
+        arena, out);
+    if (why && why != open_quote) return why; /* in Joda-Time, the end closes a quote */
+
+    out->can_parse = false;
+    struct date_part *parts = (struct date_part *)out->parts;
+    for (int i = 0; i < out->parts_n; i++) {
+        if (parts[i].letter == 'Y') parts[i].letter = 'y';
+        if (parts[i].letter == 'e') parts[i].letter = 'u';
+        if (parts[i].letter == 'w') parts[i].letter = ISO_WEEK;
+        if (parts[i].letter == 'S') parts[i].is_fraction = true;
+    }
+    return NULL;
 }
 
 /* ---- printing ---- */
@@ -81,6 +109,8 @@ static int64_t number_for(char letter, const struct moment *moment) {
     case 'y': return year_of_era(moment->date.year);
     case 'Y': return year_of_era(calendar_date_of(saturday).year);
     case 'w': return (saturday - new_year(calendar_date_of(saturday).year)) / 7 + 1;
+    case 'x': return calendar_week_of(moment->days).year;
+    case ISO_WEEK: return calendar_week_of(moment->days).week;
     case 'W': return (moment->date.day + 5 - moment->weekday) / 7 + 1;
     case 'D': return moment->days - new_year(moment->date.year) + 1;
     case 'd': return moment->date.day;
@@ -102,6 +132,12 @@ static bool is_number(const struct date_part *part) {
     return part->letter && !strchr("GEazZX", part->letter);
 }
 
+bool date_format_has_words(const struct date_format *format) {
+    for (int i = 0; i < format->parts_n; i++)
+        if (format->parts[i].letter && !is_number(&format->parts[i])) return true;
+    return false;
+}
+
 /* No digit of the ms is dropped. Finer digits follow as far as the pattern asks for them. */
 static void print_fraction(const struct date_part *part, int ms, int32_t extra_nanos, struct strbuf *out) {
     int digits = 3;
@@ -115,7 +151,7 @@ static void print_fraction(const struct date_part *part, int ms, int32_t extra_n
 }
 
 static void print_number(const struct date_part *part, int64_t number, struct strbuf *out) {
-    if (part->count == 2 && (part->letter == 'y' || part->letter == 'Y')) number %= 100;
+    if (part->count == 2 && strchr("yYx", part->letter)) number %= 100;
     strbuf_addf(out, "%0*" PRId64, part->count, number);
 }
 

@@ -20,6 +20,11 @@ struct date_format {
 
 /* *out is in the arena. Returns NULL, or a sentence that says what is wrong. */
 const char *date_format_compile(const char *pattern, struct arena *arena, struct date_format *out);
+/* The same for a pattern of Joda-Time, in which Y is the year, x and w are ISO 8601's week, and e is the
+ * weekday. It serves only for printing, and has no letter for a zone. */
+const char *date_format_compile_joda(const char *pattern, struct arena *arena, struct date_format *out);
+/* Does it print words, such as the name of a month? */
+bool date_format_has_words(const struct date_format *format);
 /* ms: since 1970. */
 void date_format_print(const struct date_format *format, int64_t ms, struct strbuf *out);
 /* The same for a time that is 0 to 999,999 ns later. A fraction with more than three S shows them. */

@@ -58,7 +58,8 @@ int sql_engine_explain(struct sql_engine *engine, const struct sql_execution *ex
  * or incomplete. */
 int sql_engine_write_parquet(struct sql_engine *engine, const struct sql_execution *execution, int64_t *rows,
                              struct sql_error *error);
-/* The same for a query in DuckDB's own dialect, which may read the limits' input_path. */
+/* The same for a query in DuckDB's own dialect, which may read the limits' input_path. codec: as DuckDB
+ * names it. */
 int sql_engine_copy_to_parquet(struct sql_engine *engine, const char *select, const char *codec,
                                struct sql_error *error);
 

@@ -1,1 +1,2 @@
-sources += files('bulk.c', 'progress.c', 'settings.c', 'sink.c')
+sources += files('bulk.c', 'headers.c', 'progress.c', 'settings.c', 'sink.c', 'url.c')
+subdir('confluent')

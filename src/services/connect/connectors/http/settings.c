@@ -1,19 +1,9 @@
 /* A URL or a header may hold a secret, so no message here quotes either. */
 #include "services/connect/connectors/http/settings.h"
 
-#include <stdlib.h>
-#include <strings.h>
-
-#include "base/base64.h"
-#include "base/secret.h"
+#include "services/connect/connectors/http/url.h"
 #include "services/connect/connectors/output/outbound.h"
-#include "services/connect/data/json.h"
 
-#define TOPIC_VARIABLE "${topic}"
-#define KEY_VARIABLE "${key}"
-#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789!#$%&'*+-.^_`|~"
-
-enum { URL_KEY_MAX = 2048 }; /* bytes of a record's key in a URL */
 enum { AUTH_NONE, AUTH_BASIC, AUTH_BEARER };
 
 /* clang-format off */
@@ -53,140 +43,6 @@ const struct connect_key http_sink_keys[] = {
 };
 /* clang-format on */
 
-/* ---- the URL ---- */
-
-static bool begins_with(const char *text, const char *start) { return !strncmp(text, start, strlen(start)); }
-
-static int check_url(const char *url, struct connect_error *error) {
-    const char *slashes = strstr(url, "://"), *authority = slashes ? slashes + 3 : url;
-    size_t len = strcspn(authority, "/?#");
-    if (memchr(authority, '@', len))
-        return connect_fail(error, OE_INVALID, "Put the login into connection.user and connection.password.");
-    if (memchr(authority, '$', len))
-        return connect_fail(error, OE_INVALID, "Only the path and the query may have variables.");
-
-    for (const char *at = url; (at = strstr(at, "${")); at++)
-        if (!begins_with(at, TOPIC_VARIABLE) && !begins_with(at, KEY_VARIABLE))
-            return connect_fail(error, OE_INVALID, "The only variables are ${topic} and ${key}.");
-
-    int port;
-    char *host = len ? url_host(url, &port) : NULL;
-    if (!host) return connect_fail(error, OE_INVALID, "Give a URL such as https://example.com/events.");
-    free(host);
-    return 0;
-}
-
-/* A server would take "." or ".." for a step to another path, however it is encoded. */
-static int write_variable(const char *name, struct kstr text, struct strbuf *out,
-                          struct connect_error *error) {
-    if (text.len <= 0 || kstr_is(text, ".") || kstr_is(text, ".."))
-        return connect_fail(error, OE_MALFORMED,
-                            "The URL needs the record's %s, which is null, empty or dots.", name);
-    url_add_encoded(out, text.s, (size_t)text.len, "");
-    return 0;
-}
-
-static int write_key(const struct connect_data *key, struct strbuf *out, struct connect_error *error) {
-    struct strbuf text;
-    strbuf_init(&text, URL_KEY_MAX);
-
-    /* A string that has come as JSON would have its quotes. */
-    struct arena arena;
-    struct connect_data plain = *key;
-    arena_init(&arena, 64 * (size_t)URL_KEY_MAX);
-    int err =
-        key->value.type == CONNECT_JSON ? connect_json_read(key->value.text, &arena, &plain.value, error) : 0;
-
-    if (!err && plain.value.type != CONNECT_NULL) err = output_write_text(&plain, &text, error);
-    if (!err) err = write_variable("key", (struct kstr){text.s, (int32_t)text.len}, out, error);
-    arena_free(&arena);
-    strbuf_free(&text);
-    return err;
-}
-
-int http_sink_write_url(const char *url, const struct connect_record *record, struct strbuf *out,
-                        struct connect_error *error) {
-    for (const char *variable; (variable = strstr(url, "${"));) {
-        strbuf_add(out, url, (size_t)(variable - url));
-
-        bool is_key = begins_with(variable, KEY_VARIABLE);
-        int err = is_key ? write_key(&record->key, out, error)
-                         : write_variable("topic", kstr_of(record->topic), out, error);
-        if (err) return err;
-        url = strchr(variable, '}') + 1;
-    }
-    strbuf_adds(out, url);
-    return strbuf_ok(out) ? 0 : connect_fail_size(error);
-}
-
-/* ---- headers ---- */
-
-static bool has_control(const char *text) {
-    for (; *text; text++)
-        if ((unsigned char)*text < ' ' || *text == '\x7f') return true;
-    return false;
-}
-
-static char *trim(char *text) {
-    text += strspn(text, " \t\r\n");
-    for (size_t len = strlen(text); len && strchr(" \t\r\n", text[len - 1]);) text[--len] = 0;
-    return text;
-}
-
-static bool has_header(const struct http_sink_settings *settings, const char *name) {
-    for (int i = 0; i < settings->headers_n; i++)
-        if (!strcasecmp(settings->headers[i].name, name)) return true;
-    return false;
-}
-
-/* These decide where a request goes, where it ends, or which records it has. */
-static const char *find_reserved_header(const char *name) {
-    static const char *const reserved[] = {"Host",   "Content-Length", "Transfer-Encoding", "Connection",
-                                           "Expect", "Upgrade",        "Idempotency-Key"};
-    for (size_t i = 0; i < sizeof reserved / sizeof *reserved; i++)
-        if (!strcasecmp(name, reserved[i])) return reserved[i];
-    return NULL;
-}
-
-/* Cuts the line in two. */
-static int add_header(struct http_sink_settings *settings, char *line, struct connect_error *error) {
-    char *colon = strchr(line, ':');
-    if (colon) *colon = 0;
-    const char *name = trim(line), *value = colon ? trim(colon + 1) : "";
-
-    if (!*name || name[strspn(name, NAME_CHARACTERS)] || !*value || has_control(value))
-        return connect_fail(error, OE_INVALID, "Header number %d is not 'Name: value' in one line.",
-                            settings->headers_n + 1);
-    if (find_reserved_header(name))
-        return connect_fail(error, OE_INVALID, "The header %s cannot be set.", find_reserved_header(name));
-    if (settings->headers_n == HTTP_SINK_HEADERS)
-        return connect_fail(error, OE_INVALID, "There may be at most %d headers.", HTTP_SINK_HEADERS);
-
-    settings->headers[settings->headers_n++] = (struct http_header){name, value};
-    return 0;
-}
-
-static int read_headers(struct http_sink_settings *settings, const struct connect_config *config,
-                        struct connect_error *error) {
-    const char *separator = connect_config_text(config, "header.separator");
-    settings->header_texts = secret_copy(connect_config_text(config, "headers"));
-
-    for (char *line = settings->header_texts, *next; line; line = next) {
-        next = *separator ? strstr(line, separator) : NULL;
-        if (next) {
-            *next = 0;
-            next += strlen(separator);
-        }
-        if (*trim(line) && add_header(settings, line, error)) return OE_INVALID;
-    }
-    return 0;
-}
-
-static void wipe_and_free(struct strbuf *text) {
-    if (text->s) explicit_bzero(text->s, text->cap);
-    strbuf_free(text);
-}
-
 static int read_login(struct http_sink_settings *settings, const struct connect_config *config,
                       struct connect_error *error) {
     const char *user = connect_config_text(config, "connection.user") ?: "";
@@ -197,33 +53,19 @@ static int read_login(struct http_sink_settings *settings, const struct connect_
     if (type == AUTH_NONE && (*user || *password || *token))
         return connect_fail(error, OE_INVALID, "A login is given: set this to BASIC or BEARER.");
     if (type == AUTH_NONE) return 0;
-    if (has_header(settings, "Authorization"))
+    if (sink_headers_has(&settings->headers, "Authorization"))
         return connect_fail(error, OE_INVALID, "The headers have Authorization already: set this to NONE.");
     if (type == AUTH_BASIC && (!*user || strchr(user, ':')))
         return connect_fail(error, OE_INVALID, "BASIC needs a connection.user, without a colon.");
-    if (type == AUTH_BEARER && (!*token || has_control(token)))
+    if (type == AUTH_BEARER && !sink_header_is_value(kstr_of(token)))
         return connect_fail(error, OE_INVALID, "BEARER needs a bearer.token, in one line.");
 
-    struct strbuf login, value;
-    strbuf_init(&login, SIZE_MAX);
-    strbuf_init(&value, SIZE_MAX);
-    if (type == AUTH_BASIC) {
-        strbuf_addf(&login, "%s:%s", user, password);
-        strbuf_adds(&value, "Basic ");
-        base64_add(&value, login.s, login.len);
-    } else {
-        strbuf_addf(&value, "Bearer %s", token);
-    }
-    if (!strbuf_ok(&login) || !strbuf_ok(&value)) abort();
-
-    settings->authorization = secret_copy(value.s);
-    settings->headers[settings->headers_n++] = (struct http_header){"Authorization", settings->authorization};
-    wipe_and_free(&login);
-    wipe_and_free(&value);
+    if (type == AUTH_BASIC)
+        sink_headers_set_basic(&settings->headers, user, password);
+    else
+        sink_headers_set_bearer(&settings->headers, kstr_of(token));
     return 0;
 }
-
-/* ---- all of it ---- */
 
 static enum http_framing choose_framing(const struct http_sink_settings *settings,
                                         const struct connect_config *config) {
@@ -254,22 +96,19 @@ int http_sink_settings_read(struct http_sink_settings *settings, const struct co
     output_format_read(&settings->format, config);
 
     *key = "http.api.url";
-    if (check_url(settings->url, error)) return OE_INVALID;
+    if (http_sink_check_url(settings->url, false, error)) return OE_INVALID;
     *key = "headers";
-    if (read_headers(settings, config, error)) return OE_INVALID;
+    if (sink_headers_parse(&settings->headers, connect_config_text(config, "headers"),
+                           connect_config_text(config, "header.separator"), error))
+        return OE_INVALID;
     *key = "auth.type";
     if (read_login(settings, config, error)) return OE_INVALID;
 
-    if (!has_header(settings, "Content-Type"))
-        settings->headers[settings->headers_n++] =
-            (struct http_header){"Content-Type", content_type_of(settings)};
+    sink_headers_default_type(&settings->headers, content_type_of(settings));
     return 0;
 }
 
-void http_sink_settings_free(struct http_sink_settings *settings) {
-    secret_free(settings->header_texts);
-    secret_free(settings->authorization);
-}
+void http_sink_settings_free(struct http_sink_settings *settings) { sink_headers_free(&settings->headers); }
 
 void http_sink_validate(const struct connect_config *config, const struct connect_guards *guards,
                         struct connect_problems *problems) {

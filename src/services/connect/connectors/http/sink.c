@@ -17,10 +17,11 @@
 #include "services/connect/connectors/http/bulk.h"
 #include "services/connect/connectors/http/progress.h"
 #include "services/connect/connectors/http/settings.h"
+#include "services/connect/connectors/http/url.h"
 #include "services/connect/connectors/output/outbound.h"
 #include "services/connect/interfaces/sink.h"
 
-enum { URL_MAX = 64 << 10, IDEMPOTENCY_KEY_MAX = 320, BUFFER_KEPT = 16 << 10 };
+enum { IDEMPOTENCY_KEY_MAX = 320, BUFFER_KEPT = 16 << 10 };
 
 struct item {
     const struct connect_record *record;
@@ -94,27 +95,20 @@ static int send_request(struct http_sink *sink, const struct item *items, int n,
                                    .timeout_ms = settings->timeout_ms,
                                    .connect_ms = settings->connect_ms,
                                    .response_max = is_bulk ? BULK_ANSWER_MAX : 0};
-    memcpy(request.headers, settings->headers, sizeof settings->headers);
+    memcpy(request.headers, settings->headers.at, sizeof settings->headers.at);
 
     /* A second _bulk may lack documents from the middle, and each has its own id. */
     char key[IDEMPOTENCY_KEY_MAX];
     const struct connect_origin *first = &items[0].record->origin;
     snprintf(key, sizeof key, "%s+%d+%" PRId64 "-%" PRId64, first->topic, first->partition, first->offset,
              items[n - 1].record->origin.offset);
-    if (!is_bulk) request.headers[settings->headers_n] = (struct http_header){"Idempotency-Key", key};
+    if (!is_bulk) request.headers[settings->headers.n] = (struct http_header){"Idempotency-Key", key};
 
-    struct strbuf why;
-    strbuf_init(&why, 2 * (size_t)URL_MAX);
-    int err = http_send(sink->outbound.client, &request, response, &why);
+    int err = outbound_send(&sink->outbound, &request, "The server", response, error);
 
     /* The status decides, also if the body after it is too long or is cut off. */
     bool needs_body = is_bulk && response->status < 300;
-    if (response->status && !needs_body) err = 0;
-    if (err)
-        err = connect_fail(error, err == OE_INVALID ? OE_INVALID : OE_AGAIN, "The server%s",
-                           why.len > sink->url.len ? why.s + sink->url.len : " cannot be reached");
-    strbuf_free(&why);
-    return err;
+    return response->status && !needs_body ? 0 : err;
 }
 
 /* ---- a batch ---- */
@@ -310,8 +304,8 @@ static int http_sink_start(struct sink_task *task, const struct connect_config *
 
     struct http_sink *sink = xcalloc(1, sizeof *sink);
     sink->task = sink->progress.task = task;
-    strbuf_init(&sink->url, URL_MAX);
-    strbuf_init(&sink->record_url, URL_MAX);
+    strbuf_init(&sink->url, HTTP_SINK_URL_MAX);
+    strbuf_init(&sink->record_url, HTTP_SINK_URL_MAX);
     strbuf_init(&sink->record_text, OUTPUT_RECORD_MAX);
     strbuf_init(&sink->texts, SIZE_MAX); /* batch.max.bytes bounds these two */
     strbuf_init(&sink->body, SIZE_MAX);

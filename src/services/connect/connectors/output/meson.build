@@ -1,1 +1,1 @@
-sources += files('format.c', 'outbound.c')
+sources += files('confluent.c', 'format.c', 'outbound.c')

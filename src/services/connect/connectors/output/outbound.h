@@ -31,6 +31,10 @@ void outbound_validate(const struct connect_config *config, const struct connect
 /* *outbound must stay where it is. 0 or OE_INVALID; close it in either case. */
 int outbound_open(struct outbound *outbound, struct connect_task *task, const struct connect_config *config,
                   const char *url, struct connect_error *error);
+/* As http_send, but the message begins with `server` and lacks the URL, which may be a secret. 0, OE_AGAIN or
+ * OE_INVALID. */
+int outbound_send(struct outbound *outbound, const struct http_request *request, const char *server,
+                  struct http_response *response, struct connect_error *error);
 /* After a request has failed: as task->wait. The host is then looked up again. */
 bool outbound_wait(struct outbound *outbound, const struct connect_error *cause, int least_ms);
 /* One that is all zeros is allowed. */

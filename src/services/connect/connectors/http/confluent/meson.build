@@ -1,0 +1,1 @@
+sources += files('keys.c', 'message.c', 'oauth.c', 'settings.c', 'sink.c')
