@@ -150,6 +150,9 @@ def what_is_refused():
             problems = node.problems({**config, key: value})
             check(list(problems) == [key] and words in problems[key][0], f"{key}={value}: {problems}")
 
+        own = {"connector.class": "HttpSink", "topics": "t", "http.api.url": mock.url, "batch.prefix": "["}
+        check("HttpSinkConnector" in node.problems(own)["batch.prefix"][0], "a key of the other class")
+
 
 if __name__ == "__main__":
     main()

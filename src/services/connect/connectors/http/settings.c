@@ -6,6 +6,8 @@
 
 enum { AUTH_NONE, AUTH_BASIC, AUTH_BEARER };
 
+#define OTHER_CLASS "For this key, set connector.class=io.confluent.connect.http.HttpSinkConnector."
+
 /* clang-format off */
 const struct connect_key http_sink_keys[] = {
     {"http.api.url", CONNECT_KEY_STRING, CONNECT_REQUIRED | CONNECT_TARGET | CONNECT_HOST, NULL,
@@ -39,6 +41,15 @@ const struct connect_key http_sink_keys[] = {
      "Ignored: tasks retry indefinitely while the server is unreachable."},
     {"retry.backoff.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
      "Ignored: the backoff between attempts grows automatically."},
+
+    CONNECT_LACKING("batch.prefix", NULL, OTHER_CLASS),
+    CONNECT_LACKING("batch.suffix", NULL, OTHER_CLASS),
+    CONNECT_LACKING("batch.separator", NULL, OTHER_CLASS),
+    CONNECT_LACKING("behavior.on.error", NULL, OTHER_CLASS),
+    CONNECT_LACKING_PREFIX("regex.", OTHER_CLASS),
+    CONNECT_LACKING_PREFIX("reporter.", OTHER_CLASS),
+    CONNECT_LACKING_PREFIX("oauth2.", OTHER_CLASS),
+    CONNECT_LACKING_PREFIX("https.ssl.", OTHER_CLASS),
     {0},
 };
 /* clang-format on */

@@ -11,6 +11,8 @@ enum { PREFIX_MAX = 400 }; /* leaves room in a name for the topic, twice */
 enum { TYPE_JSONL, TYPE_TEXT, TYPE_PARQUET };
 enum { COMPRESSED_NOT, COMPRESSED_BY_GZIP };
 
+#define OTHER_CLASS "For this key, set connector.class=io.confluent.connect.s3.S3SinkConnector."
+
 /* clang-format off */
 const struct connect_key object_sink_keys[] = {
     {"directory", CONNECT_KEY_STRING, CONNECT_IMPORTANT, NULL,
@@ -52,6 +54,14 @@ const struct connect_key object_sink_keys[] = {
      "Ignored: the backoff between attempts grows automatically."},
     {"retry.backoff.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
      "Ignored: the backoff between attempts grows automatically."},
+
+    CONNECT_LACKING("format.class", NULL, OTHER_CLASS),
+    CONNECT_LACKING("partitioner.class", NULL, OTHER_CLASS),
+    CONNECT_LACKING("path.format", NULL, OTHER_CLASS),
+    CONNECT_LACKING("partition.field.name", NULL, OTHER_CLASS),
+    CONNECT_LACKING("s3.compression.type", NULL, OTHER_CLASS),
+    CONNECT_LACKING("rotate.interval.ms", NULL, OTHER_CLASS),
+    CONNECT_LACKING_PREFIX("store.kafka.", OTHER_CLASS),
     {0},
 };
 /* clang-format on */

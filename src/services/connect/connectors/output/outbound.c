@@ -14,7 +14,7 @@ enum { RESOLVE_EVERY_MS = 30000, SENTENCE_MAX = 4096, KEY_NAME_MAX = 80 };
 
 /* HttpSinkConnector has Kafka's ssl.* keys after this prefix. The other sinks have only CERTIFICATES. */
 static const char *tls_prefix(const struct connect_config *config) {
-    return connect_key_find(config->keys, "https." CERTIFICATES) ? "https." : "";
+    return connect_key_find(config->keys, CERTIFICATES) ? "" : "https.";
 }
 
 /* NULL: the plug-in lacks the key or does not use it, or the value is empty. */

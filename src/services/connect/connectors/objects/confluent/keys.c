@@ -107,6 +107,8 @@ const struct connect_key confluent_s3_keys[] = {
     CONNECT_UNUSED("enable.conditional.writes", "No object is ever replaced."),
     CONNECT_UNUSED("s3.send.digest", "Each upload has a checksum."),
     CONNECT_UNUSED("s3.credentials.provider.sts.region", "The role is assumed in s3.region."),
+    CONNECT_UNUSED("s3.path.style.access", "Path style is the default: see s3.path.style.access.enabled."),
+    CONNECT_UNUSED("s3.endpoint", "A server other than Amazon's is named by store.url."),
     CONNECT_TUNING("s3.part.size"),
     CONNECT_TUNING("s3.part.retries"),
     CONNECT_TUNING("s3.retry.backoff.ms"),
