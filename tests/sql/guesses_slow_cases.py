@@ -8,6 +8,7 @@ from lib import pgwire, sql
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main
 
+from queries import BROKER, WEB
 from topics import expect, fields, stored, write, write_many
 
 
@@ -160,7 +161,7 @@ def copy_into_a_new_topic():
 
 @case(needs=(), seconds=180)
 def an_answer_does_not_depend_on_the_sample():
-    with sql.alone() as service:
+    with sql.alone(*WEB, **BROKER) as service:
         topic(service, "orders", [{"id": 1}, {"id": 2}])
         service.create("t")
         write_many(service, "t", {"price": 5, "n": 5}, 10000)
@@ -175,6 +176,11 @@ def an_answer_does_not_depend_on_the_sample():
         ):
             with service.connect() as c:
                 warns(c, statement, [[wanted]])
+
+        service.create("halves")
+        with service.connect() as c:
+            warns(c, "create continuous query q as insert into halves select price / 2 as p, n / 2 as n from t", [], '"n".*future records')
+            c.rows("drop continuous query q")
 
         write_many(service, "t", {}, 1_100_000)
         with service.connect() as c:

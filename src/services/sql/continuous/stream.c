@@ -13,6 +13,7 @@
 #include "services/sql/continuous/lookup.h"
 #include "services/sql/continuous/truncation.h"
 #include "services/sql/tables/cell.h"
+#include "services/sql/tables/guesses.h"
 
 enum {
     PAUSE_MS_LEAST = 10,
@@ -95,7 +96,10 @@ static int check_windows_stay(struct sql_stream *stream, struct sql_error *error
 static int compile_first_step(struct sql_stream *stream, struct sql_error *error) {
     for (int searches = 0;; searches++) {
         sql_step_open(&stream->first, &stream->query);
-        if (!sql_step_compile(&stream->first, NULL, 0, error)) return 0;
+        const struct sql_plan *plan = &stream->first.plan;
+        if (!sql_step_compile(&stream->first, NULL, 0, error) &&
+            !sql_guesses_check(plan->guesses, plan->guesses_n, error))
+            return 0;
 
         struct sql_snapshot *snapshot = sql_catalog_snapshot(stream->first.context.catalog);
         if (searches == SEARCHES_MAX || !sql_snapshot_search_fields(snapshot, error)) return OE_INVALID;

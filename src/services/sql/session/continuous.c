@@ -4,6 +4,7 @@
 #include "services/sql/session/select.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
+#include "services/sql/tables/guesses.h"
 #include "services/sql/tables/object_store.h"
 
 struct creation {
@@ -62,6 +63,10 @@ static int run_command(struct sql_portal *portal, struct sql_error *error) {
     else
         err = sql_continuous_drop(&command, error);
     if (!err && *notice.message) sql_session_notify(session, "NOTICE", &notice);
+    if (!err && creation) {
+        const struct sql_plan *plan = &creation->stream.first.plan;
+        sql_guesses_warn_of_future(plan->guesses, plan->guesses_n);
+    }
     return err;
 }
 

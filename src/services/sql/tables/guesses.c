@@ -56,18 +56,19 @@ int sql_guesses_check(const struct sql_guess *guesses, int n, struct sql_error *
     return err;
 }
 
-static void describe_guess(const struct sql_guess *guess, struct sql_error *report) {
+/* records: an adjective for those that could prove the guess wrong. */
+static void describe_guess(const struct sql_guess *guess, const char *records, struct sql_error *report) {
     const char *topic = table_of(guess)->topic->name;
     if (guess->column < 0)
         sql_fail(report, "01000",
-                 "\"%s\" was taken from the outer query, but unsampled records of topic \"%s\" may have such "
+                 "\"%s\" was taken from the outer query, but %s records of topic \"%s\" may have such "
                  "a field; qualify it with its table's name",
-                 guess->name, topic);
+                 guess->name, records, topic);
     else
         sql_fail(report, "01000",
-                 "column \"%s\" of topic \"%s\" was divided as an integer, but unsampled records may have "
+                 "column \"%s\" of topic \"%s\" was divided as an integer, but %s records may have "
                  "fractions; cast it to numeric, use div(), or declare the columns",
-                 guess->name, topic);
+                 guess->name, topic, records);
 }
 
 void sql_guesses_warn(const struct sql_guess *guesses, int n) {
@@ -79,8 +80,16 @@ void sql_guesses_warn(const struct sql_guess *guesses, int n) {
         if (is_checked) continue;
 
         struct sql_error report;
-        describe_guess(&guesses[i], &report);
+        describe_guess(&guesses[i], "unsampled", &report);
         sql_warnings_add(table->warnings, &report);
+    }
+}
+
+void sql_guesses_warn_of_future(const struct sql_guess *guesses, int n) {
+    for (int i = 0; i < n; i++) {
+        struct sql_error report;
+        describe_guess(&guesses[i], "future", &report);
+        sql_warnings_add(table_of(&guesses[i])->warnings, &report);
     }
 }
 
@@ -106,7 +115,7 @@ void sql_guesses_confirm(const struct sql_table *table, const int *columns, int 
         if (!column->is_guessed || column->type.oid != SQL_INT8) continue;
 
         struct sql_error report;
-        describe_guess(&(struct sql_guess){&table->relation, column->name, columns[i]}, &report);
+        describe_guess(&(struct sql_guess){&table->relation, column->name, columns[i]}, "unsampled", &report);
         sql_warnings_withdraw(table->warnings, &report);
     }
 }

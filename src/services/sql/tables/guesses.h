@@ -10,6 +10,8 @@
 int sql_guesses_check(const struct sql_guess *guesses, int n, struct sql_error *error);
 /* When the plan starts: adds a warning to the session's for each guess that could not be checked. */
 void sql_guesses_warn(const struct sql_guess *guesses, int n);
+/* For a continuous query: warns of every guess, since its records are still to come. */
+void sql_guesses_warn_of_future(const struct sql_guess *guesses, int n);
 /* A scan has decoded these n columns of all records, so their types need no warning. Any thread. */
 void sql_guesses_confirm(const struct sql_table *table, const int *columns, int n);
 
