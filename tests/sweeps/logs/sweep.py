@@ -83,6 +83,9 @@ class Story:
         times = self.dice.pick("rotations", [1, 2, 3], number)
         self.trial.step(f"from line {len(self.wanted)} on, about {times} rotations while the agent is {agent}")
 
+        if self.dice.pick("just-rotated", ["yes", "no", "no"], number) == "yes":
+            self.logger.pass_time()  # logrotate leaves an empty log, which has no content to be known by
+            time.sleep(self.random.choice([0, 0.5]))
         if agent == "down":
             self.host.kill()
         with frozen(self.host.agent) if agent == "frozen" else contextlib.nullcontext():
