@@ -126,6 +126,23 @@ def rotations_while_the_agent_is_down():
 
 
 @case(seconds=300, needs=())
+def a_compression_that_ends_after_the_next_file():
+    """The older file then has the later time."""
+    with Story() as host:
+        for form in ("app.log.{}", "old/app-{}.log", "2026-0{}/app.log"):
+            host.start_over()
+            host.log("app.log")
+            host.collect("app.log")
+            for number in (1, 2):
+                host.log("app.log")
+                host.move("app.log", form.format(number))
+            for number in (1, 2):
+                host.log("app.log")
+                host.move(form.format(number), form.format(number) + ".gz")
+                host.collect("app.log")
+
+
+@case(seconds=300, needs=())
 def a_new_file_each_day():
     with Story() as host:
         for form, pattern in (("app.log.2026-01-0{}", "current"), ("app-2026-01-0{}.log", "current"), ("2026/0{}/app.log", "current"),

@@ -499,20 +499,36 @@ static bool is_in_dated_folder(const struct family *family, const struct member 
     return is_dated;
 }
 
-/* The earliest time of the proof and the files after it, in ms since 1970. A compressed proof may be younger
- * than they are, because it has the time of its compression. */
+struct time_range {
+    int64_t seen_ns;  /* the live generation's last known write */
+    int64_t first_ns; /* the earliest time of a file that came after it */
+};
+
+static void on_file_like_proof(void *context, const char *folder, const char *name, uint64_t inode) {
+    struct time_range *range = context;
+    if (name_parse(name).compression != NAME_UNCOMPRESSED) return;
+
+    struct foreign_stat stat;
+    char *path = path_join(folder, name);
+    if (!foreign_stat(path, &stat) && stat.mtime_ns >= range->seen_ns && stat.mtime_ns < range->first_ns)
+        range->first_ns = stat.mtime_ns;
+    free(path);
+}
+
+/* The earliest time of the proof and the files after it, in ms since 1970. A compressed proof may have a
+ * later time than those that await their compression, and the trial may not have seen their folders. */
 static int64_t first_wanted_ms(struct plan *plan, const struct member *proof) {
-    int64_t first_ns = proof->stat.mtime_ns, seen_ns = first_ns;
+    struct time_range range = {proof->stat.mtime_ns, proof->stat.mtime_ns};
     vec_each (fate, &plan->fates) {
         const struct generation *g = fate->generation;
-        if (is_live(g) && g->stat.mtime_ns < seen_ns) seen_ns = g->stat.mtime_ns;
+        if (is_live(g) && g->stat.mtime_ns < range.seen_ns) range.seen_ns = g->stat.mtime_ns;
     }
 
-    vec_each (member, &plan->members) {
-        int64_t written_ns = member->stat.mtime_ns;
-        if (member > proof && written_ns >= seen_ns && written_ns < first_ns) first_ns = written_ns;
-    }
-    return first_ns / NS_PER_MS;
+    char *template = template_of_rotation(plan->family->name, proof->path);
+    if (template && proof->parsed.compression != NAME_UNCOMPRESSED)
+        template_list(template, on_file_like_proof, &range);
+    free(template);
+    return range.first_ns / NS_PER_MS;
 }
 
 static void take_on_layout(struct plan *plan, const struct member *proof, bool needs_template) {

@@ -2,7 +2,7 @@
  * rotated. Others have none, since a copy of the folder may have given them any times. */
 #include "services/collect/files/order.h"
 
-enum { NS_PER_SECOND = 1000000000 };
+enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000 };
 
 /* A compressed file may have the time of its compression. But the oldest files are compressed first. */
 static int compare_times(const struct member *x, const struct member *y) {
@@ -57,9 +57,19 @@ static int64_t written_ns_of(const struct member *member) {
     return fate && !fate->has_moved ? fate->generation->stat.mtime_ns : member->stat.mtime_ns;
 }
 
+/* Is it a newly rotated file beside a compressed one? Then it is the newer of the two, even if the other's
+ * compression has ended after its last line. */
+static bool awaits_compression(const struct plan *plan, const struct member *member,
+                               const struct member *other) {
+    if (member->fate || member->stat.mtime_ns / NS_PER_MS <= plan->follower->since_ms) return false;
+    return member->parsed.compression == NAME_UNCOMPRESSED && other->parsed.compression != NAME_UNCOMPRESSED;
+}
+
 /* -1: a is older; 1: b is; 0: nothing tells. */
-static int compare_by_evidence(const struct member *a, const struct member *b) {
+static int compare_by_evidence(const struct plan *plan, const struct member *a, const struct member *b) {
     if (a->fate && b->fate) return is_just_rotated(a) - is_just_rotated(b);
+    if (awaits_compression(plan, a, b)) return 1;
+    if (awaits_compression(plan, b, a)) return -1;
 
     /* Some compressors keep only the second of a file's time. */
     int64_t x = written_ns_of(a), y = written_ns_of(b);
@@ -76,7 +86,7 @@ unsigned order_judge(struct plan *plan) {
     vec_each (member, &plan->members) {
         if (!has_vote(member)) continue;
         if (previous && name_differs_in_count(&previous->parsed, &member->parsed))
-            against[member->parsed.suffix] += compare_by_evidence(previous, member);
+            against[member->parsed.suffix] += compare_by_evidence(plan, previous, member);
         previous = member;
     }
 
