@@ -130,6 +130,21 @@ def odd_records_change_no_type():
         equal(shown(c, "hopped", "odd_records"), "3", "the odd records, which are in two windows each")
 
 
+@case(needs=())
+def a_field_that_was_null_keeps_its_first_type():
+    with sql.alone(*WEB, **BROKER) as service, service.connect() as c:
+        service.create("t")
+        write(service, "t", [{"n": None}])
+        start(service, c, "q", "select n from t", "")
+        write(service, "t", [{"n": 1}])
+        wait_for_rows(c, "q", 1)
+
+        c.rows("alter continuous query q pause")
+        write(service, "t", [{"n": n} for n in ("2", "3", "4", 5)])
+        c.rows("alter continuous query q resume")
+        expect_records(service, c, "q", *((None, {"n": n}) for n in range(1, 6)))
+
+
 def survive_an_outage(interrupt, resume):
     with Broker("ottla", extra={**NO_RETENTION, **BROKER}) as broker, sql.Sql(broker.start().bootstrap, *WEB) as service:
         service.create("t")

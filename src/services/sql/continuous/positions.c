@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "kafka/record/murmur2.h"
 #include "services/sql/compiler/node.h"
 #include "services/sql/functions/time/shared.h"
 
@@ -142,6 +143,30 @@ int sql_stream_seek(struct sql_stream *stream, const char *start, struct sql_err
 
 /* ---- in a group ---- */
 
+enum { KEY_SIZE = 32, TYPES_MAX = 100 }; /* by default, an offset's metadata can have 4 KB */
+
+/* A field's name may have any length and any characters, so a hash stands for it. */
+static void make_type_key(const struct sql_untyped_field *field, char key[KEY_SIZE]) {
+    const char *topic = field->sample->topic;
+    snprintf(key, KEY_SIZE, "type_%08x%08x", murmur2(topic, strlen(topic)),
+             murmur2(field->name.s, (size_t)field->name.len));
+}
+
+/* Returns the mark with the types that steps have fixed. No other thread has the samples between two
+ * steps. */
+static const char *print_types(struct sql_stream *stream, const char *mark, struct arena *arena) {
+    int printed = 0;
+    vec_each (untyped, &stream->untyped) {
+        const struct sql_field *field = sql_fields_find(&untyped->sample->fields, untyped->name);
+        if (!mark || !field || !field->fixed || printed++ >= TYPES_MAX) continue;
+
+        char key[KEY_SIZE];
+        make_type_key(untyped, key);
+        mark = arena_printf(arena, "%s %s=%" PRIu32, mark, key, field->type);
+    }
+    return mark;
+}
+
 /* NULL: the arena is full. */
 static const char *print_mark(const struct sql_stream *stream, const struct sql_place *place,
                               struct arena *arena) {
@@ -201,7 +226,7 @@ void sql_mark_read(struct kstr metadata, int32_t partition, struct sql_mark *mar
     read_number(metadata, "open", -INT64_MAX, INT64_MAX, &mark->open_us);
 
     for (int i = 0; i < SQL_PROBLEMS; i++) {
-        char offset_key[32];
+        char offset_key[KEY_SIZE];
         snprintf(offset_key, sizeof offset_key, "%s_at", sql_problem_words[i].key);
 
         struct sql_tally *tally = &mark->counts.problems[i];
@@ -222,7 +247,7 @@ int sql_stream_commit(struct sql_stream *stream, struct processor *processor, st
         struct sql_place *place = &stream->places.at[i];
         if (!place->has_changed) continue;
 
-        const char *mark = print_mark(stream, place, &arena);
+        const char *mark = print_types(stream, print_mark(stream, place, &arena), &arena);
         fits &= mark != NULL;
         vec_push(&positions,
                  (struct producer_offset){kstr_of(stream->topic->name), i, place->needed, kstr_of(mark)});
@@ -235,6 +260,16 @@ int sql_stream_commit(struct sql_stream *stream, struct processor *processor, st
     vec_free(&positions);
     arena_free(&arena);
     return err;
+}
+
+static void restore_types(struct sql_stream *stream, struct kstr metadata) {
+    vec_each (untyped, &stream->untyped) {
+        char key[KEY_SIZE];
+        int64_t type = 0;
+        make_type_key(untyped, key);
+        read_number(metadata, key, 0, UINT32_MAX, &type);
+        sql_fields_assume(&untyped->sample->fields, untyped->name, (uint32_t)type);
+    }
 }
 
 /* A commit has only the places that have changed, so the newest says which windows are open. */
@@ -276,6 +311,7 @@ int sql_stream_restore(struct sql_stream *stream, const char *group, const struc
         if (owned[i].committed < 0 && owned[i].partition < partitions_n)
             return fail_lost(stream, group, owned[i].partition, error);
         restore_place(stream, &owned[i]);
+        restore_types(stream, owned[i].metadata);
     }
     return 0;
 }

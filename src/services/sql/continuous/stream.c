@@ -145,6 +145,7 @@ void sql_stream_close(struct sql_stream *stream) {
     sql_stream_reset(stream);
     vec_each (lookup, &stream->lookups) sql_lookup_destroy(*lookup);
     vec_free(&stream->lookups);
+    vec_free(&stream->untyped);
     sql_windows_free(&stream->windows);
     sql_step_close(&stream->first);
 }

@@ -52,6 +52,12 @@ struct sql_place {
     int64_t active_us; /* when the last record near that time was read; 0: never */
 };
 
+/* A field that had no type when the query was created. The type that it gets is kept with the offsets. */
+struct sql_untyped_field {
+    struct sql_sample *sample;
+    struct kstr name;
+};
+
 /* It must not move. */
 struct sql_stream {
     struct sql_stream_query query;
@@ -65,7 +71,8 @@ struct sql_stream {
     /* The first window that it has ever had, that it could compute again, and that is open; in this order. */
     int64_t origin_us, kept_us, open_us;
     struct sql_delay delay;
-    int pause_ms; /* how long to wait before the next step */
+    VEC(struct sql_untyped_field) untyped; /* the owner fills it */
+    int pause_ms;                          /* how long to wait before the next step */
 
     /* private */
     int64_t share;              /* of each partition in one step: offsets, or panes that close */

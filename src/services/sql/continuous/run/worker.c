@@ -103,6 +103,21 @@ static int assume_fields(struct worker *worker, struct sql_error *error) {
     return err;
 }
 
+static void list_untyped_fields(struct worker *worker) {
+    struct sql_stream *stream = &worker->stream;
+    for (int scan = 0; scan < stream->first.plan.scans_n; scan++) {
+        struct sql_sample *sample = sql_step_table(&stream->first, scan)->sample;
+        const struct jvalue *fields = jvalue_get(worker->body.fields, sample->topic);
+
+        const struct jmember *field;
+        for (size_t i = 0; (field = jvalue_member_at(fields, i)); i++) {
+            int64_t type;
+            if (!jvalue_integer(&field->value, 1, UINT32_MAX, &type))
+                vec_push(&stream->untyped, (struct sql_untyped_field){sample, jvalue_kstr(&field->name)});
+        }
+    }
+}
+
 static int make_context(struct worker *worker, struct sql_context *context, struct sql_error *error) {
     const struct sql_body *body = &worker->body;
     uint32_t n = jvalue_count(body->search_path);
@@ -133,6 +148,7 @@ static int open_query(struct worker *worker, struct sql_error *error) {
         return OE_INVALID;
     worker->sink.limits = &worker->process.limits;
     if (sql_stream_open(&worker->stream, &query, error)) return OE_INVALID;
+    list_untyped_fields(worker);
 
     /* Offsets name their topic only by its name. */
     return sql_stream_check_topic(&worker->stream, &worker->body.source_id, error);
