@@ -214,6 +214,8 @@ def windows_on_a_field():
         write(service, "t", [event(5), event(190)], partition=1)
         for name, query in queries.items():
             start(service, c, name, query)
+        notices = c.query(f"begin; declare c cursor for subscribe {queries['iso']}; rollback").notices
+        check("will lack the records before" in str(notices), f"the notices of a start at the end: {notices}")
 
         def expect_windows(name):
             wanted = lines(c, f"select * from ({queries[name]}) q where w is not null order by 1")

@@ -141,6 +141,18 @@ int sql_stream_seek(struct sql_stream *stream, const char *start, struct sql_err
     return err;
 }
 
+bool sql_stream_starts_midway(const struct sql_stream *stream, struct sql_error *notice) {
+    bool skips_records = false;
+    for (int i = 0; i < stream->places.n && i < stream->topic->partitions_n; i++)
+        skips_records |= stream->places.at[i].needed > stream->topic->partitions[i].start;
+    if (!skips_records || !stream->windows.window.field) return false;
+
+    sql_fail(notice, "00000", "the first windows of \"%s\" will lack the records before the query's start",
+             stream->windows.window.field);
+    sql_add_hint(notice, "WITH (start = 'earliest') includes them.");
+    return true;
+}
+
 /* ---- in a group ---- */
 
 enum { KEY_SIZE = 32, TYPES_MAX = 100 }; /* by default, an offset's metadata can have 4 KB */

@@ -189,6 +189,8 @@ static int run_subscribe(struct sql_portal *portal, struct sql_error *error) {
         sql_stream_seek(stream, tree_text(portal->statement.node, "start"), error))
         return OE_INVALID;
 
+    struct sql_error notice;
+    if (sql_stream_starts_midway(stream, &notice)) sql_session_notify(portal->session, "NOTICE", &notice);
     sql_step_fix_types(&stream->first);
     advise_psql(portal);
     return 0;
