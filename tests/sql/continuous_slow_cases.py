@@ -204,7 +204,7 @@ def event(minute, **more):
 @case(needs=(), seconds=360)
 def windows_on_a_field():
     queries = {
-        "iso": "select date_trunc('hour', at::timestamptz) w, count(*), sum(n) from t where kind = 'sale' group by 1",
+        "iso": "select date_trunc('hour', at) w, count(*), sum(n) from t where kind = 'sale' group by 1",
         "nested": """with e as (select to_timestamp((meta ->> 'ms')::int8 / 1000) as happened, * from t where kind = 'sale')
                      select w, count(*), sum(n) from e, hop(happened, '1 hour', '30 min') w group by w""",
     }
