@@ -63,13 +63,13 @@ def exact_values_do_not_bypass_a_transformation():
         node.wait_trace("one", "cannot express months and days")
 
 
-# A column's type, a value that it keeps, and one that it would change.
+# A column's type, a value that it keeps, and one that it would change or cannot hold.
 ROUNDED = [
     ("numeric(10,2)", "1.2300", 1.234), ("numeric(10,2)", 1.5e7, 1e-7), ("numeric(5,-2)", 1200, 1230), ("money", 0.05, 0.051),
     ("numeric(5,1)[]", [1.5, None], [1.5, 1.25]), ("real", 0.1, 0.123456789), ("real", 1.2621775e-29, 16777217), ("float8", 0.1 + 0.2, 2**53 + 1),
     ("int", "0", "007"), ("date", "2026-01-02T00:00:00Z", "2026-01-02 10:00"), ("time", "10:00:00+00:00", "10:00:00+02"),
     ("time(0)", "10:00:00.000", "10:00:00.5"), ("timestamptz(3)", "2026-01-02T10:00:00.123000Z", "2026-01-02T10:00:00.1234Z"),
-    ("interval(0)", 2000000, 2500000),
+    ("interval(0)", 2000000, 2500000), ("int", 1, 2**40), ("int", 1, 1.5), ("varchar(3)", "abc", "abcd"), ("numeric(3)", 999, 1000),
 ]  # fmt: skip
 
 
@@ -86,6 +86,12 @@ def the_sink_changes_nothing_in_silence():
         twins = Sink(node, database, "twins", UPSERT, EVOLVE, {"collection.name.format": "${source.table}"})
         twins.write(*[({"id": 1}, {**event("c", {"id": 1}), "source": {"table": name}}) for name in ("Orders", "orders")])
         twins.check_dead_letters({1: "would share"})
+
+        database.rows("create table single (id int primary key, r real)")
+        node.web.create("single")
+        produce(node.bootstrap, "single", [Table({"r": schema("double")}).change("c", id=1, r=number) for number in (0.5, 0.1)])
+        node.create("single", sink_config(database.port, "single", UPSERT))
+        check("offset 1 of" in node.wait_failed("single"), "the double that a real cannot hold")
 
         node.web.create("grown")
         produce(node.bootstrap, "grown", [Table({}).flat(id=1), Table({"w": schema("int32", optional=False)}).flat(id=2, w=2)])

@@ -572,8 +572,8 @@ def taking_over_and_handing_back():
 
     def wait_for_offset(worker, condition, name="one"):
         def reached():
-            offsets = (worker.ask("GET", route(name, "/offsets")) or {}).get("offsets")
-            return offsets and condition(offsets[0]["offset"])
+            offsets = (worker.ask("GET", route(name, "/offsets")) or {}).get("offsets", [])
+            return any(condition(entry["offset"]) for entry in offsets if entry["partition"] == {"server": name})
 
         wait_for(reached, "Debezium's offset", 4 * PATIENCE, 0.5)
 

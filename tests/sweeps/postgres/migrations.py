@@ -4,7 +4,7 @@ from sweeps.postgres.tables import VALUES, Column, Table, literal, quote
 
 WIDENINGS = {"scale": ("numeric(10,2)", "numeric(12,4)"), "any-scale": ("numeric(10,2)", "numeric"), "date": ("date", "timestamp"),
              "timestamp": ("timestamp(3)", "timestamp"), "time": ("time(0)", "time"), "real": ("real", "float8")}  # fmt: skip
-WIDENINGS |= {"int": ("int", "bigint"), "int-to-numeric": ("int", "numeric(12,4)"), "varchar": ("varchar(5)", "text")}
+WIDENINGS |= {"int": ("int", "bigint"), "int-to-numeric": ("smallint", "numeric(12,4)"), "varchar": ("varchar(5)", "text")}
 COMPUTED = {"timestamptz": "now()", "uuid": "gen_random_uuid()", "float8": "random()"}
 USUAL_TYPES = ["boolean", "int", "bigint", "text", "varchar(5)", "numeric(10,2)", "date", "timestamp", "timestamptz", "jsonb", "mood", "uuid"]
 

@@ -14,6 +14,8 @@
  * halves it, down to single records in their order. */
 #include "services/connect/connectors/postgres/sink/batch.h"
 
+#include <float.h>
+#include <math.h>
 #include <stddef.h>
 
 #include "services/connect/connectors/postgres/hints.h"
@@ -140,6 +142,7 @@ static bool may_keep_values(const struct pgsink_settings *settings, const struct
  * rows. */
 static bool takes_exact_values(const struct pgsink_type *type) {
     switch (type->kind) {
+    case PGSINK_INTEGER:
     case PGSINK_NUMERIC:
     case PGSINK_DATE:
     case PGSINK_TIME:
@@ -170,13 +173,20 @@ static struct kstr find_exact_text(const struct pgsink_column *column, const str
 }
 
 static int check_rounding(struct pgsink_batch *batch, const struct pgsink_column *column,
-                          enum connect_type type, struct connect_error *error) {
+                          const struct pgsink_change *change, const struct connect_data *data,
+                          struct connect_error *error) {
     enum pgsink_kind kind = column->type.kind;
+    enum connect_type type = data->value.type;
     bool is_wide_enough = (kind == PGSINK_DOUBLE && connect_type_is_real(type)) ||
                           (kind == PGSINK_REAL && type == CONNECT_FLOAT32);
     if (is_wide_enough || batch->settings->allows_rounding) return 0;
 
     const char *loss = pgsink_find_rounding(&column->type, strbuf_str(&batch->text));
+
+    /* The source's column is a double. A real prints 0.1 too, but not once it has been widened. */
+    if (kind == PGSINK_REAL && type == CONNECT_FLOAT64 && data->schema && change->is_envelope &&
+        fabs(data->value.real) <= FLT_MAX && (double)(float)data->value.real != data->value.real)
+        loss = "digits";
     if (!loss) return 0;
     return connect_fail(error, OE_MALFORMED,
                         "the value would lose %s. Widen the column with ALTER TABLE and restart the task, or "
@@ -231,7 +241,7 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
         strbuf_add(&batch->text, exact.s, (size_t)exact.len);
     else
         rc = pgsink_print(&printer, &field->data);
-    if (!rc) rc = check_rounding(batch, column, field->data.value.type, error);
+    if (!rc) rc = check_rounding(batch, column, change, &field->data, error);
     if (rc) return rc;
 
     row->texts[i] = keep_text(batch);

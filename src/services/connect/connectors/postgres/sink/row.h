@@ -24,7 +24,8 @@ struct pgsink_row {
     struct pgsink_row *next;
     struct pgsink_shape *shape;
     bool is_superseded;
-    struct kstr texts[]; /* for each column that has a value or is a key; null for SQL's NULL */
+    /* For each column that has a value or is a key, with a NUL after it; null for SQL's NULL. */
+    struct kstr texts[];
 };
 
 #endif

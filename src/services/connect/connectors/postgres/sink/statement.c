@@ -244,6 +244,33 @@ static bool is_bad_text(const char *state) {
            !strcmp(state, "54001");
 }
 
+static bool is_data_exception(const char *state) { return !strncmp(state, "22", 2); }
+
+/* PostgreSQL does not say which column a value is unfit for, so this tries the row's values one by one. It
+ * replaces the failed transaction with an empty one. NULL: no value fails by itself. */
+static const struct pgsink_column *find_unfit_column(struct postgres *db, const struct pgsink_row *row,
+                                                     struct arena *arena) {
+    const struct pgsink_table *table = row->shape->table;
+    struct connect_error ignored;
+    if (postgres_run(db, "ROLLBACK; BEGIN", &ignored)) return NULL;
+
+    for (int i = 0; i < table->columns_n; i++) {
+        if (!is_sent(row->shape, i) || row->texts[i].len < 0) continue;
+
+        /* Unlike a cast, this function refuses a string that is too long. */
+        const struct pgsink_column *column = &table->columns[i];
+        const char *sql = arena_printf(
+            arena,
+            "SELECT FROM jsonb_populate_record(NULL::%s, jsonb_build_object($1::text, $2::text::%s::text))",
+            table->name, column->cast);
+        const char *const parameters[] = {column->name, row->texts[i].s};
+        if (!sql) return NULL;
+        if (postgres_query(db, sql, parameters, 2, NULL, &ignored))
+            return is_data_exception(db->state) ? column : NULL;
+    }
+    return NULL;
+}
+
 static int fail_key(const struct pgsink_shape *shape, const struct connect_error *cause,
                     struct connect_error *error) {
     struct strbuf key;
@@ -282,5 +309,12 @@ int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings
             shape->table->name, find_placeholder(shape)->name);
     if (rc == OE_INVALID && !strcmp(db->state, "42P10")) return fail_key(shape, &cause, error);
     if (rc == OE_INVALID && is_bad_text(db->state)) rc = OE_MALFORMED;
+
+    const struct pgsink_column *unfit = NULL;
+    if (rc == OE_MALFORMED && n == 1 && is_data_exception(db->state))
+        unfit = find_unfit_column(db, rows, arena);
+    if (unfit)
+        return connect_fail(error, rc, "The column %s of %s cannot be written. %s", unfit->name,
+                            shape->table->name, cause.message);
     return connect_fail(error, rc, "Writing to %s failed. %s", shape->table->name, cause.message);
 }

@@ -332,8 +332,8 @@ static int query_tables(const struct cdc_check *check, struct cdc_list *list, st
     strbuf_adds(&ids, "0}");
 
     const struct connect_pipeline *pipeline = &check->settings->pipeline;
-    const char *const parameters[] = {strbuf_str(&ids),
-                                      pipeline->keeps_schemas && pipeline->keeps_fields ? "true" : "false",
+    bool has_initial_values = pipeline->keeps_schemas && pipeline->keeps_fields && !check->settings->masks.n;
+    const char *const parameters[] = {strbuf_str(&ids), has_initial_values ? "true" : "false",
                                       check->settings->publication};
     int rc = postgres_query(check->db, tables_query, parameters, 3, result, error);
     strbuf_free(&ids);
