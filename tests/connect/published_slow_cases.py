@@ -8,7 +8,7 @@ import subprocess
 from lib import pgwire
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, wait_for
-from lib.connect import PATIENCE, ConnectNode, route
+from lib.connect import JSON, PATIENCE, ConnectNode, route
 from lib.postgres import Postgres
 
 from postgres_sink.tools import Table, produce, schema, sink_config
@@ -335,6 +335,22 @@ def several_tables_in_one_topic():
         names = {(value["schema"]["name"], value["schema"]["fields"][1]["name"]) for value in values_of(records)}
         equal(names, {("s.public.parts.Envelope", "s.public.parts.Value")}, "the names of the schemas")
         equal(node.wait_records("s.public.other", 1)[0]["key"], '{"id":1}', "the key of a table that does not match")
+
+
+@case(seconds=600, needs=())
+def an_outbox_of_bytes():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table outbox (id int primary key, aggregatetype text, owner text, payload bytea)")
+        router = transformed_by("io.debezium.transforms.outbox.EventRouter", {"table.field.event.payload.id": "owner"})
+        converter = {"value.converter": "io.debezium.converters.ByteBufferConverter", "value.converter.delegate.converter.type": JSON,
+                     "value.converter.delegate.converter.type.schemas.enable": "false"}  # fmt: skip
+        node.create("s", config_of(database, "s", {**router, **converter, "provide.transaction.metadata": "true"}))
+        wait_streaming(database)
+        database.rows("insert into outbox values (1, 'order', 'ann', 'as it is')")
+
+        [event] = node.wait_records("outbox.event.order", 1)
+        equal((event["key"], event["value"]), ('"ann"', "as it is"), "the event")
+        equal(values_of(node.wait_records("s.transaction", 1))[0]["status"], "BEGIN", "what the delegate has written")
 
 
 if __name__ == "__main__":

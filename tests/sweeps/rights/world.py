@@ -195,6 +195,8 @@ class World:
             "to-hook": {**http, "connector.class": "HttpSinkConnector", "topics": "lines", "https.ssl.keystore.key": ""},
             "to-postgres": {"connector.class": "JdbcSinkConnector", "topics": "lines", "connection.username": "shop",
                             "connection.url": f"jdbc:postgresql://{dead().address}/shop"},
+            "to-jdbc": {"connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": "lines", "connection.sslkey": "",
+                        "connection.url": f"jdbc:postgresql://{dead().address}/shop?user=shop&password={self.secrets.make('URL of to-jdbc')}"},
             "from-postgres": {"connector.class": "PostgresConnector", "database.hostname": "127.0.0.1", "database.port": dead().port,
                               "database.user": "shop", "database.dbname": "shop", "topic.prefix": "captured"},
         }  # fmt: skip

@@ -22,6 +22,8 @@ static const struct {
     const char *name;
     const struct connect_plugin *plugin;
 } other_names[] = {
+    {"io.debezium.converters.ByteArrayConverter", &binary_data_converter.plugin},
+    {"io.debezium.converters.ByteBufferConverter", &binary_data_converter.plugin},
     {"io.debezium.transforms.UnwrapFromEnvelope", &new_record_state_transform.plugin},
     {"io.debezium.transforms.ToLogicalTopicRouter", &table_router_transform.plugin},
 };

@@ -26,6 +26,7 @@
     PLUGIN(connect_converter, json_converter) \
     PLUGIN(connect_converter, string_converter) \
     PLUGIN(connect_converter, bytes_converter) \
+    PLUGIN(connect_converter, binary_data_converter) \
     PLUGIN(connect_converter, header_converter) \
     PLUGIN(connect_converter, boolean_converter) \
     PLUGIN(connect_converter, short_converter) \
