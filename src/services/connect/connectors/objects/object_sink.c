@@ -15,6 +15,7 @@
 #include "services/connect/connectors/objects/parquet_process.h"
 #include "services/connect/connectors/objects/parquet_rows.h"
 #include "services/connect/connectors/objects/writer.h"
+#include "services/connect/connectors/output/fine_times.h"
 
 enum { HOUR_MS = 3600000, DAY_HOURS = 24, TOPIC_MAX = 255 };
 
@@ -26,6 +27,7 @@ struct line_writer {
     struct strbuf line; /* of the staged record */
     struct parquet_shape checked;
     struct codec *codec;
+    bool has_warned_of_time;
 };
 
 static struct line_writer *writer_of(struct object_writer *base) {
@@ -63,6 +65,8 @@ static int write_line(struct line_writer *writer, const struct connect_record *r
         err = output_write_json(&writer->settings.format, record, line, error);
     if (err) return err;
 
+    if (type == OBJECT_PARQUET)
+        output_warn_of_fine_time(writer->task, record, OUTPUT_MICROSECONDS, &writer->has_warned_of_time);
     strbuf_add(line, "\n", 1);
     return strbuf_ok(line) ? 0 : connect_fail_size(error);
 }

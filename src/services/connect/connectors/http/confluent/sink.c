@@ -15,6 +15,7 @@
 #include "services/connect/connectors/http/confluent/message.h"
 #include "services/connect/connectors/http/confluent/oauth.h"
 #include "services/connect/connectors/http/progress.h"
+#include "services/connect/connectors/output/fine_times.h"
 
 enum { BATCH_BYTES_ENOUGH = 16 << 20 };
 
@@ -26,6 +27,7 @@ struct confluent_sink {
     struct http_oauth oauth;
     struct http_progress progress;
     bool has_warned; /* of values that are not sent as JSON */
+    bool has_warned_of_time;
 
     /* The batch that is being gathered. It is empty between two puts. */
     VEC(const struct connect_record *) records;
@@ -206,6 +208,9 @@ static int add_record(struct confluent_sink *sink, const struct connect_record *
 
     if (!is_bad) {
         warn_of_java_text(sink, record);
+        if (sink->settings.is_json)
+            output_warn_of_fine_time(&sink->task->task, record, OUTPUT_MILLISECONDS,
+                                     &sink->has_warned_of_time);
         join_batch(sink, record);
         return 0;
     }

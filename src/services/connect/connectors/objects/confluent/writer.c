@@ -17,6 +17,7 @@
 #include "base/time/calendar.h"
 #include "services/connect/config/problems.h"
 #include "services/connect/connectors/objects/confluent/settings.h"
+#include "services/connect/connectors/output/fine_times.h"
 
 #define FOREVER_MS (INT64_MAX / 2)
 
@@ -28,6 +29,7 @@ struct confluent_writer {
     struct confluent_s3_settings settings;
     struct arena settings_memory, scratch;
     struct codec *codec;
+    bool has_warned_of_time;
 
     /* The staged record. */
     int64_t time_ms;
@@ -138,6 +140,11 @@ static int stage_part(struct confluent_writer *writer, const struct connect_reco
     if (s3_format_select(format, record, writer->task->schemas, &writer->scratch, &data, error))
         return OE_MALFORMED;
     staged->schema = data.schema;
+
+    enum output_time_unit unit =
+        format->kind == S3_FORMAT_PARQUET ? OUTPUT_MICROSECONDS : OUTPUT_MILLISECONDS;
+    if (format->kind != S3_FORMAT_BYTES)
+        output_warn_of_fine_time(writer->task, record, unit, &writer->has_warned_of_time);
     return s3_format_write(format, &data, &writer->scratch, &staged->line, error);
 }
 
