@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "base/prefix.h"
 
-enum { NAMES_SHOWN = 3 };
+enum { NAMES_SHOWN_BYTES = 400 };
 
 void coverage_init(struct coverage *coverage) {
     *coverage = (struct coverage){.parts = {{BACKUP_GROUPS, "groups"},
@@ -192,10 +192,11 @@ char *coverage_name_topics(const struct covered_topics *topics, char text[COVERA
 
     /* A topic's name has at most 249 bytes, so they fit. */
     int len = snprintf(text, COVERAGE_NAMES_MAX, "%d topics (", topics->n);
-    for (int i = 0; i < topics->n && i < NAMES_SHOWN; i++)
-        len += snprintf(text + len, (size_t)(COVERAGE_NAMES_MAX - len), "%s'%s'", i ? ", " : "",
-                        topics->at[i]->name);
-    snprintf(text + len, (size_t)(COVERAGE_NAMES_MAX - len), "%s)", topics->n > NAMES_SHOWN ? ", …" : "");
+    int shown = 0;
+    for (; shown < topics->n && len < NAMES_SHOWN_BYTES; shown++)
+        len += snprintf(text + len, (size_t)(COVERAGE_NAMES_MAX - len), "%s'%s'", shown ? ", " : "",
+                        topics->at[shown]->name);
+    snprintf(text + len, (size_t)(COVERAGE_NAMES_MAX - len), "%s)", topics->n > shown ? ", …" : "");
     return text;
 }
 

@@ -100,7 +100,7 @@ static int write_note(struct service_cluster *cluster, const char *const names[C
     if ((rights.operations & needed) != needed)
         return admin_fail(
             &cluster->admin,
-            "give the nodes the same ottla.connect.*.storage.topic settings, or run: ottla acl add "
+            "give the nodes the same settings for the connectors' topics, or run: ottla acl add "
             "%s read,write,create topic " SERVICES_TOPIC,
             cluster->user);
 

@@ -72,7 +72,7 @@ static void a_topic_is_absent_until_a_run_looks_for_it(void **state) {
     coverage_init(&coverage);
     add(&coverage, "abcde", WHOLE);
     add(&coverage, "a", (struct point_selection){true, "a"});
-    expect_absent(&coverage, ABSENCE_LEFT_OUT, "4 topics ('b', 'c', 'd', …)");
+    expect_absent(&coverage, ABSENCE_LEFT_OUT, "4 topics ('b', 'c', 'd', 'e')");
 
     add(&coverage, "ab", (struct point_selection){true, "[a-d]"});
     expect_absent(&coverage, ABSENCE_ANY, "topic 'e'");
