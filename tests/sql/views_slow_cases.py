@@ -8,6 +8,7 @@ import re
 from lib import sasl, sql, wire
 from lib.broker import ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
+from lib.nodes import BOTH, Nodes
 from lib.sql import fails
 from lib.web import AUTHORIZER, SCRAM
 
@@ -228,6 +229,20 @@ def deep_views_are_refused_and_leave_the_catalog_readable():
         c.rows("rollback to p")
         expect(c, f"select data_type from information_schema.columns where table_name = 'v{depth}'", "bigint")
         expect(c, "select sum(id) from v30", "3")
+
+
+@case(needs=(), seconds=300)
+def an_offline_catalog_is_an_error_and_no_guess():
+    with Nodes(BOTH, "broker") as nodes, sql.Sql(nodes[1].bootstrap) as service, service.connect() as c:
+        ottla(service.bootstrap, "topic", "create", "orders", "--assignment", "1")
+        ottla(service.bootstrap, "topic", "create", CATALOG, "--assignment", "2", "-c", "cleanup.policy=compact")
+        write(service, "orders", [{"n": 5}])
+        c.rows("create table orders (n float8)")
+
+        nodes[2].kill()
+        check(CATALOG in fails(c, "select n / 2 from orders", "58030")["M"], "the error does not name the topic")
+        nodes[2].start()
+        wait_for(lambda: c.query("select n / 2 from orders").rows == c.rows("select 2.5"), "the declared column")
 
 
 @case(needs=())
