@@ -210,7 +210,7 @@ function runningNow(left) {
     { name: "Name", class: "name", sort: (q) => q.name, cell: (q) => q.name },
     { name: "Owner", sort: (q) => q.owner, cell: (q) => q.owner ?? "–" },
     textColumn("Query", (q) => q.text),
-    { name: "State", sort: (q) => q.state, cell: (q) => [h("span", { class: { failed: "tag bad", retrying: "tag warn", expiring: "tag warn", waiting: "tag warn" }[q.state] ?? "tag" }, q.state), q.error && h("div", { class: "bad" }, q.error)] },
+    { name: "State", sort: (q) => q.state, cell: (q) => [h("span", { class: { failed: "tag bad", retrying: "tag warn", expiring: "tag warn", waiting: "tag warn" }[q.state] ?? "tag" }, q.state), q.error && h("div", { class: "bad" }, q.error), q.warning && h("div", {}, q.warning)] },
     { name: "Node", cell: (q) => q.node ?? "–" },
     figure("Lag", "lag"), figure("Records in", "records_in"), figure("Records out", "records_out"), figure("Late", "late_records"),
   ], [], "There is no continuous query.");

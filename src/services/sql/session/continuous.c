@@ -1,6 +1,7 @@
 /* CREATE, ALTER and DROP CONTINUOUS QUERY. Nothing can undo them, so they stand outside of transactions, as
  * PostgreSQL's CREATE DATABASE does. */
 #include "services/sql/continuous/manage.h"
+#include "services/sql/continuous/positions.h"
 #include "services/sql/session/select.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
@@ -63,6 +64,8 @@ static int run_command(struct sql_portal *portal, struct sql_error *error) {
     else
         err = sql_continuous_drop(&command, error);
     if (!err && *notice.message) sql_session_notify(session, "NOTICE", &notice);
+    if (!err && creation && sql_stream_starts_midway(&creation->stream, &notice))
+        sql_session_notify(session, "NOTICE", &notice);
     if (!err && creation) {
         const struct sql_plan *plan = &creation->stream.first.plan;
         sql_guesses_warn_of_future(plan->guesses, plan->guesses_n);
