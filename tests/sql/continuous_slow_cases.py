@@ -123,7 +123,8 @@ def odd_records_change_no_type():
         expect(c, "select _value from q", *(f'{{"n":{n}}}' for n in (9, 30, "null", "null", 500, 0.5, 7)))
 
         wait_until(c, "q", "odd_records", "4")
-        for text in ("columns: 3. The first in partition 0 is at offset 1.", "columns: 1. The first in partition 1 is at offset 2."):
+        for text in ("columns: 3. The first in partition 0 is at offset 1. A value was read as NULL. A value of another JSON type",
+                     "columns: 1. The first in partition 1 is at offset 2. A value was read as NULL. A SELECT"):  # fmt: skip
             check(text in shown(c, "q", "warning"), f"{text} is missing")
         wait_for(lambda: lines(c, "select count(*) from hopped") == ["4"], "the windows", seconds=120, pause=1)
         expect(c, "select max from hopped", "9", "9", "500", "500")

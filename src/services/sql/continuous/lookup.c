@@ -259,8 +259,8 @@ static int keep_record(struct update *update, const struct record *record, int32
     int n = record->value ? lookup->columns.n : 0;
     update->row.n = 0;
     if (n && sql_decoder_add_row(update->decoder, record, partition, &update->row, error)) return OE_INVALID;
-    if (sql_take_misfits(update->table->warnings))
-        sql_tally_count(&lookup->misfits, partition, record->offset);
+    unsigned oddities = sql_take_misfits(update->table->warnings);
+    if (oddities) sql_tally_add(&lookup->misfits, (struct sql_tally){1, partition, record->offset, oddities});
 
     size_t values_n = (size_t)n, size = sizeof *old + key_len;
     for (int i = 0; i < n; i++) measure_value(type_of_value(update, i), &update->values[i], &values_n, &size);

@@ -14,7 +14,7 @@ struct recount {
 };
 
 /* An error is left to the step that needs the record. */
-static bool is_misfit(struct recount *recount, const struct record *record, int32_t partition) {
+static unsigned find_oddities(struct recount *recount, const struct record *record, int32_t partition) {
     struct sql_error ignored;
     arena_reset(recount->row.arena);
     recount->row.n = 0;
@@ -34,9 +34,11 @@ static int recount_partition(struct recount *recount, struct sql_stream *stream,
     int err = 0;
 
     while (reader.next < reader.to && !(err = sql_reader_fetch(&reader, error))) {
-        for (int i = 0; i < reader.records_n; i++)
-            if (is_misfit(recount, &reader.records[i], partition))
-                sql_stream_count_problem(stream, SQL_MISFIT, partition, reader.records[i].offset);
+        for (int i = 0; i < reader.records_n; i++) {
+            unsigned oddities = find_oddities(recount, &reader.records[i], partition);
+            if (oddities) sql_stream_count_problem(stream, SQL_MISFIT, partition, reader.records[i].offset);
+            place->counts.problems[SQL_MISFIT].oddities |= oddities;
+        }
         place->checked = reader.next;
     }
     sql_reader_free(&reader);

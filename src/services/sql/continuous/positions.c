@@ -192,7 +192,10 @@ static const char *print_mark(const struct sql_stream *stream, const struct sql_
         if (tally->records)
             counts = arena_printf(arena, "%s %s=%" PRId64 " %s_at=%" PRId64, counts, key, tally->records, key,
                                   tally->offset);
+        if (counts && tally->oddities)
+            counts = arena_printf(arena, "%s %s_why=%" PRId64, counts, key, tally->oddities);
     }
+
     const struct sql_tally *joined = &place->counts.problems[SQL_LOOKUP_MISFIT];
     if (counts && joined->records)
         counts = arena_printf(arena, "%s lookup_partition=%" PRId64, counts, joined->partition);
@@ -238,13 +241,15 @@ void sql_mark_read(struct kstr metadata, int32_t partition, struct sql_mark *mar
     read_number(metadata, "open", -INT64_MAX, INT64_MAX, &mark->open_us);
 
     for (int i = 0; i < SQL_PROBLEMS; i++) {
-        char offset_key[KEY_SIZE];
+        char offset_key[KEY_SIZE], oddities_key[KEY_SIZE];
+        snprintf(oddities_key, sizeof oddities_key, "%s_why", sql_problem_words[i].key);
         snprintf(offset_key, sizeof offset_key, "%s_at", sql_problem_words[i].key);
 
         struct sql_tally *tally = &mark->counts.problems[i];
         *tally = (struct sql_tally){0, partition, -1};
         read_natural(metadata, sql_problem_words[i].key, &tally->records);
         read_natural(metadata, offset_key, &tally->offset);
+        read_natural(metadata, oddities_key, &tally->oddities);
     }
     read_natural(metadata, "lookup_partition", &mark->counts.problems[SQL_LOOKUP_MISFIT].partition);
 }

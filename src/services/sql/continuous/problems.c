@@ -2,14 +2,14 @@
 
 #include <inttypes.h>
 
+#include "base/strbuf.h"
+
 const struct sql_problem_words sql_problem_words[SQL_PROBLEMS] = {
     [SQL_LATE] = {"late", "records arrived after their window had closed",
                   "The option grace keeps windows open for longer."},
-    [SQL_MISFIT] = {"misfit", "records do not fit the types of their columns",
-                    "Their odd values were converted, or read as NULL. A SELECT of the record says which."},
-    [SQL_LOOKUP_MISFIT] =
-        {"lookup_misfit", "records of a joined table do not fit the types of their columns",
-         "Their odd values were converted, or read as NULL. A SELECT of the record says which."},
+    [SQL_MISFIT] = {"misfit", "records do not fit the types of their columns"},
+    [SQL_LOOKUP_MISFIT] = {"lookup_misfit",
+                           "records of a joined table do not fit the types of their columns"},
     [SQL_NO_TIME] = {"timeless", "records are in no window",
                      "Their time is NULL, infinite, or further ahead than the topic's retention."},
     [SQL_LOST_DELETE] =
@@ -23,6 +23,25 @@ void sql_tally_add(struct sql_tally *tally, struct sql_tally more) {
         *tally = more;
     else if (__builtin_add_overflow(tally->records, more.records, &tally->records))
         tally->records = INT64_MAX;
+    tally->oddities |= more.oddities;
+}
+
+static void explain_oddities(int64_t oddities, struct sql_error *warning) {
+    static const char *const effects[] = {
+        [SQL_ODD_UNREADABLE] = "A record had no readable fields.",
+        [SQL_ODD_MISFIT] = "A value was read as NULL.",
+        [SQL_ODD_CONVERTED] = "A value of another JSON type was converted.",
+        [SQL_ODD_ROUNDED] = "A value was rounded.",
+        [SQL_ODD_NANOSECONDS] = "A time kept only its microseconds.",
+        [SQL_ODD_CHARACTER] = "NUL or invalid characters were replaced.",
+    };
+    struct strbuf text;
+    strbuf_init(&text, sizeof warning->hint);
+    for (size_t i = 0; i < sizeof effects / sizeof *effects; i++)
+        if (oddities >> i & 1) strbuf_addf(&text, "%s ", effects[i]);
+
+    sql_add_hint(warning, "%sA SELECT names the field.", strbuf_str(&text));
+    strbuf_free(&text);
 }
 
 void sql_tally_describe(const struct sql_tally *tally, enum sql_problem problem, int64_t news,
@@ -37,12 +56,15 @@ void sql_tally_describe(const struct sql_tally *tally, enum sql_problem problem,
     if (tally->offset >= 0)
         sql_add_detail(warning, "The first in partition %" PRId64 " is at offset %" PRId64 ".",
                        tally->partition, tally->offset);
-    sql_add_hint(warning, "%s", words->hint);
+    if (words->hint)
+        sql_add_hint(warning, "%s", words->hint);
+    else
+        explain_oddities(tally->oddities, warning);
 }
 
-bool sql_take_misfits(struct sql_warnings *warnings) {
-    bool has_misfit = false;
+unsigned sql_take_misfits(struct sql_warnings *warnings) {
+    unsigned oddities = 0;
     for (struct sql_warning warning; sql_warnings_take(warnings, &warning);)
-        has_misfit |= warning.records > 0;
-    return has_misfit;
+        if (warning.records) oddities |= 1U << warning.oddity;
+    return oddities;
 }

@@ -9,7 +9,8 @@ enum sql_problem { SQL_LATE, SQL_MISFIT, SQL_LOOKUP_MISFIT, SQL_NO_TIME, SQL_LOS
 
 struct sql_problem_words {
     const char *key; /* in the metadata of an offset */
-    const char *what, *hint;
+    const char *what;
+    const char *hint; /* NULL: it follows from the oddities */
 };
 
 extern const struct sql_problem_words sql_problem_words[SQL_PROBLEMS];
@@ -18,19 +19,17 @@ extern const struct sql_problem_words sql_problem_words[SQL_PROBLEMS];
 struct sql_tally {
     int64_t records;
     int64_t partition, offset; /* of the first; offset -1: it is not known */
+    int64_t oddities;          /* of misfits: a bit for each enum sql_oddity among them */
 };
 
 /* Adds records that come after those of the tally. */
 void sql_tally_add(struct sql_tally *tally, struct sql_tally more);
-static inline void sql_tally_count(struct sql_tally *tally, int64_t partition, int64_t offset) {
-    sql_tally_add(tally, (struct sql_tally){1, partition, offset});
-}
 
 /* Fills in a warning. news: how many of the records the user has not been told of; 0 leaves that out. */
 void sql_tally_describe(const struct sql_tally *tally, enum sql_problem problem, int64_t news,
                         struct sql_error *warning);
 
-/* Removes all warnings. Returns whether one was about a record. */
-bool sql_take_misfits(struct sql_warnings *warnings);
+/* Removes all warnings. Returns the oddities of those about records, as in a tally. */
+unsigned sql_take_misfits(struct sql_warnings *warnings);
 
 #endif

@@ -159,7 +159,7 @@ struct sql_place *sql_stream_place(struct sql_stream *stream, int32_t partition)
 void sql_stream_count_problem(struct sql_stream *stream, enum sql_problem problem, int32_t partition,
                               int64_t offset) {
     struct sql_place *place = &stream->places.at[partition];
-    sql_tally_count(&place->counts.problems[problem], partition, offset);
+    sql_tally_add(&place->counts.problems[problem], (struct sql_tally){1, partition, offset});
     place->has_changed = true;
 }
 

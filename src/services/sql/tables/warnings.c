@@ -162,7 +162,7 @@ bool sql_warnings_take(struct sql_warnings *warnings, struct sql_warning *out) {
             describe_records(&oldest->first, oldest->records, &oldest->report);
         }
         *out = (struct sql_warning){oldest->report, oldest->records, oldest->first.partition,
-                                    oldest->first.offset};
+                                    oldest->first.offset, (int)oldest->first.oddity};
         remove_noted(warnings, 0);
     }
     mutex_unlock(&warnings->lock);

@@ -12,6 +12,7 @@ struct sql_warning {
     int64_t records;         /* 0: it is about the statement, not about records */
     int32_t partition;       /* the lowest that has such a record */
     int64_t offset;          /* of the first one there; -1: a row of the session's transaction */
+    int oddity;              /* of those records; an enum sql_oddity */
 };
 
 struct sql_warnings {
