@@ -1,11 +1,13 @@
 #include "services/sql/wire/server.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <strings.h>
 
 #include "base/container_of.h"
 #include "base/hashmap.h"
 #include "base/host_port.h"
+#include "base/io/clock.h"
 #include "base/io/connect.h"
 #include "base/io/listen.h"
 #include "base/io/machine.h"
@@ -23,6 +25,8 @@ enum {
     LISTENERS_MAX = 8,
     HOST_MAX = 256,
     BACKLOG = 512,
+    BIND_ATTEMPTS = 100,
+    BIND_PAUSE_MS = 50,
     ACCEPTED_AT_ONCE = 64, /* then the connections have their turn */
     RETRY_MS = 100,        /* after running out of descriptors */
     /* Beyond so many newcomers one gives way, so that silent ones cannot keep all others out. */
@@ -311,11 +315,25 @@ static int prepare_listener(struct sql_server *server, const struct listener_soc
     return web_certificate_open(options->certificate, options->from, &server->certificate, error);
 }
 
+/* The web process of a node that was killed keeps its port for a moment, while it stops. */
+static int listen_when_free(const struct sql_server *server, const char *host, int *port,
+                            struct listen_sockets *sockets, const char **why) {
+    int attempts = server->options.is_supervised ? BIND_ATTEMPTS : 1;
+
+    for (int attempt = 1;; attempt++) {
+        int err = listen_open(socket_listen, host, port, BACKLOG, sockets, why);
+        if (!err || attempt == attempts || !strstr(*why, strerror(EADDRINUSE))) return err;
+
+        if (attempt == 1) LOG_INFO("sql", "waiting for %s:%d to become free", host, *port);
+        clock_sleep_ms(BIND_PAUSE_MS);
+    }
+}
+
 static void bind_listener(struct sql_server *server, const struct listener_socket *wanted) {
     const char *why;
     struct listen_sockets sockets;
     int port = wanted->port;
-    if (listen_open(socket_listen, wanted->host, &port, BACKLOG, &sockets, &why)) {
+    if (listen_when_free(server, wanted->host, &port, &sockets, &why)) {
         LOG_ERROR("sql", "cannot listen on %s:%d (" CONFIG_SQL_LISTENERS "): %s; continuing without it",
                   wanted->host, wanted->port, why);
         return;
