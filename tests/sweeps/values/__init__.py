@@ -1,0 +1,1 @@
+"""Values arrive unchanged: see ../README.md."""
