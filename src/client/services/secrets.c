@@ -11,14 +11,11 @@ static bool has_any(const char *text, const char *const *words) {
 }
 
 bool setting_sounds_secret(const char *name) {
-    static const char *const words[] = {"pass",        "pwd",        "secret",
-                                        "token",       "credential", "jaas",
-                                        "auth",        "user.info",  "api.key",
-                                        "apikey",      "api_key",    "access.key",
-                                        "private.key", "keyfile",    "keystore.key",
-                                        "headers",     "keytab",     "account.key",
-                                        "sslkey",      "license",    "connection.string",
-                                        NULL};
+    static const char *const words[] = {
+        "pass",         "pwd",     "secret", "token",       "credential", "jaas",        "auth",
+        "user.info",    "api.key", "apikey", "api_key",     "access.key", "private.key", "keyfile",
+        "keystore.key", "headers", "keytab", "account.key", "sslkey",     "license",     "connection.string",
+        "customer.key", NULL};
     return has_any(name, words);
 }
 
@@ -41,8 +38,22 @@ static const char *key_after_alias(const char *name) {
 }
 
 static bool has_secret_name(const char *name) {
-    static const char *const harmless[] = {"auth.type", "aws.access.key.id", "database.sslkey", "add.headers",
-                                           "add.headers.prefix"};
+    static const char *const harmless[] = {"auth.type",
+                                           "aws.access.key.id",
+                                           "database.sslkey",
+                                           "add.headers",
+                                           "add.headers.prefix",
+                                           "oauth2.token.url",
+                                           "oauth2.token.property",
+                                           "oauth2.client.id",
+                                           "oauth2.client.auth.mode",
+                                           "oauth2.client.scope",
+                                           "s3.credentials.provider.class",
+                                           "s3.credentials.provider.sts.role.arn",
+                                           "s3.credentials.provider.sts.role.external.id",
+                                           "s3.credentials.provider.sts.role.session.name",
+                                           "headers.format.class",
+                                           "oauth2.client.header.separator"};
     const char *own_key = key_after_alias(name), *key = own_key ?: name;
     if (own_key && !strcmp(own_key, "headers")) return false; /* the names of a record's headers */
     for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
@@ -59,8 +70,8 @@ bool setting_is_secret(const char *name, const char *value) {
 }
 
 bool setting_directs_secrets(const char *name) {
-    static const char *const words[] = {"class",    "url",       "uri",    "host",         "port",   "server",
-                                        "endpoint", "proxy",     "bucket", "region",       "dbname", "user",
-                                        "ssl",      "separator", "role",   "action.query", NULL};
+    static const char *const words[] = {
+        "class",  "url",    "uri",  "host", "port",      "server", "endpoint",     "proxy",      "bucket",
+        "region", "dbname", "user", "ssl",  "separator", "role",   "action.query", "path.style", NULL};
     return has_any(name, words);
 }
