@@ -204,6 +204,7 @@ def times_in_text():
             ("at is not distinct from '2026-01-01 10:00'", "1"), ("at < timestamp '2026-01-01 10:45'", "012"),
             ("at >= date '2026-01-02'", "4"), ("at > (select at from t where _offset = 2)", "34"),
             ("at + interval '1 hour' = '2026-01-01 11:00'", "1"), ("extract(hour from at) = 10", "12"),
+            ("nullif(at, '2026-01-01 10:00') is null", "1"),
             ("at like '%Z'", "01"), ("left(at, 13) = '2026-01-01T12'", "2"), ("at < '2026-01-01 23:00'::text", "3"),
         ):  # fmt: skip
             expect(c, offsets + condition, wanted)

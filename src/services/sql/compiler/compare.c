@@ -212,7 +212,8 @@ static struct expr *make_nullif(struct compiler *c, struct expr *left, struct ex
     /* The result is the left one as the operator takes it, and some operators take two types. */
     uint32_t a = left->type.oid, b = right->type.oid;
     bool stays = (is_float(a) && is_number(b)) || (type_category(a) == 'D' && type_category(b) == 'D') ||
-                 (a == SQL_NAME && b == SQL_TEXT);
+                 (a == SQL_NAME && b == SQL_TEXT) ||
+                 (a == SQL_TEXT && guess_compares_times(c, "=", left, right));
     if (!stays) compare_prepare(c, "=", &left, &right, location);
 
     struct expr *subject = expr_subject(c, left);
