@@ -410,6 +410,7 @@ def a_reversal_drops_the_commits_that_only_the_old_source_had():
         for active in (target, source):
             command(active, "link", "reverse", "dr", "--yes")
             equal([source.committed(group, "in") for group in ("app-known", "app-stranded", "local")], [7, None, cut], "the old source's commits")
+        wait_for(lambda: source[1].says_since_start("app-stranded: deleting its commit of offset 50 in in-0"), "the deleted offset in the log")
 
 
 def pretend_committing(source, producer, is_committing):

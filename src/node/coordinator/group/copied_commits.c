@@ -22,6 +22,9 @@
  * goes back to the source's, or is deleted if the source has none. */
 #include "node/coordinator/group/copied_commits.h"
 
+#include <inttypes.h>
+
+#include "base/log.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/links.h"
 #include "node/coordinator/group/classic.h"
@@ -139,6 +142,11 @@ static void limit_commit(struct group_shard *s, const struct group_copied_commit
     if (q->is_reversal && is_former) {
         const copied_commit *at_source = find_at_source(q, limit);
         if (!at_source) {
+            /* If the group was hidden from the link's login, this is the only copy of its position. */
+            LOG_WARN("group",
+                     "%.*s: deleting its commit of offset %" PRId64
+                     " in %.*s-%d, which the reversed link does not find at its source",
+                     q->group_id.len, q->group_id.s, here->offset, name.len, name.s, limit->partition_index);
             record_offset_tombstone(s, q->group_id, name, limit->partition_index);
             return;
         }
