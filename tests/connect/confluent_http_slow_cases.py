@@ -4,6 +4,7 @@ import base64
 import json
 import tempfile
 import threading
+from pathlib import Path
 
 from lib.case import case, check, equal, main, wait_for
 from lib.certificates import Authority
@@ -24,6 +25,10 @@ def sent(mock, prefix):
     return [request for request in mock.requests if request.target.startswith(prefix)]
 
 
+def node_that_allows(*mocks):
+    return ConnectNode({"ottla.connect.allowed.hosts": ",".join(f"127.0.0.1:{mock.port}" for mock in mocks)})
+
+
 def basic(login):
     return "Basic " + base64.b64encode(login).decode()
 
@@ -31,7 +36,8 @@ def basic(login):
 @case(seconds=300, needs=())
 def requests():
     with ConnectNode() as node, HttpMock(lambda _: response(204)) as mock:
-        headers = {"Trace": "7", "X-Key": "forged", "Content-Length": "1", "Split": "a\r\nb: c"}
+        headers = {"Trace": "7", "X-Key": "forged", "Content-Length": "1", "Split": "a\r\nb: c", "Idempotency-Key": "k",
+                   "x-http-method-override": "DELETE"}  # fmt: skip
         records = [{"key": "$1", "value": '{"n": 1}'}, {"key": "b", "value": '{"n": 2}'}, {"key": "b", "value": None},
                    {"key": "b", "value": '{"n": 3}', "headers": headers}]  # fmt: skip
         node.produce("t", map(json.dumps, records), "-f", "json")
@@ -40,6 +46,7 @@ def requests():
         sinks = {
             "default": ({"headers": "X-Key: own", "auth.type": "BASIC", "connection.user": "u", "connection.password": "p"}, each),
             "java": (PARSED, ["{n=1}", "{n=2}", "{n=3}"]),
+            "quoted": ({"request.body.format": "json"}, [json.dumps([text]) for text in each]),
             "array": (AS_JSON, ['[{"n":1}]', '[{"n":2}]', '[{"n":3}]']),
             "field/${n}": ({**AS_JSON, "batch.json.as.array": False}, ['{"n":1}', '{"n":2}', '{"n":3}']),
             "wrapped": ({**AS_JSON, **batch, "batch.prefix": '{"a":', "batch.suffix": "}"}, ['{"a":[{"n":1},{"n":2}]}', '{"a":[{"n":3}]}']),
@@ -57,8 +64,10 @@ def requests():
         equal([request.target for request in sent(mock, "/field")], ["/field/1", "/field/2", "/field/3"], "a field in the URL")
         equal([request.method for request in sent(mock, "/delete/b")], ["PUT", "DELETE", "PUT"], "a tombstone")
         node.wait_trace("java", "request.body.format=json")
+        node.wait_trace("quoted", "in quotes")
         last = sent(mock, "/default")[-1].headers
-        equal([last.get_all(name) for name in (*headers, "Authorization")], [["7"], ["own"], ["8"], None, [basic(b"u:p")]], "headers")
+        equal([last.get_all(name) for name in (*headers, "Authorization")],
+              [["7"], ["own"], ["8"], None, ["k"], None, [basic(b"u:p")]], "headers")  # fmt: skip
         equal(node.web.v3("topics/default-success")[0], 404, "no reporter without its keys")
 
 
@@ -72,7 +81,7 @@ def errors_and_reports():
     def reports(topic):
         return [(record["headers"], record["value"]) for record in node.records(topic)]
 
-    with ConnectNode() as node, HttpMock(answer) as mock:
+    with HttpMock(answer) as mock, node_that_allows(mock) as node:
         node.produce("t", [200, 400, 503, 201])
         node.create("fail", sink(f"{mock.url}/fail", {"max.retries": 2, "reporter.bootstrap.servers": node.bootstrap}))
         check("offset 1 of t" in node.wait_failed("fail"), "the record that failed")
@@ -93,6 +102,45 @@ def errors_and_reports():
 
         moved = {**node.expect(200, "GET", route("log", "/config")), "reporter.error.topic.name": "mine"}
         check("Give the secret" in node.expect(400, "PUT", route("log", "/config"), moved)["message"], "reports that go elsewhere")
+
+
+@case(seconds=240, needs=())
+def responses_are_hidden_by_default():
+    with ConnectNode() as node, HttpMock(lambda request: response(int(request.body), b"private")) as mock:
+        node.produce("t", [200, 400])
+        node.create("out", sink(mock.url, {"max.retries": 0, "behavior.on.error": "log", "reporter.bootstrap.servers": node.bootstrap}))
+        wait_committed(node, "out", 2)
+        result, failure = node.records("out-success") + node.records("out-error")
+        equal((result["value"], failure["headers"]["status_code"]), ('"[hidden]"', "400"), "the reports")
+        check("private" not in str(failure), f"an error shows the response: {failure}")
+        node.wait_trace("out", "ottla.connect.allowed.hosts")
+
+
+@case(seconds=300, needs=())
+def proxies():
+    with tempfile.TemporaryDirectory() as folder:
+        authority = Authority(folder)
+        with (HttpMock(lambda _: response(200), server_context(authority.sign("/CN=server"))) as secure, HttpMock() as plain,
+              HttpMock(lambda _: response(200), tunnels_to=secure.port) as proxy, HttpMock() as unlisted,
+              node_that_allows(secure, plain, proxy) as node):  # fmt: skip
+            node.produce("t", "a")
+            through = {"http.proxy.host": "localhost", "http.proxy.port": proxy.port, "http.proxy.user": "u", "http.proxy.password": "p@"}
+            trust = {"https.ssl.truststore.certificates": Path(authority.certificate).read_text()}
+            for name, config in {"plain": sink(f"{plain.url}/a", through), "secure": sink(secure.url, through | trust)}.items():
+                node.create(name, config)
+                wait_committed(node, name, 1)
+            equal(proxy.targets, [f"{plain.url}/a", f"127.0.0.1:{secure.port}"], "requests to the proxy")
+            equal([r.headers["Proxy-Authorization"] for r in proxy.requests + secure.requests], [basic(b"u:p@")] * 2 + [None], "its login")
+
+            node.create("untrusted", sink(secure.url, {**through, "max.retries": 0}))
+            check("certificate" in node.wait_failed("untrusted"), "the tunnel's status 200 is no delivery")
+
+            for more, words in (({"http.proxy.port": unlisted.port}, "allowed.hosts"), ({"http.api.url": unlisted.url}, "allowed.hosts"),
+                                ({"http.proxy.host": proxy.url}, "http.proxy.port")):  # fmt: skip
+                check(words in str(node.problems(sink(plain.url, through | more))), f"{more} is accepted")
+            moved = {**node.expect(200, "GET", route("plain", "/config")), "http.proxy.port": plain.port}
+            check("Give the secret" in node.expect(400, "PUT", route("plain", "/config"), moved)["message"], "another proxy")
+            equal(plain.requests + unlisted.requests, [], "requests that bypass the proxy")
 
 
 @case(seconds=240, needs=())
@@ -139,17 +187,19 @@ def oauth_and_client_certificates():
 
 @case(seconds=240, needs=())
 def what_is_refused():
-    with HttpMock() as mock, HttpMock() as unlisted, ConnectNode({"ottla.connect.allowed.hosts": f"127.0.0.1:{mock.port}"}) as node:
+    with HttpMock() as mock, HttpMock() as unlisted, node_that_allows(mock) as node:
         config = sink(mock.url, {"regex.patterns": "a", "auth.type": "OAUTH2", "oauth2.token.url": mock.url, "oauth2.client.id": "id"})
         for key, value, words in (
             ("reporter.result.topic.name", "t", "the connector reads"), ("reporter.error.topic.name", "__consumer_offsets", "cluster's state"),
             ("reporter.error.topic.name", "${other}", "valid name"), ("retry.on.status.codes", "5xx", "ranges"), ("regex.patterns", "(", "regex"),
             ("regex.replacements", "$2", "replacement"), ("regex.replacements", "a~b", "each pattern"), ("http.proxy.host", "127.0.0.1", "proxy"),
             ("http.api.url", mock.url + "/${key", "brace"), ("oauth2.token.url", unlisted.url, "allowed.hosts"), ("oauth2.jwt.enabled", True, "JWT"),
+            ("http.api.url", mock.url + "/${}", "needs a name"),
         ):  # fmt: skip
             problems = node.problems({**config, key: value})
             check(list(problems) == [key] and words in problems[key][0], f"{key}={value}: {problems}")
 
+        equal(list(node.problems(sink(mock.url, {**AS_JSON, "batch.prefix": "["}))), ["batch.suffix"], "an array that stays open")
         own = {"connector.class": "HttpSink", "topics": "t", "http.api.url": mock.url, "batch.prefix": "["}
         check("HttpSinkConnector" in node.problems(own)["batch.prefix"][0], "a key of the other class")
 

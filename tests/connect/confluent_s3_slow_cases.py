@@ -12,6 +12,7 @@ from lib import s3, wire
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
 from lib.connect import PATIENCE, PLAIN_JSON, STRING, ConnectNode, ConnectWeb
+from lib.http_mock import HttpMock
 from lib.sinks import DAY, DEAD_LETTERS, KEEP, NOON, Hold, kill, lines, logical, produce, struct, texts, typed, unscaled, wait_committed
 
 HOUR = 3600000
@@ -153,12 +154,12 @@ def avro_and_parquet():
                 return {name: without_nulls(inner) for name, inner in value.items() if inner is not None}
             return [without_nulls(item) for item in value] if isinstance(value, list) else value
 
-        produce(node, "plain", ['{"a": [1, 2.5, null]}'], key="k", headers={"h": "v"})
+        produce(node, "plain", ['{"a": [1, 2.5, null]}'], key="k", headers={"h": "v", "none": None})
         parts = {"topics": "plain", "format.class": AVRO, "store.kafka.keys": True, "keys.format.class": PARQUET, "store.kafka.headers": True}
         objects = {name.partition(".")[2]: io.BytesIO(data) for name, data in run_sink(node, mock, 1, parts).items()}
         equal(without_nulls(list(fastavro.reader(objects["avro"]))),
               [{"map": [{"key": {"string": "a"}, "value": {"array": [{"long": 1}, {"double": 2.5}, {}]}}]}], "Avro without a schema")  # fmt: skip
-        equal(list(fastavro.reader(objects["headers.avro"])), [[{"key": "h", "value": "v"}]], "headers")
+        equal(list(fastavro.reader(objects["headers.avro"])), [[{"key": "h", "value": "v"}, {"key": "none", "value": None}]], "headers")
         equal(ParquetFile(objects["keys.snappy.parquet"]).read().to_pylist(), [{"key": "k"}], "keys")
 
 
@@ -215,6 +216,20 @@ def kills_with_folders_by_the_clock():
 
 
 @case(seconds=240, needs=())
+def a_proxy():
+    def forward(request):
+        return mock.answer(request._replace(target=request.target.removeprefix(mock.url)))
+
+    with ConnectNode(KEEP) as node, s3.S3Mock() as mock, HttpMock(forward) as proxy:
+        produce(node, "t", [7])
+        equal(list(run_sink(node, mock, 1, {"s3.proxy.url": proxy.url}).values()), [b"7\n"], "the object")
+        equal(mock.requests, [], "requests that bypass the proxy")
+
+        exposed = {"s3.proxy.url": proxy.url.replace("http", "https"), "s3.proxy.user": "u"}
+        check("without TLS" in str(node.problems(sink(mock.settings, 1, exposed))), "a login that only seems to be encrypted")
+
+
+@case(seconds=240, needs=())
 def what_is_refused_or_has_no_effect():
     with ConnectNode() as node, s3.S3Mock() as mock:
         timed = sink(mock.settings, 1, by("TimeBased", partition_duration_ms=HOUR, path_format="MMM"))
@@ -222,11 +237,15 @@ def what_is_refused_or_has_no_effect():
             ("path.format", "year=YYYY", "quotes"), ("path.format", "'..'/YYYY", "dot"), ("partition.duration.ms", 0, "covers"),
             ("timezone", "UTC+3", "Unknown time zone"), ("timezone", "Europe/Olso", "Unknown time zone"), ("locale", "fr", "English"),
             ("partitioner.class", "com.example.Own", "HourlyPartitioner"), ("file.delim", "/", "slash"), ("topics.dir", "a/../b", "dot"),
-            ("behavior.on.null.values", "write", "store.kafka.keys"), ("s3.proxy.url", mock.url, "proxy"), ("avro.codec", "bzip2", "deflate"),
+            ("behavior.on.null.values", "write", "store.kafka.keys"), ("s3.proxy.url", "3128", "a URL"), ("avro.codec", "bzip2", "deflate"),
             ("s3.credentials.provider.class", "com.example.Own", "lacks"),
         ):  # fmt: skip
             problems = node.problems({**timed, key: value})
             check(list(problems) == [key] and words in problems[key][0], f"{key}={value}: {problems}")
+
+        for key, more in (("partition.field.name", by("Field", partition_field_name=".a")),
+                          ("timestamp.field", by("Daily", timestamp_extractor="RecordField", timestamp_field=""))):  # fmt: skip
+            equal(list(node.problems(sink(mock.settings, 1, more))), [key], "a setting that would make every record a bad one")
 
         unused = {"rotate.interval.ms": 5, "path.format": "YYYY", "avro.codec": "snappy", "schema.compatibility": "FULL", "s3.part.size": 5242880}
         equal(set(node.warnings(sink(mock.settings, 1, unused))) - set(node.warnings(sink(mock.settings, 1))), set(unused), "warnings")
@@ -244,6 +263,7 @@ def the_machines_own_credentials():
             role = {"s3.credentials.provider.class": "io.confluent.connect.s3.auth.AwsAssumeRoleCredentialsProvider",
                     "s3.credentials.provider.sts.role.arn": "arn:aws:iam::1:role/r", "aws.sts.config.endpoint": other.url}  # fmt: skip
             for more, words in (({"store.url": other.url}, "own endpoint"), (role, "A role"), ({"ssl.truststore.certificates": "x"}, "system's"),
+                                ({"s3.proxy.url": other.url}, "connector's proxy"), ({"s3.acl.canned": "Public-Read"}, "objects public"),
                                 ({"topics.dir": "opened"}, "allowed.buckets"), ({"topics.dir": ""}, "allowed.buckets"),
                                 ({"topics.dir": "open/../backups"}, "dot"), ({"s3.bucket.name": "backups"}, "allowed.buckets")):  # fmt: skip
                 answer = node.expect(400, "POST", "/connectors", {"name": "refused", "config": {**config, **more}})

@@ -381,13 +381,15 @@ char *url_host(const char *url, int *port) {
 /* Gives libcurl the guard's addresses, so that it does not look the name up again. NULL, or why not. */
 static const char *ask_guard(struct http_call *call, struct http_guard *guard) {
     const char *why = "is not allowed";
-    call->addresses_n = guard->resolve(guard, call->host, call->port, call->addresses, &why);
+    const char *host = guard->proxy.host ?: call->host;
+    int port = guard->proxy.host ? guard->proxy.port : call->port;
+    call->addresses_n = guard->resolve(guard, host, port, call->addresses, &why);
     if (call->addresses_n <= 0) return why;
-    if (connect_is_numeric(call->host)) return NULL;
+    if (connect_is_numeric(host)) return NULL;
 
     struct strbuf entry;
     strbuf_init(&entry, SIZE_MAX);
-    strbuf_addf(&entry, "%s:%d:", call->host, call->port);
+    strbuf_addf(&entry, "%s:%d:", host, port);
     for (int i = 0; i < call->addresses_n; i++) {
         if (i) strbuf_adds(&entry, ",");
         strbuf_addf(&entry, strchr(call->addresses[i], ':') ? "[%s]" : "%s", call->addresses[i]);
@@ -452,6 +454,18 @@ static void set_message(struct http_call *call, const struct http_request *reque
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, call->curl_error);
 }
 
+static void set_proxy(CURL *easy, const struct http_proxy *proxy) {
+    char *url =
+        xasprintf(strchr(proxy->host, ':') ? "http://[%s]:%d" : "http://%s:%d", proxy->host, proxy->port);
+    curl_easy_setopt(easy, CURLOPT_PROXY, url);
+    curl_easy_setopt(easy, CURLOPT_NOPROXY, "");
+    free(url);
+    if (!proxy->user) return;
+
+    curl_easy_setopt(easy, CURLOPT_PROXYUSERNAME, proxy->user);
+    curl_easy_setopt(easy, CURLOPT_PROXYPASSWORD, proxy->password);
+}
+
 static void set_connection(struct http_call *call) {
     CURL *easy = call->easy;
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
@@ -462,6 +476,12 @@ static void set_connection(struct http_call *call) {
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L); /* a name lookup that hangs is left to its thread */
 #endif
+
+    const struct http_guard *guard = call->client->guard;
+    if (guard && guard->proxy.host) {
+        set_proxy(easy, &guard->proxy);
+        return;
+    }
 
     http_proxy_rule *rule = call->client->proxy_rule;
     char *proxy = rule ? rule(call->host, url_is_https(call->url)) : NULL;

@@ -28,6 +28,13 @@ struct http_tls {
     void (*free)(struct http_tls *tls);
 };
 
+/* A proxy that speaks plain HTTP. Requests to https:// pass through it in a tunnel. */
+struct http_proxy {
+    char *host; /* NULL: there is none */
+    int port;
+    const char *user, *password; /* user NULL: no login */
+};
+
 /* Embedded in what limits a client whose URLs come from users. */
 struct http_guard {
     /* Before each request: the numeric addresses at which the URL's host may be reached. Returns how many
@@ -35,6 +42,8 @@ struct http_guard {
     int (*resolve)(struct http_guard *guard, const char *host, int port,
                    const char *addresses[HTTP_ADDRESSES], const char **why);
     const atomic_bool *is_cancelled; /* once it is set, requests end with OE_CLOSED within 250 ms */
+    /* With a proxy, `resolve` is asked about the proxy, and the guard's owner must check the URL's host. */
+    struct http_proxy proxy;
 };
 
 /* Embedded in what has a body that is not in memory. */
@@ -89,8 +98,8 @@ void http_response_free(struct http_response *response);
 struct http_client *http_client_create(http_proxy_rule *proxy_rule);
 /* Takes over tls. At most once, and before the first request to https://, which fails without it. */
 void http_client_set_tls(struct http_client *client, struct http_tls *tls);
-/* Before the first request. The client then connects only to the guard's addresses, and never by a proxy. It
- * is for one thread, and borrows the guard. */
+/* Before the first request. The client then connects only to the guard's addresses, and ignores its proxy
+ * rule. It is for one thread, and borrows the guard. */
 void http_client_set_guard(struct http_client *client, struct http_guard *guard);
 /* After all of its requests have ended. NULL is allowed. */
 void http_client_free(struct http_client *client);

@@ -48,6 +48,9 @@ enum host_verdict allowed_hosts_judge(const struct allowed_hosts *hosts, const c
                                       const char *address, int port);
 /* Does the list allow the name itself, or is no name server asked for it? Pure. */
 bool allowed_hosts_may_look_up(const struct allowed_hosts *hosts, const char *name, int port);
+/* May a proxy resolve the name, where its addresses cannot be checked? The rule is the same, except that "*"
+ * does not count, because users can point a name of their own at any address. Pure. */
+bool allowed_hosts_may_delegate(const struct allowed_hosts *hosts, const char *name, int port);
 /* Has it only the characters of a name or an address? Pure. */
 bool allowed_hosts_is_host(const char *text);
 

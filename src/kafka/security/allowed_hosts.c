@@ -155,14 +155,25 @@ static bool rule_allows(const struct host_rule *rule, const char *name, const st
     return is_ipv4_rule == contains(&any_ipv4, address) && contains(&rule->network, address);
 }
 
-bool allowed_hosts_may_look_up(const struct allowed_hosts *hosts, const char *name, int port) {
+static bool is_literal_or_listed(const struct allowed_hosts *hosts, const char *name, int port,
+                                 bool star_counts) {
     struct network address;
     if (!allowed_hosts_is_host(name)) return false;
     if (parse_address(name, &address) || !strcmp(name, "localhost")) return true;
 
-    for (const struct host_rule *rule = hosts->rules; rule < hosts->rules + hosts->n; rule++)
-        if (rule->name && (!rule->port || rule->port == port) && name_matches(rule->name, name)) return true;
+    for (const struct host_rule *rule = hosts->rules; rule < hosts->rules + hosts->n; rule++) {
+        if (!rule->name || (!star_counts && !strcmp(rule->name, "*"))) continue;
+        if ((!rule->port || rule->port == port) && name_matches(rule->name, name)) return true;
+    }
     return false;
+}
+
+bool allowed_hosts_may_look_up(const struct allowed_hosts *hosts, const char *name, int port) {
+    return is_literal_or_listed(hosts, name, port, true);
+}
+
+bool allowed_hosts_may_delegate(const struct allowed_hosts *hosts, const char *name, int port) {
+    return is_literal_or_listed(hosts, name, port, false);
 }
 
 enum host_verdict allowed_hosts_judge(const struct allowed_hosts *hosts, const char *name,

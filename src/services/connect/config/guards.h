@@ -13,6 +13,9 @@ struct connect_guards {
     struct allowed_hosts hosts;
     struct config_list buckets; /* ottla.connect.allowed.buckets: see connectors/objects/machine_keys.h */
     bool is_host_secret;        /* it may come from a provider */
+    /* The operator has listed the hosts. The default allows all of loopback, where services often answer
+     * without a login, so users must not see those responses. */
+    bool may_show_responses;
 };
 
 /* For validation: would this path, which need not exist yet, be allowed? 0 or OE_INVALID. */

@@ -96,8 +96,8 @@ int connect_policy_open(const struct config_layer *settings, const struct config
     struct connect_guards *guards = text_alloc(arena, 2 * sizeof *guards);
     const char *paths = connect_settings_get(policy->settings, policy->settings_n, "allowed.paths");
     const char *hosts = connect_settings_get(policy->settings, policy->settings_n, "allowed.hosts");
+    guards[0] = (struct connect_guards){.may_show_responses = hosts != NULL};
     if (!hosts) hosts = own_default(OWN_CONNECT_ALLOWED_HOSTS);
-    guards[0] = (struct connect_guards){0};
     policy->guards = &guards[0];
     policy->secret_host_guards = &guards[1];
 

@@ -59,6 +59,15 @@ static const char *redact_text(struct connect_reports *reports, const char *text
     return keep_text(reports, &redacted, TEXT_MAX);
 }
 
+static const char *show_response(struct connect_reports *reports, const char *response) {
+    struct connect_task *task = &reports->topic.run->offered.task;
+    if (!*response || task->guards->may_show_responses) return redact_text(reports, response);
+
+    task->warn(task, "Reports show responses as [hidden] until ottla.connect.allowed.hosts is set in the "
+                     "server's configuration.");
+    return "[hidden]";
+}
+
 static const char *format_value(struct connect_reports *reports, const char *text) {
     if (!text || !reports->is_json) return text;
 
@@ -120,7 +129,7 @@ int connect_reports_add(struct connect_reports *reports, const struct connect_in
                                   sizeof *record.headers);
     const char *text = NULL;
     if (record.headers && add_origin(&record, input, &topic->memory))
-        text = redact_text(reports, report->response);
+        text = show_response(reports, report->response);
     if (text && report->failure) text = add_failure(reports, &record, raw, report, text);
     text = format_value(reports, text);
     if (!text) return connect_fail(error, OE_AGAIN, "There is no memory for a report.");

@@ -108,6 +108,11 @@ static void a_secret_name_is_looked_up_only_if_it_is_listed(void **state) {
     assert_false(allowed_hosts_may_look_up(&hosts, "secret.db.example", 5432));
     assert_false(allowed_hosts_may_look_up(&hosts, "secret.localhost", 80));
     assert_false(allowed_hosts_may_look_up(&hosts, "a b.in.example", 80));
+
+    assert_int_equal(allowed_hosts_parse(&hosts, "key", "*, 0.0.0.0/0, *.in.example", &arena, NULL), 0);
+    assert_true(allowed_hosts_may_look_up(&hosts, "any.example", 80));
+    assert_false(allowed_hosts_may_delegate(&hosts, "any.example", 80));
+    assert_true(allowed_hosts_may_delegate(&hosts, "a.in.example", 80));
     arena_free(&arena);
 }
 

@@ -40,7 +40,22 @@ static const char *find_reserved_header(const char *name) {
     return NULL;
 }
 
-bool sink_header_is_allowed(const char *name) { return is_name(name) && !find_reserved_header(name); }
+/* Many servers let these replace a request's method, path or sender. A producer could then use the
+ * connector's login for other requests than the configured one. */
+static bool overrides_request(const char *name) {
+    static const char *const prefixes[] = {
+        "X-HTTP-Method", "X-Method-Override", "X-Original-URL", "X-Original-URI",
+        "X-Rewrite-URL", "X-Forwarded-",      "Forwarded",      "Proxy-"};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (!strncasecmp(name, prefixes[i], strlen(prefixes[i]))) return true;
+    return false;
+}
+
+bool sink_header_is_allowed(const char *name) {
+    /* A configured key would be the same for all records, but a record's own lets the server drop repeats. */
+    if (!strcasecmp(name, "Idempotency-Key")) return true;
+    return is_name(name) && !find_reserved_header(name) && !overrides_request(name);
+}
 
 /* Cuts the line in two. */
 static int add_header(struct sink_headers *headers, char *line, struct connect_error *error) {

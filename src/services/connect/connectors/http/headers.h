@@ -29,7 +29,7 @@ void sink_headers_set_bearer(struct sink_headers *headers, struct kstr token);
 void sink_headers_redact(const struct sink_headers *headers, const char *text, struct strbuf *out);
 void sink_headers_free(struct sink_headers *headers);
 
-/* May a user send a header of this name? */
+/* May a record's header of this name be sent? */
 bool sink_header_is_allowed(const char *name);
 /* Is it one line of text, and not empty? */
 bool sink_header_is_value(struct kstr value);

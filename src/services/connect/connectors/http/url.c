@@ -26,6 +26,7 @@ int http_sink_check_url(const char *url, bool has_fields, struct connect_error *
         if (!has_fields && !begins_with(at, TOPIC_VARIABLE) && !begins_with(at, KEY_VARIABLE))
             return connect_fail(error, OE_INVALID, "The only variables are ${topic} and ${key}.");
         if (!strchr(at, '}')) return connect_fail(error, OE_INVALID, "A variable lacks its closing brace.");
+        if (at[2] == '}') return connect_fail(error, OE_INVALID, "A variable needs a name, as in ${key}.");
     }
 
     int port;

@@ -4,6 +4,7 @@
 #include "base/java/regex.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "services/connect/connectors/output/proxy.h"
 
 #define KEYS "aws.access.key.id and aws.secret.access.key"
 
@@ -39,6 +40,11 @@ static bool is_machine_endpoint(const struct s3_settings *s3, const struct aws_s
     free(given_url);
     free(own_url);
     return is_same;
+}
+
+/* "Authenticated" means any customer of Amazon. */
+static bool is_public_acl(const char *acl) {
+    return acl && (connect_name_after(acl, "public-") || !strcmp(acl, "authenticated-read"));
 }
 
 /* The cause may quote the machine's files, so it goes only to the log. */
@@ -82,6 +88,16 @@ int machine_keys_admit(struct object_sink_settings *settings, const struct conne
         return connect_fail(error, OE_INVALID,
                             "With the server's own credentials, only the system's authorities are trusted. "
                             "Remove this key, or give " KEYS ".");
+    *key = output_proxy_key(config);
+    if (*key)
+        return connect_fail(error, OE_INVALID,
+                            "The server's own credentials are not sent through a connector's proxy. Remove "
+                            "this key, or give " KEYS ".");
+    *key = "s3.acl.canned";
+    if (is_public_acl(s3->canned_acl))
+        return connect_fail(
+            error, OE_INVALID,
+            "The server's own credentials cannot make objects public. Remove this key, or give " KEYS ".");
     *key = "s3.region";
     if (!machine->s3_endpoint && !is_amazon_region(s3->region))
         return connect_fail(error, OE_INVALID, "Give a region such as eu-central-1.");

@@ -1,1 +1,1 @@
-sources += files('fine_times.c', 'confluent.c', 'format.c', 'outbound.c')
+sources += files('fine_times.c', 'confluent.c', 'format.c', 'outbound.c', 'proxy.c')

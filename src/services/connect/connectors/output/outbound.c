@@ -7,6 +7,7 @@
 #include "base/io/clock.h"
 #include "kafka/security/https.h"
 #include "kafka/security/tls_context.h"
+#include "services/connect/connectors/output/proxy.h"
 
 enum { RESOLVE_EVERY_MS = 30000, SENTENCE_MAX = 4096, KEY_NAME_MAX = 80 };
 
@@ -76,12 +77,16 @@ void outbound_validate(const struct connect_config *config, const struct connect
                        const char *url, const char *url_key, struct connect_problems *problems) {
     struct connect_addresses addresses;
     struct connect_error error;
+    struct http_proxy proxy = {0};
     int port;
 
     /* A name that cannot be resolved now is a target that is away: the task waits for it. */
     char *host = url_host(url, &port);
     if (connect_guard_host(guards, host ?: "", port, &addresses, &error) == OE_INVALID)
         connect_problem_add(problems, url_key, "%s", error.message);
+    else if (output_proxy_read(config, guards, url, &proxy, &error))
+        connect_problem_add(problems, output_proxy_key(config), "%s", error.message);
+    free(proxy.host);
     free(host);
     validate_tls(config, guards, problems);
 }
@@ -107,6 +112,8 @@ int outbound_open(struct outbound *outbound, struct connect_task *task, const st
                   const char *url, struct connect_error *error) {
     *outbound =
         (struct outbound){http_client_create(http_no_proxy), task, {resolve_host, &task->is_stopping}};
+    if (output_proxy_read(config, task->guards, url, &outbound->guard.proxy, error)) return OE_INVALID;
+
     http_client_set_guard(outbound->client, &outbound->guard);
     return url_is_https(url) ? enable_tls(outbound->client, config, task->guards, error) : 0;
 }
@@ -131,4 +138,7 @@ bool outbound_wait(struct outbound *outbound, const struct connect_error *cause,
     return !atomic_load(&task->is_stopping) && task->wait(task, cause, least_ms);
 }
 
-void outbound_close(struct outbound *outbound) { http_client_free(outbound->client); }
+void outbound_close(struct outbound *outbound) {
+    http_client_free(outbound->client);
+    free(outbound->guard.proxy.host);
+}

@@ -1,5 +1,5 @@
-/* A task's HTTP client. It reaches only what ottla.connect.allowed.hosts allows, uses no proxy, and gives up
- * when the task stops. It belongs to the task's thread. */
+/* A task's HTTP client. It reaches only what ottla.connect.allowed.hosts allows, ignores the environment's
+ * proxies, and gives up when the task stops. It belongs to the task's thread. */
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_OUTPUT_OUTBOUND_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_OUTPUT_OUTBOUND_H
 

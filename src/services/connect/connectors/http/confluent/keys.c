@@ -2,6 +2,7 @@
 #include "services/connect/config/reporter.h"
 #include "services/connect/connectors/http/confluent/settings.h"
 #include "services/connect/connectors/output/confluent.h"
+#include "services/connect/connectors/output/proxy.h"
 
 /* clang-format off */
 #define TLS_KEY(name, type, flags) {"https.ssl." name, type, flags, NULL, "As Kafka's ssl." name "."}
@@ -22,6 +23,9 @@ const struct connect_key confluent_http_keys[] = {
     {"behavior.on.null.values", CONNECT_KEY_STRING, 0, "ignore",
      "A record without a value is left out, is logged, is sent as DELETE, or is an error.",
      "ignore,log,delete,fail"},
+    {"http.proxy.host", CONNECT_KEY_STRING, CONNECT_TARGET | CONNECT_HOST, "", "A proxy for all requests."},
+    {"http.proxy.port", CONNECT_KEY_INT, CONNECT_TARGET, "0", "The proxy's port.", NULL, 0, UINT16_MAX},
+    OUTPUT_PROXY_LOGIN_KEYS("http.proxy."),
 
     /* bodies */
     {"request.body.format", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "string",
@@ -77,7 +81,6 @@ const struct connect_key confluent_http_keys[] = {
     TLS_KEY("key.password", CONNECT_KEY_PASSWORD, 0),
 
     CONNECT_LACKING("oauth2.jwt.enabled", "false", "A client logs in with its secret, not with a JWT."),
-    CONNECT_LACKING("http.proxy.host", NULL, "Connectors use no proxy."),
     CONNECT_LACKING("https.ssl.engine.factory.class", NULL, "No Java class can be loaded."),
     CONNECT_LACKING("csfle.enabled", "false", "Encrypted fields cannot be decrypted."),
     CONNECT_LACKING("connection.disallow.cidr.ranges", NULL, BY_OPERATOR),
@@ -89,7 +92,6 @@ const struct connect_key confluent_http_keys[] = {
     CONNECT_UNUSED("deletes.send.in.order", "Requests are always in the order of their records."),
     CONNECT_UNUSED("retry.backoff.policy", "The pause between attempts grows automatically."),
     CONNECT_UNUSED_PREFIX("oauth2.jwt.", "It belongs to oauth2.jwt.enabled=true."),
-    CONNECT_UNUSED_PREFIX("http.proxy.", "It belongs to http.proxy.host."),
     CONNECT_TUNING("https.ssl.protocol"),
     CONNECT_TUNING("https.ssl.provider"),
     CONNECT_TUNING("https.ssl.keymanager.algorithm"),

@@ -84,7 +84,12 @@ static void read_body(struct confluent_http_settings *settings, const struct con
     output_warn_unused(config, "batch.separator", "within a JSON array", problems);
     settings->separator = ",";
     size_t prefix_len = strlen(settings->prefix);
-    if (prefix_len && settings->prefix[prefix_len - 1] == '[') return; /* the prefix opens the array itself */
+    if (prefix_len && settings->prefix[prefix_len - 1] == '[') {
+        if (!strchr(settings->suffix, ']'))
+            connect_problem_add(problems, "batch.suffix",
+                                "batch.prefix opens the JSON array, so this must close it with ].");
+        return;
+    }
     settings->prefix = text_format(problems->arena, "%s[", settings->prefix);
     settings->suffix = text_format(problems->arena, "]%s", settings->suffix);
 }
@@ -184,6 +189,9 @@ void confluent_http_review(const struct connect_config *config, struct connect_p
     confluent_http_free(&settings);
     output_warn_unused(config, "reporter.bootstrap.servers",
                        "on where reports go: their topics are in this cluster", problems);
+    if (!*connect_config_text(config, "http.proxy.host"))
+        output_warn_unused(config, "http.proxy.port,http.proxy.user,http.proxy.password",
+                           "without http.proxy.host", problems);
 }
 
 void confluent_http_validate(const struct connect_config *config, const struct connect_guards *guards,

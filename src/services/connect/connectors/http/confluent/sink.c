@@ -182,15 +182,25 @@ static void join_batch(struct confluent_sink *sink, const struct connect_record 
     vec_push(&sink->records, record);
 }
 
-/* The original's default surprises whoever has a topic of JSON. */
-static void warn_of_java_text(struct confluent_sink *sink, const struct connect_record *record) {
-    if (sink->has_warned || sink->settings.is_json || !connect_type_has_items(record->value.value.type))
-        return;
+static bool looks_like_json_text(const struct connect_value *value) {
+    return value->type == CONNECT_STRING && value->text.len > 0 && value->text.s[0] == '{';
+}
 
-    struct connect_task *task = &sink->task->task;
-    task->warn(
-        task,
-        "Values are sent as Java prints them, such as {id=7}. To send JSON, set request.body.format=json.");
+/* A topic of JSON arrives as JSON only if the converter and the body's format go together. */
+static void warn_of_altered_json(struct confluent_sink *sink, const struct connect_record *record) {
+    if (sink->has_warned) return;
+
+    const struct connect_value *value = &record->value.value;
+    const char *warning = NULL;
+    if (!sink->settings.is_json && connect_type_has_items(value->type))
+        warning = "Values are sent as Java prints them, such as {id=7}. To send JSON, set "
+                  "request.body.format=json.";
+    else if (sink->settings.is_json && looks_like_json_text(value))
+        warning = "Values are strings, so they are sent in quotes. To send the JSON in them, use "
+                  "JsonConverter, or set request.body.format=string.";
+    if (!warning) return;
+
+    sink->task->task.warn(&sink->task->task, "%s", warning);
     sink->has_warned = true;
 }
 
@@ -207,7 +217,7 @@ static int add_record(struct confluent_sink *sink, const struct connect_record *
     if (err) return err;
 
     if (!is_bad) {
-        warn_of_java_text(sink, record);
+        warn_of_altered_json(sink, record);
         if (sink->settings.is_json)
             output_warn_of_fine_time(&sink->task->task, record, OUTPUT_MILLISECONDS,
                                      &sink->has_warned_of_time);

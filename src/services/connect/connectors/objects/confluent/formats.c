@@ -141,8 +141,8 @@ static bool convert_header(const struct connect_header *header, struct arena *ar
 
 static bool list_headers(const struct connect_record *record, struct connect_schemas *pool,
                          struct arena *arena, struct connect_data *out) {
-    const struct connect_schema *string = connect_schema_plain(CONNECT_STRING, false);
-    const struct connect_field fields[] = {{"key", string}, {"value", string}};
+    const struct connect_field fields[] = {{"key", connect_schema_plain(CONNECT_STRING, false)},
+                                           {"value", connect_schema_plain(CONNECT_STRING, true)}};
     const struct connect_schema pair = {CONNECT_STRUCT, .fields = fields, .fields_n = 2};
     out->schema = connect_schema_keep(pool, &(struct connect_schema){CONNECT_ARRAY, .items = &pair});
 

@@ -1,6 +1,7 @@
 /* All keys of Confluent's S3 sink, and a few of ObjectSink's. */
 #include "services/connect/connectors/objects/confluent/settings.h"
 #include "services/connect/connectors/output/confluent.h"
+#include "services/connect/connectors/output/proxy.h"
 
 /* clang-format off */
 #define FORMAT "io.confluent.connect.s3.format."
@@ -18,6 +19,8 @@ const struct connect_key confluent_s3_keys[] = {
     {"s3.region", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET | CONNECT_HOST, "us-west-2",
      "The bucket's region."},
     OBJECT_S3_KEYS,
+    {"s3.proxy.url", CONNECT_KEY_STRING, CONNECT_TARGET | CONNECT_HOST, "", "A proxy for all requests."},
+    OUTPUT_PROXY_LOGIN_KEYS("s3.proxy."),
     {"storage.class", CONNECT_KEY_STRING, 0, STORAGE, "There is only this one.", STORAGE},
     {"s3.path.style.access.enabled", CONNECT_KEY_BOOLEAN, CONNECT_TARGET, "true",
      "false: the bucket's name goes before the host of store.url."},
@@ -98,7 +101,6 @@ const struct connect_key confluent_s3_keys[] = {
     CONNECT_LACKING("allow.optional.map.keys", "false", "Such a map is written as an array of entries."),
     {"s3.sse.customer.key", CONNECT_KEY_PASSWORD, CONNECT_UNSUPPORTED, NULL,
      "There is no SSE-C: use s3.ssea.name and s3.sse.kms.key.id."},
-    CONNECT_LACKING_PREFIX("s3.proxy.", "Connectors use no proxy."),
     CONNECT_LACKING("csfle.enabled", "false", "Encrypted fields cannot be decrypted."),
 
     CONNECT_UNUSED("enhanced.avro.schema.support", "Names keep their packages, and enums become strings."),

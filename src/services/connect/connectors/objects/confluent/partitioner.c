@@ -76,6 +76,8 @@ static void read_times(struct partitioner *partitioner, int chosen, const struct
     partitioner->time_source =
         (enum time_source)(connect_config_choice(config, "timestamp.extractor") % TIME_SOURCES);
     partitioner->time_field = connect_config_text(config, "timestamp.field");
+    if (partitioner->time_source == TIME_OF_FIELD && !*partitioner->time_field)
+        connect_problem_add(problems, "timestamp.field", "RecordField needs the name of a field.");
 
     if (chosen == CLASS_DAILY) {
         partitioner->period_ms = CALENDAR_DAY_MS;
@@ -93,6 +95,21 @@ static void read_times(struct partitioner *partitioner, int chosen, const struct
                             "TimeBasedPartitioner needs the time that a folder covers, such as 3600000.");
 }
 
+static void read_fields(struct partitioner *partitioner, const struct connect_config *config,
+                        struct connect_problems *problems) {
+    partitioner->fields_n =
+        connect_config_list(config, "partition.field.name", problems->arena, &partitioner->fields);
+    if (partitioner->fields_n <= 0)
+        connect_problem_add(problems, "partition.field.name", "FieldPartitioner needs at least one field.");
+
+    for (int i = 0; i < partitioner->fields_n; i++)
+        if (!object_name_is_valid(partitioner->fields[i]))
+            connect_problem_add(
+                problems, "partition.field.name",
+                "Field %d cannot name a folder: it is empty, begins with a dot, or has control characters.",
+                i + 1);
+}
+
 void partitioner_read(struct partitioner *partitioner, const struct connect_config *config,
                       struct connect_problems *problems) {
     int chosen = connect_config_choice(config, "partitioner.class");
@@ -104,11 +121,7 @@ void partitioner_read(struct partitioner *partitioner, const struct connect_conf
 
     if (chosen == CLASS_FIELD) {
         partitioner->kind = PARTITION_BY_FIELDS;
-        partitioner->fields_n =
-            connect_config_list(config, "partition.field.name", problems->arena, &partitioner->fields);
-        if (partitioner->fields_n <= 0)
-            connect_problem_add(problems, "partition.field.name",
-                                "FieldPartitioner needs at least one field.");
+        read_fields(partitioner, config, problems);
     } else if (chosen != CLASS_DEFAULT) {
         partitioner->kind = PARTITION_BY_TIME;
         read_times(partitioner, chosen, config, problems);

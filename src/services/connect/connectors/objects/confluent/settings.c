@@ -181,6 +181,14 @@ void confluent_s3_review(const struct connect_config *config, struct connect_pro
     output_warn_unused(config, "schema.compatibility",
                        "here: each record keeps its own schema, and a change of schema begins a new object",
                        problems);
+
+    const char *proxy = connect_config_text(config, "s3.proxy.url");
+    if (!*proxy)
+        output_warn_unused(config, "s3.proxy.user,s3.proxy.password", "without s3.proxy.url", problems);
+    if (url_is_https(proxy))
+        connect_warning_add(
+            problems, "s3.proxy.url",
+            "The proxy itself is contacted without TLS. Requests to an https:// store stay encrypted.");
 }
 
 void confluent_s3_read(struct confluent_s3_settings *settings, const struct connect_config *config,
