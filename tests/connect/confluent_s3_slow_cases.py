@@ -275,6 +275,9 @@ def the_machines_own_credentials():
             node.create("ours", {**ours, "store.url": own.url + "/"})
             for name in ("theirs", "ours"):
                 wait_committed(node, name, 1)
+
+        with patch.dict(os.environ, AWS_ENDPOINT_URL=own.url.replace("http", "https")), ConnectNode({"ottla.connect.allowed.buckets": "*"}) as node:
+            equal(node.problems({**config, "s3.proxy.url": other.url}), {}, "a proxy that would see only TLS")
         equal((list(texts(own.objects).values()), other.requests), (["7\n", "7\n"], []), "the objects, and requests to the other server")
 
 

@@ -89,10 +89,10 @@ int machine_keys_admit(struct object_sink_settings *settings, const struct conne
                             "With the server's own credentials, only the system's authorities are trusted. "
                             "Remove this key, or give " KEYS ".");
     *key = output_proxy_key(config);
-    if (*key)
+    if (*key && machine->s3_endpoint && !url_is_https(machine->s3_endpoint))
         return connect_fail(error, OE_INVALID,
-                            "The server's own credentials are not sent through a connector's proxy. Remove "
-                            "this key, or give " KEYS ".");
+                            "The server's own endpoint has no TLS, so a connector's proxy could read its "
+                            "credentials. Remove this key, or give " KEYS ".");
     *key = "s3.acl.canned";
     if (is_public_acl(s3->canned_acl))
         return connect_fail(
