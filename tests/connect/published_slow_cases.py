@@ -106,6 +106,16 @@ def check_create_and_evolve(node, database):
     node.change("Orders", {"auto.evolve": "true"})
     wait_rows(node, database, "Orders", 'table "Orders"', [["1", "oil", "3"]])
 
+    produce(node.bootstrap, "Orders", [wide.change("t")])
+    node.wait_trace("Orders", "set truncate.enabled=true")
+
+
+def check_truncate(node, database):
+    table = Table({})
+    config = confluent_config(database, "emptied", {"auto.create": "true", "truncate.enabled": "true"})
+    start_sink(node, config, [table.change("c", id=1), table.change("t"), table.change("c", id=2)])
+    wait_rows(node, database, "emptied", "table emptied", [["2"]])
+
 
 def check_names(node, database):
     database.rows("create schema shop")
@@ -138,11 +148,14 @@ def check_time_zone(node, database):
 def confluent_jdbc_sink():
     with Postgres(fsync="off") as database, ConnectNode() as node:
         check_create_and_evolve(node, database)
+        check_truncate(node, database)
         check_names(node, database)
         check_time_zone(node, database)
 
         for more, words in [({"delete.enabled": "true"}, "pk.mode=record_key"), ({"pk.fields": "a", "pk.mode": "kafka"}, "three columns"),
                             ({"dialect.name": "OracleDatabaseDialect"}, "PostgreSql"), ({"pk.field": "id"}, "pk.fields?"),
+                            ({"table.name.format": "other.public.t"}, "different database"),
+                            ({"connection.channelBinding": "require"}, "verify-full"),
                             ({"timestamp.fields.list": "at"}, "TimestampConverter")]:  # fmt: skip
             check_refused(node, confluent_config(database, "t", more), next(iter(more)), words)
         mixed = {"primary.key.mode": "record_key", "pk.fields": "id"}

@@ -140,6 +140,8 @@ const struct connect_key pgsink_confluent_keys[] = {
      "The key's fields; by default all. For a key without fields, or with pk.mode=kafka, its columns."},
     {"delete.enabled", CONNECT_KEY_BOOLEAN, CONNECT_IMPORTANT, "false",
      "Whether tombstones delete rows. It needs pk.mode=record_key."},
+    {"truncate.enabled", CONNECT_KEY_BOOLEAN, 0, "false",
+     "Whether Debezium's truncate events empty the table."},
     {"auto.create", CONNECT_KEY_BOOLEAN, CONNECT_IMPORTANT, "false", "Whether missing tables are created."},
     {"auto.evolve", CONNECT_KEY_BOOLEAN, CONNECT_IMPORTANT, "false", "Whether missing columns are added."},
     {"table.name.format", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "${topic}",
@@ -163,6 +165,9 @@ const struct connect_key pgsink_confluent_keys[] = {
     DRIVER_KEY("sslkey", CONNECT_KEY_PASSWORD),
     DRIVER_KEY("sslpassword", CONNECT_KEY_PASSWORD),
 
+    CONNECT_LACKING("connection.channelBinding", "prefer", "Use connection.sslmode=verify-full."),
+    CONNECT_LACKING("connection.requireAuth", NULL, "Use connection.sslmode=verify-full."),
+    CONNECT_LACKING("connection.readOnly", "false", "A sink must write."),
     CONNECT_LACKING("connection.options", NULL, "Use ALTER ROLE ... SET, or currentSchema in the URL."),
     CONNECT_LACKING("date.calendar.system", "PROLEPTIC_GREGORIAN",
                     "Dates before 1582 are Gregorian, as in PostgreSQL."),
@@ -186,6 +191,7 @@ const struct connect_key pgsink_confluent_keys[] = {
 
     DEBEZIUM_KEY("collection.name.format", "table.name.format"),
     DEBEZIUM_KEY("connection.username", "connection.user"),
+    DEBEZIUM_KEY("field.exclude.list", "fields.whitelist"),
     DEBEZIUM_KEY("field.include.list", "fields.whitelist"),
     DEBEZIUM_KEY("primary.key.fields", "pk.fields"),
     DEBEZIUM_KEY("primary.key.mode", "pk.mode"),

@@ -15,6 +15,7 @@ enum { SETTINGS_BYTES_MAX = 16 << 20, ORIGIN_COLUMNS = 3 };
 /* The format is split before anything is put into it, so that a record cannot add a schema by a dot. */
 static int read_table_format(struct pgsink_settings *settings, const char *format,
                              struct connect_error *error) {
+    struct kstr database;
     int parts = 0;
     do {
         const char *begin = format;
@@ -30,14 +31,19 @@ static int read_table_format(struct pgsink_settings *settings, const char *forma
                 return connect_fail(error, OE_INVALID, "Only ${topic} and ${source.FIELD} are replaced.");
         }
 
+        database = settings->schema_format;
         settings->schema_format = settings->table_format;
         settings->table_format = (struct kstr){begin + is_quoted, (int32_t)(format - begin) - is_quoted};
         bool is_closed = !is_quoted || take_prefix(&format, "\"");
 
-        /* The first of three parts is the database, which the URL has chosen already. */
         if (!settings->table_format.len || !is_closed || ++parts > 3 || (*format && *format != '.'))
             return connect_fail(error, OE_INVALID, "The format must be TABLE or SCHEMA.TABLE.");
     } while (take_prefix(&format, "."));
+
+    /* The first of three parts is the database. Debezium's class ignores it. */
+    if (parts == 3 && settings->vendor == &pgsink_confluent && !kstr_is(database, settings->target.database))
+        return connect_fail(error, OE_INVALID,
+                            "The format names a different database than connection.url. Use SCHEMA.TABLE.");
     return 0;
 }
 
@@ -65,6 +71,7 @@ static int read_modes(struct pgsink_settings *settings, const struct connect_con
     settings->origin_columns = origin_columns;
     settings->allows_rounding = connect_config_bool(config, "rounding.enabled");
     settings->applies_deletes = connect_config_bool(config, "delete.enabled");
+    settings->applies_truncates = connect_config_bool(config, "truncate.enabled");
 
     *key = vendor->key_mode;
     if (settings->mode != PGSINK_INSERT && settings->key_mode == PGSINK_KEY_NONE)
@@ -88,7 +95,6 @@ static bool has_collection_format(const struct connect_config *config) {
 
 static int read_debezium_keys(struct pgsink_settings *settings, const struct connect_config *config,
                               const char **key, struct connect_error *error) {
-    settings->applies_truncates = connect_config_bool(config, "truncate.enabled");
     settings->creates_tables = settings->evolves_tables =
         connect_config_choice(config, "schema.evolution") == 1;
     settings->keeps_case = connect_config_bool(config, "quote.identifiers");
