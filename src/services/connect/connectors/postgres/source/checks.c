@@ -2,6 +2,7 @@
 
 #include "base/hashmap.h"
 #include "base/io/clock.h"
+#include "services/connect/connectors/postgres/source/masks.h"
 
 enum { NAMES_SHOWN = 8, NAMES_TEXT = 8 << 10 };
 
@@ -204,6 +205,74 @@ static int check_readable(struct cdc_list *list, const struct cdc_settings *sett
     return names_refuse(&names, "For the snapshot the role needs USAGE on the schema, and SELECT on", error);
 }
 
+/* ---- settings that name tables ---- */
+
+static bool matches_wanted_table(struct regex *pattern, struct cdc_list *list) {
+    const struct cdc_patterns one = {&pattern, 1};
+
+    vec_each (table, list)
+        if (table->is_wanted && cdc_patterns_find(&one, table->schema, table->name, NULL) >= 0) return true;
+    return false;
+}
+
+static void warn_of_missing_tables(const struct cdc_check *check, struct cdc_list *list) {
+    const struct cdc_settings *settings = check->settings;
+    struct connect_task *task = check->task;
+
+    for (int i = 0; i < settings->full_identities.n; i++)
+        if (!matches_wanted_table(settings->full_identities.at[i], list))
+            task->warn(task,
+                       "Pattern %d of replica.identity.autoset.values matches no captured table. It must "
+                       "match all of SCHEMA.TABLE.",
+                       i + 1);
+
+    if (!settings->signal_table || !*settings->signal_table) return;
+    vec_each (table, list)
+        if (table->is_published && cdc_settings_is_signal_table(settings, table->schema, table->name)) return;
+    task->warn(task, "No signals can arrive, because the table %s is missing or not published.",
+               settings->signal_table);
+}
+
+/* ---- masks ---- */
+
+static void warn_of_masked_keys(struct connect_task *task, const struct cdc_table *table) {
+    for (int i = 0; i < table->key_n; i++) {
+        const struct cdc_column *column = &table->columns[table->key[i]];
+        if (column->mask && column->mask->kind != CDC_MASK_TRUNCATE)
+            task->warn(task,
+                       "The column %s of %s is not masked in the records' keys. Choose another key with "
+                       "message.key.columns.",
+                       column->name, table->qualified_name);
+    }
+}
+
+static bool matches_hidden_column(struct regex *pattern, struct hashmap *tables) {
+    const struct cdc_patterns one = {&pattern, 1};
+
+    hashmap_each (const struct cdc_table, table, tables) {
+        for (int i = 0; i < table->columns_n; i++) {
+            const struct cdc_column *column = &table->columns[i];
+            bool is_hidden = column->mask || !column->is_in_value;
+            if (is_hidden && cdc_patterns_find(&one, table->schema, table->name, column->name) >= 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* This is no error, because the column may be created later. */
+static void warn_of_unused_masks(const struct cdc_check *check, struct hashmap *tables) {
+    for (int m = 0; m < check->settings->masks.n; m++) {
+        const struct cdc_mask *mask = &check->settings->masks.at[m];
+        for (int i = 0; i < mask->columns.n; i++)
+            if (!matches_hidden_column(mask->columns.at[i], tables))
+                check->task->warn(
+                    check->task,
+                    "Pattern %d of %.*s matches no text column. It must match all of SCHEMA.TABLE.COLUMN.",
+                    i + 1, cdc_mask_name_length(mask), mask->key);
+    }
+}
+
 /* ---- keys and topics ---- */
 
 /* Why two rows may have the same key in the topic, or NULL. Whoever configures a key vouches for it. */
@@ -224,6 +293,7 @@ static int check_columns(const struct cdc_check *check, const struct cdc_listed 
     if (!rc) rc = cdc_table_shape(table, check->settings, error);
     if (rc) return rc;
 
+    if (check->task) warn_of_masked_keys(check->task, table);
     if (table->unsent_column && check->task)
         check->task->warn(check->task,
                           "Records lack the generated column %s of %s, because PostgreSQL does not send it. "
@@ -276,17 +346,19 @@ static int check_keys_and_topics(const struct cdc_check *check, struct cdc_list 
         if (!listed->is_wanted || !listed->is_published) continue;
 
         /* Any other key is the replica identity, which PostgreSQL itself keeps unique. */
-        bool needs_columns =
+        bool may_have_odd_key =
             listed->identity == 'f' || listed->has_generated || check->settings->key_columns.n;
         struct cdc_table *table =
             cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
         rc = cdc_table_choose_names(table, check->settings, error);
-        if (!rc && needs_columns) rc = check_columns(check, listed, table, error);
+        if (!rc && (may_have_odd_key || check->settings->masks.n))
+            rc = check_columns(check, listed, table, error);
         if (rc)
             cdc_table_destroy(table);
         else
             rc = check_topic(check, table, &by_topic, error);
     }
+    if (!rc && check->task) warn_of_unused_masks(check, &by_topic);
 
     hashmap_each (struct cdc_table, table, &by_topic) cdc_table_destroy(table);
     hashmap_free(&by_topic);
@@ -301,6 +373,7 @@ int cdc_check_tables(const struct cdc_check *check, struct cdc_list *list, struc
     if (!rc) rc = check_keys_and_topics(check, list, error);
     if (!rc && check->task) rc = check_operations(check, list, error);
     if (!rc && check->task) rc = check_logged(check, error);
+    if (!rc && check->task) warn_of_missing_tables(check, list);
     if (rc || !check->will_read) return rc;
 
     problem->key = "database.user";

@@ -27,12 +27,19 @@ static int set_full_identity(struct postgres *db, const struct cdc_listed *table
     int rc = check_publishable(db, table, error);
     if (rc) return rc;
 
+    /* All of the application's queries queue behind this statement while it waits, as it would for pg_dump.
+     * The short timeout stays for the rest of the transaction, which holds the lock. */
     struct strbuf sql;
     strbuf_init(&sql, CDC_SQL_MAX);
-    strbuf_adds(&sql, "ALTER TABLE ");
+    strbuf_adds(&sql, "SET LOCAL lock_timeout = '100ms'; ALTER TABLE ");
     cdc_listed_add_name(table, &sql);
     strbuf_adds(&sql, " REPLICA IDENTITY FULL");
-    return cdc_query_buffer(db, &sql, NULL, error);
+    rc = cdc_query_buffer(db, &sql, NULL, error);
+
+    if (!rc || strcmp(db->state, "55P03") != 0) return rc;
+    return connect_fail(error, rc,
+                        "Cannot set REPLICA IDENTITY FULL on %s.%s while another transaction uses it.",
+                        table->schema, table->name);
 }
 
 int cdc_set_identities(struct postgres *db, const struct cdc_settings *settings,

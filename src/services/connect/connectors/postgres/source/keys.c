@@ -60,8 +60,7 @@ const struct connect_key cdc_keys[] = {
      "Patterns of SCHEMA.TABLE. The snapshot has only these tables."},
     {"snapshot.after.migration", CONNECT_KEY_BOOLEAN, 0, "true",
      "Whether a table is sent again after a migration has changed its rows without logging them, as renaming "
-     "a "
-     "column does. With false the task only warns."},
+     "a column does. With false the task only warns."},
 
     {"message.key.columns", CONNECT_KEY_STRING, 0, NULL,
      "Keys other than the primary key: SCHEMA.TABLE:COLUMN,COLUMN with semicolons between tables."},
@@ -247,7 +246,10 @@ void cdc_keys_review(const struct connect_config *config, struct connect_problem
     const char *query = connect_config_text(config, "heartbeat.action.query");
     bool has_query = query && *query,
          has_interval = connect_config_number(config, "heartbeat.interval.ms") > 0;
-    if (has_interval)
+    const char *interval = connect_config_text(config, "heartbeat.interval.ms");
+    if (has_query && interval[strspn(interval, "0123456789 ")])
+        connect_problem_add(problems, "heartbeat.interval.ms", "Expected a number of milliseconds.");
+    else if (has_interval)
         connect_warning_add(problems, "heartbeat.interval.ms", "heartbeat.interval.ms %s. " NO_HEARTBEATS,
                             has_query ? "only runs heartbeat.action.query" : "has no effect");
     else if (has_query)

@@ -57,6 +57,25 @@ int cdc_mask_parse(struct cdc_mask *mask, struct connect_error *error) {
     return 0;
 }
 
+int cdc_mask_name_length(const struct cdc_mask *mask) {
+    const char *mark = strstr(mask->key, SALT_MARK);
+    return mark ? (int)(mark - mask->key) : (int)strlen(mask->key);
+}
+
+static bool is_hidden(const struct cdc_table *table, const char *column,
+                      const struct cdc_settings *settings) {
+    for (int i = 0; i < settings->masks.n; i++)
+        if (cdc_patterns_find(&settings->masks.at[i].columns, table->schema, table->name, column) >= 0)
+            return true;
+    return cdc_patterns_find(&settings->columns.exclude, table->schema, table->name, column) >= 0;
+}
+
+int cdc_count_hidden_columns(const struct cdc_table *table, const struct cdc_settings *settings) {
+    int hidden = 0;
+    for (int i = 0; i < table->columns_n; i++) hidden += is_hidden(table, table->columns[i].name, settings);
+    return hidden;
+}
+
 int cdc_mask_choose(const struct cdc_table *table, struct cdc_column *column,
                     const struct cdc_settings *settings, struct connect_error *error) {
     bool is_text = column->type.kind == CDC_TEXT && !column->type.is_array && !column->type.name;

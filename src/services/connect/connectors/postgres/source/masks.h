@@ -7,6 +7,10 @@
 
 /* Reads what the name mask->key says. 0 or OE_INVALID. */
 int cdc_mask_parse(struct cdc_mask *mask, struct connect_error *error);
+/* The length of its key without the salt, for messages. */
+int cdc_mask_name_length(const struct cdc_mask *mask);
+/* How many of the table's columns are masked, shortened, or in column.exclude.list. */
+int cdc_count_hidden_columns(const struct cdc_table *table, const struct cdc_settings *settings);
 /* Sets column->mask. OE_INVALID: a column that must be hidden is not text. */
 int cdc_mask_choose(const struct cdc_table *table, struct cdc_column *column,
                     const struct cdc_settings *settings, struct connect_error *error);

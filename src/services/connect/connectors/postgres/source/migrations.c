@@ -9,6 +9,7 @@
 #include "base/json/value.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "services/connect/connectors/postgres/source/masks.h"
 #include "services/connect/connectors/postgres/source/publication.h"
 
 enum {
@@ -29,6 +30,7 @@ struct fingerprint {
     int64_t id, file;
     int64_t version; /* changes whenever a column is altered */
     int64_t last_column;
+    int64_t hidden_columns;                  /* masked or excluded */
     int64_t partitions, attached_partitions; /* the latter were tables of their own before */
     bool is_published;
     /* "<NUMBER=HASH>" for the name of each column, also of dropped ones, and for each label of their enums.
@@ -46,8 +48,8 @@ static struct fingerprint *find_fingerprint(const struct cdc_migrations *migrati
 static bool are_equal(const struct fingerprint *a, const struct fingerprint *b) {
     return a->id == b->id && a->file == b->file && a->version == b->version &&
            a->partitions == b->partitions && a->attached_partitions == b->attached_partitions &&
-           a->last_column == b->last_column && a->is_published == b->is_published &&
-           !strcmp(a->names, b->names);
+           a->last_column == b->last_column && a->hidden_columns == b->hidden_columns &&
+           a->is_published == b->is_published && !strcmp(a->names, b->names);
 }
 
 /* Takes over its names. */
@@ -82,6 +84,7 @@ static void load_fingerprint(struct cdc_migrations *migrations, const struct sou
     jvalue_integer(jvalue_get(&json, "file"), 0, INT64_MAX, &fingerprint.file);
     jvalue_integer(jvalue_get(&json, "version"), 0, INT64_MAX, &fingerprint.version);
     jvalue_integer(jvalue_get(&json, "last_column"), 0, INT64_MAX, &fingerprint.last_column);
+    jvalue_integer(jvalue_get(&json, "hidden"), 0, INT64_MAX, &fingerprint.hidden_columns);
     jvalue_integer(jvalue_get(&json, "partitions"), 0, INT64_MAX, &fingerprint.partitions);
     jvalue_integer(jvalue_get(&json, "attached"), 0, INT64_MAX, &fingerprint.attached_partitions);
     keep_fingerprint(migrations, &fingerprint);
@@ -124,9 +127,10 @@ int cdc_migrations_store(struct cdc_migrations *migrations, struct source_batch 
         const char *offset = arena_printf(
             batch->arena,
             "{\"oid\":%" PRId64 ",\"file\":%" PRId64 ",\"version\":%" PRId64 ",\"last_column\":%" PRId64
-            ",\"partitions\":%" PRId64 ",\"attached\":%" PRId64 ",\"published\":%s,\"names\":\"%s\"}",
-            one->id, one->file, one->version, one->last_column, one->partitions, one->attached_partitions,
-            one->is_published ? "true" : "false", one->names);
+            ",\"hidden\":%" PRId64 ",\"partitions\":%" PRId64 ",\"attached\":%" PRId64
+            ",\"published\":%s,\"names\":\"%s\"}",
+            one->id, one->file, one->version, one->last_column, one->hidden_columns, one->partitions,
+            one->attached_partitions, one->is_published ? "true" : "false", one->names);
         if (!offset) return cdc_fail_size(NULL, error);
         vec_push(&batch->offsets, (struct source_offset){kstr_of(one->partition), kstr_of(offset)});
     }
@@ -215,6 +219,17 @@ static const char *explain_change(const struct fingerprint *before, const struct
     return table->last_filled > before->last_column ? "a column with a default was added" : NULL;
 }
 
+/* Patterns hide columns by name, so renaming a column or its table can expose it. A snapshot would then put
+ * all its values into the topic. */
+static bool hides_fewer_columns(const struct cdc_migrations *migrations, const struct fingerprint *now) {
+    const struct fingerprint *before = find_fingerprint(migrations, now->partition);
+    if (before) return now->hidden_columns < before->hidden_columns;
+
+    hashmap_each (const struct fingerprint, other, &migrations->fingerprints)
+        if (other->id == now->id && now->hidden_columns < other->hidden_columns) return true;
+    return false;
+}
+
 /* Why the table must not be sent again, or NULL. */
 static const char *find_obstacle(const struct cdc_settings *settings, const struct observed *table) {
     if (!settings->snapshots_after_migration) return "snapshot.after.migration is false";
@@ -232,6 +247,9 @@ static void handle_change(struct cdc_migrations *migrations, const struct observ
     const struct cdc_listed *listed = table->listed;
 
     const char *obstacle = find_obstacle(migrations->check.settings, table);
+    if (hides_fewer_columns(migrations, &table->fingerprint))
+        obstacle = "masks and column.exclude.list now match fewer of its columns. Check them, because new "
+                   "changes may expose a hidden column";
     if (obstacle) {
         task->warn(task,
                    "Copies of %s.%s may differ from it: %s, and PostgreSQL sends no changes for that. The "
@@ -340,6 +358,19 @@ static int query_tables(const struct cdc_check *check, struct cdc_list *list, st
     return rc;
 }
 
+static int count_hidden_columns(const struct cdc_check *check, const struct cdc_listed *listed,
+                                int64_t *count, struct connect_error *error) {
+    const struct cdc_settings *settings = check->settings;
+    *count = 0;
+    if (!settings->masks.n && !settings->columns.exclude.n) return 0;
+
+    struct cdc_table *table = cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
+    int rc = cdc_describe_listed(check->db, settings, listed, table, error);
+    if (!rc) *count = cdc_count_hidden_columns(table, settings);
+    cdc_table_destroy(table);
+    return rc;
+}
+
 static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *list,
                           struct connect_error *error) {
     struct postgres *db = migrations->check.db;
@@ -352,12 +383,17 @@ static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *li
         if (index < 0 || index >= list->n) continue;
 
         const struct cdc_listed *listed = &list->at[index];
+        int64_t hidden_columns;
+        rc = count_hidden_columns(&migrations->check, listed, &hidden_columns, error);
+        if (rc) break;
+
         struct observed table = {
             .listed = listed,
             .fingerprint = {.id = listed->id,
                             .file = postgres_number(db, result, row, ABOUT_FILE),
                             .version = postgres_number(db, result, row, ABOUT_VERSION),
                             .last_column = postgres_number(db, result, row, ABOUT_LAST_COLUMN),
+                            .hidden_columns = hidden_columns,
                             .partitions = postgres_number(db, result, row, ABOUT_PARTITIONS),
                             .attached_partitions = postgres_number(db, result, row, ABOUT_ATTACHED),
                             .is_published = listed->is_published,
@@ -373,6 +409,12 @@ static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *li
         compare_table(migrations, &table);
     }
     db->pq.clear(result);
+
+    /* Half a review cannot be postponed. The task must start again from the stored fingerprints. */
+    if (rc) {
+        db->state[0] = 0;
+        return rc;
+    }
 
     struct fingerprint newest = {NEWEST_PARTITION, .names = xstrdup(""), .is_unstored = true};
     vec_each (table, list)

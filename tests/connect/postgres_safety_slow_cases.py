@@ -1,0 +1,69 @@
+"""The source neither exposes hidden columns in silence, nor gets in the way of the database's application."""
+
+from lib import pgwire
+from lib.case import case, check, equal, main
+from lib.connect import ConnectNode
+from postgres_source.tools import config_of, logical_postgres, start, stop, values_of, wait_streaming
+
+
+@case(seconds=600, needs=())
+def a_rename_does_not_send_hidden_columns():
+    with logical_postgres() as database, ConnectNode() as node:
+        for table in ("cards", "people", "visits"):
+            database.rows(f"create table {table} (id int primary key, pin text, note text); insert into {table} values (1, 'sesame')")
+        start(node, database, "one", {"column.exclude.list": "public.cards.pin,public.visits.pin", "column.mask.with.3.chars": "public.people.pin"})
+
+        stop(node, database, "one")
+        database.rows("alter table cards rename pin to code; alter table people rename to persons; alter table visits rename note to remark")
+        node.resume("one")
+
+        # Tables are sent in the order of their names, so this one is the last.
+        equal(values_of(node.wait_records("one.public.visits", 2))[1]["after"], {"id": 1, "remark": None}, "the row after a harmless rename")
+        for table in ("cards", "persons"):
+            check("sesame" not in str(node.records(f"one.public.{table}")), f"the hidden value of {table} was sent")
+        node.wait_trace("one", "may expose a hidden column")
+
+
+@case(seconds=600, needs=())
+def masks_that_hide_nothing():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table people (mail text primary key, pin text, age int, photo bytea)")
+        check("not text" in str(node.problems(config_of(database, "one", {"column.mask.with.3.chars": ".*age"}))), "a mask for a number")
+
+        start(node, database, "one", {"column.mask.hash.MD5.with.salt.NaCl": ".*mail,people.pin", "column.truncate.to.3.chars": ".*photo"})
+        for words in ("not masked in the records' keys", "Pattern 2 of column.mask.hash.MD5 matches no", "Pattern 1 of column.truncate"):
+            check("Pattern 1 of column.mask" not in node.wait_trace("one", words)["trace"], "a warning for a pattern that matches")
+
+
+@case(seconds=600, needs=())
+def mistyped_tables():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key)")
+        start(node, database, "one", {"replica.identity.autoset.values": "items:FULL", "signal.data.collection": "public.signals"})
+        for words in ("matches no captured table", "public.signals is missing"):
+            equal(node.wait_trace("one", words)["state"], "RUNNING", "the task that warns")
+
+
+@case(seconds=600, needs=())
+def locks_of_the_application():
+    with logical_postgres() as database, ConnectNode() as node, pgwire.Connection(database.port) as application:
+        database.rows("create table items (id int primary key); create table beats (id int primary key); insert into beats values (1)")
+        config = config_of(database, "one", {"replica.identity.autoset.values": "public.items:FULL", "heartbeat.interval.ms": "500",
+                                             "heartbeat.action.query": "update beats set id = 1"})  # fmt: skip
+        equal(list(node.problems(config | {"heartbeat.interval.ms": "10s"})), ["heartbeat.interval.ms"], "the problems of an interval with a unit")
+
+        application.rows("begin; table items")
+        node.create("one", config)
+        node.wait_trace("one", "public.items while another transaction uses it")
+        application.rows("commit")
+        wait_streaming(database)
+        equal(database.rows("select relreplident from pg_class where relname = 'items'"), [["f"]], "the identity")
+
+        # Only the server's own timeout ends the waiting session.
+        application.rows("begin; select from beats for update")
+        trace = node.wait_trace("one", "heartbeat.action.query has failed")["trace"]
+        check("canceling statement" in trace, f"the server has not canceled the heartbeat: {trace}")
+
+
+if __name__ == "__main__":
+    main()
