@@ -53,6 +53,8 @@ def cells_keep_what_they_say():
     check("line 4: 'n/a' in the column 'n' is not a number" in said, said)
 
     equal(values_of("name\na\nb;c\nd\n")[0], ['{"name":"a"}', '{"name":"b;c"}', '{"name":"d"}'], "one column")
+    equal(values_of(",n\na,\"?\"\nb,3\n")[0], ['{"column1":"a","n":"?"}', '{"column1":"b","n":3}'], "a first column without a name")
+    equal(values_of("id,a,b\n7,value,key\n")[0], ['{"id":7,"a":"value","b":"key"}'], "a row with the words of a header")
     equal(values_of("land,2025\nx,1.234\n", "--header-line", "1")[0], ['{"land":"x","2025":1.234}'], "a year as a name")
     equal(values_of("a;b\nx;1.234\n", "--decimal", "comma")[0], ['{"a":"x","b":1234}'], "--decimal")
     equal(values_of("sensor,value\na,5\n", "--as", "objects")[0], ['{"sensor":"a","value":5}'], "a column of that name")
@@ -66,6 +68,9 @@ def an_unclear_sheet_is_refused_whole():
         ("a;b\nx;1\ny;1.234\n", [], "line 3: 1.234 in the column 'b' may be a whole number or a fraction"),
         ('a,b\nx,1\ny,"1,234"\n', [], "line 3: 1,234 in"),
         ("a;b\nx;1.5\ny;2,5\n", [], "line 2 has a decimal point in the column 'b', and line 3 a decimal comma"),
+        ('sizes,kg\n"1,2",1.250\n', [], "line 2: the column 'kg' may have a whole number or a fraction"),
+        ("day;kg\n31.12;1,250\n", [], "line 2: the column 'kg' may have a whole number or a fraction"),
+        ("name,count\n\nnut,none\nbolt,3\n", [], "the header may be in line 1 or in line 3"),
         ("x,1\ny,z\nw,3\n", [], "line 1 has numbers or dates"),
         ("a,b,a\n1,2,3\n", [], "the column 'a' twice"),
         ('a,b\n1,2\n3,"4\n', [], "line 3: a quote is not closed"),

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "cli/records/sheet_number.h"
 
 enum { TITLE_LINES_MAX = 20 };
 
@@ -40,7 +41,7 @@ static enum csv_column column_named(const char *name) {
 /* *widest: the most cells with text that a line above has had. */
 static bool is_header(struct csv_reader *c, char separator, int *widest) {
     int filled = 0, known = 0;
-    bool has_value = false;
+    bool has_value = false, has_number = false;
     if (csv_row_split(&c->row, (struct csv_dialect){separator, .has_spaces = true, .has_one_line = true}))
         return false;
 
@@ -49,11 +50,14 @@ static bool is_header(struct csv_reader *c, char separator, int *widest) {
         filled += *csv_row_trim(&c->row, i) != 0;
         known += column < CSV_COLUMNS;
         has_value |= column == CSV_VALUE;
+        has_number |= sheet_cell_form(kstr_of(csv_row_trim(&c->row, i))) > CELL_BOOLEAN;
     }
 
     bool is_widest = filled > *widest;
     if (is_widest) *widest = filled;
-    return has_value && (known > 1 || known == filled || is_widest);
+
+    /* A row of a sheet may have such words too: 7,value,key. */
+    return has_value && ((known > 1 && !has_number) || known == filled || is_widest);
 }
 
 static enum read_result take_header(struct csv_reader *c, char separator) {

@@ -135,6 +135,23 @@ static const struct sheet_column *find_numbers(struct sheet *sheet, enum cell_fo
     return NULL;
 }
 
+/* A mark that is unusual for the separator may be none: "1,2" can be a list, and 31.12 a day. So it does not
+ * decide what 1.250 means in another column. */
+static enum read_result refuse_doubtful_mark(struct sheet *sheet) {
+    bool is_comma = sheet->decimal_mark == ',';
+    if (sheet->dialect.separator != (is_comma ? ',' : ';')) return READ_OK;
+
+    vec_each (column, &sheet->columns) {
+        if (column->type != COLUMN_NUMBER || column->counts[is_comma ? CELL_COMMA : CELL_POINT]) continue;
+        if (column->counts[CELL_AMBIGUOUS])
+            return lines_fail(sheet->row.lines,
+                              "line %lld: the column '%.*s' may have a whole number or a fraction; specify "
+                              "`--decimal point` or `--decimal comma`",
+                              (long long)column->first_lines[CELL_AMBIGUOUS], CSV_SHOWN, column->name);
+    }
+    return READ_OK;
+}
+
 enum read_result sheet_columns_choose_types(struct sheet *sheet) {
     vec_each (column, &sheet->columns)
         if (!column->is_declared) column->type = guess_type(column->counts);
@@ -150,8 +167,10 @@ enum read_result sheet_columns_choose_types(struct sheet *sheet) {
             (long long)point->first_lines[CELL_POINT], CSV_SHOWN, point->name,
             (long long)comma->first_lines[CELL_COMMA], CSV_SHOWN, comma->name);
 
-    if (point || comma) sheet->decimal_mark = point ? '.' : ',';
-    return READ_OK;
+    if (!point && !comma) return READ_OK;
+
+    sheet->decimal_mark = point ? '.' : ',';
+    return refuse_doubtful_mark(sheet);
 }
 
 void sheet_columns_notice(struct sheet *sheet) {

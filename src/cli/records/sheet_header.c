@@ -15,6 +15,8 @@ struct row_shape {
     int cells, filled;
     int reach;        /* cells up to the last filled one */
     bool has_data;    /* a number or a date, which is no column's name */
+    bool has_holes;   /* an empty cell after the first. pandas leaves the first name empty */
+    bool is_prose;    /* a space follows a separator */
     bool follows_gap; /* an empty row comes before it */
 };
 
@@ -38,6 +40,7 @@ static struct row_shape measure_row(struct csv_row *row) {
         const char *text = csv_row_trim(row, i);
         if (!*text) continue;
 
+        shape.has_holes |= i > 1 && shape.reach < i;
         shape.filled++;
         shape.reach = i + 1;
         shape.has_data |= is_data(text);
@@ -73,11 +76,13 @@ static enum read_result take_sample(struct csv_row *row, char separator, int64_t
 
     while (sample->n < ROWS_MAX && !(result = lines_next(l))) {
         if (l->number < first_line) continue;
+        bool is_prose = strstr(l->text, (char[]){separator, ' ', 0});
 
         /* With the wrong separator, quotes are out of place. */
         struct row_shape shape = {l->number, .cells = 1, .filled = 1, .reach = 1};
         if (!csv_row_split(row, (struct csv_dialect){separator, .has_spaces = true}))
             shape = measure_row(row);
+        shape.is_prose = is_prose;
         shape.follows_gap = follows_gap;
         follows_gap = !shape.filled;
         if (!shape.filled) continue;
@@ -113,8 +118,15 @@ static bool is_title(const struct sample *sample, int index) {
     if (next + 1 == sample->rows + sample->n || next->has_data || next->reach < width) return false;
 
     bool is_set_apart = next->follows_gap && !next[1].follows_gap;
-    int signs = is_set_apart + next[1].has_data + (row->reach != width || row->filled < next->filled);
+    int signs = is_set_apart + next[1].has_data +
+                (row->reach != width || (row->has_holes && row->filled < next->filled));
     return signs >= 2;
+}
+
+/* Could the title be the header, and the header a row without numbers? */
+static bool rivals_header(const struct row_shape *title, const struct row_shape *header) {
+    return title->reach == header->reach && !title->has_holes && !title->has_data &&
+           title->is_prose == header->is_prose;
 }
 
 enum read_result sheet_find_header(struct csv_row *row, char *separator, int64_t *line) {
@@ -141,6 +153,11 @@ enum read_result sheet_find_header(struct csv_row *row, char *separator, int64_t
     int header = 0;
     while (is_title(&best, header)) header++;
     *line = best.rows[header].line;
+    for (const struct row_shape *title = best.rows; title < best.rows + header; title++)
+        if (rivals_header(title, &best.rows[header]))
+            return lines_fail(row->lines,
+                              "the header may be in line %lld or in line %lld; specify --header-line",
+                              (long long)title->line, (long long)*line);
     if (!best.rows[header].has_data) return READ_OK;
 
     return lines_fail(
