@@ -11,6 +11,7 @@ import subprocess
 import time
 import zipfile
 import zlib
+from unittest import mock
 
 from lib.case import case, check, equal, main
 from lib.collect import Host, numbered
@@ -222,6 +223,99 @@ def compressions():
             host.write(f"cut{ending}.1{ending}", packer(text)[:-500])
         said = host.once("*")
         equal([ending for ending in PACKERS if f".1{ending} is damaged" not in said], [], said)
+
+
+@case(seconds=300, needs=())
+def archives_that_cannot_be_read_whole():
+    with Story() as host:
+        with zipfile.ZipFile(host.path("two.zip"), "w") as file:
+            file.writestr("a.log", "a\n")
+            file.writestr("b.log", "b\n")
+        host.write("flipped.zip", zipped(b"good\n", zipfile.ZIP_STORED).replace(b"good", b"food"))
+        host.write("plain.xz", [b"this is not compressed at all"])
+        os.utime(host.path("plain.xz"), (1e9, 1e9))
+
+        said = host.once("*")
+        for words in ("two.zip is damaged, or has several entries", "flipped.zip is damaged", "plain.xz is left out"):
+            check(words in said, said)
+
+
+@case(seconds=300, needs=())
+def a_library_is_installed_later():
+    with Story() as host:
+        def run_without_libraries():
+            with mock.patch.dict(os.environ, LD_LIBRARY_PATH=host.path("../lib")):
+                return host.once("app.log")
+
+        for ending, library in ((".bz2", "libbz2.so.1"), (".xz", "liblzma.so.5")):
+            host.start_over()
+            host.write(f"../lib/{library}", b"")  # the loader stops at this one
+            host.write(f"app.log-20260101{ending}", PACKERS[ending](b"history\n"))
+            host.log("app.log")
+            run_without_libraries()
+
+            for day in (2, 3):
+                host.log("app.log")
+                host.move("app.log", f"app.log-2026010{day}{ending}")
+                host.log("app.log")
+                check("is not installed" in (said := run_without_libraries()), said)
+            host.collect("app.log", order=sorted)
+            equal(run_without_libraries(), "", "what it says of archives that it has read")
+
+
+@case(seconds=300, needs=())
+def large_archives():
+    """Finding the position in one takes several steps."""
+    with Story() as host:
+        def log_much():
+            host.write("app.log", lines := [(b"%d " % (len(host.lines) + n)).ljust(100_000, b"x") for n in range(50)])
+            host.lines += lines
+
+        for day, ending in enumerate((".zst", ".zip"), 10):
+            log_much()
+            host.collect("app.log")
+            host.log("app.log")
+            host.move("app.log", f"app.log-202601{day}{ending}")
+
+        # A copy that ends before the position
+        log_much()
+        host.collect("app.log")
+        host.pack("app.log", "app.log-20260112.lz4")
+        host.log("app.log")
+        host.collect("app.log")
+        os.truncate(host.path("app.log"), 0)
+        host.log("app.log")
+        host.collect("app.log")
+
+
+@case(seconds=300, needs=())
+def an_endless_archive_holds_up_no_other_log():
+    """It has 4 TB of NULs. One that begins like the log is compared with it; any other is read."""
+    nuls = bz2.compress(bytes(40_000_000)) * 100_000
+    with Host() as host:
+        for beginning in (b"x" * 2000, b"another"):
+            host.start_over()
+            host.write("app.log", [b"x" * 2000])
+            host.start("*.log")
+            host.expect({"app.log": [b"x" * 2000]})
+
+            host.write("next", bz2.compress(beginning + b"\n") + nuls)
+            host.rename("next", "app.log.1.bz2")
+            host.wait(lambda: host.path("app.log.1.bz2") in host.open_files(), "the archive to be opened")
+            host.write("other.log", [b"other"])
+            host.wait(lambda: host.reader.read() and "other.log" in host.values(), "the line of the other log")
+            host.stop()
+
+
+@case(seconds=300, needs=())
+def a_lock_file_is_no_loss():
+    with Story() as host:
+        host.write("app.log.0.lck", b"")
+        for change in (os.utime, os.remove):
+            host.log("app.log.0")
+            host.collect("app.log*")
+            change(host.path("app.log.0.lck"))
+        host.collect("app.log*")
 
 
 @case(seconds=300, needs=())

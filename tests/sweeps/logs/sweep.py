@@ -139,7 +139,7 @@ def run_case(broker, trial):
         if logger.rotates and len(files) < 2 and not trial.findings:
             trial.find("the logger has not rotated", name, str(files))
         if "lost" in said and not trial.findings:
-            trial.apart.add("a warning of a possible loss, though nothing was lost")
+            trial.find("a warning of a loss, though nothing was lost", name, next(line for line in said.splitlines() if "lost" in line))
         if trial.findings:
             trial.step(f"the files: {' '.join(files)}")
             trial.step(f"the agent's warnings: {[line for line in said.splitlines() if 'INFO' not in line][:3]}")

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/io/foreign_file.h"
 
-enum { OUTPUT_BYTES = 64 << 10, BUFFER_MAX = 1 << 30, LARGE_BYTES = 16 << 20 };
+enum { OUTPUT_BYTES = 64 << 10, APPROACH_BYTES = 2 << 20, BUFFER_MAX = 1 << 30, LARGE_BYTES = 16 << 20 };
 
 static void restart_decompressor(struct content *c) {
     decompressor_free(c->decompressor);
@@ -86,12 +86,24 @@ int64_t content_view(struct content *c, int64_t at, size_t n, const char **bytes
     return foreign_read(c->fd, room, n, at);
 }
 
-int64_t content_size(struct content *c) {
-    struct foreign_stat st = {0};
-    if (!c->decompressor) return foreign_stat_open(c->fd, &st) ? OE_IO : st.size;
+int content_approach(struct content *c, int64_t position) {
+    int64_t limit = buffer_end(c) + APPROACH_BYTES;
+    while (c->decompressor && !c->has_ended && buffer_end(c) < position) {
+        if (buffer_end(c) >= limit) return 0;
+        drop_before(c, position);
+        if (decompress_more(c)) return OE_IO;
+    }
+    return 1;
+}
 
-    const char *bytes;
-    return content_view(c, INT64_MAX - 1, 1, &bytes) < 0 ? OE_IO : buffer_end(c);
+int64_t content_reach(struct content *c, int64_t position) {
+    struct foreign_stat st = {0};
+    int result;
+    while (!(result = content_approach(c, position))) continue;
+    if (result < 0 || (!c->decompressor && foreign_stat_open(c->fd, &st))) return OE_IO;
+
+    int64_t end = c->decompressor ? buffer_end(c) : st.size;
+    return position < end ? position : end;
 }
 
 int64_t content_stated_size(const struct content *c) {

@@ -6,7 +6,7 @@
 #include "base/strbuf.h"
 #include "services/collect/files/decompressor.h"
 
-/* So many bytes before the end stay in memory after content_size. */
+/* So many bytes before the end stay in memory after content_reach. */
 enum { CONTENT_KEPT = 1024 };
 
 struct content {
@@ -28,9 +28,12 @@ void content_free(struct content *c);
 /* Points *bytes at up to n bytes from `at` on, until the next call. Returns how many, fewer only at the end;
  * or OE_IO with the reason in errno. */
 int64_t content_view(struct content *c, int64_t at, size_t n, const char **bytes);
-/* The number of bytes, or OE_IO. It decompresses all of a compressed file. */
-int64_t content_size(struct content *c);
-/* What the trailer of a gzip says of that, modulo 4 GiB; 0 for other formats; or OE_IO. */
+/* Decompresses at most a few MiB on the way to a position. 1: it is there, or the content has ended; 0: not
+ * yet; or OE_IO. */
+int content_approach(struct content *c, int64_t position);
+/* The position, or the content's size if that is less; or OE_IO. It decompresses the file up to there. */
+int64_t content_reach(struct content *c, int64_t position);
+/* The size that the trailer of a gzip states, modulo 4 GiB; 0 for other formats; or OE_IO. */
 int64_t content_stated_size(const struct content *c);
 /* Is it a gzip whose trailer has this size, and so large that decompressing it to make sure would hold up the
  * other logs? */

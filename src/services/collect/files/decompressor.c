@@ -6,6 +6,7 @@
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <isa-l/crc.h>
 #include <isa-l/igzip_lib.h>
 #include <lz4frame.h>
 #include <stdlib.h>
@@ -19,6 +20,7 @@
 
 enum { INPUT_BYTES = 64 << 10, XZ_MEMORY_MAX = 256 << 20, BZIP2_STREAM_END = 4, XZ_STREAM_END = 1 };
 enum { ZIP_HEADER_BYTES = 30, ZIP_METHOD = 8, ZIP_SIZE = 18, ZIP_NAME_LEN = 26, ZIP_EXTRA_LEN = 28 };
+enum { ZIP_TRAILER_BYTES = 22, ZIP_TRAILER_ENTRIES = 10, ZIP_TRAILER_DIRECTORY = 16, ZIP_DIRECTORY_CRC = 16 };
 
 enum frame_state { FRAME_NONE, FRAME_OPEN, FRAME_ENDED, FRAME_DAMAGED };
 
@@ -56,6 +58,7 @@ struct decompressor {
     uint8_t *in, *out;
     size_t in_left, out_left;
     int64_t stored_left; /* bytes of a zip's entry that is not compressed; otherwise -1 */
+    uint32_t zip_crc;    /* of the entry's bytes so far */
     struct library_calls calls;
     union {
         struct inflate_state inflate;
@@ -100,32 +103,51 @@ static enum frame_state step_inflate(struct decompressor *d) {
     return frame_state_of(is_intact && state->block_state == ISAL_BLOCK_FINISH, is_intact);
 }
 
-static size_t zip_field(const struct decompressor *d, int at) {
-    return d->in[at] | (size_t)d->in[at + 1] << 8;
-}
+static uint32_t zip_short(const uint8_t *at) { return at[0] | (uint32_t)at[1] << 8; }
+
+static uint32_t zip_long(const uint8_t *at) { return zip_short(at) | zip_short(at + 2) << 16; }
 
 static bool skip_zip_header(struct decompressor *d) {
     if (d->in_left < ZIP_HEADER_BYTES || memcmp(d->in, "PK\3\4", 4) != 0) return false;
-    size_t len = ZIP_HEADER_BYTES + zip_field(d, ZIP_NAME_LEN) + zip_field(d, ZIP_EXTRA_LEN);
+    size_t len = ZIP_HEADER_BYTES + zip_short(d->in + ZIP_NAME_LEN) + zip_short(d->in + ZIP_EXTRA_LEN);
     if (len > d->in_left) return false;
 
-    if (zip_field(d, ZIP_METHOD) == 0)
-        d->stored_left = (int64_t)(zip_field(d, ZIP_SIZE) | zip_field(d, ZIP_SIZE + 2) << 16);
+    if (zip_short(d->in + ZIP_METHOD) == 0) d->stored_left = zip_long(d->in + ZIP_SIZE);
     advance(d, len, 0);
     return true;
 }
 
-static enum frame_state step_zip(struct decompressor *d) {
-    bool is_at_start = d->file_at == (int64_t)d->in_left;
-    if (is_at_start && !skip_zip_header(d)) return FRAME_DAMAGED;
-    if (d->stored_left < 0) return step_inflate(d);
+/* Does the zip's directory list other entries, or another checksum? One that is not found says nothing: it
+ * may not be written yet, have a comment after it, or lie beyond 4 GiB. */
+static bool zip_directory_differs(const struct decompressor *d) {
+    struct foreign_stat stat;
+    uint8_t trailer[ZIP_TRAILER_BYTES] = {0}, entry[ZIP_DIRECTORY_CRC + 4] = {0};
+    if (foreign_stat_open(d->fd, &stat) || stat.size < ZIP_TRAILER_BYTES) return false;
+    if (foreign_read(d->fd, trailer, sizeof trailer, stat.size - ZIP_TRAILER_BYTES) < 0) return false;
+    if (memcmp(trailer, "PK\5\6", 4) != 0) return false;
 
+    if (foreign_read(d->fd, entry, sizeof entry, zip_long(trailer + ZIP_TRAILER_DIRECTORY)) < 0) return false;
+    if (memcmp(entry, "PK\1\2", 4) != 0) return false;
+    return zip_short(trailer + ZIP_TRAILER_ENTRIES) != 1 || zip_long(entry + ZIP_DIRECTORY_CRC) != d->zip_crc;
+}
+
+static enum frame_state step_stored(struct decompressor *d) {
     size_t n = d->in_left < d->out_left ? d->in_left : d->out_left;
     if (n > (size_t)d->stored_left) n = (size_t)d->stored_left;
     memcpy(d->out, d->in, n);
     advance(d, n, n);
     d->stored_left -= (int64_t)n;
     return frame_state_of(d->stored_left == 0, true);
+}
+
+static enum frame_state step_zip(struct decompressor *d) {
+    bool is_at_start = d->file_at == (int64_t)d->in_left;
+    if (is_at_start && !skip_zip_header(d)) return FRAME_DAMAGED;
+
+    const uint8_t *made = d->out;
+    enum frame_state state = d->stored_left < 0 ? step_inflate(d) : step_stored(d);
+    d->zip_crc = crc32_gzip_refl(d->zip_crc, made, (uint64_t)(d->out - made));
+    return state == FRAME_ENDED && zip_directory_differs(d) ? FRAME_DAMAGED : state;
 }
 
 /* ---- Zstandard and LZ4 ---- */
@@ -164,7 +186,7 @@ static void end_lz4(struct decompressor *d) { LZ4F_freeDecompressionContext(d->l
 
 /* false: the format needs a library that is not installed. One that was loaded once stays in memory. */
 static bool load_calls(enum name_compression format, struct library_calls *calls) {
-    if (format != NAME_BZIP2 && format != NAME_XZ) return true;
+    if (!decompressor_needs_library(format)) return true;
     void *library = dlopen(format == NAME_XZ ? "liblzma.so.5" : "libbz2.so.1", RTLD_NOW | RTLD_NODELETE);
     if (!library) return false;
 

@@ -9,6 +9,7 @@
 
 enum {
     NS_PER_MS = 1000000,
+    AWAITING_SPARE = 16,                /* generations; not each one that has gone is in an archive */
     GONE_KEPT_MS = 60 * 1000,           /* it may turn up in another family; longer than between two scans */
     MISSING_KEPT_MS = 24 * 3600 * 1000, /* if the family has no file at all, its disk may come back */
 };
@@ -271,7 +272,7 @@ static const char *doubt_about_empty_log(struct plan *plan, const struct fate *e
     bool had_rotated = false, keeps_rotated = false;
 
     vec_each (member, &plan->members) {
-        if (decompressor_obstacle(member->parsed.compression) && member->stat.mtime_ns > before->mtime_ns)
+        if (member->obstacle && member->stat.mtime_ns > before->mtime_ns)
             return "a newer rotated file cannot be decompressed";
         if (file_identity_equal(&member->stat.identity, &before->identity)) same = member;
     }
@@ -292,6 +293,8 @@ static const char *doubt_about_empty_log(struct plan *plan, const struct fate *e
 }
 
 static void tell_of_empty_log(struct plan *plan) {
+    if (name_is_lock(plan->family->base)) return;
+
     vec_each (fate, &plan->fates) {
         const struct generation *g = fate->generation;
         bool was_live = (g->flags & (IS_LIVE | IS_GONE)) == IS_LIVE;
@@ -351,7 +354,8 @@ static void apply_fate(struct follower *f, struct plan *plan, const struct fate 
     if (!has_unknown_files(plan) || fingerprint_is_empty(&g->print)) g->flags |= IS_GONE;
 
     /* An empty file may have got lines while the follower did not run. */
-    if (fingerprint_is_empty(&g->print) && (g->moved_ms || plan_has_new_rotated_file(plan)))
+    if (fingerprint_is_empty(&g->print) &&
+        (g->moved_ms || plan_has_new_rotated_file(plan) || name_is_lock(g->family->base)))
         g->flags |= IS_TOLD;
 }
 
@@ -422,6 +426,22 @@ static void add_memberless(struct family *family, const struct plan *plan, int i
         if (!plan->fates.at[i].is_replaced) vec_push(&family->generations, plan->fates.at[i].generation);
 }
 
+/* Keeps the positions of the generations that may be in archives which cannot be read yet. Those archives
+ * would otherwise be sent from their beginnings once their library is installed. */
+static void mark_awaiting(struct family *family, struct plan *plan) {
+    int room = 0;
+    vec_each (member, &plan->members)
+        room +=
+            decompressor_needs_library(member->parsed.compression) && (member->obstacle || member->reason);
+    if (room > 0) room += AWAITING_SPARE;
+
+    for (int i = family->generations.n - 1; i >= 0; i--) {
+        struct generation *g = family->generations.at[i];
+        g->flags &= ~(unsigned)AWAITS_LIBRARY;
+        if (!g->path && !fingerprint_is_empty(&g->print) && room-- > 0) g->flags |= AWAITS_LIBRARY;
+    }
+}
+
 static void note_problems(struct family *family, struct plan *plan) {
     vec_each (member, &plan->members) {
         if (!member->reason) continue;
@@ -433,6 +453,7 @@ static void note_problems(struct family *family, struct plan *plan) {
 }
 
 void family_apply(struct follower *f, struct family *family, struct plan *plan) {
+    plan->is_applied = true;
     tell_of_empty_log(plan);
     family->is_unsettled = false;
     family->reversed = plan->reversed;
@@ -457,6 +478,7 @@ void family_apply(struct follower *f, struct family *family, struct plan *plan) 
         }
     }
 
+    mark_awaiting(family, plan);
     note_problems(family, plan);
     family->is_new &= family->generations.n == 0 && family->problem;
     family->is_dirty = false;
@@ -495,7 +517,7 @@ void family_tidy(struct follower *f, struct family *family) {
         int64_t kept_ms = g->flags & IS_GONE ? GONE_KEPT_MS : MISSING_KEPT_MS;
         bool is_over = f->wall_ms - g->missing_since > kept_ms;
         if ((g->flags & IS_GONE || is_over) && !(g->flags & IS_TOLD)) tell_of_loss(f, family, g);
-        if (!is_over) continue;
+        if (!is_over || g->flags & AWAITS_LIBRARY) continue;
 
         vec_remove(&family->generations, i);
         generation_free(f, g);

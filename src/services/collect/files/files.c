@@ -9,7 +9,7 @@
 #include "base/io/folder_watch.h"
 #include "base/io/readable.h"
 #include "base/mem.h"
-#include "services/collect/files/follower.h"
+#include "services/collect/files/probe.h"
 
 enum {
     HELD_MAX = 768, /* descriptors, so that the agent stays within the usual limit of 1,024 anywhere */
@@ -56,7 +56,8 @@ static int files_read(struct collect_input *input, struct collect_batch *batch, 
     input->due_ms = follower_look(f);
     wake_due_families(f);
 
-    while (f->first_ready && !batch->is_full && !f->refusal) {
+    f->is_out_of_time = false;
+    while (f->first_ready && !batch->is_full && !f->is_out_of_time && !f->refusal) {
         struct family *family = take_ready(f);
         if (family_read(f, family, batch)) family_wake(f, family);
     }
@@ -137,6 +138,7 @@ static void files_report(struct collect_input *input,
 
 static void files_close(struct collect_input *input) {
     struct follower *f = follower_of(input);
+    probes_clear(f);
     follower_free_folders(f);
     folder_watch_close(input->wake_fd);
 
@@ -146,6 +148,7 @@ static void files_close(struct collect_input *input) {
     }
     vec_free(&f->patterns);
     vec_free(&f->held);
+    vec_free(&f->probes);
     vec_free(&f->templated);
     hashmap_free(&f->folders);
     hashmap_free(&f->watched);

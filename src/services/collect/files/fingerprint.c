@@ -61,14 +61,17 @@ int fingerprint_take(struct fingerprint *f, struct content *content, int64_t pos
 
     *f = (struct fingerprint){.start = start, .position = start};
     set_head(f, bytes, (size_t)n);
-    if (n == 0 || position <= start) return 0;
+    return n == 0 || position <= start ? 0 : fingerprint_move(f, content, position);
+}
 
-    int64_t size = content_size(content);
-    if (size < 0) return (int)size;
-    if (size > start) f->position = position < size ? position : size;
+int fingerprint_move(struct fingerprint *f, struct content *content, int64_t position) {
+    int64_t reached = content_reach(content, position);
+    if (reached < 0) return (int)reached;
+    f->position = reached > f->start ? reached : f->start;
 
+    const char *bytes;
     int64_t from = fingerprint_tail_start(f);
-    n = content_view(content, from, (size_t)(f->position - from), &bytes);
+    int64_t n = content_view(content, from, (size_t)(f->position - from), &bytes);
     if (n < 0) return (int)n;
     f->tail = crc32c(0, bytes, (size_t)n);
     return 0;
@@ -81,9 +84,13 @@ static int has_checksum(struct content *content, int64_t at, int64_t len, uint32
     return n == len && crc32c(0, bytes, (size_t)n) == checksum;
 }
 
+int fingerprint_head_matches(const struct fingerprint *f, struct content *content) {
+    return has_checksum(content, f->start, f->head_len, f->head);
+}
+
 int fingerprint_matches(const struct fingerprint *f, struct content *content) {
     int64_t from = fingerprint_tail_start(f);
-    int result = has_checksum(content, f->start, f->head_len, f->head);
+    int result = fingerprint_head_matches(f, content);
     return result == 1 ? has_checksum(content, from, f->position - from, f->tail) : result;
 }
 

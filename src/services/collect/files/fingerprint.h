@@ -30,8 +30,12 @@ static inline int64_t fingerprint_tail_start(const struct fingerprint *f) {
 
 /* Takes it at a position, or at the nearer end of the content if that has no such position. */
 int fingerprint_take(struct fingerprint *f, struct content *content, int64_t position);
+/* The same, but it keeps the start and the head. */
+int fingerprint_move(struct fingerprint *f, struct content *content, int64_t position);
 
-/* These return 1 or 0. Does the content have the same head and tail? */
+/* These return 1 or 0. Does the content have the same head? */
+int fingerprint_head_matches(const struct fingerprint *f, struct content *content);
+/* And the same tail? */
 int fingerprint_matches(const struct fingerprint *f, struct content *content);
 /* Has it the same head? If it is too short for that: the same first line? */
 int fingerprint_begins_alike(const struct fingerprint *f, struct content *content);

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "services/collect/files/layout.h"
 #include "services/collect/files/patterns.h"
+#include "services/collect/files/probe.h"
 
 enum {
     NS_PER_MS = 1000000,
@@ -540,6 +541,9 @@ static void scan(struct follower *f) {
 static int64_t earlier(int64_t a, int64_t b) { return a < b ? a : b; }
 
 int64_t follower_look(struct follower *f) {
+    if (!f->needs_listing) probes_clear(f); /* no plan waits for them */
+    probes_advance(f);
+
     f->now_ms = clock_mono_ms();
     f->wall_ms = clock_wall_ms();
     layout_forget_surveys(f);

@@ -12,6 +12,7 @@
  *   layout.c    learns where else rotation puts a family's files
  *   search.c    finds candidates for that, by any name
  *   match.c     decides which file has which generation
+ *   probe.c     decompresses large files for that, in steps
  *   order.c     finds out in which direction the files are numbered
  *   family.c    applies that, and holds descriptors
  *   read.c      reads a family's generations
@@ -27,20 +28,22 @@
 
 enum {
     POLL_MS = 500,                  /* between two looks at what has no events */
+    STEP_MS = 100,                  /* of decompressing, before the other logs get a look */
     EQUAL_BEGINNING_MAX = 64 << 10, /* bytes in which a log is expected to begin as it did before */
     HOLD_MS = 10 * 60 * 1000        /* a file is kept open for so long after it was written */
 };
 
 /* These are saved, so their values stay. */
 enum generation_flag {
-    IS_LIVE = 1,       /* its file had the base name when it was last seen */
-    WAS_LIVE = 2,      /* ever */
-    IS_SEALED = 4,     /* its file is a copy or compressed, so no writer will finish its last line */
-    IS_CLOSED = 8,     /* nothing more is read; it is kept so that its file does not pass for a new one */
-    WAS_COPIED = 16,   /* or truncated: a file that ends before its position may be its copy */
-    IS_GONE = 32,      /* none of the family's files has its content */
-    IS_TOLD = 64,      /* the log has said what was lost with it */
-    IS_VERIFIED = 128, /* the file has not changed since the fingerprint was compared with it */
+    IS_LIVE = 1,          /* its file had the base name when it was last seen */
+    WAS_LIVE = 2,         /* ever */
+    IS_SEALED = 4,        /* its file is a copy or compressed, so no writer will finish its last line */
+    IS_CLOSED = 8,        /* nothing more is read; it is kept so that its file does not pass for a new one */
+    WAS_COPIED = 16,      /* or truncated: a file that ends before its position may be its copy */
+    IS_GONE = 32,         /* none of the family's files has its content */
+    IS_TOLD = 64,         /* the log has said what was lost with it */
+    IS_VERIFIED = 128,    /* the file has not changed since the fingerprint was compared with it */
+    AWAITS_LIBRARY = 256, /* its content may be in an archive whose library is not installed */
 };
 
 struct generation {
@@ -151,6 +154,8 @@ struct follower {
     struct content plain;
     struct content archive; /* owns its descriptor. There is only one, because it takes much memory */
     struct generation *archive_reader;
+    bool is_out_of_time;        /* that reader has ended this read */
+    VEC(struct probe *) probes; /* probe.h */
 
     int64_t now_ms, wall_ms; /* of this read: monotonic, and since 1970 */
     int64_t since_ms;        /* since 1970: the first start with these patterns */

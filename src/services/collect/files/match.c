@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/collect/files/order.h"
+#include "services/collect/files/probe.h"
 #include "services/collect/files/template.h"
 
 enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, SHREDDING_MS = 10000, COPYING_MS = 5000 };
@@ -47,7 +48,7 @@ static struct member *base_of(struct plan *plan) {
 
 /* false: the plan is stale, or the member has its reason. Call close_content after true. */
 static bool open_member(struct plan *plan, struct member *member, struct content *content) {
-    if (member->reason || decompressor_obstacle(member->parsed.compression)) return false;
+    if (member->reason || member->obstacle) return false;
 
     int fd = follower_open(plan->follower, member->path, &member->stat.identity);
     if (fd == OE_NOTFOUND) plan->is_stale = true;
@@ -67,13 +68,22 @@ static bool close_content(struct member *member, struct content *content, int re
     return result > 0;
 }
 
+/* fingerprint_matches, which may leave the work to a probe. */
+static int match_in_steps(struct plan *plan, const struct member *member, struct content *content,
+                          const struct fingerprint *print) {
+    struct fingerprint found = *print;
+    int result = fingerprint_head_matches(print, content);
+    if (result > 0) result = probe_fingerprint(plan, member, content, print->position, &found);
+    return result > 0 ? found.position == print->position && found.tail == print->tail : result;
+}
+
 bool plan_member_matches(struct plan *plan, struct member *member, const struct fingerprint *print) {
     struct content content;
     if (!open_member(plan, member, &content)) return false;
 
     int result = content_is_large_gzip_of(&content, print->position)
                      ? fingerprint_begins_alike(print, &content)
-                     : fingerprint_matches(print, &content);
+                     : match_in_steps(plan, member, &content, print);
     return close_content(member, &content, result);
 }
 
@@ -103,8 +113,9 @@ static bool repeats(struct plan *plan, struct member *member, int fd, int64_t si
     int err = fingerprint_take(&print, &content, 0);
     bool is_same = !err && !fingerprint_is_empty(&print) && descriptor_matches(fd, &print);
     if (is_same && !content_is_large_gzip_of(&content, size)) {
-        err = fingerprint_take(&print, &content, INT64_MAX);
-        is_same = !err && descriptor_matches(fd, &print);
+        int result = probe_fingerprint(plan, member, &content, INT64_MAX, &print);
+        if (result < 0) err = result;
+        is_same = result > 0 && descriptor_matches(fd, &print);
         if (is_same) member->end = print.position;
     }
     return close_content(member, &content, err ? err : is_same);
@@ -150,6 +161,7 @@ static void add_members(struct plan *plan, struct listed_files *files, bool are_
         member.name = member.path + (file->name - file->path);
         member.is_in_olddir = !listed_file_is_in(file, family->folder);
         parse_name(family, &member);
+        member.obstacle = decompressor_obstacle(member.parsed.compression);
         plan->is_ordered_by_time |=
             member.has_own_form || (family->template && template_has_varying_folder(family->template));
         vec_push(&plan->members, member);
@@ -207,8 +219,7 @@ static bool has_newer_link(const struct plan *plan, const struct member *member)
 }
 
 static bool is_free(const struct member *member) {
-    return member->role == MEMBER_UNDECIDED && !member->reason &&
-           !decompressor_obstacle(member->parsed.compression);
+    return member->role == MEMBER_UNDECIDED && !member->reason && !member->obstacle;
 }
 
 /* Is the member known to be a copy of this generation? */
@@ -365,7 +376,8 @@ static bool is_shorter_copy(struct plan *plan, struct fate *fate, struct member 
     struct fingerprint print = {0};
     if (!open_member(plan, member, &content)) return false;
     int result = fingerprint_begins_alike(&g->print, &content);
-    int err = result > 0 ? fingerprint_take(&print, &content, g->print.position) : 0;
+    int err = result > 0 ? fingerprint_take(&print, &content, 0) : 0;
+    if (result > 0 && !err) result = probe_fingerprint(plan, member, &content, g->print.position, &print);
     if (!close_content(member, &content, err ? err : result)) return false;
 
     if (print.position == g->print.position && print.head_len >= g->print.head_len) return false;
@@ -414,13 +426,15 @@ static struct member *choose_member(struct plan *plan, struct fate *fate, member
     int first = first_of_candidates(plan, fate);
     for (int i = 0; i < candidates; i++) {
         struct member *member = &plan->members.at[(first + i) % candidates];
+        if (has_flag(fate, IS_GONE) && !decompressor_needs_library(member->parsed.compression)) continue;
         if (is_free(member) && !is_history_for(plan, fate, member) && test(plan, fate, member)) return member;
     }
     return NULL;
 }
 
 static void find_by_content(struct plan *plan, struct fate *fate, member_test *test) {
-    if (!is_lost(fate) || has_flag(fate, IS_GONE) || fingerprint_is_empty(&fate->print)) return;
+    if (!is_lost(fate) || fingerprint_is_empty(&fate->print)) return;
+    if (has_flag(fate, IS_GONE) && !has_flag(fate, AWAITS_LIBRARY)) return;
 
     struct member *member = choose_member(plan, fate, test);
     if (member) pair(fate, member);
@@ -514,7 +528,11 @@ static void classify_base(struct plan *plan, struct member *base) {
 static bool is_from_before(const struct plan *plan, const struct member *member) {
     int64_t written_ms = member->stat.mtime_ns / NS_PER_MS;
     if (needs_layout(member)) return written_ms <= plan->family->history_ms;
-    return (plan->family->is_new || !plan->family->has_base) && written_ms <= plan->follower->since_ms;
+
+    /* An archive gets no generation while its library is missing. */
+    bool may_be_unseen = plan->family->is_new || !plan->family->has_base ||
+                         decompressor_needs_library(member->parsed.compression);
+    return may_be_unseen && written_ms <= plan->follower->since_ms;
 }
 
 /* A release that read only gzip sent the lines of other archives before they were compressed, and kept no
@@ -540,6 +558,19 @@ static bool is_matched_by_pattern(struct family *family, const struct member *me
     return family_match_of(family, member->name) || (!family->has_base && family_match_of(family, plain));
 }
 
+/* For an archive that has given no byte. It gets no turn at reading, which would report its damage. */
+static void tell_if_unreadable(struct plan *plan, struct member *member) {
+    struct content content;
+    bool may_be_unfinished = llabs(plan->follower->wall_ms - member->stat.mtime_ns / NS_PER_MS) <= COPYING_MS;
+    if (plan->is_trial || may_be_unfinished || member->stat.size == 0) return;
+    if (!open_member(plan, member, &content)) return;
+
+    if (content_reach(&content, 1) == 0 && content.is_damaged)
+        LOG_LIMITED(LOG_WARN, "collect", "%s is left out: it is damaged, or is not one compressed file",
+                    member->path);
+    close_content(member, &content, 0);
+}
+
 static bool is_wanted_unmatched(const struct plan *plan, const struct member *member) {
     /* Any program may leave an app.log.tmp beside the log. */
     if (member->parsed.is_temporary && !member->parsed.has_nanoseconds) return false;
@@ -552,9 +583,10 @@ static void classify_rotated(struct plan *plan, struct member *member) {
     if (!is_matched && !is_wanted_unmatched(plan, member)) return;
 
     bool is_history = (!is_matched && is_from_before(plan, member)) || was_sent_before_upgrade(plan, member);
-    const char *obstacle = decompressor_obstacle(member->parsed.compression);
-    if (obstacle) {
-        if (is_matched) LOG_LIMITED(LOG_WARN, "collect", "%s is left out: %s", member->path, obstacle);
+    if (member->obstacle) {
+        bool is_awaited = !is_history && decompressor_needs_library(member->parsed.compression);
+        if (is_matched || is_awaited)
+            LOG_LIMITED(LOG_WARN, "collect", "%s is left out: %s", member->path, member->obstacle);
         return;
     }
     if (!take_print(plan, member, 0, &member->print)) {
@@ -573,6 +605,7 @@ static void classify_rotated(struct plan *plan, struct member *member) {
     } else if (fingerprint_is_empty(&member->print) && is_being_shredded(plan, member)) {
         plan->is_stale = true;
     } else if (!is_history) {
+        if (is_compressed(member) && fingerprint_is_empty(&member->print)) tell_if_unreadable(plan, member);
         bool has_position = family->is_new && is_matched && family->first_position <= member->stat.size;
         if (has_position) take_print(plan, member, family->first_position, &member->print);
         member->role = MEMBER_NEW;
@@ -689,7 +722,7 @@ static bool may_be_claimed_soon(struct plan *plan, struct member *member) {
 static struct plan *plan_in_order(struct follower *f, struct family *family, struct listed_files *files,
                                   struct listed_files *guesses, unsigned reversed) {
     struct plan *plan = xcalloc(1, sizeof *plan);
-    *plan = (struct plan){f, family, .reversed = reversed};
+    *plan = (struct plan){f, family, .reversed = reversed, .is_trial = guesses != NULL};
 
     add_members(plan, files, false);
     if (guesses) add_members(plan, guesses, true);

@@ -44,7 +44,8 @@ struct member {
     bool is_reversed;  /* its series (order.h) */
     bool is_guess;     /* it may not be the family's (layout.c) */
     struct foreign_stat stat;
-    int reason; /* an errno: it cannot be read */
+    int reason;           /* an errno: it cannot be read */
+    const char *obstacle; /* decompressor.h */
 
     enum member_role role;
     bool was_live;            /* while it was empty */
@@ -79,6 +80,8 @@ struct plan {
     unsigned reversed;          /* as a family's */
     bool is_series;             /* the same */
     bool is_ordered_by_time;    /* order.h */
+    bool is_trial;              /* it has guesses */
+    bool is_applied;            /* or is being so, and can no longer become stale */
     bool is_stale;              /* something has changed meanwhile, so it must not be applied */
 };
 

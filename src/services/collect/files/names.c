@@ -122,6 +122,11 @@ bool name_has_base(const char *name, const char *base) {
     return name_parse_inner(name, &parsed, inner) && !strcmp(inner, base);
 }
 
+bool name_is_lock(const char *name) {
+    size_t len = strlen(name);
+    return strip_ending(name, &len, ".lck") || strip_ending(name, &len, ".lock");
+}
+
 int name_compare_age(const struct rotated_name *a, const struct rotated_name *b) {
     if (a->suffix != b->suffix) return (int)a->suffix - (int)b->suffix;
 

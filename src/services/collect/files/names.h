@@ -43,6 +43,8 @@ bool name_parse_inner(const char *name, struct rotated_name *parsed, char base[N
 size_t name_plain_length(const char *name);
 /* Is it this base, with a stamp in either place or with none? */
 bool name_has_base(const char *name, const char *base);
+/* Does it end like the empty file with which a writer locks its log? java.util.logging has app.log.0.lck. */
+bool name_is_lock(const char *name);
 /* Of two names with one base; negative: a is older, if they are counted as usual (order.h). */
 int name_compare_age(const struct rotated_name *a, const struct rotated_name *b);
 /* Are they two of one series: numbers, or numbers after the same day? */

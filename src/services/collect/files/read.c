@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/log.h"
 #include "services/collect/files/layout.h"
 
@@ -219,7 +220,7 @@ static int detect_charset(struct reading *r) {
     if (n < 0) return (int)n;
 
     g->charset = encoding_detect(bytes, (size_t)n);
-    g->knows_charset = g->print.head_len >= CHARSET_SAMPLE;
+    g->knows_charset = (g->is_compressed ? n : g->print.head_len) >= CHARSET_SAMPLE;
     return 0;
 }
 
@@ -227,6 +228,9 @@ static int detect_charset(struct reading *r) {
 static enum outcome read_step(struct reading *r) {
     int64_t before = r->generation->print.position;
     if (!r->generation->knows_charset && detect_charset(r)) return FAILED;
+
+    int result = content_approach(r->content, before);
+    if (result <= 0) return result < 0 ? FAILED : MORE;
 
     for (size_t wanted = VIEW_BYTES;; wanted *= 2) {
         struct split split = prepare_split(r);
@@ -260,8 +264,8 @@ static enum outcome read_plain(struct reading *r) {
 static void finish_archive(struct reading *r) {
     struct generation *g = r->generation;
     if (r->content->is_damaged) {
-        LOG_WARN("collect", "%s is damaged: what follows its first %lld bytes is lost", g->path,
-                 (long long)g->print.position);
+        LOG_WARN("collect", "%s is damaged%s: what follows its first %lld bytes is lost", g->path,
+                 g->format == NAME_ZIP ? ", or has several entries" : "", (long long)g->print.position);
         g->family->lost++;
     }
 
@@ -269,7 +273,7 @@ static void finish_archive(struct reading *r) {
     family_note_change(r->follower, g->family);
 }
 
-/* Its turn lasts until the batch is full, since the other compressed files wait for it. */
+/* Its turn lasts until the batch is full or STEP_MS are over, since the other archives wait for it. */
 static enum outcome read_archive(struct reading *r) {
     struct follower *f = r->follower;
     struct generation *g = r->generation;
@@ -277,6 +281,10 @@ static enum outcome read_archive(struct reading *r) {
     if (f->archive_reader != g) {
         if (f->archive_reader && f->archive_reader->family->is_ready) return MORE;
         if (f->archive_reader) generation_close(f, f->archive_reader);
+        if (decompressor_obstacle(g->format)) {
+            errno = ELIBACC; /* an earlier run had the library */
+            return FAILED;
+        }
 
         int fd = follower_open(f, g->path, &g->stat.identity);
         if (fd < 0) return fd == OE_NOTFOUND ? CHANGED : FAILED;
@@ -286,7 +294,11 @@ static enum outcome read_archive(struct reading *r) {
 
     r->content = &f->archive;
     enum outcome outcome = content_is_large_gzip_of(r->content, g->print.position) ? AT_END : MORE;
-    while (outcome == MORE && !r->batch->is_full) outcome = read_step(r);
+    int64_t until_ms = clock_mono_ms() + STEP_MS;
+    while (outcome == MORE && !r->batch->is_full && !f->is_out_of_time) {
+        outcome = read_step(r);
+        f->is_out_of_time = clock_mono_ms() >= until_ms;
+    }
 
     /* One that ends too early may still be in the making. */
     if (outcome == AT_END && (!r->content->is_damaged || f->now_ms >= r->final_ms)) finish_archive(r);

@@ -118,11 +118,12 @@ char *template_of_rotation(const char *log, const char *example) {
     size_t len = name_plain_length(name);
     size_t start = common_start(base, name);
     if (start > len) start = len;
+    const char *rest = base + start;
 
     /* A number before the date, as in web2-2026-01-31.log, names the log. */
     size_t date = find_date(name, len);
     if (date < len && date > start) start = date;
-    size_t end = len - common_end(base + start, strlen(base) - start, name + start, len - start);
+    size_t end = len - common_end(rest, strlen(rest), name + start, len - start);
 
     struct strbuf template;
     strbuf_init(&template, TEMPLATE_MAX);
