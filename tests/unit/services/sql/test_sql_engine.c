@@ -157,8 +157,17 @@ static struct sql_execution *make_plan(struct made_plan *made, const char *types
     made->calls[1] = (struct sql_call){&twice, &first->oid, 1, *first};
     made->calls[2] = (struct sql_call){&refusing, &int4, 1, sql_type_of(SQL_INT4)};
     made->calls[3] = (struct sql_call){&counter, NULL, 0, sql_type_of(SQL_INT4)};
-    made->plan =
-        (struct sql_plan){text, made->columns, n, &first->oid, 1, &constant, 1, scans, 2, made->calls, 4};
+    made->plan = (struct sql_plan){.text = text,
+                                   .columns = made->columns,
+                                   .columns_n = n,
+                                   .parameters = &first->oid,
+                                   .parameters_n = 1,
+                                   .constants = &constant,
+                                   .constants_n = 1,
+                                   .scans = scans,
+                                   .scans_n = 2,
+                                   .calls = made->calls,
+                                   .calls_n = 4};
     made->parameter = SQL_NULL;
     made->execution = (struct sql_execution){&made->plan, &made->parameter, &context};
     return &made->execution;
