@@ -2,6 +2,7 @@
 
 import decimal
 import re
+import struct
 import subprocess
 
 from lib import pgwire, sql
@@ -150,6 +151,34 @@ def a_guess_never_changes_what_is_written():
 
 
 @case(needs=())
+def parameters_without_a_type():
+    int8, float8, numeric = 20, 701, 1700
+    insert = "insert into t (n, x) values ($1, $2)"
+    fixed_width = [struct.pack(">q", 5), struct.pack(">d", 3)]
+    numerics = [struct.pack(">6h", 2, 0, 0, 2, 19, 9900), struct.pack(">4h", 0, 0, 0, 2)]
+    with sql.alone() as service, service.connect() as c:
+        topic(service, "t", [{"n": 1, "x": 0.5}])
+        for name, described, values, is_binary, wanted in (
+            ("", None, fixed_width, True, '{"n":5,"x":3.0}'),
+            ("s0", [int8, float8], fixed_width, True, '{"n":5,"x":3.0}'),
+            ("s1", [int8, float8], [b"19.99", b"99999999999999.99"], False, '{"n":19.99,"x":99999999999999.99}'),
+            ("stmtcache_1", [numeric, numeric], numerics, True, '{"n":19.99,"x":0.00}'),
+            ("", [numeric, numeric], numerics, True, '{"n":19.99,"x":0.00}'),
+        ):
+            c.rows("begin")
+            c.ask(pgwire.parse(insert, name), pgwire.SYNC)
+            if described:
+                equal(c.ask(pgwire.describe("S", name), pgwire.SYNC).parameters, described, f"the types of {name!r}")
+            equal(c.ask(pgwire.bind(values, name, formats=[is_binary]), pgwire.execute(), pgwire.SYNC).error, {}, f"running {name!r}")
+            expect(c, "select _value from t where n > 1", wanted)
+            c.rows("rollback")
+
+        equal(c.extended("insert into t (n) select $1 where not exists (select from t where n = $1)", [b"2"]).error, {}, "two uses")
+        c.rows(f"prepare put as {insert}; execute put(19.99, 1.5)")
+        expect(c, "select n from t", "1", "2", "19.99")
+
+
+@case(needs=())
 def copy_into_a_new_topic():
     with sql.alone() as service, service.connect() as c:
         service.create("t")
@@ -221,12 +250,46 @@ def times_in_text():
 
 
 @case(needs=())
+def different_times_stay_different():
+    second = "2026-01-01T10:00:00"
+    times = ["1969-12-31T23:59:59Z", f"{second}.123456788Z", f"{second}.123456789Z", f"{second}.123457Z", "2026-01-02 Friday"]
+    with sql.alone() as service, service.connect() as c:
+        topic(service, "t", [{"at": at} for at in times])
+        expect(c, "select _offset from t where at = '2026-01-01 11:00:00.1234567890+01'", "2")
+        expect(c, f"select _offset from t where at > '{times[1]}'", "2", "3", "4")
+        expect(c, f"select _offset from t where at < '{times[3]}'", "0", "1", "2")
+        expect(c, "select count(*) from t where at = '2026-01-02'", "0")
+
+
+@case(needs=())
+def joins_and_lists_of_times():
+    ranks = {"": 0, "2026-01-01T22:59:59Z": 1, "2026-01-02": 2, "2026-01-01T23:00:00Z": 2, "2026-01-02 00:00:00.000000001": 3,
+             "2026-01-02T09:00:00+09:00": 4, "2026-01-02 02:00": 5, "2026-02": 6, "9999-12-31T23:59:59Z": 7, "never": 8}  # fmt: skip
+    with sql.alone() as service, service.connect() as c:
+        topic(service, "t", [{"at": at, "n": n} for at, n in ranks.items()])
+        c.rows("set time zone 'Europe/Oslo'")
+        expect(c, "select count(*) from t a, t b where (a.at < b.at) is distinct from (a.n < b.n)", "0")
+        expect(c, "select n from t where at in ('2026-01-02', '2026-01-02 01:00', '2026-13-01')", "2", "2", "4")
+        expect(c, "select count(*) from t where at not in ('2026-01-02', '2026-13-01')", "8")
+        equal(c.extended("select n from t where at in ($1, $2, $3)", [b"2026-01-02 01:00", b"never", None]).rows, [["4"], ["8"]], "parameters")
+
+        # Comparing these pair by pair would take hours.
+        service.create("many")
+        write_many(service, "many", {"at": "2026-01-01T10:00:00Z"}, 200_000)
+        write(service, "many", [{"at": "2026-01-01 11:30"}])
+        expect(c, "select count(*) from many a join many b on a.at < b.at", "200000")
+
+
+@case(needs=())
 def rounding_json_numbers():
     with sql.alone() as service, service.connect() as c:
         topic(service, "t", [{"x": 1}, {"x": 2.5}, {"x": 2.675}])
         expect(c, "select round(avg(x), 2), round(max(x), 2), trunc(sum(x) / count(*), 1), max(x % 2) from t", "2.06|2.68|2.0|1")
         expect(c, "select round(a, 1) from (select avg(x) over () a from t) s limit 1", "2.1")
         sql.fails(c, "select round(pi(), 2)", "42883")
+
+        topic(service, "large", [{"x": 1700000000.123456}, {"x": 1234567890123457}])
+        expect(c, "select round(x, 6), x % 2 from large", "1700000000.123456|0.123456", "1234567890123457.000000|1")
 
 
 if __name__ == "__main__":

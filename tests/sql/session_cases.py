@@ -76,7 +76,7 @@ def statements_and_portals():
 @case(needs=())
 def pipelines_and_notices():
     with judged() as port, pgwire.Connection(port) as c, pgwire.Connection(port) as other:
-        answer = c.ask(parse("insert into t (id, name) values ($1::int8, $2)", "put"), describe("S", "put"), SYNC)
+        answer = c.ask(parse("insert into t (id, name) values ($1, $2)", "put"), describe("S", "put"), SYNC)
         equal((answer.kinds, answer.parameters), ("1tnZ", [INT8, TEXT]), "the description of an INSERT")
 
         def put(number):

@@ -135,6 +135,15 @@ func transactions(c *pgx.Conn) {
 	equal(reading.Commit(ctx), pgx.ErrTxCommitRollback.Error())
 }
 
+// A column of plain JSON takes a fraction among its integers. PostgreSQL's int8 does not.
+func fractions(c *pgx.Conn) {
+	if os.Getenv("POSTGRES") != "" {
+		return
+	}
+	must(c.Exec(ctx, "insert into events (n) values ($1)", -19.99))
+	equal(column[string](c, "select min(n)::text from events"), "[-19.99]")
+}
+
 func failures(c *pgx.Conn) {
 	_, err := c.Exec(ctx, "select nothing from orders where id = $1", 1)
 	equal([]any{failure(err).Code, failure(err).Position}, "[42703 8]")
@@ -186,7 +195,7 @@ func main() {
 
 	address := "postgres://ottla@127.0.0.1:" + os.Args[1] + "/ottla"
 	c := must(pgx.Connect(ctx, address+"?target_session_attrs=read-write"))
-	for _, story := range []func(*pgx.Conn){types, batches, copies, transactions, failures} {
+	for _, story := range []func(*pgx.Conn){types, batches, copies, transactions, fractions, failures} {
 		story(c)
 	}
 	check(c.Close(ctx))

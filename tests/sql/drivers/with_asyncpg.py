@@ -3,6 +3,7 @@
 import asyncio
 import io
 import json
+import os
 
 import asyncpg
 
@@ -55,6 +56,12 @@ async def transactions(c):
     equal(await c.fetchval("select array_agg(n) from events where n >= 20"), [20])
 
 
+async def fractions(c):
+    """A column of plain JSON takes a fraction among its integers. PostgreSQL's int8 does not."""
+    await c.execute("insert into events (n) values ($1)", -19.99)
+    equal(await c.fetchval("select min(n)::text from events"), "-19" if os.environ.get("POSTGRES") else "-19.99")
+
+
 async def cancel(c):
     with fails(asyncio.TimeoutError):
         await c.fetch(ENDLESS, timeout=1)
@@ -63,7 +70,7 @@ async def cancel(c):
 
 async def main():
     async with asyncpg.create_pool(ADDRESS, min_size=1, max_size=1, target_session_attrs="primary") as pool:
-        for story in (types, cursors, batches, transactions, cancel):
+        for story in (types, cursors, batches, transactions, fractions, cancel):
             async with pool.acquire() as c:  # the pool resets the session after each
                 await story(c)
     print("done")

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "services/sql/compiler/guess.h"
+#include "services/sql/functions/json/fields.h"
 
 enum { LISTED_MAX = 2000 }; /* items of a constant array */
 
@@ -258,10 +259,33 @@ static struct expr *test_in_list(struct compiler *c, struct expr *value, struct 
                      arguments);
 }
 
+/* As "=" with each of the items, which may be ISO times. It reads the value's time only once. */
+static struct expr *test_in_times(struct compiler *c, struct expr *value, struct exprs items,
+                                  int32_t location) {
+    struct exprs texts = {0}, keys = {0};
+    for (int i = 0; i < items.n; i++) {
+        PUSH(c, texts, coerce_implicitly(c, items.at[i], SQL_TEXT));
+        PUSH(c, keys, coerce_by(c, &sql_iso_time_function, texts.at[i]));
+    }
+    return TEMPLATE(c, SQL_BOOL, "$1 OR coalesce($2, false)", test_in_list(c, value, texts, location),
+                    test_in_list(c, coerce_by(c, &sql_iso_time_function, value), keys, location));
+}
+
+static bool are_all_times(struct compiler *c, const struct expr *value, struct exprs items) {
+    for (int i = 0; i < items.n; i++)
+        if (!guess_compares_times(c, "=", value, items.at[i])) return false;
+    return value->type.oid == SQL_TEXT;
+}
+
 /* As in PostgreSQL, the items that have no columns get a common type, if there are several and they have
  * one. */
 static struct expr *test_in(struct compiler *c, const char *name, struct expr *value, struct exprs items,
                             int32_t location) {
+    if (are_all_times(c, value, items)) {
+        struct expr *test = test_in_times(c, value, items, location);
+        return name[0] == '=' ? test : negate(c, test);
+    }
+
     struct exprs fixed = EXPRS(c, value), others = {0}, tests = {0};
     for (int i = 0; i < items.n; i++) {
         bool stands_alone =

@@ -21,6 +21,7 @@ static void declare_parameters(struct compiler *c, const struct jvalue *select) 
     int used = compilation->takes_parameters ? find_last_parameter(select) : 0;
     c->parameters_n = used > compilation->parameters_n ? used : compilation->parameters_n;
     c->parameters = compile_alloc(c, (size_t)c->parameters_n * sizeof *c->parameters);
+    c->parameter_guesses = compile_alloc(c, (size_t)c->parameters_n * sizeof *c->parameter_guesses);
 
     for (int i = 0; i < compilation->parameters_n; i++) {
         uint32_t type = compilation->parameters[i];
@@ -80,6 +81,8 @@ static void make_plan(struct compiler *c, const struct jvalue *select, struct sq
             compile_fail(c, -1, "42P18", "could not determine data type of parameter $%d", i + 1);
 
     plan->parameters = compile_keep(c, c->parameters, (size_t)c->parameters_n * sizeof *c->parameters);
+    plan->parameter_guesses =
+        compile_keep(c, c->parameter_guesses, (size_t)c->parameters_n * sizeof *c->parameter_guesses);
     plan->parameters_n = c->parameters_n;
     plan->constants = compile_keep(c, c->constants.at, (size_t)c->constants.n * sizeof *c->constants.at);
     plan->constants_n = c->constants.n;

@@ -64,8 +64,18 @@ bool guess_compares_times(struct compiler *c, const char *name, const struct exp
     return may_both_be_times(c, is_equality, left, right) || may_both_be_times(c, is_equality, right, left);
 }
 
+static struct expr *dated_key_of(struct compiler *c, struct expr *e) {
+    const char *text = compile_format(c, "CASE WHEN strlen($1) = %d THEN $1 ELSE $2 END", SQL_ISO_DATE_BYTES);
+    return TEMPLATE(c, SQL_TEXT, text, e, coerce_by(c, &sql_dated_key_function, e));
+}
+
 struct expr *guess_compare_times(struct compiler *c, const char *name, struct expr *left,
                                  struct expr *right) {
+    /* With a key for each side, the engine joins by sorting. Otherwise it reads the times of each pair. */
+    if (classify_text(c, left) != NO_TIME && classify_text(c, right) != NO_TIME)
+        return TEMPLATE(c, SQL_BOOL, compile_format(c, "$1 %s $2", name), dated_key_of(c, left),
+                        dated_key_of(c, right));
+
     /* Two plain dates are ordered as their texts are, which saves reading them. */
     const char *text = compile_format(
         c,
@@ -134,11 +144,20 @@ void guess_note_outer_column(struct compiler *c, const struct scope *outer, cons
 
 /* ---- INSERT ---- */
 
+static struct expr *assign_number_parameter(struct compiler *c, struct expr *e, uint32_t guess) {
+    /* Another use may have given it a type, as in SELECT $1 WHERE NOT EXISTS (... WHERE id = $1). */
+    uint32_t inferred = c->parameters[e->number - 1];
+    if (inferred == guess) return coerce_implicitly(c, e, guess);
+
+    if (!inferred) c->parameter_guesses[e->number - 1] = guess;
+    return coerce_implicitly(c, e, SQL_NUMERIC);
+}
+
 /* A literal or a parameter without a type gets the JSON type of the column's other values, in a form that
  * loses nothing. */
 static struct expr *assign_untyped(struct compiler *c, struct expr *e, uint32_t guess) {
     bool is_number = type_category(guess) == 'N';
-    if (is_number && e->kind == EXPR_PARAMETER) return coerce_implicitly(c, e, SQL_NUMERIC);
+    if (is_number && e->kind == EXPR_PARAMETER) return assign_number_parameter(c, e, guess);
     if (!is_number || !expr_is_value(e)) return coerce_implicitly(c, e, guess);
 
     struct sql_value json;

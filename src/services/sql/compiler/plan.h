@@ -60,6 +60,9 @@ struct sql_plan {
     const struct sql_result_column *columns;
     int columns_n;
     const uint32_t *parameters; /* their types; the text need not use all */
+    /* By parameter: the guessed type of the column that it is inserted into, if it had no type and has become
+     * numeric to keep its digits. Otherwise 0. */
+    const uint32_t *parameter_guesses;
     int parameters_n;
     const struct sql_constant *constants;
     int constants_n;

@@ -6,6 +6,7 @@
  * 4. of these, those that take unknown arguments as texts, or as the preferred type of the only category,
  * 5. and last the only row that fits if the unknown arguments have the type of all the others. */
 #include "services/sql/compiler/guess.h"
+#include "services/sql/functions/json/fields.h"
 
 enum { ARGUMENTS_MAX = 100 };
 
@@ -224,7 +225,9 @@ static const struct sql_function *choose_row_for_fields(struct compiler *c, stru
 
     struct exprs arguments = {0};
     for (int i = 0; i < n; i++) {
-        PUSH(c, arguments, coerce_try(c, site->arguments.at[i], sql_type_of(tried[i]), SQL_CAST_EXPLICIT));
+        struct expr *e = site->arguments.at[i];
+        if (types[i] == SQL_FLOAT8 && tried[i] == SQL_NUMERIC) e = coerce_by(c, &sql_json_float_function, e);
+        PUSH(c, arguments, coerce_try(c, e, sql_type_of(tried[i]), SQL_CAST_EXPLICIT));
         types[i] = tried[i];
     }
     site->arguments = arguments;

@@ -227,6 +227,7 @@ struct compiler {
     const char *subject; /* what EXPR_SUBJECT is printed as */
 
     uint32_t *parameters;
+    uint32_t *parameter_guesses; /* as in struct sql_plan */
     int parameters_n;
     struct LIST_OF(struct sql_constant) constants;
     struct LIST_OF(struct sql_plan_scan) scans;

@@ -36,6 +36,24 @@ static bool copy_columns(struct sql_description *rows, struct arena *arena) {
     return true;
 }
 
+static bool copy_guessed_types(struct sql_prepared *prepared, const struct sql_portal *portal) {
+    if (portal->kind != &sql_insert_kind || !portal->select) return true;
+
+    const struct sql_plan *plan = &portal->select->plan;
+    uint32_t *types = NULL;
+    for (int i = 0; i < plan->parameters_n; i++) {
+        if (!plan->parameter_guesses[i]) continue;
+
+        if (!types)
+            types =
+                arena_memdup(&prepared->arena, plan->parameters, (size_t)plan->parameters_n * sizeof *types);
+        if (!types) return false;
+        types[i] = plan->parameter_guesses[i];
+    }
+    prepared->guessed_types = types;
+    return true;
+}
+
 static int check_types(const struct sql_parameters *parameters, struct sql_error *error) {
     for (int i = 0; i < parameters->n; i++) {
         uint32_t type = parameters->types[i];
@@ -75,7 +93,7 @@ int sql_prepared_add(const struct sql_portal *portal, const char *name, struct s
     sql_name_cut(name, prepared->name);
     arena_init(&prepared->arena, PREPARED_BYTES_MAX);
 
-    bool fits = copy_types(&prepared->parameters, &prepared->arena) &&
+    bool fits = copy_types(&prepared->parameters, &prepared->arena) && copy_guessed_types(prepared, portal) &&
                 copy_columns(&prepared->rows, &prepared->arena);
     prepared->bytes = *name ? prepared->arena.used + prepared->script->arena.used : 0;
     if (fits ? check_room(session, prepared, error) : sql_fail_memory(error)) {
@@ -119,6 +137,34 @@ void sql_prepared_drop_all(struct sql_session *session) {
         sql_prepared_drop(session, prepared->name);
         at--;
     }
+}
+
+/* asyncpg and pgx send 19.99 as 19 if a parameter is int8, and report nothing. Only the names of their
+ * statements give them away. With their caches off, they describe the unnamed statement. */
+static bool may_truncate_numbers(const char *name) {
+    static const char *const prefixes[] = {"__asyncpg_", "stmtcache_", "stmt_", "lrupsc_", "pgx_"};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (!strncmp(name, prefixes[i], strlen(prefixes[i]))) return true;
+    return !*name;
+}
+
+const uint32_t *sql_prepared_describe_parameters(struct sql_session *session,
+                                                 const struct sql_prepared *prepared) {
+    if (!prepared->guessed_types) return prepared->parameters.types;
+    if (!may_truncate_numbers(prepared->name)) return prepared->guessed_types;
+
+    session->has_described_numerics = true;
+    return prepared->parameters.types;
+}
+
+uint32_t sql_prepared_binary_type(const struct sql_session *session, const struct sql_prepared *prepared,
+                                  int index, struct kstr bytes) {
+    if (!prepared->guessed_types || bytes.len != sizeof(int64_t)) return prepared->parameters.types[index];
+
+    /* A numeric zero has eight bytes too. The session remembers the description, because a driver may parse
+     * the unnamed statement again without asking for another. */
+    bool is_numeric = session->has_described_numerics && may_truncate_numbers(prepared->name);
+    return (is_numeric ? prepared->parameters.types : prepared->guessed_types)[index];
 }
 
 int sql_prepared_open(struct sql_session *session, const struct sql_prepared *prepared,

@@ -12,6 +12,7 @@ struct sql_prepared {
     struct arena arena;
     size_t bytes;
     struct sql_parameters parameters; /* without values */
+    const uint32_t *guessed_types;    /* of all parameters, as PostgreSQL would infer them; NULL: the same */
     struct sql_description rows;
     bool keeps_rows; /* the client may rely on these columns */
 };
@@ -29,5 +30,14 @@ int sql_prepared_open(struct sql_session *session, const struct sql_prepared *pr
                       struct sql_portal **out, struct sql_error *error);
 /* Of an EXECUTE: computes its arguments, and gives them to its inner portal. */
 int sql_prepared_pass_arguments(struct sql_portal *portal, struct sql_error *error);
+
+/* A parameter without a type is numeric if it is inserted into a guessed int8 or float8 column, so that no
+ * digit is lost. But clients with static types send such a parameter only in the column's own binary format.
+ * So Describe gives the column's type, except to drivers that would cut a value down to it. */
+const uint32_t *sql_prepared_describe_parameters(struct sql_session *session,
+                                                 const struct sql_prepared *prepared);
+/* The type in which the client has sent these bytes of a binary parameter. */
+uint32_t sql_prepared_binary_type(const struct sql_session *session, const struct sql_prepared *prepared,
+                                  int index, struct kstr bytes);
 
 #endif

@@ -444,6 +444,26 @@ static int set_result_formats(struct sql_portal *portal, const struct sql_bindin
     return 0;
 }
 
+/* Analyzes the statement with the types in which its parameters were sent. */
+static int open_for_binding(struct sql_session *session, const struct sql_prepared *prepared,
+                            const struct sql_binding *binding, struct sql_portal **out,
+                            struct sql_error *error) {
+    if (!prepared->guessed_types) return sql_prepared_open(session, prepared, out, error);
+
+    uint32_t *types = xcalloc((size_t)binding->parameters_n, sizeof *types);
+    for (int i = 0; i < binding->parameters_n; i++) {
+        types[i] = prepared->parameters.types[i];
+        if (format_at(binding->parameter_formats, binding->parameter_formats_n, i) == SQL_FORMAT_BINARY)
+            types[i] = sql_prepared_binary_type(session, prepared, i, binding->parameters[i]);
+    }
+
+    struct sql_prepared retyped = *prepared;
+    retyped.parameters.types = types;
+    int rc = sql_prepared_open(session, &retyped, out, error);
+    free(types);
+    return rc;
+}
+
 static int bind_portal(struct sql_session *session, const struct sql_binding *binding,
                        struct sql_error *error) {
     const struct sql_prepared *prepared = sql_prepared_find(session, binding->statement, error);
@@ -458,7 +478,7 @@ static int bind_portal(struct sql_session *session, const struct sql_binding *bi
     if (begin_statement(session, prepared->script, &prepared->statement, error)) return OE_INVALID;
 
     struct sql_portal *portal = NULL;
-    int rc = sql_prepared_open(session, prepared, &portal, error);
+    int rc = open_for_binding(session, prepared, binding, &portal, error);
     if (!rc) rc = read_parameters(portal, binding, error);
     if (!rc) rc = set_result_formats(portal, binding, error);
     if (!rc) rc = sql_portals_add(portal, binding->portal, error);
@@ -487,7 +507,7 @@ int sql_session_describe_statement(struct sql_session *session, const char *name
         return end_work(session, OE_INVALID, error);
 
     prepared->keeps_rows = true;
-    *parameters = prepared->parameters.types;
+    *parameters = sql_prepared_describe_parameters(session, prepared);
     *parameters_n = prepared->parameters.n;
     *rows = prepared->rows;
     return 0;

@@ -28,6 +28,7 @@ struct sql_session {
 
     struct hashmap prepared; /* struct sql_prepared by name */
     size_t prepared_bytes;
+    bool has_described_numerics;      /* in the place of guessed types (prepared.h) */
     VEC(struct sql_portal *) portals; /* those that a name leads to */
     int64_t portals_made;
     size_t stored_bytes; /* of the rows that portals keep */
