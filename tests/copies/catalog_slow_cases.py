@@ -5,9 +5,11 @@ import os
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from backup_services_slow_cases import as_user
 from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.connect import PATIENCE
-from link_cli import as_json, command, create, link
+from link_acls import grant, link_as_alice, secured
+from link_cli import as_json, comes_to_have, command, create, link
 from sites import sites
 
 
@@ -66,6 +68,40 @@ def a_link_carries_them_there_and_back():
         said = command(first, "link", "reverse", "dr", "--yes").stderr
         equal(rows(first, "table s.half"), ["12"], "the view after the fail-back")
         check("'view/s.top' stays" in said and "s.half" not in said, said)
+
+
+@case(needs=(), seconds=300)
+def a_failover_brings_them():
+    with sites({}, {}) as (first, second, _):
+        define(first)
+        link(first, second, "--topics", ".*")
+        comes_to_have(second, "orders", '{"n": 5}')
+        names = "table/orders", "view/s.half", "view/s.top"
+        wait_for(lambda: all(name in str(second.values("__ottla_services")) for name in names), "the link to store them", PATIENCE, 0.3)
+
+        first.stop()
+        command(second, "link", "failover", "dr", "--yes")
+        equal(rows(second, "table s.top"), ["2.5"], "a view of a declared column")
+
+
+@case(needs=(), seconds=300)
+def no_grant_on_the_catalog_is_needed_until_it_exists():
+    def back_up():
+        return as_user(source, "alice", "backup", "create", "--to", case_folder(), "--topics", "orders").stderr
+
+    others = "connect_configs", "connect_offsets", "connect_status", "queries", "alerts", "services", "backups"
+    with secured() as (source, target):
+        create(source, "orders", '{"n": 5}')
+        grant(source, "alice read,describe-configs topic orders", "alice read,describe-configs topic _schemas", "alice describe group *",
+              "alice describe,describe-configs cluster", *(f"alice read,write,create topic __ottla_{name}" for name in others))  # fmt: skip
+        said = back_up() + link_as_alice(source, target)
+        check("views" not in said and "__ottla_catalog" not in said, said)
+        as_user(source, "alice", "cluster", "resume")
+
+        rows(source, "create view v as table orders")
+        said = back_up()
+        check("ottla acl add alice read topic __ottla_catalog" in said and "connectors" not in said, said)
+        as_user(source, "alice", "cluster", "resume")
 
 
 if __name__ == "__main__":

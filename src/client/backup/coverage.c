@@ -149,10 +149,12 @@ static bool point_has_services(const struct point *point) {
     return point->services && !kstr_begins_with(kstr_of(point->services), "[{\"kind\":\"missing\"");
 }
 
+#define UNREAD_ENTRY(what) "{\"kind\":\"missing\",\"name\":\"" MISSING_UNREAD what "\""
+
 /* A run that was not allowed or not able to read them has not found them deleted. */
 static unsigned parts_left_out(const struct point *point) {
-    static const char unread[] = "{\"kind\":\"missing\",\"name\":\"" MISSING_UNREAD "topics\"";
-    bool has_unread_services = point->services && strstr(point->services, unread);
+    bool has_unread_services = point->services && (strstr(point->services, UNREAD_ENTRY("topics")) ||
+                                                   strstr(point->services, UNREAD_ENTRY("catalog")));
     return point->selection.without | (has_unread_services ? BACKUP_SERVICES : 0);
 }
 

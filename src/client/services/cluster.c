@@ -189,6 +189,7 @@ int service_cluster_ask_rights(struct service_cluster *cluster, const char *topi
 
     rights->operations = response.authorized_operations < 0 ? ALL_OPERATIONS : response.authorized_operations;
     rights->is_read_only = response.takes_no_records;
+    rights->has_sql_catalog = response.has_sql_catalog;
     return 0;
 }
 
@@ -217,6 +218,9 @@ int service_cluster_read(struct service_cluster *cluster, enum state_topic_id id
         struct service_rights rights;
         if (service_cluster_ask_rights(cluster, table->topic.name, &rights)) return ADMIN_FAILED;
         *is_refused = !(rights.operations & (is_listed ? SERVICE_READS : 1 << ACL_DESCRIBE));
+
+        /* Grants that name each of the other topics stay enough until somebody uses the catalog. */
+        if (id == STATE_CATALOG && !is_listed && !rights.has_sql_catalog) *is_refused = false;
     }
     if (!is_listed || *is_refused) return 0;
 

@@ -74,8 +74,9 @@ bool service_cluster_is_application_topic(const struct service_cluster *cluster,
 /* ---- rights ---- */
 
 struct service_rights {
-    int32_t operations; /* bits of enum acl_operation; all, if the cluster does not tell */
-    bool is_read_only;  /* the topic is a mirror, or missing */
+    int32_t operations;   /* bits of enum acl_operation; all, if the cluster does not tell */
+    bool is_read_only;    /* the topic is a mirror, or missing */
+    bool has_sql_catalog; /* the topic is that catalog, and exists; told even without Describe */
 };
 
 int service_cluster_ask_rights(struct service_cluster *cluster, const char *topic,

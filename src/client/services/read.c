@@ -42,9 +42,9 @@ static void add_lacking_grants(struct reading *reading) {
     services_add_missing(
         reading->services, MISSING_UNREAD, "topics",
         services_printf(reading->services,
-                        "%sconnectors, continuous queries and alert rules are not copied, if the "
+                        "connectors, continuous queries and alert rules are not copied, if the "
                         "source has any: that takes a rule that names their topics. There, run: %s",
-                        reading->is_refused[STATE_CATALOG] ? "views, declared columns, " : "", commands));
+                        commands));
 }
 
 /* ---- the topics of connectors ---- */
@@ -147,18 +147,34 @@ static void load_alerts(struct service_list *services, const struct state_table 
     }
 }
 
+/* A refusal gets a note of its own, because it does not keep the other services from being copied or
+ * resumed. */
+static int read_catalog(struct reading *reading) {
+    const struct state_table *table;
+    bool is_refused;
+    if (service_cluster_read(reading->cluster, STATE_CATALOG, &table, &is_refused)) return ADMIN_FAILED;
+    if (table) catalog_copies_load(reading->services, reading->cluster, table);
+    if (!is_refused) return 0;
+
+    services_add_missing(reading->services, MISSING_UNREAD, "catalog",
+                         services_printf(reading->services,
+                                         "views and declared columns are not copied. At the source, run: "
+                                         "ottla acl add %s read topic " SQL_CATALOG_TOPIC,
+                                         reading->cluster->user));
+    return 0;
+}
+
 static int read_definitions(struct reading *reading, bool with_positions) {
     struct service_list *services = reading->services;
     const struct state_table *const *tables = reading->tables;
     if (reading->cluster->are_notes_unread) return ADMIN_FAILED;
     if (read_table(reading, STATE_CONNECT_CONFIGS) || read_table(reading, STATE_QUERIES) ||
-        read_table(reading, STATE_ALERTS) || read_table(reading, STATE_CATALOG))
+        read_table(reading, STATE_ALERTS) || read_catalog(reading))
         return ADMIN_FAILED;
 
     if (tables[STATE_CONNECT_CONFIGS]) connectors_load(services, tables[STATE_CONNECT_CONFIGS], NULL);
     if (tables[STATE_QUERIES]) queries_load(services, tables[STATE_QUERIES], NULL);
     if (tables[STATE_ALERTS]) load_alerts(services, tables[STATE_ALERTS]);
-    if (tables[STATE_CATALOG]) catalog_copies_load(services, reading->cluster, tables[STATE_CATALOG]);
     services_sort(services);
 
     /* A user who lacks one of the connectors' three topics hears of all that it lacks. */

@@ -1,4 +1,4 @@
-"""Connectors, a continuous query and alert settings, judged by what they do.
+"""Connectors, a continuous query, a view and alert settings, judged by what they do.
 
 Each *event* is a record that a sink posts to a webhook and a query copies, and a line that a source connector reads from a file.
 Each must be handled exactly once: by the main site, or by the copy after `ottla cluster resume`."""
@@ -16,6 +16,7 @@ from sweeps.copies.world import Over
 
 EVENTS, COPIES, LINES = "service-events", "service-copies", "service-lines"
 SINK, SOURCE, QUERY, RULE = "to-webhook", "from-file", "copier", "NodeDown"
+VIEW, DECLARED = "halves", "service-numbers"
 PAUSED = ("PAUSED", "STOPPED")
 RESUME = "cluster resume"
 
@@ -27,6 +28,7 @@ class Services:
         self.file = world.folder / "files" / "lines"
         self.file.parent.mkdir()
         self.file.touch()
+        self.has_view = False
 
     def settings(self, site_name):
         return {
@@ -54,7 +56,7 @@ class Services:
 
     def set_up(self, history):
         site, operator = history.site, self.world.operator
-        topics = [{"name": name, "numPartitions": 1, "replicationFactor": 1} for name in (EVENTS, COPIES, LINES)]
+        topics = [{"name": name, "numPartitions": 1, "replicationFactor": 1} for name in (EVENTS, COPIES, LINES, DECLARED)]
         site.insist("CreateTopics", 7, topics=topics, timeoutMs=30000)
         self.connectors = {
             SINK: {"connector.class": "HttpSink", "topics": EVENTS, "http.api.url": self.hook.url, "request.body.format": "string", **STRINGS},
@@ -64,9 +66,26 @@ class Services:
         for name, config in self.connectors.items():
             api.create(name, config)
         self.sql(site, f'CREATE CONTINUOUS QUERY {QUERY} AS INSERT INTO "{COPIES}" (_value) SELECT _value FROM "{EVENTS}"')
+        self.define_view(site)
         operator.must("alert", "set", RULE, "for=7m", "-b", site.address, is_quiet=True)
         operator.must("alert", "silence", "TopicSilent", "--for", "2h", "-b", site.address, is_quiet=True)
         self.send_event(site)
+
+    def define_view(self, site):
+        """The topic is empty, so the view works only together with the declared column."""
+        with pgwire.Connection(port_of(site.name, "sql")) as connection:
+            self.has_view = connection.query("CREATE SCHEMA reports").state != "0A000"
+        if not self.has_view:  # an earlier release
+            return
+
+        self.sql(site, f"""CREATE TABLE "{DECLARED}" (n float8);
+                           CREATE VIEW reports.{VIEW} AS SELECT coalesce(max(n), 5) / 2 FROM "{DECLARED}" """)  # fmt: skip
+
+    def check_view(self, copy, said):
+        with pgwire.Connection(port_of(copy.name, "sql")) as connection:
+            answer = connection.query(f"TABLE reports.{VIEW}")
+        if answer.rows != [["2.5"]] and VIEW not in said:
+            self.trial.find("a view or its declared column is missing", VIEW, str(answer.error or answer.rows))
 
     def handled(self, site):
         """The events that each service has handled, in their order."""
@@ -123,6 +142,8 @@ class Services:
             return "UNASSIGNED" not in states.values() and [states]
 
         (states,) = wait_for(settled_states, "the connectors to have a state")
+        if self.has_view:
+            self.check_view(copy, said)
         for name in (SINK, SOURCE, QUERY):
             if name not in states and not has_word(said, name):
                 self.trial.find("a service is missing", name, "")

@@ -14,7 +14,8 @@
  *                    the tokens' secrets (client/services/resume.h); needs READ on the queries' topic
  *   rightsOn         what the sender itself may do with a resource, or without a name with at least one of
  *                    the type; needs no right. Only with DESCRIBE on a topic, takesNoRecords says that it is
- *                    missing, or refuses writes as a mirror does
+ *                    missing, or refuses writes as a mirror does. For SQL's catalog, anybody learns from
+ *                    hasSqlCatalog whether it exists, so that a missing right is reported only if it matters
  *
  * An event of a group or a topic needs DESCRIBE on that. Other events need DESCRIBE on the cluster, unless
  * they are about the sender's own user; and the resource that they name is left out without DESCRIBE on it.
@@ -312,6 +313,8 @@ static void add_rights(struct request *r, const struct describe_causes_request_r
     if (!access_on(r->node)) out->ownership = OWNERSHIP_NO_AUTHORIZER;
     if (type == ACL_TOPIC && out->authorized_operations & 1 << ACL_DESCRIBE)
         out->takes_no_records = takes_no_records(r, asked->name);
+    if (type == ACL_TOPIC && kstr_is(asked->name, SQL_CATALOG_TOPIC))
+        out->has_sql_catalog = image_topic_by_name(request_image(r), asked->name.s, (size_t)asked->name.len);
 }
 
 /* ---- a group ---- */

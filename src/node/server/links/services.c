@@ -100,6 +100,7 @@ static void warn_of_rights_on(struct verb *v, const char *name, bool has_passwor
 
     const struct describe_causes_response *r = ask_rights(w, name);
     if (!r || r->ownership != OWNERSHIP_OWN) return;
+    if (!strcmp(name, SQL_CATALOG_TOPIC) && !r->has_sql_catalog) return;
 
     if (!(r->authorized_operations & 1 << ACL_READ))
         verb_warn(
