@@ -118,6 +118,7 @@ REFUSED = {
               "create temp table t (a int)", "create table t (a int) with (partitions = 3)", "create table s.t (a int)",
               "create table t as select 1", "create materialized view t as select 1", "alter table orders rename to t",
               "alter table orders rename id to n", "alter table orders alter id type text using 'x'", "drop index i",
+              "alter view orders add a int", "alter type orders add attribute a int", "alter view v owner to x",
               "create view t with (security_invoker = false) as select 1", "create view t with (security_barrier) as select 1",
               "create recursive view t (n) as select 1", "create view nowhere.public.t as select 1", "subscribe select * from v",
               "create continuous query q as insert into typed select id from v",
@@ -189,6 +190,32 @@ def a_view_means_the_same_to_every_reader():
         fails(c, "table ids", "42P09")
         c.rows("drop view ids")
         expect(c, "table ids")
+
+
+@case(needs=())
+def new_moved_and_lost_fields_do_not_change_a_view():
+    views = {
+        "first": ("select id from (select * from orders order by 1 limit 1) t", "1"),
+        "renamed": ("select sum(a) from orders t (a)", "3"),
+        "joined": ("select count(*) from orders natural join (select 1 id, 0 later) t", "1"),
+        "outer_name": ("select (select count(*) from orders where id = later) from (select 1 later) t", "1"),
+        "inner_name": ("select (select count(*) from orders where id = 1) from (select 1 id) t", "1"),
+        "stacked": ("select sum(id) from (table orders union all table extra) t", "10"),
+    }
+    with shop() as (_, c, other):
+        c.rows("create table extra (id int8, price int8); insert into extra values (7, 100)")
+        c.rows("; ".join(f"create view {name} as {query}" for name, (query, _) in views.items()))
+        c.rows("create view prices as with t as (select * from orders) select sum(price) from t order by 1")
+        c.rows("create view qualified as select sum(ottla.public.orders.price) from orders")
+
+        c.rows("create table orders (price int8, later int8, id int8)")
+        for name, (_, row) in views.items():
+            expect(other, f"table {name}", row)
+
+        c.rows("alter table orders drop id")
+        for name in views:
+            fails(other, f"table {name}", "42703")
+        expect(other, "select * from prices, qualified", "15|15")
 
 
 @case(needs=())
@@ -297,6 +324,27 @@ def nobody_gains_a_right():
             root.rows("create or replace view one as select 3")
             expect(alice, "select viewowner from pg_views where viewname = 'one'", "alice")
             wait_for(lambda: re.search(r"alice.*catalog\.define.*view/hers\.pay", ottla(broker.bootstrap, "audit")), "the audit log")
+
+
+@case(needs=(), seconds=120)
+def a_user_without_the_catalog_is_warned_once_it_exists():
+    with sasl.Guarded(**AUTHORIZER, **BROKER) as broker, sql.Sql(broker.start().bootstrap) as admin, admin.connect() as root:
+        admin.create("pay")
+        write(admin, "pay", [{"n": 1}])
+        allow(broker, "bob", "read,write topic pay")
+        with sql.Sql(broker.guarded, *SCRAM) as service, log_in(service, "bob", "b") as bob:
+            equal(notices(bob, "table pay"), "", "the warnings while nothing is declared")
+
+            root.rows("create table pay (n float8)")
+            for statement in "table pay", "insert into pay values (2)":
+                check(CATALOG in notices(bob, statement), f"no warning for: {statement}")
+            ended = bob.query("subscribe with (start = 'earliest') select 1 / (n - n) from pay")
+            check(ended.state == "22012" and any(CATALOG in notice["M"] for notice in ended.notices), f"{ended.error}, {ended.notices}")
+            equal(notices(bob, "select 1"), "", "the warnings without a topic")
+
+            allow(broker, "bob", f"read topic {CATALOG}")
+            wait_for(lambda: not notices(bob, "table pay"), "the warning to end")
+            equal(fields(bob, "pay"), "n float8", "the columns with the right")
 
 
 @case(needs=())

@@ -129,6 +129,7 @@ static struct range *analyze_table(struct compiler *c, const struct jvalue *fiel
             range = scan_relation(c, relation);
             stream_note_scan(c, range, location);
         }
+        if (c->view) view_restore_columns(c, range);
     }
 
     range_apply_alias(c, range, jvalue_get(fields, "alias"));

@@ -237,7 +237,7 @@ static const char *print_scan(struct compiler *c, const struct range *range) {
     struct text list = {0};
     for (int i = 0; i < range->columns.n; i++) {
         const struct variable *variable = range->columns.at[i].expr->variable;
-        if (variable->is_used) compile_append(c, &list, "c%d AS x%d, ", i, variable->id);
+        if (variable->is_used) compile_append(c, &list, "c%d AS x%d, ", variable->number - 1, variable->id);
     }
 
     const char *sample =

@@ -1,5 +1,6 @@
 /* What the names in an expression mean, and which name an expression gives to its column. */
 #include "services/sql/compiler/guess.h"
+#include "services/sql/compiler/view.h"
 
 struct scope *scope_open(struct compiler *c) {
     compile_enter(c);
@@ -25,6 +26,7 @@ struct expr *scope_use(struct compiler *c, const struct expr *column, int32_t lo
     if (use->presence) use->presence = scope_use(c, use->presence, location);
     if (use->kind != EXPR_COLUMN) return use;
 
+    if (use->variable->number == VIEW_GONE_COLUMN) view_fail_gone_column(c, use->variable->name);
     use->variable->is_used = true;
     if (use->variable->level < c->scope->level) PUSH(c, c->references, use);
     return use;
@@ -132,7 +134,7 @@ static _Noreturn void fail_missing_range(struct compiler *c, const char *name, i
 static const struct range *find_qualifier(struct compiler *c, const struct jvalue *names, int32_t location) {
     int n = node_count(names);
     if (n > 4) compile_fail(c, location, "42601", "improper qualified name (too many dotted names)");
-    if (n == 4 && !same_name(node_name_at(names, 0), c->context->database))
+    if (n == 4 && !c->view && !same_name(node_name_at(names, 0), c->context->database))
         compile_refuse(c, location, "a reference to another database");
 
     const struct range *range =
@@ -229,9 +231,11 @@ struct expr *analyze_column(struct compiler *c, const struct jvalue *fields) {
 static void expand_range(struct compiler *c, const struct range *range, int32_t location,
                          struct fields *out) {
     check_columns_known(c, range);
-    for (int i = 0; i < range->columns.n; i++)
-        PUSH(c, *out,
-             (struct field){range->columns.at[i].name, scope_use(c, range->columns.at[i].expr, location)});
+    for (int i = 0; i < range->columns.n; i++) {
+        struct field column = range->columns.at[i];
+        if (!view_star_omits(c, column.expr))
+            PUSH(c, *out, (struct field){column.name, scope_use(c, column.expr, location)});
+    }
 }
 
 static void expand_row(struct compiler *c, const struct jvalue *indirection, struct fields *out) {

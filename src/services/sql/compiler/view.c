@@ -9,6 +9,7 @@ struct open_view {
     const struct sql_object *stored;
     const struct open_view *outer;
     int32_t location; /* of the outermost view's name */
+    bool needs_whole_stars;
 };
 
 bool sql_function_acts_on_sessions(const struct sql_function *function) {
@@ -33,7 +34,85 @@ void view_explain_error(const struct compiler *c) {
                        c->view->stored->name);
 }
 
-static void enter_view(struct compiler *c, const struct sql_object *stored, int32_t location) {
+/* ---- the columns of the relations that a view reads ---- */
+
+/* NULL: the record does not list it. */
+static const struct sql_reference *find_reference(const struct sql_object *view, const struct range *range) {
+    for (int i = 0; i < view->reads_n; i++)
+        if (same_name(view->reads[i].schema, range->schema) && same_name(view->reads[i].name, range->name))
+            return &view->reads[i];
+    return NULL;
+}
+
+/* The search begins at the column's old place, where it usually still is. */
+static struct field restore_column(struct compiler *c, struct fields present, const char *name, int place) {
+    compile_step(c);
+    for (int i = 0; i < present.n; i++) {
+        struct field column = present.at[(place + i) % present.n];
+        if (same_name(column.name, name)) return column;
+    }
+
+    struct expr *gone = expr_new_column(c, sql_type_of(SQL_TEXT), c->scope->level);
+    gone->variable->name = name;
+    gone->variable->number = VIEW_GONE_COLUMN;
+    return (struct field){name, gone};
+}
+
+void view_restore_columns(struct compiler *c, struct range *range) {
+    const struct sql_reference *reference = find_reference(c->view->stored, range);
+    if (!reference || !reference->columns_n) return;
+
+    struct fields restored = {0};
+    for (int i = 0; i < reference->columns_n; i++)
+        PUSH(c, restored, restore_column(c, range->columns, reference->columns[i], i));
+    range->columns = restored;
+}
+
+void view_fail_gone_column(struct compiler *c, const char *name) {
+    sql_fail(c->error, "42703", "column \"%s\" does not exist", name);
+    sql_add_hint(c->error, "Declare the column with ALTER TABLE, or drop the view and create it again.");
+    compile_abort(c);
+}
+
+/* Does any node of the tree pass the test? The parser bounds the depth. */
+static bool has_node(const struct jvalue *node, bool (*test)(const struct jvalue *)) {
+    if (test(node)) return true;
+
+    const struct jmember *member;
+    for (size_t i = 0; (member = jvalue_member_at(node, i)); i++)
+        if (has_node(&member->value, test)) return true;
+    const struct jvalue *item;
+    for (size_t i = 0; (item = jvalue_item(node, i)); i++)
+        if (has_node(item, test)) return true;
+    return false;
+}
+
+static bool is_star(const struct jvalue *node) { return jvalue_get(node, "A_Star"); }
+static bool is_integer(const struct jvalue *node) { return jvalue_get(node, "ival"); }
+
+/* May this node use columns without naming them? When in doubt, it says yes. */
+static bool uses_unnamed_columns(const struct jvalue *node) {
+    if (jvalue_get(node, "colnames") || jvalue_get(node, "aliascolnames") || jvalue_get(node, "isNatural"))
+        return true;
+
+    bool is_compound = jvalue_get(node, "op") && jvalue_get(node, "larg");
+    if (is_compound) return has_node(node, is_star);
+
+    bool has_position = has_node(jvalue_get(node, "sortClause"), is_integer) ||
+                        has_node(jvalue_get(node, "groupClause"), is_integer);
+    return (has_position || jvalue_get(node, "distinctClause")) &&
+           has_node(jvalue_get(node, "targetList"), is_star);
+}
+
+/* Guessed fields come and go, and that must not break `WITH t AS (SELECT * FROM topic) SELECT id FROM t`. */
+bool view_star_omits(const struct compiler *c, const struct expr *column) {
+    return column->kind == EXPR_COLUMN && column->variable->number == VIEW_GONE_COLUMN &&
+           !c->view->needs_whole_stars;
+}
+
+/* ---- the view's own query ---- */
+
+static struct open_view *enter_view(struct compiler *c, const struct sql_object *stored, int32_t location) {
     for (const struct open_view *open = c->view; open; open = open->outer)
         if (open->stored == stored)
             compile_fail(c, -1, "42P17", "infinite recursion detected in rules for relation \"%s\"",
@@ -42,6 +121,7 @@ static void enter_view(struct compiler *c, const struct sql_object *stored, int3
     struct open_view *open = compile_alloc(c, sizeof *open);
     *open = (struct open_view){stored, c->view, c->view ? c->view->location : location};
     c->view = open;
+    return open;
 }
 
 /* The plan's constants may borrow from the tree, so that is in the plan's arena. */
@@ -54,14 +134,14 @@ static const struct jvalue *parse_query(struct compiler *c, const char *text) {
     return statements->node;
 }
 
-/* A `*` may stand for more fields by now, or in another order. The view keeps the columns that it had. */
+/* Gives the columns their names in the view, and fails if `*` has left one out. */
 static struct fields choose_columns(struct compiler *c, const struct sql_object *view, struct fields found) {
     struct fields chosen = {0};
     bool *is_taken = compile_alloc(c, (size_t)found.n + 1);
     for (int i = 0; i < view->columns_n; i++) {
         int k = 0;
         while (k < found.n && (is_taken[k] || !same_name(found.at[k].name, view->query_names[i]))) k++;
-        if (k == found.n) compile_fail(c, -1, "42703", "column \"%s\" does not exist", view->query_names[i]);
+        if (k == found.n) view_fail_gone_column(c, view->query_names[i]);
 
         compile_step(c);
         is_taken[k] = true;
@@ -71,8 +151,9 @@ static struct fields choose_columns(struct compiler *c, const struct sql_object 
 }
 
 struct range *analyze_view(struct compiler *c, const struct sql_view *view, int32_t location) {
-    enter_view(c, view->stored, location);
+    struct open_view *open = enter_view(c, view->stored, location);
     const struct jvalue *select = parse_query(c, view->stored->text);
+    open->needs_whole_stars = has_node(select, uses_unnamed_columns);
 
     /* A scope without a parent hides the reader's columns and WITH queries from the view. */
     struct scope *reader = c->scope;

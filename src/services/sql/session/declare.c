@@ -282,11 +282,21 @@ static int apply_command(struct declaration *table, const struct jvalue *command
     return 0;
 }
 
+/* ALTER VIEW, ALTER INDEX and ALTER TYPE have the same kind of tree. */
+static int check_alters_table(const struct jvalue *node, struct sql_error *error) {
+    if (tree_text_is(node, "objtype", "OBJECT_TABLE") ||
+        tree_text_is(node, "objtype", "OBJECT_FOREIGN_TABLE"))
+        return 0;
+
+    sql_fail(error, "0A000", "this form of ALTER is not supported");
+    return sql_add_hint(error, "Use ALTER TABLE, ALTER VIEW ... RENAME TO, or CREATE OR REPLACE VIEW.");
+}
+
 static int run_alter_table(struct sql_portal *portal, struct sql_error *error) {
     struct declaration table;
     const struct sql_ddl *ddl = &table.ddl;
     const struct sql_relation *topic;
-    if (begin_declaration(&table, portal, error) ||
+    if (check_alters_table(portal->statement.node, error) || begin_declaration(&table, portal, error) ||
         sql_ddl_find(ddl, jvalue_get(ddl->node, "relation"), &topic))
         return OE_INVALID;
     if (!topic) return 0;

@@ -191,6 +191,12 @@ static int run_subscribe(struct sql_portal *portal, struct sql_error *error) {
 
     struct sql_error notice;
     if (sql_stream_starts_midway(stream, &notice)) sql_session_notify(portal->session, "NOTICE", &notice);
+
+    /* Other statements send these after their last row. */
+    for (struct sql_warning warning;
+         sql_warnings_take(sql_tables_warnings(portal->session->tables), &warning);)
+        sql_session_notify(portal->session, "WARNING", &warning.report);
+
     sql_step_fix_types(&stream->first);
     advise_psql(portal);
     return 0;

@@ -1,5 +1,6 @@
 /* CREATE VIEW, renaming a view, and CREATE SCHEMA. A view is stored as the text of its query, with the schema
- * that each of its names had, so no reader's search path changes what it means. */
+ * and the columns that each of its relations had. So neither a reader's search path nor a new field
+ * changes what it means. */
 #include "services/sql/compiler/view.h"
 #include "services/sql/session/ddl.h"
 
@@ -123,6 +124,27 @@ static void add_topic(const char **topics, int *n, const char *name) {
     topics[(*n)++] = name;
 }
 
+static int add_reference(const struct sql_ddl *ddl, const struct sql_plan_name *name,
+                         struct sql_reference *reads, int *n) {
+    const struct sql_relation *relation = name->relation;
+    for (int i = 0; i < *n; i++) {
+        if (strcmp(reads[i].schema, relation->schema) != 0 || strcmp(reads[i].name, relation->name) != 0)
+            continue;
+
+        reads[i].is_unqualified |= name->is_unqualified;
+        return 0;
+    }
+
+    const char **columns =
+        (const char **)arena_calloc(&ddl->portal->arena, (size_t)relation->columns_n + 1, sizeof *columns);
+    if (!columns) return sql_fail_memory(ddl->error);
+    for (int i = 0; i < relation->columns_n; i++) columns[i] = relation->columns[i].name;
+
+    reads[(*n)++] = (struct sql_reference){relation->schema, relation->name, name->is_unqualified, columns,
+                                           relation->columns_n};
+    return 0;
+}
+
 static int take_references(const struct sql_ddl *ddl, struct sql_object *view) {
     const struct sql_plan *plan = &ddl->portal->select->plan;
     size_t n = (size_t)plan->names_n;
@@ -137,9 +159,8 @@ static int take_references(const struct sql_ddl *ddl, struct sql_object *view) {
 
         bool is_topic = !strcmp(relation->schema, "public") || !strcmp(relation->schema, "latest");
         if (is_topic && !sql_relation_is_view(relation)) add_topic(topics, &view->topics_n, relation->name);
-        if (!plan->names[i].is_in_view)
-            reads[view->reads_n++] =
-                (struct sql_reference){relation->schema, relation->name, plan->names[i].is_unqualified};
+        if (!plan->names[i].is_in_view && add_reference(ddl, &plan->names[i], reads, &view->reads_n))
+            return OE_INVALID;
     }
     view->reads = reads;
     view->topics = topics;

@@ -65,6 +65,12 @@ static void write_columns(const struct sql_object *object, struct json *json) {
     json_close(json, ']');
 }
 
+static void write_names(struct json *json, const char *member, const char *const *names, int n) {
+    json_open_member(json, member, '[');
+    for (int i = 0; i < n; i++) json_text(json, NULL, names[i]);
+    json_close(json, ']');
+}
+
 static void write_query(const struct sql_object *view, struct json *json) {
     json_text(json, "text", view->text);
 
@@ -74,13 +80,12 @@ static void write_query(const struct sql_object *view, struct json *json) {
         json_text(json, "schema", view->reads[i].schema);
         json_text(json, "name", view->reads[i].name);
         json_bool(json, "unqualified", view->reads[i].is_unqualified);
+        write_names(json, "columns", view->reads[i].columns, view->reads[i].columns_n);
         json_close(json, '}');
     }
     json_close(json, ']');
 
-    json_open_member(json, "topics", '[');
-    for (int i = 0; i < view->topics_n; i++) json_text(json, NULL, view->topics[i]);
-    json_close(json, ']');
+    write_names(json, "topics", view->topics, view->topics_n);
 }
 
 void sql_object_write(const struct sql_object *object, struct json *value) {
@@ -176,6 +181,14 @@ static bool read_columns(const struct jvalue *list, struct arena *arena, struct 
     return true;
 }
 
+static const char *const *read_names(const struct jvalue *list, struct arena *arena, int *n) {
+    const char **names = (const char **)allocate(arena, jvalue_count(list), sizeof *names);
+    const struct jvalue *item;
+    for (size_t i = 0; (item = jvalue_item(list, i)); i++)
+        if (jvalue_text(item)) names[(*n)++] = jvalue_text(item);
+    return names;
+}
+
 static bool read_query(const struct jvalue *root, struct arena *arena, struct sql_object *view) {
     const struct jvalue *list = jvalue_get(root, "reads"), *item;
     struct sql_reference *reads = allocate(arena, jvalue_count(list), sizeof *reads);
@@ -183,15 +196,11 @@ static bool read_query(const struct jvalue *root, struct arena *arena, struct sq
         reads[view->reads_n++] = (struct sql_reference){text_of(item, "schema"), text_of(item, "name"),
                                                         jvalue_is(jvalue_get(item, "unqualified"), J_TRUE)};
         if (!reads[i].schema || !reads[i].name) return false;
+        reads[i].columns = read_names(jvalue_get(item, "columns"), arena, &reads[i].columns_n);
     }
 
-    list = jvalue_get(root, "topics");
-    const char **topics = (const char **)allocate(arena, jvalue_count(list), sizeof *topics);
-    for (size_t i = 0; (item = jvalue_item(list, i)); i++)
-        if (jvalue_text(item)) topics[view->topics_n++] = jvalue_text(item);
-
     view->reads = reads;
-    view->topics = topics;
+    view->topics = read_names(jvalue_get(root, "topics"), arena, &view->topics_n);
     view->text = text_of(root, "text");
     return view->text != NULL;
 }

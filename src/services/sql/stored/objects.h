@@ -5,7 +5,8 @@
  *   table/TOPIC/ID     the same, and {"columns": […]}
  *
  * A column is {"name": …, "type": OID, "modifier": …}. A view's also has "from", its name in the query.
- * "reads" lists the relations that the text names, as {"schema": …, "name": …, "unqualified": true}.
+ * "reads" lists the relations that the text names, as {"schema": …, "name": …, "unqualified": true,
+ * "columns": [NAME, …]}.
  * ID is the topic's, so that a new topic of the same name does not inherit the columns. Copies use "origin",
  * "changed_ms" and "topics" (client/services/catalog.h). A record that cannot be read counts as a tombstone.
  *
@@ -30,7 +31,9 @@ enum sql_object_kind { SQL_OBJECT_SCHEMA, SQL_OBJECT_TABLE, SQL_OBJECT_VIEW };
 
 struct sql_reference {
     const char *schema, *name;
-    bool is_unqualified; /* the creator's search path has chosen the schema */
+    bool is_unqualified;        /* the creator's search path has chosen the schema */
+    const char *const *columns; /* the relation's, when the view was created */
+    int columns_n;
 };
 
 struct sql_object {
@@ -56,7 +59,8 @@ struct sql_object {
 /* Sorted by key. Owns its objects. */
 struct sql_objects {
     VEC_OF(struct sql_object);
-    bool is_denied; /* the list is empty because the user may not read the topic */
+    bool is_denied;     /* the list is empty because the user may not read the topic */
+    bool is_incomplete; /* it is denied, and the topic is known to exist */
     struct arena arena;
     atomic_int holders;
 };

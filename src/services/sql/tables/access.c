@@ -36,6 +36,7 @@ static int ask_broker(struct admin *admin, const char *topic, struct sql_access 
 
     access->operations = response.authorized_operations;
     access->has_acls = response.ownership > OWNERSHIP_NO_AUTHORIZER;
+    access->has_catalog = response.has_sql_catalog;
     if (response.principal_name.len > 0)
         snprintf(access->principal, sizeof access->principal, "%.*s", response.principal_name.len,
                  response.principal_name.s);

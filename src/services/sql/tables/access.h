@@ -12,6 +12,7 @@ struct sql_access {
     int32_t operations;                 /* bits of enum acl_operation; all, if the cluster does not tell */
     char principal[SQL_PRINCIPAL_SIZE]; /* empty if the cluster does not tell, as Apache Kafka */
     bool has_acls;                      /* the cluster is known to have an authorizer */
+    bool has_catalog;                   /* the topic is the catalog, and is known to exist */
 };
 
 int sql_access_ask(struct sql_cluster *cluster, const char *topic, struct sql_access *access,

@@ -24,6 +24,7 @@ struct sql_object_store {
     struct mutex lock; /* of the rest, so the table may be read without its own lock */
     struct state_table table;
     bool may_read;
+    bool has_topic;        /* as far as the cluster tells */
     int64_t lease_ends_ms; /* monotonic */
     VEC(struct change) changes;
     struct sql_objects *current; /* the table with the changes; NULL: it has to be built */
@@ -85,7 +86,10 @@ static int read_table(struct sql_object_store *store, struct sql_error *error) {
     int16_t code =
         state_table_lock(&store->table, &pooled->admin, store->cluster->options.timeout_ms, &message);
     pooled_client_return(pooled);
-    if (!code) state_table_unlock(&store->table);
+    if (!code) {
+        store->has_topic = store->table.exists;
+        state_table_unlock(&store->table);
+    }
 
     store->may_read = code != KERR_TOPIC_AUTHORIZATION_FAILED;
     if (!code || !store->may_read) return 0;
@@ -102,6 +106,7 @@ static int renew_lease(struct sql_object_store *store, struct sql_error *error) 
         struct sql_access access;
         if (sql_access_ask(store->cluster, SQL_CATALOG_TOPIC, &access, error)) return OE_INVALID;
         store->may_read = sql_access_allows(&access, ACL_READ);
+        store->has_topic = access.has_catalog;
         if (!store->may_read && !*access.principal) lease_ms = LOGGED_DENIAL_LEASE_MS;
     }
     if (store->may_read && read_table(store, error)) return OE_INVALID;
@@ -111,12 +116,13 @@ static int renew_lease(struct sql_object_store *store, struct sql_error *error) 
 }
 
 static struct sql_objects *hold_current(struct sql_object_store *store) {
-    bool is_denied = !store->may_read;
+    bool is_denied = !store->may_read, is_incomplete = is_denied && store->has_topic;
     if (!store->current || store->current_version != store->table.version ||
-        store->current->is_denied != is_denied) {
+        store->current->is_denied != is_denied || store->current->is_incomplete != is_incomplete) {
         forget_current(store);
         store->current = is_denied ? sql_objects_create() : build_objects(store, true);
         store->current->is_denied = is_denied;
+        store->current->is_incomplete = is_incomplete;
         store->current_version = store->table.version;
     }
 

@@ -373,6 +373,15 @@ static void make_tables(struct sql_snapshot *snapshot, const struct sql_topic *t
     found->latest.relation.oid++;
 }
 
+static void warn_of_hidden_declarations(struct sql_tables *tables) {
+    struct sql_error report;
+    sql_fail(
+        &report, "01000",
+        "columns are guessed even if they have been declared, because you may not read " SQL_CATALOG_TOPIC);
+    sql_add_hint(&report, "An administrator can run: ottla acl add USER read topic " SQL_CATALOG_TOPIC);
+    sql_warnings_add(&tables->warnings, &report);
+}
+
 /* With the lock. *out NULL: there is no such topic. */
 static int find_topic(struct sql_snapshot *snapshot, const char *name, struct found_topic **out,
                       struct sql_error *error) {
@@ -403,6 +412,9 @@ static int find_topic(struct sql_snapshot *snapshot, const char *name, struct fo
             &snapshot->arena,
             "the remote store cannot be read, so topic \"%s\" has only the columns of its local records",
             name);
+
+    if (snapshot->objects->is_incomplete && !found->layout.value.schema)
+        warn_of_hidden_declarations(snapshot->tables);
 
     make_tables(snapshot, topic, sample, found);
     hashmap_put(&snapshot->found, topic->name, strlen(name), found);
