@@ -56,11 +56,15 @@ static void check_small_texts(const char *text) {
     struct raft_election election;
     quorum_state_parse(text, &election);
 
-    char printed[RANGE_INTENT_TEXT];
-    struct range_intent intent, again;
-    if (!range_intent_parse(kstr_of(text), &intent)) return;
-    range_intent_print(&intent, printed);
-    ASSERT(range_intent_parse(kstr_of(printed), &again) && again.last == intent.last);
+    struct range range = {0};
+    struct range_intent again = {0};
+    if (range_intent_parse(kstr_of(text), &range.held)) {
+        char *printed = range_intent_print(&range);
+        ASSERT(range_intent_parse(kstr_of(printed), &again) && again.last == range.held.last);
+        free(printed);
+    }
+    vec_free(&range.held.starts);
+    vec_free(&again.starts);
 }
 
 /* Splits the text in place. */
