@@ -115,7 +115,7 @@ class Services:
     def check_once(self, site, symptom, said=""):
         """A service may repeat events if a command has warned of that."""
         for service, events in self.handled(site).items():
-            may_repeat = any(service in line and "again" in line for line in said.splitlines())
+            may_repeat = any(service in line and ("again" in line or "repeats work" in line) for line in said.splitlines())
             if (list(dict.fromkeys(events)) if may_repeat else events) != self.events:
                 self.trial.find(symptom, service, f"it has handled {events}")
                 raise Over
