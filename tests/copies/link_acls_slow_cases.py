@@ -38,7 +38,7 @@ from link_acls import (
     skipped,
     use_id,
 )
-from link_cli import as_json, comes_to_have, command, create, link, read, refused, running, states
+from link_cli import as_json, call, comes_to_have, command, create, link, read, refused, running, states
 
 BEFORE_NARROWING = "68f5cccf"
 
@@ -226,6 +226,22 @@ def rules_of(broker):
 
 
 @case(needs=(), seconds=180)
+def a_reversal_keeps_the_commits_of_a_group_that_the_link_cannot_read():
+    with secured() as (source, target):
+        create(source, "t", "a")
+        commit(source, "hidden", "t")
+        for broker in source, target:
+            grant(broker, "alice all topic *", "alice all cluster", "alice all group app")
+        link_as_alice(source, target)
+        comes_to_have(target, "t", "a")
+        command(target, "link", "failover", "dr", "--yes")
+
+        command(target, "link", "reverse", "dr", "--yes")
+        kept = call(source, "OffsetFetch", 7, groupId="hidden", topics=None)["topics"]
+        equal([partition["committedOffset"] for topic in kept for partition in topic["partitions"]], [0], "the group's commits")
+
+
+@case(needs=(), seconds=300)
 def what_the_standby_has_revoked_stays_revoked_after_a_fail_back():
     """alice loses her rights before the old source follows, and bob while it does. carol keeps hers."""
 

@@ -408,9 +408,10 @@ def a_reversal_drops_the_commits_that_only_the_old_source_had():
         source.commit("local", "in", cut + 5)  # the link does not copy this group, so it only goes back to the cut
 
         for active in (target, source):
-            command(active, "link", "reverse", "dr", "--yes")
+            said = command(active, "link", "reverse", "dr", "--yes").stderr
+            equal("'app-stranded' had 1 commit" in said, active is target, said)
             equal([source.committed(group, "in") for group in ("app-known", "app-stranded", "local")], [7, None, cut], "the old source's commits")
-        wait_for(lambda: source[1].says_since_start("app-stranded: deleting its commit of offset 50 in in-0"), "the deleted offset in the log")
+        wait_for(lambda: target[1].says_since_start("app-stranded has lost its commit of offset 50 in in-0"), "the deleted offset in the log")
 
 
 def pretend_committing(source, producer, is_committing):

@@ -19,7 +19,8 @@
  *
  * A rewind brings commits back to the cut. After a reversal that is not enough: what the group made of the
  * records may have been cut from another topic, so it must read them again. A commit from before the reversal
- * goes back to the source's, or is deleted if the source has none. */
+ * goes back to the source's. If the source has none, it is deleted only if a transaction made it. The link
+ * may never have been allowed to copy the others, so the verb decides (links/stranded_positions.c). */
 #include "node/coordinator/group/copied_commits.h"
 
 #include <inttypes.h>
@@ -141,7 +142,7 @@ static void limit_commit(struct group_shard *s, const struct group_copied_commit
 
     if (q->is_reversal && is_former) {
         const copied_commit *at_source = find_at_source(q, limit);
-        if (!at_source) {
+        if (!at_source && here->is_transactional) {
             /* If the group was hidden from the link's login, this is the only copy of its position. */
             LOG_WARN("group",
                      "%.*s: deleting its commit of offset %" PRId64
@@ -150,7 +151,7 @@ static void limit_commit(struct group_shard *s, const struct group_copied_commit
             record_offset_tombstone(s, q->group_id, name, limit->partition_index);
             return;
         }
-        if (at_source->offset < limited.offset) {
+        if (at_source && at_source->offset < limited.offset) {
             limited.offset = at_source->offset;
             limited.metadata = at_source->metadata;
         }

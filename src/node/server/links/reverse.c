@@ -481,7 +481,7 @@ static bool reverse(struct reversal *r) {
     acl_handover_confirm(&r->acls, v);
 
     /* Not earlier: a rewind moves the positions there, and could bring deleted ones back. */
-    if (ended) stranded_shares_drop(v, change_there(r, MIRRORS_ADOPT), r->was_read_only);
+    if (ended) stranded_positions_drop(v, change_there(r, MIRRORS_ADOPT), r->was_read_only);
     w->deadline_ms = clock_mono_ms() + UNDO_MS;
     return true;
 }

@@ -158,11 +158,13 @@ void ending_warn_of_topics(struct verb *v);
 /* After progress_gather: makes the mirrors topics of their own. */
 bool ending_end(struct verb *v);
 
-/* ---- stranded_shares.c ---- */
+/* ---- stranded_positions.c ---- */
 
-/* When an ended link is reversed: deletes and names the source's positions of share groups that this cluster
- * lacks. topics: a request that lists the reversed ones. was_interrupted: it only names them. */
-void stranded_shares_drop(struct verb *v, const struct alter_mirrors_request *topics, bool was_interrupted);
+/* When an ended link is reversed: deletes and names the source's commits and share positions that this
+ * cluster lacks. topics: a request that lists the reversed ones. was_interrupted: share positions are only
+ * named. */
+void stranded_positions_drop(struct verb *v, const struct alter_mirrors_request *topics,
+                             bool was_interrupted);
 
 /* ---- reverse.c ---- */
 
