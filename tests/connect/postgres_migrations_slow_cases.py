@@ -1,11 +1,14 @@
 """What the sweep `postgres` cannot see in a copy: which records a migration causes, and what exactly the sink refuses."""
 
+import contextlib
+
 from lib import pgwire
 from lib.case import case, check, equal, main, wait_for
 from lib.connect import PATIENCE, ConnectNode
+from lib.grants import previous_release
 from postgres_sink.tools import EVOLVE, UPSERT, Table, event, produce, schema, sink_config
 from postgres_sink_cases import Sink, row
-from postgres_source.tools import logical_postgres, start, stop, values_of
+from postgres_source.tools import config_of, logical_postgres, start, stop, values_of, wait_streaming
 
 TABLES = "create table items (id int primary key); create table marks (id int primary key, a int); insert into marks values (1)"
 
@@ -61,6 +64,96 @@ def exact_values_do_not_bypass_a_transformation():
         database.rows("insert into items values (2, '1 month')")
         check("P1M" not in str(node.wait_records("one.public.items", 2)[1]), "the hidden value is in the record")
         node.wait_trace("one", "cannot express months and days")
+
+        database.rows("create table copied (id int primary key, n numeric)")
+        rename = {"transforms": "name", "transforms.name.type": "ReplaceField$Value", "transforms.name.renames": "amount:n"}
+        sink = Sink(node, database, "copied", UPSERT, rename)
+        sink.send(row(1, amount=1), (*row(2, amount=None), [("__ottla.exact.amount", b"text=NaN")]))
+        node.wait_trace("copied", "amount may arrive changed, first at offset 1 of copied-0")
+
+
+@case(seconds=600, needs=())
+def maintenance_sends_nothing_again():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(f"{TABLES}; create table quiet (id int primary key); insert into items values (1); insert into quiet values (1)")
+        start(node, database, "one", {"value.converter.schemas.enable": "true"})
+        database.rows("""alter table items add n int default 7; insert into items values (2); alter table quiet add n int default 7;
+                         alter table marks rename a to b""")
+        equal(operations(node, "marks", 2), "rr", "the sign that the connector has seen the new columns")
+
+        stop(node, database, "one")
+        for statement in ("alter table items alter n set not null", "vacuum full items, quiet", "cluster items using items_pkey"):
+            database.rows(statement)
+        node.resume("one")
+        equal(operations(node, "quiet", 2), "rr", "the table whose new column no record had announced")
+        database.rows("insert into items values (3)")
+        equal(operations(node, "items", 3), "rcc", "after VACUUM FULL and CLUSTER")
+
+        database.rows("alter table items alter n type int using n + 1")
+        equal(operations(node, "items", 6), "rccrrr", "after a rewrite that changes values")
+        check("trace" not in node.status("one")["tasks"][0], "a warning, although no key has changed")
+        database.rows("alter table items alter id type int using id + 10")
+        node.wait_trace("one", "altered the key of public.items")
+
+
+@case(seconds=600, needs=())
+def migrations_of_unseen_tables():
+    with logical_postgres(version=18) as database, ConnectNode() as node:
+        database.rows(TABLES)
+        equal(node.warnings(config_of(database, "one", {"publication.autocreate.mode": "filtered"})), {}, "the warnings with filtered")
+        check("without a primary key" in str(node.create("one", config_of(database, "one"))["warnings"]), "the warning for all tables")
+        wait_streaming(database)
+
+        stop(node, database, "one")
+        create = "create table {0} (id serial primary key, a int default 1); insert into {0} values (1)".format
+        for statement in (create("intact"), create("later"), "alter table later rename a to b", create("moved"),
+                          "alter table moved alter id type int using -id", create("at_once") + "; alter table at_once rename a to b"):  # fmt: skip
+            database.rows(statement)
+        node.resume("one")
+
+        for table in ("later", "at_once"):
+            node.wait_trace("one", f"public.{table} was altered before")
+        check("intact" not in node.wait_trace("one", "altered the key of public.moved")["trace"], "a warning for a table without a migration")
+
+
+@case(seconds=600, needs=())
+def an_outbox_is_not_sent_again():
+    with logical_postgres() as database, ConnectNode() as node:
+        insert = "insert into outbox values ({0}, 'order', {0}, 'text')".format
+        database.rows(f"create table outbox (id int primary key, aggregatetype text, aggregateid text, payload text, a int); {insert(1)}")
+        start(node, database, "one", {"transforms": "route", "transforms.route.type": "io.debezium.transforms.outbox.EventRouter"})
+        database.rows("alter table outbox alter a type bigint")
+        node.wait_trace("one", "events would repeat")
+        database.rows(insert(2))
+        equal([record["headers"]["id"] for record in node.wait_records("outbox.event.order", 2)], ["1", "2"], "the events")
+
+
+@case(seconds=1800, needs=())
+def an_older_connector_sends_again_only_if_asked():
+    with logical_postgres() as database, contextlib.ExitStack() as stack:
+        with previous_release():
+            node = stack.enter_context(ConnectNode())
+        database.rows(TABLES)
+        start(node, database, "one", {"value.converter.schemas.enable": "true"})
+        node.wait_records("one.public.marks", 1)
+
+        node.broker.stop()
+        database.rows("insert into marks values (2); alter table marks rename a to b")
+        node.start()
+        node.wait_trace("one", "column a of public.marks has been renamed")
+        equal(operations(node, "marks", 2), "rc", "after the upgrade")
+
+        stop(node, database, "one")
+        database.rows("alter table marks rename b to c; insert into marks values (3)")
+        node.resume("one")
+        node.wait_trace("one", "needs snapshot.after.migration=true")
+        equal(operations(node, "marks", 3), "rcc", "by default")
+
+        stop(node, database, "one")
+        node.change("one", {"snapshot.after.migration": "true"})
+        database.rows("alter table marks rename c to d")
+        node.resume("one")
+        equal(operations(node, "marks", 6), "rccrrr", "when asked")
 
 
 # A column's type, a value that it keeps, and one that it would change or cannot hold.

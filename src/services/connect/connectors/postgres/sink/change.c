@@ -154,8 +154,7 @@ static int read_table_name(const struct reading *reading) {
 
 /* ---- fields ---- */
 
-/* The field whose exact value the header has, or null. */
-static struct kstr field_of_header(const struct connect_header *header) {
+struct kstr pgsink_field_of_header(const struct connect_header *header) {
     const struct kstr prefix = KSTR(POSTGRES_EXACT_HEADER), name = header->name;
     if (name.len < prefix.len || memcmp(name.s, prefix.s, (size_t)prefix.len) != 0 ||
         header->data.value.type != CONNECT_STRING)
@@ -165,13 +164,13 @@ static struct kstr field_of_header(const struct connect_header *header) {
 
 static bool has_exact_values(const struct connect_record *record) {
     for (int i = 0; i < record->headers_n; i++)
-        if (field_of_header(&record->headers[i]).s) return true;
+        if (pgsink_field_of_header(&record->headers[i]).s) return true;
     return false;
 }
 
 static struct kstr find_exact_value(const struct connect_record *record, struct kstr field) {
     for (int i = 0; field.len > 0 && i < record->headers_n; i++)
-        if (kstr_equal(field_of_header(&record->headers[i]), field))
+        if (kstr_equal(pgsink_field_of_header(&record->headers[i]), field))
             return record->headers[i].data.value.text;
     return KSTR("");
 }

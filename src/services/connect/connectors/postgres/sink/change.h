@@ -45,6 +45,9 @@ int pgsink_change_read(struct pgsink_change *change, const struct pgsink_setting
 bool pgsink_change_replaces(const struct pgsink_change *later, const struct pgsink_change *earlier,
                             const struct pgsink_settings *settings);
 
+/* The field whose exact value the header has (hints.h), or null. It borrows from the header. */
+struct kstr pgsink_field_of_header(const struct connect_header *header);
+
 /* Of a write. false: at its source the row is new, or has a new key. */
 bool pgsink_record_may_be_update(const struct connect_record *record);
 

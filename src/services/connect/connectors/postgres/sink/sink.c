@@ -36,7 +36,8 @@ struct sink {
     struct pgsink_change change;
     struct pgsink_change later; /* of a record that may replace that one */
     struct pgsink_batch batch;
-    struct hashmap spellings; /* by the names of tables */
+    struct hashmap spellings;      /* by the names of tables */
+    struct hashmap inexact_fields; /* hashes of the topics and fields that have had their warning */
 };
 
 /* How the first change event for a table has spelled its name. */
@@ -157,6 +158,29 @@ static int check_spelling(struct sink *sink, struct connect_error *error) {
                         table->s);
 }
 
+/* A header's value would bypass a transformation that masks its field, so it is not written. */
+static void warn_of_inexact_fields(struct sink *sink, const struct connect_record *record) {
+    const struct connect_origin *origin = &record->origin;
+    for (int i = 0; i < record->headers_n && sink->inexact_fields.count < TABLES_KEPT_MAX; i++) {
+        struct kstr field = pgsink_field_of_header(&record->headers[i]);
+        if (!field.s) continue;
+
+        uint64_t hash =
+            hash_bytes(field.s, (size_t)field.len, hash_bytes(origin->topic, strlen(origin->topic), 0));
+        if (hashmap_get(&sink->inexact_fields, &hash, sizeof hash)) continue;
+        uint64_t *kept = xmalloc(sizeof *kept);
+        *kept = hash;
+        hashmap_put(&sink->inexact_fields, kept, sizeof *kept, kept);
+
+        sink->task->task.warn(
+            &sink->task->task,
+            "Values of the field %.*s may arrive changed, first at offset %lld of %s-%d. Their exact values "
+            "are in headers, which the sink ignores because a transformation changes fields. Remove that "
+            "transformation if you need them.",
+            field.len, field.s, (long long)origin->offset, origin->topic, origin->partition);
+    }
+}
+
 /* After an error, *is_intact says whether the records before this one can still be committed. */
 static int add_record(struct sink *sink, const struct connect_record *record, bool is_first, bool *is_intact,
                       struct connect_error *error) {
@@ -168,6 +192,7 @@ static int add_record(struct sink *sink, const struct connect_record *record, bo
                               "it, set truncate.enabled=true.",
                               record->origin.topic);
     if (rc || sink->change.action == PGSINK_NOTHING) return rc;
+    if (!sink->settings.follows_hints) warn_of_inexact_fields(sink, record);
 
     if (sink->change.is_envelope) rc = check_spelling(sink, error);
     if (rc) return rc;
@@ -305,6 +330,7 @@ static void sink_stop(void *instance) {
     pgsink_change_free(&sink->later);
     pgsink_tables_forget(&sink->tables);
     hashmap_free_with_values(&sink->spellings);
+    hashmap_free_with_values(&sink->inexact_fields);
     pgsink_settings_free(&sink->settings);
     free(sink);
 }
@@ -316,6 +342,7 @@ static int sink_start(struct sink_task *task, const struct connect_config *confi
     sink->task = task;
     pgsink_tables_init(&sink->tables, seed);
     hashmap_init(&sink->spellings, seed);
+    hashmap_init(&sink->inexact_fields, seed);
     pgsink_change_init(&sink->change);
     pgsink_change_init(&sink->later);
     pgsink_batch_init(&sink->batch, &sink->db, &sink->settings, seed);

@@ -216,6 +216,7 @@ enum {
     COLUMN_ALTERED,
     COLUMN_DEFERRABLE,
     COLUMN_PUBLISHED,
+    COLUMN_NUMBER,
 };
 
 /* A row for each column. It also counts the columns of the table's indexes. `published` is as in a list. */
@@ -247,7 +248,7 @@ static int query_columns(struct postgres *db, struct cdc_table *table, const cha
     else
         strbuf_adds(&sql, "ARRAY[attname]");
     strbuf_addf(&sql,
-                ") FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid "
+                "), attnum FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid "
                 "WHERE attrelid = %u AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
                 table->id);
     int rc = cdc_query_buffer(db, &sql, result, error);
@@ -278,6 +279,8 @@ static int add_column(struct postgres *db, struct cdc_table *table, const struct
     if (!rc) rc = find_type(db, table, from->type, from->modifier, &column->type, error);
     if (!rc && row >= 0 && postgres_number(db, result, row, COLUMN_TYPE) == from->type)
         rc = keep_text(table, postgres_text(db, result, row, COLUMN_TYPE_NAME), &column->type_name, error);
+    if (row < 0 || strcmp(postgres_text(db, result, row, COLUMN_NAME), from->name) != 0)
+        table->old_name = column->name;
     if (rc || row < 0) return rc;
 
     if (postgres_bool(db, result, row, COLUMN_REQUIRED)) column->is_optional = false;
@@ -294,6 +297,7 @@ static int add_column(struct postgres *db, struct cdc_table *table, const struct
     if (*expression) rc = keep_text(table, expression, &column->default_expression, error);
     if (!rc && postgres_bool(db, result, row, COLUMN_HAS_INITIAL))
         rc = keep_text(table, postgres_text(db, result, row, COLUMN_INITIAL), &column->initial_value, error);
+    if (column->initial_value) table->last_initial = (int)postgres_number(db, result, row, COLUMN_NUMBER);
     return rc;
 }
 

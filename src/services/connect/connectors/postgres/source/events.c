@@ -53,6 +53,7 @@ void cdc_events_forget_signals(struct cdc_events *events) {
 }
 
 void cdc_events_free(struct cdc_events *events) {
+    vec_free(&events->announcements);
     cdc_events_forget_signals(events);
     vec_free(&events->signals);
     forget_counts(events);
@@ -361,6 +362,21 @@ static int add_exact_headers(const struct work *w, struct connect_record *record
     return rc;
 }
 
+static void note_sent_row(const struct work *w) {
+    struct cdc_events *events = w->events;
+    struct cdc_table *table = w->change->table;
+
+    if (table->last_initial)
+        vec_push(&events->announcements, (struct cdc_announcement){table->id, table->last_initial});
+    if (table->old_name && w->moment->lsn < events->unwatched_lsn)
+        events->task->warn(events->task,
+                           "The column %s of %s has been renamed or dropped. If it was renamed, rename it in "
+                           "the copies too.",
+                           table->old_name, table->qualified_name);
+    table->last_initial = 0;
+    table->old_name = NULL;
+}
+
 static int add_event(const struct work *w, char operation) {
     const struct cdc_settings *settings = w->events->settings;
     if (cdc_settings_skips(settings, operation)) return 0;
@@ -379,6 +395,7 @@ static int add_event(const struct work *w, char operation) {
         rc = add_exact_headers(w, &record);
     if (rc) return rc;
     vec_push(&w->batch->records, record);
+    if (w->new_values && operation != 'd') note_sent_row(w);
 
     if (operation == 'd' && settings->sends_tombstones) {
         record.value = (struct connect_data){0};

@@ -22,6 +22,12 @@ struct cdc_signal {
 };
 
 /* Records point into it, so it does not move. */
+/* A record's schema has had the initial values (hints.h) of a table's columns, up to that column. */
+struct cdc_announcement {
+    uint32_t table;
+    int column;
+};
+
 struct cdc_events {
     const struct cdc_settings *settings;
     struct connect_task *task;
@@ -35,6 +41,9 @@ struct cdc_events {
     /* Of the current transaction, with provide.transaction.metadata. */
     int64_t events;
     VEC(struct cdc_count) counts;
+
+    VEC(struct cdc_announcement) announcements; /* until cdc_migrations_note_sent takes them */
+    int64_t unwatched_lsn; /* no fingerprint (migrations.h) covers the changes before it */
 };
 
 /* Where and when something happened. What it points to lives as long as the batch. */
@@ -56,7 +65,7 @@ void cdc_events_free(struct cdc_events *events);
 
 struct cdc_change {
     char operation; /* r, c, u, d or t */
-    const struct cdc_table *table;
+    struct cdc_table *table;
     struct pgoutput_row old_row, new_row; /* those that the operation has, with a value for each column */
 };
 

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 #include "services/connect/connectors/postgres/source/publication.h"
+#include "services/connect/connectors/postgres/source/row_ages.h"
 
 enum {
     POLL_MS = 1000,
@@ -28,15 +29,22 @@ enum {
 struct fingerprint {
     char partition[PARTITION_TEXT];
     int64_t id, file;
-    int64_t version; /* changes whenever a column is altered */
+    int64_t version;     /* changes whenever a column is altered */
+    int64_t key_version; /* the same for the key's columns, and the labels of their enums */
     int64_t last_column;
-    int64_t hidden_columns;                  /* masked or excluded */
+    int64_t last_initial;   /* the last column whose value for the older rows is only in the catalog */
+    int64_t last_sent;      /* up to this column, the topic has such values */
+    int64_t hidden_columns; /* masked or excluded */
     int64_t partitions, attached_partitions; /* the latter were tables of their own before */
     bool is_published;
     /* "<NUMBER=HASH>" for the name of each column, also of dropped ones, and for each label of their enums.
      * If records have no schemas, also for the precision of each time, which decides its unit. */
     char *names;
     bool is_unstored;
+
+    /* Only in the one without a name. */
+    int64_t reviewed_xid; /* the fingerprints reflect all older transactions */
+    bool is_inherited;
 };
 
 /* ---- storing ---- */
@@ -46,10 +54,11 @@ static struct fingerprint *find_fingerprint(const struct cdc_migrations *migrati
 }
 
 static bool are_equal(const struct fingerprint *a, const struct fingerprint *b) {
-    return a->id == b->id && a->file == b->file && a->version == b->version &&
-           a->partitions == b->partitions && a->attached_partitions == b->attached_partitions &&
-           a->last_column == b->last_column && a->hidden_columns == b->hidden_columns &&
-           a->is_published == b->is_published && !strcmp(a->names, b->names);
+    return a->id == b->id && a->key_version == b->key_version && a->last_sent == b->last_sent &&
+           a->file == b->file && a->version == b->version && a->partitions == b->partitions &&
+           a->attached_partitions == b->attached_partitions && a->last_column == b->last_column &&
+           a->hidden_columns == b->hidden_columns && a->is_published == b->is_published &&
+           !strcmp(a->names, b->names);
 }
 
 /* Takes over its names. */
@@ -87,6 +96,11 @@ static void load_fingerprint(struct cdc_migrations *migrations, const struct sou
     jvalue_integer(jvalue_get(&json, "hidden"), 0, INT64_MAX, &fingerprint.hidden_columns);
     jvalue_integer(jvalue_get(&json, "partitions"), 0, INT64_MAX, &fingerprint.partitions);
     jvalue_integer(jvalue_get(&json, "attached"), 0, INT64_MAX, &fingerprint.attached_partitions);
+    jvalue_integer(jvalue_get(&json, "key_version"), 0, INT64_MAX, &fingerprint.key_version);
+    jvalue_integer(jvalue_get(&json, "last_initial"), 0, INT64_MAX, &fingerprint.last_initial);
+    jvalue_integer(jvalue_get(&json, "last_sent"), 0, INT64_MAX, &fingerprint.last_sent);
+    jvalue_integer(jvalue_get(&json, "reviewed_xid"), 0, INT64_MAX, &fingerprint.reviewed_xid);
+    fingerprint.is_inherited = jvalue_is(jvalue_get(&json, "inherited"), J_TRUE);
     keep_fingerprint(migrations, &fingerprint);
 }
 
@@ -102,6 +116,9 @@ void cdc_migrations_init(struct cdc_migrations *migrations, const struct cdc_che
         arena_reset(&arena);
     }
     arena_free(&arena);
+
+    const struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
+    migrations->is_inherited = !newest || newest->is_inherited;
 }
 
 void cdc_migrations_free(struct cdc_migrations *migrations) {
@@ -113,10 +130,29 @@ void cdc_migrations_free(struct cdc_migrations *migrations) {
 void cdc_migrations_forget(struct cdc_migrations *migrations) {
     cdc_migrations_free(migrations);
     hashmap_init(&migrations->fingerprints, clock_entropy());
+    migrations->is_inherited = false;
+}
+
+bool cdc_migrations_knows_past(const struct cdc_migrations *migrations) {
+    return find_fingerprint(migrations, NEWEST_PARTITION);
+}
+
+void cdc_migrations_note_sent(struct cdc_migrations *migrations, struct cdc_events *events) {
+    vec_each (sent, &events->announcements) {
+        hashmap_each (struct fingerprint, one, &migrations->fingerprints) {
+            if (!one->is_published || one->id != sent->table || one->last_sent >= sent->column) continue;
+            one->last_sent = sent->column;
+            one->is_unstored = migrations->has_unstored = true;
+        }
+    }
+    events->announcements.n = 0;
 }
 
 int cdc_migrations_store(struct cdc_migrations *migrations, struct source_batch *batch,
                          struct connect_error *error) {
+    /* A new reviewed_xid alone is not worth a transaction. */
+    const struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
+    migrations->has_unstored |= batch->offsets.n && newest && newest->is_unstored;
     if (!migrations->has_unstored || migrations->due.n) return 0;
     migrations->has_unstored = false;
 
@@ -128,9 +164,12 @@ int cdc_migrations_store(struct cdc_migrations *migrations, struct source_batch 
             batch->arena,
             "{\"oid\":%" PRId64 ",\"file\":%" PRId64 ",\"version\":%" PRId64 ",\"last_column\":%" PRId64
             ",\"hidden\":%" PRId64 ",\"partitions\":%" PRId64 ",\"attached\":%" PRId64
-            ",\"published\":%s,\"names\":\"%s\"}",
+
+            ",\"key_version\":%" PRId64 ",\"last_initial\":%" PRId64 ",\"last_sent\":%" PRId64
+            ",\"reviewed_xid\":%" PRId64 ",\"inherited\":%s,\"published\":%s,\"names\":\"%s\"}",
             one->id, one->file, one->version, one->last_column, one->hidden_columns, one->partitions,
-            one->attached_partitions, one->is_published ? "true" : "false", one->names);
+            one->attached_partitions, one->key_version, one->last_initial, one->last_sent, one->reviewed_xid,
+            one->is_inherited ? "true" : "false", one->is_published ? "true" : "false", one->names);
         if (!offset) return cdc_fail_size(NULL, error);
         vec_push(&batch->offsets, (struct source_offset){kstr_of(one->partition), kstr_of(offset)});
     }
@@ -187,9 +226,16 @@ struct observed {
     struct fingerprint fingerprint;
     /* The last column that ADD COLUMN has filled with a value that records do not announce. */
     int64_t last_filled;
-    bool was_published_late; /* not by the transaction that created it */
-    bool may_have_moved;     /* it may have been renamed or rewritten since that transaction */
-    bool has_key;
+    bool was_published_late;      /* not by the transaction that created it */
+    bool may_have_moved;          /* it may have been renamed or rewritten since that transaction */
+    bool may_have_old_names;      /* a column or a label was altered, perhaps after a row was written */
+    bool has_key, is_key_altered; /* the latter: since the table was created */
+    bool shows_ages;              /* the role may read what row_ages.h needs */
+    bool is_rewritten;            /* by ALTER TABLE, for all we know */
+};
+
+struct observations {
+    VEC_OF(struct observed);
 };
 
 static const char *explain_new_name(const struct cdc_migrations *migrations, const struct observed *table) {
@@ -212,8 +258,12 @@ static const char *explain_change(const struct fingerprint *before, const struct
     if (before->id != now->id) return "it was replaced";
     if (!before->is_published) return "it was not published for a while";
 
-    /* TRUNCATE and CLUSTER give it a new file too, but alter no column. */
-    if (before->file != now->file && before->version != now->version) return "it was rewritten";
+    if (table->is_rewritten) return "it was rewritten";
+
+    /* VACUUM FULL moves initial values from the catalog into the rows, so no later record announces them. */
+    bool may_owe_values = before->last_initial > before->last_sent || now->last_column > before->last_column;
+    if (before->file != now->file && before->version != now->version && may_owe_values)
+        return "a column was added just before the table got a new file";
     if (has_moved_name(before->names, now->names))
         return "a column or an enum's label was renamed or redefined";
     return table->last_filled > before->last_column ? "a column with a default was added" : NULL;
@@ -231,13 +281,16 @@ static bool hides_fewer_columns(const struct cdc_migrations *migrations, const s
 }
 
 /* Why the table must not be sent again, or NULL. */
-static const char *find_obstacle(const struct cdc_settings *settings, const struct observed *table) {
+static const char *find_obstacle(const struct cdc_migrations *migrations, const struct observed *table) {
+    const struct cdc_settings *settings = migrations->check.settings;
     if (!settings->snapshots_after_migration) return "snapshot.after.migration is false";
     if (settings->snapshot_mode == CDC_SNAPSHOT_NO_DATA) return "snapshot.mode is no_data";
     if (!cdc_settings_snapshots_table(settings, table->listed->schema, table->listed->name))
         return "snapshot.include.collection.list lacks it";
     if (settings->pipeline.is_outbox) return "the outbox's events would repeat";
     if (!table->has_key) return "it has no key";
+    if (migrations->is_inherited && !settings->has_migration_key)
+        return "a connector from Debezium or an earlier ottla needs snapshot.after.migration=true for that";
     return table->listed->is_readable ? NULL : "the role may not read it";
 }
 
@@ -246,7 +299,7 @@ static void handle_change(struct cdc_migrations *migrations, const struct observ
     struct connect_task *task = migrations->check.task;
     const struct cdc_listed *listed = table->listed;
 
-    const char *obstacle = find_obstacle(migrations->check.settings, table);
+    const char *obstacle = find_obstacle(migrations, table);
     if (hides_fewer_columns(migrations, &table->fingerprint))
         obstacle = "masks and column.exclude.list now match fewer of its columns. Check them, because new "
                    "changes may expose a hidden column";
@@ -263,6 +316,15 @@ static void handle_change(struct cdc_migrations *migrations, const struct observ
     vec_push(&migrations->due, listed->id);
 }
 
+static bool may_have_new_keys(const struct cdc_migrations *migrations, const struct observed *table) {
+    const struct fingerprint *now = &table->fingerprint,
+                             *before = find_fingerprint(migrations, now->partition);
+    if (before) return before->id == now->id && before->key_version != now->key_version;
+
+    /* A new table's rows may have been sent before a rewrite. Its first file is named by its OID. */
+    return table->is_key_altered && !table->was_published_late && now->file != now->id;
+}
+
 static void compare_table(struct cdc_migrations *migrations, struct observed *table) {
     struct connect_task *task = migrations->check.task;
     struct fingerprint *now = &table->fingerprint;
@@ -270,6 +332,22 @@ static void compare_table(struct cdc_migrations *migrations, struct observed *ta
 
     const char *cause = before ? explain_change(before, table) : explain_new_name(migrations, table);
     if (cause && now->is_published) handle_change(migrations, table, cause);
+    now->last_sent = before && !cause ? before->last_sent : now->last_column;
+
+    if (cause && now->is_published && may_have_new_keys(migrations, table))
+        task->warn(task,
+                   "A migration has altered the key of %s.%s. If it changed the key's values, delete the "
+                   "rows with the old keys from each copy, because PostgreSQL sends no deletes for them.",
+                   table->listed->schema, table->listed->name);
+
+    /* Most such changes are harmless, so they do not justify sending the table again. */
+    const struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
+    if (!before && !cause && now->is_published && newest && now->id > newest->id && table->may_have_old_names)
+        task->warn(
+            task,
+            "The new table %s.%s was altered before the connector saw it. If a column or an enum's label was "
+            "renamed, its first records have the old name, so correct those rows in each copy.",
+            table->listed->schema, table->listed->name);
 
     /* Partitions come and go too often to send the whole table again each time. */
     if (before && now->is_published &&
@@ -303,12 +381,18 @@ enum {
     ABOUT_MAY_HAVE_MOVED,
     ABOUT_PARTITIONS,
     ABOUT_ATTACHED,
+    ABOUT_IS_ALTERED,
+    ABOUT_KEY_VERSION,
+    ABOUT_IS_KEY_ALTERED,
+    ABOUT_LAST_INITIAL,
+    ABOUT_SHOWS_AGES,
     ABOUT_HAS_KEY
 };
 
 /* $1: the OIDs of the list, with 0 for unwanted tables. $2: records announce initial values. $3: the
- * publication. `heap` has the rows: it is the table itself, or its oldest partition. A system column is never
- * altered, so `birth` has the transaction that created the table. A table's row type is renamed with it. */
+ * publication. $4: any column may be in a key. `heap` has the rows: it is the table itself, or its oldest
+ * partition. A system column is never altered, so `birth` has the transaction that created the table.
+ * A table's row type is renamed with it. */
 static const char tables_query[] =
     "SELECT place - 1, hashtextextended(c.oid::regclass::text, 0), heap.relfilenode,"
     " (SELECT sum(xmin::text::bigint) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0), c.relnatts,"
@@ -331,13 +415,26 @@ static const char tables_query[] =
     "   WHERE c.relispartition AND prrelid = pg_partition_root(c.oid) AND pubname = $3),"
     " (SELECT NOT xmin = birth.xmin FROM pg_type WHERE oid = c.reltype) OR (heap.relfilenode <> heap.oid"
     "  AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT xmin = birth.xmin)),"
-    " parts.n, parts.attached,"
+    " parts.n, parts.attached, columns.is_altered, columns.key_version, columns.is_key_altered,"
+    " (SELECT max(attnum) FROM pg_attribute WHERE attrelid = c.oid AND atthasmissing),"
+    " has_table_privilege(c.oid, 'SELECT') AND NOT row_security_active(c.oid),"
     " EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique) "
     "FROM unnest($1::oid[]) WITH ORDINALITY AS wanted (id, place) JOIN pg_class c ON c.oid = id"
     " JOIN pg_attribute birth ON birth.attrelid = c.oid AND birth.attnum = -1"
     " CROSS JOIN LATERAL (SELECT count(*), count(*) FILTER (WHERE NOT i.xmin = a.xmin) FROM pg_inherits i"
     "  JOIN pg_attribute a ON a.attrelid = inhrelid AND a.attnum = -1"
     "  WHERE inhparent = c.oid AND c.relkind = 'p') AS parts (n, attached)"
+    " LEFT JOIN LATERAL (SELECT indkey FROM pg_index WHERE indrelid = c.oid AND indisunique"
+    "  AND indpred IS NULL AND indexprs IS NULL"
+    "  ORDER BY NOT indisreplident, NOT indisprimary, indexrelid::regclass::text LIMIT 1) AS k ON true"
+    " CROSS JOIN LATERAL (SELECT bool_or(is_altered), bool_or(is_altered AND is_key),"
+    "  sum(version) FILTER (WHERE is_key) FROM ("
+    "   SELECT NOT a.xmin = birth.xmin OR age(e.xmin) < age(birth.xmin), $4 OR attnum = ANY (k.indkey),"
+    "    a.xmin::text::bigint + coalesce(e.xmin::text::bigint, 0)"
+    "   FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid"
+    "    LEFT JOIN pg_enum e ON enumtypid IN (t.oid, typelem, typbasetype)"
+    "   WHERE attrelid = c.oid AND attnum > 0) AS one (is_altered, is_key, version))"
+    "  AS columns (is_altered, is_key_altered, key_version)"
     " LEFT JOIN pg_class heap ON heap.oid = CASE c.relkind WHEN 'r' THEN c.oid"
     "  ELSE (SELECT min(relid::oid) FROM pg_partition_tree(c.oid) WHERE isleaf) END";
 
@@ -352,8 +449,9 @@ static int query_tables(const struct cdc_check *check, struct cdc_list *list, st
     const struct connect_pipeline *pipeline = &check->settings->pipeline;
     bool has_initial_values = pipeline->keeps_schemas && pipeline->keeps_fields && !check->settings->masks.n;
     const char *const parameters[] = {strbuf_str(&ids), has_initial_values ? "true" : "false",
-                                      check->settings->publication};
-    int rc = postgres_query(check->db, tables_query, parameters, 3, result, error);
+                                      check->settings->publication,
+                                      check->settings->key_columns.n ? "true" : "false"};
+    int rc = postgres_query(check->db, tables_query, parameters, 4, result, error);
     strbuf_free(&ids);
     return rc;
 }
@@ -371,14 +469,36 @@ static int count_hidden_columns(const struct cdc_check *check, const struct cdc_
     return rc;
 }
 
-static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *list,
-                          struct connect_error *error) {
+/* Completes what the catalog has said. */
+static int consult_rows(const struct cdc_migrations *migrations, struct observed *table,
+                        struct connect_error *error) {
+    struct postgres *db = migrations->check.db;
+    const struct fingerprint *now = &table->fingerprint;
+    const struct fingerprint *before = find_fingerprint(migrations, now->partition);
+    const struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
+
+    /* TRUNCATE and pg_repack give it a new file too, but alter no column. */
+    table->is_rewritten = before && before->file != now->file && before->version != now->version;
+    if (!newest || !now->is_published || !table->shows_ages) return 0;
+
+    if (!before && now->id > newest->id && !table->may_have_moved)
+        return cdc_find_row_before_alter(db, table->listed, &table->may_have_old_names, error);
+    if (!table->is_rewritten || !newest->reviewed_xid) return 0;
+
+    bool has_older_row = false;
+    int rc = cdc_find_older_row(db, table->listed, newest->reviewed_xid, &has_older_row, error);
+    table->is_rewritten = !has_older_row;
+    return rc;
+}
+
+static int observe_tables(const struct cdc_migrations *migrations, struct cdc_list *list,
+                          struct observations *tables, struct connect_error *error) {
     struct postgres *db = migrations->check.db;
     struct pg_result *result;
     int rc = query_tables(&migrations->check, list, &result, error);
     if (rc) return rc;
 
-    for (int row = 0; row < db->pq.ntuples(result); row++) {
+    for (int row = 0; !rc && row < db->pq.ntuples(result); row++) {
         int64_t index = postgres_number(db, result, row, ABOUT_INDEX);
         if (index < 0 || index >= list->n) continue;
 
@@ -393,6 +513,8 @@ static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *li
                             .file = postgres_number(db, result, row, ABOUT_FILE),
                             .version = postgres_number(db, result, row, ABOUT_VERSION),
                             .last_column = postgres_number(db, result, row, ABOUT_LAST_COLUMN),
+                            .last_initial = postgres_number(db, result, row, ABOUT_LAST_INITIAL),
+                            .key_version = postgres_number(db, result, row, ABOUT_KEY_VERSION),
                             .hidden_columns = hidden_columns,
                             .partitions = postgres_number(db, result, row, ABOUT_PARTITIONS),
                             .attached_partitions = postgres_number(db, result, row, ABOUT_ATTACHED),
@@ -403,20 +525,35 @@ static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *li
             .was_published_late = postgres_bool(db, result, row, ABOUT_IS_LATE),
             .may_have_moved = postgres_bool(db, result, row, ABOUT_MAY_HAVE_MOVED),
             .has_key = postgres_bool(db, result, row, ABOUT_HAS_KEY),
+            .may_have_old_names = postgres_bool(db, result, row, ABOUT_IS_ALTERED),
+            .is_key_altered = postgres_bool(db, result, row, ABOUT_IS_KEY_ALTERED),
+            .shows_ages = listed->is_readable && postgres_bool(db, result, row, ABOUT_SHOWS_AGES),
         };
         snprintf(table.fingerprint.partition, PARTITION_TEXT, TABLE_PARTITION,
                  postgres_text(db, result, row, ABOUT_NAME_HASH));
-        compare_table(migrations, &table);
+        rc = consult_rows(migrations, &table, error);
+        vec_push(tables, table);
     }
     db->pq.clear(result);
+    return rc;
+}
 
-    /* Half a review cannot be postponed. The task must start again from the stored fingerprints. */
-    if (rc) {
-        db->state[0] = 0;
-        return rc;
+/* A lock may postpone the review, so nothing changes until all tables have been observed. */
+static int compare_tables(struct cdc_migrations *migrations, struct cdc_list *list,
+                          struct connect_error *error) {
+    struct observations tables = {0};
+    int rc = observe_tables(migrations, list, &tables, error);
+    vec_each (table, &tables) {
+        if (rc)
+            free(table->fingerprint.names);
+        else
+            compare_table(migrations, table);
     }
+    vec_free(&tables);
+    if (rc) return rc;
 
-    struct fingerprint newest = {NEWEST_PARTITION, .names = xstrdup(""), .is_unstored = true};
+    struct fingerprint newest = {NEWEST_PARTITION, .names = xstrdup(""), .is_unstored = true,
+                                 .is_inherited = migrations->is_inherited};
     vec_each (table, list)
         if (table->id > newest.id) newest.id = table->id;
     keep_fingerprint(migrations, &newest);
@@ -471,6 +608,14 @@ static int review_unless_busy(struct cdc_migrations *migrations, int64_t version
     return postgres_run(db, "SET lock_timeout = 0", error);
 }
 
+static void note_review(struct cdc_migrations *migrations, int64_t xid) {
+    struct fingerprint *newest = find_fingerprint(migrations, NEWEST_PARTITION);
+    if (!newest || newest->reviewed_xid == xid) return;
+
+    newest->reviewed_xid = xid;
+    newest->is_unstored = true;
+}
+
 int cdc_migrations_poll(struct cdc_migrations *migrations, struct connect_error *error) {
     /* A catalog's row gets another xmin whenever it is changed. OIDs below 16384 are PostgreSQL's own. */
     static const char version_query[] =
@@ -481,11 +626,14 @@ int cdc_migrations_poll(struct cdc_migrations *migrations, struct connect_error 
         " UNION ALL SELECT xmin FROM pg_enum UNION ALL SELECT xmin FROM pg_namespace"
         " UNION ALL SELECT xmin FROM pg_publication UNION ALL SELECT xmin FROM pg_publication_rel) AS rows";
 
-    int64_t began_ms = clock_mono_ms(), version;
+    int64_t began_ms = clock_mono_ms(), version, xid;
     if (migrations->due.n || began_ms < migrations->next_poll_ms) return 0;
 
-    int rc = query_number(migrations->check.db, version_query, &version, error);
+    int rc =
+        query_number(migrations->check.db, "SELECT txid_snapshot_xmin(txid_current_snapshot())", &xid, error);
+    if (!rc) rc = query_number(migrations->check.db, version_query, &version, error);
     if (!rc && version != migrations->catalog_version) rc = review_unless_busy(migrations, version, error);
+    if (!rc && version == migrations->catalog_version) note_review(migrations, xid);
 
     int64_t now_ms = clock_mono_ms(), pause_ms = (now_ms - began_ms) * PAUSE_PER_WORK;
     if (pause_ms < POLL_MS) pause_ms = POLL_MS;

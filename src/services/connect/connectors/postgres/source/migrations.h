@@ -21,6 +21,7 @@ struct cdc_migrations {
     struct cdc_check check;
     struct hashmap fingerprints; /* by their partitions */
     bool has_unstored;
+    bool is_inherited; /* the connector began in Debezium, or in an ottla that sent no table again */
     int64_t catalog_version;
     int64_t next_poll_ms; /* monotonic */
 };
@@ -31,6 +32,10 @@ void cdc_migrations_init(struct cdc_migrations *migrations, const struct cdc_che
 void cdc_migrations_free(struct cdc_migrations *migrations); /* also if it is zeroed */
 /* The past does not matter, because all tables are about to be read for a new slot. */
 void cdc_migrations_forget(struct cdc_migrations *migrations);
+/* Are there fingerprints to compare the catalog with? */
+bool cdc_migrations_knows_past(const struct cdc_migrations *migrations);
+/* Takes the events' announcements. Call it before cdc_migrations_store. */
+void cdc_migrations_note_sent(struct cdc_migrations *migrations, struct cdc_events *events);
 
 /* Looks at the catalog, unless it did a moment ago or tables are due. If that has changed, it also extends
  * the publication and repeats the checks of checks.h. */

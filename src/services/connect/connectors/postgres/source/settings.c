@@ -281,6 +281,7 @@ int cdc_settings_read(const struct connect_config *config, struct cdc_settings *
         .publishes_roots = connect_config_bool(config, "publish.via.partition.root"),
         .snapshot_mode = read_snapshot_mode(config),
         .snapshots_after_migration = connect_config_bool(config, "snapshot.after.migration"),
+        .has_migration_key = connect_config_has(config, "snapshot.after.migration"),
     };
     read_connection(config, settings);
     read_modes(config, &settings->modes);

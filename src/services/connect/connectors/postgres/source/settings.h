@@ -56,8 +56,8 @@ struct cdc_settings {
     enum { CDC_PUBLISH_ALL, CDC_PUBLISH_NEVER, CDC_PUBLISH_FILTERED, CDC_PUBLISH_EMPTY } publish;
     bool publishes_roots;
     enum cdc_snapshot_mode snapshot_mode;
-    bool snapshots_after_migration;
-    struct connect_pipeline pipeline; /* set by a task; zeroed for a validation */
+    bool snapshots_after_migration, has_migration_key; /* the latter: that is not just the default */
+    struct connect_pipeline pipeline;                  /* set by a task; zeroed for a validation */
 
     struct cdc_filter schemas, tables, columns;
     struct cdc_patterns snapshot_tables;

@@ -191,7 +191,7 @@ static const char *place_of_held(const struct cdc_snapshot *snapshot) {
 }
 
 static int add_held(struct cdc_snapshot *snapshot, struct source_batch *batch, struct connect_error *error) {
-    const struct cdc_table *table = snapshot->steps.at[snapshot->held_step].table;
+    struct cdc_table *table = snapshot->steps.at[snapshot->held_step].table;
     struct cdc_change change = {'r', table};
 
     int rc = pgoutput_read_copy_row(snapshot->held, table->columns_n, batch->arena, &change.new_row);

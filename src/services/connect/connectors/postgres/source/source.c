@@ -240,6 +240,7 @@ static int prepare(struct source *source, bool has_offset, struct cdc_problem *p
     struct cdc_check check = {&server->catalog, &source->settings, source->task, .is_new = !has_offset,
                               .will_read = position->is_in_snapshot};
     if (!has_offset || !slot.exists) cdc_migrations_forget(&source->migrations);
+    if (!cdc_migrations_knows_past(&source->migrations)) source->events.unwatched_lsn = slot.wal_end_lsn;
     rc = cdc_publication_prepare(&check, problem);
     if (!rc) rc = cdc_migrations_poll(&source->migrations, error);
     if (!rc && position->is_in_snapshot) rc = begin_transaction(source, error);
@@ -491,6 +492,7 @@ static int poll_source(void *instance, struct source_batch *batch, int wait_ms, 
     if (!rc)
         rc = cdc_signals_handle(&source->signals, &source->server.catalog, &source->events,
                                 &source->migrations.due, batch, error);
+    cdc_migrations_note_sent(&source->migrations, &source->events);
     if (!rc) rc = cdc_migrations_store(&source->migrations, batch, error);
     return as_source_error(rc);
 }
@@ -523,6 +525,28 @@ static int try_server(struct cdc_server *server, const struct cdc_settings *sett
     return rc == OE_AGAIN && !strcmp(server->catalog.state, "55P03") ? 0 : rc;
 }
 
+/* `filtered` cannot be the default: it misses a new table's changes until the connector has published it. */
+static void warn_of_later_tables(struct postgres *db, const struct cdc_settings *settings,
+                                 struct connect_problems *problems) {
+    if (settings->publish != CDC_PUBLISH_ALL || settings->snapshot_mode == CDC_SNAPSHOT_INITIAL_ONLY) return;
+
+    struct pg_result *result;
+    struct connect_error error;
+    if (!postgres_query(db, "SELECT FROM pg_publication WHERE pubname = $1", &settings->publication, 1,
+                        &result, &error)) {
+        bool exists = db->pq.ntuples(result);
+        db->pq.clear(result);
+        if (exists) return;
+    }
+
+    connect_warning_add(
+        problems, "publication.autocreate.mode",
+        "With publication.autocreate.mode=all_tables, PostgreSQL will refuse your application's UPDATE and "
+        "DELETE on any table that is later created without a primary key. If you create such tables, use "
+        "filtered instead, and drop the publication %s.",
+        settings->publication);
+}
+
 static void validate(const struct connect_config *config, const struct connect_guards *guards,
                      struct connect_problems *problems) {
     struct cdc_settings settings;
@@ -532,7 +556,10 @@ static void validate(const struct connect_config *config, const struct connect_g
     int rc = cdc_settings_read(config, &settings, &problem);
     settings.patience_ms = VALIDATION_MS;
     if (!rc) rc = try_server(&server, &settings, guards, &problem);
-    if (rc) connect_problem_add(problems, problem.key, "%s", problem.error.message);
+    if (rc)
+        connect_problem_add(problems, problem.key, "%s", problem.error.message);
+    else
+        warn_of_later_tables(&server.catalog, &settings, problems);
 
     cdc_server_close(&server);
     cdc_settings_free(&settings);

@@ -34,6 +34,10 @@ struct cdc_table {
     int primary_n, unique_n; /* columns of those indexes; `columns` may lack some of them */
     bool is_key_deferrable;  /* the primary key, or else that unique index */
 
+    /* These are cleared when its first row is sent. */
+    int last_initial;     /* PostgreSQL's number of the last column with an initial value, or 0 */
+    const char *old_name; /* of a column that has been renamed or dropped since the change, or NULL */
+
     /* Generated columns that changes lack. Only cdc_describe_listed sets these. */
     const char *unsent_column;                        /* one that the connector's lists include, or NULL */
     bool is_own_key_unsent, is_configured_key_unsent; /* such a column is a part of that key */
