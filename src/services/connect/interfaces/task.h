@@ -51,7 +51,7 @@ struct connect_task {
     /* It is back. This is cheap, and may be called after each success. */
     void (*resume)(struct connect_task *task);
     /* The task continues, but its user must know something. The log gets the text, and the status shows the
-     * latest warnings until the task is restarted. A text that the status still shows is ignored. */
+     * latest warnings until a user restarts the task. A text that the status still shows is ignored. */
     void (*warn)(struct connect_task *task, const char *format, ...) __attribute__((format(printf, 2, 3)));
     /* The cluster's registry, with the rights of the task. It is a copy of all schemas, and is freed soon
      * after its last release. So hold it only for one question. */

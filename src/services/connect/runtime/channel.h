@@ -17,7 +17,9 @@ enum connect_message_kind {
     CONNECT_MESSAGE_STOP,
     CONNECT_MESSAGE_PULSE,
     /* from it */
-    CONNECT_MESSAGE_REPORT, /* the trace or "", then the topics that the task has newly used */
+    /* The trace or "", then the task's news: the topics that it has newly used, and its warnings if they have
+     * changed. Those begin with CONNECT_WARNING, as no topic can. */
+    CONNECT_MESSAGE_REPORT,
     CONNECT_MESSAGE_HELPERS,
 };
 

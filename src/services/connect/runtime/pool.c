@@ -372,15 +372,15 @@ void connect_pool_stop(struct connect_pool *pool, struct connect_handle *handle)
 }
 
 struct connect_run_figures connect_pool_look(struct connect_pool *pool, struct connect_handle *handle,
-                                             char **trace, struct connect_names *topics) {
+                                             char **trace, struct connect_names *news) {
     free(*trace);
 
     mutex_lock(&pool->lock);
     struct connect_run_figures figures = handle->figures;
     figures.has_ended = handle->phase == CONNECT_HAS_ENDED;
     *trace = handle->trace ? xstrdup(handle->trace) : NULL;
-    vec_each (name, &handle->new_topics) vec_push(topics, *name);
-    handle->new_topics.n = 0;
+    vec_each (name, &handle->news) vec_push(news, *name);
+    handle->news.n = 0;
     mutex_unlock(&pool->lock);
     return figures;
 }

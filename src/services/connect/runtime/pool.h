@@ -24,9 +24,9 @@ struct connect_handle *connect_pool_start(struct connect_pool *pool,
                                           const struct connect_definition *definition, int number);
 void connect_pool_stop(struct connect_pool *pool, struct connect_handle *handle);
 /* Returns the run's figures. Its state is UNASSIGNED, with a trace, while it waits to be admitted. *trace is
- * replaced by a copy, or NULL, and its new topics are moved to the list. */
+ * replaced by a copy, or NULL, and its news (channel.h) is moved to the list. */
 struct connect_run_figures connect_pool_look(struct connect_pool *pool, struct connect_handle *handle,
-                                             char **trace, struct connect_names *topics);
+                                             char **trace, struct connect_names *news);
 /* After it has ended. */
 void connect_pool_release(struct connect_pool *pool, struct connect_handle *handle);
 /* After the worker's member_until_ms has moved on. */

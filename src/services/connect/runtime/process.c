@@ -71,8 +71,8 @@ void connect_process_remove(struct connect_handle *handle) {
     while (process->handles.at[i] != handle) i++;
     vec_remove(&process->handles, i);
 
-    vec_each (name, &handle->new_topics) free(*name);
-    vec_free(&handle->new_topics);
+    vec_each (name, &handle->news) free(*name);
+    vec_free(&handle->news);
     strbuf_free(&handle->start);
     free(handle->trace);
     free(handle);
@@ -404,8 +404,8 @@ static bool take_report(struct connect_process *process, const struct connect_me
     if (figures.records != handle->figures.records) handle->busy_ms = clock_mono_ms();
     handle->figures = figures;
 
-    for (int i = 1; i < texts->n && handle->new_topics.n < TOPICS_MAX; i++)
-        vec_push(&handle->new_topics, xstrdup(texts->at[i]));
+    for (int i = 1; i < texts->n && handle->news.n < TOPICS_MAX; i++)
+        vec_push(&handle->news, xstrdup(texts->at[i]));
     if (texts->n > 1) connect_worker_wake(process->worker);
 
     if (figures.has_ended && process->is_evicted)

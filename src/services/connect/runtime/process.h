@@ -28,7 +28,7 @@ struct connect_handle {
     struct connect_run_figures figures;
     int64_t records_before, skipped_before; /* in processes that have ended */
     char *trace;
-    struct connect_names new_topics;
+    struct connect_names news;
 };
 
 struct connect_process {

@@ -8,6 +8,7 @@
 #include "base/io/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "services/connect/store/warnings.h"
 
 enum {
     PAUSE_MS_LEAST = 250,
@@ -60,24 +61,22 @@ void connect_run_resume(struct connect_run *run) {
 __attribute__((format(printf, 2, 3))) static void add_warning(struct connect_task *task, const char *format,
                                                               ...) {
     struct connect_run *run = container_of(task, struct connect_run, offered.task);
-    struct connect_error warning, earlier = run->warnings;
+    struct connect_error warning, line;
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(warning.message, sizeof warning.message, format, arguments);
     va_end(arguments);
 
     connect_connector_redact(run->connector, &warning);
-    if (strstr(earlier.message, warning.message)) return;
+    for (char *at = warning.message; (at = strchr(at, '\n'));) *at = ' ';
+    if (strstr(run->warnings.message, warning.message)) return;
     LOG_WARN("connect", "task %d of %s: %s", task->number, task->connector, warning.message);
 
-    /* The oldest warnings make room. */
-    while (*earlier.message && sizeof CONNECT_WARNING + strlen(warning.message) + strlen(earlier.message) >=
-                                   sizeof earlier.message) {
-        char *last_line = strrchr(earlier.message, '\n');
-        *(last_line ? last_line : earlier.message) = 0;
-    }
-    connect_fail(&run->warnings, 0, CONNECT_WARNING "%s%s%s", warning.message, *earlier.message ? "\n" : "",
-                 earlier.message);
+    connect_fail(&line, 0, CONNECT_WARNING "%s", warning.message);
+    mutex_lock(&run->lock);
+    connect_warnings_merge(&run->warnings, line.message);
+    run->has_new_warnings = true;
+    mutex_unlock(&run->lock);
     if (run->is_well) set_state(run, CONNECT_RUNNING, run->warnings.message);
 }
 
@@ -88,14 +87,16 @@ void connect_run_fail(struct connect_run *run, struct connect_error *error) {
     set_state(run, CONNECT_FAILED, error->message);
 }
 
-enum connect_state connect_run_look(struct connect_run *run, char **trace, struct connect_names *topics) {
+enum connect_state connect_run_look(struct connect_run *run, char **trace, struct connect_names *news) {
     free(*trace);
 
     mutex_lock(&run->lock);
     enum connect_state state = run->state;
     *trace = run->trace ? xstrdup(run->trace) : NULL;
-    vec_each (name, &run->new_topics) vec_push(topics, *name);
+    vec_each (name, &run->new_topics) vec_push(news, *name);
     run->new_topics.n = 0;
+    if (run->has_new_warnings) vec_push(news, xstrdup(run->warnings.message));
+    run->has_new_warnings = false;
     mutex_unlock(&run->lock);
     return state;
 }

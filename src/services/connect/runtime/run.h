@@ -29,10 +29,9 @@ struct connect_run {
     /* Called after each pause; may be NULL. false: the work in hand is no longer this task's. */
     bool (*after_pause)(struct connect_run *run);
     int pause_ms;
-    uint64_t waits;                /* how often a cause has been shown */
-    bool is_well;                  /* it has started, and no cause is shown */
-    struct hashmap topics;         /* that it has used */
-    struct connect_error warnings; /* a line for each, the latest first */
+    uint64_t waits;        /* how often a cause has been shown */
+    bool is_well;          /* it has started, and no cause is shown */
+    struct hashmap topics; /* that it has used */
 
     /* Any thread reads these. */
     _Atomic int64_t records, skipped, lag;
@@ -46,6 +45,8 @@ struct connect_run {
     int64_t interrupt_ms;     /* when the plug-ins are told to stop at the latest */
     enum connect_state state; /* UNASSIGNED until it has started or has a cause to show; RUNNING; FAILED */
     char *trace;
+    struct connect_error warnings; /* see store/warnings.h; only its own thread changes them */
+    bool has_new_warnings;
     struct connect_names new_topics; /* which the statuses may lack */
 };
 
@@ -58,8 +59,8 @@ void connect_run_free(struct connect_run *run);
 /* Tells it to stop, and does not wait. A sink may first finish its put, so that it need not repeat that: call
  * this again from time to time, until the run has ended. */
 void connect_run_stop(struct connect_run *run);
-/* Returns its state. *trace is replaced by a copy, or NULL, and its new topics are moved to the list. */
-enum connect_state connect_run_look(struct connect_run *run, char **trace, struct connect_names *topics);
+/* Returns its state. *trace is replaced by a copy, or NULL, and its news (channel.h) is moved to the list. */
+enum connect_state connect_run_look(struct connect_run *run, char **trace, struct connect_names *news);
 
 /* ---- for its thread ---- */
 

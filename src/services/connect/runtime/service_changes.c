@@ -8,6 +8,7 @@
 #include "services/connect/runtime/sink_reader.h"
 #include "services/connect/runtime/view.h"
 #include "services/connect/store/statuses.h"
+#include "services/connect/store/warnings.h"
 
 struct change {
     struct connect_call call;
@@ -157,6 +158,7 @@ static int delete_statuses(struct connect_call *call, const char *name, bool onl
     int err = connect_call_lock(call, table);
     if (err) return err;
     connect_statuses_add_deletion(&records, table, name, only_topics);
+    if (!only_topics) connect_warnings_add_deletion(&records, table, name);
     state_table_unlock(table);
 
     if (records.list.n) err = connect_store_write(table, &call->admin, &records, call->error);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/connect/store/statuses.h"
+#include "services/connect/store/warnings.h"
 
 enum { MEASURE_MS = 2000 }; /* so a busy task writes its status this often */
 
@@ -66,11 +67,28 @@ static void measure_progress(struct connect_slot *slot, const struct connect_run
     slot->measured_ms = now;
 }
 
+/* Frees the list. */
+static void take_news(struct connect_slot *slot, struct connect_names *news) {
+    vec_each (text, news) {
+        if (strncmp(*text, CONNECT_WARNING, strlen(CONNECT_WARNING)) != 0) {
+            vec_push(&slot->topics, *text);
+            continue;
+        }
+
+        connect_warnings_merge(&slot->warnings, *text);
+        slot->has_unstored_warnings = true;
+        free(*text);
+    }
+    vec_free(news);
+}
+
 void connect_slot_watch(struct connect_slot *slot) {
     if (!slot->run) return;
 
     struct connect_pool *pool = slot->worker->pool;
-    struct connect_run_figures run = connect_pool_look(pool, slot->run, &slot->trace, &slot->topics);
+    struct connect_names news = {0};
+    struct connect_run_figures run = connect_pool_look(pool, slot->run, &slot->trace, &news);
+    take_news(slot, &news);
     slot->state = (enum connect_state)run.state;
     measure_progress(slot, &run);
     if (!run.has_ended) return;
@@ -103,6 +121,15 @@ void connect_slot_stop(struct connect_slot *slot) {
     if (slot->run) connect_pool_stop(slot->worker->pool, slot->run);
 }
 
+/* A new revision clears the warnings, unless it restarts a failed task, whose trace has hidden them. */
+static void revise_warnings(struct connect_slot *slot, int64_t revision, bool is_restart) {
+    slot->has_unstored_warnings = is_restart && slot->state == CONNECT_FAILED;
+    if (slot->has_unstored_warnings) return;
+
+    *slot->warnings.message = 0;
+    slot->warnings_revision = revision;
+}
+
 void connect_slot_follow(struct connect_slot *slot, const struct connect_definition *definition) {
     int64_t revision = connect_definition_task_revision(definition, slot->number);
     if (slot->run) {
@@ -111,6 +138,7 @@ void connect_slot_follow(struct connect_slot *slot, const struct connect_definit
     }
 
     if (revision != slot->revision) {
+        revise_warnings(slot, revision, definition->revision <= slot->revision);
         slot->revision = revision;
         set_state(slot, CONNECT_UNASSIGNED, NULL);
         reset_progress(slot);

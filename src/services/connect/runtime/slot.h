@@ -25,6 +25,10 @@ struct connect_slot {
     int64_t measured_ms;
     uint64_t status_memo;        /* for connect_statuses_add */
     struct connect_names topics; /* that it has used, until they are reported */
+
+    struct connect_error warnings; /* see store/warnings.h */
+    int64_t warnings_revision;     /* they add to the stored warnings of this revision */
+    bool has_unstored_warnings;
 };
 
 /* Takes over the key. */

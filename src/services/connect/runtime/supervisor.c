@@ -24,6 +24,7 @@
 #include "services/connect/runtime/roster.h"
 #include "services/connect/runtime/slot.h"
 #include "services/connect/store/statuses.h"
+#include "services/connect/store/warnings.h"
 
 enum {
     ROUND_MS = 500,
@@ -319,7 +320,16 @@ static void follow_definition(struct connect_supervisor *supervisor, int i, bool
     }
 }
 
-static void release_unwanted_slots(struct connect_supervisor *supervisor) {
+static bool has_warnings_to_store(const struct connect_supervisor *supervisor,
+                                  const struct connect_slot *slot) {
+    if (!slot->has_unstored_warnings || slot->number == CONNECT_NO_TASK) return false;
+
+    int i = find_definition(supervisor, slot->connector);
+    return i >= 0 &&
+           slot->revision == connect_definition_task_revision(&supervisor->definitions[i], slot->number);
+}
+
+static void release_unwanted_slots(struct connect_supervisor *supervisor, bool is_current) {
     size_t at = 0;
     for (struct connect_slot *slot; (slot = hashmap_next_value(&supervisor->slots, &at));) {
         if (slot->is_wanted) continue;
@@ -327,6 +337,9 @@ static void release_unwanted_slots(struct connect_supervisor *supervisor) {
             connect_slot_stop(slot);
             continue;
         }
+
+        /* This round still has to write its last warnings. */
+        if (is_current && has_warnings_to_store(supervisor, slot)) continue;
 
         if (slot->number != CONNECT_NO_TASK)
             LOG_INFO("connect", "task %d of %s has ended here", slot->number, slot->connector);
@@ -342,7 +355,7 @@ static void follow_definitions(struct connect_supervisor *supervisor, bool is_cu
         slot->is_wanted = false;
     }
     for (int i = 0; i < supervisor->definitions_n; i++) follow_definition(supervisor, i, is_current);
-    release_unwanted_slots(supervisor);
+    release_unwanted_slots(supervisor, is_current);
 }
 
 /* ---- statuses ---- */
@@ -379,8 +392,20 @@ static void report_connector(struct connect_supervisor *supervisor, int i, const
     connect_statuses_add(records, table, definition->name, CONNECT_NO_TASK, &report, NULL);
 }
 
+static void report_warnings(struct connect_supervisor *supervisor, const struct connect_slot *slot,
+                            const struct state_table *table, struct state_batch *records) {
+    struct connect_error all = {0};
+    const char *stored = connect_warnings_find(table, slot->connector, slot->number, slot->warnings_revision,
+                                               &supervisor->admin.arena);
+    connect_warnings_merge(&all, stored);
+    connect_warnings_merge(&all, slot->warnings.message);
+    if (*all.message)
+        connect_warnings_add(records, slot->connector, slot->number, slot->revision, all.message);
+}
+
 static void report_task(struct connect_supervisor *supervisor, struct connect_slot *slot,
                         const struct state_table *table, struct state_batch *records) {
+    if (has_warnings_to_store(supervisor, slot)) report_warnings(supervisor, slot, table, records);
     if (!slot->is_wanted || slot->number == CONNECT_NO_TASK) return;
     vec_each (topic, &slot->topics)
         connect_statuses_add_topic(records, table, slot->connector, slot->number, *topic);
@@ -439,7 +464,11 @@ static int write_statuses(struct connect_supervisor *supervisor, struct connect_
     state_batch_free(&records);
     if (err) return err;
 
-    hashmap_each (struct connect_slot, slot, &supervisor->slots) connect_slot_forget_topics(slot);
+    hashmap_each (struct connect_slot, slot, &supervisor->slots) {
+        connect_slot_forget_topics(slot);
+        slot->has_unstored_warnings = false;
+        slot->warnings_revision = slot->revision;
+    }
     return 0;
 }
 

@@ -3,6 +3,7 @@
 #include "kafka/wire/kerr.h"
 #include "services/connect/interfaces/sink.h"
 #include "services/connect/store/statuses.h"
+#include "services/connect/store/warnings.h"
 
 struct view {
     struct connect_call *call;
@@ -84,6 +85,9 @@ static bool read_status(const struct view *view, const struct connect_definition
     *out = report.status;
     if (is_alive && report.revision == revision) {
         doubt_report(view, definition->name, task, &report, out);
+        if (out->state == CONNECT_RUNNING && !connect_trace_is_wait(out->trace))
+            out->trace = connect_warnings_find(view->statuses, definition->name, task, revision, view->arena)
+                             ?: out->trace;
         return true;
     }
 

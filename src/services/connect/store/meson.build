@@ -1,1 +1,1 @@
-sources += files('cluster.c', 'configs.c', 'offsets.c', 'statuses.c', 'store.c')
+sources += files('cluster.c', 'configs.c', 'offsets.c', 'statuses.c', 'store.c', 'warnings.c')
