@@ -56,7 +56,7 @@ def exact_values_do_not_bypass_a_transformation():
     with logical_postgres() as database, ConnectNode() as node:
         database.rows("create table items (id int primary key, term interval); insert into items values (1, '1 month')")
         start(node, database, "one")
-        equal(node.wait_records("one.public.items", 1)[0]["headers"]["__ottla.exact.term"], "text=P1M", "the header")
+        equal(node.wait_records("one.public.items", 1)[0]["headers"]["__ottla.exact.term"].split()[0], "text=P1M", "the header")
 
         stop(node, database, "one")
         node.change("one", {"transforms": "hide", "transforms.hide.type": "ReplaceField$Value", "transforms.hide.exclude": "after"})
@@ -68,7 +68,7 @@ def exact_values_do_not_bypass_a_transformation():
         database.rows("create table copied (id int primary key, n numeric)")
         rename = {"transforms": "name", "transforms.name.type": "ReplaceField$Value", "transforms.name.renames": "amount:n"}
         sink = Sink(node, database, "copied", UPSERT, rename)
-        sink.send(row(1, amount=1), (*row(2, amount=None), [("__ottla.exact.amount", b"text=NaN")]))
+        sink.send(row(1, amount=1), (*row(2, amount=None), [("__ottla.exact.amount", b"text=NaN 00000000 00000000")]))
         node.wait_trace("copied", "amount may arrive changed, first at offset 1 of copied-0")
 
 

@@ -79,6 +79,31 @@ def connectors_of_the_previous_release_continue():
             equal(second["key"], first["key"], f"the key with {converter}")
 
 
+INEXACT = {
+    "numeric(5,2) not null default 1": "NaN", "numeric": "Infinity", "interval": "1 month", "timetz": "10:00+02", "varbit": "000",
+    "varbit[]": "{001,0}", "int2[]": "[0:1]={0,-1}", "int8[]": "[0:0]={9223372036854775807}", "real[]": "[0:1]={0.1,1e30}",
+    "float8[]": "[0:1]={0.1,1e300}", "bool[]": "[0:1]={t,f}", "text[]": '[0:1]={é,""}', "bytea[]": "[0:0]={ab}", "numeric[]": "[0:1]={0,1.5}",
+    "numeric(30,2)[]": "[0:1]={0,-123456789012345678901.28}", "date[]": "[0:0]={2026-01-01}",
+    "timestamp[]": "[0:0]={2026-01-01}", "point[]": '[0:0]={"(0,1.5)"}',
+}  # fmt: skip
+
+
+@case(seconds=1800, needs=())
+def exact_values_pass_every_converter():
+    """The sink ignores a header if the field's checksum has changed on the way."""
+    table = "create table t (id int primary key" + "".join(f", c{i} {kind}" for i, kind in enumerate(INEXACT)) + ")"
+    values = ", ".join(f"'{value}'" for value in INEXACT.values())
+    for converter in CONVERTERS:
+        with passing_trial(f"converter={converter} creator=operator decimals=precise") as trial, contextlib.ExitStack() as stack:
+            world = World(trial, stack)
+            world.prepare_copy(table)
+            world.write(f"{table}; insert into t values (1, {values}); insert into t values (2)")
+            world.has_incompatible_schema = True  # NaN makes a required field optional for one record
+            world.tables = []
+            start_connectors(world)
+            demand_equal_copy(world)
+
+
 @case(seconds=300, needs=())
 def the_judge_finds_differences():
     with passing_trial("") as trial, contextlib.ExitStack() as stack:

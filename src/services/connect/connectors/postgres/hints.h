@@ -3,6 +3,9 @@
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_HINTS_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_HINTS_H
 
+#include "base/arena.h"
+#include "services/connect/data/record.h"
+
 /* A parameter of a column's schema: PostgreSQL's text of the value that ADD COLUMN gave to the existing rows.
  * A schema's default cannot say that, because converters put it in place of null, and because a migration may
  * change the column's default right afterwards. */
@@ -10,9 +13,17 @@
 
 /* A header with this prefix and a field's name has a value that the field cannot express, such as NaN for a
  * decimal. It is either the mark and PostgreSQL's text, or the word for null. The mark keeps header
- * converters from reading the text as a number. */
+ * converters from reading the text as a number. Two checksums of the field follow, because a program
+ * between the source and the sink may change the field and keep the headers. */
 #define POSTGRES_EXACT_HEADER "__ottla.exact."
 #define POSTGRES_EXACT_MARK "text="
 #define POSTGRES_EXACT_NULL "none"
+
+/* The header's value, or NULL if the arena is full. `text` is null for null. `scale` is NULL unless the field
+ * has decimals of a fixed scale. Pure. */
+const char *postgres_exact_write(struct kstr text, const struct connect_value *field, const int32_t *scale,
+                                 struct arena *arena);
+/* The header's value without its checksums. Empty: it was written for another value of the field. Pure. */
+struct kstr postgres_exact_read(struct kstr header, const struct connect_value *field);
 
 #endif

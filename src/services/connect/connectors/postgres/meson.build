@@ -1,4 +1,4 @@
 subdir('sink')
 subdir('source')
 
-sources += files('connection.c', 'libpq.c', 'login.c', 'placeholder.c')
+sources += files('connection.c', 'hints.c', 'libpq.c', 'login.c', 'placeholder.c')

@@ -157,8 +157,9 @@ static bool takes_exact_values(const struct pgsink_type *type) {
 }
 
 /* The text from the field's header, or null if the field itself is to be written. */
-static struct kstr find_exact_text(const struct pgsink_column *column, const struct pgsink_field *field) {
-    const struct kstr mark = KSTR(POSTGRES_EXACT_MARK), exact = field->exact;
+static struct kstr find_exact_text(const struct pgsink_column *column, const struct pgsink_field *field,
+                                   struct kstr exact) {
+    const struct kstr mark = KSTR(POSTGRES_EXACT_MARK);
     if (exact.len < mark.len || memcmp(exact.s, mark.s, (size_t)mark.len) != 0 ||
         !takes_exact_values(&column->type))
         return KSTR_NULL;
@@ -224,9 +225,9 @@ static int fill_cell(struct pgsink_batch *batch, struct pgsink_row *row, const s
     }
 
     *cell = field->is_key ? PGSINK_CELL_KEY : PGSINK_CELL_VALUE;
-    struct kstr exact = find_exact_text(column, field);
-    bool is_null =
-        field->data.value.type == CONNECT_NULL || kstr_equal(field->exact, KSTR(POSTGRES_EXACT_NULL));
+    struct kstr header = postgres_exact_read(field->exact, &field->data.value);
+    struct kstr exact = find_exact_text(column, field, header);
+    bool is_null = field->data.value.type == CONNECT_NULL || kstr_equal(header, KSTR(POSTGRES_EXACT_NULL));
     if (is_null && !exact.s) return field->is_key ? check_null_key(batch->settings, change, error) : 0;
 
     struct pgsink_printer printer = {.encoding = encoding,

@@ -59,12 +59,23 @@ static const char *find_loss(const struct cdc_type *type, const struct cdc_setti
     }
 }
 
-static int append_header(const char *field, struct kstr text, struct arena *arena,
+/* NULL: the arena is full. */
+static const char *make_header_value(const struct cdc_type *type, const struct cdc_modes *modes,
+                                     struct kstr text, struct arena *arena) {
+    struct connect_value field = {CONNECT_NULL};
+    int rc = text.len < 0 ? 0 : cdc_value_read(type, modes, text, arena, &field);
+    if (rc == OE_LIMIT) return NULL;
+    if (rc) field = connect_string(text);
+
+    bool has_scale = type->kind == CDC_NUMERIC && type->modifier >= 0;
+    int32_t scale = cdc_numeric_scale(type->modifier);
+    return postgres_exact_write(text, &field, has_scale ? &scale : NULL, arena);
+}
+
+static int append_header(const char *field, const char *value, struct arena *arena,
                          struct connect_record *record) {
     struct connect_header *headers = arena_calloc(arena, (size_t)record->headers_n + 1, sizeof *headers);
     const char *name = arena_printf(arena, POSTGRES_EXACT_HEADER "%s", field);
-    const char *value = text.len < 0 ? POSTGRES_EXACT_NULL
-                                     : arena_printf(arena, POSTGRES_EXACT_MARK "%.*s", text.len, text.s);
     if (!headers || !name || !value) return OE_LIMIT;
 
     memcpy(headers, record->headers, (size_t)record->headers_n * sizeof *headers);
@@ -82,8 +93,12 @@ int cdc_add_exact_header(const struct cdc_events *events, const struct cdc_table
 
     const char *loss = find_loss(&column->type, settings, text);
     if (!loss && (text.len < 0 || !has_unknown_unit(column, settings))) return 0;
-    if (settings->sends_context && settings->pipeline.keeps_fields)
-        return append_header(column->field, text, arena, record);
+
+    /* The text of money depends on the locale, so a sink cannot use it. */
+    bool is_portable = column->type.kind != CDC_MONEY || text.len < 0;
+    if (is_portable && settings->sends_context && settings->pipeline.keeps_fields)
+        return append_header(column->field, make_header_value(&column->type, &settings->modes, text, arena),
+                             arena, record);
     if (!loss) return 0;
 
     column->may_be_inexact = false; /* one warning is enough */
