@@ -25,6 +25,29 @@ def a_rename_does_not_send_hidden_columns():
 
 
 @case(seconds=600, needs=())
+def a_renamed_masked_column_stops_the_task():
+    with logical_postgres() as database, ConnectNode() as node:
+        mask = "column.mask.with.3.chars"
+        database.rows("create table people (id int primary key, pin text, note text); insert into people values (1, 'sesame')")
+        start(node, database, "one", {mask: "public.people.pin", "snapshot.after.migration": "false"})
+
+        # The catalog never shows the name `code`.
+        database.rows("alter table people rename pin to code; insert into people values (2, 'sesame'); alter table people rename code to pin")
+        equal(node.wait_trace("one", "under the name public.people.code")["state"], "FAILED", "the task")
+        node.change("one", {mask: "public.people.(pin|code)"})
+        equal(values_of(node.wait_records("one.public.people", 2))[1]["after"]["code"], "***", "the renamed column")
+
+        stop(node, database, "one")
+        database.rows("alter table people rename to persons; insert into persons values (3, 'sesame')")
+        node.resume("one")
+        equal(node.wait_trace("one", "under the name public.persons.pin")["state"], "FAILED", "the resumed task")
+        equal(node.records("one.public.persons"), [], "the records of the renamed table")
+
+        node.change("one", {mask: ".*note"})
+        equal(values_of(node.wait_records("one.public.persons", 1))[0]["after"]["pin"], "sesame", "the column whose mask was removed")
+
+
+@case(seconds=600, needs=())
 def masks_that_hide_nothing():
     with logical_postgres() as database, ConnectNode() as node:
         database.rows("create table people (mail text primary key, pin text, age int, photo bytea)")

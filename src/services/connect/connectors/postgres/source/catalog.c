@@ -284,6 +284,7 @@ static int add_column(struct postgres *db, struct cdc_table *table, const struct
     if (rc || row < 0) return rc;
 
     if (postgres_bool(db, result, row, COLUMN_REQUIRED)) column->is_optional = false;
+    column->number = (int)postgres_number(db, result, row, COLUMN_NUMBER);
     column->in_primary = (int)postgres_number(db, result, row, COLUMN_IN_PRIMARY);
     column->in_identity = (int)postgres_number(db, result, row, COLUMN_IN_IDENTITY);
     column->in_unique = (int)postgres_number(db, result, row, COLUMN_IN_UNIQUE);

@@ -105,8 +105,9 @@ static void load_fingerprint(struct cdc_migrations *migrations, const struct sou
 }
 
 void cdc_migrations_init(struct cdc_migrations *migrations, const struct cdc_check *check,
-                         const struct source_offset *offsets, int offsets_n) {
-    *migrations = (struct cdc_migrations){.check = *check};
+                         struct cdc_masked_columns *masked, const struct source_offset *offsets,
+                         int offsets_n) {
+    *migrations = (struct cdc_migrations){.check = *check, .masked = masked};
     hashmap_init(&migrations->fingerprints, clock_entropy());
 
     struct arena arena;
@@ -456,14 +457,16 @@ static int query_tables(const struct cdc_check *check, struct cdc_list *list, st
     return rc;
 }
 
-static int count_hidden_columns(const struct cdc_check *check, const struct cdc_listed *listed,
-                                int64_t *count, struct connect_error *error) {
+static int note_hidden_columns(const struct cdc_migrations *migrations, const struct cdc_listed *listed,
+                               int64_t *count, struct connect_error *error) {
+    const struct cdc_check *check = &migrations->check;
     const struct cdc_settings *settings = check->settings;
     *count = 0;
     if (!settings->masks.n && !settings->columns.exclude.n) return 0;
 
     struct cdc_table *table = cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
     int rc = cdc_describe_listed(check->db, settings, listed, table, error);
+    if (!rc) cdc_masked_note(migrations->masked, table, settings);
     if (!rc) *count = cdc_count_hidden_columns(table, settings);
     cdc_table_destroy(table);
     return rc;
@@ -504,7 +507,7 @@ static int observe_tables(const struct cdc_migrations *migrations, struct cdc_li
 
         const struct cdc_listed *listed = &list->at[index];
         int64_t hidden_columns;
-        rc = count_hidden_columns(&migrations->check, listed, &hidden_columns, error);
+        rc = note_hidden_columns(migrations, listed, &hidden_columns, error);
         if (rc) break;
 
         struct observed table = {
