@@ -98,6 +98,22 @@ def deletes_are_passed_on():
             c.rows(f"drop continuous query {name}")
 
 
+@case(needs=(), seconds=180)
+def intact_copies_are_not_odd():
+    records = [{"id": 9, "n": 1}, {"id": 200, "n": 2}, {"id": "a7", "n": 3}, {"id": 4, "n": "4"}]
+    with sql.alone(*WEB, **BROKER) as service, service.connect() as c:
+        service.create("t")
+        write(service, "t", records)
+        for name, query, wanted, odd in (
+            ("copied", "select * from t", records, "0"),
+            ("added", "select *, null::int as x from t where n > 0", [{**record, "x": None} for record in records], "1"),
+            ("found", "select id, id + 1 as next from t where id in ('a7', '9')", [{"id": "9", "next": 10}, {"id": "a7", "next": None}], "1"),
+        ):
+            start(service, c, name, query)
+            expect_records(service, c, name, *((None, value) for value in wanted))
+            equal(shown(c, name, "odd_records"), odd, f"the odd records of {name}")
+
+
 @case(needs=(), seconds=240)
 def odd_records_change_no_type():
     with sql.alone(*WEB, **BROKER) as service, service.connect() as c, service.connect() as follower:

@@ -50,6 +50,31 @@ def odd_values_are_reported():
 
 
 @case(needs=())
+def strings_among_numbers_can_be_found():
+    with sql.alone() as service, service.connect() as c:
+        topic(service, "t", [{"id": 9}, {"id": 200}, {"id": "a7"}, {"id": 30}, {"id": "007"}])
+        for condition in ("id = 'a7'", "id in ('a7', 'b')", "id like 'a%'", "id::text = 'a7'", "upper(id) = 'A7'", "id || '!' = 'a7!'",
+                          "id between 'a' and 'b'", "case id when 'a7' then true end",
+                          "id = any('{a7}')", "coalesce(id, '') ~ 'a'", "id is not null and id > 'a'", "id in (select 'a7')"):  # fmt: skip
+            warns(c, f"select id from t where {condition}", [["a7"]])
+        equal(c.extended("select id from t where id = $1", [b"a7"]).rows, [["a7"]], "a parameter")
+        expect(c, "select id from t where id = '007'", "007")
+        expect(c, "with w as (select * from t) select id, count(id) from w where id = 'a7' group by id", "a7|1")
+        expect(c, "select b.id from t a join t b on a.id = b.id where a.id = 'a7'", "a7")
+
+        warns(c, "select max(id), sum(id), max(id::text) from t where id <> 'b'", [["200", "239", "a7"]], "2 records .*NULL")
+        expect(c, "select distinct id from t where id <> 'b' order by id", "9", "30", "200", "007", "a7")
+        expect(c, "select max(id), max(s) from (select id, id::text s from t) x where id > 5", "200|9")
+        equal(fields(c, "t"), "id int8", "the columns")
+
+        topic(service, "numbers", [{"id": 9}])
+        expect(c, "select id from t join numbers using (id) where t.id <> 'a7'", "9")
+        expect(c, "select id from numbers where id in (select id from t where id <> 'a7')", "9")
+        expect(c, "select id from t where id <> 'b' union select id from numbers order by 1", "9", "30", "200", "∅")
+        sql.fails(c, "select * from numbers where id = 'a7'", "22P02")
+
+
+@case(needs=())
 def values_that_are_not_json():
     with sql.alone() as service, service.connect() as c:
         topic(service, "t", [{"n": 1}, '\ufeff{"n": 2}', r'{"s": "\" NaN", "n": 4, "x": [-Infinity]}', '{"n": NaN}', None,
@@ -278,6 +303,9 @@ def joins_and_lists_of_times():
         write_many(service, "many", {"at": "2026-01-01T10:00:00Z"}, 200_000)
         write(service, "many", [{"at": "2026-01-01 11:30"}])
         expect(c, "select count(*) from many a join many b on a.at < b.at", "200000")
+        for computed in ("to_char(b.at::timestamptz, 'YYYY-MM-DD HH24:MI')", "left(b.at, 30)"):
+            expect(c, f"select count(*) from many a join many b on a.at < {computed}", "200000")
+        expect(c, "select at > left(at, 13) from many where _offset = 0", "t")
 
 
 @case(needs=())

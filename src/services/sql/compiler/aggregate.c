@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/mixed.h"
 
 struct aggregate {
     const char *name;
@@ -242,7 +242,7 @@ static struct expr *analyze_count(struct compiler *c, const struct jvalue *call,
                      "count(*) must be used to call a parameterless aggregate function");
 
     if (site.arguments.n) {
-        struct expr *e = coerce_unknown(c, site.arguments.at[0]), *counted = e;
+        struct expr *e = coerce_unknown(c, mixed_column(site.arguments.at[0])), *counted = e;
         if (node_flag(call, "agg_distinct")) {
             order_check_equality(c, e);
             counted = expr_key(c, e);

@@ -2,6 +2,7 @@
  * literal of unknown type is read here, and a parameter of unknown type gets the first type that it is
  * cast to. */
 #include "services/sql/compiler/guess.h"
+#include "services/sql/compiler/mixed.h"
 
 char type_category(uint32_t type) {
     const struct sql_type_info *info = sql_type_by_oid(type);
@@ -128,6 +129,7 @@ struct expr *coerce_implicitly(struct compiler *c, struct expr *e, uint32_t to) 
 }
 
 struct expr *coerce_explicitly(struct compiler *c, struct expr *e, struct sql_type to, int32_t location) {
+    if (type_category(to.oid) == 'S') e = mixed_prefer_text(c, e);
     struct expr *cast = coerce_try(c, e, to, SQL_CAST_EXPLICIT);
     if (!cast)
         compile_fail(c, location, "42846", "cannot cast type %s to %s", sql_type_label(e->type.oid),
@@ -149,6 +151,7 @@ struct expr *coerce_argument(struct compiler *c, struct expr *e, uint32_t to, co
 }
 
 struct expr *coerce_to_target(struct compiler *c, struct expr *e, const struct sql_column *target) {
+    if (type_category(target->type.oid) == 'N') e = mixed_number(c, e);
     struct expr *cast = target->is_guessed ? guess_assign(c, e, target)
                                            : coerce_try(c, guess_time_for(c, e, target->type.oid),
                                                         target->type, SQL_CAST_ASSIGNMENT);
@@ -190,6 +193,8 @@ uint32_t coerce_common_type(struct compiler *c, struct exprs list, const char *c
 }
 
 struct sql_type coerce_to_common(struct compiler *c, struct exprs list, const char *construct) {
+    mixed_match(c, list, false);
+
     uint32_t time_type = 0;
     for (int i = 0; i < list.n && !time_type; i++)
         if (type_category(list.at[i]->type.oid) == 'D') time_type = list.at[i]->type.oid;

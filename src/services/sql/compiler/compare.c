@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "services/sql/compiler/guess.h"
+#include "services/sql/compiler/mixed.h"
 #include "services/sql/functions/json/fields.h"
 
 enum { LISTED_MAX = 2000 }; /* items of a constant array */
@@ -48,8 +49,10 @@ static struct expr *narrow_constant(struct compiler *c, struct expr *e, uint32_t
 
 void compare_prepare(struct compiler *c, const char *name, struct expr **left, struct expr **right,
                      int32_t location) {
-    *left = guess_time_for(c, *left, (*right)->type.oid);
-    *right = guess_time_for(c, *right, (*left)->type.oid);
+    struct exprs sides = EXPRS(c, *left, *right);
+    mixed_match(c, sides, name_is_among(name, " = <> "));
+    *left = guess_time_for(c, sides.at[0], sides.at[1]->type.oid);
+    *right = guess_time_for(c, sides.at[1], (*left)->type.oid);
 
     uint32_t type = find_compared_type((*left)->type.oid, (*right)->type.oid);
     if (!type) resolve_fail(c, (struct call_site){name, EXPRS(c, *left, *right), location, true}, false);
@@ -281,6 +284,11 @@ static bool are_all_times(struct compiler *c, const struct expr *value, struct e
  * one. */
 static struct expr *test_in(struct compiler *c, const char *name, struct expr *value, struct exprs items,
                             int32_t location) {
+    struct exprs all = EXPRS(c, value);
+    for (int i = 0; i < items.n; i++) PUSH(c, all, items.at[i]);
+    mixed_match(c, all, true);
+    value = all.at[0];
+
     if (are_all_times(c, value, items)) {
         struct expr *test = test_in_times(c, value, items, location);
         return name[0] == '=' ? test : negate(c, test);
@@ -346,6 +354,7 @@ static struct expr *test_in_array(struct compiler *c, struct expr *value, struct
 
 struct expr *compare_with_array(struct compiler *c, const char *name, struct expr *left, struct expr *array,
                                 bool is_all, int32_t location) {
+    if (array->type.oid == SQL_UNKNOWN && name_is_among(name, " = <> ")) left = mixed_prefer_text(c, left);
     if (array->type.oid == SQL_UNKNOWN) array = infer_array(c, name, left, array, location);
     if (!type_element(array->type.oid))
         compile_fail(c, location, "42809", "op ANY/ALL (array) requires array on right side");

@@ -1,5 +1,5 @@
 /* The entry point: sets a compilation up, and turns its outermost query into the plan. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/mixed.h"
 #include "services/sql/compiler/view.h"
 
 enum { SCRATCH_MAX = 256 << 20, PARAMETERS_MAX = 65535 };
@@ -51,9 +51,10 @@ static void plan_query(struct compiler *c, const struct query *query, struct sql
         struct expr *e = query->columns.at[i].expr;
         if (compilation->targets && i == compilation->targets_n)
             compile_fail(c, e->location, "42601", "INSERT has more expressions than target columns");
-        if (compilation->targets) e = coerce_to_target(c, e, &compilation->targets[i]);
+        bool is_left_out = compilation->targets && !compilation->targets[i].type.oid;
+        if (compilation->targets && !is_left_out) e = coerce_to_target(c, e, &compilation->targets[i]);
 
-        const char *printed = print_expr(c, e);
+        const char *printed = is_left_out ? "NULL" : print_expr(c, e);
         compile_list(c, &list,
                      compile_format(c, "CAST(%s AS %s) AS r%d", printed, print_type(c, e->type.oid), i));
         PUSH(c, columns, describe_column(c, query->columns.at[i].name, e));
@@ -75,6 +76,7 @@ static void make_plan(struct compiler *c, const struct jvalue *select, struct sq
     if (c->compilation->passes_deletes) origin_add_deletes(c, &query);
     plan_query(c, &query, plan);
     stream_finish_plan(c, &query, plan);
+    mixed_finish_plan(c);
 
     for (int i = 0; i < c->parameters_n; i++)
         if (!c->parameters[i])
@@ -106,15 +108,20 @@ static int try_plan(struct compiler *c, const struct jvalue *select, struct sql_
 
 int sql_compile(const struct sql_compilation *compilation, const struct jvalue *select, struct sql_plan *plan,
                 struct sql_error *error) {
-    struct compiler c = {
-        .compilation = compilation, .context = compilation->environment->context, .error = error};
-    arena_init(&c.scratch, SCRATCH_MAX);
+    for (struct text_table *text_tables = NULL;;) {
+        struct compiler c = {.compilation = compilation,
+                             .context = compilation->environment->context,
+                             .error = error,
+                             .text_tables = text_tables};
+        arena_init(&c.scratch, SCRATCH_MAX);
 
-    *plan = (struct sql_plan){0};
-    int result = try_plan(&c, select, plan);
-    if (result) view_explain_error(&c);
-    arena_free(&c.scratch);
-    return result;
+        *plan = (struct sql_plan){0};
+        int result = try_plan(&c, select, plan);
+        if (result && !c.must_restart) view_explain_error(&c);
+        arena_free(&c.scratch);
+        if (!c.must_restart) return result;
+        text_tables = c.text_tables;
+    }
 }
 
 /* false: an end overflows. */

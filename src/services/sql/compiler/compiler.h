@@ -45,7 +45,7 @@ struct sql_compilation {
     bool takes_parameters;
     /* For INSERT: the query's columns are cast to these as in an assignment. There may be fewer. */
     const struct sql_column *targets;
-    int targets_n;
+    int targets_n;                         /* a target of the type 0 is not written, and gets NULL */
     struct arena *arena;                   /* gets the plan */
     const struct sql_streaming *streaming; /* NULL: the query runs once */
     /* For a step with targets and without windows: tombstones bypass the query (enum sql_delete_column). */

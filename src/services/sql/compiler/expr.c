@@ -1,5 +1,6 @@
 /* Makes and compares typed expressions. */
 #include "services/sql/compiler/guess.h"
+#include "services/sql/compiler/mixed.h"
 
 /* A shared part is walked once for each use, so a small statement can have a huge tree. */
 enum { EXPR_SIZE_MAX = 1000 * 1000, EXPR_HEIGHT_MAX = 400 };
@@ -118,7 +119,8 @@ struct expr *expr_row(struct compiler *c, struct fields fields) {
     return row;
 }
 
-static bool stands_for_itself(const struct expr *e) {
+static bool stands_for_itself(struct expr *e) {
+    e = mixed_column(e); /* each comparison chooses between its number and its text */
     return e->kind == EXPR_CONSTANT || e->kind == EXPR_PARAMETER || e->kind == EXPR_COLUMN ||
            e->kind == EXPR_ROW;
 }

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/mixed.h"
 
 void analyze_check_allowed(struct compiler *c, unsigned flag, int32_t location) {
     struct clause clause = c->scope->clause;
@@ -43,6 +43,10 @@ static struct expr *analyze_constant(struct compiler *c, const struct jvalue *fi
 
     const char *text = node_text(jvalue_get(fields, "sval"), "sval");
     return expr_string(c, SQL_UNKNOWN, text ? text : "");
+}
+
+static struct expr *analyze_reference(struct compiler *c, const struct jvalue *fields) {
+    return mixed_number(c, analyze_column(c, fields));
 }
 
 static struct expr *analyze_parameter(struct compiler *c, const struct jvalue *fields) {
@@ -100,7 +104,7 @@ static struct expr *analyze_connective(struct compiler *c, const struct jvalue *
 }
 
 static struct expr *analyze_null_test(struct compiler *c, const struct jvalue *fields) {
-    return row_test_null(c, analyze_field(c, fields, "arg"),
+    return row_test_null(c, mixed_column(analyze_field(c, fields, "arg")),
                          node_text_is(fields, "nulltesttype", "IS_NOT_NULL"));
 }
 
@@ -244,7 +248,7 @@ static const struct {
     const char *kind;
     struct expr *(*analyze)(struct compiler *c, const struct jvalue *fields);
 } analyzers[] = {
-    {"ColumnRef", analyze_column},
+    {"ColumnRef", analyze_reference},
     {"A_Const", analyze_constant},
     {"A_Expr", analyze_operator},
     {"FuncCall", analyze_call},

@@ -1,5 +1,6 @@
 /* FROM: tables, subqueries and joins, and which of them an expression can see. */
 #include "services/sql/compiler/guess.h"
+#include "services/sql/compiler/mixed.h"
 #include "services/sql/compiler/view.h"
 
 enum { RANGES_MAX = 200, JOIN_COLUMNS_MAX = 32767 };
@@ -126,7 +127,7 @@ static struct range *analyze_table(struct compiler *c, const struct jvalue *fiel
         if (sql_relation_is_view(relation)) {
             range = analyze_view(c, (const struct sql_view *)relation, location);
         } else {
-            range = scan_relation(c, relation);
+            range = scan_relation(c, mixed_relation(c, relation));
             stream_note_scan(c, range, location);
         }
         if (c->view) view_restore_columns(c, range);

@@ -69,10 +69,14 @@ static struct expr *dated_key_of(struct compiler *c, struct expr *e) {
     return TEMPLATE(c, SQL_TEXT, text, e, coerce_by(c, &sql_dated_key_function, e));
 }
 
+static bool depends_on_row(struct compiler *c, const struct expr *e) {
+    return expr_level(e) >= 0 || lineage_of(c, e).n;
+}
+
 struct expr *guess_compare_times(struct compiler *c, const char *name, struct expr *left,
                                  struct expr *right) {
     /* With a key for each side, the engine joins by sorting. Otherwise it reads the times of each pair. */
-    if (classify_text(c, left) != NO_TIME && classify_text(c, right) != NO_TIME)
+    if (depends_on_row(c, left) && depends_on_row(c, right))
         return TEMPLATE(c, SQL_BOOL, compile_format(c, "$1 %s $2", name), dated_key_of(c, left),
                         dated_key_of(c, right));
 
@@ -93,8 +97,10 @@ uint32_t guess_other_type(struct compiler *c, const struct expr *argument) {
 
     /* round(x, 2) and x % 2 must not stop working when the first fraction arrives. */
     struct lineage lineage = lineage_of(c, argument);
-    for (int i = 0; i < lineage.n; i++)
-        if (column_of(lineage.at[i])->type.oid == SQL_FLOAT8) return SQL_NUMERIC;
+    for (int i = 0; i < lineage.n; i++) {
+        const struct sql_column *column = column_of(lineage.at[i]);
+        if ((column->number_type ?: column->type.oid) == SQL_FLOAT8) return SQL_NUMERIC;
+    }
     return 0;
 }
 

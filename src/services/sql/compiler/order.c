@@ -1,5 +1,5 @@
 /* ORDER BY, DISTINCT, LIMIT and OFFSET. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/mixed.h"
 
 /* The engine takes no more; no table has as many rows. */
 #define ROWS_MAX (INT64_C(1) << 61)
@@ -84,6 +84,7 @@ struct expr *order_find_target(struct compiler *c, struct select *select, const 
     if (found < 0) {
         unsigned allowed = is_group ? HAS_SET : HAS_AGGREGATE | HAS_WINDOW | HAS_SET;
         struct expr *e = analyze_in_clause(c, node, (struct clause){clause, allowed});
+        if (names) e = mixed_column(e);
         for (int i = 0; i < select->targets.n && found < 0; i++)
             if (expr_equal(c, select->targets.at[i].expr, e)) found = i;
         if (found < 0) return coerce_unknown(c, e);

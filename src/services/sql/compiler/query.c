@@ -3,6 +3,7 @@
  *   FROM and WHERE, groups, HAVING, windows, sets, the values that are sorted, their sort keys,
  *   and last the select list with DISTINCT, ORDER BY and LIMIT. */
 #include "services/sql/compiler/guess.h"
+#include "services/sql/compiler/mixed.h"
 
 struct expr *query_add_output(struct compiler *c, struct text *list, const struct expr *e) {
     if (e->kind == EXPR_ROW) {
@@ -286,6 +287,8 @@ static void keep_distinct(struct compiler *c, const struct select *select, struc
 }
 
 struct query query_of_select(struct compiler *c, struct select *select) {
+    select->order = mixed_order(c, select->order);
+
     const struct range *from = c->scope->from;
     bool is_grouped = c->scope->is_grouped || c->scope->has_aggregates;
     unsigned flags = select->where ? select->where->flags : 0;

@@ -6,6 +6,7 @@
  * 4. of these, those that take unknown arguments as texts, or as the preferred type of the only category,
  * 5. and last the only row that fits if the unknown arguments have the type of all the others. */
 #include "services/sql/compiler/guess.h"
+#include "services/sql/compiler/mixed.h"
 #include "services/sql/functions/json/fields.h"
 
 enum { ARGUMENTS_MAX = 100 };
@@ -234,6 +235,38 @@ static const struct sql_function *choose_row_for_fields(struct compiler *c, stru
     return function;
 }
 
+/* Likewise with the texts of mixed fields. */
+static const struct sql_function *choose_row_for_texts(struct compiler *c, struct call_site *site,
+                                                       uint32_t *types) {
+    uint32_t tried[ARGUMENTS_MAX] = {0};
+    for (int i = 0; i < site->arguments.n; i++)
+        tried[i] = mixed_is_field(c, site->arguments.at[i]) ? SQL_TEXT : types[i];
+    const struct sql_function *function = choose_row(c, *site, tried);
+    if (!function) return NULL;
+
+    struct exprs arguments = {0};
+    for (int i = 0; i < site->arguments.n; i++) {
+        PUSH(c, arguments, mixed_require_text(c, site->arguments.at[i]));
+        types[i] = tried[i];
+    }
+    site->arguments = arguments;
+    return function;
+}
+
+/* These functions accept numbers, but must not miss the strings of a mixed field. */
+static struct exprs keep_mixed_strings(struct compiler *c, struct call_site site) {
+    bool prints = name_is_among(site.name, " || concat concat_ws format quote_literal quote_nullable ");
+    if (!prints) return site.arguments;
+
+    struct exprs arguments = {0};
+    for (int i = 0; i < site.arguments.n; i++) {
+        struct expr *e = site.arguments.at[i];
+        if (type_element(e->type.oid)) return site.arguments;
+        PUSH(c, arguments, mixed_prefer_text(c, e));
+    }
+    return arguments;
+}
+
 uint32_t resolve_polymorphic(struct compiler *c, uint32_t declared, uint32_t element) {
     if (declared == SQL_ANYARRAY) return type_array(c, element, -1);
     return is_polymorphic(declared) ? element : declared;
@@ -245,10 +278,12 @@ bool resolve_try(struct compiler *c, struct call_site site, struct resolved *out
         compile_fail(c, site.location, "54023", "cannot pass more than %d arguments to a function",
                      ARGUMENTS_MAX);
 
+    site.arguments = keep_mixed_strings(c, site);
     uint32_t types[ARGUMENTS_MAX] = {0};
     for (int i = 0; i < n; i++) types[i] = site.arguments.at[i]->type.oid;
     const struct sql_function *function =
         choose_row(c, site, types) ?: choose_row_for_fields(c, &site, types);
+    if (!function) function = choose_row_for_texts(c, &site, types);
     if (!function) return false;
 
     *out = (struct resolved){function, .element = find_element(function, types, n)};

@@ -1,5 +1,5 @@
 /* Analyzes a SELECT, clause by clause in PostgreSQL's order, so that the same error is found first. */
-#include "services/sql/compiler/tree.h"
+#include "services/sql/compiler/mixed.h"
 
 enum { TARGETS_MAX = 1664 };
 
@@ -11,6 +11,7 @@ static void analyze_targets(struct compiler *c, struct select *select) {
         const struct jvalue *target = node_fields(node_at(list, i)), *node = jvalue_get(target, "val");
         if (!scope_expand_star(c, node, &select->targets)) {
             struct expr *e = analyze_expr(c, node);
+            if (jvalue_get(node, "ColumnRef")) e = mixed_column(e);
             const char *name = node_text(target, "name");
             PUSH(c, select->targets, (struct field){name ? name : scope_name_column(c, node), e});
         }

@@ -234,6 +234,8 @@ struct compiler {
     struct LIST_OF(struct sql_plan_name) names;
     struct LIST_OF(struct sql_call) calls;
     struct LIST_OF(struct sql_guess) guesses;
+    struct text_table *text_tables; /* see mixed.h; they outlast a restart */
+    bool must_restart;
 
     /* Of a query that goes on. */
     struct LIST_OF(const struct range *) scanned;

@@ -25,9 +25,12 @@ static int compute_times(struct sql_attempt *attempt, struct sql_engine *engine,
 
     struct sql_query *query;
     struct sql_execution execution = {&plan, attempt->step.query->parameters, &attempt->step.context};
-    if (sql_snapshot_pin(attempt->table->snapshot, attempt->table->topic->name, ranges, ranges_n, error) ||
-        sql_query_begin(engine, &execution, &query, error))
+    if (sql_snapshot_pin(attempt->table->snapshot, attempt->table->topic->name, ranges, ranges_n, error))
         return OE_INVALID;
+
+    /* A plan that reads a mixed field as text has its own copy of the table. */
+    ((struct sql_table *)sql_step_table(&attempt->step, plan.stream_scan))->pinned = attempt->table->pinned;
+    if (sql_query_begin(engine, &execution, &query, error)) return OE_INVALID;
 
     const struct sql_value *row;
     int err;

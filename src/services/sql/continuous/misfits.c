@@ -45,11 +45,25 @@ static int recount_partition(struct recount *recount, struct sql_stream *stream,
     return err;
 }
 
-int sql_attempt_count_misfits(struct sql_attempt *attempt, struct sql_error *error) {
-    const struct sql_table *table = attempt->table;
-    if (!sql_take_misfits(table->warnings)) return 0;
+/* Takes the scan's warnings, and sets is_odd for the fields that they are about. false: there are none. */
+static bool find_odd_fields(const struct sql_table *table, bool *is_odd) {
+    bool has_any = false;
+    for (struct sql_warning warning; sql_warnings_take(table->warnings, &warning);) {
+        has_any |= warning.records > 0;
+        for (int i = 0; warning.records && i < table->layout->fields_n; i++)
+            is_odd[i] |= warning.oddity == SQL_ODD_UNREADABLE ||
+                         !strcmp(table->layout->columns[i].name, warning.column);
+    }
+    return has_any;
+}
 
+int sql_attempt_count_misfits(struct sql_attempt *attempt, struct sql_error *error) {
+    const struct sql_table *table = sql_step_table(&attempt->step, attempt->step.plan.stream_scan);
     size_t fields_n = (size_t)table->layout->fields_n;
+    bool *is_odd = arena_calloc(&attempt->step.arena, fields_n + 1, sizeof *is_odd);
+    if (!is_odd) return sql_fail_memory(error);
+    if (!find_odd_fields(table, is_odd)) return 0;
+
     int *columns = arena_calloc(&attempt->step.arena, fields_n, sizeof *columns), n = 0;
     struct sql_value **cells =
         (struct sql_value **)arena_calloc(&attempt->step.arena, fields_n, sizeof(struct sql_value *));
@@ -59,7 +73,10 @@ int sql_attempt_count_misfits(struct sql_attempt *attempt, struct sql_error *err
     struct sql_value discarded;
     for (int i = 0; i < table->layout->fields_n; i++) {
         cells[i] = &discarded;
-        if (plan->scans[plan->stream_scan].is_used[i]) columns[n++] = i;
+
+        /* `*` uses fields that the scan skips. With windows, the scan has not seen all of these records. */
+        bool may_be_odd = is_odd[i] || attempt->stream->has_windows;
+        if (may_be_odd && plan->scans[plan->stream_scan].is_used[i]) columns[n++] = i;
     }
 
     struct arena texts;

@@ -135,7 +135,7 @@ static int find_topic(struct sql_sink *sink, struct sql_step *step, struct sql_e
         return sql_fail(error, "42809", "cannot insert into \"%s.%s\"", sink->relation->schema, name);
     if (internal_topic_holds(name, (int32_t)strlen(name)))
         return sql_fail(error, "42501", "permission denied for table %s", name);
-    if (sink->relation == step->plan.scans[step->plan.stream_scan].relation)
+    if (!strcmp(name, step->plan.scans[step->plan.stream_scan].relation->name))
         return sql_fail(error, "42P17", "a continuous query cannot write to \"%s\", which it also reads",
                         name);
     return 0;
@@ -154,6 +154,9 @@ static int match_columns(struct sql_sink *sink, struct sql_step *step, const str
     sink->n = 0;
     for (int i = 0; i < plan->columns_n; i++) {
         targets[i] = (struct sql_column){names[i] ? names[i] : plan->columns[i].name, plan->columns[i].type};
+
+        /* A field that is copied within its record need not be decoded, and so cannot be a misfit. */
+        if (!names[i] && is_field(sink->relation, targets[i].name)) targets[i].type.oid = 0;
         if (!names[i]) continue;
 
         int index = find_column(relation, names[i]);

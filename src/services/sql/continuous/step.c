@@ -42,7 +42,8 @@ void sql_step_fix_types(const struct sql_step *step) {
         for (int i = 0; i < layout->fields_n; i++) {
             const struct sql_column *column = &layout->columns[i];
             if (step->plan.scans[scan].is_used[i] && column->is_guessed && !column->is_untyped)
-                sql_fields_assume(&table->sample->fields, layout->fields[i].name, column->type.oid);
+                sql_fields_assume(&table->sample->fields, layout->fields[i].name,
+                                  column->number_type ?: column->type.oid);
         }
         mutex_unlock(table->sample_lock);
     }

@@ -345,7 +345,8 @@ int sql_attempt_compile(struct sql_attempt *attempt, struct sql_engine **engine,
     const struct sql_stream *stream = attempt->stream;
     bool has_same_windows = stream->has_windows ? sql_windows_match(&stream->windows, &step->plan.window)
                                                 : !step->plan.window.function;
-    if (sql_step_table(step, step->plan.stream_scan) != table || !has_same_windows)
+    if (sql_step_table(step, step->plan.stream_scan)->relation.oid != table->relation.oid ||
+        !has_same_windows)
         return sql_fail(error, "0A000", "the meaning of the query has changed while it was running");
 
     sql_step_fix_types(step);

@@ -63,7 +63,7 @@ static struct sql_cell_form form_of(const struct sql_layout *layout, int field) 
     const struct schema *schema = layout->value.schema;
     return (struct sql_cell_form){layout->columns[field].type.oid, layout->fields[field].kind,
                                   schema && schema->type == SCHEMA_AVRO, layout->fields[field].scale,
-                                  layout->columns[field].is_guessed};
+                                  layout->columns[field].is_guessed && !layout->columns[field].number_type};
 }
 
 static bool begin_resolution(const struct sql_decoder *decoder, struct resolution *resolution) {
@@ -397,8 +397,9 @@ static void report_odd(const struct sql_decoder *decoder, int slot, enum sql_odd
         decoder->columns,       oddity, decoder->table->topic->name, "", 0, decoder->partition,
         decoder->record->offset};
     if (slot >= 0) {
-        odd.column = decoder->layout->columns[decoder->fields[slot]].name;
-        odd.type = decoder->layout->columns[decoder->fields[slot]].type.oid;
+        const struct sql_column *column = &decoder->layout->columns[decoder->fields[slot]];
+        odd.column = column->name;
+        odd.type = column->number_type ?: column->type.oid;
     }
     sql_warnings_count(decoder->table->warnings, &odd);
 }
@@ -413,7 +414,7 @@ static int fail_misfit(const struct sql_decoder *decoder, int slot, struct sql_e
 
     sql_fail(error, is_sampled ? SQL_STATE_WIDENED : "22000",
              "a value of column \"%s\" of topic \"%s\" does not fit its type %s", column->name,
-             table->topic->name, sql_type_label(column->type.oid));
+             table->topic->name, sql_type_label(column->number_type ?: column->type.oid));
 
     int shown = 0;
     while (shown < token->len && shown < SHOWN_BYTES && (uint8_t)token->text[shown] < 0x80) shown++;
@@ -467,6 +468,20 @@ static bool has_replaced_characters(const struct sql_token *token, uint32_t type
     return memchr(cell->text.s, 0xEF, (size_t)cell->text.len) && sql_token_loses_characters(token);
 }
 
+/* For a mixed column that is read as text, and that the statement also uses as a number. */
+static int check_as_number(const struct sql_decoder *decoder, int slot, uint32_t type,
+                           struct sql_error *error) {
+    const struct sql_token *token = &decoder->tokens[slot];
+    if (decoder->partition >= 0 && sql_guess_is_too_narrow(type, token))
+        return fail_misfit(decoder, slot, error);
+
+    struct sql_token number;
+    if (token->kind != SQL_TOKEN_NULL && !sql_token_is_number(token))
+        report_odd(decoder, slot,
+                   sql_token_unquote_number(token, &number) ? SQL_ODD_CONVERTED : SQL_ODD_MISFIT);
+    return 0;
+}
+
 static int read_field(const struct sql_decoder *decoder, int slot, const struct sql_cell_form *form,
                       struct arena *arena, struct sql_value *cell, struct sql_error *error) {
     const struct sql_layout *layout = decoder->layout;
@@ -485,7 +500,12 @@ static int read_field(const struct sql_decoder *decoder, int slot, const struct 
         report_odd(decoder, slot, SQL_ODD_NANOSECONDS);
     if (token->is_irregular && has_replaced_characters(token, form->type, cell))
         report_odd(decoder, slot, SQL_ODD_CHARACTER);
-    return 0;
+
+    if (form->is_guessed || form->type != SQL_TEXT) return 0;
+    const struct sql_column *column = &layout->columns[decoder->fields[slot]];
+    return column->number_type && column->is_also_number
+               ? check_as_number(decoder, slot, column->number_type, error)
+               : 0;
 }
 
 /* ---- rows ---- */

@@ -119,3 +119,14 @@ void sql_guesses_confirm(const struct sql_table *table, const int *columns, int 
         sql_warnings_withdraw(table->warnings, &report);
     }
 }
+
+const struct sql_relation *sql_guesses_retype(const struct sql_relation *relation, struct sql_column *columns,
+                                              struct arena *arena) {
+    struct sql_table *table = arena_memdup(arena, relation, sizeof *table);
+    struct sql_layout *layout = table ? arena_memdup(arena, table->layout, sizeof *layout) : NULL;
+    if (!layout) return NULL;
+
+    table->relation.columns = layout->columns = columns;
+    table->layout = layout;
+    return &table->relation;
+}

@@ -20,4 +20,8 @@ void sql_guesses_confirm(const struct sql_table *table, const int *columns, int 
 const struct sql_relation *sql_guesses_overrule(const struct sql_relation *relation, const int *indexes,
                                                 const struct sql_column *written, int n, struct arena *arena);
 
+/* The `retype` of sql_topic_source. */
+const struct sql_relation *sql_guesses_retype(const struct sql_relation *relation, struct sql_column *columns,
+                                              struct arena *arena);
+
 #endif

@@ -105,6 +105,10 @@ static bool add_sampled_columns(struct building *building, const struct sql_samp
         column->is_guessed = true;
         column->is_untyped = !field->type;
         column->holds_times = field->holds_times;
+
+        bool is_number = sql_type_by_oid(field->type ?: SQL_TEXT)->category == 'N';
+        column->is_mixed = is_number && field->counts[SQL_KIND_STRING];
+        column->is_fixed_number = is_number && field->fixed;
     }
     sql_fields_clear(&merged);
     return ok;

@@ -385,4 +385,5 @@ static void explain_scan(const struct sql_scan *base, struct strbuf *out) {
     strbuf_addf(out, "Fields decoded: %d of %d\n", fields, scan->table->layout->fields_n);
 }
 
-const struct sql_source sql_topic_source = {open_scan, read_part, close_scan, explain_scan, tell_progress};
+const struct sql_source sql_topic_source = {open_scan,    read_part,     close_scan,
+                                            explain_scan, tell_progress, sql_guesses_retype};

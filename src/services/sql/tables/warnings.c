@@ -163,6 +163,7 @@ bool sql_warnings_take(struct sql_warnings *warnings, struct sql_warning *out) {
         }
         *out = (struct sql_warning){oldest->report, oldest->records, oldest->first.partition,
                                     oldest->first.offset, (int)oldest->first.oddity};
+        snprintf(out->column, sizeof out->column, "%s", oldest->column);
         remove_noted(warnings, 0);
     }
     mutex_unlock(&warnings->lock);

@@ -13,6 +13,7 @@ struct sql_warning {
     int32_t partition;       /* the lowest that has such a record */
     int64_t offset;          /* of the first one there; -1: a row of the session's transaction */
     int oddity;              /* of those records; an enum sql_oddity */
+    char column[72];         /* as in struct sql_odd_record */
 };
 
 struct sql_warnings {

@@ -13,6 +13,11 @@ struct sql_column {
     bool is_guessed;  /* the type comes from a sample of plain JSON */
     bool is_untyped;  /* guessed, and text only because no value has been seen */
     bool holds_times; /* guessed, and the sample has ISO times among its strings */
+
+    bool is_mixed;        /* guessed to be a number, but the sample has strings too */
+    bool is_fixed_number; /* guessed to be a number, and a stream keeps it so */
+    uint32_t number_type; /* the guessed type of a mixed column that a statement reads as text; otherwise 0 */
+    bool is_also_number;  /* that statement makes numbers of such texts */
 };
 
 enum sql_comparison { SQL_EQUAL, SQL_AT_LEAST, SQL_AT_MOST };
@@ -82,6 +87,10 @@ struct sql_source {
     void (*explain)(const struct sql_scan *scan, struct strbuf *out);
     /* From 0 to 1. Any thread; may be NULL. */
     double (*progress)(const struct sql_scan *scan);
+    /* Only for topics, and called by the compiler: a copy that borrows these columns, among which mixed ones
+     * have become text. NULL: the arena is full. */
+    const struct sql_relation *(*retype)(const struct sql_relation *relation, struct sql_column *columns,
+                                         struct arena *arena);
 };
 
 struct sql_relation {

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "services/sql/values/json/untyped.h"
 #include "services/sql/values/time/iso_text.h"
 #include "services/sql/values/time/local.h"
 #include "services/sql/values/numeric.h"
@@ -86,9 +87,15 @@ const struct sql_function sql_iso_time_function = {"iso_time", {SQL_TEXT}, SQL_T
 
 static int make_dated_key(struct sql_call *call, const struct sql_value *arguments,
                           struct sql_value *result) {
+    /* A time that is cut short, as by left(at, 13), must sort within its day. */
+    char padded[] = "0000-00-00T00:00";
+    struct kstr text = arguments[0].text;
+    if (text.len > SQL_ISO_DATE_BYTES && (size_t)text.len < strlen(padded))
+        text = kstr_of(memcpy(padded, text.s, (size_t)text.len));
+
     struct instant instant;
     *result = arguments[0];
-    if (!read_instant(call, arguments[0].text, &instant)) return 0;
+    if (!read_instant(call, text, &instant)) return 0;
 
     /* The end of the year 9999 often stands for "never", and the session's zone may move it past that. */
     int64_t local_us = sql_to_local(sql_session_zone(call->context), instant.us);
@@ -154,3 +161,20 @@ static int shorten_float(struct sql_call *call, const struct sql_value *argument
 
 const struct sql_function sql_shorten_float_function = {
     "shorten_float", {SQL_NUMERIC}, SQL_NUMERIC, shorten_float};
+
+static int read_mixed_number(struct sql_call *call, const struct sql_value *arguments,
+                             struct sql_value *result) {
+    struct kstr text = arguments[0].text;
+    int32_t exponent_at = 0;
+    while (exponent_at < text.len && tolower((uint8_t)text.s[exponent_at]) != 'e') exponent_at++;
+
+    /* PostgreSQL also reads NaN, 007 and 0x1F, which are no numbers in JSON. */
+    struct sql_error ignored;
+    if (!sql_text_is_number((struct kstr){text.s, exponent_at}) ||
+        sql_value_read(call->result, SQL_FORMAT_TEXT, text, call->context, call->arena, result, &ignored))
+        *result = SQL_NULL;
+    return 0;
+}
+
+const struct sql_function sql_mixed_number_function = {
+    "mixed_number", {SQL_TEXT}, SQL_NUMERIC, read_mixed_number};

@@ -20,4 +20,7 @@ extern const struct sql_function sql_json_float_function;
  * 19.98999999999999843..., if a parameter is numeric. This gives 19.99 back, and leaves other numbers. */
 extern const struct sql_function sql_shorten_float_function;
 
+/* From the text of a mixed field to the call's type of number; NULL if it is no number in JSON. */
+extern const struct sql_function sql_mixed_number_function;
+
 #endif
