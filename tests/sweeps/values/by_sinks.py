@@ -108,17 +108,25 @@ def to_confluent_s3(world, name, history):
     return Target(config, read) if has_schemas(world, history) else Target(config, read, as_inferred)
 
 
+def drops_required_field(history):
+    if history.format != "avro":
+        return False
+    first, last = ({field["name"]: field["type"] for field in parse(history.schemas[at]["schema"])["fields"]} for at in (0, -1))
+    return any(name not in last and not isinstance(kind, list) for name, kind in first.items())
+
+
 def to_table(world, name, history, config):
     world.postgres.rows("create extension if not exists hstore")
-    if world.dice.chance("table-exists", 5):
+    if table_exists := world.dice.chance("table-exists", 5):
         columns = "".join(f", {field} timestamptz" for field in timestamp_fields(history))
         world.postgres.rows(f"create table {name} (id int8 primary key{columns})")
     url = f"jdbc:postgresql://127.0.0.1:{world.prepared.postgres_port}/{world.database}"
 
     def expect(record):
-        """The sink does not widen a column."""
-        is_wider = world.dice.made.get("widens") == "yes" and record.number in drawing.numbers_of(len(history.versions) - 1)
-        return dataclasses.replace(record, is_odd=record.is_odd or is_wider)
+        """The sink changes no column: it neither widens one, nor takes back its NOT NULL."""
+        needs_change = world.dice.made.get("widens") == "yes" or (not table_exists and drops_required_field(history))
+        is_last = record.number in drawing.numbers_of(len(history.versions) - 1)
+        return dataclasses.replace(record, is_odd=record.is_odd or (needs_change and is_last))
 
     def read():
         return [parse(row) for (row,) in world.postgres.query(f"select to_jsonb(t) from {name} t").rows]
