@@ -16,6 +16,7 @@ FLAG = "migration=add-with-default added=boolean required=yes"
 FOUND = {
     "a_column_with_a_default": [f"{FLAG} creator=sink converter={converter}" for converter in ("json", "avro", "json-schema")],
     "other_defaults": ["creator=sink migration=add-and-drop-default required=no",
+                       "creator=operator migration=add-with-computed-default computed=timestamptz required=no",
                        "creator=sink converter=avro migration=add-with-computed-default computed=uuid required=yes"],
     "a_widened_column": ["migration=widen widening=scale", "migration=widen widening=date", "migration=number-to-text",
                          "migration=widen widening=scale converter=plain-json decimals=precise"],

@@ -408,7 +408,10 @@ static const char tables_query[] =
     " (SELECT max(a.attnum) FROM pg_attribute a JOIN pg_attribute h USING (attname)"
     "   JOIN pg_type t ON t.oid = a.atttypid"
     "  WHERE a.attrelid = c.oid AND h.attrelid = heap.oid AND h.atthasmissing"
-    "   AND NOT ($2 AND a.atthasmissing AND " CDC_HAS_PORTABLE_TEXT ")),"
+    "   AND NOT ($2 AND a.atthasmissing AND " CDC_HAS_PORTABLE_TEXT
+    /* A default that calls a function, such as now(), gives another value if the copy is migrated too. */
+    "    AND NOT EXISTS (SELECT FROM pg_attrdef WHERE adrelid = c.oid AND adnum = a.attnum"
+    "     AND adbin::text ~ ':funcformat [03] |SQLVALUEFUNCTION'))),"
     " EXISTS (SELECT FROM pg_publication_rel r"
     "  JOIN pg_publication p ON p.oid = prpubid"
     "  WHERE prrelid = c.oid AND pubname = $3 AND NOT r.xmin = birth.xmin)"
