@@ -28,7 +28,8 @@
 #                            whole nodes; quorum: elections and the metadata log); SEEDS=1: replays one seed exactly, with its trace
 #   make sweep               generated cases for MINUTES (10): SWEEP=damage (damaged files, power cuts and long absences, the default)
 #                            or SWEEP=rights (users with the usual grants come in by every way) or SWEEP=copies (backups, links and
-#                            tiering of random histories): tests/sweeps
+#                            tiering of random histories) or SWEEP=values, postgres or logs (data through SQL, connectors and
+#                            the log agent): tests/sweeps
 #   make soak                one node under everything at once for MINUTES (30), and what must hold then
 #   make fuzz                fuzz each target for SECONDS=60; TARGETS="tests/fuzz/fuzz_messages.c": only these
 #   make reference           write the generated pages of docs/reference again: settings, metrics, commands, routes, alert rules
@@ -181,7 +182,7 @@ ifneq ($(filter all nodes,$(WORLD)),)
 	@$(B)/ottla sim --seed $(SEED) --seeds $(NODES_SEEDS) -j $$(nproc) $(if $(filter 1,$(SEEDS)),--trace,--quiet)
 endif
 
-sweep: program $(if $(filter rights copies,$(SWEEP)),sql)
+sweep: program $(if $(filter rights copies values,$(SWEEP)),sql)
 	@OTTLA=$(abspath $(B))/ottla tests/sweeps/run $(or $(SWEEP),damage) --minutes $(or $(MINUTES),10)
 
 soak: build
