@@ -68,7 +68,8 @@ class Story:
 
     def begin(self):
         """The previous release may write the first state, for the kinds of files that it can read."""
-        self.log(self.random.randint(1, 30))
+        # A real second could end between two lines, and a new agent does not look for what was rotated before its first start.
+        self.log(1 if isinstance(self.logger, native.Rotatelogs) else self.random.randint(1, 30))
         older = find_older_program()
         if older and self.logger.rotates and self.logger.unit_bytes() == 1 and self.dice.chance("upgrade", 2):
             with mock.patch.dict(os.environ, OTTLA=older):
