@@ -89,7 +89,8 @@ static bool make_room(struct sql_latest *latest, struct keys *keys, size_t more)
     if (cap == keys->cap) return true;
 
     struct keys larger = {NULL, keys->count, cap};
-    if ((latest->memory += (int64_t)(cap * sizeof *larger.places)) <= latest->memory_max)
+    int64_t bytes = (int64_t)(cap * sizeof *larger.places);
+    if (atomic_fetch_add(&latest->memory, bytes) + bytes <= latest->memory_max)
         larger.places = calloc(cap, sizeof *larger.places);
     if (!larger.places) {
         free_places(latest, &larger);
