@@ -3,6 +3,7 @@
 import bz2
 import gzip
 import io
+import itertools
 import lzma
 import mmap
 import os
@@ -13,7 +14,7 @@ import zipfile
 import zlib
 from unittest import mock
 
-from lib.case import case, check, equal, main
+from lib.case import Skip, case, check, equal, main, run
 from lib.collect import Host, numbered
 from lib.grants import previous_release
 from rotation import compress
@@ -98,6 +99,70 @@ def temporary_files():
         host.pack("0.log.20260131-120000", "0.log.20260131-120000.tmp", gzip.compress)
         host.collect("*", order=sorted)
         equal({os.path.basename(key) for key in host.values(by_key=True)}, {"0.log", "own.tmp"}, "the logs")
+
+
+# Appends the file REST to the file COPY, just before that is opened for the time with the number OPENING.
+LATE_WRITER = """
+#define _GNU_SOURCE
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+int open64(const char *path, int flags, ...) {
+    static int openings;
+    if (!strcmp(path, getenv("COPY")) && ++openings == atoi(getenv("OPENING"))) {
+        char bytes[4096];
+        int from = openat(AT_FDCWD, getenv("REST"), O_RDONLY), to = openat(AT_FDCWD, path, O_WRONLY | O_APPEND);
+        if (write(to, bytes, read(from, bytes, sizeof bytes)) <= 0) abort();
+        close(from);
+        close(to);
+    }
+
+    va_list more;
+    va_start(more, flags);
+    int mode = flags & O_CREAT ? va_arg(more, int) : 0;
+    va_end(more);
+    return openat(AT_FDCWD, path, flags, mode);
+}
+"""
+
+
+@case(seconds=300, needs=())
+def a_copy_gets_its_first_bytes_between_two_looks():
+    """The agent opens a new file several times to find out what it is. The bytes come before each of those in turn."""
+    if not shutil.which("cc"):
+        raise Skip("cc is not installed")
+    with Story() as host:
+        library = os.path.join(host.folder, "late.so")
+        run(["cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-"], stdin=LATE_WRITER.encode())
+
+        def begin_zip_of_temporary():
+            archive = zipped(b"\n".join(host.lines) + b"\n")
+            host.collect("*")
+            host.move("app.log", "app-2026-01-31.0.log8127364550912.tmp")
+            host.log("app.log")
+            return "app-2026-01-31.0.log.zip", archive[:21], archive[21:]
+
+        def begin_copy_at_first_start():
+            time.sleep(0.02)  # a file's times are coarse
+            return "app.log.1", b"", host.lines
+
+        for begin in (begin_zip_of_temporary, begin_copy_at_first_start):
+            for opening in itertools.count(1):
+                host.start_over()
+                host.log("app.log")
+                name, beginning, rest = begin()
+                host.write(name, beginning)
+                host.write("../rest", rest)
+
+                with mock.patch.dict(os.environ, LD_PRELOAD=library, COPY=host.path(name), REST=host.path("../rest"), OPENING=str(opening)):
+                    host.collect("*")
+                if os.path.getsize(host.path(name)) == len(beginning):
+                    break
+                host.collect("*")
+            check(opening > 2, f"the bytes never came between two openings of {name}")
 
 
 @case(seconds=300, needs=())
@@ -345,9 +410,9 @@ def a_memory_map():
     region = 4 << 20
     with Story() as host, open(host.path("app.log"), "w+b") as file:
         host.start("app.log")
-        for run in (0, 1):
-            file.truncate((run + 1) * region)
-            with mmap.mmap(file.fileno(), region, offset=run * region) as memory:
+        for index in (0, 1):
+            file.truncate((index + 1) * region)
+            with mmap.mmap(file.fileno(), region, offset=index * region) as memory:
                 for line in (b"first", b"with a \0 in it", b"last"):
                     memory.write(line + b"\n")
                     host.lines.append(line)

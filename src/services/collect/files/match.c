@@ -111,6 +111,7 @@ static bool repeats(struct plan *plan, struct member *member, int fd, int64_t si
     if (!open_member(plan, member, &content)) return false;
 
     int err = fingerprint_take(&print, &content, 0);
+    if (!err && fingerprint_is_empty(&print)) member->was_compared_empty = true;
     bool is_same = !err && !fingerprint_is_empty(&print) && descriptor_matches(fd, &print);
     if (is_same && !content_is_large_gzip_of(&content, size)) {
         int result = probe_fingerprint(plan, member, &content, INT64_MAX, &print);
@@ -660,6 +661,12 @@ static bool shows_series(struct plan *plan) {
     return has_left && has_successor;
 }
 
+/* An empty file repeats nothing. If its first bytes came after a comparison, it may be a copy after all.
+ * Later growth must not hold up the plan, since a rotated file may be written without a pause. */
+static bool was_compared_too_early(const struct member *member) {
+    return member->role == MEMBER_NEW && member->was_compared_empty && !fingerprint_is_empty(&member->print);
+}
+
 static void classify_free_members(struct plan *plan) {
     struct member *base = base_of(plan);
     bool has_compared = false;
@@ -668,6 +675,7 @@ static void classify_free_members(struct plan *plan) {
     vec_each (member, &plan->members) {
         if (member == base || member->role != MEMBER_UNDECIDED) continue;
         classify_rotated(plan, member);
+        if (was_compared_too_early(member)) plan->is_stale = true;
         has_compared = true;
     }
     if (!base || base->reason || base->role == MEMBER_UNDECIDED) return;

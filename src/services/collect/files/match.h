@@ -49,6 +49,7 @@ struct member {
 
     enum member_role role;
     bool was_live;            /* while it was empty */
+    bool was_compared_empty;  /* it had no content yet when it was compared with a possible original */
     struct fate *fate;        /* MEMBER_KNOWN */
     struct fingerprint print; /* the last three roles */
     int64_t end;              /* of a compressed file's content; 0: unknown */
