@@ -414,6 +414,20 @@ def a_reversal_drops_the_commits_that_only_the_old_source_had():
         wait_for(lambda: target[1].says_since_start("app-stranded has lost its commit of offset 50 in in-0"), "the deleted offset in the log")
 
 
+@case(300)
+def a_commit_that_is_deleted_right_after_a_reversal_goes_on_both_sides():
+    with gated_source() as source, Cluster() as target:
+        source.commit("app", "in", 7)
+        target.do("create", source=source.bootstrap)
+        target.await_commit("app", "in", 7)
+        target.do("promote")
+        source.commit("app", "in", 3)
+
+        command(target, "link", "reverse", "dr", "--yes")
+        target.ask("OffsetDelete", 0, groupId="app", topics=[{"name": "in", "partitions": [{"partitionIndex": 0}]}])
+        wait_for(lambda: source.committed("app", "in") is None, "the old source's commit to go", 60)
+
+
 def pretend_committing(source, producer, is_committing):
     def add(body):
         if is_committing():

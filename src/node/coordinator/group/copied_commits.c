@@ -15,7 +15,8 @@
  * fence, and what was read at the source under an earlier one is refused.
  *
  * A commit that the source has deleted goes only if it is what the link wrote last, and the group has had no
- * members here. So cleaning up the source after a move harms no group that has moved.
+ * members here. So cleaning up the source after a move harms no group that has moved. A commit from before
+ * the link, which a reversal has left, goes too.
  *
  * A rewind brings commits back to the cut. After a reversal that is not enough: what the group made of the
  * records may have been cut from another topic, so it must read them again. A commit from before the reversal
@@ -98,7 +99,10 @@ static void copy_commit(struct group_shard *s, const struct group_copied_commits
     const struct committed *here = g ? offsets_get(&g->offsets, name, commit->partition_index) : NULL;
 
     if (commit->offset < 0) {
-        if (here && here->offset == commit->previous_offset && !has_had_members(g, q->link_created_ms))
+        if (!here) return;
+
+        bool is_copy = here->offset == commit->previous_offset && !has_had_members(g, q->link_created_ms);
+        if (is_copy || here->moved_ms < q->link_created_ms)
             record_offset_tombstone(s, q->group_id, name, commit->partition_index);
         return;
     }

@@ -212,7 +212,8 @@ static int16_t take_topic(struct group_reader *r, struct source_group *g, const 
     return error;
 }
 
-/* Adds the commits that were copied, and that the group has no more. g's commits are sorted. */
+/* Adds the commits that the group has no more. g's commits are sorted. One that was not written yet counts
+ * too, because it would have replaced a commit from before a reversal. It matches no offset here. */
 static void note_deletions(const struct group_reader *r, struct source_group *g,
                            const struct source_group *old) {
     const struct work *w = r->groups->work;
@@ -220,13 +221,14 @@ static void note_deletions(const struct group_reader *r, struct source_group *g,
 
     for (const struct source_commit *before = old->commits.at; before < old->commits.at + old->commits.n;
          before++) {
-        if (before->written_offset < 0) continue;
+        bool is_unwritten = before->written_offset < 0;
+        if (is_unwritten && before->offset < 0) continue;
         if (told_n && bsearch(before, g->commits.at, told_n, sizeof *before, compare_commits)) continue;
 
         const struct topic *topic = image_topic_by_id(w->image, &before->topic_id);
         const struct linked_topic *t = topic ? work_topic(w, kstr_of(topic->name)) : NULL;
-        if (!t || t->mirror.state != MIRROR_FOLLOWING || t->mirror.revision != before->written_revision)
-            continue;
+        if (!t || t->mirror.state != MIRROR_FOLLOWING) continue;
+        if (!is_unwritten && t->mirror.revision != before->written_revision) continue;
 
         vec_push(&g->commits,
                  (struct source_commit){.topic_id = before->topic_id,
@@ -234,8 +236,8 @@ static void note_deletions(const struct group_reader *r, struct source_group *g,
                                         .offset = -1,
                                         .moved_ms = before->offset < 0 ? before->moved_ms : clock_mono_ms(),
                                         .fence = r->fence,
-                                        .written_offset = before->written_offset,
-                                        .written_revision = before->written_revision});
+                                        .written_offset = is_unwritten ? INT64_MAX : before->written_offset,
+                                        .written_revision = t->mirror.revision});
     }
 }
 
