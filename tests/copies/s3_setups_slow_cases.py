@@ -121,6 +121,7 @@ def lock_tiering():
     with Bucket(has_lock=True) as bucket, tiered_log(environment(bucket)) as (broker, log):
         log.wait_until_remote(4)
         equal(log.read(), list(range(5)), "the records")
+        wait_for(lambda: any(request.method == "DELETE" for request in bucket.requests), "a heartbeat to be deleted first", 60)
         configure(broker, 2, "t", retention_ms=1)
         wait_for_log(broker, "expires noncurrent versions")
 

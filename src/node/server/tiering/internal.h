@@ -162,8 +162,9 @@ struct tiering {
     int64_t interval_ms;
     _Atomic bool stopping;
     _Atomic bool store_answered; /* it was the right one, and took this node's keys, once in this run */
-    bool is_first_use;           /* the cluster had not used the store when the part started */
-    _Atomic int64_t checked_ms;  /* when the store has last answered a check (behind.c); monotonic */
+    atomic_bool has_warned_of_versions;
+    bool is_first_use;          /* the cluster had not used the store when the part started */
+    _Atomic int64_t checked_ms; /* when the store has last answered a check (behind.c); monotonic */
     _Atomic enum standing standing;
     struct heartbeat heartbeat; /* its job's */
 

@@ -222,14 +222,13 @@ int tiering_check_store(struct tiering *t, struct strbuf *problem) {
 /* The manifest goes first: while it is there, the segment is whole. */
 int tiering_delete_objects(struct tiering *t, const char *key, struct strbuf *problem) {
     char name[REMOTE_NAME_MAX];
-    bool has_warned = object_store_delete_warning(t->store);
     int err = 0;
     for (int object = REMOTE_MANIFEST; object >= 0 && !err; object--)
         err = object_store_delete(t->store, remote_name(key, (enum remote_object)object, name), problem);
     if (!err) strbuf_reset(problem); /* the store mentions an object that was gone already */
 
-    const char *warning = has_warned ? NULL : object_store_delete_warning(t->store);
-    if (warning) LOG_WARN("tiering", "%s", warning);
+    const char *warning = object_store_delete_warning(t->store);
+    if (warning && !atomic_exchange(&t->has_warned_of_versions, true)) LOG_WARN("tiering", "%s", warning);
     return err;
 }
 
