@@ -46,6 +46,12 @@ def is_held(port):
     return False
 
 
+def release_ports():
+    """Gives back all ports of this process. One that runs case after case would otherwise use up the range."""
+    while HELD:
+        HELD.pop().close()
+
+
 def free_port():
     """A port that no other test will use while this process lives."""
     first, last = (int(p) for p in os.environ.get("TEST_PORTS", "22000-22999").split("-"))

@@ -3,6 +3,7 @@
 import contextlib
 
 from lib import postgres
+from lib.broker import release_ports
 from sweeps.postgres.hazards import HAZARDS
 from sweeps.postgres.judge import demand_equal_copy, wait_until
 from sweeps.postgres.migrations import MIGRATIONS
@@ -64,4 +65,5 @@ def play(world):
 
 def run_case(_, trial):
     with contextlib.ExitStack() as stack, contextlib.suppress(Over):
+        stack.callback(release_ports)
         play(World(trial, stack))
