@@ -48,6 +48,53 @@ def a_renamed_masked_column_stops_the_task():
 
 
 @case(seconds=600, needs=())
+def a_renamed_excluded_column_stops_the_task():
+    rename, insert = "alter table {t} rename pin to code", "insert into {t} values (1, 'sesame')"
+    swap = f"{rename}; alter table {{t}} rename note to pin; alter table {{t}} rename code to note"
+    create = "create table {t} (id int primary key, pin bytea, note bytea)"
+    # What happens to each table while the connector is stopped, and the name that would expose its column.
+    stories = {
+        "renamed": ([rename, insert], "renamed.code"),
+        "moved": (["alter table moved rename to away", insert.format(t="away")], "away.pin"),
+        "replaced": (["alter table {t} drop note", rename, insert, "alter table {t} drop code, add other bytea"], "replaced.code"),
+        "swapped": ([swap, insert, swap], "swapped.note"),
+        "unseen": ([create, "insert into {t} values (0)", rename, "alter table {t} add more int", insert], "unseen.code"),
+    }
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows(";".join(create.format(t=table) for table in stories if table != "unseen"))
+        excluded = ",".join(f"public.{table}.pin" for table in stories)
+        start(node, database, "one", {"column.exclude.list": excluded, "snapshot.after.migration": "false"})
+
+        for table, (statements, exposed) in stories.items():
+            stop(node, database, "one")
+            database.rows(";".join(statements).format(t=table))
+            node.resume("one")
+            task = node.wait_trace("one", f"public.{exposed}. Add that name to column.exclude.list")
+            equal(task["state"], "FAILED", f"the task after the story of {table}")
+
+            excluded += f",public.{exposed}"
+            node.change("one", {"column.exclude.list": excluded})
+            row = values_of(node.wait_records(f"one.public.{exposed.split('.')[0]}", 2 if table == "unseen" else 1))[-1]["after"]
+            equal({name: value for name, value in row.items() if value}, {"id": 1}, f"the row of {table}")
+
+
+@case(seconds=600, needs=())
+def excluded_columns_of_partitions_and_keys():
+    with logical_postgres() as database, ConnectNode() as node:
+        partition = "create table cards_{0} partition of cards for values in ({0}); insert into cards values ({0}, 'sesame')".format
+        database.rows(f"create table cards (id int primary key, pin text) partition by list (id); {partition(1)}")
+        start(node, database, "one", {"column.exclude.list": ".*pin,cards.typo,.*id"})
+        for words in ("not excluded from the records' keys", "No column matches pattern 2 of column.exclude.list"):
+            equal(node.wait_trace("one", words)["state"], "RUNNING", "the task that warns")
+
+        stop(node, database, "one")
+        database.rows(f"alter table cards rename pin to code; {partition(2)}")
+        node.resume("one")
+        check("under the name public.cards.code" in node.wait_failed("one"), "the task's trace lacks the new name")
+        equal(node.records("one.public.cards_2"), [], "the records of the new partition")
+
+
+@case(seconds=600, needs=())
 def masks_that_hide_nothing():
     with logical_postgres() as database, ConnectNode() as node:
         database.rows("create table people (mail text primary key, pin text, age int, photo bytea)")

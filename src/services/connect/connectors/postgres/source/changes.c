@@ -93,8 +93,8 @@ static int describe_table(struct cdc_changes *changes, struct relation *relation
     int rc = wait_for_commit(changes, error);
     if (!rc) rc = cdc_describe_relation(changes->catalog, described, table, error);
     if (!rc) rc = cdc_table_shape(table, settings, error);
-    if (!rc) rc = cdc_masked_check(&changes->events->masked, table, settings, error);
-    if (!rc) cdc_masked_note(&changes->events->masked, table, settings);
+    if (!rc) rc = cdc_hidden_check(&changes->events->hidden, table, settings, error);
+    if (!rc) cdc_hidden_note(&changes->events->hidden, table, settings);
     if (!rc) rc = cdc_table_make_schemas(table, &settings->modes, &changes->events->schemas, error);
 
     for (int i = 0; i < table->columns_n; i++)

@@ -233,16 +233,18 @@ static void warn_of_missing_tables(const struct cdc_check *check, struct cdc_lis
                settings->signal_table);
 }
 
-/* ---- masks ---- */
+/* ---- hidden columns ---- */
 
-static void warn_of_masked_keys(struct connect_task *task, const struct cdc_table *table) {
+static void warn_of_hidden_keys(struct connect_task *task, const struct cdc_table *table,
+                                const struct cdc_settings *settings) {
     for (int i = 0; i < table->key_n; i++) {
         const struct cdc_column *column = &table->columns[table->key[i]];
-        if (column->mask && column->mask->kind != CDC_MASK_TRUNCATE)
+        bool is_excluded = settings->columns.exclude.n && !column->is_in_value;
+        if (is_excluded || (column->mask && column->mask->kind != CDC_MASK_TRUNCATE))
             task->warn(task,
-                       "The column %s of %s is not masked in the records' keys. Choose another key with "
+                       "The column %s of %s is not %s the records' keys. Choose another key with "
                        "message.key.columns.",
-                       column->name, table->qualified_name);
+                       column->name, table->qualified_name, is_excluded ? "excluded from" : "masked in");
     }
 }
 
@@ -273,6 +275,43 @@ static void warn_of_unused_masks(const struct cdc_check *check, struct hashmap *
     }
 }
 
+/* Such a pattern is mistyped, or its column was renamed before the connector saw it. Unpublished columns
+ * count too, because we advise users to exclude generated ones. */
+static int check_exclusions(const struct cdc_check *check, struct connect_error *error) {
+    const struct cdc_patterns *patterns = &check->settings->columns.exclude;
+    if (!patterns->n) return 0;
+
+    struct postgres *db = check->db;
+    struct pg_result *result;
+    int rc = cdc_query(db, &result, error,
+                       "SELECT nspname, relname, attname FROM pg_attribute "
+                       " JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace "
+                       "WHERE relkind IN ('r', 'p') AND attnum > 0 AND NOT attisdropped "
+                       " AND nspname NOT IN ('pg_catalog', 'information_schema')");
+    if (rc) return rc;
+
+    struct strbuf unused;
+    strbuf_init(&unused, NAMES_TEXT);
+    for (int i = 0; i < patterns->n; i++) {
+        const struct cdc_patterns one = {patterns->at + i, 1};
+        bool matches = false;
+        for (int row = 0; row < db->pq.ntuples(result) && !matches; row++)
+            matches =
+                cdc_patterns_find(&one, postgres_text(db, result, row, 0), postgres_text(db, result, row, 1),
+                                  postgres_text(db, result, row, 2)) >= 0;
+        if (!matches) strbuf_addf(&unused, "%spattern %d", unused.len ? ", " : "", i + 1);
+    }
+    db->pq.clear(result);
+
+    if (unused.len)
+        check->task->warn(
+            check->task,
+            "No column matches %s of column.exclude.list. A pattern must match all of SCHEMA.TABLE.COLUMN.",
+            strbuf_str(&unused));
+    strbuf_free(&unused);
+    return 0;
+}
+
 /* ---- keys and topics ---- */
 
 /* Why two rows may have the same key in the topic, or NULL. Whoever configures a key vouches for it. */
@@ -293,7 +332,7 @@ static int check_columns(const struct cdc_check *check, const struct cdc_listed 
     if (!rc) rc = cdc_table_shape(table, check->settings, error);
     if (rc) return rc;
 
-    if (check->task) warn_of_masked_keys(check->task, table);
+    if (check->task) warn_of_hidden_keys(check->task, table, check->settings);
     if (table->unsent_column && check->task)
         check->task->warn(check->task,
                           "Records lack the generated column %s of %s, because PostgreSQL does not send it. "
@@ -351,7 +390,7 @@ static int check_keys_and_topics(const struct cdc_check *check, struct cdc_list 
         struct cdc_table *table =
             cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
         rc = cdc_table_choose_names(table, check->settings, error);
-        if (!rc && (may_have_odd_key || check->settings->masks.n))
+        if (!rc && (may_have_odd_key || check->settings->masks.n || check->settings->columns.exclude.n))
             rc = check_columns(check, listed, table, error);
         if (rc)
             cdc_table_destroy(table);
@@ -373,6 +412,7 @@ int cdc_check_tables(const struct cdc_check *check, struct cdc_list *list, struc
     if (!rc) rc = check_keys_and_topics(check, list, error);
     if (!rc && check->task) rc = check_operations(check, list, error);
     if (!rc && check->task) rc = check_logged(check, error);
+    if (!rc && check->task) rc = check_exclusions(check, error);
     if (!rc && check->task) warn_of_missing_tables(check, list);
     if (rc || !check->will_read) return rc;
 

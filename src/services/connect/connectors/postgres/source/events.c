@@ -56,7 +56,7 @@ void cdc_events_free(struct cdc_events *events) {
     vec_free(&events->announcements);
     cdc_events_forget_signals(events);
     vec_free(&events->signals);
-    cdc_masked_free(&events->masked);
+    cdc_hidden_free(&events->hidden);
     forget_counts(events);
     vec_free(&events->counts);
     free(events->boundary_topic);

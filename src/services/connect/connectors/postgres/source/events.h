@@ -5,7 +5,7 @@
 #ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_EVENTS_H
 #define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_EVENTS_H
 
-#include "services/connect/connectors/postgres/source/masked_columns.h"
+#include "services/connect/connectors/postgres/source/hidden_columns.h"
 #include "services/connect/connectors/postgres/source/pgoutput.h"
 #include "services/connect/connectors/postgres/source/table.h"
 #include "services/connect/interfaces/source.h"
@@ -38,7 +38,7 @@ struct cdc_events {
     struct connect_header context[CDC_CONTEXT_HEADERS];
 
     VEC(struct cdc_signal) signals; /* until signals.h has handled them */
-    struct cdc_masked_columns masked;
+    struct cdc_hidden_columns hidden;
 
     /* Of the current transaction, with provide.transaction.metadata. */
     int64_t events;

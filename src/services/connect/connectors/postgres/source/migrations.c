@@ -105,9 +105,9 @@ static void load_fingerprint(struct cdc_migrations *migrations, const struct sou
 }
 
 void cdc_migrations_init(struct cdc_migrations *migrations, const struct cdc_check *check,
-                         struct cdc_masked_columns *masked, const struct source_offset *offsets,
+                         struct cdc_hidden_columns *hidden, const struct source_offset *offsets,
                          int offsets_n) {
-    *migrations = (struct cdc_migrations){.check = *check, .masked = masked};
+    *migrations = (struct cdc_migrations){.check = *check, .hidden = hidden};
     hashmap_init(&migrations->fingerprints, clock_entropy());
 
     struct arena arena;
@@ -469,7 +469,10 @@ static int note_hidden_columns(const struct cdc_migrations *migrations, const st
 
     struct cdc_table *table = cdc_table_create(listed->id, listed->schema, listed->name, listed->identity);
     int rc = cdc_describe_listed(check->db, settings, listed, table, error);
-    if (!rc) cdc_masked_note(migrations->masked, table, settings);
+
+    /* The next change may be in a new partition, which never had the column's former name. */
+    if (!rc && listed->root) rc = cdc_hidden_check(migrations->hidden, table, settings, error);
+    if (!rc) cdc_hidden_note(migrations->hidden, table, settings);
     if (!rc) *count = cdc_count_hidden_columns(table, settings);
     cdc_table_destroy(table);
     return rc;

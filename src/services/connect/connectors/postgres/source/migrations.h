@@ -19,7 +19,7 @@ struct cdc_migrations {
 
     /* private */
     struct cdc_check check;
-    struct cdc_masked_columns *masked;
+    struct cdc_hidden_columns *hidden;
     struct hashmap fingerprints; /* by their partitions */
     bool has_unstored;
     bool is_inherited; /* the connector began in Debezium, or in an ottla that sent no table again */
@@ -27,9 +27,9 @@ struct cdc_migrations {
     int64_t next_poll_ms; /* monotonic */
 };
 
-/* It copies the fingerprints that are among the offsets. Each review adds to `masked`, which it borrows. */
+/* It copies the fingerprints that are among the offsets. Each review adds to `hidden`, which it borrows. */
 void cdc_migrations_init(struct cdc_migrations *migrations, const struct cdc_check *check,
-                         struct cdc_masked_columns *masked, const struct source_offset *offsets,
+                         struct cdc_hidden_columns *hidden, const struct source_offset *offsets,
                          int offsets_n);
 void cdc_migrations_free(struct cdc_migrations *migrations); /* also if it is zeroed */
 /* The past does not matter, because all tables are about to be read for a new slot. */

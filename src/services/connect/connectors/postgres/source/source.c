@@ -290,7 +290,7 @@ static int open_source(struct source *source, const struct connect_config *confi
     settings->target.application = source->application;
     settings->pipeline = task->pipeline;
     cdc_migrations_init(&source->migrations, &(struct cdc_check){&source->server.catalog, settings, task},
-                        &source->events.masked, offsets, offsets_n);
+                        &source->events.hidden, offsets, offsets_n);
 
     bool has_offset = false;
     source->partition = make_partition(settings->prefix);
@@ -300,7 +300,7 @@ static int open_source(struct source *source, const struct connect_config *confi
     }
 
     if (!rc) rc = cdc_events_init(&source->events, settings, task, clock_entropy(), &problem->error);
-    if (!rc) cdc_masked_load(&source->events.masked, offsets, offsets_n);
+    if (!rc) cdc_hidden_load(&source->events.hidden, offsets, offsets_n);
     if (!rc) rc = cdc_server_open(&source->server, settings, task->guards, &task->is_stopping, problem);
     if (!rc) rc = prepare(source, has_offset, problem);
     if (!rc) cdc_signals_load(&source->signals, offsets, offsets_n, &source->migrations.due);
@@ -475,7 +475,10 @@ static int poll_with_slot(struct source *source, struct source_batch *batch, int
 
 static int poll_without_slot(struct source *source, struct source_batch *batch, int wait_ms,
                              struct connect_error *error) {
-    if (source->position.is_in_snapshot) return poll_snapshot(source, batch, wait_ms, error);
+    if (source->position.is_in_snapshot) {
+        int rc = poll_snapshot(source, batch, wait_ms, error);
+        return rc ? rc : cdc_hidden_store(&source->events.hidden, batch, error);
+    }
 
     cdc_server_close(&source->server);
     source->task->behind_ms = 0;
@@ -494,7 +497,7 @@ static int poll_source(void *instance, struct source_batch *batch, int wait_ms, 
         rc = cdc_signals_handle(&source->signals, &source->server.catalog, &source->events,
                                 &source->migrations.due, batch, error);
     cdc_migrations_note_sent(&source->migrations, &source->events);
-    if (!rc) rc = cdc_masked_store(&source->events.masked, batch, error);
+    if (!rc) rc = cdc_hidden_store(&source->events.hidden, batch, error);
     if (!rc) rc = cdc_migrations_store(&source->migrations, batch, error);
     return as_source_error(rc);
 }

@@ -6,7 +6,8 @@
 
 struct cdc_column {
     const char *name;
-    int number; /* pg_attribute.attnum; 0 if it has been dropped or renamed since the change */
+    int number;             /* pg_attribute.attnum; 0 if it has been dropped or renamed since the change */
+    bool is_number_guessed; /* no column has its name today, so this is the one in its place */
     struct cdc_type type;
     const char *type_name; /* "VARCHAR"; NULL if the column has been dropped or altered since the change */
     bool is_optional;
