@@ -115,6 +115,27 @@ def mistyped_tables():
 
 
 @case(seconds=600, needs=())
+def a_later_table_without_a_key_stays_out_of_a_filtered_publication():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int primary key)")
+        start(node, database, "one", {"publication.autocreate.mode": "filtered"})
+
+        keyed = "create table {0} (id int primary key); insert into {0} values (1)".format
+        database.rows("create table bare (id int); insert into bare values (1); create table tree (id int) partition by list (id);"
+                      f"create table leaf partition of tree default; {keyed('second')}")  # fmt: skip
+        node.wait_records("one.public.second", 1)
+        check("ALTER PUBLICATION" not in node.wait_trace("one", "public.bare, public.leaf")["trace"], "advice that would make updates fail")
+
+        stop(node, database, "one")
+        database.rows(keyed("third"))
+        node.resume("one")
+        node.wait_records("one.public.third", 1)
+
+        database.rows("update bare set id = 2; delete from tree; alter table bare add primary key (id)")
+        equal(values_of(node.wait_records("one.public.bare", 1))[0]["after"], {"id": 2}, "the row, once its table has a key")
+
+
+@case(seconds=600, needs=())
 def locks_of_the_application():
     with logical_postgres() as database, ConnectNode() as node, pgwire.Connection(database.port) as application:
         database.rows("create table items (id int primary key); create table beats (id int primary key); insert into beats values (1)")

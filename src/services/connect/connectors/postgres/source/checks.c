@@ -50,6 +50,14 @@ static bool will_be_added(struct cdc_list *list, const struct cdc_listed *table)
     return false;
 }
 
+bool cdc_is_safe_to_publish(struct cdc_list *list, const struct cdc_listed *table) {
+    if (!table->is_partitioned) return !table->lacks_identity && !table->has_unsent_identity;
+
+    vec_each (other, list)
+        if (other->root == table->root && (other->lacks_identity || other->has_unsent_identity)) return false;
+    return true;
+}
+
 enum scope { ALL_TABLES, ADDED_TABLES, PUBLISHED_TABLES };
 
 static int check_identities(struct cdc_list *list, enum scope scope, struct connect_error *error) {
@@ -139,6 +147,9 @@ static int check_published(const struct cdc_check *check, struct cdc_list *list,
     vec_each (table, list) {
         gets_any |= table->is_wanted && table->is_published;
         if (!table->is_wanted || table->is_published) continue;
+
+        /* publication.c has warned of it, and the advice below would make its updates fail. */
+        if (settings->publish == CDC_PUBLISH_FILTERED && !cdc_is_safe_to_publish(list, table)) continue;
 
         /* A partitioned table has no rows of its own, and its partitions are judged by themselves. */
         enum absence absence = judge_absence(list, table);

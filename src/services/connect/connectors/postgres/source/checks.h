@@ -18,6 +18,8 @@ struct cdc_check {
 /* Call it before the wanted tables, or all tables, are published. OE_INVALID: PostgreSQL would then refuse
  * the application's updates. */
 int cdc_check_identities(struct cdc_list *list, bool is_for_all, struct connect_error *error);
+/* Would PostgreSQL still allow updates of the table, and of all partitions in its tree? */
+bool cdc_is_safe_to_publish(struct cdc_list *list, const struct cdc_listed *table);
 /* Call it once the publication exists. */
 int cdc_check_tables(const struct cdc_check *check, struct cdc_list *list, struct cdc_problem *problem);
 

@@ -36,7 +36,7 @@ static int add_wanted_tables(struct postgres *db, const struct cdc_settings *set
     strbuf_adds(&sql, " ADD TABLE ");
 
     vec_each (table, list) {
-        if (!table->is_wanted || table->is_member) continue;
+        if (!table->is_wanted || table->is_member || !cdc_is_safe_to_publish(list, table)) continue;
         if (n++) strbuf_adds(&sql, ", ");
         cdc_listed_add_name(table, &sql);
     }
@@ -52,8 +52,21 @@ static bool wants_any(struct cdc_list *list) {
     return false;
 }
 
-static int change_publication(struct postgres *db, const struct cdc_settings *settings, bool exists,
-                              struct cdc_problem *problem) {
+/* The application may create a table without a key at any time. That must neither stop a connector that has
+ * begun, nor keep it from publishing other tables. */
+static int check_new_members(const struct cdc_check *check, struct cdc_list *list,
+                             struct connect_error *error) {
+    bool is_filtered = check->settings->publish == CDC_PUBLISH_FILTERED;
+    int rc = cdc_check_identities(list, !is_filtered, error);
+    if (!rc || !is_filtered || !check->task || check->is_new) return rc;
+
+    check->task->warn(check->task, "Some tables are not published, and so are not read. %s", error->message);
+    return 0;
+}
+
+static int change_publication(const struct cdc_check *check, bool exists, struct cdc_problem *problem) {
+    struct postgres *db = check->db;
+    const struct cdc_settings *settings = check->settings;
     struct connect_error *error = &problem->error;
     bool is_filtered = settings->publish == CDC_PUBLISH_FILTERED;
 
@@ -63,7 +76,7 @@ static int change_publication(struct postgres *db, const struct cdc_settings *se
         problem->key = "table.include.list";
         rc = connect_fail(error, OE_INVALID, "No table matches. A pattern matches all of SCHEMA.TABLE.");
     }
-    if (!rc && settings->publish != CDC_PUBLISH_EMPTY) rc = cdc_check_identities(&list, !is_filtered, error);
+    if (!rc && settings->publish != CDC_PUBLISH_EMPTY) rc = check_new_members(check, &list, error);
 
     db->state[0] = 0;
     if (!rc && !exists) rc = create_publication(db, settings, error);
@@ -78,8 +91,10 @@ static int change_publication(struct postgres *db, const struct cdc_settings *se
                         cause.message, settings->publication);
 }
 
-static int ensure_publication(struct postgres *db, const struct cdc_settings *settings,
-                              struct cdc_problem *problem) {
+static int ensure_publication(const struct cdc_check *check, struct cdc_problem *problem) {
+    struct postgres *db = check->db;
+    const struct cdc_settings *settings = check->settings;
+
     struct pg_result *result;
     int rc = postgres_query(db, "SELECT puballtables FROM pg_publication WHERE pubname = $1",
                             &settings->publication, 1, &result, &problem->error);
@@ -99,7 +114,7 @@ static int ensure_publication(struct postgres *db, const struct cdc_settings *se
                             settings->publication);
 
     if (exists && settings->publish != CDC_PUBLISH_FILTERED) return 0;
-    return change_publication(db, settings, exists, problem);
+    return change_publication(check, exists, problem);
 }
 
 static bool is_duplicate(const struct postgres *db) {
@@ -108,13 +123,14 @@ static bool is_duplicate(const struct postgres *db) {
 
 /* Connectors share a publication by default, so another one may create it, or add a table, at the same
  * moment. PostgreSQL then reports a duplicate, and the next attempt sees the other's change. */
-static int begin_with_publication(struct postgres *db, const struct cdc_settings *settings,
-                                  struct cdc_problem *problem) {
+static int begin_with_publication(const struct cdc_check *check, struct cdc_problem *problem) {
+    struct postgres *db = check->db;
+
     for (int races = 0;; races++) {
         db->state[0] = 0;
         int rc = postgres_run(db, "BEGIN; SET LOCAL lock_timeout = '5s'", &problem->error);
-        if (!rc) rc = cdc_set_identities(db, settings, problem);
-        if (!rc) rc = ensure_publication(db, settings, problem);
+        if (!rc) rc = cdc_set_identities(db, check->settings, problem);
+        if (!rc) rc = ensure_publication(check, problem);
 
         if (!rc || !is_duplicate(db) || races == RACES_MAX) return rc;
 
@@ -128,7 +144,7 @@ int cdc_publication_prepare(const struct cdc_check *check, struct cdc_problem *p
     struct cdc_list list = {0};
 
     problem->key = "publication.autocreate.mode";
-    int rc = begin_with_publication(db, check->settings, problem);
+    int rc = begin_with_publication(check, problem);
     if (!rc) rc = cdc_list_tables(db, check->settings, &list, &problem->error);
     if (!rc) rc = cdc_check_tables(check, &list, problem);
     cdc_list_free(db, &list);
@@ -141,7 +157,7 @@ int cdc_publication_extend(const struct cdc_check *check, struct cdc_problem *pr
     struct postgres *db = check->db;
     if (check->settings->publish != CDC_PUBLISH_FILTERED) return 0;
 
-    int rc = change_publication(db, check->settings, true, problem);
+    int rc = change_publication(check, true, problem);
     if (rc == OE_AGAIN || rc == OE_CLOSED) return rc;
 
     /* If a table has just been renamed, dropped or published, the next review sees that. */

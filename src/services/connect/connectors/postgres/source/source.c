@@ -530,7 +530,9 @@ static int try_server(struct cdc_server *server, const struct cdc_settings *sett
     return rc == OE_AGAIN && !strcmp(server->catalog.state, "55P03") ? 0 : rc;
 }
 
-/* `filtered` cannot be the default: it misses a new table's changes until the connector has published it. */
+/* No publication avoids this without losing changes. PostgreSQL sends an update or a delete only if the table
+ * was published for it at that time, which is also when it demands a replica identity. So `filtered` misses a
+ * new table's first changes. Adding a publication of all inserts would leave deleted rows in the topic. */
 static void warn_of_later_tables(struct postgres *db, const struct cdc_settings *settings,
                                  struct connect_problems *problems) {
     if (settings->publish != CDC_PUBLISH_ALL || settings->snapshot_mode == CDC_SNAPSHOT_INITIAL_ONLY) return;
