@@ -136,6 +136,25 @@ def a_later_table_without_a_key_stays_out_of_a_filtered_publication():
 
 
 @case(seconds=600, needs=())
+def a_refused_schema_names_the_row_with_nan():
+    with logical_postgres() as database, ConnectNode() as node:
+        database.rows("create table items (id int, mail text, price numeric(5, 2) not null, primary key (id, mail));"
+                      "insert into items values (7, 'sesame', 'NaN')")  # fmt: skip
+        start(node, database, "one", {"value.converter": "io.confluent.connect.avro.AvroConverter", "column.mask.with.3.chars": ".*mail"})
+
+        # The registry has accepted the optional field, and refuses the required one.
+        database.rows("insert into items values (8, '', 1)")
+        trace = node.wait_failed("one")
+        for words in ("one.public.items-value", "public.items with id=7 and mail=... ", "column price has NaN", "compatibility NONE"):
+            check(words in trace, f"the trace lacks {words!r}: {trace}")
+
+        node.expect(200, "PUT", "/config/one.public.items-value", {"compatibility": "NONE"})
+        stop(node, database, "one")
+        node.resume("one")
+        node.wait_records("one.public.items", 2)
+
+
+@case(seconds=600, needs=())
 def locks_of_the_application():
     with logical_postgres() as database, ConnectNode() as node, pgwire.Connection(database.port) as application:
         database.rows("create table items (id int primary key); create table beats (id int primary key); insert into beats values (1)")

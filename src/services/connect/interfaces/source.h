@@ -22,6 +22,12 @@ struct source_offset {
  * instance is due to be replaced (source_batch_needs_restart). */
 enum { SOURCE_RECORDS_ENOUGH = 20000 };
 
+/* Says which record of a topic has had another schema than the rest, and why. A registry may refuse that
+ * schema, or the usual one after it, and cannot name the record itself. */
+struct source_schema_note {
+    char *topic, *text;
+};
+
 struct source_batch {
     struct arena *arena; /* emptied after each batch */
     size_t bytes_enough;
@@ -30,6 +36,9 @@ struct source_batch {
 
     const struct connect_schemas *schemas; /* the source's pool */
     bool is_in_snapshot;                   /* the source sets it while a new instance would begin all over */
+
+    const struct source_schema_note *notes; /* the instance owns them; they stay from poll to poll */
+    int notes_n;
 };
 
 /* A new instance begins with an empty pool. */

@@ -180,6 +180,14 @@ static int find_target(struct connect_source_writer *writer, const char *topic, 
     return 0;
 }
 
+static int fail_conversion(const struct source_batch *batch, int index, const char *cause,
+                           struct connect_error *error) {
+    for (int i = 0; i < batch->notes_n; i++)
+        if (!strcmp(batch->notes[i].topic, batch->records.at[index].topic))
+            return connect_fail(error, OE_INVALID, "%s %s", cause, batch->notes[i].text);
+    return connect_fail(error, OE_INVALID, "%s", cause);
+}
+
 static int add_record(struct connect_source_writer *writer, const struct source_batch *batch, int index,
                       int64_t now_ms, struct connect_error *error) {
     struct connect_record record = batch->records.at[index];
@@ -189,6 +197,7 @@ static int add_record(struct connect_source_writer *writer, const struct source_
     int err =
         connect_chain_encode(&writer->run->chain, &record, &writer->slice, &encoded, &is_dropped, &fault);
     if (!err && is_dropped) return 0;
+    if (err == OE_INVALID) return fail_conversion(batch, index, fault.error.message, error);
     if (!err) err = find_target(writer, record.topic, &fault);
 
     if (err == OE_MALFORMED) return leave_out(writer, index, record.topic, &fault, error);

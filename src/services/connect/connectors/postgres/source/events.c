@@ -8,7 +8,7 @@
 #include "services/connect/connectors/postgres/source/exact.h"
 #include "services/connect/connectors/postgres/source/masks.h"
 
-enum { SEQUENCE_TEXT = 48 };
+enum { SEQUENCE_TEXT = 48, NOTE_TEXT = 1024, KEY_BYTES_SHOWN = 64 };
 
 int cdc_events_init(struct cdc_events *events, const struct cdc_settings *settings, struct connect_task *task,
                     uint64_t seed, struct connect_error *error) {
@@ -53,6 +53,12 @@ void cdc_events_forget_signals(struct cdc_events *events) {
 }
 
 void cdc_events_free(struct cdc_events *events) {
+    vec_each (note, &events->notes) {
+        free(note->topic);
+        free(note->text);
+    }
+    vec_free(&events->notes);
+
     vec_free(&events->announcements);
     cdc_events_forget_signals(events);
     vec_free(&events->signals);
@@ -141,12 +147,54 @@ static int read_both_values(const struct work *w, int i) {
     return read_value(w, i, old, &w->old_values[i]);
 }
 
+/* The text goes into the task's status, so it has no hidden or long value. */
+static void add_row_key(const struct cdc_change *change, struct strbuf *out) {
+    const struct cdc_table *table = change->table;
+    for (int i = 0; i < table->key_n; i++) {
+        int place = table->key[i];
+        const struct cdc_column *column = &table->columns[place];
+        struct kstr value = change->new_row.values ? new_text(change, place) : change->old_row.values[place];
+        if (!column->is_in_value || column->mask || value.len < 0 || value.len > KEY_BYTES_SHOWN)
+            value = KSTR("...");
+        strbuf_addf(out, " %s %s=%.*s", i ? "and" : "with", column->name, value.len, value.s);
+    }
+}
+
+static struct source_schema_note *find_or_add_note(struct cdc_events *events, const char *topic) {
+    vec_each (note, &events->notes)
+        if (!strcmp(note->topic, topic)) return note;
+
+    vec_push(&events->notes, (struct source_schema_note){xstrdup(topic)});
+    return &events->notes.at[events->notes.n - 1];
+}
+
+/* Only for a column's first such row, because that one brings the new schema. */
+static void note_variant(const struct work *w, int i, const char *finding) {
+    struct cdc_table *table = w->change->table;
+    if (table->columns[i].has_schema_note) return;
+    table->columns[i].has_schema_note = true;
+
+    struct strbuf key;
+    strbuf_init(&key, NOTE_TEXT);
+    add_row_key(w->change, &key);
+
+    struct source_schema_note *note = find_or_add_note(w->events, table->topic);
+    free(note->text);
+    note->text = xasprintf("A row of %s%s needed a schema of its own, because its column %s has %s. The "
+                           "compatibility NONE allows both schemas.",
+                           table->qualified_name, strbuf_str(&key), table->columns[i].name, finding);
+    strbuf_free(&key);
+    w->batch->notes = w->events->notes.at;
+    w->batch->notes_n = w->events->notes.n;
+}
+
 static int read_column(struct work *w, int i) {
     int rc = read_both_values(w, i);
     if (rc == OE_RANGE) {
         struct cdc_column *column = vary_column(w, i);
         if (!column) return OE_LIMIT;
         column->type = (struct cdc_type){CDC_TEXT};
+        note_variant(w, i, "a value that can only be sent as text");
         rc = read_both_values(w, i);
     }
     if (rc || w->table->columns[i].is_optional) return rc;
@@ -157,6 +205,10 @@ static int read_column(struct work *w, int i) {
         struct cdc_column *column = vary_column(w, i);
         if (!column) return OE_LIMIT;
         column->is_optional = true;
+        note_variant(w, i,
+                     column->type.kind == CDC_NUMERIC
+                         ? "NaN, infinity or null, which a required decimal cannot express"
+                         : "null in a required field");
     }
     return 0;
 }

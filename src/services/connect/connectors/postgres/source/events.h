@@ -39,6 +39,7 @@ struct cdc_events {
 
     VEC(struct cdc_signal) signals; /* until signals.h has handled them */
     struct cdc_hidden_columns hidden;
+    VEC(struct source_schema_note) notes; /* at most one for each topic */
 
     /* Of the current transaction, with provide.transaction.metadata. */
     int64_t events;

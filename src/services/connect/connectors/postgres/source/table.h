@@ -24,6 +24,8 @@ struct cdc_column {
     bool is_in_value, is_in_key, propagates_type;
     const struct cdc_mask *mask; /* or NULL */
     bool may_be_inexact;         /* see exact.h */
+
+    bool has_schema_note; /* events.c has noted a value that does not fit */
 };
 
 struct cdc_table {
