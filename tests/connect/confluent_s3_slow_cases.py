@@ -238,7 +238,6 @@ def what_is_refused_or_has_no_effect():
             ("timezone", "UTC+3", "Unknown time zone"), ("timezone", "Europe/Olso", "Unknown time zone"), ("locale", "fr", "English"),
             ("partitioner.class", "com.example.Own", "HourlyPartitioner"), ("file.delim", "/", "slash"), ("topics.dir", "a/../b", "dot"),
             ("behavior.on.null.values", "write", "store.kafka.keys"), ("s3.proxy.url", "3128", "a URL"), ("avro.codec", "bzip2", "deflate"),
-            ("s3.credentials.provider.class", "com.example.Own", "lacks"),
         ):  # fmt: skip
             problems = node.problems({**timed, key: value})
             check(list(problems) == [key] and words in problems[key][0], f"{key}={value}: {problems}")
@@ -246,6 +245,13 @@ def what_is_refused_or_has_no_effect():
         for key, more in (("partition.field.name", by("Field", partition_field_name=".a")),
                           ("timestamp.field", by("Daily", timestamp_extractor="RecordField", timestamp_field=""))):  # fmt: skip
             equal(list(node.problems(sink(mock.settings, 1, more))), [key], "a setting that would make every record a bad one")
+
+        provider = "s3.credentials.provider.class"
+        own = sink(mock.settings, 1, {provider: "com.example.Own"})
+        equal((node.problems(own), provider in node.warnings(own)), ({}, True), "the problems and the warning for a provider beside keys")
+        without_keys = {key: value for key, value in own.items() if not key.startswith("aws.")}
+        for config in (without_keys, own | {"s3.credentials.provider.sts.role.arn": "arn:aws:iam::1:role/r"}):
+            check("lacks" in str(node.problems(config).get(provider)), f"an unknown provider is accepted in {config}")
 
         unused = {"rotate.interval.ms": 5, "path.format": "YYYY", "avro.codec": "snappy", "schema.compatibility": "FULL", "s3.part.size": 5242880}
         equal(set(node.warnings(sink(mock.settings, 1, unused))) - set(node.warnings(sink(mock.settings, 1))), set(unused), "warnings")

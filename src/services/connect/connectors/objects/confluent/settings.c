@@ -13,7 +13,7 @@ enum { NAME_PART_MAX = 32, EXTRA_TAGS_MAX = 7 /* S3 allows ten */, GAP_COMMIT_MS
 
 /* ---- the store ---- */
 
-/* With a provider of AWS's SDKs, the keys count if they are given, and otherwise the machine's. */
+/* The keys count if they are given. Otherwise a provider of AWS's SDKs stands for the machine's. */
 static void read_provider(struct s3_settings *s3, const struct connect_config *config,
                           struct connect_problems *problems) {
     const char *name = connect_config_text(config, PROVIDER "class");
@@ -33,7 +33,10 @@ static void read_provider(struct s3_settings *s3, const struct connect_config *c
         "without AwsAssumeRoleCredentialsProvider", problems);
     bool is_of_sdk = connect_name_after(name, "com.amazonaws.auth.") ||
                      connect_name_after(name, "software.amazon.awssdk.auth.");
-    if (*name && (!is_of_sdk || (strstr(name, "Anonymous") && !s3->key_id)))
+    bool names_role = *connect_config_text(config, PROVIDER "sts.role.arn");
+    if (!is_of_sdk && s3->key_id && !names_role)
+        output_warn_unused(config, PROVIDER "class", "when aws.access.key.id is given", problems);
+    else if (*name && (!is_of_sdk || (strstr(name, "Anonymous") && !s3->key_id)))
         connect_problem_add(problems, PROVIDER "class",
                             "ottla lacks this credentials provider. Remove it, and give aws.access.key.id "
                             "and aws.secret.access.key, or use the server's own credentials.");
