@@ -104,5 +104,23 @@ def no_grant_on_the_catalog_is_needed_until_it_exists():
         as_user(source, "alice", "cluster", "resume")
 
 
+@case(needs=(), seconds=300)
+def a_restore_names_the_grant_for_a_definition():
+    def restore(*options):
+        return as_user(target, "alice", "backup", "restore", "--from", store, *options).stderr
+
+    store = case_folder()
+    with secured() as (source, target):
+        define(source)
+        command(source, "backup", "create", "--to", store)
+        grant(target, "alice all topic *", "alice all group *", "alice read,write,create topic __ottla_catalog")
+        said = restore("--topics", "other")
+        check("'view/public.rest' is left out" in said and "write topic '__ottla_catalog/*'" in said, said)
+
+        grant(target, "alice write topic __ottla_catalog/*")
+        restore("--topics", "orders")
+        equal(rows(target, "table s.top"), ["2.5"], "a view with the grant")
+
+
 if __name__ == "__main__":
     main()

@@ -4,12 +4,14 @@ import contextlib
 import json
 import pathlib
 import re
+import shlex
 
-from lib import sasl, sql, wire
+from lib import records, sasl, sql, wire
 from lib.broker import ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.sql import fails
+from lib.validation import outcome, request
 from lib.web import AUTHORIZER, SCRAM
 
 from queries import BROKER, WEB, allow, log_in, wait_for_rows, wait_until
@@ -17,6 +19,7 @@ from schemas_cases import record, register
 from topics import expect, fields, ottla, stored, write
 
 CATALOG = "__ottla_catalog"
+DENIED = 29
 VIEWS = "select schemaname || '.' || viewname from pg_views where definition is not null order by 1"
 
 
@@ -307,7 +310,8 @@ def nobody_gains_a_right():
         with sql.Sql(broker.guarded, *SCRAM) as service, log_in(service, "alice", "secret") as alice, log_in(service, "bob", "b") as bob:
             root.rows("create view total as select sum(n) from pay")
             expect(alice, "table total", "1")
-            grant("alice", alice, "create schema hers; create view hers.pay as table pay; create view one as select 1", f"write topic {CATALOG}")
+            grant("alice", alice, "create schema hers; create view hers.pay as table pay; create view one as select 1", f"write topic {CATALOG}",
+                  f"write topic {CATALOG}/hers.*", f"write topic {CATALOG}/public.one")  # fmt: skip
             grant("alice", alice, "create table pay (n int)", "alter-configs topic pay")
 
             check(CATALOG in fails(bob, "table hers.pay", "42P01")["H"], "the hint for a reader without the catalog")
@@ -324,6 +328,55 @@ def nobody_gains_a_right():
             root.rows("create or replace view one as select 3")
             expect(alice, "select viewowner from pg_views where viewname = 'one'", "alice")
             wait_for(lambda: re.search(r"alice.*catalog\.define.*view/hers\.pay", ottla(broker.bootstrap, "audit")), "the audit log")
+
+
+def produce_as_bob(broker, *pairs):
+    """The error code for one batch of keys and values."""
+    batch = records.batch([(key, value, ()) for key, value in pairs])
+    with wire.Connection(broker.guarded) as connection:
+        sasl.login(connection, "PLAIN", "bob", "b")
+        return outcome(connection.call("Produce", 9, **request(CATALOG, batch)))["errorCode"]
+
+
+@case(needs=(), seconds=120)
+def the_brokers_keep_writers_to_their_own_definitions():
+    def follow_hint(connection, statement):
+        ottla(broker.bootstrap, *shlex.split(fails(connection, statement, "42501")["H"].partition("run: ottla ")[2]))
+        wait_for(lambda: not connection.query(statement).error, f"the hint to allow: {statement}")
+
+    with sasl.Guarded(**AUTHORIZER, **BROKER).start() as broker:
+        for user in "alice", "bob":
+            allow(broker, user, "read,write,create topic *", f"read,write,create topic {CATALOG}")
+        allow(broker, "bob", f"write topic {CATALOG}/public.p*")
+        with sql.Sql(broker.guarded, *SCRAM) as service, log_in(service, "alice", "secret") as alice, log_in(service, "bob", "b") as bob:
+            for statement in "create table pay (n int)", "create schema hers; create view hers.v as select 1 n", "create view one as table hers.v":
+                follow_hint(alice, statement)
+            follow_hint(bob, "create schema her; create view her.v as select n + 1 n from hers.v")
+
+            *hers, _, (own, value, _) = before = stored(broker.bootstrap, CATALOG)
+            for key in [key for key, _, _ in hers] + [b"view/hers.new", b"view/her.v\0", b"view/her." + b"v" * 1000, b"other"]:
+                codes = [produce_as_bob(broker, (own, value), (key, new)) for new in (value, None)]
+                equal(codes, [DENIED, DENIED], f"writing and removing {key}")
+            equal(produce_as_bob(broker, (b"view/public.pay", value)), DENIED, "a view with the name of her topic")
+            equal(stored(broker.bootstrap, CATALOG), before, "the catalog")
+            equal(produce_as_bob(broker, (own, value), (b"view/public.plan", value)), 0, "his own views")
+
+            said = notices(alice, "drop view hers.v cascade")
+            check("her.v stays" in said and "cascades to view public.one" in said, said)
+            fails(bob, "table her.v", "42P01")
+            fails(bob, "create view one as select 0 n", "42501")
+            equal(notices(alice, "create view hers.v as select 5 n"), "", "the warnings")
+            expect(bob, "table her.v", "6")
+
+
+@case(needs=("java",), seconds=300)
+def apache_kafka_is_said_not_to_guard_definitions():
+    with sasl.Guarded("kafka", **AUTHORIZER).start() as broker:
+        allow(broker, "bob", f"read,write,create topic {CATALOG}")
+        with sql.Sql(broker.guarded, *SCRAM) as service, log_in(service, "bob", "b") as bob:
+            said = notices(bob, "create schema s")
+            check("runs Apache Kafka, so whoever may write" in said, said)
+            equal(notices(bob, "create view s.v as select 1"), "", "the session's further warnings")
 
 
 @case(needs=(), seconds=120)

@@ -13,6 +13,7 @@
 #include "client/services/records.h"
 #include "client/services/renamed.h"
 #include "client/services/store.h"
+#include "client/state/catalog_rights.h"
 #include "client/text/words.h"
 #include "kafka/link/state.h"
 
@@ -54,6 +55,24 @@ static bool needs_table(const struct service_copy *service, enum state_topic_id 
     }
 }
 
+static int check_right_to_definition(struct service_cluster *cluster, const struct service_copy *definition,
+                                     bool *is_allowed) {
+    struct catalog_right needed = catalog_right_of(kstr_of(definition->name));
+    const char *topic = catalog_copy_topic(definition);
+    struct service_rights on_definition, on_topic = {0};
+    if (service_cluster_ask_rights(cluster, needed.resource, &on_definition) ||
+        (topic && service_cluster_ask_rights(cluster, topic, &on_topic)))
+        return ADMIN_FAILED;
+
+    *is_allowed = on_definition.operations & 1 << ACL_WRITE || on_topic.operations & 1 << ACL_ALTER_CONFIGS;
+    if (!*is_allowed)
+        service_cluster_warn(cluster,
+                             "the definition '%s' is left out: this user may not change it. Run: "
+                             "ottla acl add %s write topic '" CATALOG_ROOT_RESOURCE "*'",
+                             definition->name, cluster->user);
+    return 0;
+}
+
 static int check_rights(struct landing *landing, const struct service_copy *service, bool *is_allowed) {
     *is_allowed = true;
     for (enum state_topic_id id = 0; *is_allowed && id < STATE_TOPICS; id++) {
@@ -66,7 +85,9 @@ static int check_rights(struct landing *landing, const struct service_copy *serv
                 service_kind_name(service->kind), service->name, landing->cluster->tables[id].topic.name,
                 service_cluster_grant(landing->cluster, id, SERVICE_CHANGES));
     }
-    return 0;
+
+    if (!*is_allowed || service->kind != SERVICE_DEFINITION) return 0;
+    return check_right_to_definition(landing->cluster, service, is_allowed);
 }
 
 static bool has_its_topics(struct landing *landing, const struct service_copy *service) {

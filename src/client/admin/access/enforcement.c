@@ -230,6 +230,16 @@ const char *enforcement_check_topic(struct admin *a, const char *topic) {
                         name_lenient_broker(&survey), topic, topic);
 }
 
+const char *enforcement_check_catalog(struct admin *a) {
+    struct survey survey;
+    if (begin_survey(&survey, a, NULL, 0) == KERR_SECURITY_DISABLED) return NULL;
+
+    return arena_printf(&a->arena,
+                        "%s, so whoever may write the catalog's topic can change any view or declared "
+                        "column with a Kafka producer",
+                        name_lenient_broker(&survey));
+}
+
 static bool is_claimed(const struct survey *survey, struct kstr topic) {
     for (const struct acl_rule *rule = survey->rules; rule < survey->rules + survey->n; rule++)
         if (rule->type == ACL_TOPIC && acl_is_claim(rule) && kstr_is(topic, rule->resource)) return true;

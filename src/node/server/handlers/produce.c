@@ -31,6 +31,7 @@
 #include "node/replica/replicas.h"
 #include "node/replica/role.h"
 #include "node/server/coordination/first_batches.h"
+#include "node/server/handlers/catalog_guard.h"
 #include "node/server/network/appender.h"
 #include "node/server/network/audited.h"
 #include "node/server/network/complaints.h"
@@ -305,7 +306,10 @@ static int16_t check_batch(const struct produce *p, const struct replica *replic
     if (p->acks < ACKS_ALL || p->acks > 1) return KERR_INVALID_REQUIRED_ACKS;
     if (replica->topic->internal && !kstr_is(p->request->client_id, "__admin_client"))
         return KERR_INVALID_TOPIC_EXCEPTION;
-    return 0;
+
+    if (!catalog_guard_applies(p->request, (struct kstr){replica->topic->name, replica->topic->name_len}))
+        return 0;
+    return catalog_guard_check(p->request, records->p, (size_t)batch_peek(records->p, (size_t)records->len));
 }
 
 static void report_append_fault(struct request *r, struct replica *replica,

@@ -4,7 +4,26 @@
 #include <stdio.h>
 
 #include "base/io/clock.h"
+#include "client/admin/access/enforcement.h"
+#include "client/state/catalog_rights.h"
+#include "client/text/words.h"
 #include "services/sql/continuous/rights.h"
+
+static void warn_of_lenient_brokers(const struct sql_ddl *ddl) {
+    struct sql_session *session = ddl->portal->session;
+    if (session->has_checked_brokers) return;
+    session->has_checked_brokers = true;
+
+    struct sql_error warning;
+    struct pooled_client *pooled = pooled_client_take(&ddl->cluster->pool);
+    const char *exposure = enforcement_check_catalog(&pooled->admin);
+    if (exposure) {
+        sql_fail(&warning, "01000", "%s", exposure);
+        sql_add_hint(&warning, "Allow Write on " SQL_CATALOG_TOPIC " only to users whom all readers trust.");
+        sql_session_notify(session, "WARNING", &warning);
+    }
+    pooled_client_return(pooled);
+}
 
 int sql_ddl_begin(struct sql_ddl *ddl, struct sql_portal *portal, struct sql_error *error) {
     struct sql_session *session = portal->session;
@@ -21,7 +40,10 @@ int sql_ddl_begin(struct sql_ddl *ddl, struct sql_portal *portal, struct sql_err
         return OE_INVALID;
     if (!*ddl->access.principal)
         snprintf(ddl->access.principal, sizeof ddl->access.principal, "%s", session->options.user);
-    if (!ddl->objects->is_denied && sql_access_allows(&ddl->access, ACL_WRITE)) return 0;
+    if (!ddl->objects->is_denied && sql_access_allows(&ddl->access, ACL_WRITE)) {
+        warn_of_lenient_brokers(ddl);
+        return 0;
+    }
 
     sql_fail(error, "42501", "permission denied for %s", portal->tag);
     return sql_add_hint(error, "It needs Read, Write and Create on the topic " SQL_CATALOG_TOPIC
@@ -97,6 +119,37 @@ int sql_ddl_check_distinct(const struct sql_ddl *ddl, const struct sql_column *c
 
 /* ---- changes ---- */
 
+static int fail_without_grant(const struct sql_ddl *ddl, const struct sql_object *object,
+                              const char *resource) {
+    struct arena *arena = &ddl->portal->arena;
+    bool is_table = object->kind == SQL_OBJECT_TABLE;
+    if (is_table) resource = object->name;
+    if (strcmp(object->schema, "public") != 0)
+        resource = arena_printf(arena, CATALOG_ROOT_RESOURCE "%s.*", object->schema);
+    if (!resource) return sql_fail_memory(ddl->error);
+
+    sql_fail(ddl->error, "42501", "permission denied for %s %s", sql_object_kind_name(object->kind),
+             object->name);
+    return sql_add_hint(ddl->error, "An administrator can run: ottla acl add %s %s topic %s",
+                        format_shell_word(arena, kstr_of(ddl->access.principal)),
+                        is_table ? "alter-configs" : "write", format_shell_word(arena, kstr_of(resource)));
+}
+
+int sql_ddl_check_grant(const struct sql_ddl *ddl, const struct sql_object *object) {
+    if (!ddl->access.has_acls) return 0;
+
+    char key[SQL_OBJECT_KEY_SIZE];
+    sql_object_key(object, key);
+    struct catalog_right right = catalog_right_of(kstr_of(key));
+    bool is_table = object->kind == SQL_OBJECT_TABLE;
+
+    struct sql_access access;
+    if (sql_access_ask(ddl->cluster, is_table ? object->name : right.resource, &access, ddl->error))
+        return OE_INVALID;
+    if (sql_access_allows(&access, is_table ? ACL_ALTER_CONFIGS : ACL_WRITE)) return 0;
+    return fail_without_grant(ddl, object, right.resource);
+}
+
 int sql_ddl_check_owner(const struct sql_ddl *ddl, const struct sql_object *object) {
     bool is_allowed = !strcmp(object->owner, ddl->access.principal);
     if (!is_allowed && sql_cluster_may_alter(ddl->cluster, &is_allowed, ddl->error)) return OE_INVALID;
@@ -116,6 +169,8 @@ static const char *choose_origin(const struct sql_ddl *ddl, const char *schema) 
 }
 
 int sql_ddl_put(const struct sql_ddl *ddl, struct sql_object object) {
+    if (sql_ddl_check_grant(ddl, &object)) return OE_INVALID;
+
     char key[SQL_OBJECT_KEY_SIZE];
     sql_object_key(&object, key);
     const struct sql_object *old = sql_objects_get(ddl->objects, key);
@@ -131,6 +186,7 @@ int sql_ddl_put(const struct sql_ddl *ddl, struct sql_object object) {
 }
 
 int sql_ddl_remove(const struct sql_ddl *ddl, const struct sql_object *object) {
+    if (sql_ddl_check_grant(ddl, object)) return OE_INVALID;
     return sql_object_store_put(sql_tables_object_store(ddl->portal->session->tables), object, NULL,
                                 ddl->error);
 }

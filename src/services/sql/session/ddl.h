@@ -1,9 +1,10 @@
 /* What the statements that change the catalog share: CREATE, ALTER and DROP of schemas, views and tables.
  * Their changes join the session's transaction (tables/object_store.h). None of them deletes a record.
  *
- * The brokers decide who may write the catalog's topic. Among those users, these statements let only its
- * owner or an administrator change a schema or a view, and only a user who may reconfigure a topic declare
- * its columns. The session's thread; the functions block. */
+ * The brokers decide who may write each definition (client/state/catalog_rights.h). A statement asks first, so
+ * that it can name the missing grant, and it warns of brokers that do not check. Among the users who share a
+ * grant, it lets only the owner or an administrator change a schema or a view. The session's thread; the
+ * functions block. */
 #ifndef OTTLA_SERVICES_SQL_SESSION_DDL_H
 #define OTTLA_SERVICES_SQL_SESSION_DDL_H
 
@@ -38,6 +39,8 @@ int sql_ddl_find(const struct sql_ddl *ddl, const struct jvalue *relation, const
 int sql_ddl_find_topic(const struct sql_ddl *ddl, const char *name, const struct sql_relation **out);
 /* 42701 if two have the same name. */
 int sql_ddl_check_distinct(const struct sql_ddl *ddl, const struct sql_column *columns, int n);
+/* 42501 if the brokers would not let the user change an object with these names. */
+int sql_ddl_check_grant(const struct sql_ddl *ddl, const struct sql_object *object);
 /* 42501 unless the user owns the object, or is an administrator. */
 int sql_ddl_check_owner(const struct sql_ddl *ddl, const struct sql_object *object);
 

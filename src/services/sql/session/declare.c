@@ -139,8 +139,12 @@ static int request_topic(struct pooled_client *pooled, const char *name, struct 
 
 /* A rollback leaves the topic, because a producer may have written to it by then. */
 static int create_topic(const struct sql_ddl *ddl, const char *name, const struct sql_relation **out) {
+    if (check_ordinary_name(name, ddl->error) ||
+        sql_ddl_check_grant(ddl, &(struct sql_object){SQL_OBJECT_TABLE, "public", name}))
+        return OE_INVALID;
+
     struct pooled_client *pooled = pooled_client_take(&ddl->cluster->pool);
-    int err = check_ordinary_name(name, ddl->error) ?: request_topic(pooled, name, ddl->error);
+    int err = request_topic(pooled, name, ddl->error);
     pooled_client_return(pooled);
     if (err) return err;
     sql_ddl_notify(ddl, "created topic \"%s\" with the cluster's default partitions and retention%s", name,

@@ -93,7 +93,22 @@ static int drop_table(struct drop *drop, const struct jvalue *name) {
 
 /* ---- the statement ---- */
 
-/* As in PostgreSQL, CASCADE also drops other users' views: they would not work any more. */
+/* A view that the user may not change stays, so that it cannot keep anybody from dropping their own. */
+static int cascade_to(struct drop *drop, const struct sql_object *view, const struct sql_object *needed) {
+    const struct sql_ddl *ddl = &drop->ddl;
+    if (!sql_ddl_check_grant(ddl, view)) {
+        sql_ddl_notify(ddl, "drop cascades to view %s.%s", view->schema, view->name);
+        vec_push(&drop->objects, view);
+        return 0;
+    }
+    if (needed->kind == SQL_OBJECT_SCHEMA || strcmp(ddl->error->state, "42501") != 0) return OE_INVALID;
+
+    sql_ddl_notify(ddl, "view %s.%s stays because you may not drop it, and fails while view %s is missing",
+                   view->schema, view->name, needed->name);
+    sql_object_store_orphan(sql_tables_object_store(ddl->portal->session->tables), view);
+    return 0;
+}
+
 static int add_dependents(struct drop *drop, const struct sql_object *needed) {
     const struct sql_ddl *ddl = &drop->ddl;
     const char *kind = sql_object_kind_name(needed->kind);
@@ -107,8 +122,7 @@ static int add_dependents(struct drop *drop, const struct sql_object *needed) {
                            needed->name);
             return sql_add_hint(ddl->error, "Use DROP ... CASCADE to drop the dependent objects too.");
         }
-        sql_ddl_notify(ddl, "drop cascades to view %s.%s", view->schema, view->name);
-        vec_push(&drop->objects, view);
+        if (cascade_to(drop, view, needed)) return OE_INVALID;
     }
     return 0;
 }

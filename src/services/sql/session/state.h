@@ -20,6 +20,7 @@ struct sql_session {
     struct sql_listing queries;
     struct sql_engine *engine; /* NULL until a statement needs it */
     bool has_written_file;     /* the limits' output_path */
+    bool has_checked_brokers;  /* whether they all guard the catalog (ddl.h) */
 
     struct sql_setting_values *settings;
     struct sql_setting_values *initial;  /* what RESET goes back to */

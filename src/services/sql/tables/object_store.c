@@ -16,6 +16,7 @@ enum {
 struct change {
     char *key;
     char *before, *after; /* values; NULL: there is no such object */
+    bool is_orphaned;     /* rule 3; both values are the same */
 };
 
 struct sql_object_store {
@@ -63,6 +64,11 @@ static const struct change *last_change(const struct sql_object_store *store, co
     for (int i = store->changes.n; i--;)
         if (!strcmp(store->changes.at[i].key, key)) return &store->changes.at[i];
     return NULL;
+}
+
+static bool is_orphaned(const struct sql_object_store *store, const struct sql_object *view) {
+    const struct change *change = last_change(store, view->key);
+    return change && change->is_orphaned;
 }
 
 static struct sql_objects *build_objects(struct sql_object_store *store, bool with_changes) {
@@ -164,6 +170,14 @@ int sql_object_store_put(struct sql_object_store *store, const struct sql_object
     return 0;
 }
 
+void sql_object_store_orphan(struct sql_object_store *store, const struct sql_object *view) {
+    mutex_lock(&store->lock);
+    if (!is_orphaned(store, view))
+        vec_push(&store->changes,
+                 (struct change){xstrdup(view->key), xstrdup(view->value), xstrdup(view->value), true});
+    mutex_unlock(&store->lock);
+}
+
 int sql_object_store_mark(const struct sql_object_store *store) { return store->changes.n; }
 
 void sql_object_store_roll_back(struct sql_object_store *store, int mark) {
@@ -207,7 +221,7 @@ static int fail_conflict(const char *key, struct sql_error *error) {
 /* Rule 3. */
 static int check_unneeded(const struct commit *commit, const struct sql_object *removed) {
     sql_objects_each(view, commit->after) {
-        if (!sql_object_depends_on(view, removed)) continue;
+        if (!sql_object_depends_on(view, removed) || is_orphaned(commit->store, view)) continue;
 
         sql_fail(commit->error, "2BP01", "cannot drop or rename %s %s because view %s.%s depends on it",
                  sql_object_kind_name(removed->kind), removed->name, view->schema, view->name);

@@ -4,7 +4,7 @@
  *    statement sees all earlier commits, although most statements send no request for them.
  * 2. Changes stay in the session until it commits. They are then stored in one batch, unless another session
  *    has changed one of the same objects.
- * 3. No commit takes away a view or a schema that another view needs.
+ * 3. No commit takes away a view or a schema that another view needs, unless it has orphaned that view.
  *
  * Any thread may read; only the session's thread makes changes. The functions block. */
 #ifndef OTTLA_SERVICES_SQL_TABLES_OBJECT_STORE_H
@@ -35,6 +35,8 @@ int sql_snapshot_objects(struct sql_snapshot *snapshot, const struct sql_objects
  * key, or NULL. object NULL: `old` is removed. */
 int sql_object_store_put(struct sql_object_store *store, const struct sql_object *old,
                          const struct sql_object *object, struct sql_error *error);
+/* Lets the transaction remove what this view reads. The view itself stays as it is. */
+void sql_object_store_orphan(struct sql_object_store *store, const struct sql_object *view);
 /* For savepoints: the number of changes so far; and the way back to that number. */
 int sql_object_store_mark(const struct sql_object_store *store);
 void sql_object_store_roll_back(struct sql_object_store *store, int mark);
