@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Copies of connectors whose topics have names that only a separate `ottla web` has been given."""
+"""Copies of connectors whose topics have been renamed, mostly by a separate `ottla web`."""
 
 import os
 import pathlib
@@ -26,7 +26,7 @@ def add_sink(site, web, hook):
 
 
 def forget_names(site):
-    """As if an earlier release had run the connectors."""
+    """As if the workers or the copy had no grant on the store."""
     call(site, "DeleteTopics", 4, topicNames=[STORE], timeoutMs=30000)
     wait_for(lambda: STORE not in {topic["name"] for topic in call(site, "Metadata", 9, topics=None)["topics"]}, "the store to go")
 
@@ -68,7 +68,8 @@ def a_backup_has_them_without_secrets():
 
         source.api.create("built-in", hook.sink())
         said = command(source, "backup", "create", "--to", store).stderr
-        check("'connect-config', which counts as an ordinary topic" in said, f"a second set of workers is not named: {said}")
+        check("'connect-config' is not saved" in said, f"a second set of workers is not named: {said}")
+        check(not has_secret(store), "the backup has the token of the second set")
 
 
 @case(needs=(), seconds=300)
@@ -94,7 +95,7 @@ def the_first_worker_on_topics_that_were_copied_whole_pauses_them():
         with workers(source) as web:
             add_sink(source, web, hook)
         forget_names(source)
-        command(source, "backup", "create", "--to", store)
+        command(source, "backup", "create", "--to", store, "--topics", "|".join([".*", *RENAMED.values()]))
 
         command(target, "backup", "restore", "--from", store)
         write(target, "orders", "second")
@@ -109,6 +110,41 @@ def the_first_worker_on_topics_that_were_copied_whole_pauses_them():
         run([ottla_binary(), "produce", "connect-status", "--key", "status-connector-out", "-b", upgraded.bootstrap], stdin=status)
         with workers(upgraded) as web:
             equal(first_state(web), "RUNNING", "the sink after the upgrade")
+
+
+@case(needs=(), seconds=300)
+def without_the_note_their_marks_keep_the_topics_out_of_copies():
+    store = case_folder()
+    with sites({}, {}) as (source, standby, hook):
+        create(source, "orders", "first")
+        command(source, "topic", "create", "connect-config", "-c", "cleanup.policy=compact")  # so this one is marked afterwards
+        with workers(source) as web:
+            add_sink(source, web, hook)
+        forget_names(source)
+
+        saved = command(source, "backup", "create", "--to", store).stderr
+        linked = command(standby, "link", "create", "dr", "--from", source.bootstrap).stderr
+        comes_to_have(standby, "orders", "first")
+        wait_for(lambda: "connect-config" in command(standby, "link", "describe", "dr").stdout, "the link to name the topic", PATIENCE)
+        previewed = command(standby, "link", "failover", "dr", "--dry-run").stderr
+        promoted = command(standby, "link", "promote", "dr").stderr
+        for said in saved, linked, previewed, promoted:
+            check(all(f"'{topic}'" in said for topic in RENAMED.values()), f"not all topics are named: {said}")
+        equal((has_secret(store), "connect-" in command(standby, "topic", "list").stdout), (False, False), "the token and the mirrors")
+
+
+@case(needs=(), seconds=300)
+def a_link_does_not_mirror_topics_that_the_nodes_have_renamed():
+    with sites(RENAMED, RENAMED) as (source, standby, hook):
+        create(source, "orders", "first")
+        add_sink(source, source.api, hook)
+        link(source, standby, later=["record"])
+        equal((sorted(states(standby)), standby.connectors()), (["later", "orders"], []), "the standby's mirrors and connectors")
+
+        said = command(standby, "link", "reverse", "dr", "--yes").stderr
+        check("connect-config" not in said, said)
+        source.comes_to_state("out", "STOPPED")
+        check_waits_for_secret_and_resume(standby, standby.api, hook)
 
 
 if __name__ == "__main__":

@@ -182,8 +182,9 @@ def a_chain_and_a_backup_of_a_standby_carry_them_too():
 def state_topics_with_other_names_arrive_paused():
     with sites(RENAMED, RENAMED) as (source, standby, hook):
         add_services(source, hook)
-        link(source, standby)
+        link(source, standby, "--topics", "|".join([".*", *RENAMED.values()]))
         wait_for(lambda: standby.connectors() == ["idle", "in", "out"], "the mirror of the configurations", PATIENCE)
+        command(standby, "link", "alter", "dr", "--topics", ".*")  # as if an earlier release had made the mirrors
         standby.api.wait_trace("out", "is a mirror")
 
         check(RESUME in warnings_of(standby, "reverse", "dr", "--yes"), "reverse does not name the command")

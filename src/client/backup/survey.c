@@ -18,6 +18,8 @@
 #include "client/admin/sort.h"
 #include "client/backup/ends.h"
 #include "client/backup/omissions.h"
+#include "client/services/renamed.h"
+#include "client/state/topic.h"
 #include "kafka/link/copied_configs.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
@@ -178,6 +180,39 @@ static int note_configs(struct backup *backup, struct point *point, int first, i
         }
     }
     return 0;
+}
+
+static bool is_marked(const struct point_topic *topic) {
+    point_each (config, &topic->configs)
+        if (state_config_is_mark(kstr_of(config->name), kstr_of(config->value))) return true;
+    return false;
+}
+
+static void drop_leaders(struct leader_list *leaders, const char *topic) {
+    int kept = 0;
+    for (int i = 0; i < leaders->n; i++)
+        if (!kstr_is(leaders->at[i].topic, topic)) leaders->at[kept++] = leaders->at[i];
+    leaders->n = kept;
+}
+
+/* Rule 4 of client/services/renamed.h. */
+static int drop_marked_topics(struct backup *backup, const struct backup_selection *selection,
+                              struct point *point, struct leader_list *leaders) {
+    int kept = 0;
+    vec_each (topic, &point->topics) {
+        if (!is_marked(topic) || renamed_is_listed(selection->topics_text, kstr_of(topic->name))) {
+            point->topics.at[kept++] = *topic;
+            continue;
+        }
+
+        backup_warn(backup, "the topic '%s' is not saved: " RENAMED_LEFT_OUT, topic->name);
+        drop_leaders(leaders, topic->name);
+        vec_free(&topic->configs);
+        vec_free(&topic->partitions);
+    }
+
+    point->topics.n = kept;
+    return selection->topics && !kept ? backup_fail(backup, "no other topic matches --topics") : 0;
 }
 
 /* A follower that has just died keeps its leader unconfirmed until the controller has fenced it. */
@@ -354,6 +389,7 @@ int survey_cluster(struct backup *backup, const struct backup_selection *selecti
         int left = point->topics.n - first;
         status = note_configs(backup, point, first, left < TOPICS_PER_REQUEST ? left : TOPICS_PER_REQUEST);
     }
+    if (!status) status = drop_marked_topics(backup, selection, point, leaders);
 
     if (!status && !(selection->without & BACKUP_ACLS)) status = note_acls(&backup->main, point);
     if (!status && !(selection->without & BACKUP_QUOTAS)) status = note_quotas(&backup->main, point);

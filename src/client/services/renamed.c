@@ -33,6 +33,21 @@ static bool are_in_use(const struct service_cluster *cluster, const char *const 
     return true;
 }
 
+/* A dot may be escaped or not. */
+static bool spells_name(const char *alternative, struct kstr name) {
+    for (int32_t i = 0; i < name.len; i++, alternative++) {
+        if (*alternative == '\\' && name.s[i] == '.') alternative++;
+        if (!*alternative || *alternative != name.s[i]) return false;
+    }
+    return !*alternative || *alternative == '|';
+}
+
+bool renamed_is_listed(const char *pattern, struct kstr name) {
+    for (const char *at = pattern; at && *at; at++)
+        if ((at == pattern || at[-1] == '|') && spells_name(at, name)) return true;
+    return false;
+}
+
 /* ---- reading notes ---- */
 
 /* false: the entry is no note, or does not count (rule 2). */
@@ -74,7 +89,7 @@ void renamed_warn_of_others(struct service_cluster *cluster, const struct state_
         service_cluster_warn(
             cluster,
             "only the connectors in '%s' are copied as connectors. Other workers keep theirs in "
-            "'%s', which counts as an ordinary topic: a copy of it has their passwords",
+            "'%s', and any copy of that topic has their passwords",
             cluster->connect_topics[0], noted[0]);
     }
 }
@@ -122,8 +137,7 @@ bool renamed_announce(struct admin *admin, const char *const names[CONNECT_TOPIC
     int status = are_in_use(&cluster, names) ? 0 : service_cluster_survey(&cluster);
     if (!status && !are_in_use(&cluster, names)) status = write_note(&cluster, names);
     if (status)
-        state_say(problem, 0,
-                  "backups and links may take %s for an ordinary topic, and copy its passwords: %s", names[0],
+        state_say(problem, 0, "backups and links may not carry the connectors in %s: %s", names[0],
                   cluster.problem.text);
 
     service_cluster_free(&cluster);

@@ -5,12 +5,22 @@
  * 1. The names are noted before their topics are created, so that a running link mirrors none of them.
  * 2. A note counts only while one of its topics exists.
  * 3. A copy carries the connectors of one set of topics: the brokers' if it exists, else the newest note's.
+ * 4. Every renamed topic also has a mark (client/state/topic.h). A copy leaves a marked topic out even if it
+ *    does not carry its connectors, and then says so. Only a user who lists it by name gets its records.
  *
- * All functions but renamed_announce need a survey, and the cluster's thread (cluster.h). */
+ * The functions that take a cluster need a survey, and the cluster's thread (cluster.h). */
 #ifndef OTTLA_CLIENT_SERVICES_RENAMED_H
 #define OTTLA_CLIENT_SERVICES_RENAMED_H
 
 #include "client/services/cluster.h"
+
+/* Rule 4: why a topic is left out. */
+#define RENAMED_LEFT_OUT                                                                                     \
+    "it holds the state of connectors that this copy does not carry. To copy it, with any passwords in it, " \
+    "list its name in --topics"
+
+/* Rule 4: is the name one of the alternatives of this expression, which may be NULL? Pure. */
+bool renamed_is_listed(const char *pattern, struct kstr name);
 
 /* Rule 3. If a note counts, it replaces the brokers' names by that note's, which last until the next survey,
  * and returns true. No I/O. */

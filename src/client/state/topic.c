@@ -29,6 +29,10 @@ static bool needs_flush(const struct state_topic *topic, int32_t replicas) {
     return replicas < REPLICAS && !topic->is_never_flushed;
 }
 
+static bool is_renamed(const struct state_topic *topic) {
+    return topic->name && !state_topic_find(kstr_of(topic->name));
+}
+
 /* ---- creating ---- */
 
 /* value NULL: the cluster's default. */
@@ -56,6 +60,7 @@ void state_topic_plan(const struct state_topic *topic, int32_t brokers, struct s
     plan_config(out, "segment.bytes", topic->segment_bytes);
     /* A cluster's default could undo the effect of small segments. */
     if (topic->segment_bytes) plan_config(out, "min.compaction.lag.ms", "0");
+    if (is_renamed(topic)) plan_config(out, STATE_MARK_KEY, STATE_MARK_VALUE);
 }
 
 int16_t state_topic_create(const struct state_topic *topic, struct admin *admin,
@@ -227,6 +232,28 @@ static void check_durability(const struct state_topic *topic, struct admin *admi
 
     for (int i = n; i--;)
         if (is_mended[i]) tell_mended(topic, &weaknesses[i], message);
+}
+
+int16_t state_topic_mark(const struct state_topic *topic, struct admin *admin,
+                         struct state_message *message) {
+    *message->text = 0;
+    if (!is_renamed(topic)) return 0;
+
+    struct facts facts;
+    int16_t code = gather_facts(topic, admin, &facts);
+    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return 0;
+    if (code) return state_fail(message, admin, code, "check", topic->name);
+    if (!facts.configs || kstr_is(config_value(&facts, STATE_MARK_KEY, NULL), STATE_MARK_VALUE)) return 0;
+
+    if (facts.may_alter && try_mend(topic, admin, &(struct weakness){STATE_MARK_KEY, STATE_MARK_VALUE}))
+        return state_say(message, 0,
+                         "the topic %s has been given " STATE_MARK_KEY "=" STATE_MARK_VALUE
+                         ", which tells backups and links that it holds the state of connectors",
+                         topic->name);
+    return state_say(message, 0,
+                     "backups and links may take %s for an ordinary topic, and copy any passwords in it. "
+                     "To mark it, run: ottla config set topic %s " STATE_MARK_KEY "=" STATE_MARK_VALUE,
+                     topic->name, topic->name);
 }
 
 int16_t state_topic_inspect(const struct state_topic *topic, struct admin *admin,

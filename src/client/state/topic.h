@@ -15,6 +15,16 @@
 #include "client/state/message.h"
 #include "client/state/topics.h"
 
+/* The *mark* of a state topic whose name an operator has chosen, by which backups and links recognize it.
+ * Apache Kafka refuses keys that it does not know, so the mark is an unlikely value of a harmless one. A topic
+ * has it from its first moment, and whoever copies a topic can see it. */
+#define STATE_MARK_KEY "segment.jitter.ms"
+#define STATE_MARK_VALUE "68852"
+
+static inline bool state_config_is_mark(struct kstr key, struct kstr value) {
+    return kstr_is(key, STATE_MARK_KEY) && kstr_is(value, STATE_MARK_VALUE);
+}
+
 /* What CreateTopics needs. `topic` points into `configs`, so it must not be copied. */
 struct state_creation {
     struct create_topics_request_creatable_topic topic;
@@ -33,6 +43,9 @@ int16_t state_topic_create(const struct state_topic *topic, struct admin *admin,
  * KERR_INVALID_CONFIG: rule 1 is broken. KERR_INVALID_PARTITIONS: the topic has too many. */
 int16_t state_topic_prepare(const struct state_topic *topic, struct admin *admin,
                             struct state_message *message);
+/* Marks a renamed topic that somebody else has created. After 0, the message says that it has, or how an
+ * operator can; it is empty if there is nothing to do. */
+int16_t state_topic_mark(const struct state_topic *topic, struct admin *admin, struct state_message *message);
 /* Only looks. KERR_INVALID_CONFIG: rule 1 is broken, also if the topic survives that.
  * KERR_UNKNOWN_TOPIC_OR_PARTITION: it is missing. Otherwise like state_topic_prepare. */
 int16_t state_topic_inspect(const struct state_topic *topic, struct admin *admin,

@@ -1,6 +1,6 @@
 /* Warns about mirrors of the topics in which ottla's services keep their state. A link has such a mirror if
- * the connectors' topics have ordinary names, or if an earlier release has made it. They need more than
- * others:
+ * it does not recognize the connectors' topics, if --topics lists them, or if an earlier release has made it.
+ * They need more than others:
  *
  * 1. At the source, a rule for "*" does not show them. A link would leave them out in silence.
  * 2. Those of connectors hold passwords, and only a claim keeps this cluster's wildcards away from them.
@@ -9,6 +9,7 @@
 #include "api/describe_acls.h"
 #include "api/describe_causes.h"
 #include "base/io/clock.h"
+#include "client/services/renamed.h"
 #include "client/state/topics.h"
 #include "kafka/config/config.h"
 #include "kafka/security/own_names.h"
@@ -181,6 +182,9 @@ void services_warn_of_state(struct verb *v, bool ends) {
                          "connectors wait here to be resumed, with the rights of this cluster's workers");
     warn_of_state_in(v, ends, ALERTS_TOPIC, "silences and settings of alerts apply here");
     vec_free(&configs);
+
+    vec_each (topic, &v->work.connect_topics)
+        if (!topic->is_carried) verb_warn(v, "'%s' is left out: " RENAMED_LEFT_OUT ".", topic->name);
 
     if (topics_leave_out_schemas(w))
         verb_warn(v,

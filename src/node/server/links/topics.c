@@ -3,11 +3,13 @@
  * is for the copier to judge, because one broker's metadata may be out of date. */
 #include "api/describe_configs.h"
 #include "base/number.h"
+#include "client/services/renamed.h"
 #include "client/state/topics.h"
 #include "kafka/config/topic_config.h"
 #include "kafka/link/copied_configs.h"
 #include "kafka/security/own_names.h"
 #include "node/server/links/acls.h"
+#include "node/server/links/connect_topics.h"
 #include "node/server/node.h"
 
 typedef struct describe_configs_response_describe_configs_result described_topic;
@@ -54,6 +56,7 @@ bool topics_chooses_name(const struct work *w, struct kstr name) {
         state && state != &state_topics[STATE_SCHEMAS] && state != &state_topics[STATE_REPLAYS];
     for (size_t i = 0; i < sizeof w->worker_topics / sizeof *w->worker_topics; i++)
         is_of_services |= w->worker_topics[i] && kstr_is(name, w->worker_topics[i]);
+    is_of_services |= connect_topics_has(w, name);
     return !is_of_brokers && !is_of_services && pattern_chooses(w->topic_pattern, name);
 }
 
@@ -297,7 +300,7 @@ static bool sync_candidates(struct work *w, struct candidate *candidates, int32_
             struct alter_mirrors_request_topic *change = change_add(settings, c->mirror);
             add_configs(w, change, c);
             if (!change->configs_n) settings->topics_n--;
-        } else {
+        } else if (!connect_topics_add_if_marked(w, c->configs)) {
             struct alter_mirrors_request_topic *change = change_add_name(creations, c->source->name);
             change->source_topic_id = c->source->topic_id;
             change->partition_count = c->source->partitions_n;
@@ -328,6 +331,8 @@ static int32_t find_candidates(struct work *w, bool configs, struct candidate *c
     if (topics_leave_out_schemas(w))
         leave(w, left, kstr_of(state_topics[STATE_SCHEMAS].name),
               "--topics does not match it, so the source's schemas are not copied", true);
+    vec_each (topic, &w->connect_topics)
+        if (!topic->is_carried) leave(w, left, kstr_of(topic->name), RENAMED_LEFT_OUT, true);
 
     for (int32_t i = 0; configs && i < w->topics_n; i++) {
         const source_topic *source = is_copied(&w->topics[i]) ? work_source_of(w, &w->topics[i]) : NULL;

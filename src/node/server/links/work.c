@@ -5,11 +5,13 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/mem.h"
 #include "base/re2.h"
 #include "base/search.h"
 #include "base/secret.h"
 #include "client/security.h"
 #include "node/server/links/carrier.h"
+#include "node/server/links/connect_topics.h"
 #include "node/server/links/source.h"
 #include "node/server/node.h"
 
@@ -178,6 +180,7 @@ bool work_open_source(struct work *w, const struct link_config *link) {
     work_close_source(w);
     if (!compile(w, link->topics, "topics", &w->topic_pattern)) return false;
     if (!compile(w, link->groups, "groups", &w->group_pattern)) return false;
+    w->topic_pattern_text = xstrdup(link->topics);
 
     struct client_security *security;
     if (!read_security(w, link->properties, &security)) return false;
@@ -189,6 +192,7 @@ bool work_open_source(struct work *w, const struct link_config *link) {
 
 static void forget_metadata(struct work *w) {
     w->metadata = NULL;
+    vec_free(&w->connect_topics);
     hashmap_free(&w->source_topics);
     hashmap_init(&w->source_topics, w->task->node->seed);
     arena_reset(&w->source_arena);
@@ -199,6 +203,8 @@ void work_close_source(struct work *w) {
     groups_free(w->groups);
     re2_free(w->topic_pattern);
     re2_free(w->group_pattern);
+    free(w->topic_pattern_text);
+    w->topic_pattern_text = NULL;
     w->source = NULL;
     w->groups = NULL;
     w->topic_pattern = w->group_pattern = NULL;
@@ -250,6 +256,7 @@ bool work_read_source(struct work *w) {
         if (r->topics[i].name.len > 0)
             hashmap_put(&w->source_topics, r->topics[i].name.s, (size_t)r->topics[i].name.len, &r->topics[i]);
     carrier_find_worker_topics(w);
+    connect_topics_find(w);
     return true;
 }
 

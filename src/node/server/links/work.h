@@ -28,6 +28,12 @@ enum { WORK_PROBLEM_MAX = 700 };
 
 #define SOURCE_OFFSETS_TOPIC "__consumer_offsets"
 
+/* A topic of the source with the state of connectors. */
+struct connect_topic {
+    const char *name;
+    bool is_carried; /* the carrier copies what it holds */
+};
+
 struct work {
     struct task *task;
     const char *name;     /* of the link; borrowed */
@@ -55,13 +61,15 @@ struct work {
     /* The source; its topics last until the next work_read_source. */
     struct link_brokers *source;
     struct re2_pattern *topic_pattern, *group_pattern; /* NULL: the default */
-    const struct metadata_response *metadata;          /* NULL: not read */
-    int64_t metadata_ms;                               /* when it was asked for; monotonic */
-    struct hashmap source_topics;                      /* name → source_topic */
+    char *topic_pattern_text;
+    const struct metadata_response *metadata; /* NULL: not read */
+    int64_t metadata_ms;                      /* when it was asked for; monotonic */
+    struct hashmap source_topics;             /* name → source_topic */
     struct arena source_arena;
     char
         *worker_topics[3]; /* the state topics of its separate workers (client/services/renamed.h), or NULL */
-    uint64_t worker_topics_digest; /* of the topics that it had when those were looked up */
+    uint64_t worker_topics_digest;            /* of the topics that it had when those were looked up */
+    VEC(struct connect_topic) connect_topics; /* others that get no mirror (connect_topics.h) */
     struct source_groups *groups;
     bool checks_commits; /* new ones are not written before holds.h has released them */
 };

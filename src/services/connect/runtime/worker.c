@@ -12,6 +12,7 @@
 #include "client/schemas/schema_store.h"
 #include "client/security.h"
 #include "client/services/renamed.h"
+#include "client/state/topic.h"
 #include "services/connect/plugins/find.h"
 
 enum { SENTENCE_MAX = 2000, KEY_MAX = 200, MEMORY_LEAST = 64 << 20 };
@@ -126,11 +127,28 @@ int connect_worker_log_in(struct connect_worker *worker, struct connect_error *e
     return err;
 }
 
+/* false: a topic could not be checked. */
+static bool mark_topics(const struct connect_store *store, struct admin *own) {
+    const struct state_table *const tables[] = {&store->configs, &store->offsets, &store->statuses};
+    bool are_checked = true;
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
+        struct state_message message;
+        if (tables[i]->is_mirror) continue; /* it has its source's settings */
+
+        if (state_topic_mark(&tables[i]->topic, own, &message))
+            are_checked = false;
+        else if (*message.text)
+            LOG_WARN("connect", "%s", message.text);
+    }
+    return are_checked;
+}
+
 bool connect_worker_announce(const struct connect_worker *worker, struct admin *own) {
     const struct connect_worker_settings *settings = &worker->settings;
     const char *const names[] = {settings->configs_topic, settings->offsets_topic, settings->statuses_topic};
     struct state_message problem;
-    if (renamed_announce(own, names, &problem)) return true;
+    bool are_checked = mark_topics(&worker->store, own);
+    if (renamed_announce(own, names, &problem)) return are_checked;
 
     LOG_LIMITED(LOG_WARN, "connect", "%s", problem.text);
     return false;

@@ -1,0 +1,86 @@
+#include "node/server/links/connect_topics.h"
+
+#include "api/describe_causes.h"
+#include "base/io/clock.h"
+#include "client/services/renamed.h"
+#include "client/state/topic.h"
+
+enum { ASK_MS = 5000, TOPICS_AT_ONCE = 500 };
+
+bool connect_topics_has(const struct work *w, struct kstr name) {
+    for (int i = 0; i < w->connect_topics.n; i++)
+        if (kstr_is(name, w->connect_topics.at[i].name)) return true;
+    return false;
+}
+
+static bool add_unless_wanted(struct work *w, struct kstr name, bool is_carried) {
+    if (name.len <= 0 || work_topic(w, name) || renamed_is_listed(w->topic_pattern_text, name)) return false;
+
+    vec_push(&w->connect_topics, (struct connect_topic){work_text(&w->source_arena, name), is_carried});
+    return true;
+}
+
+bool connect_topics_add_if_marked(struct work *w,
+                                  const struct describe_configs_response_describe_configs_result *topic) {
+    for (int32_t i = 0; i < topic->configs_n; i++)
+        if (state_config_is_mark(topic->configs[i].name, topic->configs[i].value))
+            return add_unless_wanted(w, topic->resource_name, false);
+    return false;
+}
+
+/* NULL: the source does not tell. */
+static const void *ask_source(struct work *w, int16_t key, const void *request) {
+    struct broker_call call = {.key = key, .request = request, .arena = &w->source_arena};
+    int64_t until_ms = clock_mono_ms() + work_timeout(w, ASK_MS);
+    return link_brokers_ask_any(w->source, &call, until_ms) ? NULL : call.response;
+}
+
+static bool lacks_mirror(const struct work *w, const source_topic *topic) {
+    return topic->name.len > 0 && !work_topic(w, topic->name) && topics_chooses(w, topic);
+}
+
+static void add_topics_of_nodes(struct work *w) {
+    struct describe_causes_request request;
+    describe_causes_request_init(&request);
+    request.wants_services = true;
+
+    const struct describe_causes_response *response = ask_source(w, API_DESCRIBE_CAUSES, &request);
+    for (int32_t i = 0; response && i < response->connect_topics_n; i++)
+        add_unless_wanted(w, response->connect_topics[i], true);
+}
+
+/* Looks at the source's topics from this index on, and returns the index at which to continue. */
+static int32_t add_marked_topics(struct work *w, int32_t index) {
+    struct kstr key = KSTR(STATE_MARK_KEY);
+    struct describe_configs_request request = {
+        .resources = work_array(&w->source_arena, TOPICS_AT_ONCE, sizeof *request.resources)};
+    for (; index < w->metadata->topics_n && request.resources_n < TOPICS_AT_ONCE; index++) {
+        const source_topic *topic = &w->metadata->topics[index];
+        if (!lacks_mirror(w, topic)) continue;
+
+        request.resources[request.resources_n++] =
+            (struct describe_configs_request_describe_configs_resource){.resource_type = CONFIG_TOPIC,
+                                                                        .resource_name = topic->name,
+                                                                        .configuration_keys = &key,
+                                                                        .configuration_keys_n = 1};
+    }
+    if (!request.resources_n) return index;
+
+    const struct describe_configs_response *response = ask_source(w, API_DESCRIBE_CONFIGS, &request);
+    if (!response) return w->metadata->topics_n;
+
+    for (int32_t i = 0; i < response->results_n; i++) connect_topics_add_if_marked(w, &response->results[i]);
+    return index;
+}
+
+void connect_topics_find(struct work *w) {
+    ASSERT(!w->connect_topics.n);
+
+    /* A link that mirrors all that it chooses asks nothing. */
+    int32_t index = 0;
+    while (index < w->metadata->topics_n && !lacks_mirror(w, &w->metadata->topics[index])) index++;
+    if (index == w->metadata->topics_n) return;
+
+    add_topics_of_nodes(w);
+    while (index < w->metadata->topics_n) index = add_marked_topics(w, index);
+}
