@@ -259,10 +259,15 @@ def times_in_text():
             ("at >= date '2026-01-02'", "4"), ("at > (select at from t where _offset = 2)", "34"),
             ("at + interval '1 hour' = '2026-01-01 11:00'", "1"), ("extract(hour from at) = 10", "12"),
             ("nullif(at, '2026-01-01 10:00') is null", "1"),
+            ("at = any (array['2026-01-01 10:00', '2026-01-02T00:00Z', 'x'])", "14"), ("at <> all ('{2026-01-01 10:00,x}')", "0234"),
+            ("(at = any ('{2026-01-01 10:00,NULL}')) is null", "0234"), ("at > any ('{2026-01-01 10:45}')", "34"),
+            ("at = any (array[timestamptz '2026-01-01 10:00'])", "1"), (f"at = any ('{{{'x,' * 5000}2026-01-01 10:00}}')", "1"),
             ("at like '%Z'", "01"), ("left(at, 13) = '2026-01-01T12'", "2"), ("at < '2026-01-01 23:00'::text", "3"),
         ):  # fmt: skip
             expect(c, offsets + condition, wanted)
         equal(c.extended(offsets + "at between $1 and $2", [b"2026-01-01 10:00", b"2026-01-01 11:00"]).rows, [["123"]], "with parameters")
+        for condition, wanted in ("at = any ($1)", "1"), ("at <> all ($1::varchar[])", "0234"):
+            equal(c.extended(offsets + condition, [b"{2026-01-01 10:00,x}"]).rows, [[wanted]], condition)
         expect(c, "select date_trunc('hour', at), count(*) from t group by 1 having count(*) > 1", "2026-01-01 10:00:00+00|2")
         expect(c, "select max(at) - min(at) from t where _offset < 2", "00:00:01")
         expect(c, "select at at time zone zone, to_char(at, 'HH24:MI'), coalesce(at, now()) from t where _offset = 2",

@@ -330,14 +330,20 @@ static struct expr *infer_array(struct compiler *c, const char *name, struct exp
     return coerce_implicitly(c, array, type_array(c, item->type.oid, location));
 }
 
+/* The items of a short constant array; none for any other. */
+static struct exprs list_short_array(struct compiler *c, const struct expr *array) {
+    struct exprs items = {0};
+    if (!expr_is_value(array) || array->value.array.n > LISTED_MAX) return items;
+
+    for (int32_t i = 0; i < array->value.array.n; i++)
+        PUSH(c, items, expr_constant(c, type_element(array->type.oid), array->value.array.items[i]));
+    return items;
+}
+
 static struct expr *test_in_array(struct compiler *c, struct expr *value, struct expr *array,
                                   struct expr *item, int32_t location) {
-    if (expr_is_value(array) && array->value.array.n > 0 && array->value.array.n <= LISTED_MAX) {
-        struct exprs items = {0};
-        for (int32_t i = 0; i < array->value.array.n; i++)
-            PUSH(c, items, expr_constant(c, item->type.oid, array->value.array.items[i]));
-        return test_in_list(c, value, items, location);
-    }
+    struct exprs items = list_short_array(c, array);
+    if (items.n) return test_in_list(c, value, items, location);
 
     struct expr *compared = item;
     compare_prepare(c, "=", &value, &compared, location);
@@ -352,6 +358,21 @@ static struct expr *test_in_array(struct compiler *c, struct expr *value, struct
     return e;
 }
 
+/* As test_in_times. */
+static struct expr *test_in_array_of_times(struct compiler *c, struct expr *value, struct expr *array,
+                                           int32_t location) {
+    struct exprs items = list_short_array(c, array);
+    if (items.n) return test_in_times(c, value, items, location);
+
+    array = coerce_implicitly(c, array, type_array(c, SQL_TEXT, location));
+    struct expr *item = expr_make(c, EXPR_SUBJECT, sql_type_of(SQL_TEXT), NULL, (struct exprs){0});
+    struct expr *keys = expr_make(c, EXPR_EACH, array->type, NULL,
+                                  EXPRS(c, array, coerce_by(c, &sql_iso_time_function, item)));
+    return TEMPLATE(c, SQL_BOOL, "$1 OR coalesce(list_contains($2, $3), false)",
+                    test_in_array(c, value, array, item, location), keys,
+                    coerce_by(c, &sql_iso_time_function, value));
+}
+
 struct expr *compare_with_array(struct compiler *c, const char *name, struct expr *left, struct expr *array,
                                 bool is_all, int32_t location) {
     if (array->type.oid == SQL_UNKNOWN && name_is_among(name, " = <> ")) left = mixed_prefer_text(c, left);
@@ -362,7 +383,9 @@ struct expr *compare_with_array(struct compiler *c, const char *name, struct exp
     struct expr *item =
         expr_make(c, EXPR_SUBJECT, sql_type_of(type_element(array->type.oid)), NULL, (struct exprs){0});
     if (same_name(name, is_all ? "<>" : "=")) {
-        struct expr *is_in = test_in_array(c, left, array, item, location);
+        struct expr *is_in = guess_looks_up_times(c, left, array)
+                                 ? test_in_array_of_times(c, left, array, location)
+                                 : test_in_array(c, left, array, item, location);
         return is_all ? negate(c, is_in) : is_in;
     }
 

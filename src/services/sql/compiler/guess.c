@@ -73,6 +73,20 @@ static bool depends_on_row(struct compiler *c, const struct expr *e) {
     return expr_level(e) >= 0 || lineage_of(c, e).n;
 }
 
+bool guess_looks_up_times(struct compiler *c, const struct expr *value, const struct expr *array) {
+    uint32_t element = type_element(array->type.oid);
+    if ((element != SQL_TEXT && element != SQL_VARCHAR) || (value->flags | array->flags) & HAS_VOLATILE)
+        return false;
+    if (!expr_is_value(array)) return !depends_on_row(c, array) && classify_text(c, value) == SAMPLED_TIME;
+
+    for (int32_t i = 0; i < array->value.array.n; i++) {
+        const struct sql_value *item = &array->value.array.items[i];
+        if (!item->is_null && sql_looks_like_iso_time(item->text))
+            return classify_text(c, value) >= GUESSED_TEXT;
+    }
+    return false;
+}
+
 struct expr *guess_compare_times(struct compiler *c, const char *name, struct expr *left,
                                  struct expr *right) {
     /* With a key for each side, the engine joins by sorting. Otherwise it reads the times of each pair. */

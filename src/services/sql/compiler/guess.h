@@ -33,7 +33,9 @@ struct expr *guess_time_for(struct compiler *c, struct expr *e, uint32_t other);
 /* Are these two texts, literals or parameters compared as times, in the rows where both are ISO times? */
 bool guess_compares_times(struct compiler *c, const char *name, const struct expr *left,
                           const struct expr *right);
-/* That comparison. Both have been cast to text. */
+/* The same for "=" between a text and the items of an array. */
+bool guess_looks_up_times(struct compiler *c, const struct expr *value, const struct expr *array);
+/* The comparison of two texts as times. Both have been cast to text. */
 struct expr *guess_compare_times(struct compiler *c, const char *name, struct expr *left, struct expr *right);
 /* For a call that no function fits: the type that an argument may be cast to instead; 0: none. */
 uint32_t guess_other_type(struct compiler *c, const struct expr *argument);
