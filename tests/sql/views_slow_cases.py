@@ -334,7 +334,8 @@ def produce_as_bob(broker, *pairs):
     """The error code for one batch of keys and values."""
     batch = records.batch([(key, value, ()) for key, value in pairs])
     with wire.Connection(broker.guarded) as connection:
-        sasl.login(connection, "PLAIN", "bob", "b")
+        connection.call("SaslHandshake", 1, mechanism="PLAIN")
+        sasl.exchange(connection, "PLAIN", "bob", "b")
         return outcome(connection.call("Produce", 9, **request(CATALOG, batch)))["errorCode"]
 
 
@@ -367,6 +368,10 @@ def the_brokers_keep_writers_to_their_own_definitions():
             fails(bob, "create view one as select 0 n", "42501")
             equal(notices(alice, "create view hers.v as select 5 n"), "", "the warnings")
             expect(bob, "table her.v", "6")
+
+            ottla(broker.bootstrap, "config", "set", "topic", CATALOG, "cleanup.policy=delete", "--force")
+            wait_for(lambda: produce_as_bob(broker, (own, value)), "the broker to refuse what retention would delete")
+            check("cleanup.policy=compact" in fails(alice, "create view hers.w as select 1", "55000")["H"], "the hint")
 
 
 @case(needs=("java",), seconds=300)

@@ -36,8 +36,12 @@ static int16_t check_records(struct request *r, struct record_iter *records) {
     return got < 0 ? KERR_CORRUPT_MESSAGE : 0;
 }
 
-int16_t catalog_guard_check(struct request *r, const uint8_t *batch, size_t len) {
+int16_t catalog_guard_check(struct request *r, const struct log_config *config, const uint8_t *batch,
+                            size_t len) {
     if (batch_check(batch, len)) return KERR_CORRUPT_MESSAGE;
+
+    /* Whoever has created the topic has chosen its settings, which other writers may not be allowed to see. */
+    if (config->cleanup_delete) return KERR_INVALID_CONFIG;
 
     /* An open transaction would keep all readers of the catalog waiting. */
     if (batch_is_transactional(batch) && !catalog_guard_trusts(r)) return KERR_TOPIC_AUTHORIZATION_FAILED;

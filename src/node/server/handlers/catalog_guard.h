@@ -5,6 +5,7 @@
 
 #include "client/state/catalog_rights.h"
 #include "node/server/network/access.h"
+#include "node/storage/log_config.h"
 
 static inline bool catalog_guard_applies(const struct request *r, struct kstr topic) {
     return access_on(r->node) && kstr_is(topic, SQL_CATALOG_TOPIC);
@@ -13,6 +14,7 @@ static inline bool catalog_guard_applies(const struct request *r, struct kstr to
 /* May the sender write records that nobody checks, as a restore of the topic does? */
 bool catalog_guard_trusts(struct request *r);
 /* batch: one whole batch of magic 2, with len bytes. Returns 0, or the code that refuses all of it. */
-int16_t catalog_guard_check(struct request *r, const uint8_t *batch, size_t len);
+int16_t catalog_guard_check(struct request *r, const struct log_config *config, const uint8_t *batch,
+                            size_t len);
 
 #endif

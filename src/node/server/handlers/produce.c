@@ -309,7 +309,8 @@ static int16_t check_batch(const struct produce *p, const struct replica *replic
 
     if (!catalog_guard_applies(p->request, (struct kstr){replica->topic->name, replica->topic->name_len}))
         return 0;
-    return catalog_guard_check(p->request, records->p, (size_t)batch_peek(records->p, (size_t)records->len));
+    return catalog_guard_check(p->request, replica->topic->config, records->p,
+                               (size_t)batch_peek(records->p, (size_t)records->len));
 }
 
 static void report_append_fault(struct request *r, struct replica *replica,

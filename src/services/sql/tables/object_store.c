@@ -284,8 +284,10 @@ static int store_changes(struct sql_object_store *store, struct sql_error *notic
     if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER) return sql_fail(error, "40001", "%s", message.text);
     if (commit.may_be_stored && state_is_retriable(code))
         return sql_fail(error, "08007", "the definitions may or may not have been stored: %s", message.text);
-    return sql_fail(error, code == KERR_INVALID_CONFIG ? "55000" : sql_state_of_code(code), "%s",
-                    message.text);
+    if (code != KERR_INVALID_CONFIG) return sql_fail(error, sql_state_of_code(code), "%s", message.text);
+
+    sql_fail(error, "55000", "%s", message.text);
+    return sql_add_hint(error, "The topic must have cleanup.policy=compact.");
 }
 
 int sql_object_store_commit(struct sql_object_store *store, struct sql_error *notice,
