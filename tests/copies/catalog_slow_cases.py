@@ -5,7 +5,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from backup_services_slow_cases import as_user
+from backup_services_slow_cases import add_user, as_user
 from lib.case import case, case_folder, check, equal, main, wait_for
 from lib.connect import PATIENCE
 from link_acls import grant, link_as_alice, secured
@@ -113,7 +113,8 @@ def a_restore_names_the_grant_for_a_definition():
     with secured() as (source, target):
         define(source)
         command(source, "backup", "create", "--to", store)
-        grant(target, "alice all topic *", "alice all group *", "alice read,write,create topic __ottla_catalog")
+        add_user(target, "alice")
+        grant(target, "alice all cluster", "alice all topic o*", "alice all group *", "alice read,write,create topic __ottla_catalog")
         said = restore("--topics", "other")
         check("'view/public.rest' is left out" in said and "write topic '__ottla_catalog/*'" in said, said)
 

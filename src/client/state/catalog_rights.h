@@ -1,4 +1,4 @@
-/* Who may change a record of SQL's catalog (services/sql/stored/objects.h). Many users write that topic, so
+/* The rights to records of SQL's catalog (services/sql/stored/objects.h). Many users write that topic, so
  * each key needs a right of its own. The right follows from the key alone, which lets a broker check it
  * without reading the topic.
  *

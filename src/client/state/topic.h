@@ -16,8 +16,8 @@
 #include "client/state/topics.h"
 
 /* The *mark* of a state topic whose name an operator has chosen, by which backups and links recognize it.
- * Apache Kafka refuses keys that it does not know, so the mark is an unlikely value of a harmless one. A topic
- * has it from its first moment, and whoever copies a topic can see it. */
+ * Apache Kafka refuses keys that it does not know, so the mark is an unlikely value of a harmless one. A
+ * topic has it from its first moment, and whoever copies a topic can see it. */
 #define STATE_MARK_KEY "segment.jitter.ms"
 #define STATE_MARK_VALUE "68852"
 

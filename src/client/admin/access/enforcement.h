@@ -40,9 +40,9 @@ enum ownership enforcement_ask_owner(struct admin *a, enum acl_resource type, st
 const char *enforcement_check_host(struct admin *a, struct kstr host);
 /* Who can get at this topic of a service by a wildcard, and what helps. */
 const char *enforcement_check_topic(struct admin *a, const char *topic);
-/* Which broker lets every writer of SQL's catalog change all of it, although the cluster has an authorizer. */
+/* Which broker lets every writer of SQL's catalog change all of it, despite an authorizer. */
 const char *enforcement_check_catalog(struct admin *a);
-/* As enforcement_check_topic, for rules that have just been added, and all of the services' topics that exist. */
+/* As enforcement_check_topic, for rules that have just been added, and all of the services' topics. */
 const char *enforcement_check_rules(struct admin *a, const struct acl_rule *added, int32_t n);
 
 #endif

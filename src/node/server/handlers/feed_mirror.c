@@ -16,7 +16,6 @@
 #include "node/replica/mirror.h"
 #include "node/replica/replicas.h"
 #include "node/replica/role.h"
-#include "node/server/handlers/catalog_guard.h"
 #include "node/server/network/access.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
@@ -176,7 +175,6 @@ static void feed_partition(struct feeding *feeding, const struct feed_mirror_req
 /* Whoever may create the topic and write to it could fill it with any records anyway. */
 static bool may_feed(struct request *r, struct kstr topic) {
     if (!access_allowed(r, ACL_WRITE, ACL_TOPIC, topic)) return false;
-    if (catalog_guard_applies(r, topic) && !catalog_guard_trusts(r)) return false;
     return access_allowed_quietly(r, ACL_CREATE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)) ||
            access_allowed(r, ACL_CREATE, ACL_TOPIC, topic);
 }

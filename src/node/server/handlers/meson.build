@@ -15,5 +15,5 @@ sources += files(
   'sync_group.c', 'txn_offset_commit.c', 'wake_fetch.c', 'write_txn_markers.c',
 )
 sources += files('describe_tiers.c', 'digest_logs.c', 'inspect_replica.c')
-sources += files('catalog_guard.c', 'feed_mirror.c')
+sources += files('feed_mirror.c')
 sources += files('alter_link.c', 'describe_links.c', 'mirror_commits.c')

@@ -1,9 +1,9 @@
 /* What the statements that change the catalog share: CREATE, ALTER and DROP of schemas, views and tables.
  * Their changes join the session's transaction (tables/object_store.h). None of them deletes a record.
  *
- * The brokers decide who may write each definition (client/state/catalog_rights.h). A statement asks first, so
- * that it can name the missing grant, and it warns of brokers that do not check. Among the users who share a
- * grant, it lets only the owner or an administrator change a schema or a view. The session's thread; the
+ * The brokers decide who may write each definition (client/state/catalog_rights.h). A statement asks first,
+ * so that it can name the missing grant, and it warns of brokers that do not check. Among the users who share
+ * a grant, it lets only the owner or an administrator change a schema or a view. The session's thread; the
  * functions block. */
 #ifndef OTTLA_SERVICES_SQL_SESSION_DDL_H
 #define OTTLA_SERVICES_SQL_SESSION_DDL_H

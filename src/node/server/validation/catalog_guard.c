@@ -1,4 +1,4 @@
-#include "node/server/handlers/catalog_guard.h"
+#include "node/server/validation/catalog_guard.h"
 
 #include "base/err.h"
 #include "kafka/record/record.h"
@@ -9,12 +9,12 @@
 
 enum { PLAIN_MAX = 8 << 20 }; /* bytes of a batch after decompression */
 
-bool catalog_guard_trusts(struct request *r) {
+static bool may_write_all(struct request *r) {
     return access_allowed_quietly(r, ACL_WRITE, ACL_TOPIC, KSTR(CATALOG_ROOT_RESOURCE));
 }
 
 static bool may_declare(struct request *r, struct kstr topic) {
-    return catalog_guard_trusts(r) || access_allowed(r, ACL_ALTER_CONFIGS, ACL_TOPIC, topic);
+    return may_write_all(r) || access_allowed(r, ACL_ALTER_CONFIGS, ACL_TOPIC, topic);
 }
 
 static bool may_write(struct request *r, const struct record *record) {
@@ -40,11 +40,11 @@ int16_t catalog_guard_check(struct request *r, const struct log_config *config, 
                             size_t len) {
     if (batch_check(batch, len)) return KERR_CORRUPT_MESSAGE;
 
-    /* Whoever has created the topic has chosen its settings, which other writers may not be allowed to see. */
+    /* The topic's creator has chosen its settings, which other writers may not be allowed to see. */
     if (config->cleanup_delete) return KERR_INVALID_CONFIG;
 
     /* An open transaction would keep all readers of the catalog waiting. */
-    if (batch_is_transactional(batch) && !catalog_guard_trusts(r)) return KERR_TOPIC_AUTHORIZATION_FAILED;
+    if (batch_is_transactional(batch) && !may_write_all(r)) return KERR_TOPIC_AUTHORIZATION_FAILED;
 
     struct record_iter records;
     int err = record_iter_start(&records, burst_here()->codec, batch, len, PLAIN_MAX);
