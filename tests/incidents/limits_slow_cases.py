@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import socket
 import struct
 
@@ -63,6 +64,17 @@ def check_why_answers(to: str) -> None:
     equal(said["lag"], 2, "the group's lag")
 
 
+def check_is_unknown(to: str, rule: str) -> None:
+    """No command calls the cluster healthy, and only --strict fails."""
+    for command in (["cluster", "health"], ["why", "cluster"], ["why", "node", "1"], ["doctor"]):
+        said = ottla(to, *command)
+        check("healthy" not in said and re.search(r"^unknown .*\[Unchecked\]$", said, re.M), f"{command} says: {said}")
+    ottla(to, "doctor", "--strict", status=1)
+
+    findings = json.loads(ottla(to, "cluster", "health", "--strict", "--json", status=1))
+    equal([(f["cause"], f["severity"], f["unknown"]) for f in findings if rule in f.get("rules", ())], [("Unchecked", "advice", True)], rule)
+
+
 @case(seconds=120, needs=())
 def a_broker_without_describe_cluster() -> None:
     with Broker("ottla") as broker:
@@ -71,12 +83,16 @@ def a_broker_without_describe_cluster() -> None:
 
         ottla(proxy.address, "cluster", "quorum", status=1)
         check_why_answers(proxy.address)
-        check_healthy(ottla(proxy.address, "cluster", "health"))
+        check_is_unknown(proxy.address, "RecordsDamaged")
 
         ottla(broker.bootstrap, "alert", "set", "DiskLow", "threshold=100")
         said = ottla(proxy.address, "cluster", "health", "--wait", "60")
         check("[DiskLow]" in said, said)
-        check_healthy(said, "apart from its disk")
+        check(said.startswith("nodes and replicas are ready"), said)
+
+        ottla(broker.bootstrap, "cluster", "health", "--strict", status=1)
+        ottla(broker.bootstrap, "alert", "set", "DiskLow", "threshold=0")
+        equal(ottla(broker.bootstrap, "cluster", "health", "--strict"), "healthy\n", "with all APIs, and without a warning")
 
 
 @case(seconds=120, needs=())
@@ -94,7 +110,7 @@ def a_user_who_may_describe_one_topic_and_one_group() -> None:
         wait_for(lambda: "t" in ottla(broker.guarded, "topic", "list").split(), "her ACLs")
 
         check_why_answers(broker.guarded)
-        check("[Unchecked]" in ottla(broker.guarded, "cluster", "health"), "health does not say what it could not see")
+        check_is_unknown(broker.guarded, "DiskFull")
 
 
 @case(seconds=180, needs=())

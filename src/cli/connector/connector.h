@@ -7,8 +7,8 @@
 
 extern const struct cli_command cli_connector_command;
 
-/* Shows the connectors to the judge, if a broker has a web process. If that cannot be asked, a line on stderr
- * says so. */
-void connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge, struct moment now);
+/* Shows the connectors to the judge, if a broker has a web process. Returns NULL, or why none could be
+ * asked, in the admin's arena. */
+const char *connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge, struct moment now);
 
 #endif

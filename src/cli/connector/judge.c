@@ -1,8 +1,6 @@
 /* The connectors as the alerts see them, made of the API's answer. One look cannot judge a slot. */
-#include "base/err.h"
 #include "cli/connector/connector.h"
 #include "cli/connector/status.h"
-#include "cli/terminal.h"
 
 enum { PATIENCE_MS = 5000 };
 
@@ -20,15 +18,14 @@ static struct seen_connector see_connector(const struct jmember *one) {
     return seen;
 }
 
-void connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge, struct moment now) {
+const char *connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge, struct moment now) {
     struct connector_link link;
     connector_link_init(&link, c, admin);
     if (link.timeout_ms > PATIENCE_MS) link.timeout_ms = PATIENCE_MS;
 
     int err = connector_link_locate(&link);
     const struct jvalue *all = err ? NULL : connector_link_ask(&link, "GET", CONNECTORS_WITH_PROGRESS, NULL);
-    if (!all && err != OE_NOTFOUND)
-        fprint_escaped(stderr, "connectors were not checked: %s\n", strbuf_str(&link.why));
+    const char *failure = all ? NULL : admin_cstr(admin, kstr_of(strbuf_str(&link.why)));
 
     struct seen_connectors seen = {0};
     if (jvalue_is(all, J_OBJECT)) seen.at = arena_calloc(&link.arena, (size_t)all->len + 1, sizeof *seen.at);
@@ -38,4 +35,5 @@ void connector_judge_all(struct cli *c, struct admin *admin, struct judge *judge
         judge_connectors(judge, &seen, now);
     }
     connector_link_free(&link);
+    return failure;
 }

@@ -109,6 +109,7 @@ static int alert_list(struct cli *c) {
     int status = admin_begin(c, &a);
     if (!status) status = inspection_run(&in);
     if (!status) print_board(c, &in.board);
+    for (int i = 0; !status && i < in.unknowns_n; i++) fprint_escaped(stderr, "%s\n", in.unknowns[i].text);
 
     inspection_free(&in);
     admin_end(&a);

@@ -9,6 +9,7 @@
 #include "cli/cli.h"
 #include "cli/manage/balance.h"
 #include "cli/manage/quorum.h"
+#include "cli/manage/findings.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/admin/brokers.h"
@@ -101,6 +102,7 @@ static int cluster_unregister(struct cli *c) {
 static const struct cli_option health_options[] = {
     {0, "wait", "SECONDS",
      "wait up to this long for nodes and replicas; exit with status 1 if they are not ready"},
+    FINDINGS_STRICT_OPTION,
     {0}};
 static const struct cli_option voter_options[] = {
     {0, "listener", "NAME", "the name of the node's listener (default: the same as on the other voters)"},

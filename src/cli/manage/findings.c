@@ -5,8 +5,8 @@
 
 enum { ALIKE_SHOWN = 10 };
 
-static void add_connectors(void *c, struct admin *a, struct judge *judge, struct moment now) {
-    connector_judge_all(c, a, judge, now);
+static const char *add_connectors(void *c, struct admin *a, struct judge *judge, struct moment now) {
+    return connector_judge_all(c, a, judge, now);
 }
 
 struct inspection inspection_of_command(struct cli *c, struct admin *a) {
@@ -19,7 +19,8 @@ static bool are_alike(const struct finding *a, const struct finding *b) {
 
 /* root: its cause, or itself. */
 static void print_finding(const struct finding *f, const struct finding *root) {
-    print_escaped("%-7s  %s%s", health_severities[f->severity], f == root ? "" : "- ", f->text);
+    const char *severity = finding_is_unknown(f) ? "unknown" : health_severities[f->severity];
+    print_escaped("%-7s  %s%s", severity, f == root ? "" : "- ", f->text);
     if (f->cause) print_escaped(" [%s%s]", f->cause, f->silenced ? ", silenced" : "");
     putchar('\n');
 
@@ -44,4 +45,9 @@ void findings_print(const struct finding *findings, int32_t n) {
         else if (i + 1 == n || !are_alike(f, f + 1))
             printf("%9sand %d more of %s; --json lists them\n", "", alike - ALIKE_SHOWN, f->cause);
     }
+}
+
+int findings_status(const struct cli *c, const struct finding *findings, int32_t n) {
+    if (cli_has(c, "strict") && !findings_are_healthy(findings, n)) return CLI_FAILED;
+    return findings_worst(findings, n) == HEALTH_ERROR ? CLI_FAILED : 0;
 }

@@ -10,4 +10,9 @@ struct inspection inspection_of_command(struct cli *c, struct admin *a);
 /* Prints each cause with its advice, and its effects under it. Of many alike, the first few. */
 void findings_print(const struct finding *findings, int32_t n);
 
+#define FINDINGS_STRICT_OPTION                                                                               \
+    { 0, "strict", NULL, "also exit with status 1 on warnings, and if something could not be checked" }
+/* The exit status of a command that has that option. */
+int findings_status(const struct cli *c, const struct finding *findings, int32_t n);
+
 #endif

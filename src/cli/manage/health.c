@@ -7,7 +7,7 @@
 #include "cli/manage/findings.h"
 #include "cli/output.h"
 
-enum { PAUSE_MS = 500 };
+enum { PAUSE_MS = 500, LOOKS_FOR_UNKNOWNS = 4 };
 
 static int inspect(struct inspection *in, struct verdict *verdict) {
     arena_reset(&in->admin->arena);
@@ -22,6 +22,7 @@ static int inspect(struct inspection *in, struct verdict *verdict) {
 static int await_nodes(struct cli *c, struct admin *a, int64_t end_ms, struct verdict *verdict) {
     struct restart_wait wait = {0};
     bool was_ready = false, has_told = false;
+    int looks_left = LOOKS_FOR_UNKNOWNS;
 
     for (;;) {
         bool is_late = clock_mono_ms() >= end_ms;
@@ -31,7 +32,13 @@ static int await_nodes(struct cli *c, struct admin *a, int64_t end_ms, struct ve
 
         int status = inspect(&in, verdict);
         bool is_ready = !status && verdict->allows_restart;
-        if (is_late || (is_ready && was_ready)) return status;
+        if (is_late) return status;
+
+        /* New leaders and coordinators need a moment before they answer. */
+        if (is_ready && was_ready) {
+            if (!in.unknowns_n || !looks_left--) return status;
+            clock_sleep_ms(PAUSE_MS);
+        }
 
         if (!status && !in.probe.reached && !has_told) {
             fprintf(stderr, "%s; retrying until it responds\n", verdict->findings->detail);
@@ -53,10 +60,12 @@ static void print_verdict(const struct cli *c, const struct verdict *verdict, bo
         return;
     }
 
-    if (findings_worst(verdict->findings, verdict->n) >= HEALTH_ADVICE)
+    if (findings_are_healthy(verdict->findings, verdict->n))
         puts("healthy");
     else if (has_waited && verdict->allows_restart)
         puts("nodes and replicas are ready, but:");
+    else if (findings_worst(verdict->findings, verdict->n) == HEALTH_ADVICE)
+        puts("no problem was found, but not everything could be checked:");
     findings_print(verdict->findings, verdict->n);
 }
 
@@ -73,9 +82,8 @@ int cluster_health(struct cli *c) {
 
     if (!status) {
         print_verdict(c, &verdict, seconds > 0);
-        bool fails =
-            seconds ? !verdict.allows_restart : findings_worst(verdict.findings, verdict.n) == HEALTH_ERROR;
-        status = fails ? CLI_FAILED : 0;
+        if (!seconds || cli_has(c, "strict")) status = findings_status(c, verdict.findings, verdict.n);
+        if (seconds && !verdict.allows_restart) status = CLI_FAILED;
     }
     admin_end(&a);
     return status;

@@ -191,7 +191,12 @@ static void print(const struct cli *c, struct admin *a, const struct explanation
         return;
     }
     if (x->lag) print_group(c, a, x);
-    if (!x->findings_n && all_well) puts(all_well);
+
+    /* The sentence about a topic or a node rests on the metadata alone, so unknowns do not refute it. */
+    bool is_well = all_well != NULL;
+    for (int32_t i = 0; i < x->findings_n; i++) is_well &= x->name && finding_is_unknown(&x->findings[i]);
+    if (is_well) puts(all_well);
+
     if (x->lag && x->findings_n) putchar('\n');
     findings_print(x->findings, x->findings_n);
     int32_t hidden =
@@ -266,7 +271,7 @@ static int doctor(struct cli *c, struct admin *a) {
     if (status) return status;
 
     print(c, a, &x, "This machine reaches every broker, and the cluster is healthy.");
-    return findings_worst(x.findings, x.findings_n) == HEALTH_ERROR ? CLI_FAILED : 0;
+    return findings_status(c, x.findings, x.findings_n);
 }
 
 /* ---- tables ---- */
@@ -322,6 +327,7 @@ const struct cli_command cli_why_command = {
     "why", .summary = "explain lag, rebalances, out-of-sync replicas and refused clients",
     .commands = commands};
 
+static const struct cli_option doctor_options[] = {FINDINGS_STRICT_OPTION, {0}};
 static const struct cli_example doctor_examples[] = {
     {"ottla doctor -b kafka1:9092", "run it where a client fails, with that client's bootstrap.servers"},
     {0},
@@ -331,6 +337,7 @@ const struct cli_command cli_doctor_command = {
     .summary = "diagnose why clients cannot connect to or use a cluster",
     .run = admin_run,
     .with_admin = doctor,
+    .options = doctor_options,
     .examples = doctor_examples,
     .details =
         "Checks that all bootstrap addresses lead to one cluster, connects to each broker at its advertised\n"

@@ -65,6 +65,14 @@ enum health_severity findings_worst(const struct finding *findings, int32_t n) {
     return worst;
 }
 
+bool finding_is_unknown(const struct finding *f) { return f->cause && !strcmp(f->cause, FINDING_UNKNOWN); }
+
+bool findings_are_healthy(const struct finding *findings, int32_t n) {
+    for (int32_t i = 0; i < n; i++)
+        if (findings[i].severity < HEALTH_ADVICE || finding_is_unknown(&findings[i])) return false;
+    return true;
+}
+
 /* ---- JSON ---- */
 
 static const struct action *action_of(const char *command) {
@@ -113,6 +121,13 @@ void findings_json(struct json *j, const struct finding *findings, int32_t n) {
         for (int i = 0; i < f->labels.n; i++)
             if (f->labels.values[i]) json_text(j, f->labels.names[i], f->labels.values[i]);
         json_close(j, '}');
+
+        if (finding_is_unknown(f)) {
+            json_bool(j, "unknown", true);
+            json_open_member(j, "rules", '[');
+            for (int i = 0; i < f->unchecked.n; i++) json_text(j, NULL, f->unchecked.rules[i]);
+            json_close(j, ']');
+        }
 
         json_bool(j, "silenced", f->silenced);
         if (f->since_ms)

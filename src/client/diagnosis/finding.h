@@ -10,6 +10,9 @@
 enum health_severity { HEALTH_ERROR, HEALTH_WARNING, HEALTH_ADVICE, HEALTH_SEVERITIES };
 extern const char *const health_severities[]; /* "error", "warning", "advice" */
 
+/* The cause of a finding that says what could not be checked. Its severity is HEALTH_ADVICE. */
+#define FINDING_UNKNOWN "Unchecked"
+
 /* All texts after the first two may be NULL. */
 struct finding {
     enum health_severity severity;
@@ -26,6 +29,10 @@ struct finding {
     } labels;
     bool silenced;
     int64_t since_ms; /* wall clock; 0: not known */
+    struct {
+        const char *const *rules;
+        int n;
+    } unchecked; /* with FINDING_UNKNOWN */
 };
 
 /* Sets mend, command and advice from a line for a shell: "COMMAND", "COMMAND  # advice" or "# advice". */
@@ -34,5 +41,8 @@ void finding_set_mend(struct arena *arena, struct finding *f, const char *line);
 void findings_json(struct json *j, const struct finding *findings, int32_t n);
 /* HEALTH_SEVERITIES if there are none. */
 enum health_severity findings_worst(const struct finding *findings, int32_t n);
+bool finding_is_unknown(const struct finding *f);
+/* Was everything checked, and nothing found but advice? */
+bool findings_are_healthy(const struct finding *findings, int32_t n);
 
 #endif

@@ -19,6 +19,12 @@ const char *advise_start(struct look *l, const struct node_set *nodes) {
                      look_nodes(l, "node", nodes), nodes->n == 1 ? "it" : "one");
 }
 
+/* For the rules that rest on the brokers' events. */
+static void note_missing_events(struct look *l) {
+    for (int i = 0; i < l->survey->brokers_n; i++)
+        if (l->survey->brokers[i].hides_events) look_blind_to_node(l, l->survey->brokers[i].id);
+}
+
 /* ---- topics ---- */
 
 #define OF_TOPIC(t) (&(struct subject){.labels[LABEL_TOPIC] = (t)->name})
@@ -45,6 +51,7 @@ void check_unclean(struct look *l) {
 
 /* The reason is left to `ottla why`, because it may quote a record. */
 void check_invalid(struct look *l) {
+    note_missing_events(l);
     for (int i = l->survey->invalid_n - 1; i >= 0; i--) { /* a broker's latest first */
         const struct seen_invalid *v = &l->survey->invalid[i];
         if (v->ago_ms >= l->values->window_ms) continue;
@@ -92,6 +99,7 @@ void check_silent(struct look *l) {
 }
 
 void check_no_coordinator(struct look *l) {
+    note_missing_events(l);
     for (int i = 0; i < l->survey->missing_topics_n; i++) {
         const struct seen_missing_topic *t = &l->survey->missing_topics[i];
         look_found(
@@ -150,6 +158,7 @@ void check_unbalanced(struct look *l) {
 }
 
 void check_wrong_address(struct look *l) {
+    note_missing_events(l);
     for (const struct seen_broker *b = l->survey->brokers; b < l->survey->brokers + l->survey->brokers_n; b++)
         if (b->absentee && (b->up || b->runs))
             look_found_on_node(l, b->id, look_text(l, "a client does not reach broker %d", b->id),

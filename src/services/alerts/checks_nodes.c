@@ -252,7 +252,7 @@ static void find_certificates(struct look *l, int64_t least) {
     l->is_blind = !l->probe->reached;
 
     for (const struct seen_node *n = l->probe->nodes; n < l->probe->nodes + l->probe->nodes_n; n++) {
-        if (n->reply != REPLY_CAME) look_blind_to_node(l, n->id);
+        if (n->is_broker && n->reply != REPLY_CAME) look_blind_to_node(l, n->id);
         if (n->reply != REPLY_CAME || !n->certificate_end) continue;
         if (n->certificate_days < least || n->certificate_days >= l->values->threshold) continue;
 

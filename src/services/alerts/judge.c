@@ -21,6 +21,12 @@ struct past {
     int64_t memory[];
 };
 
+/* The memory of an entry of `blind`. A subject for which there was no room has none. */
+struct blind_label {
+    enum label label;
+    char value[];
+};
+
 void judge_init(struct judge *j, uint64_t seed) {
     *j = (struct judge){0};
     for (int i = 0; i < RULES; i++) {
@@ -53,12 +59,19 @@ static void drop(struct judge *j, struct judged *a) {
     free(a);
 }
 
+static void set_blindness(struct rule_state *r, bool is_blind, const char *why) {
+    free(r->why_blind);
+    r->why_blind = why ? alert_text(why) : NULL;
+    r->is_blind = is_blind;
+}
+
 static void clear_rule(struct judge *j, int rule) {
     struct rule_state *r = &j->rules[rule];
     struct hashmap_entry *e;
     for (size_t i = 0; (e = hashmap_next(&r->alerts, &i)); i--) drop(j, e->value);
     forget(&r->pasts, 0, 0);
     forget(&r->blind, 0, 0);
+    set_blindness(r, false, NULL);
     r->looks = 0;
 }
 
@@ -136,10 +149,17 @@ void *look_past(struct look *l, const struct subject *s, size_t size, bool make)
     return p ? p->memory : NULL;
 }
 
-void look_blind(struct look *l, enum label label, const char *value) {
+static void *mark_blind(struct look *l, enum label label, const char *value, size_t size) {
     struct subject s = {0};
     s.labels[label] = value;
-    touch(l, &l->judge->rules[l->rule].blind, &s, 0, true);
+    return touch(l, &l->judge->rules[l->rule].blind, &s, size, true)->memory;
+}
+
+void look_blind(struct look *l, enum label label, const char *value) {
+    size_t size = strlen(value) + 1;
+    struct blind_label *blind = mark_blind(l, label, value, sizeof *blind + size);
+    blind->label = label;
+    memcpy(blind->value, value, size);
 }
 
 void look_blind_to_node(struct look *l, int32_t id) { look_blind(l, LABEL_NODE, look_text(l, "%d", id)); }
@@ -194,7 +214,7 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
         l->left_out++;
         node_set_add_all(&l->left_out_blamed, blamed.ids, blamed.n);
         l->left_out_blamed.is_partial |= blamed.is_partial || !blamed.n;
-        look_blind(l, (enum label)last, s->labels[last]); /* a peer may have found room for it */
+        mark_blind(l, (enum label)last, s->labels[last], 0); /* a peer may have found room for it */
         return;
     }
 
@@ -252,6 +272,7 @@ static void run_rule(struct look *l) {
         look_found(l, &(struct subject){0},
                    look_text(l, "%s holds for %d more", alert_rules[l->rule].name, l->left_out),
                    look_text(l, "a rule names at most %d subjects", ALERTS_OF_A_RULE), NULL);
+    set_blindness(r, l->is_blind, l->why_blind);
     arena_free(&l->texts);
     forget(&r->blind, r->looks, 1);
     forget(&r->pasts, r->looks, PAST_LOOKS);
@@ -283,7 +304,24 @@ void judge_connectors(struct judge *j, const struct seen_connectors *c, struct m
     run_rules(j, FROM_CONNECTORS, (struct look){.connectors = c, .now = now});
 }
 
+void judge_miss(struct judge *j, enum rule_source source, const char *why) {
+    for (int i = 0; i < RULES; i++)
+        if (alert_rules[i].source == source && !j->values[i].disabled) set_blindness(&j->rules[i], true, why);
+}
+
 /* ---- for the owner ---- */
+
+bool judge_next_blind_spot(const struct judge *j, int rule, size_t *at, struct blind_spot *out) {
+    for (const struct hashmap_entry *e; (e = hashmap_next(&j->rules[rule].blind, at));) {
+        const struct past *p = e->value;
+        if (!p->size) continue;
+
+        const struct blind_label *blind = (const void *)p->memory;
+        *out = (struct blind_spot){blind->label, blind->value};
+        return true;
+    }
+    return false;
+}
 
 struct judged *judge_next(const struct judge *j, struct judge_cursor *c) {
     for (; c->rule < RULES; c->rule++, c->at = 0) {

@@ -4,7 +4,8 @@
  *                       pending -- not found --> (none)
  *
  * What cannot be seen is neither well nor ill: an alert stays as it is while its rule is blind to the
- * subject. So a broker that goes down does not resolve the alert about its disk. */
+ * subject. So a broker that goes down does not resolve the alert about its disk. Health reports what a
+ * rule is blind to as unknown. */
 #ifndef OTTLA_SERVICES_ALERTS_JUDGE_H
 #define OTTLA_SERVICES_ALERTS_JUDGE_H
 
@@ -28,6 +29,8 @@ struct rule_state {
     struct hashmap alerts; /* id → struct judged */
     struct hashmap pasts;  /* what the rule remembers of each subject */
     struct hashmap blind;  /* the labels to which the last look was blind */
+    bool is_blind;         /* the last look was, to everything */
+    char *why_blind;       /* NULL: it has not said */
     uint32_t looks;
     int64_t first_ms;    /* when the first look began */
     int64_t whole_ms[2]; /* when the last two that were not blind to everything began, the newer first */
@@ -50,6 +53,8 @@ void judge_free(struct judge *j);
 void judge_probe(struct judge *j, const struct probe_result *p, struct moment now);
 void judge_survey(struct judge *j, const struct survey *s, struct moment now);
 void judge_connectors(struct judge *j, const struct seen_connectors *c, struct moment now);
+/* The source could not be seen, so all its rules are blind. */
+void judge_miss(struct judge *j, enum rule_source source, const char *why);
 /* The earliest time (monotonic) at which another look of that source may change an alert that is on its way
  * to firing or to clearing; INT64_MAX: there is none. */
 int64_t judge_due(const struct judge *j, enum rule_source source);
@@ -60,6 +65,14 @@ struct judge_cursor {
     size_t at;
 };
 struct judged *judge_next(const struct judge *j, struct judge_cursor *c);
+
+/* Iterates over the subjects that the rule's last look could not judge; *at begins as 0. false at the end. */
+struct blind_spot {
+    enum label label;
+    const char *value; /* valid until the next look */
+};
+bool judge_next_blind_spot(const struct judge *j, int rule, size_t *at, struct blind_spot *out);
+
 /* A peer has fired this alert. If it is pending here, it fires without waiting any longer. */
 void judge_adopt(struct judge *j, const struct alert *a);
 /* A peer has resolved this alert. Only a look that begins after mono_ms can tell that it is back. */
@@ -77,7 +90,8 @@ struct look {
     const struct seen_connectors *connectors;
     const struct rule_values *values;
     struct moment now;
-    bool is_blind; /* the function sets it if it cannot judge any subject that it has not found */
+    bool is_blind;         /* the function sets it if it cannot judge any subject that it has not found */
+    const char *why_blind; /* it may set the reason for that, or for look_blind */
     /* the judge's own */
     struct judge *judge;
     int rule;

@@ -102,6 +102,7 @@ struct seen_broker {
     int32_t id;
     bool up;
     bool has_told_directories, has_told_damage;
+    bool hides_events; /* it is up, but has not told them */
     int32_t behind;    /* it is not in their ISR, and is not being added to them */
     int32_t dropped;   /* it has left their ISR since the last survey, although it is up */
     int32_t preferred; /* it is their first replica, */

@@ -285,13 +285,14 @@ static void see_missing_topic(struct taking *w, const struct describe_causes_res
 }
 
 /* From the broker's recent events; Apache Kafka has none. */
-static void see_events(struct taking *w, const struct seen_broker *b) {
+static void see_events(struct taking *w, struct seen_broker *b) {
     struct survey *out = w->out;
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
     q.chapters = 1 << EVENTS_REFUSAL | 1 << EVENTS_ADDRESS;
-    if (!b->up || !survey_ask(w->s, w->a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r)) return;
+    b->hides_events = b->up && !survey_ask(w->s, w->a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r);
+    if (!b->up || b->hides_events) return;
 
     struct seen_invalid *all = survey_extend(w->a, out->invalid, out->invalid_n, r.events_n, sizeof *all);
     if (!all) return;

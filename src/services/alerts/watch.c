@@ -156,6 +156,14 @@ static const char *why_alerts_are_off(const struct watch *w) {
     return NULL;
 }
 
+const char *watch_why_blind_to_connectors(struct watch *w) {
+    mutex_lock(&w->lock);
+    const char *why =
+        w->misses_connectors ? "this web process cannot read their topics" : why_alerts_are_off(w);
+    mutex_unlock(&w->lock);
+    return why;
+}
+
 static const char *notice_of(const struct watch *w, struct admin *a) {
     if (why_alerts_are_off(w)) return why_alerts_are_off(w);
     if (w->survey_failure)

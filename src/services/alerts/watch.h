@@ -26,6 +26,8 @@ typedef bool connector_lister(void *ctx, struct arena *arena, struct seen_connec
 /* From now on it is called as often as the cluster is surveyed, on a thread of its own. ctx outlives
  * the watch. */
 void watch_follow_connectors(struct watch *w, connector_lister *list, void *ctx);
+/* A static text; NULL: its last look at the connectors has not failed. */
+const char *watch_why_blind_to_connectors(struct watch *w);
 
 /* Fills the board with everything; board_finish comes next. false: the arena is full. */
 bool watch_board(struct watch *w, struct board *b);

@@ -233,6 +233,7 @@ static void look_at_connectors(struct watch *w) {
     bool is_listed = list(ctx, &arena, &seen);
     mutex_lock(&w->lock);
 
+    w->misses_connectors = !is_listed;
     if (is_listed && !w->closing) judge_connectors(&w->judge, &seen, began);
     arena_free(&arena);
 }

@@ -52,6 +52,7 @@ struct watch {
 
     connector_lister *list_connectors; /* NULL: not yet */
     void *connectors;
+    bool misses_connectors; /* the last listing has failed */
 
     /* from the probe */
     bool has_probe;

@@ -1,10 +1,12 @@
 #include "services/health/inspection.h"
 
+#include "api/describe_causes.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "services/alerts/ledger.h"
 #include "services/alerts/prober.h"
 #include "services/alerts/watch.h"
+#include "services/health/unknown.h"
 
 enum {
     PATIENCE_MS = 3000,
@@ -175,6 +177,36 @@ static bool fill_board(struct inspection *in, struct judge *judge, const struct 
     return true;
 }
 
+/* ---- connectors ---- */
+
+/* A cluster that has never had a connector needs no worker. The nodes may have renamed the topic. */
+static bool may_have_connectors(struct inspection *in) {
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.wants_services = true;
+    bool is_told = survey_ask(&in->surveyor, in->admin, -1, API_DESCRIBE_CAUSES, 0, &q, &r);
+
+    for (const struct seen_topic *t = in->survey.topics; t < in->survey.topics + in->survey.topics_n; t++) {
+        bool has_configs = !strcmp(t->name, state_topics[STATE_CONNECT_CONFIGS].name) ||
+                           (is_told && r.connect_topics_n > 0 && kstr_is(r.connect_topics[0], t->name));
+        if (has_configs && t->written) return true;
+    }
+    return false;
+}
+
+static void look_at_connectors(struct inspection *in, struct judge *judge, struct moment now) {
+    const char *failure = NULL;
+    if (in->survey.is_headless)
+        failure = "no active controller answers";
+    else if (in->add_connectors)
+        failure = in->add_connectors(in->ctx, in->admin, judge, now);
+    else if (in->watch)
+        failure = watch_why_blind_to_connectors(in->watch);
+
+    if (failure && may_have_connectors(in)) judge_miss(judge, FROM_CONNECTORS, failure);
+}
+
 /* ---- judging ---- */
 
 /* Returns what has failed, or NULL. */
@@ -205,7 +237,7 @@ static const char *apply_rules(struct inspection *in, struct judge *judge, const
     judge_survey(judge, &in->survey, now);
     in->board.notice = surveyor_notice(&in->surveyor);
 
-    if (in->add_connectors && !in->survey.is_headless) in->add_connectors(in->ctx, in->admin, judge, now);
+    look_at_connectors(in, judge, now);
     return NULL;
 }
 
@@ -217,7 +249,8 @@ static const char *judge_cluster(struct inspection *in) {
 
     if (in->probe.reached && !recall_from_watch(in, &memory)) recall_from_topic(in, &memory);
     const char *failure = apply_rules(in, &judge, &memory.book);
-    if (!failure && !fill_board(in, &judge, &memory)) failure = "there are too many alerts";
+    if (!failure && !(fill_board(in, &judge, &memory) && unknowns_gather(in, &judge)))
+        failure = "there are too many alerts";
 
     judge_free(&judge);
     book_free(&memory.book);

@@ -5,6 +5,7 @@
 #ifndef OTTLA_SERVICES_HEALTH_INSPECTION_H
 #define OTTLA_SERVICES_HEALTH_INSPECTION_H
 
+#include "client/diagnosis/finding.h"
 #include "services/alerts/board.h"
 #include "services/alerts/judge.h"
 #include "services/alerts/survey.h"
@@ -30,12 +31,15 @@ struct inspection {
     bool may_be_down;     /* a cluster that does not answer is a finding, and no failure */
     bool skips_groups;
     bool only_alerts; /* all settings apply, and an alert is listed until its web process resolves it */
-    void (*add_connectors)(void *ctx, struct admin *a, struct judge *judge, struct moment now);
+    /* Returns NULL, or why the connectors cannot be seen. Without it, they are taken from the watch. */
+    const char *(*add_connectors)(void *ctx, struct admin *a, struct judge *judge, struct moment now);
     void *ctx;
 
     struct probe_result probe;
     struct survey survey; /* empty unless the probe has reached a broker */
     struct board board;
+    struct finding *unknowns; /* what could not be checked; with a focus, only what concerns it */
+    int unknowns_n;
 
     /* private */
     struct prober *prober;

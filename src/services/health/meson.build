@@ -1,1 +1,1 @@
-sources += files('doctor.c', 'inspection.c', 'verdict.c', 'why.c')
+sources += files('doctor.c', 'inspection.c', 'unknown.c', 'verdict.c', 'why.c')

@@ -129,28 +129,9 @@ static struct finding finding_of(struct arena *arena, const struct entry *e) {
     return f;
 }
 
-/* "healthy" must not pass for more than was seen. NULL: all was. */
-static const char *what_is_unchecked(const struct inspection *in) {
-    if (in->surveyor.is_denied)
-        return "only the brokers, and your topics and groups, were checked; checking the quorum and the "
-               "disks needs Describe on the cluster";
-    if (in->board.trouble && !in->survey.is_headless)
-        return arena_printf(
-            &in->admin->arena,
-            "changed rules, silences and the alerts of `ottla web` were not included: " ALERTS_TOPIC
-            " cannot be read: %s",
-            in->board.trouble);
-    return NULL;
-}
-
-static void add_unchecked(struct verdict *out, const char *text) {
-    if (text)
-        out->findings[out->n++] = (struct finding){HEALTH_ADVICE, text, "", .cause = "Unchecked", .node = -1};
-}
-
 int verdict_of(const struct inspection *in, struct verdict *out) {
     struct arena *arena = &in->admin->arena;
-    size_t most = (size_t)in->board.alerts_n + 2; /* with those that say what was not checked */
+    size_t most = (size_t)in->board.alerts_n + (size_t)in->unknowns_n + 1;
     struct entry *entries = arena_calloc(arena, most, sizeof *entries);
     struct entry **order = arena_calloc(arena, most, sizeof(struct entry *));
     *out = (struct verdict){.findings = arena_calloc(arena, most, sizeof *out->findings),
@@ -176,13 +157,6 @@ int verdict_of(const struct inspection *in, struct verdict *out) {
         out->alerts[i] = &order[i]->found->alert;
     }
 
-    add_unchecked(out, what_is_unchecked(in));
-    if (in->survey.skipped_groups)
-        add_unchecked(
-            out,
-            arena_printf(
-                arena,
-                "there was no time to check %d of the consumer groups; `ottla why group` checks them all",
-                in->survey.skipped_groups));
+    for (int i = 0; i < in->unknowns_n; i++) out->findings[out->n++] = in->unknowns[i];
     return 0;
 }

@@ -34,8 +34,7 @@ static bool concerns_its_topics(const struct explanation *x, const struct alert 
 static bool concerns_focus(const struct inspection *in, const struct explanation *x, const struct finding *f,
                            const struct alert *alert) {
     const char *const *focus = in->focus.labels;
-    if (!x->name) return true;
-    if (!alert) return false;
+    if (!x->name || !alert) return true; /* the inspection has already chosen among the unknowns */
 
     for (enum label label = 0; label < LABELS; label++)
         if (has_label(alert, label, focus[label])) return true;

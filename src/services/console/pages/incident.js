@@ -13,6 +13,7 @@ import { duration } from "./why.js";
  * @property {string} summary
  * @property {?string} detail
  * @property {Record<string, string>} labels
+ * @property {boolean} [unknown] it says what could not be checked
  * @property {boolean} silenced
  * @property {?number} since ms since 1970
  * @property {?string} advice
@@ -69,8 +70,11 @@ function card(findings) {
   const effects = groupBy(problems, (f) => (ids.has(f.effect_of) ? f.effect_of : null));
   const [worst, ...others] = effects.get(null) ?? [];
 
-  const suggestions = section("Suggestions", findings.filter((f) => f.severity === "advice"), effects);
-  const frame = (tone, ...content) => h("section", { class: `card incident ${tone}`, "aria-label": "Health" }, content, suggestions);
+  const unknowns = findings.filter((f) => f.unknown);
+  const unchecked = unknowns.length > 0 && [h("h3", {}, "Unknown"), unknowns.map((f) => folded([{ ...f, cause: f.summary }], effects))];
+  const suggestions = section("Suggestions", findings.filter((f) => f.severity === "advice" && !f.unknown), effects);
+  const frame = (tone, ...content) => h("section", { class: `card incident ${tone}`, "aria-label": "Health" }, content, unchecked, suggestions);
+  if (!problems.length && unchecked) return frame("warn", h("h2", {}, "Not everything could be checked"));
   if (!problems.length) return frame("good", h("h2", {}, "Healthy"));
 
   return frame(problems.some((f) => f.severity === "error") ? "bad" : "warn",

@@ -1,0 +1,11 @@
+/* What an inspection could not check. It follows from the rules that were blind (services/alerts/judge.h), so
+ * a new rule needs nothing here. Pure. */
+#ifndef OTTLA_SERVICES_HEALTH_UNKNOWN_H
+#define OTTLA_SERVICES_HEALTH_UNKNOWN_H
+
+#include "services/health/inspection.h"
+
+/* Sets in->unknowns, in the asker's arena, after the rules have run. false: the arena is full. */
+bool unknowns_gather(struct inspection *in, const struct judge *judge);
+
+#endif
