@@ -53,7 +53,7 @@ LAYERS = {
         ["node/server/partitions"],
         ["node/server/coordination"],
         ["node/server/links", "node/server/share_fetch", "node/server/tiering", "node/server/validation"],
-        ["node/server/observe/history"],
+        ["node/server/observe/history", "node/server/observe/progress"],
         ["node/server/handlers"],
         ["node/server/lifecycle"],
         ["node/server/observe/endpoints"],

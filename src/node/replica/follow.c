@@ -394,13 +394,24 @@ static void note_store_is_covered(struct replica *p, int64_t high_watermark, int
     if (was_unchecked && !p->store.unchecked) p->store.wants_job = true;
 }
 
+/* The times are for when this replica leads. What it copies while it catches up may be of any age. */
+static void note_watermark_time(struct replica *p) {
+    if (p->in_isr)
+        offset_times_advance(&p->watermark_times, log_high_watermark(p->log), offset_times_now());
+    else
+        offset_times_begin(&p->watermark_times, log_high_watermark(p->log), offset_times_now());
+}
+
 /* The high watermark never goes back: what was committed stays so. */
 static int adopt_leader_offsets(struct follow *f, int64_t high_watermark, int64_t log_start) {
     struct log *log = f->replica->log;
     int64_t old_watermark = log_high_watermark(log), old_start = log_start_offset(log);
 
     if (log_config(log)->remote_storage) note_store_is_covered(f->replica, high_watermark, log_start);
-    if (high_watermark > old_watermark) log_set_high_watermark(log, high_watermark);
+    if (high_watermark > old_watermark) {
+        log_set_high_watermark(log, high_watermark);
+        note_watermark_time(f->replica);
+    }
     bool deletes = log_start > old_start && log_start <= log_high_watermark(log);
     int err = deletes ? log_delete_records(log, log_start) : 0;
     ASSERT(log_high_watermark(log) >= old_watermark && log_start_offset(log) >= old_start);

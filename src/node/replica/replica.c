@@ -40,6 +40,7 @@ void replica_unref(struct replica *p) {
     replica_topic_unref(p->topic);
     free(p->leading);
     free(p->missed_reads);
+    offset_times_free(&p->watermark_times);
     free(p->refusal);
     topic_unref(p->later);
     free(p);
@@ -86,7 +87,12 @@ int replica_open(struct replica *p, int64_t now_ms) {
     /* An epoch without records is lost when an idle log is closed, whichever caller opens it again. */
     bool in_epoch = err || !p->leads || log_latest_epoch(p->log) >= p->leader_epoch || replica_is_mirror(p);
     if (err || (known && p->begun && in_epoch)) return err;
-    if (!p->opened) p->purges.end = log_end_offset(p->log); /* nobody knows what earlier processes purged */
+    if (!p->opened) {
+        p->purges.end = log_end_offset(p->log); /* nobody knows what earlier processes purged */
+        offset_times_begin(&p->watermark_times, log_end_offset(p->log), p->watermark_times.began_ms);
+    }
+    offset_times_truncate(&p->watermark_times, log_end_offset(p->log));
+    p->watermark_held_ms = 0;
     p->opened = p->begun = true;
     if (!p->leads) return 0;
     if (!p->leading && !known) log_set_high_watermark(p->log, log_end_offset(p->log));
@@ -353,9 +359,19 @@ void replica_move_mark(struct replica *p) {
         want_flush(p);
     }
     if (p->leading) to = leading_least_end(p, to);
-    if (to <= log_high_watermark(log)) return;
+    if (to <= log_high_watermark(log)) {
+        if (!p->watermark_held_ms && log_high_watermark(log) < log_end_offset(log))
+            p->watermark_held_ms = offset_times_now();
+        return;
+    }
+
     ASSERT(replica_leads(p) && to <= log_end_offset(log));
+    int64_t now = offset_times_now();
     log_set_high_watermark(log, to);
+    offset_times_truncate(&p->watermark_times, log_end_offset(log)); /* a mirror may have rewound */
+    offset_times_advance(&p->watermark_times, to, now);
+    p->watermark_held_ms = to < log_end_offset(log) ? now : 0;
+
     if (p->commits.first) waits_reached(&p->commits, to, leading_is_enough(p, least_isr(p)) ? 0 : OE_TOO_FEW);
     wake(p->waiters);
 }

@@ -17,6 +17,7 @@
 
 #include "base/io/worker.h"
 #include "base/metrics/counter.h"
+#include "node/replica/offset_times.h"
 #include "node/replica/purges.h"
 #include "node/storage/journal/journal.h"
 
@@ -110,6 +111,8 @@ struct replica {
     _Atomic bool recovering;   /* a job opens the log */
     _Atomic uint8_t throttled; /* of THROTTLED_…: its topic says so */
     _Atomic bool moving;       /* to another directory; the mover tells the controller where the replica is */
+    struct offset_times watermark_times;
+    int64_t watermark_held_ms; /* on their clock: since when it stays behind the log end; 0: it does not */
     struct waiter *waiters, *end_waiters;
     /* ordered by offset: one for the high watermark, one for this node's disk */
     struct commit_waits commits, flushes;

@@ -206,6 +206,7 @@ static struct replica *new_replica(struct replicas *rs, struct replica_topic *t,
     set_leader(p, -1, -1);
     p->partition_epoch = -1;
     atomic_init(&p->lag, -1);
+    offset_times_begin(&p->watermark_times, 0, offset_times_now());
     p->fetcher = -1;
     p->store.unchecked = rs->remote && t->config->remote_storage && !is_new;
     take_role(rs, p, in);

@@ -42,6 +42,16 @@ static void note(struct share_write *w, const struct delivery *d) {
         vec_push(&w->batches, x);
 }
 
+/* After a delivery was given back: at the delivery limit, it has been archived instead. */
+static void count_dropped(const struct share_partition *p, struct share_write *w, const struct delivery *d) {
+    int64_t first, last;
+    delivery_range(d, &first, &last);
+    if (d->state != RECORD_ARCHIVED || last < p->start) return;
+
+    w->dropped += share_counted(p, first, last);
+    w->last_dropped = last;
+}
+
 static void count_complete(struct share_partition *p, const struct delivery *d) {
     int64_t first, last;
     if (!record_state_final((enum record_state)d->state)) return;
@@ -125,6 +135,7 @@ static int16_t move_one(struct change *c, struct delivery *d, int8_t type) {
     if (!delivery_begin(c->p, d, becomes[type], c->l->delivery_count_limit, c->w->id))
         return reject_change(c, KERR_INVALID_RECORD_STATE, "the record cannot change to that state");
     note(c->w, d);
+    if (type == SHARE_RELEASE) count_dropped(c->p, c->w, d);
     count_complete(c->p, d);
     return 0;
 }
@@ -225,6 +236,7 @@ void share_partition_release(struct share_partition *p, struct kstr member, cons
         bool begun = delivery_begin(p, d, released(p, d), l->delivery_count_limit, w->id);
         ASSERT(begun);
         note(w, d);
+        count_dropped(p, w, d);
         count_complete(p, d);
     }
     if (m) share_member_put(p, m);
@@ -245,6 +257,7 @@ static void expire_one(struct share_partition *p, struct delivery *d, const stru
     bool moved = delivery_move(p, d, released(p, d), 0, l->delivery_count_limit, NULL);
     ASSERT(moved);
     note(w, d);
+    count_dropped(p, w, d);
     count_complete(p, d);
 }
 

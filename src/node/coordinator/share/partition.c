@@ -111,6 +111,10 @@ int64_t share_partition_next_fetch(const struct share_partition *p) {
 
 int64_t share_partition_batches(const struct share_partition *p) { return (int64_t)p->batches.count; }
 
+int64_t share_partition_start(const struct share_partition *p) { return p->start; }
+
+int64_t share_partition_done(const struct share_partition *p) { return p->start + p->complete; }
+
 int32_t share_partition_in_flight(const struct share_partition *p) {
     return p->batches.count ? (int32_t)(p->end - p->start + 1) : 0;
 }

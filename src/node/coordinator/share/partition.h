@@ -86,7 +86,8 @@ struct share_write {
     uint32_t id; /* for share_partition_written(); 0: nothing waits for it */
     int32_t state_epoch, delivery_complete;
     int64_t start_offset;
-    struct state_batches batches; /* n 0: nothing to write. Belongs to the caller: share_write_free() */
+    struct state_batches batches;  /* n 0: nothing to write. Belongs to the caller: share_write_free() */
+    int64_t dropped, last_dropped; /* records among them that have reached the delivery limit; an offset */
 };
 
 struct share_partition *share_partition_create(void);
@@ -131,6 +132,8 @@ void share_write_free(struct share_write *w);
 void share_partition_log_start(struct share_partition *p, int64_t offset);
 
 /* For metrics and messages. */
+int64_t share_partition_start(const struct share_partition *p);
+int64_t share_partition_done(const struct share_partition *p);      /* the start, plus later final offsets */
 int32_t share_partition_in_flight(const struct share_partition *p); /* offsets */
 int64_t share_partition_batches(const struct share_partition *p);   /* in flight */
 

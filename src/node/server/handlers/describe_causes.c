@@ -2,8 +2,9 @@
  * request is optional:
  *   chapters, about  events of the event log (node/server/observe/events/event_log.h)
  *   groupId          the progress of a group that this node coordinates; needs DESCRIBE on it
- *   positions        the records at these offsets, without their contents, and the missed reads of their
- *                    partitions (node/replica/missed_reads.h); needs DESCRIBE on their topics
+ *   groupIds         the same for several groups, in place of groupId
+ *   positions        what waits at these offsets (observe/progress/positions.h); needs DESCRIBE on their
+ *                    topics and share groups, or CLUSTER_ACTION
  *   visitor          whether this host has arrived here (network/arrivals.h); needs CLUSTER_ACTION
  *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
  *   wantsLayout      the controllers and the decommissioned brokers (control/layout.h); likewise
@@ -25,7 +26,6 @@
 #include <openssl/crypto.h>
 
 #include "api/describe_causes.h"
-#include "base/io/ahead.h"
 #include "base/io/clock.h"
 #include "base/io/file.h"
 #include "base/io/file_modes.h"
@@ -35,26 +35,26 @@
 #include "node/cluster/image/links.h"
 #include "node/cluster/image/token.h"
 #include "node/cluster/log/node.h"
-#include "node/replica/missed_reads.h"
-#include "node/replica/next_record.h"
 #include "node/replica/replica.h"
 #include "node/replica/role.h"
 #include "node/server/control/control.h"
 #include "node/server/control/layout.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/coordination/coord_call.h"
+#include "node/server/coordination/lags.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
 #include "node/server/network/arrivals.h"
 #include "node/server/network/net.h"
 #include "node/server/network/principal.h"
 #include "node/server/observe/events/event_log.h"
+#include "node/server/observe/progress/positions.h"
 #include "node/server/partitions/lookup.h"
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"
 
-enum { POSITIONS_MAX = 100000, LISTENERS_MAX = 32, SIGNATURES_MAX = 1000 };
+enum { POSITIONS_MAX = 100000, GROUPS_MAX = 1000, LISTENERS_MAX = 32, SIGNATURES_MAX = 1000 };
 
 /* ---- events ---- */
 
@@ -114,37 +114,11 @@ static bool add_events(struct request *r, const struct describe_causes_request *
 
 /* ---- records ---- */
 
-/* With the log's lock held. */
-static void add_missed_reads(struct request *r, const struct missed_reads *all,
-                             struct describe_causes_response_record *out) {
-    out->missed_reads = request_array(r, (size_t)all->n, sizeof *out->missed_reads);
-    for (int i = 0; out->missed_reads && i < all->n; i++)
-        out->missed_reads[out->missed_reads_n++] = (struct describe_causes_response_missed_read){
-            .offset = all->at[i].offset,
-            .log_start_offset = all->at[i].log_start,
-            .ago_ms = clock_mono_ms() + clock_ahead_ms() - all->at[i].first_ms};
-}
-
-static int16_t find_record(struct request *r, const struct describe_causes_request_position *at,
-                           struct describe_causes_response_record *out) {
-    struct next_record next = {.timestamp = -1};
-    int16_t code = 0;
+static int16_t check_position_rights(struct request *r, const struct describe_causes_request_position *at) {
     if (!access_allowed(r, ACL_DESCRIBE, ACL_TOPIC, at->topic)) return KERR_TOPIC_AUTHORIZATION_FAILED;
-    struct replica *p = lookup_by_name(r->node, at->topic, at->partition, &code);
-    if (!p) return code;
-    log_lock(p->log);
-    code = replica_check_leader(p, -1);
-    if (!code && replica_open(p, clock_wall_ms())) code = KERR_KAFKA_STORAGE_ERROR;
-    if (!code) next_record_find(p, at->offset, &next);
-    if (!code && p->missed_reads) add_missed_reads(r, p->missed_reads, out);
-    log_unlock(p->log);
-
-    next_record_read(&next);
-    out->timestamp = next.timestamp;
-    out->is_marker = next.is_marker;
-    out->is_rest_aborted = next.is_rest_aborted;
-    out->in_transaction = next.in_transaction;
-    return code;
+    if (at->share_group.len > 0 && !access_allowed(r, ACL_DESCRIBE, ACL_GROUP, at->share_group))
+        return KERR_GROUP_AUTHORIZATION_FAILED;
+    return KERR_NONE;
 }
 
 /* The disk may be slow, so the thread leaves its loop. */
@@ -154,11 +128,19 @@ static bool add_records(struct request *r, const struct describe_causes_request 
     int32_t n = in->positions_n < POSITIONS_MAX ? in->positions_n : POSITIONS_MAX;
     out->records = request_array(r, (size_t)n, sizeof *out->records);
     if (!out->records) return false;
+
+    struct position_reader reader = {r->node, &r->arena, in->keeps_logs_closed, LAG_PATIENCE_MS};
+    bool is_broker = access_allowed_quietly(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
     uint32_t left = loop_leave(r->net->loop);
     for (; out->records_n < n; out->records_n++) {
         struct describe_causes_response_record *record = &out->records[out->records_n];
         describe_causes_response_record_init(record);
-        record->error_code = find_record(r, &in->positions[out->records_n], record);
+        const struct describe_causes_request_position *at = &in->positions[out->records_n];
+        if (!is_broker) record->error_code = check_position_rights(r, at);
+        if (record->error_code) continue;
+
+        struct replica *p = lookup_by_name(r->node, at->topic, at->partition, &record->error_code);
+        if (p) record->error_code = position_describe(&reader, p, at, record);
     }
     loop_return(r->net->loop, left);
     return true;
@@ -317,18 +299,61 @@ static void add_rights(struct request *r, const struct describe_causes_request_r
         out->has_sql_catalog = image_topic_by_name(request_image(r), asked->name.s, (size_t)asked->name.len);
 }
 
-/* ---- a group ---- */
+/* ---- groups ---- */
 
-static void finish(struct request *r) {
-    struct describe_causes_response *out = ((struct coord_call *)r->state)->context;
-    struct describe_causes_response_progress *p = coord_call_response(r);
+static void hide_topics(struct request *r, struct describe_causes_response_progress *p) {
     int32_t seen = 0;
-    if (!p) return;
     for (int32_t i = 0; i < p->topics_n; i++)
         if (sees(r, ACL_TOPIC, p->topics[i].name)) p->topics[seen++] = p->topics[i];
     p->topics_n = seen;
-    out->progress = p;
+}
+
+static void finish_groups(struct request *r) {
+    const struct coord_call *call = r->state;
+    struct describe_causes_response *out = call->context;
+    struct describe_causes_response_progress *all = out->progress ? out->progress : out->progresses;
+
+    for (int32_t i = 0; i < call->n; i++) {
+        const struct describe_causes_response_progress *told = call->ops[i].response;
+        if (!told) {
+            request_fail(r, "the response exceeds the memory limit for one request");
+            return;
+        }
+        all[i] = *told;
+        hide_topics(r, &all[i]);
+    }
     request_finish(r, out);
+}
+
+/* Finishes the request, unless it returns false for lack of memory. */
+static bool ask_groups(struct request *r, const struct describe_causes_request *in,
+                       struct describe_causes_response *out) {
+    bool is_single = in->group_id.len >= 0;
+    int32_t n = is_single ? 1 : in->group_ids_n;
+    if (n > GROUPS_MAX) n = GROUPS_MAX;
+    if (n <= 0) {
+        request_finish(r, out);
+        return true;
+    }
+
+    struct describe_causes_response_progress *all = request_array(r, (size_t)n, sizeof *all);
+    struct coord_call *call = all ? coord_call_begin(r, COORDINATOR_GROUP, n) : NULL;
+    if (!call) return false;
+    if (is_single) {
+        out->progress = all;
+    } else {
+        out->progresses = all;
+        out->progresses_n = n;
+    }
+
+    call->context = out;
+    for (int32_t i = 0; i < n; i++) {
+        call->ops[i].api = GROUP_API_PROGRESS;
+        call->ops[i].request = is_single ? &in->group_id : &in->group_ids[i];
+        coord_call_may(call, i, ACL_DESCRIBE);
+    }
+    coord_call_send(call, finish_groups);
+    return true;
 }
 
 void handle_describe_causes(struct request *r, const struct describe_causes_request *in) {
@@ -349,18 +374,6 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     if (fits && in->signatures_n > 0) fits = add_valid_signatures(r, in, out);
     if (fits && in->wants_layout && !out->partial) fits = layout_describe(r, request_image(r), &out->layout);
     out->now_ms = clock_wall_ms();
-    if (fits && in->group_id.len < 0) {
-        request_finish(r, out);
-        return;
-    }
-    struct coord_call *call = fits ? coord_call_begin(r, COORDINATOR_GROUP, 1) : NULL;
-    if (!call) {
+    if (!fits || !ask_groups(r, in, out))
         request_fail(r, "the response exceeds the memory limit for one request");
-        return;
-    }
-    call->context = out;
-    call->ops[0].api = GROUP_API_PROGRESS;
-    call->ops[0].request = &in->group_id;
-    coord_call_may(call, 0, ACL_DESCRIBE);
-    coord_call_send(call, finish);
 }

@@ -192,6 +192,7 @@ static int16_t load(struct persist *j, const struct share_state_response *from) 
                   : 0;
     if (!err && p->state == SHARED_LOADING) {
         p->state = SHARED_ACTIVE;
+        offset_times_begin(&p->done_times, share_partition_done(p->core), offset_times_now());
         shared_wake(p);
     }
     shared_unlock(p);
@@ -222,12 +223,24 @@ static void on_loaded(struct mail *m) { /* home loop */
 
 /* ---- a write ---- */
 
+/* [locked] For node/server/observe/progress/positions.h. */
+static void note_progress(struct shared_partition *p, const struct share_write *w) {
+    int64_t now = offset_times_now();
+    offset_times_advance(&p->done_times, share_partition_done(p->core), now);
+    if (!w->dropped) return;
+
+    p->dropped += w->dropped;
+    p->dropped_offset = w->last_dropped;
+    p->dropped_ms = now;
+}
+
 /* The next one's turn has come. */
 static struct persist *end_write(struct persist *j, bool ok) {
     struct shared_partition *p = j->p;
     shared_lock(p);
     ASSERT(p->writes == j);
     bool wake = share_partition_written(p->core, &j->write, ok);
+    if (ok) note_progress(p, &j->write);
     if (wake) shared_wake(p);
     struct persist *next = p->writes = j->after;
     shared_unlock(p);

@@ -51,6 +51,7 @@ struct share_sessions *shares_sessions(struct shares *s) {
 
 static void free_shared(struct shared_partition *p) {
     share_partition_destroy(p->core);
+    offset_times_free(&p->done_times);
     replica_unref(p->replica);
     mutex_destroy(&p->lock);
     free(p);

@@ -16,6 +16,7 @@
 #include "base/io/thread.h"
 #include "base/uuid.h"
 #include "node/coordinator/share/partition.h"
+#include "node/replica/offset_times.h"
 #include "node/server/share_fetch/share_settings.h"
 
 struct fetch_wait;
@@ -70,6 +71,9 @@ struct shared_partition {
     bool arming;                         /* the mail is on its way */
     _Atomic bool rests;                  /* shared_rest waits for the writes to end */
     int64_t locks_ended;                 /* offsets */
+    struct offset_times done_times;      /* of share_partition_done */
+    int64_t dropped; /* records that have reached the delivery limit since it was opened, */
+    int64_t dropped_offset, dropped_ms; /* and the last of them */
     struct timer timer;
     struct mail mail;
     size_t key_len;

@@ -1,0 +1,151 @@
+/* Nearly all of the answer comes from memory. The disk is read only for the header of the next batch, and
+ * only if the asker's judgement can depend on it. */
+#include "node/server/observe/progress/positions.h"
+
+#include "base/arena.h"
+#include "base/io/clock.h"
+#include "kafka/wire/kerr.h"
+#include "node/replica/missed_reads.h"
+#include "node/replica/next_record.h"
+#include "node/replica/remote/reader.h"
+#include "node/replica/replica.h"
+#include "node/server/node.h"
+#include "node/server/share_fetch/shares.h"
+#include "node/storage/log.h"
+#include "node/storage/repair/damage.h"
+
+enum { HURRIED_MS = 2 };
+
+typedef struct describe_causes_request_position position;
+typedef struct describe_causes_response_record record;
+
+/* The time that is so long before `now`. The duration comes from a client. */
+static int64_t before(int64_t now, int64_t ms) { return ms > 0 ? now - ms : now; }
+
+/* Adds nothing if no member has fetched from this leader yet. Without the log's lock. */
+static void add_share(struct position_reader *reader, struct replica *p, const position *at, record *out) {
+    struct uuid topic = log_topic_id(p->log);
+    struct shared_partition *shared = shares_get(reader->node->shares, at->share_group, &topic, p->index);
+    if (!shared) return;
+
+    shared_lock(shared);
+    if (shared->state == SHARED_ACTIVE) out->share = arena_alloc(reader->arena, sizeof *out->share);
+    if (out->share) {
+        const struct offset_times *done = &shared->done_times;
+        int64_t now = offset_times_now();
+        *out->share = (struct describe_causes_response_share){
+            .start_offset = share_partition_start(shared->core),
+            .done = share_partition_done(shared->core),
+            .done_earlier = offset_times_end_at(done, before(now, at->trend_ms / 2)),
+            .done_earliest = offset_times_end_at(done, before(now, at->trend_ms)),
+            .still_ms = now - offset_times_latest(done, done->end),
+            .dropped = shared->dropped,
+            .dropped_offset = shared->dropped_offset,
+            .dropped_ms = now - shared->dropped_ms};
+    }
+    shared_unlock(shared);
+    shared_unref(shared);
+}
+
+/* ---- with the log's lock held ---- */
+
+static void add_missed_reads(struct arena *arena, const struct missed_reads *all, int64_t now, record *out) {
+    out->missed_reads = arena_calloc(arena, (size_t)all->n, sizeof *out->missed_reads);
+    for (int i = 0; out->missed_reads && i < all->n; i++)
+        out->missed_reads[out->missed_reads_n++] =
+            (struct describe_causes_response_missed_read){.offset = all->at[i].offset,
+                                                          .log_start_offset = all->at[i].log_start,
+                                                          .ago_ms = now - all->at[i].first_ms};
+}
+
+static void add_waits(const struct replica *p, const position *at, int64_t next, int64_t now, record *out) {
+    const struct offset_times *times = &p->watermark_times;
+    if (next > out->start_offset) out->last_read_ms = now - offset_times_when(times, next - 1);
+    if (at->first_commit > out->start_offset)
+        out->first_read_ms = now - offset_times_latest(times, at->first_commit - 1);
+    if (next >= out->end_offset) return;
+
+    out->waited_ms = now - offset_times_when(times, next);
+    if (at->trend_ms > 0 && before(now, at->trend_ms) >= times->began_ms) {
+        out->end_earlier = offset_times_end_at(times, before(now, at->trend_ms / 2));
+        out->end_earliest = offset_times_end_at(times, before(now, at->trend_ms));
+    }
+
+    if (at->assigned_ms <= 0) return;
+    int64_t first_new = offset_times_end_at(times, before(now, at->assigned_ms));
+    if (first_new < next) first_new = next;
+    if (first_new < times->end) out->new_waited_ms = now - offset_times_when(times, first_new);
+}
+
+/* A log that this process has not opened yet does not know its start. */
+static int open_for_offsets(const struct position_reader *reader, struct replica *p, int64_t offset) {
+    if (reader->keeps_logs_closed) return 0;
+
+    int err = p->begun && !log_is_offline(p->log) ? 0 : replica_open_for_end(p, clock_wall_ms());
+    if (!err && !p->opened && offset < log_high_watermark(p->log)) err = replica_open(p, clock_wall_ms());
+    return err;
+}
+
+/* A single offset that waits is often a transaction's marker, which consumers never commit. */
+static bool needs_header(const struct replica *p, const position *at, int64_t next, const record *out) {
+    if (next >= out->end_offset) return false;
+    if (next == out->end_offset - 1 && log_is_open(p->log)) return true;
+
+    int64_t waited_ms = at->offset < 0 && !out->share ? out->new_waited_ms : out->waited_ms;
+    return at->header_after_ms >= 0 && waited_ms >= at->header_after_ms;
+}
+
+/* *second_ms: how long the offset after the next one has waited. */
+static int16_t describe_locked(struct position_reader *reader, struct replica *p, const position *at,
+                               record *out, struct next_record *header, int64_t *second_ms) {
+    int64_t offset = out->share ? out->share->start_offset : at->offset, now = offset_times_now();
+    int16_t code = replica_check_leader(p, -1);
+    if (code) return code;
+    if (open_for_offsets(reader, p, offset)) return KERR_KAFKA_STORAGE_ERROR;
+
+    out->start_offset = log_start_offset(p->log);
+    out->end_offset = log_high_watermark(p->log);
+    if (p->opened || !reader->keeps_logs_closed) out->unreplicated = log_end_offset(p->log) - out->end_offset;
+    if (out->unreplicated > 0 && p->watermark_held_ms) out->held_ms = now - p->watermark_held_ms;
+    if (p->missed_reads) add_missed_reads(reader->arena, p->missed_reads, now, out);
+
+    int64_t next = offset > out->start_offset ? offset : out->start_offset;
+    add_waits(p, at, next, now, out);
+    *second_ms = out->waited_ms;
+    if (!needs_header(p, at, next, out) || (reader->keeps_logs_closed && !log_is_open(p->log))) {
+        header->is_marker = next == out->end_offset - 1; /* in doubt, the group is not blamed */
+        return KERR_NONE;
+    }
+
+    if (replica_open(p, clock_wall_ms())) return KERR_KAFKA_STORAGE_ERROR;
+    next_record_find(p, next, header);
+    out->is_remote = remote_has(p->log, next);
+    *second_ms = now - offset_times_when(&p->watermark_times, next + 1);
+
+    int damaged_n;
+    const struct damaged_range *damaged = log_damaged_ranges(p->log, &damaged_n);
+    for (int i = 0; i < damaged_n; i++) out->is_damaged |= damaged[i].from <= next && next < damaged[i].to;
+    return KERR_NONE;
+}
+
+int16_t position_describe(struct position_reader *reader, struct replica *p, const position *at,
+                          record *out) {
+    struct next_record header = {.timestamp = -1};
+    int64_t second_ms = 0;
+    if (at->share_group.len > 0) add_share(reader, p, at, out);
+
+    if (!log_lock_within(p->log, reader->patience_ms)) {
+        reader->patience_ms = HURRIED_MS;
+        return KERR_REQUEST_TIMED_OUT;
+    }
+    int16_t code = describe_locked(reader, p, at, out, &header, &second_ms);
+    log_unlock(p->log);
+
+    next_record_read(&header);
+    out->timestamp = header.timestamp;
+    out->is_marker = header.is_marker;
+    out->is_rest_aborted = header.is_rest_aborted;
+    out->in_transaction = header.in_transaction;
+    if (header.is_marker) out->waited_ms = second_ms;
+    return code;
+}
