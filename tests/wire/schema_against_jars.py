@@ -19,6 +19,7 @@ import reference  # noqa: E402
 import schema  # noqa: E402
 
 SKIPPED = 77
+OWN_FIELDS = {"DefaultPrincipalData.scramAuthenticated"}
 KINDS = {"metadata": "record", "coordinator-key": "key", "coordinator-value": "value"}
 
 
@@ -62,7 +63,17 @@ def versions_of(text):
     return schema.parse_versions(text) if text else schema.NONE
 
 
+def without_own_fields(diff, where, ours, reference):
+    """The reference skips a field of ottla's own only if it is tagged, with a tag that it does not know."""
+    own = [f for f in ours if f"{where}.{f.name}" in OWN_FIELDS]
+    for field in own:
+        is_skipped = field.tag is not None and all(field.tag != their.get("tag") for their in reference)
+        diff.compare(f"{where}.{field.name}", "skipped by the reference", is_skipped, True)
+    return [f for f in ours if f not in own]
+
+
 def compare_fields(diff, where, ours, reference, structs):
+    ours = without_own_fields(diff, where, ours, reference)
     diff.compare(
         where, "the list of fields", [f.name for f in ours], [lower_first(f["name"]) for f in reference]
     )
