@@ -538,39 +538,38 @@ static int check_schema_known(const struct sql_decoder *decoder, const struct va
 }
 
 /* false: the value is no JSON object, and all fields are null. */
-static bool pick_fields(struct sql_decoder *decoder, const struct value *value) {
+static inline bool pick_fields(struct sql_decoder *decoder, const struct value *value, struct kstr text) {
     for (int slot = 0; slot < decoder->slots_n; slot++)
         decoder->tokens[slot] = value->resolution->defaults[slot];
 
-    if (value->text.s &&
-        sql_members_pick(value->text.s, (size_t)value->text.len, &value->resolution->picker, decoder->tokens))
+    if (text.s && sql_members_pick(text.s, (size_t)text.len, &value->resolution->picker, decoder->tokens))
         return true;
     memset(decoder->tokens, 0, (size_t)decoder->slots_n * sizeof *decoder->tokens);
     return false;
 }
 
-/* Fills the slots. The value is a copy, because _value shows a record as it was sent. */
-static int find_fields(struct sql_decoder *decoder, struct value value, struct arena *arena,
+/* Fills the slots. A repaired or unwrapped text stays here, because _value shows a record as it was sent. */
+static int find_fields(struct sql_decoder *decoder, const struct value *value, struct arena *arena,
                        struct sql_error *error) {
-    bool is_object = pick_fields(decoder, &value);
-    if (!value.text.s) return 0;
+    struct kstr text = {value->text.s, value->text.len};
+    bool is_object = pick_fields(decoder, value, text);
+    if (!text.s) return 0;
 
     if (!is_object) {
-        if (check_schema_known(decoder, &value, decoder->record, decoder->partition, error))
-            return OE_INVALID;
-        int err = sql_json_repair(&value.text, arena);
+        if (check_schema_known(decoder, value, decoder->record, decoder->partition, error)) return OE_INVALID;
+        int err = sql_json_repair(&text, arena);
         if (err == OE_LIMIT) return sql_fail_memory(error);
-        if (err || !pick_fields(decoder, &value)) {
+        if (err || !pick_fields(decoder, value, text)) {
             report_odd(decoder, -1, SQL_ODD_UNREADABLE);
             return 0;
         }
     }
 
-    bool may_be_envelope = decoder->layout->has_envelopes || sql_begins_like_envelope(value.text.s);
-    if (!may_be_envelope || !decoder->wants_payload || value.is_schema_known) return 0;
+    bool may_be_envelope = decoder->layout->has_envelopes || sql_begins_like_envelope(text.s);
+    if (!may_be_envelope || !decoder->wants_payload || value->is_schema_known) return 0;
 
-    int err = sql_envelope_unwrap(&value.text, arena);
-    if (!err) pick_fields(decoder, &value);
+    int err = sql_envelope_unwrap(&text, arena);
+    if (!err) pick_fields(decoder, value, text);
     return err == OE_LIMIT ? sql_fail_memory(error) : 0;
 }
 
@@ -584,7 +583,7 @@ int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record
 
     decoder->record = record;
     decoder->partition = partition;
-    if (decoder->slots_n && find_fields(decoder, value, rows->arena, error)) return OE_INVALID;
+    if (decoder->slots_n && find_fields(decoder, &value, rows->arena, error)) return OE_INVALID;
 
     for (int i = 0; i < decoder->columns_n; i++) {
         struct sql_value *cell = &rows->columns[i][rows->n];

@@ -2,6 +2,10 @@
  * A scan of a topic spends most of its time here. */
 #include "services/sql/tables/members.h"
 
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
 #include "base/utf8.h"
 
 #define HOT static inline __attribute__((always_inline))
@@ -28,8 +32,13 @@ HOT const char *find_special(const char *p) {
     for (;; p += sizeof(block)) {
         block bytes = *(const block *)p;
         halves found = (halves)((bytes == '"') | (bytes == '\\') | (bytes < ' '));
+#ifdef __SSE2__
+        unsigned mask = (unsigned)_mm_movemask_epi8((__m128i)found);
+        if (mask) return p + (unsigned)__builtin_ctz(mask);
+#else
         if (found[0]) return p + (unsigned)__builtin_ctzll(found[0]) / 8;
         if (found[1]) return p + 8 + (unsigned)__builtin_ctzll(found[1]) / 8;
+#endif
     }
 }
 
