@@ -44,9 +44,10 @@ enum {
     PAUSE_MS_MOST = 30000,
     CHECK_MS_LEAST = 5000, /* each check takes three requests for each query */
     CHECK_MS_MOST = 60000,
-    SPREAD_MS = 10000, /* until all brokers know a new token, at most */
-    DOUBT_MS = 2000,   /* before a broker is believed that a user is gone: it may be behind */
-    SILENCE_MS = 5000, /* between the reports of a worker that is well, at most */
+    CHECKS_IN_LIFETIME = 12, /* of a token, at least */
+    SPREAD_MS = 10000,       /* until all brokers know a new token, at most */
+    DOUBT_MS = 2000,         /* before a broker is believed that a user is gone: it may be behind */
+    SILENCE_MS = 5000,       /* between the reports of a worker that is well, at most */
     REPORTS_AT_ONCE = 64,
 };
 
@@ -344,6 +345,18 @@ static int start_with_token(struct sql_supervisor *supervisor, struct run *run, 
     return err;
 }
 
+/* A token can only be replaced while it lives. So a check that fails, or that the cluster does not answer,
+ * must not be the last one before its end. */
+static int64_t check_interval_ms(const struct sql_supervisor *supervisor, const struct sql_grant *grant) {
+    int64_t ms = supervisor->settings.check_ms;
+    if (ms < CHECK_MS_LEAST) ms = CHECK_MS_LEAST;
+    if (ms > CHECK_MS_MOST) ms = CHECK_MS_MOST;
+    if (!*grant->token || grant->expires_ms < clock_wall_ms()) return ms;
+
+    int64_t most_ms = (grant->expires_ms - grant->issued_ms) / CHECKS_IN_LIFETIME;
+    return ms < most_ms ? ms : most_ms;
+}
+
 /* Halfway to its expiry. It fails only if that has passed: until then, another try or another node may do. */
 static int renew_token(struct sql_supervisor *supervisor, struct run *run, const struct sql_delegation *token,
                        struct sql_error *error) {
@@ -354,7 +367,8 @@ static int renew_token(struct sql_supervisor *supervisor, struct run *run, const
         if (err) LOG_LIMITED(LOG_WARN, "sql", "%s", error->message);
         run->is_renewed |= !err;
 
-        int64_t wait_ms = err ? PAUSE_MS_MOST : (expires_ms - clock_wall_ms()) / 2;
+        int64_t wait_ms =
+            err ? check_interval_ms(supervisor, &run->grant) : (expires_ms - clock_wall_ms()) / 2;
         run->renew_at_ms = clock_mono_ms() + (wait_ms > ROUND_MS ? wait_ms : ROUND_MS);
     }
 
@@ -410,9 +424,7 @@ static int check_owner(struct sql_supervisor *supervisor, struct run *run,
 /* Also starts the worker if `starts`. Without a login for tokens, this process leaves the query to others. */
 static int check_rights(struct sql_supervisor *supervisor, struct run *run,
                         const struct sql_definition *definition, bool starts, struct sql_error *error) {
-    int64_t check_ms = supervisor->settings.check_ms;
-    if (check_ms < CHECK_MS_LEAST) check_ms = CHECK_MS_LEAST;
-    run->check_at_ms = clock_mono_ms() + (check_ms < CHECK_MS_MOST ? check_ms : CHECK_MS_MOST);
+    run->check_at_ms = clock_mono_ms() + check_interval_ms(supervisor, &run->grant);
 
     int err = check_owner(supervisor, run, definition, error);
     if (err) return err == OE_AGAIN ? 0 : err;
