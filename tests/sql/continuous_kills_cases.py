@@ -25,6 +25,7 @@ PLAIN = {
     "filtered": "select _key, n from t where n % 3 > 0",
     "joined": "select t._key, n, name from t join latest.names using (_key)",
 }
+WINDOWS_WAIT = 180  # seconds; after one outage upon another, windows stay open for up to 90
 SHARED = "select count(*) from ottla.queries where node like '%, %'"
 
 
@@ -66,12 +67,12 @@ def wait_for_progress(c):
         rows = c.rows("select name, records_in, records_out from ottla.queries")
         return all(int(n) > int(written) and out != before[name] for name, n, out in rows)
 
-    wait_for(have_moved, "all queries to go on", seconds=60, pause=0.3)
+    wait_for(have_moved, "all queries to go on", seconds=WINDOWS_WAIT, pause=0.3)
 
 
 def check_four_queries(c):
     (written,) = lines(c, "select count(*) from t")
-    wait_for(lambda: lines(c, "select sum(lag) from ottla.lag") == ["0"], "all windows to close", seconds=60, pause=0.3)
+    wait_for(lambda: lines(c, "select sum(lag) from ottla.lag") == ["0"], "all windows to close", seconds=WINDOWS_WAIT, pause=0.3)
     for name in (*PLAIN, *WINDOWS):
         wait_for_rows(c, name, int(shown(c, name, "records_out")))
         equal(shown(c, name, "records_in, records_out"), f"{written}|{lines(c, f'select count(*) from {name}')[0]}", f"the counts of {name}")
@@ -217,10 +218,10 @@ def three_nodes():
             check_four_queries(c)
 
 
-@case(needs=("java",), seconds=400)
+@case(needs=("java",), seconds=900)
 def apache_kafka():
     """With its transactions, groups and delegation tokens. The queries outlive a web process, and their first tokens."""
-    settings = {**AUTHORIZER, **BROKER, **TOKENS, "super.users": "User:ANONYMOUS;User:alice", "delegation.token.max.lifetime.ms": 30000}
+    settings = {**AUTHORIZER, **BROKER, **TOKENS, "super.users": "User:ANONYMOUS;User:alice", "delegation.token.max.lifetime.ms": 60000}
     options = (*SCRAM, *WEB, "-X", "ottla.sql.continuous.username=bob", "-X", "ottla.sql.continuous.password=b")
     with sasl.Guarded("kafka", **settings) as broker, sql.Sql(broker.start().bootstrap) as admin:
         allow(broker, "bob", "read,write topic __ottla_queries", "create-tokens user User:alice")
@@ -235,7 +236,7 @@ def apache_kafka():
                     kill(other)
                     wait_for_progress(c)
 
-                wait_for(lambda: lines(c, f"select now() > '{first_end}'") == ["t"], "the first tokens to end", seconds=60, pause=1)
+                wait_for(lambda: lines(c, f"select now() > '{first_end}'") == ["t"], "the first tokens to end", seconds=90, pause=1)
                 with traffic(admin):
                     wait_for_progress(c)
                 check_four_queries(c)

@@ -197,6 +197,25 @@ def a_broker_that_hangs():
     survive_an_outage(lambda broker: broker.process.send_signal(signal.SIGSTOP), lambda broker: broker.process.send_signal(signal.SIGCONT))
 
 
+@case(needs=(), seconds=480)
+def frequent_restarts():
+    """No worker lives as long as windows wait after the outage."""
+    with sql.alone(*WEB, **BROKER) as service, service.connect() as c:
+        service.create("t")
+        start(service, c, "q", PER_SECOND, "")
+        c.rows("alter continuous query q pause")
+        write(service, "t", [{}])
+        time.sleep(15)
+
+        def closes_in_a_short_run():
+            c.rows("alter continuous query q resume")
+            time.sleep(15)
+            c.rows("alter continuous query q pause")
+            return lines(c, "select count(*) from q") == ["1"]
+
+        wait_for(closes_in_a_short_run, "the window to close", seconds=300)
+
+
 @case(needs=(), seconds=360)
 def skewed_clocks():
     with sql.alone(*WEB, **BROKER) as service, service.connect() as c:

@@ -10,6 +10,7 @@
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_DELAY_H
 #define OTTLA_SERVICES_SQL_CONTINUOUS_DELAY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum {
@@ -17,15 +18,28 @@ enum {
     SQL_LAG_SECONDS = 30,       /* for how long a lag counts, at most */
 };
 
+struct sql_hold {
+    int64_t at_us;           /* where the clock stands after an outage */
+    int64_t left_us, age_us; /* these count only time with contact */
+};
+
+struct sql_lag {
+    int64_t until_second, us;
+};
+
 struct sql_delay {
     int64_t contact_us; /* when the cluster last answered. The owner may set it before the first contact */
 
     /* private */
-    int64_t held_us;                   /* where the clock stands after an outage */
-    int64_t hold_left_us, hold_age_us; /* these count only time with contact */
-    struct sql_lag {
-        int64_t until_second, us;
-    } lags[SQL_LAG_SECONDS + 1];
+    struct sql_hold hold;
+    struct sql_lag lags[SQL_LAG_SECONDS + 1];
+};
+
+/* What a commit keeps of a delay, so that the next process continues a wait and does not begin it again. */
+struct sql_delay_mark {
+    int64_t contact_us;
+    struct sql_hold hold;
+    struct sql_lag lag; /* the largest */
 };
 
 /* The leaders of all partitions have just answered. */
@@ -34,5 +48,11 @@ void sql_delay_note_contact(struct sql_delay *delay, int64_t now_us, int64_t gra
 void sql_delay_note_record(struct sql_delay *delay, int64_t now_us, int64_t record_us, int seconds);
 /* Records before the returned time can be expected to have arrived. */
 int64_t sql_delay_clock(const struct sql_delay *delay, int64_t now_us);
+/* Does the clock stand still after an outage? */
+bool sql_delay_is_holding(const struct sql_delay *delay);
+
+struct sql_delay_mark sql_delay_save(const struct sql_delay *delay);
+/* Does nothing if the delay has had a later contact. The lag's second is not negative. */
+void sql_delay_restore(struct sql_delay *delay, const struct sql_delay_mark *mark);
 
 #endif

@@ -201,10 +201,13 @@ static const char *print_mark(const struct sql_stream *stream, const struct sql_
         counts = arena_printf(arena, "%s lookup_partition=%" PRId64, counts, joined->partition);
     if (!counts || !stream->has_windows) return counts;
 
+    struct sql_delay_mark delay = sql_delay_save(&stream->delay);
     return arena_printf(
-        arena, "%s checked=%" PRId64 " origin=%" PRId64 " kept=%" PRId64 " open=%" PRId64 " clock=%" PRId64,
-        counts, place->checked, stream->origin_us, stream->kept_us, stream->open_us,
-        sql_delay_clock(&stream->delay, stream->delay.contact_us));
+        arena,
+        "%s checked=%" PRId64 " origin=%" PRId64 " kept=%" PRId64 " open=%" PRId64 " contact=%" PRId64
+        " hold=%" PRId64 " hold_left=%" PRId64 " hold_age=%" PRId64 " lag=%" PRId64 " lag_until=%" PRId64,
+        counts, place->checked, stream->origin_us, stream->kept_us, stream->open_us, delay.contact_us,
+        delay.hold.at_us, delay.hold.left_us, delay.hold.age_us, delay.lag.us, delay.lag.until_second);
 }
 
 /* Leaves *out unless the metadata has a number from `least` to `most` under this key. */
@@ -235,10 +238,16 @@ void sql_mark_read(struct kstr metadata, int32_t partition, struct sql_mark *mar
     read_natural(metadata, "batch", &mark->last_batch.offset);
     read_natural(metadata, "in", &mark->counts.in);
     read_natural(metadata, "out", &mark->counts.out);
-    read_natural(metadata, "clock", &mark->clock_us);
     read_number(metadata, "origin", -INT64_MAX, INT64_MAX, &mark->origin_us);
     read_number(metadata, "kept", -INT64_MAX, INT64_MAX, &mark->kept_us);
     read_number(metadata, "open", -INT64_MAX, INT64_MAX, &mark->open_us);
+
+    read_natural(metadata, "contact", &mark->delay.contact_us);
+    read_number(metadata, "hold", -INT64_MAX / 2, INT64_MAX / 2, &mark->delay.hold.at_us);
+    read_natural(metadata, "hold_left", &mark->delay.hold.left_us);
+    read_natural(metadata, "hold_age", &mark->delay.hold.age_us);
+    read_natural(metadata, "lag", &mark->delay.lag.us);
+    read_natural(metadata, "lag_until", &mark->delay.lag.until_second);
 
     for (int i = 0; i < SQL_PROBLEMS; i++) {
         char offset_key[KEY_SIZE], oddities_key[KEY_SIZE];
@@ -308,8 +317,8 @@ static void restore_place(struct sql_stream *stream, const struct position *posi
     if (mark.open_us > stream->open_us) stream->open_us = mark.open_us;
 
     /* Nobody has watched the cluster since that commit, so the time since then counts as an outage. */
-    int64_t contact_us = mark.clock_us ?: mark.open_us;
-    if (contact_us > stream->delay.contact_us) stream->delay.contact_us = contact_us;
+    if (!mark.delay.contact_us) mark.delay.contact_us = mark.open_us;
+    sql_delay_restore(&stream->delay, &mark.delay);
 }
 
 static int fail_lost(const struct sql_stream *stream, const char *group, int32_t partition,

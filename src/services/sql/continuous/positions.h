@@ -1,7 +1,7 @@
 /* Where a stream begins, and how its places are kept as the offsets of a group. The offset is the place's
  * `needed`, and its metadata has the rest:
  *
- *   seen=120 epoch=3 batch=120 in=118 out=40 late=2 late_at=17 origin=1700000000000000 kept=… open=… clock=…
+ *   seen=120 epoch=3 batch=120 in=118 out=40 late=2 late_at=17 origin=1700000000000000 kept=… open=… …
  *
  * One thread; blocks. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_POSITIONS_H
@@ -31,7 +31,7 @@ struct sql_mark {
     struct sql_batch_end last_batch;
     struct sql_counts counts;
     int64_t origin_us, kept_us, open_us;
-    int64_t clock_us; /* what sql_delay_clock said */
+    struct sql_delay_mark delay;
 };
 
 void sql_mark_read(struct kstr metadata, int32_t partition, struct sql_mark *mark);

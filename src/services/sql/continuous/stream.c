@@ -18,8 +18,9 @@
 enum {
     PAUSE_MS_LEAST = 10,
     PAUSE_MS_MOST = 200,
-    REFRESH_MS = 5000, /* an idle stream looks for new partitions */
-    CHECK_MS = 60000,  /* one with windows looks at its topic's configuration */
+    HOLD_STEP_MS = 500, /* between its commits while windows wait after an outage */
+    REFRESH_MS = 5000,  /* an idle stream looks for new partitions */
+    CHECK_MS = 60000,   /* one with windows looks at its topic's configuration */
     SEARCHES_MAX = 8,
     WIDENINGS_MAX = 8, /* in one step */
 };
@@ -419,9 +420,16 @@ static int find_topic(struct sql_attempt *attempt, struct sql_error *error) {
     return attempt->ranges && attempt->arrivals ? 0 : sql_fail_memory(error);
 }
 
+/* Such a stream commits how long it has waited. Otherwise one that restarts often would wait for ever. */
+static bool waits_after_outage(struct sql_stream *stream) {
+    return stream->has_windows && sql_delay_is_holding(&stream->delay) &&
+           sql_stream_would_close(stream, clock_wall_ms() * 1000);
+}
+
 static void advance(struct sql_attempt *attempt, int64_t rows) {
     struct sql_stream *stream = attempt->stream;
     if (stream->has_windows) sql_stream_close_windows(stream, attempt->step.windows.to_us);
+    if (waits_after_outage(stream)) stream->places.at[0].has_changed = true;
 
     vec_each (place, &stream->places) {
         if (!place->is_owned) continue;
@@ -483,7 +491,8 @@ static int take_step(struct sql_stream *stream, struct sql_output *output, struc
 
 /* While nothing happens, this is all that a stream asks the cluster. */
 static int check_due(struct sql_stream *stream, bool *is_due, struct sql_error *error) {
-    *is_due = !stream->pause_ms || clock_mono_ms() - stream->stepped_ms >= REFRESH_MS ||
+    int64_t idle_ms = waits_after_outage(stream) ? HOLD_STEP_MS : REFRESH_MS;
+    *is_due = !stream->pause_ms || clock_mono_ms() - stream->stepped_ms >= idle_ms ||
               (stream->has_windows &&
                sql_stream_would_close(stream, sql_delay_clock(&stream->delay, clock_wall_ms() * 1000)));
     if (*is_due) return 0;
