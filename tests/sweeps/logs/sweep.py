@@ -119,6 +119,15 @@ def judge(trial, story, files):
             trial.find(symptom, f"{len(values)} of {len(story.wanted)}", f"the first is {values[0][:40]!r}")
 
 
+def judge_warnings(trial, name, said):
+    """Nothing was lost. The agent cannot know that of a log that it last saw empty, and has never seen rotated."""
+    for warning in (line for line in said.splitlines() if "lost" in line):
+        if "was empty at the last stop" in warning and "it is not known where its rotated files go" in warning:
+            trial.apart.add("a doubt about a log that was empty at a kill")
+        else:
+            trial.find("a warning of a loss, though nothing was lost", name, warning)
+
+
 def run_case(broker, trial):
     name = trial.dice.take_turns("logger", TURNS)
     with Host(broker, partitions=1) as host:
@@ -139,8 +148,8 @@ def run_case(broker, trial):
 
         if logger.rotates and len(files) < 2 and not trial.findings:
             trial.find("the logger has not rotated", name, str(files))
-        if "lost" in said and not trial.findings:
-            trial.find("a warning of a loss, though nothing was lost", name, next(line for line in said.splitlines() if "lost" in line))
+        if not trial.findings:
+            judge_warnings(trial, name, said)
         if trial.findings:
             trial.step(f"the files: {' '.join(files)}")
             trial.step(f"the agent's warnings: {[line for line in said.splitlines() if 'INFO' not in line][:3]}")
