@@ -606,6 +606,90 @@ def both_histories_stay_after_offsets_were_used_again():
         check_both_stay()
 
 
+def leave_only_later_records(p):
+    """The log has three records. Afterwards the store has offsets 6 to 9."""
+    p.write(8)
+    p.wait_until(localStartOffset=10)
+    p.delete_records(6)
+    p.wait_until(remoteSegments=2)
+
+
+def check_keeps_new_records(nodes, p, end):
+    def has_compared():
+        return p.offset(-1) > end or any(f"than {p.topic}:0" in f["problem"] for f in findings(nodes, "TierForgotten"))
+
+    wait_for(has_compared, "the leader to compare its log with the store", 60, 0.3)
+    equal((p.start(), p.offset(-1)), (3, end), f"the offsets of {p.topic}")
+    equal(p.read(), dict.fromkeys(range(3, end), b"%-400s" % b"other"), f"the records of {p.topic}")
+
+
+@case(needs=(), seconds=400)
+def the_next_leader_keeps_what_was_acknowledged_while_the_store_was_away():
+    """The store has nothing left at those offsets, and its epochs are higher. The new records have old timestamps."""
+    with with_controller(2) as nodes:
+        p = filled(nodes, count=3, replicas=(2, 1))
+        with stopped(nodes):
+            snapshots = [take_snapshot(node) for node in nodes.all]
+        for node in nodes.all[:2] * 2:
+            nodes.in_sync(nodes[1], "t", 2)
+            with stopped(nodes, node):
+                pass
+        nodes.in_sync(nodes[1], "t", 2)
+        leave_only_later_records(p)
+        before = objects(nodes.store)
+
+        with store_away(nodes):
+            with stopped(nodes):
+                for node, snapshot in zip(nodes.all, snapshots):
+                    restore_snapshot(node, snapshot)
+            nodes.in_sync(nodes[1], "t", 2)
+            equal(p.produce(records.batch([b"%-400s" % b"other"], now=1000)), 3, "the offset of the write")
+            p.delete_records(3)
+
+            first = p.leader()
+            with stopped(nodes, first):
+                wait_for(p.leader, "the follower to take over", 60)
+        check_keeps_new_records(nodes, p, 4)
+
+        # Now the record is only in the store, beside those of the other history.
+        equal(configure(nodes[1], "t", local_retention_ms=1), 0, "a short local retention")
+        for node in nodes.all[:2]:
+            p.wait_until(node, localStartOffset=4)
+        with stopped(nodes, first, nodes[3 - first.id]):
+            pass
+        check_keeps_new_records(nodes, p, 4)
+        check(set(before) <= set(objects(nodes.store)), "objects were deleted")
+
+
+@case(needs=(), seconds=300)
+def a_snapshot_is_older_than_all_that_the_store_has():
+    """A log goes on after the store, unless it has taken writes. One that was not tiered yet takes them without any check."""
+    with tiered() as nodes:
+        node, idle = nodes[1], filled(nodes, "idle", 3)
+        written, expired = (Partition(nodes, topic, remote_storage_enable="false", segment_ms=1 << 60) for topic in ("written", "expired"))
+        written.write(3)
+        expired.write(3, now=1000)
+        with stopped(nodes):
+            snapshot = take_snapshot(node)
+        for p in (idle, written, expired):
+            equal(configure(node, p.topic, remote_storage_enable="true"), 0, "turning on")
+            leave_only_later_records(p)
+
+        with stopped(nodes):
+            restore_snapshot(node, snapshot)
+            for path in expired.files(node):
+                os.utime(path)  # as `cp -r` does
+        has_records(idle, range(6, 10))
+
+        written.produce(records.batch([b"%-400s" % b"other"]))
+        written.delete_records(3)
+        equal(configure(node, "written", remote_storage_enable="true"), 0, "turning on")
+        check_keeps_new_records(nodes, written, 4)
+
+        equal(configure(node, "expired", remote_storage_enable="true", retention_ms=86400000), 0, "turning on")
+        has_records(expired, range(6, 10))
+
+
 @case(needs=(), seconds=300)
 def a_snapshot_is_older_than_tiering():
     with tiered() as nodes:

@@ -184,6 +184,9 @@ int remote_manifest_read_segment(const char *text, size_t len, struct arena *are
     segment->no_aborts =
         jvalue_is_absent(jvalue_get(jvalue_get(root, "segmentIndexes"), index_names[REMOTE_TXN_INDEX]));
 
+    if (!jvalue_integer(jvalue_get(metadata, "eventTimestampMs"), 0, INT64_MAX - 1, &segment->event_ms))
+        segment->event_ms = 0;
+
     bool whole =
         jvalue_integer(jvalue_get(metadata, "startOffset"), start, start, &start) &&
         jvalue_integer(jvalue_get(metadata, "endOffset"), start, INT64_MAX - 1, &segment->end_offset) &&

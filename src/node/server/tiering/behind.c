@@ -11,8 +11,9 @@
  *
  * A store that is away must not stop every partition after a restart. So a leader waits for it only if there
  * is a sign of a loss: its log is blank, or the metadata lists later records. Otherwise it serves after a
- * moment, and compares when the store is back. It notes where its log ended: what it has acknowledged since
- * is kept, even if the store has nothing left at those offsets to compare it with. */
+ * moment, and compares when the store is back. What it has acknowledged by then is kept, whoever leads, even
+ * if the store has nothing left at those offsets to compare it with (age.c). It also notes where its log
+ * ended, which depends on no clock. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -231,10 +232,19 @@ static int has_same_batch(struct check *c, struct remote_found *segment, int64_t
     return err;
 }
 
-/* Are the store's later records of another history than the log's last batch? A listed segment that ends with
- * that batch may be the log's own copy, and so does not show that they continue it. */
-static int contradicts_log(struct check *c, bool *contradicts) {
+/* A mirror's source has its records, however new they are. */
+static int is_newer_than(struct check *c, const struct remote_found *later,
+                         const struct remote_found *own_copy, bool *is_newer) {
+    *is_newer = false;
+    if (mirror_state_is_mirror(c->view.mirror) || c->view.log.start == c->view.log.end) return 0;
+    return tier_is_newer_than(c->tiering, c->tier, later, own_copy, is_newer, c->problem);
+}
+
+/* Are the store's later records of another history than the log's last batch? A segment that ends with that
+ * batch may be the log's own copy, and so does not show that they continue it. */
+static int contradicts_log(struct check *c, const struct remote_found *later, bool *contradicts) {
     int64_t last = c->view.log.end - 1;
+    struct remote_found own_copy;
     bool has_own_copy = false, listed_differs = false, unlisted_differs = false;
     *contradicts = false;
 
@@ -247,14 +257,17 @@ static int contradicts_log(struct check *c, bool *contradicts) {
         if (segment.end_offset < last || segment.state == REMOTE_DELETE_STARTED) continue;
 
         err = has_same_batch(c, &segment, last, &same);
-        if (err || (same && (!is_listed || segment.end_offset > last))) return err;
+        if (err || (same && segment.end_offset > last)) return err;
+        if (same && !is_listed) return is_newer_than(c, later, &segment, contradicts);
+
+        if (same) own_copy = segment;
         has_own_copy |= same;
         listed_differs |= !same && is_listed;
         unlisted_differs |= !same && !is_listed;
     }
 
     *contradicts = unlisted_differs || (listed_differs && !has_own_copy) || last >= c->unchecked_from;
-    return 0;
+    return *contradicts ? 0 : is_newer_than(c, later, has_own_copy ? &own_copy : NULL, contradicts);
 }
 
 /* Lists the store. *behind: the log has to start over after it. */
@@ -263,8 +276,8 @@ static int find_later_records(struct check *c, bool *behind) {
     *behind = false;
     take_listed(c);
 
+    struct remote_found segment;
     for (int i = c->stored.n; !err && !*behind && i-- > 0;) {
-        struct remote_found segment;
         err = describe_stored(c, i, &segment);
         if (!err && segment.end_offset < c->has_to) break;
         *behind = !err && goes_beyond_log(c, &segment);
@@ -274,7 +287,7 @@ static int find_later_records(struct check *c, bool *behind) {
     if (*behind && c->has_to == c->view.log.end) {
         c->tier->is_behind = true; /* it must not lead unchecked while the metadata is read */
         err = read_listed(c);
-        if (!err) err = contradicts_log(c, &contradicts);
+        if (!err) err = contradicts_log(c, &segment, &contradicts);
     }
     if (!err) c->tiering->checked_ms = clock_mono_ms();
     if (contradicts) {

@@ -343,6 +343,13 @@ int tier_check_leader(struct tiering *t, struct tier *tier, struct strbuf *probl
 int tier_compare_with_store(struct tiering *t, struct tier *tier, const struct tier_view *view,
                             struct strbuf *problem);
 
+/* ---- age.c ---- */
+
+/* Was the log's last record written after `later`, a segment beyond its end, had been copied? Then that is of
+ * another history. own_copy: the segment in the store that ends with that record, or NULL. */
+int tier_is_newer_than(struct tiering *t, struct tier *tier, const struct remote_found *later,
+                       const struct remote_found *own_copy, bool *is_newer, struct strbuf *problem);
+
 /* ---- gaps.c ---- */
 
 /* Looks for records below the local start that no known segment has. *start: where the log really starts. A
