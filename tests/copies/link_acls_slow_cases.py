@@ -12,7 +12,7 @@ from unittest import mock
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(sys.path[0], "cluster"))
 import released
-from lib import sasl
+from lib import backups, sasl
 from lib.backups import folder_backup
 from lib.case import case, check, equal, main, wait_for
 from lib.links import Cluster
@@ -225,20 +225,39 @@ def rules_of(broker):
     return set(re.sub(" +", " ", command(broker, "acl", "list").stdout).splitlines())
 
 
+def commits_of(broker, group):
+    topics = call(broker, "OffsetFetch", 7, groupId=group, topics=None)["topics"]
+    return [partition["committedOffset"] for topic in topics for partition in topic["partitions"]]
+
+
+def commit_in_transaction(broker, group, topic):
+    insist = backups.Cluster(broker.bootstrap).insist
+    insist("FindCoordinator", 3, key=group, keyType=1)
+    producer = insist("InitProducerId", 2, transactionalId=group, transactionTimeoutMs=600000)
+    who = {"transactionalId": group, "producerId": producer["producerId"], "producerEpoch": producer["producerEpoch"]}
+
+    insist("AddOffsetsToTxn", 3, groupId=group, **who)
+    insist("TxnOffsetCommit", 3, groupId=group, topics=[{"name": topic, "partitions": [{"partitionIndex": 0, "committedOffset": 0}]}], **who)
+    insist("EndTxn", 3, committed=True, **who)
+    wait_for(lambda: commits_of(broker, group) == [0], "the transaction's commit", 60)
+
+
 @case(needs=(), seconds=180)
 def a_reversal_keeps_the_commits_of_a_group_that_the_link_cannot_read():
     with secured() as (source, target):
         create(source, "t", "a")
         commit(source, "hidden", "t")
+        commit_in_transaction(source, "hidden-processor", "t")
         for broker in source, target:
             grant(broker, "alice all topic *", "alice all cluster", "alice all group app")
         link_as_alice(source, target)
         comes_to_have(target, "t", "a")
         command(target, "link", "failover", "dr", "--yes")
 
-        command(target, "link", "reverse", "dr", "--yes")
-        kept = call(source, "OffsetFetch", 7, groupId="hidden", topics=None)["topics"]
-        equal([partition["committedOffset"] for topic in kept for partition in topic["partitions"]], [0], "the group's commits")
+        said = command(target, "link", "reverse", "dr", "--yes").stderr
+        for group in ("hidden-processor", "hidden"):
+            equal(commits_of(source, group), [0], f"the commits of {group}")
+            check(f"may not read the group '{group}'" in said, said)
 
 
 @case(needs=(), seconds=300)

@@ -387,7 +387,8 @@ def commits_wait_for_their_transactions_and_go_with_them():
         successor.transact()
 
         source.gate.is_cut = False
-        command(target, "link", "reverse", "dr", "--yes")
+        said = command(target, "link", "reverse", "dr", "--yes").stderr
+        check(f"'{producer.name}' had 1 commit" in said, f"the deleted commit is not named: {said}")
         equal(committed_numbers(source.batches("out"), producer.name), [], "the transactions at the old source")
         equal(source.committed(producer.name, "in"), None, "the commit of a transaction that was cut")
         source.await_commit("reader", "in", 7)
@@ -412,6 +413,12 @@ def a_reversal_drops_the_commits_that_only_the_old_source_had():
             equal("'app-stranded' had 1 commit" in said, active is target, said)
             equal([source.committed(group, "in") for group in ("app-known", "app-stranded", "local")], [7, None, cut], "the old source's commits")
         wait_for(lambda: target[1].says_since_start("app-stranded has lost its commit of offset 50 in in-0"), "the deleted offset in the log")
+
+        # A run that finds the topics reversed already cannot tell a stranded commit from that of a mirror's reader.
+        target.commit("app-reader", "in", 3)
+        said = command(source, "link", "reverse", "dr", "--yes").stderr
+        check("'app-reader' keeps a commit" in said, said)
+        equal(target.committed("app-reader", "in"), 3, "the commit of the mirror's reader")
 
 
 @case(300)

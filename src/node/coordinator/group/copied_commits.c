@@ -20,13 +20,10 @@
  *
  * A rewind brings commits back to the cut. After a reversal that is not enough: what the group made of the
  * records may have been cut from another topic, so it must read them again. A commit from before the reversal
- * goes back to the source's. If the source has none, it is deleted only if a transaction made it. The link
- * may never have been allowed to copy the others, so the verb decides (links/stranded_positions.c). */
+ * goes back to the source's. A rewind deletes none: the link may never have been allowed to copy it, and
+ * nobody would be told. That is left to the verb (links/stranded_positions.c). */
 #include "node/coordinator/group/copied_commits.h"
 
-#include <inttypes.h>
-
-#include "base/log.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/links.h"
 #include "node/coordinator/group/classic.h"
@@ -144,21 +141,10 @@ static void limit_commit(struct group_shard *s, const struct group_copied_commit
                                 .topic_id = topic->id,
                                 .metadata = here->metadata};
 
-    if (q->is_reversal && is_former) {
-        const copied_commit *at_source = find_at_source(q, limit);
-        if (!at_source && here->is_transactional) {
-            /* If the group was hidden from the link's login, this is the only copy of its position. */
-            LOG_WARN("group",
-                     "%.*s: deleting its commit of offset %" PRId64
-                     " in %.*s-%d, which the reversed link does not find at its source",
-                     q->group_id.len, q->group_id.s, here->offset, name.len, name.s, limit->partition_index);
-            record_offset_tombstone(s, q->group_id, name, limit->partition_index);
-            return;
-        }
-        if (at_source && at_source->offset < limited.offset) {
-            limited.offset = at_source->offset;
-            limited.metadata = at_source->metadata;
-        }
+    const copied_commit *at_source = is_former ? find_at_source(q, limit) : NULL;
+    if (at_source && at_source->offset < limited.offset) {
+        limited.offset = at_source->offset;
+        limited.metadata = at_source->metadata;
     }
     if (limited.offset < here->offset) record_offset(s, q->group_id, name, &limited);
 }

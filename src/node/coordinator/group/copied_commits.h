@@ -26,9 +26,8 @@ struct group_copied_commits {
     /* The mirrors rewind, and have been cut back to these offsets. Only commits beyond them change,
      * also in a group with members. */
     bool are_limits;
-    /* With limits: the mirrors were the source until the link was created. `at_source` has the group's
-     * commits in the other cluster, and is NULL if it has none. */
-    bool is_reversal;
+    /* With limits, if the mirrors were the source until the link was created: the group's commits in the
+     * other cluster. NULL if it has none. */
     const struct mirror_commits_request_group *at_source;
 };
 

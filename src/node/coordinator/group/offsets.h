@@ -32,7 +32,6 @@ struct committed {
     struct kstr metadata;                 /* owned by the store's copy */
     int64_t moved_ms;  /* commit_ms of the commit that changed the offset; see offsets_follow */
     bool has_advanced; /* that commit moved it forward */
-    bool is_transactional;
     struct jump jumps[JUMPS];
 };
 

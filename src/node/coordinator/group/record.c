@@ -229,9 +229,7 @@ static void put_offset(struct group_shard *s, int64_t producer_id, const struct 
                        const struct committed *c) {
     struct group *g = offset_group(s, k->group, c->record_offset);
     if (producer_id >= 0) {
-        struct committed pending = *c;
-        pending.is_transactional = true;
-        pending_offsets_put(&s->pending, producer_id, g->id, &g->offsets, k->topic, &pending);
+        pending_offsets_put(&s->pending, producer_id, g->id, &g->offsets, k->topic, c);
         return;
     }
     uncommitted_note(s, g, c->record_offset, k->topic, k->partition);

@@ -48,7 +48,7 @@ static void on_group_done(struct coord_op *op) { /* coordinators' thread */
     if (--x->left == 0) finish(x, KERR_NONE);
 }
 
-/* Marks the groups that the link copies, and gives them the source's commits. */
+/* Gives the source's commits to the groups that the link copies. */
 static void add_reversal(const struct intake *x, struct group_copied_commits *requests, int32_t n) {
     const char *error;
     struct re2_pattern *pattern =
@@ -64,8 +64,8 @@ static void add_reversal(const struct intake *x, struct group_copied_commits *re
     }
 
     for (struct group_copied_commits *q = requests; q < requests + n; q++) {
-        q->is_reversal = pattern_chooses(pattern, q->group_id);
-        if (q->is_reversal) q->at_source = hashmap_get(&entries, q->group_id.s, (size_t)q->group_id.len);
+        if (pattern_chooses(pattern, q->group_id))
+            q->at_source = hashmap_get(&entries, q->group_id.s, (size_t)q->group_id.len);
     }
     hashmap_free(&entries);
     re2_free(pattern);

@@ -119,10 +119,16 @@ static void drop_commits_of(struct verb *v, struct admin *there, const struct al
         const struct group_partition *commit = &theirs->partitions[i];
         const struct group_partition *kept = group_find_partition(own, commit->topic, commit->partition);
         const char *topic = admin_cstr(there, commit->topic);
-        if (commit->committed < 0 || (kept && kept->committed >= 0) || !lists_topic(topics, topic)) continue;
+        if (commit->committed < 0 || (kept && kept->committed >= 0) || !work_topic(&v->work, commit->topic))
+            continue;
 
-        why = delete_commit(there, theirs->name, commit);
-        if (why) break;
+        /* If an earlier try has reversed the topic, the group may have read the mirror since. */
+        const char *refusal = lists_topic(topics, topic) ? delete_commit(there, theirs->name, commit)
+                                                         : "its topic was not reversed by this run";
+        if (refusal) {
+            why = refusal;
+            continue;
+        }
         deleted++;
         LOG_WARN("link", "link %s: the other side's group %s has lost its commit of offset %lld in %s-%d",
                  v->work.name, theirs->name.s, (long long)commit->committed, topic, commit->partition);
@@ -157,7 +163,14 @@ static struct service_cluster *drop_commits(struct verb *v, struct service_clust
 
         /* In this order, a commit that the new link copies meanwhile does not look stranded. */
         struct group_view theirs = {.name = name}, own = {.name = name};
-        if (group_ask_committed(&there->admin, &theirs) && !there->is_group_refused) return there;
+        if (group_ask_committed(&there->admin, &theirs)) {
+            if (!there->is_group_refused) return there;
+            verb_warn(
+                v,
+                "On the other side, the link's login may not read the group '%.200s', so it keeps any "
+                "commits that it has. Check it there with `ottla group describe` before clients move back.",
+                name.s);
+        }
         if (!theirs.partitions_n) continue;
         if (group_ask_committed(&here->admin, &own)) return here;
 
