@@ -484,7 +484,7 @@ def a_long_line_carries_a_backlog_and_a_trickle_and_may_fall_silent():
 
 @case(600, needs=())
 def a_fetch_does_not_name_thousands_of_quiet_partitions():
-    line, partitions = Line(), 3000
+    line, partitions = Line(measures=True), 3000
     with cluster(SOURCE_ID, line=line) as there, cluster(TARGET_ID) as here:
         source, target = side_of(there), side_of(here)
         source.create("wide", partitions)
@@ -493,14 +493,14 @@ def a_fetch_does_not_name_thousands_of_quiet_partitions():
         target.link(CREATE, source=line.address)
         wait_for(lambda: metric(here[1], "lag_records", "wide") == 0, "every partition to be copied", 200, pause=0.5)
 
-        # A request that named them all would have 100 KB.
+        # A request that named them all would have 100 KB. The number of requests depends on the time, because the link and this test poll.
         costs = []
         for partition in range(0, partitions, 500):
-            before = line.request_bytes
+            line.largest_request = 0
             source.write("wide", [b"b"], partition)
             becomes_equal(source, target, "wide", partition)
-            costs.append(line.request_bytes - before)
-        check(sorted(costs)[len(costs) // 2] < 5000, f"bytes of requests for each record: {costs}")
+            costs.append(line.largest_request)
+        check(0 < sorted(costs)[len(costs) // 2] < 1000, f"bytes of the largest request for each record: {costs}")
 
 
 @case(600, needs=())

@@ -12,7 +12,9 @@ from lib.broker import free_port
 class Line:
     """Clients connect to `address`; the server listens on the port `behind`."""
 
-    def __init__(self, round_trip_seconds=0.0):
+    def __init__(self, round_trip_seconds=0.0, measures=False):
+        """measures: it carries Kafka's protocol in plain text, and keeps largest_request."""
+        self.measures = measures
         self.delay = round_trip_seconds / 2
         self.behind = free_port()
         self.listener = socket.create_server(("127.0.0.1", free_port()))
@@ -20,7 +22,7 @@ class Line:
         self.connections = 0  # so far
         self.silent_below = 0  # connections with a lower number carry nothing, and never end
         self.is_cut = False  # so it is with new ones
-        self.request_bytes = 0  # carried to the server so far
+        self.largest_request = 0  # bytes; of those that were carried since a test has set this to 0
         self.damage = {}  # bytes of the server, and what arrives in their place
         threading.Thread(target=self.serve, daemon=True).start()
 
@@ -54,6 +56,7 @@ class Line:
         underway.put((time.monotonic() + self.delay, None))
 
     def write(self, sink, underway, number, to_server):
+        unfinished = bytearray()
         with contextlib.suppress(OSError):
             while True:
                 due, data = underway.get()
@@ -65,5 +68,13 @@ class Line:
                     return
                 for right, wrong in {} if to_server else self.damage.items():
                     data = data.replace(right, wrong)
+                if to_server and self.measures:
+                    unfinished += data
+                    self.measure_requests(unfinished)
                 sink.sendall(data)
-                self.request_bytes += len(data) if to_server else 0
+
+    def measure_requests(self, stream):
+        """Takes the whole requests out of the stream. Each begins with its size."""
+        while len(stream) >= (size := 4 + int.from_bytes(stream[:4], "big")):
+            self.largest_request = max(self.largest_request, size)
+            del stream[:size]
