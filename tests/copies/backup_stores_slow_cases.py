@@ -69,7 +69,7 @@ def prune_spares_a_point_of_a_later_version_but_not_a_damaged_one():
             backup.create(source)
 
         point = backup.files("points/*")[0]
-        later = point.read_text().replace('"format":1', '"format":2')
+        later = point.read_text().replace('"format":1', '"format":3')
         point.write_text(later[:11] + hashlib.sha256(later[75:].encode()).hexdigest() + later[75:])
         backup.fails("a later version of ottla; nothing is pruned", "prune", "--keep", 1)
 

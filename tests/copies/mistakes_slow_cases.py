@@ -137,6 +137,74 @@ def a_partition_without_a_leader_fails_the_run_with_advice():
         backup.fails("it has no leader. Start the brokers", "create", "-b", source.bootstrap, "--timeout-ms", 3000)
 
 
+def save_without_broker(source, backup):
+    """Broker 2 has the only replica of some partitions. Returns the row of the new point, and what the run said."""
+    source.nodes[2].process.terminate()
+    source.nodes[2].ended()
+    wait_for(lambda: len(source.nodes[1].brokers()) == 1, "the broker to be fenced", 60)
+    backup.fails("the restore point was created, but lacks", "create", "-b", source.bootstrap, "--timeout-ms", 5000)
+    said = backup.warnings
+    return backup.run("list")[-1], said
+
+
+def create_on(source, topic, *brokers):
+    """With one partition on each of them, and a record in the first."""
+    assignments = [{"partitionIndex": index, "brokerIds": [broker]} for index, broker in enumerate(brokers)]
+    asked = {"name": topic, "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
+    source.insist("CreateTopics", 7, topics=[asked], timeoutMs=30000)
+    source.produce(topic, b"one")
+
+
+@case(300, needs=())
+def an_offline_partition_costs_only_its_topic():
+    with cluster(2) as source, cluster() as target, folder_backup() as backup:
+        create_on(source, "orders", 1, 2)
+        create_on(source, "users", 1)
+        complete = backup.create(source)["point"]
+        create_on(source, "new", 2)
+        source.produce("users", b"two")
+
+        partial, said = save_without_broker(source, backup)
+        check("not saved: 'new' partition 0, 'orders' partition 1\n" in said and "no longer exists" not in said, said)
+        equal((partial["topics"], partial["offline_topics"]), (1, 2), "the saved and the offline topics")
+        backup.run("prune", "--keep", 1)
+        backup.said("the last backup of topic 'orders'")
+
+        backup.fails(f"`--point {complete}`", "restore", "-b", target.bootstrap)
+        backup.fails("lacks topics that were offline", "restore", "-b", target.bootstrap, "--topics", "users|new")
+        backup.fails("lacks topics that were offline", "restore", "-b", target.bootstrap, "--topics", "users|new", "--until", partial["time_ms"] - 1)
+        backup.restore(target, "--topics", "users", "--dry-run")
+        backup.restore(target, "--point", partial["point"])
+        backup.said("in other topics: 'new', 'orders'")
+        backup.restore(target, "--point", complete, "--topics", "orders")
+        equal([target.values(topic) for topic in target.topics()], [[b"one"], [b"one", b"two"]], "the records")
+
+        source.nodes[2].start()
+        source.offset("new")
+        backup.create(source)
+        backup.run("prune", "--keep", 1)
+        equal([(row["topics"], row["offline_topics"]) for row in backup.run("list")], [(3, 0)], "the points")
+        backup.run("verify")
+
+
+@case(300, needs=())
+def an_offline_coordinator_costs_only_the_groups():
+    with cluster(2) as source, cluster() as target, folder_backup() as backup:
+        create_on(source, "users", 1)
+        source.commit("app", "users", 1)
+        backup.create(source)
+        source.produce("users", b"two")
+
+        _, said = save_without_broker(source, backup)
+        check("'__consumer_offsets' partition" in said and "the offsets of all groups" in said, said)
+        backup.run("prune", "--keep", 1)
+        backup.said("the last backup of the groups")
+
+        backup.fails("lacks topics that were offline", "restore", "-b", target.bootstrap)
+        backup.restore(target, "--without", "groups")
+        equal(target.values("users"), [b"one", b"two"], "the records")
+
+
 @case(300, needs=())
 def the_target_keeps_its_own_quotas():
     with cluster() as source, cluster() as target, folder_backup() as backup:

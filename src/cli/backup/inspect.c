@@ -26,7 +26,11 @@ static void list_absences(struct listing *listing, struct coverage *coverage, co
     char topics[COUNT_TEXT];
     json_int(&listing->json, "lacking_topics", absent.n);
     json_bool(&listing->json, "much_smaller", is_much_smaller);
-    if (absent.n)
+    json_int(&listing->json, "offline_topics", point->selection.offline.n);
+    if (point->selection.offline.n)
+        table_add(&listing->table, "lacks %s",
+                  format_count(topics, point->selection.offline.n, "offline topic"));
+    else if (absent.n)
         table_add(&listing->table, "lacks %s of earlier points", format_count(topics, absent.n, "topic"));
     else if (*deleted && !is_much_smaller)
         table_add(&listing->table, "after the deletion of %s", deleted);

@@ -42,6 +42,7 @@ static struct selector compile_selection(const struct point *point) {
     struct selector selector = {.selection.without = point->selection.without};
     selector.is_broken = text && regex_compile(text, strlen(text), &selector.regex, NULL);
     selector.selection.topics = selector.regex;
+    selector.selection.offline = point->selection.offline;
     memcpy(selector.selection.connect_topics, point->selection.connect_topics,
            sizeof point->selection.connect_topics);
     return selector;
@@ -155,7 +156,8 @@ static bool point_has_services(const struct point *point) {
 static unsigned parts_left_out(const struct point *point) {
     bool has_unread_services = point->services && (strstr(point->services, UNREAD_ENTRY("topics")) ||
                                                    strstr(point->services, UNREAD_ENTRY("catalog")));
-    return point->selection.without | (has_unread_services ? BACKUP_SERVICES : 0);
+    bool lacks_services = has_unread_services || point->selection.offline.n;
+    return point->selection.without | (lacks_services ? BACKUP_SERVICES : 0);
 }
 
 void coverage_add(struct coverage *coverage, const struct point *point) {

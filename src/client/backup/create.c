@@ -4,6 +4,7 @@
 #include "base/time/date.h"
 #include "client/admin/read_only.h"
 #include "client/backup/latest.h"
+#include "client/backup/offline.h"
 #include "client/backup/save.h"
 #include "client/backup/services.h"
 #include "client/backup/shrinkage.h"
@@ -12,8 +13,9 @@ enum { CLOCK_SKEW_MS = 60 * 1000, NAME_ATTEMPTS = 100, ROUNDS_MAX = 6 };
 
 struct creation {
     struct backup *backup;
-    const struct create_options *options;
+    struct create_options *options;
     struct point_selection selection;
+    struct arena offline_names;
 
     /* what there was before */
     int64_t last_ms;    /* of the last point; 0: there is none */
@@ -136,7 +138,8 @@ static int digest_topics(struct backup *backup, const struct backup_selection *s
 
         if (backup_selects(selection, name))
             *digest += hash_bytes(name, strlen(name), seed);
-        else if (!strcmp(name, BACKUP_SCHEMAS_TOPIC) && !(selection->without & BACKUP_SCHEMAS))
+        else if (!strcmp(name, BACKUP_SCHEMAS_TOPIC) && !(selection->without & BACKUP_SCHEMAS) &&
+                 !point_names_have(&selection->offline, name))
             backup_warn(
                 backup,
                 "--topics leaves out %s, without which records that have a schema cannot be decoded: add "
@@ -169,6 +172,14 @@ static int digest_coordinators(struct backup *backup, uint64_t *digest) {
     return 0;
 }
 
+static int leave_out_offline_topics(struct creation *creation) {
+    struct backup_selection *selection = &creation->options->selection;
+    int status = offline_leave_out(creation->backup, selection, &creation->offline_names);
+    creation->selection.offline = selection->offline;
+    creation->selection.without = selection->without;
+    return status;
+}
+
 /* A survey takes many requests. *is_outdated: topics, partitions or coordinators have changed between them,
  * so the point may not be a state that the cluster had, and a failure may be due to that. */
 static int survey_once(struct creation *creation, bool is_last, bool *is_outdated) {
@@ -181,6 +192,7 @@ static int survey_once(struct creation *creation, bool is_last, bool *is_outdate
     uint64_t before, after, coordinators_before, coordinators_after;
     if (digest_coordinators(backup, &coordinators_before)) return BACKUP_FAILED;
     if (saved_services_read(backup, &creation->services)) return BACKUP_FAILED;
+    if (leave_out_offline_topics(creation)) return BACKUP_FAILED;
     if (digest_topics(backup, selection, &before)) return BACKUP_FAILED;
     int status = survey_cluster(backup, selection, &creation->point, &creation->leaders);
     if (digest_topics(backup, selection, &after)) return BACKUP_FAILED;
@@ -323,6 +335,7 @@ int backup_create(struct backup *backup, const struct create_options *given, str
     struct creation creation = {
         backup, options, {true, options->selection.topics_text, options->selection.without}};
     struct catalog catalog = {0};
+    arena_init(&creation.offline_names, SIZE_MAX / 2);
     point_init(&creation.base);
     point_init(&creation.point);
     coverage_init(&creation.coverage);
@@ -339,6 +352,7 @@ int backup_create(struct backup *backup, const struct create_options *given, str
     if (!status) status = check_leaders_confirmed(backup, &creation.leaders);
     if (!status) status = check_has_all_keys(backup, &creation.point);
     if (!status) status = saved_services_check(backup, &creation.services);
+    if (!status) status = offline_check_created(backup, &creation.point);
     if (status) goto out;
 
     created->time_ms = creation.point.time_ms;
@@ -351,6 +365,7 @@ out:
     point_free(&creation.base);
     coverage_free(&creation.coverage);
     saved_services_free(&creation.services);
+    arena_free(&creation.offline_names);
     vec_free(&creation.leaders);
     vec_free(&catalog);
     return status;

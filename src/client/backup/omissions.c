@@ -10,6 +10,7 @@ void omissions_warn_of_unmatched(struct backup *backup, const struct backup_sele
                                  const struct point *point, const struct point *next) {
     struct alternatives unmatched = alternatives_split(selection->topics_text);
     point_each (topic, &point->topics) alternatives_remove_matching(&unmatched, topic->name);
+    point_each (name, &selection->offline) alternatives_remove_matching(&unmatched, *name);
     for (int i = 0; next && i < next->topics.n; i++)
         alternatives_remove_matching(&unmatched, next->topics.at[i].name);
 

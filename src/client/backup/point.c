@@ -13,6 +13,7 @@
 
 enum {
     FORMAT = 1,
+    FORMAT_WITH_OFFLINE = 2, /* an older ottla would take those topics for deleted, and prune them */
     SHA256_TEXT = 2 * POINT_SHA256,
     SEAL_AT = sizeof SEAL_BEGIN - 1,
     SEALED_AT = SEAL_AT + SHA256_TEXT, /* where the bytes begin that the seal covers */
@@ -86,6 +87,14 @@ const char *point_topic_config(const struct point_topic *topic, const char *name
         if (!strcmp(config->name, name)) return config->value;
     }
     return NULL;
+}
+
+static int compare_with_name(const void *name, const void *item) {
+    return strcmp(name, *(const char *const *)item);
+}
+
+bool point_names_have(const struct point_names *names, const char *name) {
+    return names->n && bsearch(name, names->at, (size_t)names->n, sizeof *names->at, compare_with_name);
 }
 
 bool point_topic_name_is_legal(const char *name) {
@@ -251,6 +260,11 @@ static void print_selection(struct json *j, const struct point_selection *select
     json_open_member(j, "selection", '{');
     if (selection->topics) json_text(j, "topics", selection->topics);
     json_int(j, "without", selection->without);
+    if (selection->offline.n) {
+        json_open_member(j, "offline", '[');
+        point_each (name, &selection->offline) json_text(j, NULL, *name);
+        json_close(j, ']');
+    }
     json_close(j, '}');
 }
 
@@ -260,7 +274,7 @@ void point_print(const struct point *point, struct strbuf *text) {
     struct json j = {*text};
     json_open(&j, '{');
     json_text(&j, "sha256", format_sha256((uint8_t[POINT_SHA256]){0}, seal));
-    json_int(&j, "format", FORMAT);
+    json_int(&j, "format", point->selection.offline.n ? FORMAT_WITH_OFFLINE : FORMAT);
     json_int(&j, "time_ms", point->time_ms);
     json_text(&j, "cluster_id", point->cluster_id);
     if (point->is_atomic) json_bool(&j, "atomic", true);
@@ -475,6 +489,22 @@ static struct point_quota read_quota(struct parser *parser, const struct jvalue 
     return quota;
 }
 
+static struct point_names read_offline(struct parser *parser, const struct jvalue *selection) {
+    struct point_names names = {0};
+    const struct jvalue *all = jvalue_get(selection, "offline");
+    if (!all || !read_member(parser, selection, "offline", J_ARRAY)) return names;
+
+    names.at = arena_calloc(&parser->point->texts, (size_t)all->len + 1, sizeof *names.at);
+    ASSERT(names.at);
+    each_item(item, parser, selection, "offline") {
+        const char *name = read_text(parser, item);
+        require(parser, point_topic_name_is_legal(name), "a topic has an illegal name");
+        require(parser, !names.n || strcmp(names.at[names.n - 1], name) < 0, "its topics are not in order");
+        names.at[names.n++] = name;
+    }
+    return names;
+}
+
 static struct point_selection read_selection(struct parser *parser, const struct jvalue *value) {
     if (!value) return (struct point_selection){.is_known = false};
 
@@ -483,6 +513,7 @@ static struct point_selection read_selection(struct parser *parser, const struct
         .is_known = true,
         .topics = topics ? read_text(parser, topics) : NULL,
         .without = (unsigned)read_number(parser, jvalue_get(value, "without"), 0, INT32_MAX),
+        .offline = read_offline(parser, value),
     };
 }
 
@@ -502,7 +533,7 @@ static const char *read_services(struct parser *parser, const struct jvalue *val
 static void read_point(struct parser *parser, const struct jvalue *root) {
     struct point *point = parser->point;
     int64_t format = read_number(parser, jvalue_get(root, "format"), FORMAT, INT64_MAX);
-    require(parser, format == FORMAT, POINT_IS_LATER);
+    require(parser, format <= FORMAT_WITH_OFFLINE, POINT_IS_LATER);
     point->time_ms = read_number(parser, jvalue_get(root, "time_ms"), 0, INT64_MAX);
     point->cluster_id = read_text(parser, jvalue_get(root, "cluster_id"));
     point->is_atomic = jvalue_is(jvalue_get(root, "atomic"), J_TRUE);

@@ -84,12 +84,19 @@ struct point_quota {
     double value;
 };
 
+/* Sorted. The array and its names are in an arena. */
+struct point_names {
+    const char **at;
+    int n;
+};
+
 /* What the run was asked to save. */
 struct point_selection {
     bool is_known;                 /* an older ottla has not noted it */
     const char *topics;            /* the expression of --topics; NULL: all */
     unsigned without;              /* bits of enum backup_part */
     const char *connect_topics[3]; /* as in struct backup_selection. They are known only during the run */
+    struct point_names offline;    /* the topics that it had to leave out (offline.h) */
 };
 
 struct point {
@@ -131,6 +138,7 @@ const char *point_parse(const char *text, size_t len, struct point *point);
 struct point_topic *point_find_topic(const struct point *point, const char *name);
 const char *point_topic_config(const struct point_topic *topic, const char *name);
 
+bool point_names_have(const struct point_names *names, const char *name);
 bool point_topic_name_is_legal(const char *name);
 int64_t point_partition_bytes(const struct point_partition *partition);
 struct point_totals point_totals(const struct point *point);

@@ -8,6 +8,7 @@
 #include "base/time/date.h"
 #include "client/backup/latest.h"
 #include "client/backup/naming.h"
+#include "client/backup/offline.h"
 #include "client/backup/omissions.h"
 #include "kafka/wire/kerr.h"
 
@@ -56,7 +57,7 @@ int shrinkage_check_store(struct backup *backup, const struct create_options *op
 
 /* Does a point with the selection `had` account for everything that `wanted` selects? */
 static bool includes(const struct point_selection *had, const struct point_selection *wanted) {
-    if (!had->is_known || had->without & ~wanted->without) return false;
+    if (!had->is_known || had->offline.n || had->without & ~wanted->without) return false;
     return !had->topics || (wanted->topics && !strcmp(had->topics, wanted->topics));
 }
 
@@ -312,6 +313,7 @@ int shrinkage_check_restore(struct backup *backup, const struct restore_options 
     struct coverage coverage;
     coverage_init(&coverage);
     int status = options->point_ms < 0 ? check_earlier_points(backup, options, point, next, &coverage) : 0;
+    if (!status) status = offline_check_restore(backup, options, point, next);
     if (!status) warn_of_saved_selection(backup, &options->selection, &coverage, &point->selection);
     coverage_free(&coverage);
     return status;

@@ -17,6 +17,7 @@
 #include "client/admin/read_only.h"
 #include "client/admin/sort.h"
 #include "client/backup/ends.h"
+#include "client/backup/offline.h"
 #include "client/backup/omissions.h"
 #include "client/services/renamed.h"
 #include "client/state/topic.h"
@@ -27,7 +28,7 @@
 enum { TOPICS_PER_REQUEST = 200, OFFSET_FETCH_ONE_GROUP = 7, SOURCE_TOPIC = 1 };
 
 bool backup_selects(const struct backup_selection *selection, const char *topic) {
-    if (!strncmp(topic, "__", 2)) return false;
+    if (!strncmp(topic, "__", 2) || point_names_have(&selection->offline, topic)) return false;
     for (size_t i = 0; i < sizeof selection->connect_topics / sizeof *selection->connect_topics; i++)
         if (kstr_is(kstr_of(selection->connect_topics[i]), topic)) return false;
     if (selection->without & BACKUP_SCHEMAS && !strcmp(topic, BACKUP_SCHEMAS_TOPIC)) return false;
@@ -83,13 +84,6 @@ static void warn_of_claimed_topics(struct backup *backup, const struct backup_se
     }
 }
 
-/* While a partition of __consumer_offsets has no leader, no broker lists its groups. */
-static bool lacks_a_leader(const struct metadata_response_metadata_response_topic *topic) {
-    for (int i = 0; i < topic->partitions_n; i++)
-        if (topic->partitions[i].leader_id < 0) return true;
-    return false;
-}
-
 /* Nobody can read such a topic, and its records are in a backup already. */
 static bool skip_if_being_restored(struct backup *backup, const struct read_only_topics *topics,
                                    const char *name) {
@@ -113,8 +107,10 @@ static int note_topics(struct backup *backup, const struct backup_selection *sel
     for (int i = 0; i < response.topics_n; i++) {
         typeof(response.topics) listed = &response.topics[i];
         const char *name = admin_cstr(admin, listed->name);
+
+        /* While one of its partitions has no leader, no broker lists that partition's groups. */
         if (!strcmp(name, "__consumer_offsets") && !(selection->without & BACKUP_GROUPS) &&
-            lacks_a_leader(listed))
+            offline_lacks_a_leader(listed))
             return refuse_part(&backup->main, "groups", KERR_COORDINATOR_NOT_AVAILABLE, KSTR_NULL);
         if (!listed->is_internal) omissions_warn_of_topic(backup, selection, name);
         if (!backup_selects(selection, name) || skip_if_being_restored(backup, &read_only, name)) continue;

@@ -15,6 +15,7 @@ struct backup_selection {
     unsigned without;              /* bits of enum backup_part */
     const char *topics_text;       /* the expression, as it was typed */
     const char *connect_topics[3]; /* are left out, because services.h saves what they hold; may be NULL */
+    struct point_names offline;    /* are left out too (offline.h) */
 };
 
 bool backup_selects(const struct backup_selection *selection, const char *topic);

@@ -107,7 +107,7 @@ static void a_forged_point_is_refused(void **state) {
         {"[\"orders\",0,", "[\"orders\",1,", "a number is missing or out of range"},
         {"[\"orders\",0,", "[\"other\",0,", "a commit cannot be read"},
         {"\"READ\"", "\"ANY\"", "an ACL cannot be read"},
-        {"\"format\":1", "\"format\":2", "it was written by a later version of ottla"},
+        {"\"format\":1", "\"format\":3", "it was written by a later version of ottla"},
     };
     struct strbuf text = example(), forged;
     strbuf_init(&forged, POINT_TEXT_MAX);
