@@ -41,14 +41,15 @@ static int server_step(struct sasl_server *s, const struct sasl_users *users, co
         return sasl_refuse(s->why, "Invalid SASL/PLAIN response: expected 3 tokens, got %d", parts);
     struct kbytes acts_for = part[0], user = part[1], password = part[2];
     if (!user.len) return sasl_refuse(s->why, "Authentication failed: username not specified");
+
+    s->user = xstrndup((const char *)user.p, (size_t)user.len); /* after a refusal, only a claim */
+    s->user_len = (size_t)user.len;
     if (!password.len) return sasl_refuse(s->why, "Authentication failed: password not specified");
     if (!is_password(users->jaas, user, password))
         return sasl_refuse(s->why, "Authentication failed: Invalid username or password");
     if (acts_for.len && (acts_for.len != user.len || memcmp(acts_for.p, user.p, (size_t)user.len) != 0))
         return sasl_refuse(s->why, "Authentication failed: Client requested an authorization id that is "
                                    "different from username");
-    s->user = xstrndup((const char *)user.p, (size_t)user.len);
-    s->user_len = (size_t)user.len;
     return 0;
 }
 

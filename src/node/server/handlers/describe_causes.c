@@ -8,6 +8,7 @@
  *   visitor          whether this host has arrived here (network/arrivals.h); needs CLUSTER_ACTION
  *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
  *   wantsLayout      the controllers and the decommissioned brokers (control/layout.h); likewise
+ *   wantsSymptoms    what keeps happening to clients; control/symptom_report.h has the rights
  *   wantsServices    how this node sets up its web process: the connectors' topics of configurations, offsets
  *                    and statuses, the user who renews the queries' tokens, and the keys that set receivers
  *                    of alerts, without their values; likewise, or for the topics DESCRIBE on the first
@@ -40,6 +41,7 @@
 #include "node/server/control/control.h"
 #include "node/server/control/layout.h"
 #include "node/server/control/node_dirs.h"
+#include "node/server/control/symptom_report.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/coordination/lags.h"
 #include "node/server/network/acceptors.h"
@@ -50,6 +52,7 @@
 #include "node/server/observe/events/event_log.h"
 #include "node/server/observe/progress/positions.h"
 #include "node/server/partitions/lookup.h"
+#include "node/server/partitions/waiting_clients.h"
 #include "node/storage/log.h"
 #include "node/storage/directory/logdir.h"
 #include "node/storage/directory/logdir_watch.h"
@@ -356,6 +359,14 @@ static bool ask_groups(struct request *r, const struct describe_causes_request *
     return true;
 }
 
+/* ---- the request ---- */
+
+static void finish_with_symptoms(struct request *r) {
+    struct describe_causes_response *out = r->state;
+    if (!symptom_report(r, out) || !ask_groups(r, r->in, out))
+        request_fail(r, "the response exceeds the memory limit for one request");
+}
+
 void handle_describe_causes(struct request *r, const struct describe_causes_request *in) {
     struct describe_causes_response *out = request_alloc(r, sizeof *out);
     describe_causes_response_init(out);
@@ -374,6 +385,12 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     if (fits && in->signatures_n > 0) fits = add_valid_signatures(r, in, out);
     if (fits && in->wants_layout && !out->partial) fits = layout_describe(r, request_image(r), &out->layout);
     out->now_ms = clock_wall_ms();
+
+    if (fits && in->wants_symptoms) {
+        r->state = out;
+        waiting_clients_note(r, finish_with_symptoms);
+        return;
+    }
     if (!fits || !ask_groups(r, in, out))
         request_fail(r, "the response exceeds the memory limit for one request");
 }

@@ -4,6 +4,7 @@
 #include "node/server/lifecycle/publish.h"
 
 #include "base/id_list.h"
+#include "base/io/clock.h"
 #include "node/cluster/image/delta.h"
 #include "node/replica/remote/reader.h"
 #include "node/replica/replicas.h"
@@ -20,6 +21,7 @@
 #include "node/server/network/deleted_users.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
+#include "node/server/observe/events/recent_changes.h"
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/assignments.h"
 #include "node/server/partitions/housekeeping.h"
@@ -76,10 +78,18 @@ static bool changes_client_metrics(const struct image_delta *delta) {
     return false;
 }
 
+/* What a broker replays while it starts is not recent. */
+static void remember_changes(struct node *n, const struct image_delta *delta) {
+    const struct broker *self = image_broker(delta->before, n->id);
+    if (self && self->epoch == n->broker_epoch)
+        recent_changes_apply(n->recent_changes, delta, n->id, clock_mono_ms());
+}
+
 void node_publish(struct node *n, const struct image_delta *delta) {
     struct partitions *partitions = n->partitions;
 
     if (n->control->active) count_unclean_elections(n, delta);
+    remember_changes(n, delta);
     bool new_defaults = dynamic_config_apply(n, delta);
     isr_story_apply(n, delta);
     if (n->producer_ids) producer_ids_apply(n->producer_ids, delta);

@@ -54,6 +54,7 @@
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
 #include "node/server/observe/events/event_log.h"
+#include "node/server/observe/events/recent_changes.h"
 #include "node/server/observe/history/recorder.h"
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/disk_watch.h"
@@ -122,6 +123,8 @@ static void create_parts(struct node *n) {
     network->hosts = hosts_create(n->seed + 6);
     network->arrivals = arrivals_create(n);
     n->event_log = event_log_create(n->seed + 7);
+    n->symptoms = symptoms_create(n->seed + 7);
+    n->recent_changes = recent_changes_create();
     n->client_metrics = client_metrics_create(n->seed + 3);
 
     int slots = (int)config_int(c, CFG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);

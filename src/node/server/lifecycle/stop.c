@@ -30,6 +30,7 @@
 #include "node/server/network/net.h"
 #include "node/server/node.h"
 #include "node/server/observe/events/event_log.h"
+#include "node/server/observe/events/recent_changes.h"
 #include "node/server/observe/history/recorder.h"
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/assignments.h"
@@ -114,6 +115,8 @@ static void free_node(struct node *n) {
     client_metrics_destroy(n->client_metrics);
     arrivals_free(n->network->arrivals);
     event_log_free(n->event_log);
+    symptoms_free(n->symptoms);
+    recent_changes_free(n->recent_changes);
     audit_log_free(n->audit_log);
     topic_errors_free(n->topic_errors);
 

@@ -22,6 +22,7 @@
 #include "node/server/network/connection.h"
 #include "node/server/network/connection_rates.h"
 #include "node/server/network/evict.h"
+#include "node/server/network/experience.h"
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
@@ -93,7 +94,14 @@ static void on_retry(struct timer *t) { watch_sockets(container_of(t, struct acc
 
 /* ---- room ---- */
 
+static void on_still_full(struct timer *t) {
+    struct acceptor *l = container_of(t, struct acceptor, full);
+    experience_note_listener(l->all->node, l->name, "max.connections is reached");
+    loop_timer_set(home(l->all), t, now_of(l->all) + SYMPTOM_SLOW_MS);
+}
+
 static void wait_for_room(struct acceptor *l) {
+    loop_timer_set(home(l->all), &l->full, now_of(l->all) + SYMPTOM_SLOW_MS);
     l->waiting = true;
     l->next_waiting = l->all->waiting;
     l->all->waiting = l;
@@ -106,6 +114,7 @@ static void end_waiting(struct acceptor **at) {
     struct acceptor *l = *at;
     *at = l->next_waiting;
     l->waiting = false;
+    loop_timer_cancel(home(l->all), &l->full);
     atomic_fetch_sub(&l->all->waiting_n, 1);
 }
 
@@ -264,6 +273,7 @@ static void on_slow(struct timer *t) {
 static void slow_down(struct acceptor *l, int fd, const struct socket_peer *peer, int32_t ms) {
     LOG_LIMITED(LOG_INFO, "server",
                 "listener %s: max.connection.creation.rate is reached; new connections wait", l->name);
+    experience_note_listener(l->all->node, l->name, "max.connection.creation.rate is reached");
     l->slow_fd = fd;
     l->slow_peer = *peer;
     look_away(l);
@@ -298,6 +308,7 @@ static void on_accept(struct loop_fd *f, uint32_t events) {
         if (fd == OE_LIMIT ||
             fd == OE_DESCRIPTORS) { /* stays ready until something closes: ignore it for a moment */
             LOG_LIMITED(LOG_ERROR, "server", "%s: connections wait", oerr_text(fd));
+            experience_note_listener(l->all->node, l->name, oerr_text(fd));
             look_away(l);
             watch_sockets_later(l);
             return;
@@ -396,6 +407,7 @@ struct acceptor *acceptor_open(struct acceptors *a, const struct listener *l, co
     n->begin.deliver = on_begin;
     n->end.deliver = on_end;
     n->retry.on_due = on_retry;
+    n->full.on_due = on_still_full;
     n->slow.on_due = on_slow;
     n->slow_fd = -1;
     n->rate = connection_rates_listener(a->rates);

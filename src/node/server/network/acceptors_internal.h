@@ -32,6 +32,7 @@ struct acceptor {
     struct acceptors *all;
     struct acceptor *next;
     struct timer retry;
+    struct timer full; /* while it waits for room, it notes that as a symptom */
     struct listener_limit limit;
     struct connection_source *rate;
     struct timer slow; /* a connection came too fast: it and those behind it wait */

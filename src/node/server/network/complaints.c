@@ -7,18 +7,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/produce.h"
 #include "base/mem.h"
 #include "client/client.h"
 #include "kafka/security/own_names.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/error_plan.h"
+#include "node/server/network/experience.h"
 #include "node/server/network/net.h"
 #include "node/server/network/principal.h"
 #include "node/server/node.h"
 #include "node/server/observe/events/event_log.h"
+#include "node/server/observe/events/recent_changes.h"
 
-enum { OF_ONE_RESPONSE = 4 };
+enum { EVENTS_OF_RESPONSE = 4, SYMPTOMS_OF_RESPONSE = 64 };
 
 struct complaint_plans {
     bool is_made[HANDLER_KEYS];
@@ -53,6 +56,8 @@ static bool is_denied_probe(const struct request *r, enum acl_operation op, stru
     return r->handler->key != API_METADATA || topic_is_own(name.s, name.len);
 }
 
+/* ---- connections ---- */
+
 void complain_of_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *format,
                       ...) {
     struct event e = event_new(EVENTS_CONNECTION, cause);
@@ -64,6 +69,88 @@ void complain_of_peer(struct node *n, const struct socket_peer *peer, const char
     e.host = kstr_of(peer->host);
     e.text = kstr_of(text);
     event_log_note(n->event_log, &e);
+
+    e.user = e.client = KSTR_NULL;
+    experience_note_connection(n, e, strcmp(cause, "wrong-protocol") != 0);
+}
+
+/* The event log names only the address, because the user may be a mere claim. */
+static struct event log_connection_event(const struct connection *c, const char *cause, const char *text) {
+    struct event e = event_new(EVENTS_CONNECTION, cause);
+    e.host = kstr_of(c->peer.host);
+    e.text = kstr_of(text);
+    event_log_note(c->net->node->event_log, &e);
+
+    e.client = kstr_of(c->client_id ?: "");
+    return e;
+}
+
+void complain_of_connection(const struct connection *c, struct kstr user, const char *cause,
+                            const char *format, ...) {
+    char text[COMPLAINT_TEXT];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+
+    struct event e = log_connection_event(c, cause, text);
+    e.user = user;
+    experience_note_connection(c->net->node, e, c->client_id || user.len > 0);
+}
+
+void complain_of_frame(const struct connection *c, const char *cause, const char *text) {
+    struct event e = log_connection_event(c, cause, text);
+    e.user = c->who ? (struct kstr){c->who->name, c->who->len} : KSTR_NULL;
+
+    /* What a port scanner or a health check sends is nobody's symptom. */
+    bool speaks_kafka = c->client_id || c->is_remembered;
+    if (speaks_kafka || !strcmp(cause, "wrong-protocol"))
+        experience_note_connection(c->net->node, e, speaks_kafka);
+}
+
+/* ---- waiting ---- */
+
+/* Notes the symptom for each topic of a Produce, or else once. Returns the key of the last. */
+static uint64_t note_for_topics(const struct request *r, enum symptom_kind kind, struct event e) {
+    if (r->handler->key != API_PRODUCE || !r->out) return experience_note(r, kind, e);
+
+    const struct produce_response *out = r->out;
+    struct image *image = node_image(r->node);
+    uint64_t key = 0;
+    for (int32_t i = 0; i < out->responses_n && i < SYMPTOMS_OF_RESPONSE; i++) {
+        const struct topic *topic = image_topic_by_id(image, &out->responses[i].topic_id);
+        e.resource_type = ACL_TOPIC;
+        e.resource = topic ? (struct kstr){topic->name, topic->name_len} : out->responses[i].name;
+        key = experience_note(r, kind, e);
+    }
+    image_unref(image);
+    return key;
+}
+
+void complain_of_delay(const struct request *r) {
+    int64_t delay_ms = experience_delay(r);
+    if (!delay_ms) return;
+
+    struct event e = event_of(r, EVENTS_THROTTLE, "slow");
+    e.amount = delay_ms;
+    note_for_topics(r, SYMPTOM_SLOW, e);
+}
+
+void complain_of_waiting(const struct request *r, struct kstr topic, int32_t follower) {
+    struct event e = event_of(r, EVENTS_THROTTLE, "slow");
+    e.amount = experience_delay(r);
+    e.broker = follower;
+    e.resource_type = topic.len > 0 ? ACL_TOPIC : 0;
+    e.resource = topic;
+    experience_note(r, SYMPTOM_SLOW, e);
+}
+
+/* ---- requests ---- */
+
+void complain_of_closing(const struct request *r, const char *why) {
+    struct event e = event_of(r, EVENTS_CONNECTION, "a closed connection");
+    e.detail = kstr_of(why);
+    experience_note(r, SYMPTOM_REFUSED, e);
 }
 
 /* The broker that has passed a request on sees its answer, and is the node that tools can ask. */
@@ -88,6 +175,7 @@ void complain_of_quota(const struct request *r, enum quota_type type, int32_t ms
     e.text = KSTR("it exceeded its quota, and had to wait");
     e.amount = ms;
     event_log_note(r->node->event_log, &e);
+    r->conn->throttle_symptom = note_for_topics(r, SYMPTOM_THROTTLED, e);
 }
 
 void complain_of_dead_letters(const struct request *r, const char *topic, int32_t partition, int32_t records,
@@ -152,7 +240,7 @@ struct place {
 
 struct search {
     const struct request *request;
-    int left;
+    int events_left, symptoms_left;
 };
 
 /* The field with one of these names; NULL: it has none. */
@@ -206,22 +294,63 @@ static void log_error_event(struct search *s, const struct place *where, int16_t
 
     event_log_note(r->node->event_log, &e);
     image_unref(image);
-    s->left =
-        e.resource_type == ACL_GROUP ? 0 : s->left - 1; /* a group's error is repeated for each partition */
+
+    s->events_left--;
+    if (e.resource_type == ACL_GROUP) s->events_left = 0; /* its error is repeated for each partition */
+}
+
+/* A client that names a topic by its id goes on doing so after the topic is deleted. */
+static void name_deleted_topic(struct event *e, const struct request *r, const struct place *p,
+                               char name[SYMPTOM_NAME]) {
+    const struct uuid *id = field_at(p, FIELD_UUID, "topicId", NULL);
+    if (!id) return;
+
+    e->resource_type = ACL_TOPIC;
+    e->resource = recent_changes_deleted_topic(r->node->recent_changes, id, name);
+}
+
+static void note_error_symptom(struct search *s, const struct place *where, int16_t code) {
+    const struct request *r = s->request;
+    enum symptom_kind kind;
+    if (!experience_classify(r, code, &kind)) return;
+
+    enum client_activity activity = experience_activity(r);
+    bool is_one_error = activity == ACTIVITY_GROUP || activity == ACTIVITY_TRANSACTION;
+    s->symptoms_left = !activity || is_one_error ? 0 : s->symptoms_left - 1;
+    if (!activity) return;
+
+    struct event e = event_of(r, EVENTS_REFUSAL, kerr_name(code));
+    const struct kstr *message = field_at(where, FIELD_STRING, "errorMessage", NULL);
+    const int32_t *partition = field_at(where, FIELD_INT32, "partitionIndex", "index");
+    e.detail = message && message->len > 0 ? *message : kstr_of(kerr_message(code));
+    if (partition) e.partition = *partition;
+
+    struct image *image = node_image(r->node);
+    char name[SYMPTOM_NAME];
+    for (const struct place *p = where; p && !e.resource_type; p = p->within) {
+        name_resource(&e, p, image);
+        if (!e.resource_type) name_deleted_topic(&e, r, p, name);
+    }
+    experience_note(r, kind, e);
+    image_unref(image);
 }
 
 static void search(struct search *s, const struct error_plan *p, const char *x, const struct place *within) {
     const struct place here = {p->shape, x, within};
-    for (int i = 0; i < p->codes_n && s->left; i++) {
+    for (int i = 0; i < p->codes_n; i++) {
         int16_t code;
         memcpy(&code, x + p->codes[i], sizeof code);
-        if (code && is_worth_telling(s->request, code)) log_error_event(s, &here, code);
+        if (!code) continue;
+
+        if (s->events_left && is_worth_telling(s->request, code)) log_error_event(s, &here, code);
+        if (s->symptoms_left) note_error_symptom(s, &here, code);
     }
     for (int i = 0; i < p->branches_n; i++) {
         int32_t n;
         const struct error_plan *inner = p->branches[i].plan;
         const char *at = error_plan_items(p->branches[i].field, x, &n);
-        for (int32_t k = 0; at && k < n && s->left; k++, at += inner->shape->size)
+        for (int32_t k = 0; at && k < n && (s->events_left || s->symptoms_left);
+             k++, at += inner->shape->size)
             search(s, inner, at, &here);
     }
 }
@@ -236,7 +365,8 @@ void complain_of_response(const struct request *r, const void *response) {
     struct complaint_plans *plans = r->net->plans;
     if (!plans->is_made[key]) plans->of[key] = error_plan_new(api_find(key)->response->shape);
     plans->is_made[key] = true;
-    if (plans->of[key]) search(&(struct search){r, OF_ONE_RESPONSE}, plans->of[key], response, NULL);
+    if (plans->of[key])
+        search(&(struct search){r, EVENTS_OF_RESPONSE, SYMPTOMS_OF_RESPONSE}, plans->of[key], response, NULL);
 }
 
 void complaint_plans_free(struct complaint_plans *p) {

@@ -1,5 +1,5 @@
-/* Tells the event log what clients were refused or throttled for. The functions are called only when that
- * happens, but for complain_of_response.
+/* Tells the event log, and the symptoms (experience.h), what clients were refused, throttled or kept waiting
+ * for. The functions are called only when that happens, but for complain_of_response.
  *
  * The refusals of probes (kafka/wire/probe.h) go to a chapter of their own, so that they bury nothing. No
  * denial is dropped, and that of reading records or of a change never goes there. */
@@ -18,6 +18,17 @@ enum { COMPLAINT_TEXT = 400 };
 /* Any thread: a connection is refused or closed. cause: a static word. */
 void complain_of_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *format,
                       ...) __attribute__((format(printf, 4, 5)));
+/* Loop thread: the same for an open connection. user: the one that it has, or claims; null: not known. */
+void complain_of_connection(const struct connection *c, struct kstr user, const char *cause,
+                            const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Loop thread: the same for bytes that are no request which this node takes. */
+void complain_of_frame(const struct connection *c, const char *cause, const char *text);
+/* The thread that has the request: it gets no answer, and its connection is closed. */
+void complain_of_closing(const struct request *r, const char *why);
+/* Loop thread: the request is done, and may have been slow. */
+void complain_of_delay(const struct request *r);
+/* Loop thread: it is slow, and not done yet. topic may be empty; follower: that it waits for, or -1. */
+void complain_of_waiting(const struct request *r, struct kstr topic, int32_t follower);
 /* The thread that has the request: the authorizer has denied it. */
 void complain_of_denial(struct request *r, enum acl_operation op, enum acl_resource type, struct kstr name,
                         bool is_reserved);
@@ -31,7 +42,7 @@ void complain_of_dead_letters(const struct request *r, const char *topic, int32_
 void complain_of_replication_factor(const struct request *r, struct kstr topic, const char *setting,
                                     int64_t replicas, int32_t brokers);
 /* Loop thread: looks for errors in a response of that request. Those that are part of a healthy client's
- * life, such as NOT_LEADER_OR_FOLLOWER, are left out. */
+ * life, such as NOT_LEADER_OR_FOLLOWER, are left out of the event log. */
 void complain_of_response(const struct request *r, const void *response);
 /* Produce and Fetch are not looked into, unless their handlers have set r->has_errors. */
 static inline bool complaint_is_possible(const struct request *r) {

@@ -350,7 +350,7 @@ static void reject_frame(struct connection *c, int32_t size) {
         LOG_LIMITED(LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port, text);
     }
 
-    complain_of_peer(c->net->node, &c->peer, is_tls ? "wrong-protocol" : "too-large", "%s", text);
+    complain_of_frame(c, is_tls ? "wrong-protocol" : "too-large", text);
     c->closing = true;
 }
 

@@ -89,6 +89,9 @@ struct connection {
     struct hashmap *last_commits; /* coordination/resets; owned with its values, may be NULL */
     bool wakes_fetches;           /* a follower has sent WakeFetch on it, */
     int32_t idle_wait_ms;         /* and its idle fetches may wait this long */
+    /* network/experience: its client is remembered as served; the symptom of its last throttle, or 0 */
+    bool is_remembered;
+    uint64_t throttle_symptom;
     /* network/arrivals */
     bool has_arrived;
     uint8_t answers_watched;

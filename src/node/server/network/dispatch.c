@@ -8,6 +8,7 @@
 #include "kafka/wire/probe.h"
 #include "node/server/network/dispatch.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -35,8 +36,10 @@ enum { CLIENT_ID_KEPT = 132 }; /* a little more than the event log keeps, which 
 static void reject_frame(struct connection *c, const char *what, int16_t key, int16_t version) {
     LOG_LIMITED(LOG_WARN, "server", "%s:%d: %s (api key %d, version %d); connection closed", c->peer.host,
                 c->peer.port, what, key, version);
-    complain_of_peer(c->net->node, &c->peer, "bad-request", "sent %s (api key %d, version %d)", what, key,
-                     version);
+
+    char text[COMPLAINT_TEXT];
+    snprintf(text, sizeof text, "sent %s (api key %d, version %d)", what, key, version);
+    complain_of_frame(c, "bad-request", text);
     c->closing = true;
 }
 

@@ -78,9 +78,9 @@ static void fail_login(struct login *l, struct request *r, const void *answer, c
     LOG_LIMITED(LOG_INFO, "server", "Failed %sauthentication with %s:%d on listener %s (%s%s%s)",
                 is_first(l) ? "" : "re-", peer->host, peer->port, l->listener->name, why, hint ? "; " : "",
                 hint ? hint : "");
-    complain_of_peer(l->connection->net->node, peer, "login-failed",
-                     "could not log in on listener %s: %s%s%s", l->listener->name, why, hint ? "; " : "",
-                     hint ? hint : "");
+    complain_of_connection(l->connection, kstr_of(l->exchange ? l->exchange->user : NULL), "login-failed",
+                           "could not log in on listener %s: %s%s%s", l->listener->name, why,
+                           hint ? "; " : "", hint ? hint : "");
     struct measures *m = l->connection->net->measures;
     if (m) counter_add(&m->refused[!is_first(l)], 1);
     acceptor_count_login(l->connection->acceptor, is_first(l) ? LOGIN_REFUSED : LOGIN_REFUSED_AGAIN);

@@ -13,6 +13,7 @@
 #include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/controller_rights.h"
+#include "node/server/network/experience.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/network/refusal.h"
@@ -49,6 +50,7 @@ static void done(struct request *r) {
     if (r->off_loop) return; /* request_run sees to it */
     r->done = true;
     if (r->out && complaint_is_possible(r)) complain_of_response(r, r->out);
+    if (r->in && loop_now(r->net->loop) - r->began_ms >= SYMPTOM_SLOW_MS) complain_of_delay(r);
     if (r->out && r->audited) request_audit_response(r);
     if (r->watched) {
         if (r->metered) throttle_finish(r);
@@ -80,6 +82,7 @@ void request_fail(struct request *r, const char *why) {
     if (r->conn) {
         LOG_LIMITED(LOG_WARN, "server", "%s:%d: %s: %s; connection closed", r->conn->peer.host,
                     r->conn->peer.port, r->handler->name, why);
+        if (!r->has_errors) complain_of_closing(r, why);
         r->conn->closing = true;
         r->failed = true;
     }
@@ -96,6 +99,10 @@ static bool is_admitted(struct request *r, void *body) {
 }
 
 void request_run(struct request *r, void *body) {
+    r->in = body;
+    r->began_ms = loop_now(r->net->loop);
+    if (r->conn && !r->conn->is_remembered) experience_remember_client(r);
+
     if (access_on(r->node) && !is_admitted(r, body)) return;
     if (!(r->handler->flags & API_OFF_LOOP)) {
         r->handler->handle(r, body);

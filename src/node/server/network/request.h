@@ -30,6 +30,7 @@
 #include "kafka/wire/api.h"
 #include "kafka/wire/kerr.h"
 
+struct awaited;
 struct connection;
 struct identity;
 struct image;
@@ -122,6 +123,11 @@ struct request {
     bool has_probe_tag; /* kafka/wire/probe.h */
     struct kstr group;  /* likewise: the group that it is about, or empty */
     bool watched;       /* metered, or timed */
+    /* network/experience: the decoded request; the loop's time when it began to run; and the parts that wait
+     * for replicas (partitions/commit_wait), or NULL */
+    const void *in;
+    int64_t began_ms;
+    const struct awaited *awaited;
     /* network/throttle: quotas were set when it began, so its time is counted */
     bool metered, charged;
     int32_t throttle_ms;  /* how long a quota wants the client to be silent after the answer */

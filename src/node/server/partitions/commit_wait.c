@@ -88,6 +88,7 @@ void commit_wait_limit(struct commit_wait *w, int32_t timeout_ms) {
     int32_t waiting = 0;
     for (const struct awaited *a = w->awaited; a; a = a->next) waiting++;
     count_waiting(w, waiting);
+    w->request->awaited = w->awaited;
     if (heap_has(&w->timer.node)) return; /* it is limited already */
 
     struct loop *loop = w->request->net->loop;
@@ -101,5 +102,5 @@ void commit_wait_end(struct commit_wait *w) {
     count_waiting(w, 0);
     loop_timer_cancel(w->request->net->loop, &w->timer);
     for (const struct awaited *a = w->awaited; a; a = a->next) replica_unref(a->replica);
-    w->awaited = NULL;
+    w->request->awaited = w->awaited = NULL;
 }

@@ -1,1 +1,1 @@
-sources += files('event_log.c')
+sources += files('event_log.c', 'recent_changes.c', 'suspect_change.c', 'symptoms.c')

@@ -1,0 +1,31 @@
+/* Decides which of the things that happen to a client are symptoms (observe/events/symptoms.h), and of which
+ * kind. complaints.c describes them. A request that succeeds in time costs one comparison.
+ *
+ * Administration, probes, the nodes' own requests and the topics of ottla's services are left out. The
+ * thread that has the request, unless stated otherwise. */
+#ifndef OTTLA_NODE_SERVER_NETWORK_EXPERIENCE_H
+#define OTTLA_NODE_SERVER_NETWORK_EXPERIENCE_H
+
+#include "kafka/wire/event.h"
+#include "kafka/wire/symptom.h"
+#include "node/server/network/request.h"
+
+/* ACTIVITY_NONE: nothing that happens to this request is a symptom. */
+enum client_activity experience_activity(const struct request *r);
+/* False: healthy clients get this error all the time. */
+bool experience_classify(const struct request *r, int16_t code, enum symptom_kind *kind);
+/* The request's time so far, beyond the wait that its client has asked for; in ms. 0 unless that is slow. */
+int64_t experience_delay(const struct request *r);
+
+/* The event's resource is the topic, if there is one. Returns the symptom's key, or 0. */
+uint64_t experience_note(const struct request *r, enum symptom_kind kind, struct event event);
+
+/* Loop thread: one of the first requests of a connection has arrived. */
+void experience_remember_client(const struct request *r);
+/* Any thread: a connection is refused or closed. The event's user and client are null if they are not known.
+ * may_be_client: false if anything that connects to a port could have caused it. */
+void experience_note_connection(struct node *node, struct event event, bool may_be_client);
+/* Any thread, every second or so: a listener accepts no connections, or too few. */
+void experience_note_listener(struct node *node, const char *listener, const char *why);
+
+#endif

@@ -1,0 +1,62 @@
+/* What keeps happening to this broker's clients (kafka/wire/symptom.h). The event log lists who was refused
+ * what since the start. This table says what is going on now: it counts all clients of a user together, so
+ * that short-lived ones add up, and it has the retriable errors and the waits too.
+ *
+ * Each activity has room for SYMPTOMS_OF_ACTIVITY. A new symptom replaces one that is over, or else one that
+ * has occurred least, so a flood of strays hides nothing that lasts. Times are monotonic ms. Any thread; its
+ * lock is the last that a thread takes. */
+#ifndef OTTLA_NODE_SERVER_OBSERVE_EVENTS_SYMPTOMS_H
+#define OTTLA_NODE_SERVER_OBSERVE_EVENTS_SYMPTOMS_H
+
+#include "kafka/wire/event.h"
+#include "kafka/wire/symptom.h"
+
+struct arena;
+struct symptoms;
+
+enum { SYMPTOMS_OF_ACTIVITY = 256, SYMPTOM_CLIENTS = 4, SYMPTOM_NAME = 256, SYMPTOM_DETAIL = 320 };
+
+struct occurrence {
+    enum symptom_kind kind;
+    enum client_activity activity;
+    struct event event; /* `amount` is the delay in ms; `broker` the follower that a write waits for */
+    int64_t now_ms;
+};
+
+struct symptom_client {
+    char id[128], host[48];
+    int64_t last_ms;
+};
+
+struct symptom {
+    enum client_activity activity;
+    const char *cause, *request; /* static; request may be NULL */
+    int8_t resource_type;
+    char resource[SYMPTOM_NAME], user[SYMPTOM_NAME]; /* empty if too long, because rights depend on them */
+    char detail[SYMPTOM_DETAIL];
+    int32_t partition, awaited_broker; /* -1: none */
+
+    struct streak streak;
+    int64_t count, delay_ms; /* the sums of this streak */
+    int64_t throttled_until_ms;
+    struct symptom_client clients[SYMPTOM_CLIENTS]; /* the latest first */
+    int clients_n;
+};
+
+struct symptoms *symptoms_create(uint64_t seed);
+void symptoms_free(struct symptoms *all); /* NULL is allowed */
+
+/* Copies what it needs. Returns the symptom's key, or 0 if `all` is NULL. */
+uint64_t symptoms_note(struct symptoms *all, const struct occurrence *occurrence);
+/* A client is still connected, and still waits for the end of the throttle with this key. */
+void symptoms_prolong(struct symptoms *all, uint64_t key, int64_t now_ms);
+/* Copies the symptoms that are not over. NULL: the arena is full. */
+struct symptom *symptoms_read(struct symptoms *all, int64_t now_ms, struct arena *arena, int32_t *n);
+
+/* Remembers a client that this broker has served. The oldest may be forgotten. `all` may be NULL. */
+void symptoms_remember_client(struct symptoms *all, struct kstr host, struct kstr user, struct kstr id);
+/* Has it served such a client? Digits in client ids do not count. A null part matches anything; these may be
+ * null: the host, the user, the id, or both user and id. */
+bool symptoms_know_client(const struct symptoms *all, struct kstr host, struct kstr user, struct kstr id);
+
+#endif

@@ -1,0 +1,80 @@
+#include "node/server/partitions/waiting_clients.h"
+
+#include "base/container_of.h"
+#include "node/replica/brokers.h"
+#include "node/replica/leader.h"
+#include "node/replica/replicas.h"
+#include "node/server/network/complaints.h"
+#include "node/server/network/connection.h"
+#include "node/server/network/experience.h"
+#include "node/server/network/net.h"
+#include "node/server/node.h"
+#include "node/server/observe/events/symptoms.h"
+#include "node/server/partitions/commit_wait.h"
+#include "node/storage/log.h"
+
+enum { PARTS_MAX = 64 }; /* that are examined of one request */
+
+struct tour {
+    struct mail mail;
+    struct request *request;
+    void (*done)(struct request *r);
+    int at; /* the index of a loop */
+};
+
+/* The follower in sync that is furthest from that offset; -1: all have it. With the log's lock. */
+static int32_t slowest_follower(const struct replica *replica, int64_t offset) {
+    int32_t id = -1;
+    for (int32_t i = 0; replica->leading && i < replica->leading->n; i++) {
+        const struct follower *follower = &replica->leading->followers[i];
+        if (!follower->in_isr || follower->end >= offset) continue;
+
+        id = follower->broker->id;
+        offset = follower->end;
+    }
+    return id;
+}
+
+/* The loop must not wait for the log's lock, which a thread may hold for a disk that hangs. */
+static void note_waiting_part(const struct request *r, const struct awaited *part) {
+    const struct replica *replica = part->replica;
+    int32_t follower = -1;
+
+    if (log_lock_within(replica->log, 0)) {
+        follower = slowest_follower(replica, part->in_replica.offset);
+        log_unlock(replica->log);
+    }
+    complain_of_waiting(r, (struct kstr){replica->topic->name, replica->topic->name_len}, follower);
+}
+
+static void note_connection(struct net *net, const struct connection *c) {
+    if (c->throttled && c->throttle_symptom)
+        symptoms_prolong(net->node->symptoms, c->throttle_symptom, loop_now(net->loop));
+
+    /* Later requests wait for the first. */
+    const struct request *r = c->first;
+    if (!r || r->done || !experience_delay(r)) return;
+
+    int left = PARTS_MAX;
+    for (const struct awaited *part = r->awaited; part && left--; part = part->next)
+        note_waiting_part(r, part);
+    if (!r->awaited) complain_of_waiting(r, KSTR(""), -1);
+}
+
+static void visit_loop(struct mail *mail) {
+    struct tour *tour = container_of(mail, struct tour, mail);
+    struct network *network = tour->request->node->network;
+    struct net *net = network->nets[tour->at++];
+    for (const struct connection *c = net->oldest; c; c = c->newer) note_connection(net, c);
+
+    if (tour->at < atomic_load(&network->nets_used))
+        loop_post(network->nets[tour->at]->loop, mail);
+    else
+        request_resume(tour->request, tour->done);
+}
+
+void waiting_clients_note(struct request *r, void (*done)(struct request *r)) {
+    struct tour *tour = request_alloc(r, sizeof *tour);
+    *tour = (struct tour){.mail.deliver = visit_loop, .request = r, .done = done};
+    loop_post(r->node->network->nets[0]->loop, &tour->mail);
+}
