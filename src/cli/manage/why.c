@@ -251,7 +251,8 @@ static int why_node(struct cli *c, struct admin *a) {
 static int why_client(struct cli *c, struct admin *a) {
     struct explanation x;
     const char *name = c->args_n ? c->args[0] : NULL;
-    int status = cli_has(c, "probes") ? explain_probes(a, name, &x) : explain_client(a, name, &x);
+    int status =
+        cli_has(c, "probes") ? explain_probes(a, name, &x) : why_of_client(&(struct inspection){a}, name, &x);
     if (!status) print(c, a, &x, NULL);
     return status;
 }

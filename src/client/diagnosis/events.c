@@ -4,6 +4,7 @@
 
 #include "client/text/words.h"
 #include "kafka/wire/acl.h"
+#include "kafka/wire/symptom.h"
 
 enum { PATIENCE_MS = 3000 };
 
@@ -24,6 +25,8 @@ static int merge(struct admin *a, const struct describe_causes_response *r, int 
         if (r[i].since_ms < r[oldest].since_ms) oldest = i;
         if (r[i].since_ms > e->since_ms) e->since_ms = r[i].since_ms;
         e->partial |= r[i].partial;
+        for (int32_t k = 0; k < r[i].symptoms_n; k++)
+            e->has_symptoms |= r[i].symptoms[k].first_ago_ms >= STREAK_LASTS_MS;
     }
     e->v = all < INT32_MAX ? arena_calloc(&a->arena, all + 1, sizeof *e->v) : NULL;
     if (!e->v) return admin_fail(a, "too many events");
@@ -46,6 +49,7 @@ int events_ask(struct admin *a, int32_t chapters, const char *name, struct event
     *e = (struct events){0};
     describe_causes_request_init(&q);
     q.chapters = chapters;
+    q.wants_symptoms = chapters == EVENTS_OF_CLIENTS;
     q.about = kstr_of(name);
     int status = admin_call_own(a, &call);
     if (status) return status == ADMIN_NOT_OFFERED ? 0 : status;
@@ -90,6 +94,8 @@ static const struct {
     {"tls-failed", "check that the client trusts the broker's certificate, and presents its own if the "
                    "listener requires one"},
     {"too-many-connections", "look for a client that leaks connections, or raise max.connections.per.ip"},
+    {"listener-full", "look for a client that leaks connections, or raise that limit"},
+    {"too-large", "lower the client's max.request.size, or raise that limit and restart the broker"},
     {"not-authorized", "`ottla acl why` shows which rule decides, and how to allow it"},
     {"producer_byte_rate", "`ottla quota` shows and changes quotas"},
     {"consumer_byte_rate", "`ottla quota` shows and changes quotas"},
@@ -99,6 +105,13 @@ static const struct {
     {"MESSAGE_TOO_LARGE", "send smaller batches, or raise the topic's max.message.bytes"},
     {EVENT_DEAD_LETTERS,
      "the topic of the same name with .dlq has the records, with the cause in their headers"},
+    {"RECORD_LIST_TOO_LARGE", "send smaller batches, or raise the topic's segment.bytes"},
+    {"INVALID_TIMESTAMP", "check the producer's clock, and the topic's message.timestamp.before.max.ms and "
+                          "message.timestamp.after.max.ms"},
+    {"UNKNOWN_TOPIC_ID", "the topic was deleted: create it again if it is needed, and restart the client"},
+    {"GROUP_MAX_SIZE_REACHED", "run fewer consumers, or raise group.max.size or group.consumer.max.size"},
+    {"OFFSET_METADATA_TOO_LARGE", "commit less metadata, or raise offset.metadata.max.bytes"},
+    {"INVALID_TRANSACTION_TIMEOUT", "keep transaction.timeout.ms within transaction.max.timeout.ms"},
     {"NOT_ENOUGH_REPLICAS", "`ottla why topic` shows why replicas are out of sync"},
     {"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "`ottla why topic` shows why replicas are out of sync"},
     {"UNKNOWN_TOPIC_OR_PARTITION", "check the name, or create the topic"},

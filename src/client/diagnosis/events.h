@@ -20,6 +20,7 @@ struct events {
     int64_t since_ms; /* when the broker that started last began to note them; wall clock */
     int32_t *silent;  /* brokers that did not answer */
     int32_t silent_n;
+    bool has_symptoms; /* with EVENTS_OF_CLIENTS: some client may have a symptom that lasts */
 };
 
 /* chapters: a bit for each enum event_chapter. name: only events with this resource, client id, user or host;

@@ -75,6 +75,10 @@ static const char *fill_pattern(struct arena *a, const char *pattern, const stru
     return filled ? filled : "";
 }
 
+const char *advice_summary(struct arena *a, int rule, const struct subject *s) {
+    return fill_pattern(a, alert_rules[rule].brief, s);
+}
+
 const char *advice_command(struct arena *a, int rule, const struct subject *s) {
     static const char general[] = "ottla cluster health";
     const char *command = is_overflow(rule, s) ? general : fill_pattern(a, alert_rules[rule].mend, s);

@@ -35,6 +35,8 @@ rule_check check_gone, check_lost_records, check_crashing, check_churn, check_op
 /* in checks_connectors.c: */
 rule_check check_connector_failed, check_connector_waiting, check_connector_skipping;
 rule_check check_slot_growing, check_slot_unread;
+/* in checks_symptoms.c, for all rules about what clients experience: */
+rule_check check_symptoms;
 /* in checks_web.c: */
 rule_check check_web_crashing, check_web_down;
 /* in checks_copies.c: */

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "services/alerts/node_set.h"
+#include "services/alerts/seen_symptoms.h"
 
 #include "kafka/wire/cause.h"
 
@@ -308,6 +309,7 @@ struct survey {
     struct seen_damage *damage;
     int damage_n;
     struct seen_copies copies;
+    struct seen_symptoms symptoms;
     struct node_set unchecked_controllers; /* that have not told of damage */
     bool is_headless;       /* no controller answers, so leaders and ISRs are the last known ones */
     bool hides_fenced;      /* as in the probe */

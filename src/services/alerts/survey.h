@@ -64,6 +64,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct probe_result *
 void survey_disks(struct surveyor *s, struct admin *a, const struct probe_result *probe, struct survey *out);
 void survey_replicas(struct surveyor *s, struct admin *a, const struct metadata_response *meta,
                      struct survey *out);
+void survey_symptoms(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_copies(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_queries(const struct surveyor *s, struct admin *a, struct survey *out);
 void survey_transactions(const struct surveyor *s, struct admin *a, struct survey *out);

@@ -5,7 +5,16 @@
 #include "client/diagnosis/lag.h"
 
 /* What ties an effect to a cause. */
-enum tie { TIE_ALWAYS, TIE_NODE, TIE_NODE_OR_BLAME, TIE_BLAMED_NODE, TIE_TOPIC, TIE_GROUP, TIE_TRANSACTION };
+enum tie {
+    TIE_ALWAYS,
+    TIE_NODE,
+    TIE_NODE_OR_BLAME,
+    TIE_BLAMED_NODE,
+    TIE_TOPIC,
+    TIE_GROUP,
+    TIE_COORDINATOR,
+    TIE_TRANSACTION
+};
 
 /* The first row that fits counts. A cause is only ever the effect of one in an earlier row. */
 static const struct {
@@ -24,6 +33,20 @@ static const struct {
     {"UnderReplicated", "UnderMinIsr", TIE_BLAMED_NODE},
     {"PartitionOffline", "TopicSilent", TIE_TOPIC},
     {"UnderMinIsr", "TopicSilent", TIE_TOPIC},
+    {"PartitionOffline", "Writes", TIE_TOPIC},
+    {"PartitionOffline", "ReadsRefused", TIE_TOPIC},
+    {"UnderMinIsr", "Writes", TIE_TOPIC},
+    {"UnderReplicated", "WritesSlow", TIE_BLAMED_NODE},
+    {"TopicReadOnly", "WritesRefused", TIE_TOPIC},
+    {"TierAwaited", "WritesRefused", TIE_TOPIC},
+    {"TierAwaited", "ReadsRefused", TIE_TOPIC},
+    {"NoCoordinator", "", TIE_COORDINATOR},
+    {"WritesRefused", "InvalidRecords", TIE_TOPIC},
+    {"WritesRefused", "TopicSilent", TIE_TOPIC},
+    {"MembersRefused", "Group", TIE_GROUP},
+    {"CoordinatorSlow", "Group", TIE_GROUP},
+    {"ReadsRefused", "GroupStuck", TIE_TOPIC},
+    {"ReadsRefused", "GroupBehind", TIE_TOPIC},
     {"WebCrashing", "WebDown", TIE_NODE},
     {"TransactionOpen", "Group", TIE_TRANSACTION},
     {"GroupCrashing", "GroupRebalancing", TIE_GROUP},
@@ -74,6 +97,7 @@ static bool is_tied(const struct entry *cause, const struct entry *effect, enum 
     case TIE_BLAMED_NODE: return !topics_differ && node_set_has(&to->blamed, alert_node(from));
     case TIE_TOPIC: return have_same(from, to, LABEL_TOPIC);
     case TIE_GROUP: return !topics_differ && have_same(from, to, LABEL_GROUP);
+    case TIE_COORDINATOR: return strstr(to->cause, "COORDINATOR_NOT_AVAILABLE");
     case TIE_TRANSACTION: return have_same(from, to, LABEL_TOPIC) && strstr(to->cause, LAG_IN_TRANSACTION);
     default: return true;
     }

@@ -31,9 +31,31 @@ static bool concerns_its_topics(const struct explanation *x, const struct alert 
     return false;
 }
 
+static bool has_client(const struct seen_symptom *s, const char *name) {
+    bool found = !name || !strcmp(s->user, name);
+    for (int i = 0; !found && i < s->clients_n; i++)
+        found = !strcmp(s->clients[i].id, name) || !strcmp(s->clients[i].host, name);
+    return found;
+}
+
+/* Those about what this client experiences, or what clients experience on this node. */
+static bool concerns_by_symptom(const struct inspection *in, const struct explanation *x,
+                                const struct alert *alert) {
+    int32_t node = alert_node(&(struct alert){.subject = in->focus});
+
+    for (int i = 0; i < in->survey.symptoms.n; i++) {
+        const struct seen_symptom *s = &in->survey.symptoms.at[i];
+        if (!symptom_is_behind(s, alert)) continue;
+        if (!strcmp(x->about, "client") ? has_client(s, x->name) : node_set_has(&s->nodes, node)) return true;
+    }
+    return false;
+}
+
 static bool concerns_focus(const struct inspection *in, const struct explanation *x, const struct finding *f,
                            const struct alert *alert) {
     const char *const *focus = in->focus.labels;
+    if (alert && concerns_by_symptom(in, x, alert)) return true;
+    if (!strcmp(x->about, "client")) return false;
     if (!x->name || !alert) return true; /* the inspection has already chosen among the unknowns */
 
     for (enum label label = 0; label < LABELS; label++)
@@ -144,9 +166,33 @@ int why_of_node(struct inspection *in, int32_t id, struct explanation *x) {
     return status;
 }
 
+/* Clients may keep asking for a topic that does not exist. Only then is there something to say about it. */
+static int judge_missing_topic(struct inspection *in, struct explanation *x) {
+    int status = events_ask(in->admin, EVENTS_OF_CLIENTS, x->name, &x->events);
+    if (status || !x->events.has_symptoms) return status;
+
+    x->missing = false;
+    status = judge_subject(in, 0, x);
+    x->missing = true;
+    for (int i = 0; i < in->board.alerts_n; i++)
+        if (has_label(&in->board.alerts[i].alert, LABEL_TOPIC, x->name)) x->missing = false;
+    return status;
+}
+
 int why_of_topic(struct inspection *in, const char *name, struct explanation *x) {
     in->focus.labels[LABEL_TOPIC] = name;
-    return judge_subject(in, explain_topic(in->admin, name, x), x);
+    int status = explain_topic(in->admin, name, x);
+    if (!status && x->missing) return judge_missing_topic(in, x);
+    return judge_subject(in, status, x);
+}
+
+/* Mostly the events are all that there is to tell, and they cost far less than an inspection. */
+int why_of_client(struct inspection *in, const char *name, struct explanation *x) {
+    int status = explain_client(in->admin, name, x);
+    if (status || !x->events.has_symptoms) return status;
+
+    in->skips_groups = true;
+    return judge_subject(in, 0, x);
 }
 
 int why_of_group(struct inspection *in, const char *name, int watch_ms, struct explanation *x) {

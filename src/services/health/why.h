@@ -11,6 +11,8 @@
 int why_of_cluster(struct inspection *in, struct explanation *x);
 int why_of_node(struct inspection *in, int32_t id, struct explanation *x);
 int why_of_topic(struct inspection *in, const char *name, struct explanation *x);
+/* name: a client id, a user or an address; NULL: all clients. */
+int why_of_client(struct inspection *in, const char *name, struct explanation *x);
 /* watch_ms: as for explain_group. */
 int why_of_group(struct inspection *in, const char *name, int watch_ms, struct explanation *x);
 /* All findings, and what keeps this machine or other clients from the brokers (doctor.c). */

@@ -35,7 +35,7 @@ void api_why_node(struct web_request *q) {
 void api_why_clients(struct web_request *q) {
     struct explanation x;
     struct kstr name = target_value(&q->target, "name");
-    answer(q, explain_client(&q->admin, name.len > 0 ? name.s : NULL, &x), &x);
+    answer(q, why_of_client(INSPECTION(q), name.len > 0 ? name.s : NULL, &x), &x);
 }
 
 void api_why_addresses(struct web_request *q) {

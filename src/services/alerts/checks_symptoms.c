@@ -1,0 +1,115 @@
+/* The rules about what clients experience. They know no causes: every symptom that lasts belongs to one of
+ * them, by what its clients were doing. Symptoms of the same rule and subject share an alert. */
+#include "services/alerts/checks.h"
+
+#include <stdlib.h>
+
+#include "kafka/wire/event.h"
+#include "services/alerts/advice.h"
+#include "services/alerts/symptom_words.h"
+
+enum { SYMPTOMS_TOLD = 3 }; /* in one alert */
+
+/* The rule, and the label by which it names its subject. */
+struct placement {
+    const char *rule; /* NULL: the symptom is too mild */
+    enum label label;
+};
+
+/* A client that is held to its quota is what quotas are for. It is an error if the client stands still for
+ * long at a time, or if the quota is new and may be a mistake. */
+static struct placement place_throttle(const struct seen_symptom *s) {
+    if (s->delay_ms < s->length_ms / 2) return (struct placement){0};
+
+    bool is_new = s->change && s->change->explains && s->change->ago_ms < EVENT_RECENT_MS;
+    if (!is_new && s->delay_ms / s->count < SYMPTOM_SLOW_MS)
+        return (struct placement){"QuotaReached", LABEL_NODE};
+    return s->topic ? (struct placement){"WritesSlow", LABEL_TOPIC}
+                    : (struct placement){"ClientThrottled", LABEL_NODE};
+}
+
+static struct placement place_symptom(const struct seen_symptom *s) {
+    if (s->kind == SYMPTOM_THROTTLED) return place_throttle(s);
+    if (s->kind == SYMPTOM_SLOW && s->topic) return (struct placement){"WritesSlow", LABEL_TOPIC};
+    if (s->kind == SYMPTOM_SLOW && s->group) return (struct placement){"CoordinatorSlow", LABEL_GROUP};
+    if (s->kind == SYMPTOM_SLOW) return (struct placement){"RequestsSlow", LABEL_NODE};
+
+    if (s->activity == ACTIVITY_CONNECT) return (struct placement){"ConnectionsRefused", LABEL_NODE};
+    if (s->activity == ACTIVITY_FIRST_CONNECT) return (struct placement){"NewClientsRefused", LABEL_NODE};
+    if (s->group) return (struct placement){"MembersRefused", LABEL_GROUP};
+
+    bool was_deleted = s->change && s->change->kind == CHANGE_TOPIC_DELETED;
+    if (s->activity == ACTIVITY_AWAIT_TOPIC && !was_deleted)
+        return (struct placement){s->topic ? "TopicMissing" : NULL, LABEL_TOPIC};
+
+    if (!s->topic) return (struct placement){"RequestsRefused", LABEL_NODE};
+    if (s->activity == ACTIVITY_WRITE) return (struct placement){"WritesRefused", LABEL_TOPIC};
+    return (struct placement){s->activity == ACTIVITY_READ ? "ReadsRefused" : "MetadataRefused", LABEL_TOPIC};
+}
+
+static bool is_about(const struct seen_symptom *s, int rule, const struct subject *subject) {
+    struct placement place = place_symptom(s);
+    const char *name = subject->labels[place.label];
+    if (!name || !place.rule || strcmp(place.rule, alert_rules[rule].name) != 0) return false;
+
+    if (place.label == LABEL_NODE) return strtol(name, NULL, 10) == s->nodes.ids[0];
+    return !strcmp(name, place.label == LABEL_TOPIC ? s->topic : s->group);
+}
+
+bool symptom_is_behind(const struct seen_symptom *symptom, const struct alert *alert) {
+    return is_about(symptom, alert->rule, &alert->subject);
+}
+
+/* The nodes whose absence, or whose disk, would explain the symptom. */
+static struct node_set suspect_nodes(const struct survey *survey, const struct seen_symptom *s) {
+    struct node_set nodes = {0};
+    bool is_storage = !strcmp(s->cause, "KAFKA_STORAGE_ERROR");
+    bool is_outage = s->kind == SYMPTOM_SLOW || strstr(s->cause, "TIMED_OUT") || strstr(s->cause, "LEADER") ||
+                     strstr(s->cause, "REPLICA") || strstr(s->cause, "COORDINATOR");
+    if (!is_storage && !is_outage) return nodes;
+
+    if (is_storage || s->kind == SYMPTOM_SLOW) nodes = s->nodes;
+    if (s->awaited_broker >= 0) node_set_add(&nodes, s->awaited_broker);
+
+    const char *topic = s->topic;
+    if (s->activity == ACTIVITY_GROUP) topic = "__consumer_offsets";
+    if (s->activity == ACTIVITY_TRANSACTION) topic = "__transaction_state";
+    for (const struct seen_topic *t = survey->topics; topic && t < survey->topics + survey->topics_n; t++)
+        if (!strcmp(t->name, topic)) node_set_add_all(&nodes, t->absent.ids, t->absent.n);
+    return nodes;
+}
+
+/* Reports the subject, unless an earlier symptom has. */
+static void report_subject(struct look *l, const struct seen_symptom *first, const struct subject *subject) {
+    const struct seen_symptoms *all = &l->survey->symptoms;
+    const char *evidence = "";
+    int n = 0;
+
+    for (const struct seen_symptom *s = all->at; s < all->at + all->n; s++) {
+        if (!is_about(s, l->rule, subject)) continue;
+        if (s < first) return;
+        if (n++ < SYMPTOMS_TOLD)
+            evidence = look_text(l, "%s%s%s", evidence, s == first ? "" : ". Also, ", symptom_evidence(l, s));
+    }
+    if (n > SYMPTOMS_TOLD) evidence = look_text(l, "%s. And %d more like these", evidence, n - SYMPTOMS_TOLD);
+
+    struct node_set suspects = suspect_nodes(l->survey, first);
+    look_blame(l, &suspects);
+    look_found(l, subject, advice_summary(&l->texts, l->rule, subject), evidence, symptom_advice(l, first));
+}
+
+void check_symptoms(struct look *l) {
+    const struct seen_symptoms *all = &l->survey->symptoms;
+    l->is_blind = all->is_incomplete;
+
+    for (int i = 0; i < all->n; i++) {
+        const struct seen_symptom *s = &all->at[i];
+        struct placement place = place_symptom(s);
+        if (!place.rule || strcmp(place.rule, alert_rules[l->rule].name) != 0) continue;
+
+        struct subject subject = {0};
+        subject.labels[place.label] = place.label == LABEL_TOPIC ? s->topic : s->group;
+        if (place.label == LABEL_NODE) subject.labels[LABEL_NODE] = look_text(l, "%d", s->nodes.ids[0]);
+        report_subject(l, s, &subject);
+    }
+}

@@ -1,0 +1,52 @@
+/* The symptoms that last (kafka/wire/symptom.h), as a survey has seen them. Plain data, like seen.h. */
+#ifndef OTTLA_SERVICES_ALERTS_SEEN_SYMPTOMS_H
+#define OTTLA_SERVICES_ALERTS_SEEN_SYMPTOMS_H
+
+#include "kafka/wire/symptom.h"
+#include "services/alerts/node_set.h"
+
+struct alert;
+
+enum { SEEN_CLIENTS_MAX = 8 };
+
+/* As in node/server/observe/events/recent_changes.h. */
+struct seen_change {
+    enum recent_change_kind kind;
+    int64_t ago_ms;
+    bool explains; /* else it only came just before */
+    bool has_values;
+    const char *resource, *key, *before, *after;
+    const char *user, *client, *host;
+};
+
+struct seen_client {
+    const char *id, *host;
+};
+
+struct seen_symptom {
+    enum symptom_kind kind;
+    enum client_activity activity;
+    const char *cause, *request, *user, *detail;  /* may be empty */
+    const char *topic, *group, *transactional_id; /* at most one is not NULL */
+    struct node_set nodes;                        /* that have seen it; never empty */
+    int32_t awaited_broker;                       /* a follower; -1: none */
+
+    int64_t length_ms, count, delay_ms; /* the delay is the sum of all */
+    struct seen_client clients[SEEN_CLIENTS_MAX];
+    int clients_n;
+    const struct seen_change *change; /* NULL: none is known */
+};
+
+struct seen_symptoms {
+    struct seen_symptom *at; /* those that a change explains first, then the most frequent */
+    int n;
+    bool is_incomplete; /* a running broker has not told its symptoms */
+    /* Only the user who has asked will read them. An alert is shown to whoever may describe its topic, so
+     * its texts leave out users, ACLs, transactional ids and the values of settings. */
+    bool is_private;
+};
+
+/* Is this symptom a reason for that alert? */
+bool symptom_is_behind(const struct seen_symptom *symptom, const struct alert *alert);
+
+#endif

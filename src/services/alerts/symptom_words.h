@@ -1,0 +1,12 @@
+/* The sentences about a symptom. They live as long as the look. Pure. */
+#ifndef OTTLA_SERVICES_ALERTS_SYMPTOM_WORDS_H
+#define OTTLA_SERVICES_ALERTS_SYMPTOM_WORDS_H
+
+#include "services/alerts/judge.h"
+
+/* Names the clients, what has happened to them, for how long, and the change before it. */
+const char *symptom_evidence(struct look *l, const struct seen_symptom *s);
+/* As the advice of checks.h. NULL: that of the rule. */
+const char *symptom_advice(struct look *l, const struct seen_symptom *s);
+
+#endif
