@@ -84,6 +84,13 @@ static bool is_plain_value(const char *value) {
     return !value || (strlen(value) <= VALUE_MAX && !value[strspn(value, plain)]);
 }
 
+/* "listener.name.public.max.connections" is max.connections. */
+static const char *without_listener(const char *key) {
+    static const char prefix[] = "listener.name.";
+    const char *dot = strncmp(key, prefix, strlen(prefix)) ? NULL : strchr(key + strlen(prefix), '.');
+    return dot ? dot + 1 : key;
+}
+
 static void add_setting(const struct applying *to, enum recent_change_kind kind,
                         const struct config_change *c, const char *key) {
     const char *before = c->before ? config_set_get(c->before, key) : NULL;
@@ -93,7 +100,7 @@ static void add_setting(const struct applying *to, enum recent_change_kind kind,
         return; /* ottla's own state */
 
     /* Only brokers have passwords, and a key that is not known may be one. */
-    const struct config_def *def = config_broker_def(key);
+    const struct config_def *def = config_broker_def(without_listener(key));
     bool is_secret = kind == CHANGE_BROKER_SETTING && (!def || config_sensitive(def));
 
     struct recent_change change = {.kind = kind, .resource = c->resource, .key = key};
