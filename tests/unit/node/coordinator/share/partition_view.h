@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "node/coordinator/share/partition_internal.h"
 
-static inline int64_t share_partition_start(const struct share_partition *p) { return p->start; }
 static inline int64_t share_partition_end(const struct share_partition *p) { return p->end; }
 static inline int32_t share_partition_complete(const struct share_partition *p) { return p->complete; }
 
