@@ -1,4 +1,4 @@
-"""`ottla server --test` (docs/guides/develop/testing.md): its schema registry, and topics that outlive a node."""
+"""`ottla server --test` (docs/guides/develop/testing.md): its schema registry, what `clear` removes, and topics that outlive a node."""
 
 import os
 import signal
@@ -7,9 +7,10 @@ import sys
 from unittest.mock import patch
 from urllib.parse import urlsplit
 
+from lib import wire
 from lib.broker import free_port, ottla_binary
 from lib.case import ROOT, Failure, case, check, equal, main, run, wait_for
-from lib.web import NodeWeb
+from lib.web import AUTHORIZER, NodeWeb
 
 sys.path.insert(0, os.path.join(ROOT, "packages", "python"))
 os.environ["OTTLA"] = ottla_binary()
@@ -78,6 +79,98 @@ def topics_and_schemas_outlive_each_node() -> None:
         equal((registry.ask("/subjects")[1], register(registry, "bytes")), ([], 1), "after clear")
         os.kill(kafka.pid, signal.SIGKILL)
         wait_for(lambda: not is_listening(registry.address), "the registry's end", 60)
+
+
+def ask_coordinator(kafka: ottla.Server, api: str, version: int, **fields) -> dict:
+    """Repeats the request until the coordinator of its group or transactional id accepts it."""
+    key = {"keyType": int("transactionalId" in fields), "coordinatorKeys": [fields.get("transactionalId") or fields["groupId"]]}
+
+    def accepted():
+        with wire.Connection(kafka.nodes[0].bootstrap) as c:
+            (found,) = c.call("FindCoordinator", 6, **key)["coordinators"]
+        if found["errorCode"]:
+            return None
+        with wire.Connection(f"{found['host']}:{found['port']}") as c:
+            answer = c.call(api, version, **fields)
+        return not answer["errorCode"] and answer
+
+    return wait_for(accepted, api, 60)
+
+
+def abandon_clients(kafka: ottla.Server) -> None:
+    """Members of each kind of group, and an open transaction."""
+    classic = {"sessionTimeoutMs": 1800000, "rebalanceTimeoutMs": 1800000, "protocolType": "left", "protocols": [{"name": "p", "metadata": b""}]}
+    ask_coordinator(kafka, "JoinGroup", 3, groupId="left-classic", **classic)
+    ask_coordinator(kafka, "JoinGroup", 5, groupId="left-static", groupInstanceId="i", **classic)
+
+    member = {"memberId": "m" * 22, "memberEpoch": 0, "subscribedTopicNames": ["left"]}
+    ask_coordinator(kafka, "ConsumerGroupHeartbeat", 1, groupId="left-consumer", topicPartitions=[], rebalanceTimeoutMs=60000, **member)
+    ask_coordinator(kafka, "ShareGroupHeartbeat", 1, groupId="left-share", **member)
+    topology = {"subtopologies": [{"subtopologyId": "0", "sourceTopics": ["left"]}]}
+    ask_coordinator(kafka, "StreamsGroupHeartbeat", 0, groupId="left-streams", memberId="m" * 22, processId="p", rebalanceTimeoutMs=60000,
+                    topology=topology, activeTasks=[], standbyTasks=[], warmupTasks=[])  # fmt: skip
+
+    made = ask_coordinator(kafka, "InitProducerId", 4, transactionalId="left", transactionTimeoutMs=600000)
+    ask_coordinator(kafka, "AddOffsetsToTxn", 3, transactionalId="left", groupId="left-classic", producerId=made["producerId"],
+                    producerEpoch=made["producerEpoch"])  # fmt: skip
+
+
+CHANGES = ("topic create left", "acl grant left producer left", "quota set --user left producer_byte_rate=1000", "user add left",
+           "config set broker default message.max.bytes=100000 min.insync.replicas=2", "config set broker 1 log.retention.ms=999999999",
+           "config set group left-share share.auto.offset.reset=earliest", "config set client-metrics left interval.ms=5000")  # fmt: skip
+
+
+def state_of(kafka: ottla.Server) -> dict:
+    every_acl = {"resourceTypeFilter": 1, "resourceNameFilter": None, "patternTypeFilter": 1, "principalFilter": None, "hostFilter": None,
+                 "operation": 1, "permissionType": 1}  # fmt: skip
+    state = {"groups": [], "transactions": []}
+    for node in kafka.nodes:
+        with wire.Connection(node.bootstrap) as c:
+            state["groups"] += c.call("ListGroups", 5)["groups"]
+            state["transactions"] += c.call("ListTransactions", 0, stateFilters=["Ongoing"])["transactionStates"]
+
+    with wire.Connection(kafka.nodes[0].bootstrap) as c:
+        state["acls"] = c.call("DescribeAcls", 3, **every_acl)["resources"]
+        state["quotas"] = c.call("DescribeClientQuotas", 1)["entries"]
+        state["users"] = c.call("DescribeUserScramCredentials", 0, users=None)["results"]
+        for kind, name in ((4, ""), (4, "1"), (16, "left"), (32, "left-share")):
+            (found,) = c.call("DescribeConfigs", 4, resources=[{"resourceType": kind, "resourceName": name, "configurationKeys": None}])["results"]
+            state[f"configs {kind} {name}"] = {config["name"]: config["value"] for config in found["configs"]}
+    return state
+
+
+def check_clear(kafka: ottla.Server) -> None:
+    fresh = state_of(kafka)
+    for _ in range(2):  # the second test uses the names of the first
+        for change in CHANGES:
+            run([ottla_binary(), *change.split(), "-b", kafka.bootstrap], stdin=b"a long password\n")
+        abandon_clients(kafka)
+        wait_for(lambda: all(value != fresh[kind] for kind, value in state_of(kafka).items()), "each kind of state to have changed")
+
+        kafka.clear()
+        equal(state_of(kafka)["groups"], [], "the groups after clear")
+        wait_for(lambda: state_of(kafka) == fresh, "node 1 to be as it was")
+
+
+@case(seconds=240, needs=())
+def clear_leaves_nothing_for_the_next_test() -> None:
+    settings = {**AUTHORIZER, "group.initial.rebalance.delay.ms": 0}
+    with ottla.Server(settings) as kafka:
+        check_clear(kafka)
+    with ottla.Cluster(3, settings) as kafka:
+        check_clear(kafka)
+        kafka.kill_node(3)
+        kafka.clear()
+
+
+@case(needs=())
+def clear_ends_rest_consumers() -> None:
+    with ottla.Server() as kafka:
+        rest = NodeWeb(kafka.registry())
+        for test in ("first", "second"):
+            status, _ = rest.ask("/consumers/g", "POST", {"name": "c"}, {"Content-Type": "application/vnd.kafka.v2+json"})
+            equal(status, 200, f"the consumer of the {test} test")
+            kafka.clear()
 
 
 if __name__ == "__main__":

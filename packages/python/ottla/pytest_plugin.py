@@ -23,7 +23,7 @@ def kafka_server() -> Iterator[Server]:
 
 @pytest.fixture
 def kafka(kafka_server: Server) -> Iterator[Server]:  # pylint: disable=redefined-outer-name
-    """A Kafka without topics, one server for the whole session. After the test its topics are deleted."""
+    """A Kafka without topics or groups, one server for the whole session. It is cleared after the test."""
     yield kafka_server
     kafka_server.clear()
 

@@ -19,7 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "api/delete_topics.h"
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/io/ahead.h"
 #include "base/io/clock.h"
@@ -33,9 +33,9 @@
 #include "cli/input.h"
 #include "cli/output.h"
 #include "cli/run/server.h"
+#include "cli/run/test_clear.h"
 #include "cli/run/test_registry.h"
 #include "cli/run/web_supervisor.h"
-#include "client/admin/admin.h"
 #include "kafka/config/properties.h"
 #include "kafka/config/own.h"
 #include "node/cluster/image/image.h"
@@ -43,7 +43,7 @@
 #include "node/server/lifecycle/advance.h"
 #include "node/server/node.h"
 
-enum { LINE = 8192, ADDRESS = 300, OWN_SETTINGS = 16, CALL_MS = 10000, RESPONSE_MAX = 64 << 20 };
+enum { LINE = 8192, ADDRESS = 300, OWN_SETTINGS = 16 };
 
 enum port { PORT_BROKER, PORT_HTTP, PORT_CONTROLLER, PORTS };
 
@@ -362,44 +362,6 @@ static int64_t number_of(const char *line, const char *word) {
     return errno || *end || v > INT64_C(1) << 50 ? -1 : v;
 }
 
-static int16_t deletion_code(const void *response) {
-    const struct delete_topics_response *r = response;
-    return r->responses_n ? r->responses->error_code : 0;
-}
-
-static int delete_topics(struct admin *a, const struct metadata_response *all, struct json *j) {
-    struct delete_topics_request q;
-    struct delete_topics_response r;
-    delete_topics_request_init(&q);
-    q.timeout_ms = CALL_MS;
-    q.topics = arena_calloc(&a->arena, (size_t)all->topics_n + 1, sizeof *q.topics);
-    q.topic_names = arena_calloc(&a->arena, (size_t)all->topics_n + 1, sizeof *q.topic_names);
-    for (int32_t i = 0; i < all->topics_n; i++) {
-        if (all->topics[i].is_internal) continue;
-        delete_topics_request_delete_topic_state_init(&q.topics[q.topics_n]);
-        q.topics[q.topics_n++].name = q.topic_names[q.topic_names_n++] = all->topics[i].name;
-        json_str(j, NULL, all->topics[i].name);
-    }
-    if (!q.topics_n) return 0;
-    int status = admin_call(a, &(struct client_call){.key = API_DELETE_TOPICS,
-                                                     .target = CLIENT_CONTROLLER,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena,
-                                                     .error = deletion_code});
-    for (int32_t i = 0; !status && i < r.responses_n; i++) {
-        const struct delete_topics_response_deletable_topic_result *t = &r.responses[i];
-        if (t->error_code) status = admin_reject(a, admin_cstr(a, t->name), t->error_code, t->error_message);
-    }
-    return status;
-}
-
-/* Once at most for a command. */
-static void tell_fault(struct admin *a, const char *line) {
-    (void)a;
-    say_error(line);
-}
-
 /* An exit status; after a failure the test has been told. */
 static int start_registry(struct test *t) {
     char *bootstrap = bootstrap_of(t);
@@ -439,47 +401,71 @@ static void say_registry(struct test *t) {
     if (!start_registry(t)) say_text("registry", url);
 }
 
-/* A registry answers for ids from its memory, so it must start again when its topic has been deleted. */
-static int clear_registry(struct test *t, const struct metadata_response *deleted) {
-    for (int32_t i = 0; t->registry.pid && i < deleted->topics_n; i++) {
-        if (!kstr_is(deleted->topics[i].name, "_schemas")) continue;
-        test_registry_stop(&t->registry);
-        return start_registry(t);
-    }
-    return 0;
+static int32_t longest_session_ms(const struct config *config) {
+    static const enum cfg_id limits[] = {
+        CFG_GROUP_MAX_SESSION_TIMEOUT_MS, CFG_GROUP_CONSUMER_MAX_SESSION_TIMEOUT_MS,
+        CFG_GROUP_SHARE_MAX_SESSION_TIMEOUT_MS, CFG_GROUP_STREAMS_MAX_SESSION_TIMEOUT_MS};
+
+    int64_t longest_ms = 0;
+    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
+        if (config_int(config, limits[i]) > longest_ms) longest_ms = config_int(config, limits[i]);
+    return (int32_t)longest_ms;
 }
 
-static void clear(struct test *t) {
-    struct admin a = {.timeout_ms = CALL_MS, .fail = tell_fault};
-    struct metadata_response all;
-    struct json j;
+/* May a client without a login do everything when there are no ACLs? */
+static bool is_open_without_acls(const struct config *config) {
+    const char *super_users = config_raw(config, "super.users");
+    const char *by_default = config_raw(config, "allow.everyone.if.no.acl.found");
+    return (super_users && strstr(super_users, "User:ANONYMOUS")) ||
+           (by_default && !strcasecmp(by_default, "true"));
+}
+
+/* skip_time and its argument: as in struct test_clear. */
+static void clear(struct test *t, void (*skip_time)(void *arg, int64_t ms), void *arg) {
+    struct config *config = configure(t, t->members);
+    ASSERT(config); /* the nodes have started with it */
     char *bootstrap = bootstrap_of(t);
-    arena_init(&a.arena, RESPONSE_MAX);
+    struct test_clear options = {
+        .bootstrap = bootstrap,
+        .min_insync_replicas = (int32_t)config_int(config, CFG_MIN_INSYNC_REPLICAS),
+        .transaction_timeout_ms = (int32_t)config_int(config, CFG_TRANSACTION_MAX_TIMEOUT_MS),
+        .session_timeout_ms = longest_session_ms(config),
+        .has_web_process = has_setting(t, "ottla.web.listeners") || has_setting(t, "ottla.sql.listeners"),
+        .deletes_acls = has_setting(t, "authorizer.class.name") && is_open_without_acls(config),
+        .skip_time = skip_time,
+        .arg = arg,
+    };
+
+    /* The registry's process has schemas, REST consumers and connectors in its memory. */
+    bool had_registry = t->registry.pid != 0;
+    test_registry_stop(&t->registry);
+
+    struct json j;
     json_init(&j);
     json_open(&j, '{');
     json_open_member(&j, "deleted", '[');
-    int status = client_create(&(struct client_options){.bootstrap = bootstrap,
-                                                        .client_id = "ottla-test",
-                                                        .timeout_ms = CALL_MS,
-                                                        .max_response = RESPONSE_MAX},
-                               &a.client)
-                     ? admin_fail(&a, "%s", client_why(a.client))
-                     : 0;
-    if (!status) status = admin_metadata(&a, NULL, 0, &all);
-    if (!status) status = delete_topics(&a, &all, &j);
-    if (!status) status = clear_registry(t, &all);
+    char *error = test_clear(&options, &j);
     json_close(&j, ']');
     json_close(&j, '}');
-    if (status)
+
+    bool has_answered = had_registry && start_registry(t);
+    if (error && !has_answered) say_error(error);
+    if (error || has_answered)
         strbuf_free(&j.out);
     else
         print_line(&j);
-    client_destroy(a.client);
-    arena_free(&a.arena);
+
+    free(error);
     free(bootstrap);
+    config_unref(config);
 }
 
 /* ---- one node, in this process ---- */
+
+static void skip_time_of_node(void *node, int64_t ms) {
+    node_advance(node, ms);
+    clock_return();
+}
 
 static void obey(struct test *t, const struct served *s, const char *line) {
     int64_t ms = number_of(line, "advance");
@@ -491,7 +477,7 @@ static void obey(struct test *t, const struct served *s, const char *line) {
         say_number("advanced_ms", 0);
     } else if (!strcmp(line, "clear")) {
         clock_return();
-        clear(t);
+        clear(t, skip_time_of_node, s->node);
     } else if (!strcmp(line, "registry")) {
         say_registry(t);
     } else
@@ -674,6 +660,13 @@ static void tell_all(struct test *t, const char *line, char answer[LINE]) {
         if (t->members[i].pid) read_answer(&t->members[i], answer);
 }
 
+static void skip_time_of_cluster(void *test, int64_t ms) {
+    char line[32], answer[LINE];
+    snprintf(line, sizeof line, "advance %lld", (long long)ms);
+    tell_all(test, line, answer);
+    tell_all(test, "return", answer);
+}
+
 static void command(struct test *t, const char *line) {
     char answer[LINE];
     int64_t id;
@@ -687,7 +680,7 @@ static void command(struct test *t, const char *line) {
         say_registry(t);
     else if (!strcmp(line, "clear")) {
         tell_all(t, "return", answer);
-        clear(t);
+        clear(t, skip_time_of_cluster, t);
     } else {
         tell_all(t, line, answer);
         fputs(answer, stdout);

@@ -7,7 +7,7 @@
  *   it serves     {"bootstrap":"127.0.0.1:40001","http":"http://127.0.0.1:40002","pid":7,
  *                  "data":"/dev/shm/test-ottla-x","nodes":[{"id":1,"pid":7,"bootstrap":…,"http":…}]}
  *   advance MS    {"advanced_ms":3600000}: time was moved forward (node/server/lifecycle/advance.h)
- *   clear         {"deleted":["orders"]}: all topics but the internal ones are gone, and the time is the
+ *   clear         {"deleted":["orders"]}: what the test has left is gone (test_clear.h), and the time is the
  *                  real one again
  *   registry      {"registry":"http://127.0.0.1:40003"}: the schema registry runs (test_registry.h)
  *   stop ID       {"stopped":2}: a controlled shutdown of one node of a cluster
