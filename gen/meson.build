@@ -72,6 +72,7 @@ foreach name : [
     'sql.js',
     'sql_chart.js',
     'sql_editor.js',
+    'sql_tables.js',
     'subject.js',
     'topic.js',
     'topic_dialogs.js',

@@ -182,5 +182,14 @@ def screen():
         equal(rows(web, 'select count(*) from "Orders"'), [["1200"]], "the records after a link with an INSERT")
 
 
+@case(seconds=240, needs=("browser",))
+def list_of_tables():
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        for topic in ("shop.Orders", "payments"):
+            web.create(topic)
+        produce(broker.bootstrap, "shop.Orders", [{"total": 7, "user": "ann", HOSTILE: "found"}])
+        web.browse("sql", "tables", many=lambda: web.create_many(10000))
+
+
 if __name__ == "__main__":
     main()

@@ -1,9 +1,65 @@
 // A person who asks a topic questions (reader.js).
 "use strict";
 const fs = require("node:fs");
-const { HOSTILE, check, go, judge, meanwhile, tell } = require("./reader.js");
+const { HOSTILE, check, go, judge, meanwhile, reach, tell } = require("./reader.js");
 
 tell({
+  /** A query is put together from the list of tables, by keyboard. */
+  async tables(page) {
+    const editor = page.getByRole("textbox", { name: "SQL" }), list = page.getByRole("region", { name: "Tables" }), { keyboard } = page;
+    const search = list.getByRole("searchbox"), entry = (name) => list.getByRole("button", { name, exact: true });
+    const hasFocus = (name) => entry(name).evaluate((e) => e === document.activeElement);
+    const moveTo = async (name) => {
+      await entry(name).waitFor();
+      await reach(page, search);
+      for (let presses = 0; !(await hasFocus(name)); presses++) {
+        check(presses < 50, `the arrow keys do not reach ${name}`);
+        await keyboard.press("ArrowDown");
+      }
+    };
+    const insert = async (name, after = "") => {
+      await moveTo(name);
+      await keyboard.press("Enter");
+      await keyboard.insertText(after);
+    };
+    const hostile = `"${HOSTILE.replaceAll('"', '""')}"`;
+
+    await go(page, "#/sql", "SQL");
+    await moveTo("shop.Orders");
+    await keyboard.press("ArrowRight");
+    await editor.fill("select");
+    await insert("user text", ", ");
+    await insert(`${HOSTILE} text`, " from");
+    await insert("shop.Orders");
+    check((await editor.inputValue()) === `select "user", ${hostile} from "shop.Orders"`, `the list has written ${await editor.inputValue()}`);
+    await keyboard.press("Control+Enter");
+    await page.getByRole("row", { name: "ann found" }).waitFor();
+    await judge(page, "sql tables");
+
+    await editor.fill('create view "Big" as select total as amount from "shop.Orders"');
+    await keyboard.press("Control+Enter");
+    await list.getByRole("list", { name: "Views" }).getByRole("button", { name: "Columns of Big" }).click();
+    await moveTo("amount int8");
+    await keyboard.press("ArrowLeft");
+    check((await hasFocus("Big")) && !(await entry("amount int8").count()), "the left arrow has not closed the view");
+
+    await meanwhile("many");
+    await entry("Refresh").click();
+    await list.getByRole("list", { name: "Topics" }).getByRole("button", { name: "9,902 more" }).click();
+    await entry("9,802 more").waitFor();
+    check((await list.getByRole("listitem").count()) < 400, "too many entries are drawn");
+
+    await search.fill("LATEST 9999");
+    await editor.fill("");
+    await insert("latest.topic-9999");
+    check((await editor.inputValue()) === 'latest."topic-9999"', `the list has written ${await editor.inputValue()}`);
+    await page.setViewportSize({ width: 390, height: 800 });
+    await page.emulateMedia({ colorScheme: "dark" });
+    await judge(page, "sql tables on a phone");
+    await search.fill(HOSTILE);
+    await list.getByText("No table matches.").waitFor();
+  },
+
   async sql(page) {
     const editor = page.getByRole("textbox", { name: "SQL" }), { keyboard } = page;
     const sees = (text) => page.getByText(text).filter({ visible: true }).first().waitFor();

@@ -3,6 +3,7 @@ import { csvText } from "./csv.js";
 import { changed, panel } from "./live.js";
 import { chart, isNumeric } from "./sql_chart.js";
 import { editor, quoted } from "./sql_editor.js";
+import { tableList } from "./sql_tables.js";
 import { download } from "./transfer.js";
 import { ask, attempt, count, h, indent, lines, number, recalled, remember, table, tabs, url, zone } from "./ui.js";
 
@@ -44,17 +45,18 @@ async function answerTo(text, signal) {
   return result;
 }
 
-/** What the editor completes. If it cannot be had, there is only less to offer. */
+/** The tables and their columns, for the list and for completion. */
 function catalogOf(left) {
   const known = new Map();
   const cached = (text, pick) => {
-    if (!(known.get(text)?.until > Date.now())) known.set(text, { until: Date.now() + FRESH_MS, found: answerTo(text, left).then(pick, () => []) });
+    if (!(known.get(text)?.until > Date.now())) known.set(text, { until: Date.now() + FRESH_MS, found: answerTo(text, left).then(pick) });
     return known.get(text).found;
   };
   return {
-    tables: () => cached("select c.oid, nspname, relname from pg_class c join pg_namespace n on n.oid = relnamespace where nspname in ('public', 'latest', 'ottla') order by 2 desc, 3",
-      ({ rows }) => rows.map(([oid, schema, name]) => ({ oid: Number(oid), schema, name }))),
+    tables: () => cached("select c.oid, nspname, relname, relkind from pg_class c join pg_namespace n on n.oid = relnamespace where nspname in ('public', 'latest', 'ottla') order by 2 desc, 3",
+      ({ rows }) => rows.map(([oid, schema, name, kind]) => ({ oid: Number(oid), schema, name, isView: kind === "v" }))),
     columns: ({ schema, name }) => cached(`select * from ${schema}.${quoted(name)} limit 0`, ({ columns }) => columns),
+    forget: () => known.clear(),
   };
 }
 
@@ -95,12 +97,14 @@ const report = (kind, { message, detail, hint, state }, place = "") => h("div", 
 
 /** Each run has a session of its own, so these would seem to work and do nothing. */
 const FORGOTTEN = /^(BEGIN|START|SET|PREPARE|DECLARE)/;
+const CHANGES_TABLES = /^(CREATE|ALTER|DROP|INSERT|SELECT)/; // without a result, SELECT is how CREATE TABLE AS ends
 
 // ---- the tabs ----
 
 function editing(asked, left, typed) {
   const catalog = catalogOf(left);
   const text = editor(asked.sql ?? "", catalog, typed, () => run());
+  const sidebar = tableList(catalog, text.insert);
   const limit = h("select", { onchange: () => remember({ limit: limit.value }) }, LIMITS.map((n) => h("option", { value: n, selected: n === Number(LIMITS.includes(Number(asked.limit)) ? asked.limit : 1000) }, `${number(n)} rows`)));
   const cancel = h("button", { hidden: true, onclick: () => running.abort() }, "Cancel");
   const state = h("span", { class: "quiet grow" }), notes = h("div", { role: "status" }), shown = h("div", { class: "result" });
@@ -177,17 +181,19 @@ function editing(asked, left, typed) {
     notes.replaceChildren(...remarks(statement, trouble));
     draw();
 
+    if (!own.columns && CHANGES_TABLES.test(own.end)) sidebar.reload();
     if (!own.columns?.some((c) => c.name === "_offset")) return;
-    const found = await catalog.tables();
+    const found = await catalog.tables().catch(() => tables);
     if (found === tables) return;
     tables = found; // for the links to records
     drawn = null;
     draw();
   }
 
-  return [text.box, h("div", { class: "bar" }, h("button", { class: "main", onclick: run }, "Run"), cancel,
+  const work = [text.box, h("div", { class: "bar" }, h("button", { class: "main", onclick: run }, "Run"), cancel,
     h("span", { class: "quiet grow" }, h("span", { class: "wide" }, h("kbd", {}, "Ctrl+Enter"), " runs the statement at the caret, ", h("kbd", {}, "Tab"), " completes")),
     h("label", { class: "row" }, "At most", limit)), notes, tools, shown];
+  return h("div", { class: "workbench" }, h("div", {}, work), sidebar.box);
 }
 
 function runningNow(left) {

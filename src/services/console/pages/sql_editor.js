@@ -10,7 +10,7 @@ const KEYWORDS = `select from where group by order limit having join left right 
   insert into values explain subscribe create drop continuous query cast lateral window any array current_date current_timestamp
   analyse analyze asymmetric authorization binary both check collate collation column concurrently constraint current_catalog current_role current_schema
   current_time current_user default deferrable do fetch for foreign freeze grant initially isnull leading localtime localtimestamp natural notnull only
-  overlaps placing primary references returning session_user similar some symmetric table tablesample to trailing unique user variadic verbose`.split(/\s+/);
+  overlaps placing primary references returning session_user similar some symmetric system_user table tablesample to trailing unique user variadic verbose`.split(/\s+/);
 
 export const quoted = (name) => (/^[a-z_][a-z0-9_]*$/.test(name) && !KEYWORDS.includes(name) ? name : `"${name.replaceAll('"', '""')}"`);
 
@@ -66,8 +66,9 @@ async function complete(text, at, catalog, isAsked) {
   const isAfterDot = before.at(-1)?.text === ".";
   if (!word && (touching?.isComment || /^(e?'|\$|\d)/i.test(touching?.text ?? "") || !(isAsked || (touching && isAfterDot)))) return { offers: [] };
 
-  const tables = await catalog.tables(), named = tablesIn(statementAt(text, at), tables);
-  const columnsOf = async (some) => (await Promise.all(some.map((n) => catalog.columns(n.table)))).flat().map((c) => [quoted(c.name), c.type, c.name]);
+  // Without the catalog there is only less to offer.
+  const tables = await catalog.tables().catch(() => []), named = tablesIn(statementAt(text, at), tables);
+  const columnsOf = async (some) => (await Promise.all(some.map((n) => catalog.columns(n.table).catch(() => [])))).flat().map((c) => [quoted(c.name), c.type, c.name]);
   const tablesOf = (schema) => tables.filter((t) => t.schema === schema).map((t) => [quoted(t.name), "table", t.name]);
   const previous = before.at(isAfterDot ? -2 : -1)?.name;
 
@@ -85,8 +86,9 @@ async function complete(text, at, catalog, isAsked) {
 // ---- the element ----
 
 /**
- * catalog: tables() gives [{schema, name}] and columns(table) gives [{name, type}], each as a promise that does not fail.
+ * catalog: tables() gives [{schema, name}] and columns(table) gives [{name, type}], each as a promise.
  * chosen() gives the selection, or else the statement at the caret, as {text, start}. blame(index) underlines the token there, and moves the caret to it.
+ * insert(name) replaces the selection with a name that is already quoted.
  */
 export function editor(text, catalog, changed, run) {
   const input = h("textarea", { value: text, "aria-label": "SQL", "aria-autocomplete": "list", "aria-controls": "offers", spellcheck: "false", autocapitalize: "off",
@@ -182,5 +184,13 @@ export function editor(text, catalog, changed, run) {
     input.setSelectionRange(index, index);
   }
 
-  return { box: h("div", { class: "editor mono" }, copy, input, list), input, chosen, blame };
+  function insert(name) {
+    const { selectionStart: start, selectionEnd: end, value } = input;
+    const gap = (neighbour) => (/[^\s.,;()]/.test(neighbour ?? "") ? " " : ""); // or the two would become one word
+    input.focus();
+    document.execCommand("insertText", false, gap(value[start - 1]) + name + gap(value[end]));
+    close();
+  }
+
+  return { box: h("div", { class: "editor mono" }, copy, input, list), input, chosen, blame, insert };
 }
