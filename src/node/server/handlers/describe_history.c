@@ -1,7 +1,8 @@
 /* DescribeHistory, a request of ottla's own: a range of this node's history
  * (node/server/observe/history/recorder.h).
  *
- * The range is spanMs long and ends at endMs (0: now). The answer has at most `points` values in each series;
+ * The range is spanMs long and ends at endMs. 0 stands for the last complete step, and -1 for the step in
+ * progress, whose values may still change. The answer has at most `points` values in each series;
  * negative ones are those of node/server/observe/history/series.h. The series are those of the topic or group
  * that is named, which the sender must be allowed to describe. With neither they are the node's own, for a
  * sender who may describe the cluster. `top` asks for that many of the topics with the most traffic in the
@@ -27,7 +28,7 @@
 #include "node/server/observe/history/recorder.h"
 #include "node/server/observe/history/series.h"
 
-enum { POINTS_MAX = 2000, TOP_MAX = 100 };
+enum { POINTS_MAX = 2000, TOP_MAX = 100, END_CURRENT = -1 };
 #define TIME_MAX (INT64_C(1) << 50)
 
 struct describe {
@@ -69,10 +70,20 @@ static void add_series(struct describe *d, const struct recording *from, struct 
                              .total = total};
     /* The end of the last step that all nodes have had the time to write. */
     if (!q.end_ms) q.end_ms = (q.now_ms - q.step_ms / 3) / q.step_ms * q.step_ms;
+
+    struct row *current = NULL;
+    if (in->end_ms == END_CURRENT) {
+        q.end_ms = q.now_ms + 1;
+        current = xmalloc(sizeof *current);
+        if (q.kind != ROW_GROUPS && recorder_peek(d->request->node->recorder, current)) q.current = current;
+    }
+
     q.key = d->topic ? rings_topic_key(from->rings, &d->topic->id) : rings_group_key(from->rings, in->group);
     int n = q.kind == ROW_KINDS ? FIGURES : ROW_VALUES;
     struct series s = {.values = xcalloc((size_t)n * (size_t)q.points, sizeof *s.values)};
     series_read(from->rings, &q, &s);
+    free(current);
+
     d->out.start_ms = s.start_ms;
     d->out.step_ms = s.step_ms;
     d->out.series = array(d, (size_t)n, sizeof *d->out.series);
@@ -182,8 +193,9 @@ static void work(struct job *j) { /* a worker */
 
 static bool is_valid(const struct request *r, const struct describe_history_request *in) {
     bool passed_on = in->controller_id >= 0;
-    return in->end_ms >= 0 && in->end_ms <= TIME_MAX && in->span_ms > 0 && in->span_ms <= TIME_MAX &&
-           in->points > 0 && in->points <= POINTS_MAX && in->top >= 0 && in->top <= TOP_MAX &&
+    return in->end_ms >= END_CURRENT && in->end_ms <= TIME_MAX && in->span_ms > 0 &&
+           in->span_ms <= TIME_MAX && in->points > 0 && in->points <= POINTS_MAX && in->top >= 0 &&
+           in->top <= TOP_MAX &&
            (in->topic.len >= 0) + (in->group.len >= 0) + passed_on + (in->top > 0) <= 1 &&
            (!passed_on || r->handler->listener == API_BROKER);
 }

@@ -25,6 +25,7 @@
 
 enum { PATIENCE_MS = 2500, POINTS = 360, POINTS_MAX = 2000, TOP_ASKED = 50, TOP = 10, CONTROLLERS_MAX = 32 };
 enum { NONE = -1, LEFT_OUT = -2 }; /* node/server/observe/history/series.h */
+enum { END_CURRENT = -1 };         /* the range includes the step in progress */
 #define HOUR_MS INT64_C(3600000)
 #define TIME_MAX (INT64_C(1) << 50)
 
@@ -74,13 +75,21 @@ static void ask(struct history *h, int32_t node, int32_t via) {
         in.controller_id = node;
         in.top = 0;
     }
-    int err = client_do(h->q->admin.client, &(struct client_call){.key = API_DESCRIBE_HISTORY,
-                                                                  .target = CLIENT_NODE,
-                                                                  .node = via,
-                                                                  .request = &in,
-                                                                  .response = &a->r,
-                                                                  .arena = &h->q->admin.arena,
-                                                                  .timeout_ms = PATIENCE_MS});
+
+    struct admin *admin = &h->q->admin;
+    struct client_call call = {.key = API_DESCRIBE_HISTORY,
+                               .target = CLIENT_NODE,
+                               .node = via,
+                               .request = &in,
+                               .response = &a->r,
+                               .arena = &admin->arena,
+                               .timeout_ms = PATIENCE_MS};
+    int err = client_do(admin->client, &call);
+    if (!err && a->r.error_code == KERR_INVALID_REQUEST && in.end_ms == END_CURRENT) {
+        in.end_ms = 0; /* an older node has only complete steps */
+        err = client_do(admin->client, &call);
+    }
+
     a->state = state_of(err, &a->r);
     if (err) describe_history_response_init(&a->r);
     const struct describe_history_response *r = &a->r;
@@ -193,6 +202,14 @@ static bool is_lag(const series *s) {
     return kstr_is(s->name, "lag_records") || kstr_is(s->name, "lag_seconds");
 }
 
+/* The node lacks this point. Is it one of the newest, and has the node counted something just before? */
+static bool is_late(const struct history *h, const struct answer *a, const series *s, int32_t point) {
+    int32_t unsettled = h->in.end_ms == END_CURRENT ? 2 : 1;
+    for (int32_t p = h->grid->series[0].points_n - unsettled; p <= point; p++)
+        if (p > 0 && value_at(h, a, s, p - 1) > 0) return true;
+    return false;
+}
+
 /* of: the series in each answer. */
 static double together(struct history *h, const series *const *of, enum rule rule, int32_t point) {
     double all = NONE;
@@ -202,9 +219,7 @@ static double together(struct history *h, const series *const *of, enum rule rul
         double v = a->is_broker || h->n == 1 ? value_at(h, a, of[i], point) : NONE;
         left_out |= v <= LEFT_OUT;
         /* A node that is late with its last step must not look like a drop in traffic. */
-        if (v < 0 && rule == SUM && a->is_broker && point && point == h->grid->series[0].points_n - 1 &&
-            value_at(h, a, of[i], point - 1) > 0)
-            return NONE;
+        if (v < 0 && rule == SUM && a->is_broker && is_late(h, a, of[i], point)) return NONE;
         /* Nor must groups seem to have caught up because their node ran but could not tell their lag, or had
          * just died and was not replaced yet. */
         if (v < 0 && of[i] && a->is_broker && is_lag(of[i])) {
@@ -350,6 +365,7 @@ static bool read_query(struct history *h) {
         return false;
     }
     h->in.points = (int32_t)points;
+    if (!h->in.end_ms && kstr_is(target_value(&h->q->target, "current"), "true")) h->in.end_ms = END_CURRENT;
     return true;
 }
 

@@ -8,6 +8,7 @@ const MS = { s: 1000, m: 60000, h: 3600000, d: 86400000 };
 const RANGES = ["15m", "1h", "6h", "24h", "7d", "30d"];
 const WORDS = { m: "minutes", h: "hours", d: "days" };
 const LINES_MOST = 6; // app.css has a colour for each
+const FEW_POINTS = 6; // until a history has that many, it is redrawn more often
 
 /** lines(answer) of a chart, from pairs of a label and the name of a series. */
 const of = (...pairs) => (found) => pairs.map(([name, series]) => ({ name, values: found.series[series] ?? [], atLeast: found.at_least?.[series] }));
@@ -53,6 +54,8 @@ const troubles = {
   refuses: (who) => `The history of ${who} is not available to you yet.`,
 };
 
+const pointsKnown = (found) => Math.max(0, ...Object.values(found.series).map((values) => values.filter((v) => v !== null).length));
+
 function remarks(found, kind) {
   const said = Object.entries(troubles).flatMap(([state, text]) => {
     const ids = found.allowed ? found.nodes.filter((n) => n.state === state).map((n) => n.id) : [];
@@ -60,8 +63,7 @@ function remarks(found, kind) {
   });
   if (!found.allowed) said.push("Your ACLs do not let you see the figures of the whole cluster.");
   if (found.partial) said.push(`A node keeps only its ${kind === "topic" ? "busiest topics" : "groups with the most lag"}, and this one was not always among them. Its lines may have gaps${kind === "topic" ? ", or be too low" : ""}.`);
-  const first = Object.values(found.series).every((values) => values.every((v) => v === null));
-  if (first && found.step && !said.length && !recalled().get("end")) said.push("There are no figures yet. A node records every 10 seconds, from the first time that it is asked.");
+  if (!pointsKnown(found) && found.step && !said.length && !recalled().get("end")) said.push("There are no figures yet. They appear here as soon as a node has measured them.");
   return said;
 }
 
@@ -110,11 +112,13 @@ export function history(kind, name, left, talkers) {
     drawEvents(happened, found);
   }
 
+  let isNew = false;
   async function look() {
     const { text, span, end } = range();
-    const found = await ask(`${path}?span=${span}&end=${end}&points=${span === MS.d ? 288 : 360}`, "GET", undefined, left); // a day has rows of 5 minutes
+    const found = await ask(`${path}?span=${span}&end=${end}&current=true&points=${span === MS.d ? 288 : 360}`, "GET", undefined, left); // a day has rows of 5 minutes
     const points = Object.values(found.series)[0]?.length ?? 0;
     if (points && !end) now = found.start + points * found.step;
+    isNew = kind === "cluster" && points > FEW_POINTS && pointsKnown(found) < FEW_POINTS;
     redraw(said, remarks(found, kind).map((text) => h("p", { class: "quiet" }, text)));
     grid.hidden = !points;
     choices.hidden = !points && found.allowed;
@@ -126,5 +130,5 @@ export function history(kind, name, left, talkers) {
 
   drawChoices();
   return h("div", { class: "history" }, h("div", { class: "bar" }, h("h2", {}, "History"), period, choices),
-    panel(left, [said, grid, happened], look, () => (range().span > MS.h || range().end ? 60000 : 10000)));
+    panel(left, [said, grid, happened], look, () => (range().span > MS.h || range().end ? 60000 : isNew ? 2000 : 10000)));
 }

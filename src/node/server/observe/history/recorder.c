@@ -25,6 +25,7 @@ enum { STACK = 256 << 10 };
 enum { RETRY_STEPS = 6 };    /* between two attempts to open the file */
 enum { ROOM = 40 << 20 };    /* on the disk, for a new file: the last room is needed to delete something */
 enum { PATIENCE_SHARE = 4 }; /* the sampler may wait for this part of a step */
+enum { PEEK_MIN_MS = 500 };  /* a step in progress is shown from this age on */
 
 enum wish { WHEN_ASKED, ALWAYS, NEVER };
 
@@ -42,6 +43,9 @@ struct recorder {
     int err;          /* of the last attempt to open the file */
     int64_t tried_ms; /* when that was; monotonic */
     struct rings *rings;
+
+    struct mutex sampler_lock;
+    struct sampler *sampler; /* only the recorder's thread sets it */
 };
 
 static const char *directory_of(const struct recorder *r) {
@@ -107,34 +111,50 @@ static bool await_step(struct recorder *r) {
     return goes_on;
 }
 
+static void replace_sampler(struct recorder *r, struct sampler *sampler) {
+    mutex_lock(&r->sampler_lock);
+    struct sampler *old = r->sampler;
+    r->sampler = sampler;
+    mutex_unlock(&r->sampler_lock);
+    sampler_free(old);
+}
+
 static void *record(void *arg) {
     struct recorder *r = arg;
     struct recording to = {0};
-    struct sampler *sampler = NULL;
     struct row *row = xmalloc(sizeof *row);
     int last_err = 0;
     full_disk_set_claim(CLAIM_NONE); /* on a full disk the history has a gap */
     for (;;) {
-        if (!sampler && !get_recording(r, &to)) sampler = sampler_create(r->node, to.rings);
+        if (!r->sampler && !get_recording(r, &to)) replace_sampler(r, sampler_create(r->node, to.rings));
         if (!await_step(r)) break;
         int64_t step = (clock_wall_ms() + r->step_ms / 20) / r->step_ms - 1; /* the two clocks drift */
-        if (!sampler || step < 0) continue;
-        sampler_take(sampler, r->step_ms / PATIENCE_SHARE, row);
+        if (!r->sampler || step < 0) continue;
+
+        mutex_lock(&r->sampler_lock);
+        sampler_take(r->sampler, r->step_ms / PATIENCE_SHARE, row);
+        mutex_unlock(&r->sampler_lock);
+
         int err = rings_add(to.rings, step, row);
         if (err && err != last_err)
             LOG_WARN("server", "the history has a gap: %s/" RINGS_FILE ": %s", directory_of(r),
                      oerr_text(err));
         last_err = err;
     }
-    sampler_free(sampler);
+    replace_sampler(r, NULL);
     free(row);
     return NULL;
 }
 
 static int start(struct recorder *r) {
     mutex_lock(&r->lock);
-    int err = r->stopping ? OE_CLOSED : r->runs ? 0 : thread_start(&r->thread, "history", STACK, record, r);
-    r->runs |= !err;
+    int err = 0;
+    if (r->stopping) {
+        err = OE_CLOSED;
+    } else if (!r->runs) {
+        err = thread_start(&r->thread, "history", STACK, record, r);
+        r->runs = !err;
+    }
     mutex_unlock(&r->lock);
     return err;
 }
@@ -152,6 +172,7 @@ struct recorder *recorder_create(struct node *n, struct strbuf *error) {
     if (config_raw(n->config, enable)) r->wish = on ? ALWAYS : NEVER;
     mutex_init(&r->lock);
     mutex_init(&r->open_lock);
+    mutex_init(&r->sampler_lock);
     cond_init(&r->stop);
     return r;
 }
@@ -169,6 +190,14 @@ int recorder_open(struct recorder *r, bool may_start, struct recording *to) {
     return err ? err : get_recording(r, to);
 }
 
+bool recorder_peek(struct recorder *r, struct row *row) {
+    /* While a sample waits for a disk that hangs, the reader does without the step. */
+    if (!mutex_trylock(&r->sampler_lock)) return false;
+    bool has_row = r->sampler && sampler_peek(r->sampler, PEEK_MIN_MS, row);
+    mutex_unlock(&r->sampler_lock);
+    return has_row;
+}
+
 void recorder_stop(struct recorder *r) {
     mutex_lock(&r->lock);
     r->stopping = true;
@@ -181,6 +210,7 @@ void recorder_free(struct recorder *r) {
     if (!r) return;
     rings_close(r->rings);
     cond_destroy(&r->stop);
+    mutex_destroy(&r->sampler_lock);
     mutex_destroy(&r->open_lock);
     mutex_destroy(&r->lock);
     free(r);

@@ -14,6 +14,7 @@
 struct node;
 struct recorder;
 struct rings;
+struct row;
 struct strbuf;
 
 /* Reads the settings and starts nothing. NULL: one of them is wrong, and *error says which. */
@@ -34,5 +35,8 @@ struct recording {
  * OE_UNSUPPORTED: it does not run, or ottla.history.enable is false; OE_CLOSED: the node stops; otherwise the
  * reason why there is no file. */
 int recorder_open(struct recorder *r, bool may_start, struct recording *to);
+/* Measures the step in progress, which is not in the file yet. Any thread that may wait. False: the step has
+ * only just begun, or the recorder does not run. */
+bool recorder_peek(struct recorder *r, struct row *row);
 
 #endif

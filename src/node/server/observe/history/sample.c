@@ -54,6 +54,7 @@ struct sampler {
     struct node *node;
     const struct rings *keys;
     struct reading last;
+    bool has_sampled;      /* a step has ended */
     struct hashmap topics; /* key → struct counted, of those that ever had traffic */
     int64_t image_offset;  /* at which under_replicated was counted */
     int32_t under_replicated;
@@ -104,8 +105,8 @@ static void read_node(const struct node *n, struct reading *r) {
         r->counts[FIGURE_REPLICATION_IN] = replicas_view(n->partitions->replicas).bytes_fetched;
 }
 
-/* row: NULL for the first reading. */
-static void read_topics(struct sampler *s, int64_t passed_ns, struct row *row) {
+/* row: NULL for the first reading. begins_step: later rates are measured from this reading. */
+static void read_topics(struct sampler *s, int64_t passed_ns, bool begins_step, struct row *row) {
     struct hashmap now;
     size_t n;
     struct replica **all = replicas_all(s->node->partitions->replicas, &n);
@@ -130,8 +131,9 @@ static void read_topics(struct sampler *s, int64_t passed_ns, struct row *row) {
     }
     for (size_t i = 0; i < n; i++) replica_unref(all[i]);
     free(all);
-    hashmap_free_with_values(&s->topics);
-    s->topics = now;
+
+    hashmap_free_with_values(begins_step ? &s->topics : &now);
+    if (begins_step) s->topics = now;
 }
 
 static int32_t under_replicated(struct sampler *s) {
@@ -150,7 +152,7 @@ static int32_t under_replicated(struct sampler *s) {
     return s->under_replicated;
 }
 
-static void take_counters(struct sampler *s, struct row *row) {
+static void take_counters(struct sampler *s, bool begins_step, struct row *row) {
     const struct node *n = s->node;
     const struct reading *last = &s->last;
     struct reading now;
@@ -168,9 +170,9 @@ static void take_counters(struct sampler *s, struct row *row) {
     f[FIGURE_CONNECTIONS] = (float)connections;
     if (n->partitions->open) {
         f[FIGURE_UNDER_REPLICATED] = (float)under_replicated(s);
-        if (f[FIGURE_BYTES_IN] > 0 || f[FIGURE_BYTES_OUT] > 0) read_topics(s, passed, row);
+        if (f[FIGURE_BYTES_IN] > 0 || f[FIGURE_BYTES_OUT] > 0) read_topics(s, passed, begins_step, row);
     }
-    s->last = now;
+    if (begins_step) s->last = now;
 }
 
 /* ---- groups; on a worker ---- */
@@ -293,11 +295,8 @@ static void take_looks(struct sampler *s, struct row *row) { /* with the lock */
     for (int i = 0; i < s->looks_n; i++) s->looks[i].fresh = false;
 }
 
-void sampler_take(struct sampler *s, int64_t patience_ms, struct row *row) {
+static void measure_lags_and_disks(struct sampler *s, int64_t patience_ms, struct row *row) {
     int64_t until = clock_mono_ns() + patience_ms * 1000000;
-    row_clear(row);
-    row->samples = 1;
-    take_counters(s, row);
     mutex_lock(&s->lock);
     for (int i = s->node->partitions->open ? 0 : 1; i < s->looks_n; i++) {
         if (s->looks[i].runs) continue;
@@ -307,6 +306,26 @@ void sampler_take(struct sampler *s, int64_t patience_ms, struct row *row) {
     while (any_runs(s) && cond_wait_until(&s->changed, &s->lock, until)) continue;
     take_looks(s, row);
     mutex_unlock(&s->lock);
+}
+
+void sampler_take(struct sampler *s, int64_t patience_ms, struct row *row) {
+    row_clear(row);
+    row->samples = 1;
+    take_counters(s, true, row);
+    measure_lags_and_disks(s, patience_ms, row);
+    s->has_sampled = true;
+}
+
+bool sampler_peek(struct sampler *s, int64_t min_ms, struct row *row) {
+    if (clock_mono_ns() - s->last.at_ns < min_ms * 1000000) return false;
+
+    row_clear(row);
+    row->samples = 1;
+    take_counters(s, false, row);
+
+    /* These cost too much to measure for every reader, who can see them in the previous step. */
+    if (!s->has_sampled) measure_lags_and_disks(s, min_ms, row);
+    return true;
 }
 
 /* ---- life ---- */
@@ -334,7 +353,7 @@ struct sampler *sampler_create(struct node *n, const struct rings *keys) {
     for (int i = 0; i < n->network->nets_n; i++)
         if (!n->network->nets[i]->measures) n->network->nets[i]->measures = measures_new(true);
     read_node(n, &s->last);
-    if (n->partitions->open) read_topics(s, 0, NULL);
+    if (n->partitions->open) read_topics(s, 0, true, NULL);
     return s;
 }
 

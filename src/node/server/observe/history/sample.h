@@ -15,5 +15,8 @@ void sampler_free(struct sampler *s);
 /* Sets the row to what has happened since the last call. Waits at most patience_ms for what may hang; that is
  * then not known. */
 void sampler_take(struct sampler *s, int64_t patience_ms, struct row *row);
+/* Measures the step in progress without ending it. Lags and disks are included only in the first step, which
+ * waits up to min_ms for them. False: the step is younger than min_ms, so its rates would be noise. */
+bool sampler_peek(struct sampler *s, int64_t min_ms, struct row *row);
 
 #endif

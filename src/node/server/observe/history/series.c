@@ -17,6 +17,7 @@ struct reading {
     int64_t rows_a_point, first_point;
     int64_t point; /* that `sum` is for */
     struct row sum;
+    struct row current; /* a copy of the query's, because see_row changes its row */
     bool left_out;
 };
 
@@ -88,6 +89,10 @@ static void read_ring(struct rings *r, int ring, struct reading *g) {
     int64_t first = g->first_point * g->rows_a_point, last = first + s->points * g->rows_a_point - 1;
     if (first < oldest) first = oldest;
     rings_read(r, ring, first < 0 ? 0 : first, last < newest ? last : newest, see_row, g);
+    if (q->current && first <= newest && newest <= last) {
+        g->current = *q->current;
+        see_row(g, newest, &g->current);
+    }
     if (g->sum.samples) end_point(g);
 }
 

@@ -11,12 +11,13 @@ enum {
 };
 
 struct series_query {
-    int64_t step_ms, now_ms; /* of the file; the wall clock */
-    int64_t end_ms, span_ms; /* both above 0 */
-    int32_t points;          /* at most; above 0 */
-    enum row_kind kind;      /* ROW_KINDS: the node's own figures */
-    uint64_t key;            /* of the topic or group */
-    struct row *total;       /* becomes the row of the whole range; may be NULL */
+    int64_t step_ms, now_ms;   /* of the file; the wall clock */
+    int64_t end_ms, span_ms;   /* both above 0 */
+    int32_t points;            /* at most; above 0 */
+    enum row_kind kind;        /* ROW_KINDS: the node's own figures */
+    uint64_t key;              /* of the topic or group */
+    struct row *total;         /* becomes the row of the whole range; may be NULL */
+    const struct row *current; /* the step in progress at now_ms; may be NULL */
 };
 
 struct series {
