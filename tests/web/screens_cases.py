@@ -5,11 +5,12 @@ import gzip
 import json
 import re
 
-from lib.broker import Broker, ottla_binary
+from lib import wire
+from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.sasl import Guarded
-from lib.web import AUTHORIZER, SCRAM, Web, allow
+from lib.web import AUTHORIZER, SCRAM, NodeWeb, Web, allow
 
 HOSTILE = '<img src=x onerror="document.title=1">'
 story = case(seconds=240, needs=("browser",))
@@ -41,6 +42,23 @@ def overview():
     with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         fill(web, broker.bootstrap, HOSTILE)
         web.browse("screens", "overview", write=lambda: write(web))
+
+
+@story
+def first_page():
+    """A step of the history is ten minutes here, so the charts cannot wait for one to end."""
+    address = f"127.0.0.1:{free_port()}"
+    settings = {"ottla.web.listeners": f"HTTP://{address}", "ottla.history.step.ms": 600000, "share.coordinator.state.topic.num.partitions": 1}
+    with Broker("ottla", extra=settings).start() as broker:
+        web = NodeWeb(f"http://{address}")
+        fill(web, broker.bootstrap)
+        web.create("wide", partitions_count=3)
+        equal(web.ask("/subjects/wide-value/versions", "POST", {"schema": '"string"'}, {"Content-Type": "application/json"})[0], 200, "a schema")
+
+        start = [{"topicName": "orders", "partitions": [{"partitionIndex": 0, "startOffset": 96}]}]
+        with wire.Connection(broker.bootstrap) as c:
+            wait_for(lambda: wire.errors_in(c.call("AlterShareGroupOffsets", 0, groupId="queue", topics=start)) == {0}, "a share group")
+        web.browse("screens", "first")
 
 
 @story

@@ -58,6 +58,18 @@ tell({
     }
   },
 
+  /** The same as bob, who also looks at the columns of his topic. */
+  async tourOfBob(page) {
+    const { button, sees, type } = hands(page);
+    await type("Name", "bob");
+    await type("Password", "b");
+    await button("Log in");
+    await sees("Log out");
+    await this.tour(page, "schemas/orders-value", "sql/running", "sql");
+    await page.getByRole("button", { name: "Columns of orders" }).click();
+    await sees("_offset");
+  },
+
   /** Every view, in both colours, on a phone and on a wall. */
   async looks(page) {
     for (const [hash, heading] of VIEWS) {
@@ -389,6 +401,25 @@ tell({
     await go(page, "#/topics/orders/messages", "orders");
     check(await page.getByText("9,223,372,036,854,775,807").evaluate((e) => e.scrollWidth <= e.clientWidth), "an offset is cut");
     await page.getByTitle("1970-01-01T00:00:00.000Z").getByText("1970-01-01 09:00:00.000").waitFor();
+  },
+
+  /** The first page of a new node has the records that were written before it was opened, and counts what the lists show. */
+  async first(page) {
+    const { link, sees } = hands(page);
+    for (const name of ["Traffic", "Records", "Produce latency", "Consumer lag", "CPU, of one core", "Fullest disk"]) {
+      await page.waitForFunction((label) => /highest (0\.0*)?[1-9]/.test(document.querySelector(`.plot[aria-label="${label}"]`)?.ariaDescription), name);
+    }
+    await page.getByRole("region", { name: "Top talkers" }).getByRole("link", { name: "orders" }).waitFor();
+    const behind = [/^readers .*Empty .*3/, /^queue .*Empty .*7/];
+    for (const name of behind) await page.getByRole("row", { name }).waitFor();
+    await judge(page, "the first page");
+
+    await page.getByRole("link", { name: /^4 partitions \(\+\d+\sinternal\)$/ }).waitFor();
+    await page.getByRole("link", { name: /^2 topics \(\+\d+\sinternal\)$/ }).press("Enter");
+    await sees("2 topics, 4 partitions");
+    await link("Consumer groups");
+    await sees("2 groups");
+    for (const name of behind) await page.getByRole("row", { name }).waitFor();
   },
 
   /** Of 10,000 topics only those near the window are drawn; a link keeps the search and the order. */

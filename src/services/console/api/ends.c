@@ -5,6 +5,7 @@
 #include "api/list_groups.h"
 #include "base/io/clock.h"
 #include "client/admin/groups/groups.h"
+#include "client/admin/groups/shares.h"
 #include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
 
@@ -71,12 +72,13 @@ static void add_group(struct web_request *q, const struct list_groups_response_l
     struct group_view g = {.name = kstr_of(admin_cstr(&q->admin, l->group_id))};
     int64_t lag = 0;
     int32_t read = 0, unknown = 0;
-    if (kstr_is(l->group_type, "share") || group_ask_committed(&q->admin, &g)) return;
+    if ((kstr_is(l->group_type, "share") ? share_ask_starts : group_ask_committed)(&q->admin, &g)) return;
+
     for (int32_t i = 0; i < g.partitions_n; i++) {
         const struct group_partition *p = &g.partitions[i];
         const struct offset_at key = {.topic = p->topic, .partition = p->partition},
                                *end = bsearch(&key, e->v, (size_t)e->n, sizeof *e->v, by_partition);
-        if (!end) continue;
+        if (!end || p->committed < 0) continue;
 
         struct group_partition known = *p;
         known.start = e->starts[end - e->v].offset;

@@ -5,6 +5,7 @@
 #include "base/id_list.h"
 #include "client/admin/brokers.h"
 #include "client/admin/quorum.h"
+#include "kafka/security/own_names.h"
 #include "services/console/routes.h"
 #include "services/health/verdict.h"
 #include "services/host/services.h"
@@ -73,22 +74,40 @@ static void add_broker(struct web_request *q, const broker *b, const struct meta
     json_close(j, '}');
 }
 
+/* The totals include the internal topics. Their share is given too, because the list of topics hides them. */
+static void add_totals(struct json *j, const struct metadata_response *m) {
+    int32_t partitions = 0, leaderless = 0, behind = 0, internal_topics = 0, internal_partitions = 0;
+    for (int32_t t = 0; t < m->topics_n; t++) {
+        const struct metadata_response_metadata_response_topic *topic = &m->topics[t];
+        partitions += topic->partitions_n;
+        if (topic->is_internal || topic_is_guarded(topic->name.s, topic->name.len)) {
+            internal_topics++;
+            internal_partitions += topic->partitions_n;
+        }
+
+        for (int32_t i = 0; i < topic->partitions_n; i++) {
+            const partition *p = &topic->partitions[i];
+            leaderless += p->leader_id < 0;
+            behind += p->isr_nodes_n < p->replica_nodes_n;
+        }
+    }
+
+    json_int(j, "topics", m->topics_n);
+    json_int(j, "partitions", partitions);
+    json_int(j, "internal_topics", internal_topics);
+    json_int(j, "internal_partitions", internal_partitions);
+    json_int(j, "leaderless", leaderless);
+    json_int(j, "behind", behind);
+}
+
 static void add_overview(struct web_request *q, const struct probe_result *probe) {
     struct describe_cluster_request d;
     struct describe_cluster_response r;
     struct metadata_response m;
     struct json *j = &q->json;
-    int32_t partitions = 0, leaderless = 0, behind = 0;
     describe_cluster_request_init(&d);
     d.include_fenced_brokers = true;
     if (!web_call_any(q, API_DESCRIBE_CLUSTER, &d, &r) || admin_metadata(&q->admin, NULL, 0, &m)) return;
-    for (int32_t t = 0; t < m.topics_n; t++)
-        for (int32_t i = 0; i < m.topics[t].partitions_n; i++) {
-            const partition *p = &m.topics[t].partitions[i];
-            partitions++;
-            leaderless += p->leader_id < 0;
-            behind += p->isr_nodes_n < p->replica_nodes_n;
-        }
 
     bool is_stale = probe->reached && probe->quorum == QUORUM_SILENT;
     int32_t controller = probe->quorum == QUORUM_ANSWERS ? probe->controller : r.controller_id;
@@ -97,10 +116,7 @@ static void add_overview(struct web_request *q, const struct probe_result *probe
     json_str(j, "cluster", r.cluster_id);
     json_int(j, "controller", is_stale ? -1 : controller);
     json_bool(j, "stale", is_stale);
-    json_int(j, "topics", m.topics_n);
-    json_int(j, "partitions", partitions);
-    json_int(j, "leaderless", leaderless);
-    json_int(j, "behind", behind);
+    add_totals(j, &m);
     json_open_member(j, "brokers", '[');
     for (int32_t i = 0; i < r.brokers_n; i++) add_broker(q, &r.brokers[i], &m, probe);
     json_close(j, ']');

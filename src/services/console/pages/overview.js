@@ -13,6 +13,12 @@ const TOP = 5;
 
 const card = (value, text, href, bad) => h("a", { class: "card", href }, h("b", { class: bad ? "bad" : null }, value), h("span", { class: "quiet" }, text));
 
+/** Counts what the list of topics shows. The brokers' figures include the internal topics, so their share is named too. */
+function totalCard(all, internal, noun, href) {
+  const listed = all - internal;
+  return card(number(listed), `${noun}${listed === 1 ? "" : "s"}${internal ? ` (+${number(internal)}\u00a0internal)` : ""}`, href);
+}
+
 /** Without a controller nobody keeps leaders and ISRs up to date, so their counts are not known. */
 function cards(o) {
   const up = o.brokers.filter((b) => b.up).length;
@@ -20,8 +26,8 @@ function cards(o) {
   const fullest = disks.reduce((a, d) => (!a || d.free / d.total < a.free / a.total ? d : a), null);
   return [
     card(`${up}/${o.brokers.length}`, "brokers running", "#/nodes", up < o.brokers.length),
-    card(number(o.topics), o.topics === 1 ? "topic" : "topics", "#/topics?internal=1"),
-    card(number(o.partitions), o.partitions === 1 ? "partition" : "partitions", "#/topics?internal=1&sort=-Partitions"),
+    totalCard(o.topics, o.internal_topics, "topic", "#/topics"),
+    totalCard(o.partitions, o.internal_partitions, "partition", "#/topics?sort=-Partitions"),
     card(number(o.stale ? null : o.leaderless), "without a leader", "#/topics?trouble=1&internal=1", o.leaderless),
     card(number(o.stale ? null : o.behind), "under-replicated", "#/topics?trouble=1&internal=1", o.behind),
     fullest ? card(bytes(fullest.free), "free on the fullest disk", "#/nodes", fullest.free < fullest.total / 10) : null,

@@ -144,7 +144,7 @@ export async function topics(query, left) {
 
   function draw() {
     fit = all.filter((t) => (query.internal || !t.internal) && (!query.trouble || t.leaderless || t.behind || t.read_only?.state === "stopped") && words.fits(t.name));
-    redraw(total, count(fit.length, "topic"));
+    redraw(total, h("span", {}, count(fit.length, "topic")), `, ${count(fit.reduce((sum, t) => sum + t.partitions, 0), "partition")}`);
     redraw(gone, `Delete ${count(chosen.size, "topic")}`);
     setNeeds(gone, "Delete", "topic", [...chosen]);
     gone.hidden = !chosen.size;
