@@ -23,8 +23,8 @@ struct test_clear {
     void *arg;
 };
 
-/* Blocks. Adds the names of the deleted topics to the open array in `deleted`. Returns NULL, or a message that
- * the caller frees. */
+/* Blocks. Adds the names of the deleted topics to the open array in `deleted`. Returns NULL, or a message
+ * that the caller frees. */
 char *test_clear(const struct test_clear *options, struct json *deleted);
 
 #endif
