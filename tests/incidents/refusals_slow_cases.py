@@ -3,18 +3,20 @@
 import base64
 import pathlib
 import re
+import urllib.request
 
 from lib import sasl, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.connect import PATIENCE, STRINGS, ConnectNode
 from lib.messages import write
-from lib.web import AUTHORIZER, Web
+from lib.web import AUTHORIZER, SCRAM, Web, allow
 from lib.why import Classic, create, fill, produce, why
 
 COMMANDS = ("doctor", "cluster health", "alert list", "topic describe t", "group describe g", "find t --key x", "schema list", "why topic t")
 NAMES = {"{topic}": "t", "{group}": "g"}
 READ, ALLOW, LITERAL = 3, 3, 3
+PROBE_TAG = b"\x01\x90\x4e\x00"  # the tagged fields of a header: one, number 10000, empty
 
 
 def console_views() -> list[str]:
@@ -159,6 +161,67 @@ def every_screen() -> None:
             use(node)
         node.web.browse("screens", "tour", "schemas/stock-value", "connectors/out", "topics/dlq/messages")
         equal(all_refusals(node), [], "refusals once the services are in use")
+
+
+def denials(broker: sasl.Guarded, marker: str) -> set[tuple[str, str]]:
+    """What bob was denied, apart from the cluster. Last he asks for the topic `marker`, with the console's client id and its tag for probes."""
+    with sasl.Connection(broker.guarded, "PLAIN", "bob", "b") as bob:
+        api = wire.api_named("Metadata")
+        header = wire.request_header(api.key, 9, 1, "ottla-web", True)[:-1] + PROBE_TAG
+        bob.send_raw(wire.frame(header + wire.encode(api.request, 9, {"topics": [{"name": marker}]})))
+        bob.receive_raw()
+    return set(re.findall(r"User:bob is Denied .* resource = (?!Cluster)\w+:LITERAL:(\S+) for request = (\w+)", broker.wait_for_log(marker)))
+
+
+def furnish_for_bob(broker: sasl.Guarded, admins: Web) -> None:
+    """He may read one topic and its group. Another topic has a schema, a silence and offsets in that group."""
+    for topic in ("orders", "secret"):
+        admins.create(topic)
+        Classic(broker, f"{topic}-only", topic, "setup").join().commit({0: 0})
+        run([ottla_binary(), "group", "reset", "readers", "--topic", topic, "--to", "earliest", "--execute", "-b", broker.bootstrap])
+        run([ottla_binary(), "alert", "silence", "all", "--topic", topic, "--group", f"{topic}-only", "-b", broker.bootstrap])
+    for topic in ("orders", "secret", *(f"secret-{i}" for i in range(40))):  # a long list is checked in another way
+        status, _ = admins.ask(f"/subjects/{topic}-value/versions", "POST", {"schema": '"string"'}, {"Content-Type": "application/json"})
+        equal(status, 200, "a schema")
+    for rule in (allow("User:bob", "READ", "orders"), {**allow("User:bob", "READ", "readers"), "resource_type": "GROUP"}):
+        equal(admins.v3("acls", "POST", rule)[0], 201, "a grant")
+
+
+@case(needs=("browser",), seconds=400)
+def a_user_is_denied_only_the_topics_that_they_name() -> None:
+    metrics = f"127.0.0.1:{free_port()}"
+    settings = {**AUTHORIZER, "super.users": "User:ANONYMOUS;User:alice", "offsets.topic.num.partitions": 1}
+    settings["ottla.http.listeners"] = f"HTTP://{metrics}"
+    own_login = ("-X", "ottla.alerts.client.sasl.username=alice", "-X", "ottla.alerts.client.sasl.password=secret")
+
+    def denied_rate() -> float:
+        with urllib.request.urlopen(f"http://{metrics}/metrics", timeout=30) as answer:
+            return float(re.search(r"^\w+authorization_denied_rate\S+ (.*)", answer.read().decode(), re.M)[1])
+
+    with sasl.Guarded(**settings).start() as broker, Web(broker.bootstrap) as admins:
+        furnish_for_bob(broker, admins)
+        with sasl.Connection(broker.guarded, "PLAIN", "bob", "b") as bob:
+            wait_for(lambda: bob.call("Metadata", 9, topics=None)["topics"], "his topic")
+        equal(denied_rate(), 0, "the metric after a list was filtered")
+        named = {("__ottla_first", "Metadata")}
+        equal(denials(broker, "__ottla_first"), named, "the denials of a client that poses as the console")
+        check(denied_rate() > 0, "the metric lacks that denial")
+
+        for login in ((), own_login):
+            with Web(broker.guarded, *SCRAM, *login) as web:
+                web.login = "Basic " + base64.b64encode(b"bob:b").decode()
+                for path in console_views():
+                    web.ask(re.sub(r"/g\b", "/readers", re.sub(r"/t\b", "/orders", path)))
+                if login:
+                    web.browse("screens", "tourOfBob")
+                    equal(web.ask("/subjects")[1], ["orders-value"], "his subjects")
+                equal(web.ask("/api/topics/typed/partitions")[0], 403, "a topic that he names in the console")
+
+        named.add(("orders", "DescribeConfigs"))  # he has opened its tab Configuration
+        named |= {("typed", "Metadata"), ("__ottla_last", "Metadata")}
+        equal(denials(broker, "__ottla_last"), named, "the denials after every screen")
+        told = str([why(broker, "client", "bob", *words)["events"] for words in ((), ("--probes",))]) + str(admins.ask("/api/audit?q=bob")[1])
+        check("typed" in told and not re.search("secret|_schemas|__ottla_(alerts|queries)", told), f"his refusals and audit log: {told}")
 
 
 if __name__ == "__main__":

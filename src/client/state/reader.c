@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
+#include "client/admin/access/hidden.h"
 #include "client/fetch/replay.h"
 #include "kafka/link/state.h"
 #include "kafka/wire/acl.h"
@@ -68,6 +69,13 @@ static void forget_topic(struct state_reader *reader) {
 
 static int16_t locate(struct state_reader *reader, struct admin *admin) {
     if (!reader->leaders.n) forget_topic(reader);
+
+    /* Services try their topics with the login of any user, who has not asked for them. */
+    struct kstr name = kstr_of(reader->topic->name);
+    bool is_first_look = !reader->exists && !reader->is_valid;
+    if (is_first_look && !hidden_move_last(admin, ACL_TOPIC, &name, 1))
+        return KERR_TOPIC_AUTHORIZATION_FAILED;
+
     int16_t code = find_leaders(reader, admin);
 
     if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION && reader->exists) {

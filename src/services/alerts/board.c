@@ -5,6 +5,7 @@
 #include "api/describe_cluster.h"
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
+#include "client/admin/access/hidden.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
 
@@ -73,7 +74,7 @@ static const struct subject *subject_at(const struct board *b, int i) {
     return i < b->alerts_n ? &b->alerts[i].alert.subject : &b->silences[i - b->alerts_n].subject;
 }
 
-/* The different values of a label. NULL: there are none. */
+/* The different topics or groups, without those that are known to be hidden. NULL: there are none. */
 static struct kstr *names_of(struct board *b, enum label label, int32_t *n) {
     struct kstr *names =
         arena_calloc(&b->admin->arena, (size_t)b->alerts_n + (size_t)b->silences_n + 1, sizeof *names);
@@ -85,6 +86,8 @@ static struct kstr *names_of(struct board *b, enum label label, int32_t *n) {
         if (name && !hashmap_put(&known, name, strlen(name), names)) names[(*n)++] = kstr_of(name);
     }
     hashmap_free(&known);
+
+    if (!b->notice) *n = hidden_move_last(b->admin, label == LABEL_TOPIC ? ACL_TOPIC : ACL_GROUP, names, *n);
     return *n ? names : NULL;
 }
 

@@ -13,6 +13,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/access/acls.h"
+#include "client/admin/access/hidden.h"
 #include "data/subjects/subject.h"
 #include "kafka/wire/kerr.h"
 #include "services/registry/service.h"
@@ -136,22 +137,30 @@ static int by_name(const void *a, const void *b) {
     return kstr_compare(x->name, y->name);
 }
 
-/* Of at most TOPICS subjects. What is remembered is used if it includes `wanted`. */
+/* Of at most TOPICS subjects. What is remembered is used if it includes `wanted`.
+ * is_listing: the user has not named these subjects, so the brokers are not to log a denial. */
 static bool ask_topics(struct ask *k, const char *const *subjects, size_t n, enum acl_operation wanted,
-                       int32_t *operations) {
+                       bool is_listing, int32_t *operations) {
     struct metadata_request_metadata_request_topic topics[TOPICS];
     struct metadata_request q = {.topics = topics, .include_topic_authorized_operations = true};
     struct metadata_response r;
     struct arena memory;
     bool is_open;
     if (!ask_is_open(k, &is_open)) return false;
+
+    struct kstr names[TOPICS];
+    int32_t names_n = 0;
     for (size_t i = 0; i < n; i++) {
         operations[i] = is_open ? EVERYTHING : recall(k, subjects[i]);
-        if (!allows(operations[i], wanted))
-            topics[q.topics_n++] =
-                (struct metadata_request_metadata_request_topic){.name = topic_of(subjects[i])};
+        if (!allows(operations[i], wanted)) names[names_n++] = topic_of(subjects[i]);
     }
+
+    q.topics_n = is_listing ? hidden_move_last(&k->q->admin, ACL_TOPIC, names, names_n) : names_n;
+    for (int32_t i = 0; i < q.topics_n; i++)
+        topics[i] = (struct metadata_request_metadata_request_topic){.name = names[i]};
+    for (int32_t i = q.topics_n; i < names_n; i++) remember(k, names[i], 0);
     if (!q.topics_n) return true;
+
     arena_init(&memory, MEMORY_MAX);
     bool ok = call(k, API_METADATA, &q, &r, &memory);
     if (ok && r.topics_n > 0) qsort(r.topics, (size_t)r.topics_n, sizeof *r.topics, by_name);
@@ -182,7 +191,7 @@ static bool deny(struct ask *k, const char *subject, enum acl_operation operatio
 
 bool rights_need(struct ask *k, const char *subject, enum acl_operation operation) {
     int32_t operations = EVERYTHING;
-    bool ok = !subject_is_context(subject) ? ask_topics(k, &subject, 1, operation, &operations)
+    bool ok = !subject_is_context(subject) ? ask_topics(k, &subject, 1, operation, false, &operations)
                                            : operation == ACL_DESCRIBE || ask_cluster(k, &operations);
     return ok && (allows(operations, operation) || deny(k, subject, operation));
 }
@@ -192,7 +201,7 @@ bool rights_filter(struct ask *k, const char **subjects, size_t *count) {
     size_t kept = 0;
     for (size_t at = 0; at < *count; at += TOPICS) {
         size_t n = *count - at < TOPICS ? *count - at : TOPICS;
-        if (!ask_topics(k, subjects + at, n, ACL_DESCRIBE, operations)) return false;
+        if (!ask_topics(k, subjects + at, n, ACL_DESCRIBE, true, operations)) return false;
         for (size_t i = 0; i < n; i++)
             if (allows(operations[i], ACL_DESCRIBE)) subjects[kept++] = subjects[at + i];
     }
@@ -216,7 +225,7 @@ static bool flush(struct search *s) {
     size_t n = s->count;
     s->count = 0;
     for (size_t i = 0; i < n; i++) subjects[i] = s->versions[i]->subject;
-    if (n && !ask_topics(s->ask, subjects, n, ACL_DESCRIBE, operations)) return false;
+    if (n && !ask_topics(s->ask, subjects, n, ACL_DESCRIBE, false, operations)) return false;
     for (size_t i = 0; i < n && !s->found; i++)
         if (allows(operations[i], ACL_DESCRIBE)) s->found = s->versions[i];
     return !s->found;

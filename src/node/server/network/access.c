@@ -234,12 +234,20 @@ static size_t write_key(uint8_t key[KEY_MAX], const struct acl_question *q) {
     return add_text(key, at, q->name);
 }
 
+/* Nothing that a client says about itself has a part in this, so it cannot keep a denial out of the log. */
+static enum log_level level_of(enum access_why why, bool allowed) {
+    if (why == ACCESS_LOOK) return LOG_TRACE;
+    if (allowed || why == ACCESS_FOUND) return LOG_DEBUG;
+    return why == ACCESS_ASKED ? LOG_INFO : LOG_TRACE;
+}
+
+/* In the metrics, as in the log, a client is denied only what it has asked for. */
+static bool is_counted(enum access_why why, bool allowed) { return allowed || why == ACCESS_ASKED; }
+
 static bool decide(const struct authorizer *a, struct request *r, const struct acl_question *q, int32_t uses,
                    enum access_why why) {
     struct verdict v = authorizer_decide(a, q);
-    enum log_level level = why == ACCESS_LOOK || (why == ACCESS_FILTER && !v.allowed) ? LOG_TRACE
-                           : v.allowed                                                ? LOG_DEBUG
-                                                                                      : LOG_INFO;
+    enum log_level level = level_of(why, v.allowed);
     if (log_is_wanted(level, "authorizer")) audit_add(r->node->access->audit, level, r, q, &v, uses);
     if (!v.allowed && why == ACCESS_ASKED)
         complain_of_denial(r, q->operation, q->type, q->name, v.is_reserved);
@@ -257,7 +265,8 @@ bool access_check(struct request *r, enum acl_operation op, enum acl_resource ty
         struct authorizer *now = newest(a, &version);
         bool allowed = decide(now, r, &q, uses, why);
         authorizer_unref(now);
-        atomic_fetch_add_explicit(&a->elsewhere[allowed], 1, memory_order_relaxed);
+        if (is_counted(why, allowed))
+            atomic_fetch_add_explicit(&a->elsewhere[allowed], 1, memory_order_relaxed);
         return allowed;
     }
     uint8_t key[KEY_MAX];
@@ -265,7 +274,7 @@ bool access_check(struct request *r, enum acl_operation op, enum acl_resource ty
     struct allowed *slot = n ? &c->slots[hash_bytes(key, n, c->seed) % CACHED] : NULL;
     bool known = slot && slot->version == c->version && slot->len == n && !memcmp(slot->key, key, n);
     bool allowed = known || decide(c->authorizer, r, &q, uses, why);
-    counter_add(&c->decided[allowed], 1);
+    if (is_counted(why, allowed)) counter_add(&c->decided[allowed], 1);
     if (known || !allowed) return allowed;
     if (slot) {
         slot->version = c->version;

@@ -21,7 +21,7 @@ struct strbuf;
 /* How a decision is logged: did the client name the resource, or is a list being filtered? */
 enum access_why {
     ACCESS_ASKED,  /* a denial is logged at INFO, an allowance at DEBUG */
-    ACCESS_FOUND,  /* logged likewise, but the client did not name it: a denial is not noted as a refusal */
+    ACCESS_FOUND,  /* the client did not name it: both at DEBUG, where Kafka logs a denial at INFO */
     ACCESS_FILTER, /* a list is filtered (logIfDenied=false): denials at TRACE */
     ACCESS_LOOK,   /* only to say what is allowed: both at TRACE */
 };

@@ -5,6 +5,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "client/admin/access/hidden.h"
 #include "client/schemas/schema_store.h"
 #include "kafka/record/murmur2.h"
 #include "kafka/security/own_names.h"
@@ -255,16 +256,26 @@ static uint32_t oid_of_topic(const struct sql_snapshot *snapshot, const char *to
 /* ---- finding ---- */
 
 /* The store does not tell a lack of rights from other failures. */
+static bool is_denied_schemas(struct sql_snapshot *snapshot) {
+    struct sql_cluster *cluster = &snapshot->tables->cluster;
+    struct pooled_client *pooled = pooled_client_take(&cluster->pool);
+    struct kstr name = KSTR(SCHEMAS_TOPIC);
+    bool is_hidden = !hidden_move_last(&pooled->admin, ACL_TOPIC, &name, 1);
+    pooled_client_return(pooled);
+    if (is_hidden) return true;
+
+    struct sql_topic *topic;
+    struct sql_error error = {0};
+    if (sql_topic_find(cluster, SCHEMAS_TOPIC, &snapshot->arena, &topic, &error))
+        return !strcmp(error.state, "42501");
+    return topic && !topic->may_read;
+}
+
 static void note_registry_failure(struct sql_snapshot *snapshot, const char *why) {
     struct sql_error *noted = &snapshot->tables->registry_error;
     if (*noted->state && !strcmp(noted->detail, why)) return;
 
-    struct sql_topic *topic;
-    bool is_denied =
-        sql_topic_find(&snapshot->tables->cluster, SCHEMAS_TOPIC, &snapshot->arena, &topic, noted)
-            ? !strcmp(noted->state, "42501")
-            : topic && !topic->may_read;
-    if (is_denied) {
+    if (is_denied_schemas(snapshot)) {
         sql_fail(noted, "42501", "permission denied to read schemas");
         sql_add_hint(
             noted,
