@@ -159,6 +159,15 @@ def clear_leaves_nothing_for_the_next_test() -> None:
         check_clear(kafka)
     with ottla.Cluster(3, settings) as kafka:
         check_clear(kafka)
+
+        # The fixture clears right after a restart, while coordinators may still be loading.
+        for node in (1, 2, 3):
+            abandon_clients(kafka)
+            kafka.kill_node(node)
+            kafka.start_all()
+            kafka.clear()
+            equal(state_of(kafka)["groups"], [], f"the groups after a restart of node {node}")
+
         kafka.kill_node(3)
         kafka.clear()
 
