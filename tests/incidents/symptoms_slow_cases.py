@@ -165,8 +165,11 @@ def connections_are_closed() -> None:
             scene.all_name("NewClientsRefused", saying="speaks TLS")
             check("frame" not in scene.ottla("cluster", "health"), "a port scan is a finding")
 
+        scene.ottla("config", "set", "broker", "default", "plugin.token=hunter2")
         with clients(scene.bootstrap, shop=lambda c: (ask_for_leaders(c, "t"), produce(c, "t", [b"x" * 60000]))):
             scene.all_name("ConnectionsRefused", ["client", "shop"], saying="socket.request.max.bytes")
+            told = str(scene.nodes[1].ask("DescribeCauses", 0, wantsSymptoms=True))
+            check("plugin.token" in told and "hunter2" not in told, f"a setting that may be secret: {told}")
         scene.all_clear()
 
 
@@ -232,6 +235,44 @@ def a_listener_is_full() -> None:
         found = await_finding(broker.bootstrap, "ConnectionsRefused")
         run([ottla_binary(), *found["command"].split()[1:], "-b", broker.bootstrap])
         wait_for(lambda: "ConnectionsRefused" not in findings_of(broker.bootstrap), "its end", PATIENCE, 0.5)
+
+
+@case(needs=(), seconds=300)
+def a_transaction_that_cannot_end_is_told_from_busy_ones() -> None:
+    """Both producers begin a transaction right behind the end of the last. Markers never reach the topic whose broker is frozen."""
+    settings: dict[str, Any] = {"broker.session.timeout.ms": HOUR_MS, "auto.create.topics.enable": "false"}
+    with Nodes(BOTH, "broker", "broker", **settings) as nodes, wire.Connection(nodes[1].bootstrap) as c:
+        for topic, leader in {"__transaction_state": 1, "busy": 2, "stuck": 3}.items():
+            create(c, topic, -1, replicationFactor=-1, assignments=[{"partitionIndex": 0, "brokerIds": [leader]}])
+
+        def producer(name: str) -> Action:
+            def begin() -> dict | None:
+                answer = c.call("InitProducerId", 4, transactionalId=name, transactionTimeoutMs=600_000)
+                return None if answer["errorCode"] else answer
+
+            ids = wait_for(begin, "a producer id")
+            add = {"v3AndBelowTransactionalId": name, "v3AndBelowProducerId": ids["producerId"], "v3AndBelowProducerEpoch": ids["producerEpoch"],
+                   "v3AndBelowTopics": [{"name": name, "partitions": [0]}]}  # fmt: skip
+
+            def transact(own: wire.Connection) -> None:
+                if own.call("AddPartitionsToTxn", 3, **add)["resultsByTopicV3AndBelow"][0]["resultsByPartition"][0]["partitionErrorCode"]:
+                    return
+                own.send("EndTxn", 3, transactionalId=name, producerId=ids["producerId"], producerEpoch=ids["producerEpoch"], committed=True)
+                own.send("AddPartitionsToTxn", 3, **add)
+                own.receive()
+                own.receive()
+
+            return transact
+
+        def ask(own: wire.Connection) -> None:
+            ask_for_leaders(own, "ordres")
+
+        nodes[3].freeze()
+        with clients(nodes[1].bootstrap, busy=producer("busy"), stuck=producer("stuck"), typo=ask), clients(nodes[2].bootstrap, typo=ask):
+            check_says(await_finding(nodes[1].bootstrap, "MetadataRefused"), "from brokers 1,2")
+            found = await_finding(nodes[1].bootstrap, "RequestsRefused")
+            check_says(found, "transactional id stuck got CONCURRENT_TRANSACTIONS")
+            check("busy" not in found["problem"], found["problem"])
 
 
 if __name__ == "__main__":

@@ -143,6 +143,9 @@ static const char *advise_on_wait(struct look *l, const struct seen_symptom *s) 
 const char *symptom_advice(struct look *l, const struct seen_symptom *s) {
     const struct seen_change *change = s->change && s->change->explains ? s->change : NULL;
     const char *undo = change ? undo_command(l, change) : NULL;
+    if (undo && s->kind == SYMPTOM_THROTTLED)
+        return look_text(
+            l, "%s  # undoes the change; a client sits out its present delay, unless you restart it", undo);
     if (undo)
         return look_text(l, "%s  # undoes the change; if it was intended, adapt the clients instead", undo);
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/end_txn.h"
 #include "api/produce.h"
 #include "base/mem.h"
 #include "client/client.h"
@@ -220,6 +221,7 @@ static bool is_worth_telling(const struct request *r, int16_t code) {
     case KERR_REBALANCE_IN_PROGRESS:
     case KERR_STALE_MEMBER_EPOCH:
     case KERR_DUPLICATE_SEQUENCE_NUMBER:
+    case KERR_OPERATION_NOT_ATTEMPTED:
     case KERR_ELECTION_NOT_NEEDED: return false;
     case KERR_GROUP_ID_NOT_FOUND:
         return r->handler->key == API_CONSUMER_GROUP_HEARTBEAT; /* tools try each kind */
@@ -361,9 +363,12 @@ void complain_of_response(const struct request *r, const void *response) {
     if (r->handler->listener != API_BROKER || key == API_API_VERSIONS || key == API_SASL_HANDSHAKE ||
         key == API_SASL_AUTHENTICATE)
         return;
+    if (key == API_END_TXN && !((const struct end_txn_response *)response)->error_code)
+        experience_note_transaction_end(r);
+
     if (!r->net->plans) r->net->plans = xcalloc(1, sizeof *r->net->plans);
     struct complaint_plans *plans = r->net->plans;
-    if (!plans->is_made[key]) plans->of[key] = error_plan_new(api_find(key)->response->shape);
+    if (!plans->is_made[key]) plans->of[key] = error_plan_new(api_find(key)->response->shape, true);
     plans->is_made[key] = true;
     if (plans->of[key])
         search(&(struct search){r, EVENTS_OF_RESPONSE, SYMPTOMS_OF_RESPONSE}, plans->of[key], response, NULL);

@@ -21,8 +21,8 @@ struct error_plan {
     } branches[PLAN_BRANCHES];
 };
 
-/* NULL: there are no errors in it. */
-struct error_plan *error_plan_new(const struct shape *s);
+/* NULL: there are no errors in it. all_names: also partitionErrorCode and acknowledgeErrorCode. */
+struct error_plan *error_plan_new(const struct shape *s, bool all_names);
 void error_plan_free(struct error_plan *p); /* NULL is allowed */
 
 /* The structs of a branch in x: the first, or NULL; *n: how many follow each other. */

@@ -75,15 +75,15 @@ bool experience_classify(const struct request *r, int16_t code, enum symptom_kin
     case KERR_STALE_MEMBER_EPOCH:
     case KERR_DUPLICATE_SEQUENCE_NUMBER:
     case KERR_OPERATION_NOT_ATTEMPTED: return false;
-    case KERR_CONCURRENT_TRANSACTIONS: *kind = SYMPTOM_RETRIED; return key == API_INIT_PRODUCER_ID;
     case KERR_GROUP_ID_NOT_FOUND: return key != API_OFFSET_FETCH;
 
     /* Whoever lists topics is told of each partition without a leader, and may not need it. */
     case KERR_LEADER_NOT_AVAILABLE:
     case KERR_REPLICA_NOT_AVAILABLE: return key != API_METADATA;
 
-    /* Clients get over these by themselves, although they do not simply retry. Each follows a failover. */
+    /* Clients get over these by themselves, and a failover may cause them. */
     case KERR_OFFSET_OUT_OF_RANGE:
+    case KERR_CONCURRENT_TRANSACTIONS:
     case KERR_OUT_OF_ORDER_SEQUENCE_NUMBER:
     case KERR_ILLEGAL_GENERATION:
     case KERR_FENCED_MEMBER_EPOCH:
@@ -163,6 +163,16 @@ uint64_t experience_note(const struct request *r, enum symptom_kind kind, struct
     if (is_of_services(&e)) return 0;
 
     return symptoms_note(r->node->symptoms, &(struct occurrence){kind, activity, e, loop_now(r->net->loop)});
+}
+
+void experience_note_transaction_end(const struct request *r) {
+    if (!experience_activity(r)) return;
+
+    struct event e = event_new(EVENTS_REFUSAL, kerr_name(KERR_CONCURRENT_TRANSACTIONS));
+    e.resource_type = ACL_TRANSACTIONAL_ID;
+    e.resource = coordinator_key(r, "transactionalId");
+    if (r->who) e.user = (struct kstr){r->who->name, r->who->len};
+    symptoms_end(r->node->symptoms, &(struct occurrence){SYMPTOM_RETRIED, ACTIVITY_TRANSACTION, e});
 }
 
 /* ---- connections ---- */

@@ -19,6 +19,9 @@ int64_t experience_delay(const struct request *r);
 
 /* The event's resource is the topic, if there is one. Returns the symptom's key, or 0. */
 uint64_t experience_note(const struct request *r, enum symptom_kind kind, struct event event);
+/* An EndTxn has succeeded. A busy producer gets CONCURRENT_TRANSACTIONS at the start of every transaction, so
+ * that error is a symptom only while none ends. */
+void experience_note_transaction_end(const struct request *r);
 
 /* Loop thread: one of the first requests of a connection has arrived. */
 void experience_remember_client(const struct request *r);

@@ -120,7 +120,7 @@ static struct api_measures *of_api(struct measures *m, const struct request *r) 
     struct api_measures *a = atomic_load_explicit(&m->apis[index], memory_order_relaxed);
     if (a) return a;
     a = xcalloc(1, sizeof *a);
-    a->plan = error_plan_new(api_find(r->handler->key)->response->shape);
+    a->plan = error_plan_new(api_find(r->handler->key)->response->shape, false);
     atomic_store_explicit(&m->apis[index], a, memory_order_release);
     return a;
 }

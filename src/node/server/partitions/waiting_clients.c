@@ -1,6 +1,7 @@
 #include "node/server/partitions/waiting_clients.h"
 
 #include "base/container_of.h"
+#include "base/io/socket.h"
 #include "node/replica/brokers.h"
 #include "node/replica/leader.h"
 #include "node/replica/replicas.h"
@@ -48,7 +49,8 @@ static void note_waiting_part(const struct request *r, const struct awaited *par
 }
 
 static void note_connection(struct net *net, const struct connection *c) {
-    if (c->throttled && c->throttle_symptom)
+    /* A throttled connection is not read, so it may stay for long after its client has gone. */
+    if (c->throttled && c->throttle_symptom && !socket_peer_ended(c->stream.fd))
         symptoms_prolong(net->node->symptoms, c->throttle_symptom, loop_now(net->loop));
 
     /* Later requests wait for the first. */

@@ -174,6 +174,15 @@ uint64_t symptoms_note(struct symptoms *all, const struct occurrence *o) {
     return key;
 }
 
+void symptoms_end(struct symptoms *all, const struct occurrence *o) {
+    uint64_t key = key_of(all, o);
+
+    mutex_lock(&all->lock);
+    struct symptom *s = find_symptom(all->tables[o->activity], key);
+    if (s) s->streak = (struct streak){.kind = o->kind};
+    mutex_unlock(&all->lock);
+}
+
 void symptoms_prolong(struct symptoms *all, uint64_t key, int64_t now_ms) {
     mutex_lock(&all->lock);
     for (int a = 0; a < ACTIVITIES; a++) {

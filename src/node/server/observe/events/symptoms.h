@@ -48,6 +48,8 @@ void symptoms_free(struct symptoms *all); /* NULL is allowed */
 
 /* Copies what it needs. Returns the symptom's key, or 0 if `all` is NULL. */
 uint64_t symptoms_note(struct symptoms *all, const struct occurrence *occurrence);
+/* Ends the streak that this occurrence would continue. */
+void symptoms_end(struct symptoms *all, const struct occurrence *occurrence);
 /* A client is still connected, and still waits for the end of the throttle with this key. */
 void symptoms_prolong(struct symptoms *all, uint64_t key, int64_t now_ms);
 /* Copies the symptoms that are not over. NULL: the arena is full. */
