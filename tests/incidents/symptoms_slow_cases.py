@@ -226,6 +226,19 @@ def a_deleted_acl_is_shown_only_to_those_who_may_see_it() -> None:
 
 
 @case(needs=(), seconds=300)
+def one_long_throttle_ends_with_its_client() -> None:
+    with Nodes(BOTH) as nodes:
+        to = nodes[1].bootstrap
+        run([ottla_binary(), "quota", "set", "--client-id", "shop", "producer_byte_rate=1", "-b", to])
+        with wire.Connection(to, "shop") as c:
+            create(c, "t")
+            produce(c, "t", [b"x" * 5000])
+            send(c, "t", acks=1)
+            check_says(await_finding(to, "WritesSlow"), "shop at", "the quota was set to 1")
+        wait_for(lambda: "WritesSlow" not in findings_of(to), "its end", PATIENCE, 0.5)
+
+
+@case(needs=(), seconds=300)
 def a_listener_is_full() -> None:
     with sasl.Guarded().start() as broker, ExitStack() as stack:
         run([ottla_binary(), "config", "set", "broker", "1", "listener.name.guarded.max.connections=1", "-b", broker.bootstrap])

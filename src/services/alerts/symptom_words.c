@@ -85,9 +85,8 @@ const char *symptom_evidence(struct look *l, const struct seen_symptom *s) {
                                  name_clients(l, s), describe_experience(l, s));
     if (!s->change) return text;
 
-    return look_text(l, "%s; %s %s ago%s", text, describe_change(l, s->change),
-                     look_duration(l, s->change->ago_ms),
-                     s->change->explains ? "" : ", which may be related");
+    return look_text(l, "%s; %s ago, %s%s", text, look_duration(l, s->change->ago_ms),
+                     describe_change(l, s->change), s->change->explains ? "" : ", which may be related");
 }
 
 /* ---- the advice ---- */

@@ -99,6 +99,10 @@ static void silence(struct request *r, struct meter *m, int32_t ms) {
     loop_timer_set(r->net->loop, &t->timer, until);
 }
 
+bool throttle_is_outdated(const struct connection *c) {
+    return c->throttle && c->throttle->generation != quotas_generation(&c->net->node->network->quotas);
+}
+
 void throttle_tell(struct request *r) {
     int at = r->handler->throttle_at;
     if (at < 0 || !r->out) return;

@@ -35,6 +35,8 @@ void throttle_handled(struct request *r);
 void throttle_finish(struct request *r);
 /* Writes the request's throttle_ms into its answer, unless that already has a longer one. */
 void throttle_tell(struct request *r);
+/* Have quotas changed since the connection's last request? */
+bool throttle_is_outdated(const struct connection *c);
 /* Time of the loop that belongs to no single request of the connection: writing, sending. throttle_clock: the
  * time now, or 0 when it is not needed. */
 int64_t throttle_clock(const struct connection *c);

@@ -9,12 +9,14 @@
 #include "node/server/network/connection.h"
 #include "node/server/network/experience.h"
 #include "node/server/network/net.h"
+#include "node/server/network/throttle.h"
 #include "node/server/node.h"
 #include "node/server/observe/events/symptoms.h"
 #include "node/server/partitions/commit_wait.h"
 #include "node/storage/log.h"
 
 enum { PARTS_MAX = 64 }; /* that are examined of one request */
+enum { CLIENT_TIMEOUT_MS = 60000 };
 
 struct tour {
     struct mail mail;
@@ -48,10 +50,16 @@ static void note_waiting_part(const struct request *r, const struct awaited *par
     complain_of_waiting(r, (struct kstr){replica->topic->name, replica->topic->name_len}, follower);
 }
 
+/* A throttled connection is not read, so it may stay for long after its client has gone. If its socket is
+ * full, not even the close arrives. Once the quota may have been raised, the client is believed to wait only
+ * until its request would time out. */
+static bool sits_out_throttle(const struct connection *c) {
+    if (!c->throttled || !c->throttle_symptom || socket_peer_ended(c->stream.fd)) return false;
+    return !throttle_is_outdated(c) || loop_now(c->net->loop) - c->active_ms < CLIENT_TIMEOUT_MS;
+}
+
 static void note_connection(struct net *net, const struct connection *c) {
-    /* A throttled connection is not read, so it may stay for long after its client has gone. */
-    if (c->throttled && c->throttle_symptom && !socket_peer_ended(c->stream.fd))
-        symptoms_prolong(net->node->symptoms, c->throttle_symptom, loop_now(net->loop));
+    if (sits_out_throttle(c)) symptoms_prolong(net->node->symptoms, c->throttle_symptom, loop_now(net->loop));
 
     /* Later requests wait for the first. */
     const struct request *r = c->first;
