@@ -6,6 +6,7 @@ import pathlib
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from lib.backups import folder_backup
 from lib.broker import ottla_binary
 from lib.case import case, case_folder, check, equal, main, run, wait_for
 from lib.connect import PATIENCE, ConnectWeb
@@ -131,6 +132,26 @@ def without_the_note_their_marks_keep_the_topics_out_of_copies():
         for said in saved, linked, previewed, promoted:
             check(all(f"'{topic}'" in said for topic in RENAMED.values()), f"not all topics are named: {said}")
         equal((has_secret(store), "connect-" in command(standby, "topic", "list").stdout), (False, False), "the token and the mirrors")
+
+
+@case(needs=(), seconds=300)
+def a_marked_topic_is_not_taken_for_deleted():
+    with sites({}, {}) as (source, target, hook), folder_backup() as carried, folder_backup() as whole:
+        create(source, "orders", "first")
+        with workers(source) as web:
+            add_sink(source, web, hook)
+        carried.create(source)
+        forget_names(source)
+        whole.create(source, "--topics", "|".join([".*", *RENAMED.values()]))
+
+        for backup, kept in (whole, "3 topics"), (carried, "the services"):
+            backup.create(source)
+            check("no longer exists" not in backup.warnings, backup.warnings)
+            backup.run("prune", "--keep", 1)
+            backup.said(f"the last backup of {kept}")
+
+        whole.restore(target)
+        whole.said("the connectors in them: 'connect-config'")
 
 
 @case(needs=(), seconds=300)

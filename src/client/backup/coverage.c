@@ -33,13 +33,14 @@ static void sort_topics(struct covered_topics *topics) {
 /* A point's selection, compiled. An expression that cannot be compiled selects nothing. */
 struct selector {
     struct backup_selection selection;
+    struct point_names marked;
     struct regex *regex; /* the caller frees it */
     bool is_broken;
 };
 
 static struct selector compile_selection(const struct point *point) {
     const char *text = point->selection.topics;
-    struct selector selector = {.selection.without = point->selection.without};
+    struct selector selector = {.selection.without = point->selection.without, .marked = point->marked};
     selector.is_broken = text && regex_compile(text, strlen(text), &selector.regex, NULL);
     selector.selection.topics = selector.regex;
     selector.selection.offline = point->selection.offline;
@@ -49,7 +50,8 @@ static struct selector compile_selection(const struct point *point) {
 }
 
 static bool selects(const struct selector *selector, const char *topic) {
-    return !selector->is_broken && backup_selects(&selector->selection, topic);
+    return !selector->is_broken && !point_names_have(&selector->marked, topic) &&
+           backup_selects(&selector->selection, topic);
 }
 
 /* The sums stay in range whatever a point claims. */
@@ -156,7 +158,7 @@ static bool point_has_services(const struct point *point) {
 static unsigned parts_left_out(const struct point *point) {
     bool has_unread_services = point->services && (strstr(point->services, UNREAD_ENTRY("topics")) ||
                                                    strstr(point->services, UNREAD_ENTRY("catalog")));
-    bool lacks_services = has_unread_services || point->selection.offline.n;
+    bool lacks_services = has_unread_services || point->selection.offline.n || point->marked.n;
     return point->selection.without | (lacks_services ? BACKUP_SERVICES : 0);
 }
 

@@ -14,7 +14,7 @@
 /* Why the latest point lacks a topic. The values are bits. */
 enum absence {
     ABSENCE_NONE = 0,
-    ABSENCE_LEFT_OUT = 1,    /* by --topics or --without, or because it was offline */
+    ABSENCE_LEFT_OUT = 1,    /* by --topics or --without, or because it was offline or marked */
     ABSENCE_LOST = 2,        /* together with most other topics; a much smaller topic may have its name */
     ABSENCE_UNEXPLAINED = 4, /* an older ottla has not noted whether it was deleted or left out */
     ABSENCE_ANY = 7,

@@ -80,6 +80,7 @@ static int report_missing_topics(struct backup *backup, const struct backup_sele
 
     point_each (topic, &base->topics) {
         if (!backup_selects(selection, topic->name) || point_find_topic(point, topic->name)) continue;
+        if (point_names_have(&point->marked, topic->name)) continue;
         if (!has_asked) read_only = read_only_ask(&backup->main.admin);
         has_asked = true;
 

@@ -33,6 +33,15 @@ void omissions_warn_of_topic(struct backup *backup, const struct backup_selectio
                 topic);
 }
 
+void omissions_warn_of_marked(struct backup *backup, const struct backup_selection *selection,
+                              const struct point *point) {
+    struct naming topics = {backup, "this restore point lacks these topics, and the connectors in them"};
+    point_each (name, &point->marked) {
+        if (backup_selects(selection, *name)) naming_add(&topics, "'%s'", *name);
+    }
+    naming_flush(&topics);
+}
+
 void omissions_warn_of_group_settings(struct backup *backup, const struct backup_selection *selection) {
     if (selection->topics || selection->without & BACKUP_GROUPS) return;
 

@@ -10,6 +10,9 @@ void omissions_warn_of_unmatched(struct backup *backup, const struct backup_sele
 /* Names the topic if it is an application's, and only the "__" of its name keeps it out of the point. */
 void omissions_warn_of_topic(struct backup *backup, const struct backup_selection *selection,
                              const char *topic);
+/* For a restore: names the selected topics that the point has left out because of their marks. */
+void omissions_warn_of_marked(struct backup *backup, const struct backup_selection *selection,
+                              const struct point *point);
 /* Asks the cluster for the groups with settings of their own, and names them. */
 void omissions_warn_of_group_settings(struct backup *backup, const struct backup_selection *selection);
 

@@ -256,15 +256,19 @@ static void print_quota(struct json *j, const struct point_quota *quota) {
     json_close(j, '}');
 }
 
+static void print_names(struct json *j, const char *key, const struct point_names *names) {
+    if (!names->n) return;
+
+    json_open_member(j, key, '[');
+    point_each (name, names) json_text(j, NULL, *name);
+    json_close(j, ']');
+}
+
 static void print_selection(struct json *j, const struct point_selection *selection) {
     json_open_member(j, "selection", '{');
     if (selection->topics) json_text(j, "topics", selection->topics);
     json_int(j, "without", selection->without);
-    if (selection->offline.n) {
-        json_open_member(j, "offline", '[');
-        point_each (name, &selection->offline) json_text(j, NULL, *name);
-        json_close(j, ']');
-    }
+    print_names(j, "offline", &selection->offline);
     json_close(j, '}');
 }
 
@@ -279,6 +283,7 @@ void point_print(const struct point *point, struct strbuf *text) {
     json_text(&j, "cluster_id", point->cluster_id);
     if (point->is_atomic) json_bool(&j, "atomic", true);
     if (point->selection.is_known) print_selection(&j, &point->selection);
+    print_names(&j, "marked", &point->marked);
     if (point->is_accepted_smaller) json_bool(&j, "accepted_smaller", true);
 
     json_open_member(&j, "topics", '[');
@@ -489,14 +494,14 @@ static struct point_quota read_quota(struct parser *parser, const struct jvalue 
     return quota;
 }
 
-static struct point_names read_offline(struct parser *parser, const struct jvalue *selection) {
+static struct point_names read_names(struct parser *parser, const struct jvalue *object, const char *key) {
     struct point_names names = {0};
-    const struct jvalue *all = jvalue_get(selection, "offline");
-    if (!all || !read_member(parser, selection, "offline", J_ARRAY)) return names;
+    const struct jvalue *all = jvalue_get(object, key);
+    if (!all || !read_member(parser, object, key, J_ARRAY)) return names;
 
     names.at = arena_calloc(&parser->point->texts, (size_t)all->len + 1, sizeof *names.at);
     ASSERT(names.at);
-    each_item(item, parser, selection, "offline") {
+    each_item(item, parser, object, key) {
         const char *name = read_text(parser, item);
         require(parser, point_topic_name_is_legal(name), "a topic has an illegal name");
         require(parser, !names.n || strcmp(names.at[names.n - 1], name) < 0, "its topics are not in order");
@@ -513,7 +518,7 @@ static struct point_selection read_selection(struct parser *parser, const struct
         .is_known = true,
         .topics = topics ? read_text(parser, topics) : NULL,
         .without = (unsigned)read_number(parser, jvalue_get(value, "without"), 0, INT32_MAX),
-        .offline = read_offline(parser, value),
+        .offline = read_names(parser, value, "offline"),
     };
 }
 
@@ -538,6 +543,7 @@ static void read_point(struct parser *parser, const struct jvalue *root) {
     point->cluster_id = read_text(parser, jvalue_get(root, "cluster_id"));
     point->is_atomic = jvalue_is(jvalue_get(root, "atomic"), J_TRUE);
     point->selection = read_selection(parser, jvalue_get(root, "selection"));
+    point->marked = read_names(parser, root, "marked");
     point->is_accepted_smaller = jvalue_is(jvalue_get(root, "accepted_smaller"), J_TRUE);
 
     const char *previous = "";

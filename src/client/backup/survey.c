@@ -194,6 +194,10 @@ static void drop_leaders(struct leader_list *leaders, const char *topic) {
 /* Rule 4 of client/services/renamed.h. */
 static int drop_marked_topics(struct backup *backup, const struct backup_selection *selection,
                               struct point *point, struct leader_list *leaders) {
+    struct point_names *marked = &point->marked;
+    marked->at = arena_calloc(&point->texts, (size_t)point->topics.n + 1, sizeof *marked->at);
+    ASSERT(marked->at && !marked->n);
+
     int kept = 0;
     vec_each (topic, &point->topics) {
         if (!is_marked(topic) || renamed_is_listed(selection->topics_text, kstr_of(topic->name))) {
@@ -202,6 +206,7 @@ static int drop_marked_topics(struct backup *backup, const struct backup_selecti
         }
 
         backup_warn(backup, "the topic '%s' is not saved: " RENAMED_LEFT_OUT, topic->name);
+        marked->at[marked->n++] = topic->name;
         drop_leaders(leaders, topic->name);
         vec_free(&topic->configs);
         vec_free(&topic->partitions);
