@@ -13,8 +13,8 @@ import tempfile
 from unittest import mock
 
 from lib import records, tiering
-from lib.broker import free_port
-from lib.case import ROOT, case, check, equal, main, wait_for
+from lib.broker import free_port, ottla_binary
+from lib.case import ROOT, case, check, equal, main, run, wait_for
 from lib.nodes import BOTH, Nodes
 from lib.tiering import BATCH_BYTES, Partition, configure, objects, restore_snapshot, start, stop, take_snapshot, tiered, value_of
 from link_cli import command
@@ -688,6 +688,40 @@ def a_snapshot_is_older_than_all_that_the_store_has():
 
         equal(configure(node, "expired", remote_storage_enable="true", retention_ms=86400000), 0, "turning on")
         has_records(expired, range(6, 10))
+
+
+@case(needs=(), seconds=300)
+def wrong_times_destroy_neither_history():
+    """After a snapshot, `slow` takes a write by clocks that are behind, and the files of `copied` look new."""
+    with tiered() as nodes:
+        node, copied = nodes[1], filled(nodes, "copied", 3)
+        slow = Partition(nodes, "slow", remote_storage_enable="false", segment_ms=1 << 60)
+        slow.write(3)
+        with stopped(nodes):
+            snapshot = take_snapshot(node)
+        equal(configure(node, "slow", remote_storage_enable="true"), 0, "turning on")
+        for p in (slow, copied):
+            leave_only_later_records(p)
+        before = objects(nodes.store)
+
+        with stopped(nodes):
+            restore_snapshot(node, snapshot)
+            for path in copied.files(node):
+                os.utime(path)
+        await_finding(nodes, "TierForgotten", "than copied:0")
+
+        slow.produce(records.batch([b"%-400s" % b"other"], now=1000))
+        for path in slow.files(node):
+            os.utime(path, (1, 1))
+        equal(configure(node, "slow", remote_storage_enable="true"), 0, "turning on")
+        has_records(slow, range(6, 10))
+
+        advice = await_finding(nodes, "RecordsLost", "slow:0")["mend"]
+        saved = {offset: value for offset, _, value, *_ in records.records_of(pathlib.Path(advice.split()[-1]).read_bytes())}
+        equal(saved.get(3), b"%-400s" % b"other", "the acknowledged record in the file that health names")
+        check("ottla log dump" in advice, advice)
+        run([ottla_binary(), "log", "dump", advice.split()[-1]])
+        check(set(before) <= set(objects(nodes.store)), "objects were deleted")
 
 
 @case(needs=(), seconds=300)

@@ -131,12 +131,18 @@ const char *damage_next_step(struct admin *a, const struct scrub_logs_response_r
                          "`ottla log dump` reads the records from this file on that node; produce "
                          "them again, and then delete it to acknowledge the loss: %s",
                          admin_cstr(a, range->file)));
-    if (range->state == DAMAGE_LOST)
+    if (damage_is_lost_tail(range))
         return or_empty(arena_printf(
             &a->arena,
-            "produce the records again if you can; to acknowledge the loss, delete the "
-            "file%s on that node: %s",
-            damage_is_lost_tail(range) ? "" : " with the damaged bytes", admin_cstr(a, range->file)));
+            "produce the records again if you can. If this file on that node is not empty, `ottla log dump` "
+            "reads earlier records from it that the store lacks; delete it to acknowledge the loss: %s",
+            admin_cstr(a, range->file)));
+    if (range->state == DAMAGE_LOST)
+        return or_empty(
+            arena_printf(&a->arena,
+                         "produce the records again if you can; to acknowledge the loss, delete the "
+                         "file with the damaged bytes on that node: %s",
+                         admin_cstr(a, range->file)));
     if (range->from_offset == range->to_offset) return "if this lasts, see that node's log";
     if (kstr_is(range->topic, "__cluster_metadata"))
         return "the next snapshot repairs it; if this lasts, see that node's log";

@@ -43,6 +43,7 @@ struct check {
     bool is_suspect;        /* by the log alone, it may have lost records */
     bool was_out_of_sync;   /* when it was elected */
     bool keeps_its_log;     /* whatever the store has */
+    bool is_judged_by_age;  /* the store has nothing to compare its last batch with */
 
     struct stored_segment_ids stored;
     struct remote_list listed; /* by the metadata, as far as this node has read it */
@@ -267,6 +268,7 @@ static int contradicts_log(struct check *c, const struct remote_found *later, bo
     }
 
     *contradicts = unlisted_differs || (listed_differs && !has_own_copy) || last >= c->unchecked_from;
+    c->is_judged_by_age = !*contradicts && !has_own_copy;
     return *contradicts ? 0 : is_newer_than(c, later, has_own_copy ? &own_copy : NULL, contradicts);
 }
 
@@ -353,15 +355,20 @@ static int reach_epoch(struct check *c, int32_t wanted, int32_t least) {
     return 0;
 }
 
-/* With the log's lock. The log is about to go on at this offset. */
-static int report_lost_tail(const struct check *c, int64_t offset, int64_t now_ms) {
+/* With the log's lock. The log is about to go on at this offset, and was copied up to `stored_to`. */
+static int give_up_tail(const struct check *c, int64_t offset, int64_t stored_to, int64_t now_ms) {
     struct log *log = c->tier->replica->log;
     int64_t end = c->view.log.end;
 
     /* A mirror's source still has it, and a log that knows its end may have lost nothing. */
     bool has_lost = !mirror_state_is_mirror(c->view.mirror) && offset != end;
-    int err = has_lost ? log_note_lost_tail(log, offset, end > offset ? end : offset + 1, now_ms) : 0;
+
+    /* Wrong clocks make new records look old, so those stay with the report, whatever their size. */
+    bool may_be_new = has_lost && c->is_judged_by_age;
+    int64_t lost_to = end > offset ? end : offset + 1;
+    int err = has_lost ? log_note_lost_tail(log, offset, lost_to, may_be_new ? stored_to : end, now_ms) : 0;
     if (err) return err;
+    if (!may_be_new) log_put_aside(log, stored_to, now_ms, "the log goes on after tiered storage");
 
     LOG_AT(
         has_lost ? LOG_ERROR : LOG_WARN, "tiering",
@@ -378,12 +385,10 @@ static int replace_log(struct check *c, const struct lineage *lineage, struct fi
 
     log_lock(p->log);
     log_await_flush(p->log); /* */
-    int err = is_as_checked(c) ? report_lost_tail(c, lineage->local_start, now_ms) : OE_NOT_LEADER;
-    if (!err) {
-        log_put_aside(p->log, stored_to, now_ms, "the log goes on after tiered storage");
+    int err = is_as_checked(c) ? give_up_tail(c, lineage->local_start, stored_to, now_ms) : OE_NOT_LEADER;
+    if (!err)
         err = replica_go_on_after_store(p, lineage, producers ? memory_file_bytes(producers) : NULL,
                                         producers ? (size_t)file_size(producers) : 0, now_ms);
-    }
     p->store.wants_job = true;
     log_unlock(p->log);
 

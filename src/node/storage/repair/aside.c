@@ -219,17 +219,6 @@ int aside_keep_lost(struct log *l, const struct aside_bytes *bytes, int64_t from
     return err;
 }
 
-/* The same offsets may be lost twice, so an earlier file does not stand for this one. */
-int log_note_lost_tail(struct log *l, int64_t from, int64_t to, int64_t now_ms) {
-    struct aside_file f = {
-        .records = {.from = from, .to = to, .time_ms = now_ms}, .lost = true, .is_tail = true};
-    struct file *file = NULL;
-    ASSERT(from < to);
-
-    int err = begin_file(l, &f, &file);
-    return end_file(l, &f, file, err);
-}
-
 /* ---- what is cut ---- */
 
 /* A file that was preallocated ends in zeros, and so may one after a power cut. */
@@ -348,6 +337,28 @@ int log_put_committed_aside(struct log *l, int64_t offset, int64_t now_ms, const
         LOG_ERROR("storage",
                   "%s: the committed offsets %lld to %lld are cut off (%s); they are put aside in %s",
                   l->name, (long long)from, (long long)to - 1, why, path);
+    free(path);
+    return err;
+}
+
+/* The same offsets may be lost twice, so an earlier file does not stand for this one. */
+int log_note_lost_tail(struct log *l, int64_t from, int64_t to, int64_t keep_from, int64_t now_ms) {
+    ASSERT(log_is_locked(l) && l->open && from < to);
+    struct aside_file f = {
+        .records = {.from = from, .to = to, .time_ms = now_ms}, .lost = true, .is_tail = true};
+
+    if (keep_from >= l->end || !l->open->count) {
+        struct file *file = NULL;
+        int err = begin_file(l, &f, &file);
+        return end_file(l, &f, file, err);
+    }
+
+    struct aside_cut cut = find_tail(l, keep_from);
+    char *path = NULL;
+    int err = has_room_for(l->dir, size_of_cut(&cut)) ? save_cut(l, &cut, INT64_MAX, &f, &path) : OE_NOSPC;
+    if (!err)
+        LOG_ERROR("storage", "%s: tiered storage lacks the offsets %lld to %lld; they are put aside in %s",
+                  l->name, (long long)keep_from, (long long)l->end - 1, path);
     free(path);
     return err;
 }

@@ -4,7 +4,7 @@
  *   .ottla-cut-<time>-<from>-<to>-<topic id>-<partition>-<topic>.log    cut off by recovery or a truncation
  *   .ottla-lost-…                                                       damaged, and no replica had a copy
  *   .ottla-dropped-…                                                    committed, but the leader lacks them
- *   .ottla-tail-…                                                       empty: lost before they were tiered
+ *   .ottla-tail-…                                                       lost before they were tiered
  *
  * <time> is in milliseconds since 1970; <from> and <to> are the first and the last offset. All are deleted
  * after two weeks. Cut bytes also go, the oldest first, when a directory has more than 1 GiB or 10,000 files
@@ -30,8 +30,10 @@ void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *wh
 int log_put_committed_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
 
 /* Reports the records from this offset on as lost, because the log goes on after what remote storage has.
- * It had reached `to`, or nobody knows how far: then `to` is from + 1. 0 or an error. [locked] */
-int log_note_lost_tail(struct log *l, int64_t from, int64_t to, int64_t now_ms);
+ * It had reached `to`, or nobody knows how far: then `to` is from + 1. The file gets all local records from
+ * `keep_from` on, and is empty if there are none. After an error, such as OE_NOSPC, the log must stay as it
+ * is. [locked], and the log is open. */
+int log_note_lost_tail(struct log *l, int64_t from, int64_t to, int64_t keep_from, int64_t now_ms);
 
 struct lost_records {
     struct uuid topic_id;
