@@ -420,7 +420,7 @@ static int find_topic(struct sql_attempt *attempt, struct sql_error *error) {
     return attempt->ranges && attempt->arrivals ? 0 : sql_fail_memory(error);
 }
 
-/* Such a stream commits how long it has waited. Otherwise one that restarts often would wait for ever. */
+/* Such a stream commits how long it has waited. Otherwise one that restarts often would wait forever. */
 static bool waits_after_outage(struct sql_stream *stream) {
     return stream->has_windows && sql_delay_is_holding(&stream->delay) &&
            sql_stream_would_close(stream, clock_wall_ms() * 1000);
