@@ -89,7 +89,7 @@ func (k *Kafka) Advance(by time.Duration) {
 	k.command("advance %d", by.Milliseconds())
 }
 
-// Clear deletes all topics, schemas, groups, ACLs, quotas, users and dynamic settings, and returns to the real time.
+// Clear deletes all topics, schemas and groups, and returns to the real time.
 func (k *Kafka) Clear() {
 	k.t.Helper()
 	k.command("clear")

@@ -10,7 +10,7 @@ export interface Kafka {
   /** Moves the server's time forward, in milliseconds. What is over by then has ended when the promise is kept: retention, members of
    * groups, transactions, offsets, tokens. Connections stay. */
   advance(ms: number): Promise<void>;
-  /** Deletes all topics, schemas, groups, ACLs, quotas, users and dynamic settings, and returns to the real time. */
+  /** Deletes all topics, schemas and groups, and returns to the real time. */
   clear(): Promise<void>;
   /** A controlled shutdown of a node of a cluster: the others take over what it leads. */
   stopNode(id: number): Promise<void>;

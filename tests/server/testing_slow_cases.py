@@ -115,9 +115,9 @@ def abandon_clients(kafka: ottla.Server) -> None:
                     producerEpoch=made["producerEpoch"])  # fmt: skip
 
 
-CHANGES = ("topic create left", "acl grant left producer left", "quota set --user left producer_byte_rate=1000", "user add left",
-           "config set broker default message.max.bytes=100000 min.insync.replicas=2", "config set broker 1 log.retention.ms=999999999",
-           "config set group left-share share.auto.offset.reset=earliest", "config set client-metrics left interval.ms=5000")  # fmt: skip
+SET_UP = ("acl grant left producer left", "quota set --user left producer_byte_rate=1000", "user add left",
+          "config set broker default message.max.bytes=100000", "config set broker 1 log.retention.ms=999999999",
+          "config set group left-share share.auto.offset.reset=earliest", "config set client-metrics left interval.ms=5000")  # fmt: skip
 
 
 def state_of(kafka: ottla.Server) -> dict:
@@ -141,19 +141,21 @@ def state_of(kafka: ottla.Server) -> dict:
 
 def check_clear(kafka: ottla.Server) -> None:
     fresh = state_of(kafka)
+    for change in SET_UP:
+        run([ottla_binary(), *change.split(), "-b", kafka.bootstrap], stdin=b"a long password\n")
+
     for _ in range(2):  # the second test uses the names of the first
-        for change in CHANGES:
-            run([ottla_binary(), *change.split(), "-b", kafka.bootstrap], stdin=b"a long password\n")
+        run([ottla_binary(), "topic", "create", "left", "-b", kafka.bootstrap])
         abandon_clients(kafka)
         wait_for(lambda: all(value != fresh[kind] for kind, value in state_of(kafka).items()), "each kind of state to have changed")
+        wanted = {**state_of(kafka), "groups": [], "transactions": []}
 
         kafka.clear()
-        equal(state_of(kafka)["groups"], [], "the groups after clear")
-        wait_for(lambda: state_of(kafka) == fresh, "node 1 to be as it was")
+        equal(state_of(kafka), wanted, "the state after clear")
 
 
 @case(seconds=240, needs=())
-def clear_leaves_nothing_for_the_next_test() -> None:
+def clear_ends_clients_and_keeps_the_set_up() -> None:
     settings = {**AUTHORIZER, "group.initial.rebalance.delay.ms": 0}
     with ottla.Server(settings) as kafka:
         check_clear(kafka)

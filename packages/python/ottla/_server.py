@@ -85,7 +85,7 @@ class Server:
         self._command(f"advance {round(seconds * 1000)}")
 
     def clear(self) -> None:
-        """Deletes all topics, schemas, groups, ACLs, quotas, users and dynamic settings, and returns to the real time."""
+        """Deletes all topics, schemas and groups, and returns to the real time."""
         self._command("clear")
 
     def log(self, since: int = 0) -> str:

@@ -1,31 +1,22 @@
 /* Clearing is an admin client without a login. Each step lists one kind of state and removes it, and is
- * repeated until it finds nothing, because a broker learns of a change after the controller has answered.
- * What the ACLs hide from this client stays. */
+ * repeated until it finds nothing. What the ACLs hide from this client stays. */
 #include "cli/run/test_clear.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "api/alter_client_quotas.h"
 #include "api/delete_topics.h"
-#include "api/describe_client_quotas.h"
-#include "api/describe_user_scram_credentials.h"
 #include "api/list_groups.h"
-#include "base/id_list.h"
 #include "base/io/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "cli/output.h"
-#include "client/admin/access/acls.h"
-#include "client/admin/access/users.h"
-#include "client/admin/configs.h"
 #include "client/admin/groups/groups.h"
 #include "client/admin/send.h"
 #include "client/admin/transactions.h"
 #include "kafka/security/own_names.h"
 #include "kafka/wire/kerr.h"
 
-enum { CALL_MS = 10000, STEP_MS = 20000, PAUSE_MAX_MS = 500, RESPONSE_MAX = 64 << 20 };
+enum { CALL_MS = 10000, STEP_MS = 20000, PAUSE_MAX_MS = 500, RESPONSE_MAX = 64 << 20, EXPIRIES_MAX = 3 };
 
 struct clearing {
     struct admin admin; /* first, for keep_error */
@@ -38,132 +29,6 @@ static void keep_error(struct admin *admin, const char *line) {
     struct clearing *c = (struct clearing *)admin;
     free(c->error);
     c->error = xstrdup(line);
-}
-
-/* ---- access ---- */
-
-static int delete_acls(struct clearing *c) {
-    struct admin *a = &c->admin;
-    struct acl_rule *rules;
-    int32_t n;
-    if (!c->options->deletes_acls) return 0;
-
-    int16_t code = acl_try(a, &ACL_EVERY_RULE, &rules, &n);
-    if (code == KERR_SECURITY_DISABLED || code == KERR_CLUSTER_AUTHORIZATION_FAILED) return 0;
-    if (code) return admin_reject(a, "the ACLs", code, KSTR_NULL);
-
-    if (!n) return 0;
-
-    c->has_found = true;
-    code = acl_try_delete(a, &ACL_EVERY_RULE);
-    return code ? admin_reject(a, "the ACLs", code, KSTR_NULL) : 0;
-}
-
-static int delete_users(struct clearing *c) {
-    struct describe_user_scram_credentials_request all = {.users_n = -1};
-    struct describe_user_scram_credentials_response found;
-    int status = admin_ask(&c->admin, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &all, &found);
-
-    for (int32_t i = 0; !status && i < found.results_n; i++) {
-        if (found.results[i].error_code) continue;
-        c->has_found = true;
-        status = user_delete_credentials(&c->admin, found.results[i].user, USER_ALL_MECHANISMS);
-    }
-    return status;
-}
-
-static int delete_quotas_of(struct admin *a, const struct describe_client_quotas_response_entry_data *old) {
-    struct alter_client_quotas_request_entry_data entry = {.entity_n = old->entity_n, .ops_n = old->values_n};
-    entry.entity = arena_calloc(&a->arena, (size_t)entry.entity_n + 1, sizeof *entry.entity);
-    entry.ops = arena_calloc(&a->arena, (size_t)entry.ops_n + 1, sizeof *entry.ops);
-    if (!entry.entity || !entry.ops) return admin_fail(a, "too many quotas");
-
-    for (int32_t i = 0; i < entry.entity_n; i++) {
-        entry.entity[i].entity_type = old->entity[i].entity_type;
-        entry.entity[i].entity_name = old->entity[i].entity_name;
-    }
-    for (int32_t i = 0; i < entry.ops_n; i++) {
-        entry.ops[i].key = old->values[i].key;
-        entry.ops[i].remove = true;
-    }
-
-    struct alter_client_quotas_request request = {.entries = &entry, .entries_n = 1};
-    struct alter_client_quotas_response response;
-    return admin_ask(a, API_ALTER_CLIENT_QUOTAS, &request, &response);
-}
-
-static int delete_quotas(struct clearing *c) {
-    struct describe_client_quotas_request all = {0};
-    struct describe_client_quotas_response found;
-    int status = admin_ask(&c->admin, API_DESCRIBE_CLIENT_QUOTAS, &all, &found);
-
-    for (int32_t i = 0; !status && i < found.entries_n; i++) {
-        c->has_found = true;
-        status = delete_quotas_of(&c->admin, &found.entries[i]);
-    }
-    return status;
-}
-
-/* ---- configurations ---- */
-
-/* `source` is that of the values which are set on the resource itself. */
-static int reset_configs_of(struct clearing *c, enum config_type type, struct kstr name, const char *source) {
-    struct admin *a = &c->admin;
-    struct describe_configs_response found;
-    int status = config_ask(a, type, &name, 1, false, &found);
-    if (status || found.results_n != 1) return status;
-
-    config_resource resource = {.resource_type = (int8_t)type, .resource_name = name};
-    resource.configs =
-        arena_calloc(&a->arena, (size_t)found.results->configs_n + 1, sizeof *resource.configs);
-    if (!resource.configs) return admin_fail(a, "too many configurations");
-
-    char in_sync[24];
-    snprintf(in_sync, sizeof in_sync, "%d", c->options->min_insync_replicas);
-    for (int32_t i = 0; i < found.results->configs_n; i++) {
-        const typeof(*found.results->configs) *config = &found.results->configs[i];
-        if (strcmp(config_source_name(config->config_source), source) != 0) continue;
-
-        /* The controller sets this default by itself, and refuses to delete it (KIP-966). */
-        bool is_required = type == CONFIG_BROKER && !name.len && kstr_is(config->name, "min.insync.replicas");
-        if (!is_required)
-            resource.configs[resource.configs_n++] = (config_change){config->name, CONFIG_DELETE, KSTR_NULL};
-        else if (!kstr_is(config->value, in_sync))
-            resource.configs[resource.configs_n++] =
-                (config_change){config->name, CONFIG_SET, kstr_of(in_sync)};
-    }
-    if (!resource.configs_n) return 0;
-
-    c->has_found = true;
-    return config_send_changes(a, "the dynamic configurations", &resource, 1);
-}
-
-/* A broker that the test has stopped cannot be asked for its configuration. broker: an id, or -1. */
-static bool is_down(struct admin *a, int32_t broker) {
-    const int32_t *running;
-    int n;
-    return broker >= 0 && !admin_try_nodes(a, &running, &n) && !id_list_has(running, n, broker);
-}
-
-static int reset_configs(struct clearing *c) {
-    static const struct {
-        enum config_type type;
-        const char *source;
-    } kinds[] = {{CONFIG_BROKER, "DYNAMIC_BROKER_CONFIG"},
-                 {CONFIG_GROUP, "DYNAMIC_GROUP_CONFIG"},
-                 {CONFIG_CLIENT_METRICS, "DYNAMIC_CLIENT_METRICS_CONFIG"}};
-
-    int status = reset_configs_of(c, CONFIG_BROKER, KSTR(""), "DYNAMIC_DEFAULT_BROKER_CONFIG");
-    for (size_t k = 0; !status && k < sizeof kinds / sizeof *kinds; k++) {
-        struct list_config_resources_response found;
-        status = admin_done(&c->admin, config_try_list(&c->admin, (int8_t)kinds[k].type, &found));
-        for (int32_t i = 0; !status && i < found.config_resources_n; i++) {
-            struct kstr name = found.config_resources[i].resource_name;
-            if (is_down(&c->admin, config_broker(kinds[k].type, name))) continue;
-            status = reset_configs_of(c, kinds[k].type, name, kinds[k].source);
-        }
-    }
-    return status;
 }
 
 /* ---- transactions and groups ---- */
@@ -189,18 +54,17 @@ static int abort_transactions(struct clearing *c) {
 static int delete_group(struct clearing *c, const char *name) {
     int16_t code;
     int err = group_try_delete(&c->admin, name, &code);
-    if (!err && code == KERR_NON_EMPTY_GROUP) {
+    for (int i = 0; i < EXPIRIES_MAX && !err && code == KERR_NON_EMPTY_GROUP; i++) {
         /* Only time removes the members of every kind of group, also those that are still joining. */
         c->options->skip_time(c->options->arg, (int64_t)c->options->session_timeout_ms + 1);
         err = group_try_delete(&c->admin, name, &code);
     }
 
     if (err) return admin_done(&c->admin, err);
-    if (code == KERR_NON_EMPTY_GROUP)
-        return admin_fail(
-            &c->admin,
-            "cannot delete the group %s, because its consumers keep joining; close them before the test ends",
-            name);
+    if (code == KERR_NON_EMPTY_GROUP) {
+        LOG_WARN("test", "the group %s stays, because its consumers are still running", name);
+        return 0;
+    }
     if (!code || code == KERR_GROUP_ID_NOT_FOUND || code == KERR_GROUP_AUTHORIZATION_FAILED) return 0;
     return admin_reject(&c->admin, name, code, KSTR_NULL);
 }
@@ -253,16 +117,11 @@ static int delete_topics(struct admin *a, const struct metadata_response *all, s
 
 /* ---- all of it ---- */
 
-/* ACLs and quotas come first, because they may hinder the other steps. A transaction may hold a group's
- * offsets. */
+/* A transaction may hold a group's offsets. */
 static const struct step {
     const char *what;
     int (*run)(struct clearing *c); /* 0 or ADMIN_FAILED */
 } steps[] = {
-    {"ACLs", delete_acls},
-    {"quotas", delete_quotas},
-    {"users", delete_users},
-    {"dynamic configurations", reset_configs},
     {"open transactions", abort_transactions},
     {"groups", delete_groups},
 };

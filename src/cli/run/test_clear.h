@@ -1,6 +1,6 @@
 /* The command `clear` of `ottla server --test`: removes what one test has left for the next. That is its
- * topics, groups with their members, open transactions, ACLs, quotas, users and dynamic configurations.
- * Transactional ids stay, so that a producer can serve many tests. */
+ * topics, groups with their members, and open transactions. What a suite sets up once for all its tests
+ * stays: users, ACLs, quotas, configurations and transactional ids. */
 #ifndef OTTLA_CLI_RUN_TEST_CLEAR_H
 #define OTTLA_CLI_RUN_TEST_CLEAR_H
 
@@ -13,10 +13,8 @@ struct test_clear {
     const char *bootstrap;
 
     /* From the configuration with which the nodes have started. */
-    int32_t min_insync_replicas;
     int32_t transaction_timeout_ms, session_timeout_ms; /* the longest that a client may have */
     bool has_web_process;                               /* which keeps running, so its own groups stay */
-    bool deletes_acls; /* false: there is no authorizer, or clearing has its own rights from the ACLs */
 
     /* Moves the time of all nodes forward, and then returns their wall clocks to the real time. */
     void (*skip_time)(void *arg, int64_t ms);

@@ -412,14 +412,6 @@ static int32_t longest_session_ms(const struct config *config) {
     return (int32_t)longest_ms;
 }
 
-/* May a client without a login do everything when there are no ACLs? */
-static bool is_open_without_acls(const struct config *config) {
-    const char *super_users = config_raw(config, "super.users");
-    const char *by_default = config_raw(config, "allow.everyone.if.no.acl.found");
-    return (super_users && strstr(super_users, "User:ANONYMOUS")) ||
-           (by_default && !strcasecmp(by_default, "true"));
-}
-
 /* skip_time and its argument: as in struct test_clear. */
 static void clear(struct test *t, void (*skip_time)(void *arg, int64_t ms), void *arg) {
     struct config *config = configure(t, t->members);
@@ -427,11 +419,9 @@ static void clear(struct test *t, void (*skip_time)(void *arg, int64_t ms), void
     char *bootstrap = bootstrap_of(t);
     struct test_clear options = {
         .bootstrap = bootstrap,
-        .min_insync_replicas = (int32_t)config_int(config, CFG_MIN_INSYNC_REPLICAS),
         .transaction_timeout_ms = (int32_t)config_int(config, CFG_TRANSACTION_MAX_TIMEOUT_MS),
         .session_timeout_ms = longest_session_ms(config),
         .has_web_process = has_setting(t, "ottla.web.listeners") || has_setting(t, "ottla.sql.listeners"),
-        .deletes_acls = has_setting(t, "authorizer.class.name") && is_open_without_acls(config),
         .skip_time = skip_time,
         .arg = arg,
     };

@@ -130,7 +130,7 @@ public class OttlaServer implements AutoCloseable {
         command("advance " + time.toMillis());
     }
 
-    /** Deletes all topics, schemas, groups, ACLs, quotas, users and dynamic settings, and returns to the real time. */
+    /** Deletes all topics, schemas and groups, and returns to the real time. */
     public void clear() {
         command("clear");
     }
